@@ -1,51 +1,11 @@
 #include "wire/json_encode.h"
 
-#include "core/base/base64.h"
 #include "core/base/wr.h"
-#include "core/text/utf8.h"
+#include "core/text/json_write.h"
 #include "wire/scan.h"
 #include "wire/table.h"
 
 /* ---- Values ---- */
-
-void json_append_string(struct buf *out, struct slice s)
-{
-    static const char plain[] = "\b\f\n\r\t\"\\";
-    static const char letters[] = "bfnrt\"\\";
-    buf_append_u8(out, '"');
-    for (size_t i = 0; i < s.n;) {
-        size_t n = utf8_len(slice_skip(s, i));
-        uint8_t c = s.p[i];
-        const char *found = n == 1 && c ? strchr(plain, c) : NULL;
-        if (n == 0)
-            buf_append_str(out, "\xef\xbf\xbd");
-        else if (found)
-            buf_printf(out, "\\%c", letters[found - plain]);
-        else if (c < ' ')
-            buf_printf(out, "\\u%04x", c);
-        else
-            buf_append(out, s.p + i, n);
-        i += n ? n : 1;
-    }
-    buf_append_u8(out, '"');
-}
-
-static void append_decimal(struct buf *out, bool negative, uint64_t v)
-{
-    uint8_t text[24];
-    size_t at = sizeof(text);
-    do
-        text[--at] = (uint8_t)('0' + v % 10);
-    while ((v /= 10) > 0);
-    if (negative)
-        text[--at] = '-';
-    buf_append(out, text + at, sizeof(text) - at);
-}
-
-static void append_signed(struct buf *out, int64_t v)
-{
-    append_decimal(out, v < 0, v < 0 ? 0 - (uint64_t)v : (uint64_t)v);
-}
 
 static void append_enum(const struct wire_enum *e, int32_t v, struct buf *out)
 {
@@ -55,7 +15,7 @@ static void append_enum(const struct wire_enum *e, int32_t v, struct buf *out)
             return;
         }
     }
-    append_signed(out, v);
+    json_signed(out, v);
 }
 
 static void append_varint(const struct wire_field *f, uint64_t v, struct buf *out)
@@ -68,14 +28,14 @@ static void append_varint(const struct wire_field *f, uint64_t v, struct buf *ou
         append_enum(f->enumeration, (int32_t)v, out);
         break;
     case WIRE_U32:
-        append_decimal(out, false, (uint32_t)v);
+        json_unsigned(out, (uint32_t)v);
         break;
     default:
         buf_append_u8(out, '"');
         if (f->kind == WIRE_I64)
-            append_signed(out, (int64_t)v);
+            json_signed(out, (int64_t)v);
         else
-            append_decimal(out, false, v);
+            json_unsigned(out, v);
         buf_append_u8(out, '"');
     }
 }
@@ -170,13 +130,11 @@ static enum rc append_delimited(const struct wire_field *f, struct slice v, unsi
                                 struct buf *out)
 {
     if (f->kind == WIRE_STRING) {
-        json_append_string(out, v);
+        json_quote(out, JSON_PROTO, v);
         return RC_OK;
     }
     if (f->kind == WIRE_BYTES) {
-        buf_append_u8(out, '"');
-        base64_encode(v, out);
-        buf_append_u8(out, '"');
+        json_base64(out, v);
         return RC_OK;
     }
     if (depth == WIRE_DEPTH_MAX)

@@ -28,7 +28,4 @@ MUST_USE enum rc json_encoder_end(struct json_encoder *e, struct buf *out);
 /* All at once. */
 MUST_USE enum rc json_encode(const struct wire_message *m, struct slice in, struct buf *out);
 
-/* Append s as a JSON string, quotes included; what is not UTF-8 becomes U+FFFD. */
-void json_append_string(struct buf *out, struct slice s);
-
 #endif

@@ -4,6 +4,7 @@
 #include "cmd/ctl/print.h"
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
+#include "core/text/json_write.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -143,22 +144,20 @@ static void print_box(const struct ctl *ctl, struct text_table *b)
 static void print_json(const struct answers *all, const char *name, const struct wire_message *m)
 {
     struct buf out = {0};
-    const char *before = "[";
+    struct json_writer w = {&out, JSON_GO};
+    json_begin_array(&w, NULL);
     for (size_t i = 0; i < all->n; i++) {
         const struct answer *a = &all->v[i];
+        const void *reply = m == &wire_status_response ? (const void *)&a->status : &a->hash;
         if (!a->answered)
             continue;
-        buf_printf(&out, "%s{\"Endpoint\":", before);
-        go_json_string(a->endpoint, &out);
-        buf_printf(&out, ",\"%s\":", name);
-        if (m == &wire_status_response)
-            gojson_message(m, &a->status, false, &out);
-        else
-            gojson_message(m, &a->hash, false, &out);
-        buf_append_u8(&out, '}');
-        before = ",";
+        json_begin_object(&w, NULL);
+        json_put(&w, "Endpoint", BYTES(a->endpoint));
+        gojson_message(m, reply, false, json_next(&w, name));
+        json_end(&w);
     }
-    buf_append_str(&out, out.n ? "]\n" : "null\n");
+    json_end_array_or_null(&w);
+    buf_append_u8(&out, '\n');
     print_buf(&out);
 }
 
@@ -415,19 +414,19 @@ static void health_box(const struct ctl *ctl, const struct answers *all)
 static void health_json(const struct answers *all)
 {
     struct buf out = {0};
+    struct json_writer w = {&out, JSON_GO};
+    json_begin_array(&w, NULL);
     for (size_t i = 0; i < all->n; i++) {
         const struct answer *a = &all->v[i];
-        buf_append_str(&out, i ? ",{\"endpoint\":" : "[{\"endpoint\":");
-        go_json_string(a->endpoint, &out);
-        buf_printf(&out, ",\"health\":%s,\"took\":", a->healthy ? "true" : "false");
-        go_json_string(a->took, &out);
-        if (a->error.n > 0) {
-            buf_append_str(&out, ",\"error\":");
-            go_json_string(a->error, &out);
-        }
-        buf_append_u8(&out, '}');
+        json_begin_object(&w, NULL);
+        json_put(&w, "endpoint", BYTES(a->endpoint), "health", BOOL(a->healthy), "took",
+                 BYTES(a->took));
+        if (a->error.n > 0)
+            json_put(&w, "error", BYTES(a->error));
+        json_end(&w);
     }
-    buf_append_str(&out, all->n ? "]\n" : "null\n");
+    json_end_array_or_null(&w);
+    buf_append_u8(&out, '\n');
     print_buf(&out);
 }
 

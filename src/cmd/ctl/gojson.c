@@ -1,26 +1,9 @@
 #include "cmd/ctl/gojson.h"
 
-#include "core/base/base64.h"
 #include "core/base/wr.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "wire/etcd.h"
 #include "wire/table.h"
-
-void gojson_bytes(struct slice bytes, struct buf *out)
-{
-    buf_append_u8(out, '"');
-    base64_encode(bytes, out);
-    buf_append_u8(out, '"');
-}
-
-/* Messages, by their tables */
-
-struct writer {
-    struct buf *out;
-    bool hex_ids;
-};
-
-static void write_message(const struct writer *w, const struct wire_message *m, const uint8_t *msg);
 
 static struct slice load_slice(const uint8_t *at)
 {
@@ -77,85 +60,84 @@ static size_t element_size(const struct wire_field *f)
 }
 
 /* One value; of a message, at is the message itself. */
-static void write_value(const struct writer *w, const struct wire_field *f, const uint8_t *at)
+static void write_value(const struct wire_field *f, const uint8_t *at, bool hex_ids,
+                        struct buf *out)
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_BOOL:
-        buf_append_str(w->out, *at ? "true" : "false");
+        buf_append_str(out, *at ? "true" : "false");
         break;
     case WIRE_ENUM:
-        buf_printf(w->out, "%d", (int32_t)load_u32(at));
+        json_signed(out, (int32_t)load_u32(at));
         break;
     case WIRE_U32:
-        buf_printf(w->out, "%u", load_u32(at));
+        json_unsigned(out, load_u32(at));
         break;
     case WIRE_I64:
-        buf_printf(w->out, "%lld", (long long)load_u64(at));
+        json_signed(out, (int64_t)load_u64(at));
         break;
     case WIRE_U64:
-        buf_printf(w->out, "%llu", (unsigned long long)load_u64(at));
+        json_unsigned(out, load_u64(at));
         break;
     case WIRE_BYTES:
-        gojson_bytes(load_slice(at), w->out);
+        json_base64(out, load_slice(at));
         break;
     case WIRE_STRING:
-        go_json_string(load_slice(at), w->out);
+        json_quote(out, JSON_GO, load_slice(at));
         break;
     case WIRE_MESSAGE:
-        write_message(w, f->message, at);
+        gojson_message(f->message, at, hex_ids, out);
         break;
     }
 }
 
-static void write_field(const struct writer *w, const struct wire_field *f, const uint8_t *msg)
+static void put_field(struct json_writer *w, const struct wire_field *f, const uint8_t *msg,
+                      bool hex_ids)
 {
     const uint8_t *at = msg + f->offset;
     if (f->label != WIRE_REPEATED) {
-        write_value(w, f, f->kind == WIRE_MESSAGE ? load_pointer(at) : at);
+        write_value(f, f->kind == WIRE_MESSAGE ? load_pointer(at) : at, hex_ids,
+                    json_next(w, f->name));
         return;
     }
-    const uint8_t *element = load_pointer(at);
-    size_t n = load_count(msg + f->beside);
-    buf_append_u8(w->out, '[');
-    for (size_t i = 0; i < n; i++) {
-        if (i > 0)
-            buf_append_u8(w->out, ',');
-        write_value(w, f, element + i * element_size(f));
-    }
-    buf_append_u8(w->out, ']');
+    json_begin_array(w, f->name);
+    for (size_t i = 0; i < load_count(msg + f->beside); i++)
+        write_value(f, load_pointer(at) + i * element_size(f), hex_ids, json_next(w, NULL));
+    json_end_array(w);
 }
 
 /* IDs of clusters and members, where --hex shows them as text. */
-static bool is_hex_id(const struct writer *w, const struct wire_message *m,
-                      const struct wire_field *f)
+static bool is_hex_id(const struct wire_message *m, const struct wire_field *f)
 {
-    return w->hex_ids && f->kind == WIRE_U64 &&
-           ((m == &wire_response_header && f->number <= 2) ||
-            (m == &wire_member && f->number == 1));
+    return f->kind == WIRE_U64 && ((m == &wire_response_header && f->number <= 2) ||
+                                   (m == &wire_member && f->number == 1));
 }
 
-static void write_message(const struct writer *w, const struct wire_message *m, const uint8_t *msg)
+static void put_fields(struct json_writer *w, const struct wire_message *m, const uint8_t *msg,
+                       bool hex_ids)
 {
-    bool first = true;
-    bool wrapped = m == &wire_response_op; /* Go's struct has the oneof in a field of its own */
-    buf_append_str(w->out, wrapped ? "{\"Response\":{" : "{");
     for (size_t i = 0; i < m->fields_n; i++) {
         const struct wire_field *f = &m->fields[i];
-        bool hex = is_hex_id(w, m, f);
-        if (!hex && is_zero(f, msg))
-            continue;
-        buf_printf(w->out, "%s\"%s\":", first ? "" : ",", f->name);
-        first = false;
-        if (hex)
-            buf_printf(w->out, "\"%llx\"", (unsigned long long)load_u64(msg + f->offset));
-        else
-            write_field(w, f, msg);
+        if (hex_ids && is_hex_id(m, f))
+            json_put(w, f->name, HEX64(load_u64(msg + f->offset)));
+        else if (!is_zero(f, msg))
+            put_field(w, f, msg, hex_ids);
     }
-    buf_append_str(w->out, wrapped ? "}}" : "}");
 }
 
 void gojson_message(const struct wire_message *m, const void *msg, bool hex_ids, struct buf *out)
 {
-    const struct writer w = {out, hex_ids};
-    write_message(&w, m, msg);
+    bool wrapped = m == &wire_response_op; /* Go's struct has the oneof in a field of its own */
+    struct json_writer w = json_begin(out, JSON_GO);
+    if (wrapped)
+        json_begin_object(&w, "Response");
+    put_fields(&w, m, msg, hex_ids);
+    if (wrapped)
+        json_end(&w);
+    json_end(&w);
+}
+
+void gojson_put_header(struct json_writer *w, const struct pb_response_header *h)
+{
+    put_fields(w, &wire_response_header, (const uint8_t *)h, false);
 }

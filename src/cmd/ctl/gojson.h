@@ -5,11 +5,13 @@
 #ifndef MOAT_CMD_CTL_GOJSON_H
 #define MOAT_CMD_CTL_GOJSON_H
 
-#include "wire/message.h"
+#include "core/text/json_write.h"
+#include "wire/etcd.h"
 
 /* Append the message; hex_ids: cluster and member IDs as hexadecimal strings (--hex). */
 void gojson_message(const struct wire_message *m, const void *msg, bool hex_ids, struct buf *out);
 
-void gojson_bytes(struct slice bytes, struct buf *out); /* base64 in quotes */
+/* Append the fields of a response header to the open object, as Go does for an embedded struct. */
+void gojson_put_header(struct json_writer *w, const struct pb_response_header *h);
 
 #endif

@@ -2,6 +2,7 @@
 #include "cmd/ctl/gojson.h"
 #include "cmd/ctl/print.h"
 #include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "etcd/client/session.h"
 
 #include <inttypes.h>
@@ -40,11 +41,10 @@ static void grant_fields(const struct ctl *ctl, const void *reply)
 static void grant_json(const void *reply, struct buf *out)
 {
     const struct pb_lease_grant_response *r = reply;
-    buf_append_u8(out, '{');
-    print_json_header(r->header, out);
-    buf_printf(out, "\"ID\":%" PRId64 ",\"TTL\":%" PRId64 ",\"Error\":", r->id, r->ttl);
-    go_json_string(r->error, out);
-    buf_append_u8(out, '}');
+    struct json_writer w = json_begin(out, JSON_GO);
+    gojson_put_header(&w, r->header);
+    json_put(&w, "ID", I64(r->id), "TTL", I64(r->ttl), "Error", BYTES(r->error));
+    json_end(&w);
 }
 
 static const struct print_form form_grant = {&wire_lease_grant_response, grant_simple, grant_fields,
@@ -135,15 +135,14 @@ static void ttl_fields(const struct ctl *ctl, const void *reply)
 static void ttl_json(const void *reply, struct buf *out)
 {
     const struct pb_lease_time_to_live_response *r = reply;
-    buf_append_u8(out, '{');
-    print_json_header(r->header, out);
-    buf_printf(out, "\"id\":%" PRId64 ",\"ttl\":%" PRId64 ",\"granted-ttl\":%" PRId64 ",\"keys\":",
-               r->id, r->ttl, r->granted_ttl);
-    for (size_t i = 0; i < r->keys_n; i++) {
-        buf_append_str(out, i ? "," : "[");
-        gojson_bytes(r->keys[i], out);
-    }
-    buf_append_str(out, r->keys_n ? "]}" : "null}");
+    struct json_writer w = json_begin(out, JSON_GO);
+    gojson_put_header(&w, r->header);
+    json_put(&w, "id", I64(r->id), "ttl", I64(r->ttl), "granted-ttl", I64(r->granted_ttl));
+    json_begin_array(&w, "keys");
+    for (size_t i = 0; i < r->keys_n; i++)
+        json_base64(json_next(&w, NULL), r->keys[i]);
+    json_end_array_or_null(&w);
+    json_end(&w);
 }
 
 static const struct print_form form_ttl = {&wire_lease_time_to_live_response, ttl_simple,
@@ -188,12 +187,13 @@ static void list_fields(const struct ctl *ctl, const void *reply)
 static void list_json(const void *reply, struct buf *out)
 {
     const struct pb_lease_leases_response *r = reply;
-    buf_append_u8(out, '{');
-    print_json_header(r->header, out);
-    buf_append_str(out, "\"leases\":[");
+    struct json_writer w = json_begin(out, JSON_GO);
+    gojson_put_header(&w, r->header);
+    json_begin_array(&w, "leases");
     for (size_t i = 0; i < r->leases_n; i++)
-        buf_printf(out, "%s{\"id\":%" PRId64 "}", i ? "," : "", r->leases[i].id);
-    buf_append_str(out, "]}");
+        json_put_object(&w, NULL, "id", I64(r->leases[i].id));
+    json_end_array(&w);
+    json_end(&w);
 }
 
 static const struct print_form form_list = {&wire_lease_leases_response, list_simple, list_fields,
@@ -231,9 +231,10 @@ static void keep_alive_fields(const struct ctl *ctl, const void *reply)
 static void keep_alive_json(const void *reply, struct buf *out)
 {
     const struct pb_lease_keep_alive_response *r = reply;
-    buf_append_u8(out, '{');
-    print_json_header(r->header, out);
-    buf_printf(out, "\"ID\":%" PRId64 ",\"TTL\":%" PRId64 "}", r->id, r->ttl);
+    struct json_writer w = json_begin(out, JSON_GO);
+    gojson_put_header(&w, r->header);
+    json_put(&w, "ID", I64(r->id), "TTL", I64(r->ttl));
+    json_end(&w);
 }
 
 static const struct print_form form_keep_alive = {&wire_lease_keep_alive_response,

@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "net/fetch/get.h"
 
 #include <inttypes.h>
@@ -336,33 +337,30 @@ static void append_table(const struct ctl *ctl, const struct cluster_view *r, st
 /* Numbers as they are; what is not known is left out. */
 static void append_json(const struct cluster_view *r, struct buf *out)
 {
-    const char *before = "[";
+    struct json_writer w = {out, JSON_GO};
+    json_begin_array(&w, NULL);
     for (size_t i = 0; i < r->n; i++) {
         const struct member_view *s = &r->views[i];
         struct buf alarms = {0};
         if (!s->member)
             continue;
-        buf_printf(out, "%s{\"id\":%" PRIu64 ",\"name\":", before, s->id);
-        go_json_string(s->member->name, out);
-        buf_printf(out, ",\"role\":\"%s\"", role(s));
+        json_begin_object(&w, NULL);
+        json_put(&w, "id", U64(s->id), "name", BYTES(s->member->name), "role", STR(role(s)));
         if (s->answered)
-            buf_printf(out,
-                       ",\"term\":%" PRIu64 ",\"applied\":%" PRIu64 ",\"lag\":%" PRIu64
-                       ",\"db_size\":%" PRId64,
-                       s->status.raft_term, s->status.raft_applied_index, lag(r, s),
-                       s->status.db_size);
+            json_put(&w, "term", U64(s->status.raft_term), "applied",
+                     U64(s->status.raft_applied_index), "lag", U64(lag(r, s)), "db_size",
+                     I64(s->status.db_size));
         if (s->fsync_s >= 0)
-            buf_printf(out, ",\"fsync_p99_seconds\":%g", s->fsync_s);
+            json_put_raw(&w, "fsync_p99_seconds", "%g", s->fsync_s);
         if (s->rtt_s >= 0)
-            buf_printf(out, ",\"rtt_p99_seconds\":%g", s->rtt_s);
+            json_put_raw(&w, "rtt_p99_seconds", "%g", s->rtt_s);
         append_alarms(r, s, &alarms);
-        buf_append_str(out, ",\"alarms\":");
-        go_json_string(buf_slice(&alarms), out);
-        buf_append_u8(out, '}');
+        json_put(&w, "alarms", BYTES(buf_slice(&alarms)));
+        json_end(&w);
         buf_fini(&alarms);
-        before = ",";
     }
-    buf_append_str(out, r->n ? "]\n" : "[]\n");
+    json_end_array(&w);
+    buf_append_u8(out, '\n');
 }
 
 static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)

@@ -150,17 +150,6 @@ void print_kv_fields(const struct ctl *ctl, const char *prefix, const struct pb_
         printf("\"%sLease\" : %" PRId64 "\n", prefix, kv->lease);
 }
 
-void print_json_header(const struct pb_response_header *h, struct buf *out)
-{
-    struct buf text = {0};
-    gojson_message(&wire_response_header, h, false, &text);
-    if (text.n > 2) { /* "{" and "}" come off */
-        buf_append(out, text.p + 1, text.n - 2);
-        buf_append_u8(out, ',');
-    }
-    buf_fini(&text);
-}
-
 void print_event_type(const struct pb_event *e)
 {
     if (e->type == PB_EVENT_TYPE_PUT || e->type == PB_EVENT_TYPE_DELETE)

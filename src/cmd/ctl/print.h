@@ -39,9 +39,6 @@ void print_id(const struct ctl *ctl, const char *name, uint64_t id);
 void print_lease_id(const struct ctl *ctl, const char *name, int64_t id);
 void print_bool(const char *name, bool v);
 
-/* The header's members, as Go inlines them: `"cluster_id":…,` */
-void print_json_header(const struct pb_response_header *h, struct buf *out);
-
 /* A get's answer, which lock, elect and get print. */
 extern const struct print_form print_range;
 extern const struct print_form print_put;

@@ -6,6 +6,7 @@
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
 #include "core/text/gotext.h"
+#include "core/text/json_write.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -59,22 +60,18 @@ static void watch_fields(const struct ctl *ctl, const void *reply)
 static void watch_json(const void *reply, struct buf *out)
 {
     const struct pb_watch_response *r = reply;
-    buf_append_str(out, "{\"Header\":");
+    struct json_writer w = json_begin(out, JSON_GO);
     if (r->header)
-        gojson_message(&wire_response_header, r->header, false, out);
+        gojson_message(&wire_response_header, r->header, false, json_next(&w, "Header"));
     else
-        buf_append_str(out, "null");
-    buf_append_str(out, ",\"Events\":");
-    for (size_t i = 0; i < r->events_n; i++) {
-        buf_append_str(out, i ? "," : "[");
-        gojson_message(&wire_event, &r->events[i], false, out);
-    }
-    buf_printf(out, "%s,\"CompactRevision\":%" PRId64 ",\"Canceled\":%s,\"Created\":%s",
-               r->events_n ? "]" : "null", r->compact_revision, r->canceled ? "true" : "false",
-               r->created ? "true" : "false");
-    buf_append_str(out, ",\"CancelReason\":");
-    go_json_string(r->cancel_reason, out);
-    buf_append_u8(out, '}');
+        json_put_raw(&w, "Header", "null");
+    json_begin_array(&w, "Events");
+    for (size_t i = 0; i < r->events_n; i++)
+        gojson_message(&wire_event, &r->events[i], false, json_next(&w, NULL));
+    json_end_array_or_null(&w);
+    json_put(&w, "CompactRevision", I64(r->compact_revision), "Canceled", BOOL(r->canceled),
+             "Created", BOOL(r->created), "CancelReason", BYTES(r->cancel_reason));
+    json_end(&w);
 }
 
 static const struct print_form form_watch = {&wire_watch_response, watch_simple, watch_fields,

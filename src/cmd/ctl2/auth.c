@@ -1,11 +1,11 @@
 /* auth - users and roles of API 2, and the switch. They are not those of API 3. */
 #include "cmd/ctl2/inner.h"
 #include "core/base/secret.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 
 #include <stdio.h>
 
-#define NO_RIGHTS "\"permissions\":{\"kv\":{\"read\":null,\"write\":null}}"
+#define NO_RIGHTS "{\"kv\":{\"read\":null,\"write\":null}}"
 
 /* One of the three things below /v2/auth. */
 struct kind {
@@ -59,13 +59,12 @@ static enum rc call(struct ctl2 *c, struct ask *ask, struct client_v2_json *out)
     return rc;
 }
 
-/* A PUT, with its body begun. */
-static struct ask put(const struct kind *kind, struct slice name)
+/* Begin the body of a PUT with the name of the user or role. */
+static struct json_writer begin_body(struct ask *ask)
 {
-    struct ask ask = {kind, "PUT", name};
-    buf_printf(&ask.body, "{\"%s\":", kind->field);
-    go_json_string(name, &ask.body);
-    return ask;
+    struct json_writer w = json_begin(&ask->body, JSON_GO);
+    json_put(&w, ask->kind->field, BYTES(ask->name));
+    return w;
 }
 
 /* Make the call, and say what has become of the user or role. */
@@ -163,12 +162,12 @@ int ctl2_auth_disable(struct ctl2 *c)
 
 static struct ask put_password(struct slice user, struct slice password)
 {
-    struct ask ask = put(&users, user);
-    if (password.n > 0) {
-        buf_append_str(&ask.body, ",\"password\":");
-        go_json_string(password, &ask.body);
-    }
-    buf_append_str(&ask.body, ",\"roles\":null}");
+    struct ask ask = {&users, "PUT", user};
+    struct json_writer w = begin_body(&ask);
+    if (password.n > 0)
+        json_put(&w, "password", BYTES(password));
+    json_put_raw(&w, "roles", "null");
+    json_end(&w);
     return ask;
 }
 
@@ -234,13 +233,14 @@ static int change_roles(struct ctl2 *c, const char *verb)
     int code = begin(c, &users);
     if (code != EXIT2_OK)
         return code;
-    struct ask ask = put(&users, slice_str(c->args[0]));
-    buf_printf(&ask.body, ",\"roles\":null,\"%s\":", verb);
-    for (size_t i = 0; i < given->list_n; i++) {
-        buf_append_u8(&ask.body, i ? ',' : '[');
-        go_json_string(slice_str(given->list[i]), &ask.body);
-    }
-    buf_append_str(&ask.body, "]}");
+    struct ask ask = {&users, "PUT", slice_str(c->args[0])};
+    struct json_writer w = begin_body(&ask);
+    json_put_raw(&w, "roles", "null");
+    json_begin_array(&w, verb);
+    for (size_t i = 0; i < given->list_n; i++)
+        json_put_value(&w, NULL, STR(given->list[i]));
+    json_end_array(&w);
+    json_end(&w);
     return conclude(c, &ask, "updated");
 }
 
@@ -303,8 +303,10 @@ int ctl2_role_add(struct ctl2 *c)
         return code;
     if (get_role(c, &rights) == RC_OK)
         return ctl2_print_error(EXIT2_ERROR, "Role %s already exists", c->args[0]);
-    struct ask ask = put(&roles, slice_str(c->args[0]));
-    buf_append_str(&ask.body, "," NO_RIGHTS "}");
+    struct ask ask = {&roles, "PUT", slice_str(c->args[0])};
+    struct json_writer w = begin_body(&ask);
+    json_put_raw(&w, "permissions", NO_RIGHTS);
+    json_end(&w);
     return conclude(c, &ask, "created");
 }
 
@@ -358,13 +360,12 @@ static int check_right(const struct ctl2 *c, bool *read, bool *write)
     return EXIT2_OK;
 }
 
-static void append_paths(const char *before, const char *path, struct buf *out)
+static void put_path(struct json_writer *w, const char *name, const char *path)
 {
-    buf_printf(out, "%s%s", before, path ? "[" : "null");
-    if (path) {
-        go_json_string(slice_str(path), out);
-        buf_append_u8(out, ']');
-    }
+    json_begin_array(w, name);
+    if (path)
+        json_put_value(w, NULL, STR(path));
+    json_end_array_or_null(w);
 }
 
 static int change_right(struct ctl2 *c, const char *verb, const char *done)
@@ -381,11 +382,16 @@ static int change_right(struct ctl2 *c, const char *verb, const char *done)
         return code;
     if (get_role(c, &before) != RC_OK)
         return ctl2_failed(c, "");
-    struct ask ask = put(&roles, slice_str(c->args[0]));
-    buf_printf(&ask.body, "," NO_RIGHTS ",\"%s\":", verb);
-    append_paths("{\"kv\":{\"read\":", read ? path : NULL, &ask.body);
-    append_paths(",\"write\":", write ? path : NULL, &ask.body);
-    buf_append_str(&ask.body, "}}}");
+    struct ask ask = {&roles, "PUT", slice_str(c->args[0])};
+    struct json_writer w = begin_body(&ask);
+    json_put_raw(&w, "permissions", NO_RIGHTS);
+    json_begin_object(&w, verb);
+    json_begin_object(&w, "kv");
+    put_path(&w, "read", read ? path : NULL);
+    put_path(&w, "write", write ? path : NULL);
+    json_end(&w);
+    json_end(&w);
+    json_end(&w);
     if (call_role(c, &ask, &after) != RC_OK)
         return ctl2_failed(c, "");
     if (before.read.n == after.read.n && before.write.n == after.write.n)

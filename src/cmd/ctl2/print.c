@@ -1,7 +1,7 @@
 /* print - answers and errors, as etcdctl's API 2 prints them. */
 #include "cmd/ctl2/inner.h"
 #include "core/cli/cli.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -102,36 +102,31 @@ static void append_node(const struct client_v2_node *n, struct buf *out)
         buf_append_str(out, "null");
         return;
     }
-    buf_append_str(out, "{\"key\":");
-    go_json_string(n->key, out);
-    buf_append_str(out, n->dir ? ",\"dir\":true,\"value\":" : ",\"value\":");
-    go_json_string(n->value, out);
-    buf_append_str(out, ",\"nodes\":");
-    for (size_t i = 0; i < n->nodes_n; i++) {
-        buf_append_u8(out, i ? ',' : '[');
-        append_node(&n->nodes[i], out);
-    }
-    buf_printf(out, "%s,\"createdIndex\":%" PRIu64 ",\"modifiedIndex\":%" PRIu64,
-               n->nodes_n ? "]" : "null", n->created_index, n->modified_index);
-    if (n->expiration.n > 0) {
-        buf_append_str(out, ",\"expiration\":");
-        go_json_string(n->expiration, out);
-    }
+    struct json_writer w = json_begin(out, JSON_GO);
+    json_put(&w, "key", BYTES(n->key));
+    if (n->dir)
+        json_put(&w, "dir", BOOL(true));
+    json_put(&w, "value", BYTES(n->value));
+    json_begin_array(&w, "nodes");
+    for (size_t i = 0; i < n->nodes_n; i++)
+        append_node(&n->nodes[i], json_next(&w, NULL));
+    json_end_array_or_null(&w);
+    json_put(&w, "createdIndex", U64(n->created_index), "modifiedIndex", U64(n->modified_index));
+    if (n->expiration.n > 0)
+        json_put(&w, "expiration", BYTES(n->expiration));
     if (n->ttl_s > 0)
-        buf_printf(out, ",\"ttl\":%" PRIu64, n->ttl_s);
-    buf_append_u8(out, '}');
+        json_put(&w, "ttl", U64(n->ttl_s));
+    json_end(&w);
 }
 
 static void print_json(const struct client_v2_event *e)
 {
     AUTO(buf_fini) struct buf out = {0};
-    buf_append_str(&out, "{\"action\":");
-    go_json_string(e->action, &out);
-    buf_append_str(&out, ",\"node\":");
-    append_node(e->node, &out);
-    buf_append_str(&out, ",\"prevNode\":");
-    append_node(e->prev_node, &out);
-    buf_append_u8(&out, '}');
+    struct json_writer w = json_begin(&out, JSON_GO);
+    json_put(&w, "action", BYTES(e->action));
+    append_node(e->node, json_next(&w, "node"));
+    append_node(e->prev_node, json_next(&w, "prevNode"));
+    json_end(&w);
     ctl2_print_line(buf_slice(&out));
 }
 

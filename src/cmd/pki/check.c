@@ -2,11 +2,11 @@
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/text/json_write.h"
 #include "pki/ca/lint.h"
 #include "pki/ca/verify.h"
 #include "pki/doctor/report.h"
 #include "pki/doctor/tls.h"
-#include "wire/json_encode.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -19,14 +19,13 @@ static void print_faults(const struct pki *p, const struct pki_list *faults)
     const struct chain_log *r = &p->a.record;
     struct buf out = {0};
     if (p->json) {
-        buf_printf(&out, "{\"lines\":%zu,", r->lines);
-        pki_member(&out, "hash", r->hash);
-        buf_append_str(&out, "\"faults\":[");
-        for (size_t i = 0; i < faults->n; i++) {
-            buf_append_str(&out, i ? "," : "");
-            json_append_string(&out, slice_str(faults->v[i].text));
-        }
-        buf_append_str(&out, "]}\n");
+        struct json_writer w = json_begin(&out, JSON_PROTO);
+        json_put(&w, "lines", U64(r->lines), "hash", STR(r->hash));
+        json_begin_array(&w, "faults");
+        for (size_t i = 0; i < faults->n; i++)
+            json_put_value(&w, NULL, STR(faults->v[i].text));
+        json_end_array(&w);
+        json_end_line(&w);
     } else {
         for (size_t i = 0; i < faults->n; i++)
             buf_printf(&out, "%s\n", faults->v[i].text);

@@ -5,11 +5,10 @@
 #include "core/cli/prompt.h"
 #include "core/os/atomic_file.h"
 #include "core/os/clock.h"
+#include "core/text/json_write.h"
 #include "pki/ca/create.h"
 #include "pki/ca/names.h"
-#include "wire/json_encode.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,19 +133,11 @@ void pki_print(struct buf *text)
     buf_fini(text);
 }
 
-void pki_member(struct buf *out, const char *name, const char *text)
-{
-    json_append_string(out, slice_str(name));
-    buf_append_u8(out, ':');
-    json_append_string(out, slice_str(text));
-    buf_append_u8(out, ',');
-}
-
-void pki_time(struct buf *out, const char *name, int64_t at_s)
+void pki_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[EVENT_TIME_LEN + 1];
     event_time(at_s, text);
-    pki_member(out, name, text);
+    json_put(w, name, STR(text));
 }
 
 /* ---- Passphrases ---- */
@@ -215,11 +206,11 @@ static void print_created(const struct pki *p, bool made)
     struct buf out = {0};
     char until[EVENT_TIME_LEN + 1];
     if (p->json) {
-        buf_append_u8(&out, '{');
-        pki_member(&out, "dir", p->dir);
-        pki_member(&out, "ca", ca->id);
-        pki_time(&out, "until", ca->until_s);
-        buf_printf(&out, "\"made\":%s}\n", made ? "true" : "false");
+        struct json_writer w = json_begin(&out, JSON_PROTO);
+        json_put(&w, "dir", STR(p->dir), "ca", STR(ca->id));
+        pki_time(&w, "until", ca->until_s);
+        json_put(&w, "made", BOOL(made));
+        json_end_line(&w);
         pki_print(&out);
         return;
     }

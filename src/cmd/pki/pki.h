@@ -3,6 +3,7 @@
 #define MOAT_CMD_PKI_PKI_H
 
 #include "cmd/common/cmd.h"
+#include "core/text/json_write.h"
 #include "pki/ca/ca.h"
 
 #define PKI_CA_KEY "the CA's key" /* for pki_passphrase */
@@ -44,15 +45,16 @@ bool pki_list_is_new(const struct pki *p, enum ca_role role);
 
 void pki_print(struct buf *text); /* and free it */
 
-/* Append members of a JSON object, each with a comma behind it. */
-void pki_member(struct buf *out, const char *name, const char *text);
-void pki_time(struct buf *out, const char *name, int64_t at_s);
+/* Append a member whose value is the time at_s, in the format of RFC 3339. */
+void pki_time(struct json_writer *w, const char *name, int64_t at_s);
 
 /* pki_show.c: append what was issued, with its files, as a JSON object. */
 void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *out);
 const char *pki_state(const struct pki *p, const struct issued *i); /* "good", "revoked", … */
 
-/* pki_ssh.c: append a certificate for SSH in words, or as a JSON object. */
-void pki_ssh_append(const struct pki *p, const struct issued *i, struct buf *out);
+/* ssh.c: append an SSH certificate as a JSON object. file, unless NULL, is where it was written. */
+void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file, struct buf *out);
+/* ssh.c: append the description of an SSH certificate as text, without a final newline. */
+void pki_ssh_text(const struct pki *p, const struct issued *i, struct buf *out);
 
 #endif

@@ -2,18 +2,21 @@
 #include "pki/ca/revoke.h"
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
+#include "core/text/json_write.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 /* The lists that are new. */
 static void print_lists(const struct pki *p, size_t count, const char *what)
 {
     struct buf out = {0};
-    const char *comma = "";
-    if (p->json)
-        buf_printf(&out, "{\"revoked\":%zu,\"lists\":[", count);
-    else if (what)
+    struct json_writer w = {&out, JSON_PROTO};
+    if (p->json) {
+        json_begin_object(&w, NULL);
+        json_put(&w, "revoked", U64(count));
+        json_begin_array(&w, "lists");
+    }
+    if (!p->json && what)
         buf_printf(&out, count ? "%s: %zu revoked\n" : "%s: no certificates left to revoke\n", what,
                    count);
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
@@ -24,12 +27,10 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
             continue;
         event_time(ca->crl_until_s, until);
         if (p->json) {
-            buf_printf(&out, "%s{\"number\":%" PRIu64 ",", comma, ca->crl_number);
-            pki_member(&out, "file", path);
-            pki_time(&out, "until", ca->crl_until_s);
-            out.n--; /* the comma */
-            buf_append_u8(&out, '}');
-            comma = ",";
+            json_begin_object(&w, NULL);
+            json_put(&w, "number", U64(ca->crl_number), "file", STR(path));
+            pki_time(&w, "until", ca->crl_until_s);
+            json_end(&w);
         } else {
             buf_printf(&out, "%s is valid until %.10s: copy it to all %s\n", path, until,
                        r == CA_ROLE_MEMBERS
@@ -37,7 +38,10 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
                            : "servers (--client-crl-file, --peer-crl-file, --pki)");
         }
     }
-    buf_append_str(&out, p->json ? "]}\n" : "");
+    if (p->json) {
+        json_end_array(&w);
+        json_end_line(&w);
+    }
     pki_print(&out);
 }
 

@@ -3,9 +3,9 @@
 #include "cmd/pki/pki.h"
 #include "cmd/pki/probe.h"
 #include "core/base/mem.h"
+#include "core/text/json_write.h"
 #include "pki/ca/revoke.h"
 #include "pki/doctor/trust.h"
-#include "wire/json_encode.h"
 
 #include <stdio.h>
 
@@ -123,10 +123,9 @@ static void print_state(const struct pki *p, struct rotation_check *w, const cha
         buf_printf(&w->out, "%s %s\n", who, state->text);
         return;
     }
-    buf_append_str(&w->out, w->out.n > 0 ? ",{" : "{");
-    pki_member(&w->out, kind, who);
-    pki_member(&w->out, "state", state->json);
-    buf_printf(&w->out, "\"ready\":%s}", ready ? "true" : "false");
+    buf_append_str(&w->out, w->out.n > 0 ? "," : "");
+    json_write(&w->out, JSON_PROTO, kind, STR(who), "state", STR(state->json), "ready",
+               BOOL(ready));
 }
 
 static bool has(const struct pki_list *list, const char *text)
@@ -247,14 +246,15 @@ static void print(const struct pki *p, struct rotation_check *w)
     struct buf out = {0};
     rotation_status(&p->a, w->role, &w->r);
     if (p->json) {
-        buf_append_u8(&out, '{');
-        pki_member(&out, "signs", w->r.signer->id);
+        struct json_writer json = json_begin(&out, JSON_PROTO);
+        json_put(&json, "signs", STR(w->r.signer->id));
         if (w->r.next)
-            pki_member(&out, "next", w->r.next->id);
+            json_put(&json, "next", STR(w->r.next->id));
         if (w->r.old)
-            pki_member(&out, "old", w->r.old->id);
-        buf_printf(&out, "\"left\":%zu,\"servers\":[%.*s]}\n", w->r.left, (int)w->out.n,
-                   (const char *)w->out.p);
+            json_put(&json, "old", STR(w->r.old->id));
+        json_put(&json, "left", U64(w->r.left));
+        json_put_raw(&json, "servers", "[%.*s]", (int)w->out.n, (const char *)w->out.p);
+        json_end_line(&json);
     } else {
         buf_append_slice(&out, buf_slice(&w->out));
         print_next(p, w, &out);

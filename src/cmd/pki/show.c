@@ -2,7 +2,7 @@
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/cli/table.h"
-#include "wire/json_encode.h"
+#include "core/text/json_write.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,41 +32,36 @@ static struct pki_template read_template(const char *pem)
     return t;
 }
 
-static void append_path(const struct pki *p, const struct issued *i, const char *name,
-                        const char *file, struct buf *out)
+static void put_path(const struct pki *p, const struct issued *i, const char *name,
+                     const char *file, struct json_writer *w)
 {
-    AUTO(buf_fini) struct buf path = {0};
-    buf_printf(&path, "%s/issued/%s/%s%c", p->dir, i->name, file, 0);
-    pki_member(out, name, (const char *)path.p);
+    AUTO(mem_free_at) char *path = mem_printf("%s/issued/%s/%s", p->dir, i->name, file);
+    json_put(w, name, STR(path));
 }
 
 void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *out)
 {
     struct pki_template t = read_template(i->cert);
-    buf_append_u8(out, '{');
-    if (i->name) {
-        pki_member(out, "name", i->name);
-        pki_member(out, "profile", i->profile);
-    }
-    pki_member(out, "state", pki_state(p, i));
-    pki_member(out, "ca", i->ca);
-    pki_member(out, "serial", i->serial);
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    if (i->name)
+        json_put(&w, "name", STR(i->name), "profile", STR(i->profile));
+    json_put(&w, "state", STR(pki_state(p, i)), "ca", STR(i->ca));
+    json_put(&w, "serial", STR(i->serial));
     if (i->until_s)
-        pki_time(out, "until", i->until_s);
+        pki_time(&w, "until", i->until_s);
     if (i->revoked_s)
-        pki_time(out, "revoked", i->revoked_s);
+        pki_time(&w, "revoked", i->revoked_s);
     if (i->name && !i->replaced) {
-        append_path(p, i, "cert", "cert.pem", out);
-        append_path(p, i, "key", "key.pem", out);
-        append_path(p, i, "cacert", "ca.pem", out);
-        append_path(p, i, "servers", "servers.pem", out);
+        put_path(p, i, "cert", "cert.pem", &w);
+        put_path(p, i, "key", "key.pem", &w);
+        put_path(p, i, "cacert", "ca.pem", &w);
+        put_path(p, i, "servers", "servers.pem", &w);
     }
-    buf_append_str(out, "\"hosts\":[");
-    for (size_t k = 0; k < t.names.n; k++) {
-        buf_append_str(out, k ? "," : "");
-        json_append_string(out, slice_str(t.names.v[k].text));
-    }
-    buf_append_str(out, "]}");
+    json_begin_array(&w, "hosts");
+    for (size_t k = 0; k < t.names.n; k++)
+        json_put_value(&w, NULL, STR(t.names.v[k].text));
+    json_end_array(&w);
+    json_end(&w);
     pki_template_fini(&t);
 }
 
@@ -123,33 +118,26 @@ static void list_for_people(const struct pki *p, bool all)
 static void list_for_scripts(const struct pki *p, bool all)
 {
     struct buf out = {0};
-    const char *comma = "";
-    buf_append_str(&out, "{\"cas\":[");
+    struct json_writer w = json_begin(&out, JSON_PROTO);
+    json_begin_array(&w, "cas");
     for (size_t i = 0; i < p->a.cas_n; i++) {
-        buf_append_str(&out, i ? ",{" : "{");
-        pki_member(&out, "ca", p->a.cas[i].id);
-        pki_time(&out, "until", p->a.cas[i].until_s);
-        out.n--; /* the comma */
-        buf_append_u8(&out, '}');
+        json_begin_object(&w, NULL);
+        json_put(&w, "ca", STR(p->a.cas[i].id));
+        pki_time(&w, "until", p->a.cas[i].until_s);
+        json_end(&w);
     }
-    buf_append_str(&out, "],\"issued\":[");
-    for (size_t i = 0; i < p->a.issued.n; i++) {
-        if (!all && (!p->a.issued.v[i].name || p->a.issued.v[i].replaced))
-            continue;
-        buf_append_str(&out, comma);
-        pki_issued_json(p, &p->a.issued.v[i], &out);
-        comma = ",";
-    }
-    buf_append_str(&out, "],\"ssh\":[");
-    comma = "";
-    for (size_t i = 0; i < p->a.ssh.n; i++) {
-        if (!p->a.ssh.v[i].name || (!all && p->a.ssh.v[i].replaced))
-            continue;
-        buf_append_str(&out, comma);
-        pki_ssh_append(p, &p->a.ssh.v[i], &out);
-        comma = ",";
-    }
-    buf_append_str(&out, "]}\n");
+    json_end_array(&w);
+    json_begin_array(&w, "issued");
+    for (size_t i = 0; i < p->a.issued.n; i++)
+        if (all || (p->a.issued.v[i].name && !p->a.issued.v[i].replaced))
+            pki_issued_json(p, &p->a.issued.v[i], json_next(&w, NULL));
+    json_end_array(&w);
+    json_begin_array(&w, "ssh");
+    for (size_t i = 0; i < p->a.ssh.n; i++)
+        if (p->a.ssh.v[i].name && (all || !p->a.ssh.v[i].replaced))
+            pki_ssh_json(p, &p->a.ssh.v[i], NULL, json_next(&w, NULL));
+    json_end_array(&w);
+    json_end_line(&w);
     pki_print(&out);
 }
 
@@ -204,12 +192,12 @@ static void print_ca(const struct pki *p, const struct ca *ca)
     const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
     struct buf out = {0};
     if (p->json) {
-        buf_append_u8(&out, '{');
-        pki_member(&out, "ca", ca->id);
-        pki_member(&out, "name", name ? name : "");
-        pki_time(&out, "until", ca->until_s);
-        pki_time(&out, "crl-until", ca->crl_until_s);
-        buf_printf(&out, "\"crl-number\":%" PRIu64 "}\n", ca->crl_number);
+        struct json_writer w = json_begin(&out, JSON_PROTO);
+        json_put(&w, "ca", STR(ca->id), "name", STR(name ? name : ""));
+        pki_time(&w, "until", ca->until_s);
+        pki_time(&w, "crl-until", ca->crl_until_s);
+        json_put(&w, "crl-number", U64(ca->crl_number));
+        json_end_line(&w);
     } else {
         char until[EVENT_TIME_LEN + 1];
         event_time(ca->until_s, until);
@@ -243,11 +231,8 @@ static void print_ssh_ca(const struct pki *p, enum ssh_cert_kind kind)
     AUTO(mem_free_at) char *line = mem_printf("%.*s", (int)strcspn(key, "\n"), key);
     struct buf out = {0};
     if (p->json) {
-        buf_append_u8(&out, '{');
-        pki_member(&out, "ca", id);
-        pki_member(&out, "key", line);
-        out.n--; /* the comma */
-        buf_append_str(&out, "}\n");
+        json_write(&out, JSON_PROTO, "ca", STR(id), "key", STR(line));
+        buf_append_u8(&out, '\n');
     } else {
         buf_printf(&out, "ca       %s\nkey      %s\nfiles    %s/ca/%s\n", id, line, p->dir, id);
     }
@@ -267,8 +252,11 @@ static bool print_ssh(const struct pki *p, const char *name)
     }
     if (!is)
         return false;
-    pki_ssh_append(p, is, &out);
-    buf_append_str(&out, p->json ? "\n" : "");
+    if (p->json)
+        pki_ssh_json(p, is, NULL, &out);
+    else
+        pki_ssh_text(p, is, &out);
+    buf_append_u8(&out, '\n');
     pki_print(&out);
     return true;
 }

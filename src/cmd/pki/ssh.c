@@ -3,9 +3,9 @@
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/text/json_write.h"
 #include "pki/ca/revoke.h"
 #include "ssh/proto/wire.h"
-#include "wire/json_encode.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,60 +14,63 @@
 
 /* ---- Output ---- */
 
-/* The strings of a list: a JSON array's, or with a comma between; of options the names, and where
- * there are some, their values. */
-static void append_strings(struct slice list, bool options, bool json, struct buf *out)
+/* Append the next entry of a certificate's list: a principal, or an option as NAME or NAME=VALUE.
+ */
+static void append_entry(struct rd *list, bool is_option, struct buf *out)
 {
-    struct rd r = {.in = list};
-    for (const char *comma = ""; r.in.n > 0 && !r.failed; comma = json ? "," : ", ") {
-        AUTO(buf_fini) struct buf text = {0};
-        buf_append_slice(&text, ssh_rd_string(&r));
-        struct rd value = {.in = options ? ssh_rd_string(&r) : (struct slice){0}};
-        if (value.in.n > 0) {
-            buf_append_u8(&text, '=');
-            buf_append_slice(&text, ssh_rd_string(&value));
-        }
-        buf_append_str(out, comma);
-        if (json)
-            json_append_string(out, buf_slice(&text));
-        else
-            buf_append_slice(out, buf_slice(&text));
+    buf_append_slice(out, ssh_rd_string(list));
+    struct rd value = {.in = is_option ? ssh_rd_string(list) : (struct slice){0}};
+    if (value.in.n > 0) {
+        buf_append_u8(out, '=');
+        buf_append_slice(out, ssh_rd_string(&value));
     }
 }
 
-void pki_ssh_append(const struct pki *p, const struct issued *i, struct buf *out)
+void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file, struct buf *out)
 {
-    static const char *const titles[2][3] = {
-        {"for      ", "\nlimits   ", "\nallows   "},
-        {"\"principals\":[", "],\"critical\":[", "],\"extensions\":["}};
+    static const char *const names[] = {"principals", "critical", "extensions"};
+    AUTO(buf_fini) struct buf blob = {0};
+    AUTO(buf_fini) struct buf entry = {0};
+    struct ssh_cert cert = {0};
+    (void)!ca_ssh_read(&p->a, i, &blob, &cert, NULL);
+    struct rd lists[] = {{.in = cert.principals}, {.in = cert.critical}, {.in = cert.extensions}};
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    json_put(&w, "name", STR(i->name), "profile", STR(i->profile), "state", STR(pki_state(p, i)),
+             "ca", STR(i->ca), "serial", STR(i->serial));
+    pki_time(&w, "until", i->until_s);
+    if (i->revoked_s)
+        pki_time(&w, "revoked", i->revoked_s);
+    for (size_t k = 0; k < ARRAY_LEN(lists); k++) {
+        json_begin_array(&w, names[k]);
+        for (; lists[k].in.n > 0 && !lists[k].failed; buf_clear(&entry)) {
+            append_entry(&lists[k], k > 0, &entry);
+            json_put_value(&w, NULL, BYTES(buf_slice(&entry)));
+        }
+        json_end_array(&w);
+    }
+    if (file)
+        json_put(&w, "file", STR(file));
+    json_end(&w);
+}
+
+void pki_ssh_text(const struct pki *p, const struct issued *i, struct buf *out)
+{
+    static const char *const titles[] = {"for      ", "\nlimits   ", "\nallows   "};
     AUTO(buf_fini) struct buf blob = {0};
     struct ssh_cert cert = {0};
     char until[EVENT_TIME_LEN + 1];
     (void)!ca_ssh_read(&p->a, i, &blob, &cert, NULL);
+    struct rd lists[] = {{.in = cert.principals}, {.in = cert.critical}, {.in = cert.extensions}};
     event_time(i->until_s, until);
-    if (p->json) {
-        buf_append_u8(out, '{');
-        pki_member(out, "name", i->name);
-        pki_member(out, "profile", i->profile);
-        pki_member(out, "state", pki_state(p, i));
-        pki_member(out, "ca", i->ca);
-        pki_member(out, "serial", i->serial);
-        pki_member(out, "until", until);
-        if (i->revoked_s)
-            pki_time(out, "revoked", i->revoked_s);
-    } else {
-        buf_printf(out,
-                   "name     %s\nstate    %s\nprofile  %s\nuntil    %s\nserial   %s\nca       %s\n",
-                   i->name, pki_state(p, i), i->profile, until, i->serial, i->ca);
-    }
-    const struct slice lists[] = {cert.principals, cert.critical, cert.extensions};
+    buf_printf(out,
+               "name     %s\nstate    %s\nprofile  %s\nuntil    %s\nserial   %s\nca       %s\n",
+               i->name, pki_state(p, i), i->profile, until, i->serial, i->ca);
     for (size_t k = 0; k < ARRAY_LEN(lists); k++) {
-        if (!p->json && lists[k].n == 0)
-            continue;
-        buf_append_str(out, titles[p->json][k]);
-        append_strings(lists[k], k > 0, p->json, out);
+        for (const char *before = titles[k]; lists[k].in.n > 0 && !lists[k].failed; before = ", ") {
+            buf_append_str(out, before);
+            append_entry(&lists[k], k > 0, out);
+        }
     }
-    buf_append_str(out, p->json ? "]}" : "\n");
 }
 
 /* ---- init ---- */
@@ -80,11 +83,9 @@ static void print_lines(const struct pki *p, bool made)
     ssh_files[0].write(&p->a, &known);
     ssh_files[1].write(&p->a, &user);
     if (p->json) {
-        buf_append_str(&out, "{\"known_hosts\":");
-        json_append_string(&out, slice_of(known.p, known.n - 1));
-        buf_append_str(&out, ",\"user_ca\":");
-        json_append_string(&out, slice_of(user.p, user.n - 1));
-        buf_printf(&out, ",\"made\":%s}\n", made ? "true" : "false");
+        json_write(&out, JSON_PROTO, "known_hosts", BYTES(slice_of(known.p, known.n - 1)),
+                   "user_ca", BYTES(slice_of(user.p, user.n - 1)), "made", BOOL(made));
+        buf_append_u8(&out, '\n');
     } else {
         buf_printf(&out,
                    "The SSH CAs %s. To make clients trust the host CA, add this line to their "
@@ -152,11 +153,8 @@ static enum rc deliver(struct pki *p, const struct issued *is, const char *to)
         return rc;
     event_time(is->until_s, until);
     if (p->json) {
-        pki_ssh_append(p, is, &out);
-        out.n--; /* the brace */
-        buf_append_str(&out, ",\"file\":");
-        json_append_string(&out, slice_str(to));
-        buf_append_str(&out, "}\n");
+        pki_ssh_json(p, is, to, &out);
+        buf_append_u8(&out, '\n');
     } else {
         buf_printf(
             &out,

@@ -72,39 +72,6 @@ void go_quote(struct slice text, struct buf *out)
     buf_append_u8(out, '"');
 }
 
-static void json_ascii(uint8_t c, struct buf *out)
-{
-    static const char named[] = "\bb\ff\nn\rr\tt\"\"\\\\";
-    for (const char *p = named; *p; p += 2) {
-        if (c == (uint8_t)*p) {
-            buf_printf(out, "\\%c", p[1]);
-            return;
-        }
-    }
-    if (c < 0x20 || c == '<' || c == '>' || c == '&' || c == 0x7f)
-        buf_printf(out, c == 0x7f ? "%c" : "\\u%04x", c);
-    else
-        buf_append_u8(out, c);
-}
-
-void go_json_string(struct slice text, struct buf *out)
-{
-    buf_append_u8(out, '"');
-    while (text.n > 0) {
-        size_t n = utf8_len(text);
-        if (n == 1)
-            json_ascii(text.p[0], out);
-        else if (n == 0)
-            buf_append_str(out, "\\ufffd");
-        else if (n == 3 && memcmp(text.p, "\xe2\x80", 2) == 0 && (text.p[2] & ~1) == 0xa8)
-            buf_printf(out, "\\u20%02x", text.p[2] - 0x80); /* line and paragraph separator */
-        else
-            buf_append(out, text.p, n);
-        text = slice_skip(text, n ? n : 1);
-    }
-    buf_append_u8(out, '"');
-}
-
 void go_hex(struct slice bytes, struct buf *out)
 {
     for (size_t i = 0; i < bytes.n; i++)

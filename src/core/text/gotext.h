@@ -11,9 +11,6 @@
 /* %q: in double quotes, with escapes for what is not printable. */
 void go_quote(struct slice text, struct buf *out);
 
-/* A JSON string as encoding/json writes it, with HTML's characters escaped. */
-void go_json_string(struct slice text, struct buf *out);
-
 /* %x of bytes, with \x before each: how etcdctl prints keys with --hex. */
 void go_hex(struct slice bytes, struct buf *out);
 

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'gotext.c',
   'host_url.c',
   'json_lex.c',
+  'json_write.c',
   'percent.c',
   'shell_quote.c',
   'url.c',

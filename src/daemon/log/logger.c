@@ -1,6 +1,7 @@
 #include "daemon/log/logger.h"
 
 #include "core/os/journal.h"
+#include "core/text/json_write.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,26 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define LOG_LINE_MAX     (16u << 10) /* bytes; a longer value is cut */
 #define CLUSTER_MISMATCH "cluster ID mismatch"
-
-/* RFC 8259 7. Bytes that are not UTF-8 pass as they are: a log shows what came. */
-static void append_json_string(struct buf *b, struct slice s)
-{
-    buf_append_u8(b, '"');
-    for (size_t i = 0; i < s.n && b->n < LOG_LINE_MAX; i++) {
-        uint8_t c = s.p[i];
-        if (c == '"' || c == '\\')
-            buf_printf(b, "\\%c", c);
-        else if (c == '\n')
-            buf_append_str(b, "\\n");
-        else if (c < 0x20 || c == 0x7f)
-            buf_printf(b, "\\u%04x", c);
-        else
-            buf_append_u8(b, c);
-    }
-    buf_append_u8(b, '"');
-}
 
 static void append_duration(struct buf *b, uint64_t ns)
 {
@@ -51,35 +33,16 @@ static bool needs_quotes(struct slice s)
     return s.n == 0;
 }
 
-static void append_value(struct buf *b, const struct log_value *v, bool json)
+static void append_text_value(struct buf *b, const struct log_value *v)
 {
-    switch (v->kind) {
-    case LOG_KIND_STR:
-        if (json || needs_quotes(v->s))
-            append_json_string(b, v->s);
-        else
-            buf_append(b, v->s.p, v->s.n < LOG_LINE_MAX ? v->s.n : LOG_LINE_MAX);
-        return;
-    case LOG_KIND_U64:
-        buf_printf(b, "%" PRIu64, v->u);
-        return;
-    case LOG_KIND_I64:
-        buf_printf(b, "%" PRId64, v->i);
-        return;
-    case LOG_KIND_HEX:
-        buf_printf(b, json ? "\"%" PRIx64 "\"" : "%" PRIx64, v->u);
-        return;
-    case LOG_KIND_BOOL:
-        buf_append_str(b, v->u ? "true" : "false");
-        return;
-    case LOG_KIND_NS:
-        if (json)
-            buf_append_u8(b, '"');
+    if (v->kind == LOG_KIND_NS)
         append_duration(b, v->u);
-        if (json)
-            buf_append_u8(b, '"');
-        return;
-    }
+    else if (v->kind == LOG_KIND_HEX)
+        buf_printf(b, "%" PRIx64, v->u);
+    else if (v->kind == LOG_KIND_STR && !needs_quotes(v->s))
+        buf_append(b, v->s.p, v->s.n < JSON_LOG_LINE_MAX ? v->s.n : JSON_LOG_LINE_MAX);
+    else
+        json_put_value(&(struct json_writer){b, JSON_LOG}, NULL, *v);
 }
 
 static void append_time(struct buf *b)
@@ -96,18 +59,24 @@ static void append_time(struct buf *b)
 static void format_json(struct logger *l, enum log_level level, const char *event,
                         const struct log_pair *pairs)
 {
-    struct buf *b = &l->line;
-    buf_printf(b, "{\"level\":\"%s\",\"ts\":\"", log_level_name(level));
-    append_time(b);
+    struct json_writer w = json_begin(&l->line, JSON_LOG);
+    json_put(&w, "level", STR(log_level_name(level)));
+    buf_append_u8(json_next(&w, "ts"), '"');
+    append_time(w.out);
+    buf_append_u8(w.out, '"');
     if (l->opt.as_etcd) /* parsers of etcd's log require the key */
-        buf_append_str(b, "\",\"caller\":\"moat");
-    buf_append_str(b, "\",\"msg\":");
-    append_json_string(b, slice_str(event));
+        json_put(&w, "caller", STR("moat"));
+    json_put(&w, "msg", STR(event));
     for (; pairs->name; pairs++) {
-        buf_printf(b, ",\"%s\":", pairs->name);
-        append_value(b, &pairs->value, true);
+        if (pairs->value.kind != LOG_KIND_NS) {
+            json_put_value(&w, pairs->name, pairs->value);
+            continue;
+        }
+        buf_append_u8(json_next(&w, pairs->name), '"');
+        append_duration(w.out, pairs->value.u);
+        buf_append_u8(w.out, '"');
     }
-    buf_append_str(b, "}\n");
+    json_end_line(&w);
 }
 
 static void format_text(struct buf *b, enum log_level level, const char *event,
@@ -117,7 +86,7 @@ static void format_text(struct buf *b, enum log_level level, const char *event,
     buf_printf(b, "  %-5s  %s", log_level_name(level), event);
     for (; pairs->name; pairs++) {
         buf_printf(b, "  %s=", pairs->name);
-        append_value(b, &pairs->value, false);
+        append_text_value(b, &pairs->value);
     }
     buf_append_u8(b, '\n');
 }

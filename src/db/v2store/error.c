@@ -1,7 +1,7 @@
 #include "db/v2store/error.h"
 
 #include "core/base/must.h"
-#include "db/v2store/text.h"
+#include "core/text/json_write.h"
 
 #define ROW(name, code, status, message) {V2_##name, status, message},
 static const struct row {
@@ -28,15 +28,10 @@ unsigned v2_status(const struct v2_outcome *o)
 
 void v2_error_json(struct buf *out, enum v2_code code, struct slice cause, uint64_t index)
 {
-    buf_append_str(out, "{\"errorCode\":");
-    v2_text_number(out, code);
-    buf_append_str(out, ",\"message\":");
-    v2_text_string(out, slice_str(row_of(code)->message));
-    if (cause.n > 0) {
-        buf_append_str(out, ",\"cause\":");
-        v2_text_string(out, cause);
-    }
-    buf_append_str(out, ",\"index\":");
-    v2_text_number(out, index);
-    buf_append_str(out, "}\n");
+    struct json_writer w = json_begin(out, JSON_V2);
+    json_put(&w, "errorCode", U64(code), "message", STR(row_of(code)->message));
+    if (cause.n > 0)
+        json_put(&w, "cause", BYTES(cause));
+    json_put(&w, "index", U64(index));
+    json_end_line(&w);
 }

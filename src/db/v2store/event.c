@@ -1,5 +1,6 @@
 /* Formats v2 events as JSON, and keeps the history of recent events. */
 #include "core/base/mem.h"
+#include "core/text/json_write.h"
 #include "db/v2store/inner.h"
 #include "db/v2store/text.h"
 
@@ -14,7 +15,7 @@ static void number_field(struct buf *out, const char *name, uint64_t v)
     if (v == 0)
         return;
     buf_append_str(out, name);
-    v2_text_number(out, v);
+    json_unsigned(out, v);
     buf_append_u8(out, ',');
 }
 
@@ -33,14 +34,14 @@ void v2_node_json_begin(struct buf *out, struct slice path, const struct content
     buf_append_u8(out, '{');
     if (path.n > 0) {
         buf_append_str(out, "\"key\":");
-        v2_text_string(out, path);
+        json_quote(out, JSON_V2, path);
         buf_append_u8(out, ',');
     }
     if (is->dir) {
         buf_append_str(out, "\"dir\":true,");
     } else if (has_value) {
         buf_append_str(out, "\"value\":");
-        v2_text_string(out, is->value);
+        json_quote(out, JSON_V2, is->value);
         buf_append_u8(out, ',');
     }
     if (is->expiration_ns == 0)

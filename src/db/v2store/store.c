@@ -2,10 +2,10 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/text/json_write.h"
 #include "db/v2store/inner.h"
 #include "db/v2store/listing.h"
 #include "db/v2store/path.h"
-#include "db/v2store/text.h"
 
 #include <stdlib.h>
 
@@ -173,15 +173,24 @@ struct v2_write_counts v2_write_counts(const struct v2_store *s)
 
 void v2_stats_json(const struct v2_store *s, struct buf *json)
 {
-    static const char *const kinds[] = {"gets",   "sets",           "delete",          "update",
-                                        "create", "compareAndSwap", "compareAndDelete"};
-    for (unsigned i = 0; i < COUNT_EXPIRE; i++) {
-        buf_printf(json, "%c\"%s%s\":", i ? ',' : '{', kinds[i / 2], i % 2 ? "Fail" : "Success");
-        v2_text_number(json, s->counts[i]);
-    }
-    buf_append_str(json, ",\"expireCount\":");
-    v2_text_number(json, s->counts[COUNT_EXPIRE]);
-    buf_append_str(json, ",\"watchers\":");
-    v2_text_number(json, s->counts[COUNT_WATCHERS]);
-    buf_append_u8(json, '}');
+    static const char *const names[COUNT_EXPIRE] = {"getsSuccess",
+                                                    "getsFail",
+                                                    "setsSuccess",
+                                                    "setsFail",
+                                                    "deleteSuccess",
+                                                    "deleteFail",
+                                                    "updateSuccess",
+                                                    "updateFail",
+                                                    "createSuccess",
+                                                    "createFail",
+                                                    "compareAndSwapSuccess",
+                                                    "compareAndSwapFail",
+                                                    "compareAndDeleteSuccess",
+                                                    "compareAndDeleteFail"};
+    struct json_writer w = json_begin(json, JSON_V2);
+    for (unsigned i = 0; i < COUNT_EXPIRE; i++)
+        json_put(&w, names[i], U64(s->counts[i]));
+    json_put(&w, "expireCount", U64(s->counts[COUNT_EXPIRE]), "watchers",
+             U64(s->counts[COUNT_WATCHERS]));
+    json_end(&w);
 }

@@ -1,14 +1,9 @@
-/* text - strings, numbers and times in JSON, byte for byte as etcd 3.4 (Go's encoding/json) prints
- * them. */
+/* text - times in JSON, byte for byte as etcd 3.4 (Go's encoding/json) prints them. */
 #ifndef MOAT_DB_V2STORE_TEXT_H
 #define MOAT_DB_V2STORE_TEXT_H
 
 #include "core/base/buf.h"
 
-/* With its quotes. <, >, &, U+2028, U+2029 and control characters are escaped; each byte that is
- * not UTF-8 becomes \ufffd. */
-void v2_text_string(struct buf *out, struct slice s);
-void v2_text_number(struct buf *out, uint64_t v);
 /* Nanoseconds since 1970 as RFC 3339 in UTC, with its quotes, and without zeros at the end of the
  * fraction. */
 void v2_text_time(struct buf *out, int64_t ns);

@@ -1,6 +1,6 @@
 #include "etcd/client/v2_members.h"
 
-#include "wire/json_encode.h"
+#include "core/text/json_write.h"
 
 static void read_member(struct client_v2_json *j, struct client_v2_member *out)
 {
@@ -41,12 +41,9 @@ static enum rc ask(const struct client_v2_asking *a, const char *method, struct 
     if (id.n > 0)
         client_v2_append_path(id, &target);
     if (peer_urls) {
-        buf_append_str(&body, "{\"peerURLs\":[");
-        for (size_t i = 0; i < peer_urls->n; i++) {
-            buf_append_str(&body, i ? "," : "");
-            json_append_string(&body, peer_urls->v[i]);
-        }
-        buf_append_str(&body, "]}");
+        struct json_writer w = json_begin(&body, JSON_PROTO);
+        json_put_strings(&w, "peerURLs", peer_urls->v, peer_urls->n);
+        json_end(&w);
     }
     const struct client_v2_request request = {.method = method,
                                               .target = buf_slice(&target),

@@ -2,6 +2,7 @@
  * JSON body. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/text/json_write.h"
 #include "etcd/rpc/access.h"
 #include "etcd/rpc/gateway.h"
 #include "etcd/rpc/outbox.h"
@@ -67,23 +68,15 @@ static void send_headers(const struct rpc_server *s, struct http_stream *stream,
 
 /* ---- Errors ---- */
 
-static void append_member(struct buf *out, const char *name, const char *value)
-{
-    buf_printf(out, ",\"%s\":", name);
-    json_append_string(out, slice_str(value));
-}
-
 /* Clients of 3.4 read "error", those of 3.7 "message" and "code". */
 static void append_error(struct buf *out, enum grpc_code code, const char *text,
                          const char *explain)
 {
-    buf_append_str(out, "{\"error\":");
-    json_append_string(out, slice_str(text));
-    append_member(out, "message", text);
-    buf_printf(out, ",\"code\":%u", (unsigned)code);
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    json_put(&w, "error", STR(text), "message", STR(text), "code", U64(code));
     if (explain)
-        append_member(out, "explain", explain);
-    buf_append_str(out, "}");
+        json_put(&w, "explain", STR(explain));
+    json_end(&w);
 }
 
 /* In a stream, clients of 3.4 read grpc_code and its kin, those of 3.7 code. */
@@ -91,13 +84,14 @@ static void append_stream_error(struct buf *out, enum grpc_code code, const char
                                 const char *explain)
 {
     unsigned status = status_of(code);
-    buf_printf(out, "{\"error\":{\"grpc_code\":%u,\"http_code\":%u", (unsigned)code, status);
-    append_member(out, "message", text);
-    append_member(out, "http_status", http_reason(status));
-    buf_printf(out, ",\"code\":%u", (unsigned)code);
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    json_begin_object(&w, "error");
+    json_put(&w, "grpc_code", U64(code), "http_code", U64(status), "message", STR(text),
+             "http_status", STR(http_reason(status)), "code", U64(code));
     if (explain)
-        append_member(out, "explain", explain);
-    buf_append_str(out, "}}\n");
+        json_put(&w, "explain", STR(explain));
+    json_end(&w);
+    json_end_line(&w);
 }
 
 void gateway_refuse_request(const struct rpc_server *s, struct http_stream *stream,

@@ -2,9 +2,8 @@
 
 #include "core/base/must.h"
 #include "core/text/json_lex.h"
-#include "wire/json_encode.h"
+#include "core/text/json_write.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -49,7 +48,7 @@ void event_serial(struct slice serial, char out[EVENT_SERIAL_LEN + 1])
         snprintf(out + 2 * i, 3, "%02X", serial.p[i]);
 }
 
-static void write_field(const struct field *f, const struct event *e, struct buf *out)
+static void write_field(const struct field *f, const struct event *e, struct json_writer *w)
 {
     const char *at = (const char *)e + f->at;
     char when[EVENT_TIME_LEN + 1] = "";
@@ -61,21 +60,18 @@ static void write_field(const struct field *f, const struct event *e, struct buf
         memcpy(&number, at, sizeof(number));
     if (f->kind == FIELD_TEXT ? !text : number == 0)
         return;
-    buf_printf(out, ",\"%s\":", f->name);
     if (f->kind == FIELD_TIME)
         event_time(number, when);
-    if (f->kind == FIELD_NUMBER)
-        buf_printf(out, "%" PRId64, number);
-    else
-        json_append_string(out, slice_str(text));
+    json_put(w, f->name, f->kind == FIELD_NUMBER ? I64(number) : STR(text));
 }
 
 void event_write(const struct event *e, struct buf *out)
 {
-    buf_printf(out, "{\"did\":\"%s\"", kinds[e->kind]);
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    json_put(&w, "did", STR(kinds[e->kind]));
     for (size_t i = 0; i < ARRAY_LEN(fields); i++)
-        write_field(&fields[i], e, out);
-    buf_append_u8(out, '}');
+        write_field(&fields[i], e, &w);
+    json_end(&w);
 }
 
 /* The text with a zero behind it, in the arena. */

@@ -2,7 +2,7 @@
 
 #include "core/base/must.h"
 #include "core/base/secret.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "core/x509/extras.h"
 #include "pki/cfssl/commands.h"
 #include "pki/cfssl/rank.h"
@@ -23,42 +23,21 @@ static const char ecdsa_warning[] =
 static const char metadata_warning[] =
     "Unable to measure bundle ubiquity: No platform metadata present.";
 
-static void begin(struct buf *out, const char *name)
-{
-    buf_printf(out, "%s\"%s\":", out->p[out->n - 1] == '{' ? "" : ",", name);
-}
-
-static void add_text(struct buf *out, const char *name, struct slice text)
-{
-    begin(out, name);
-    go_json_string(text, out);
-}
-
-static void add_bool(struct buf *out, const char *name, bool value)
-{
-    begin(out, name);
-    buf_append_str(out, value ? "true" : "false");
-}
-
-static void add_time(struct buf *out, const char *name, int64_t at_s)
+static void add_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[CFSSL_TIME_MAX];
-    add_text(out, name, slice_str(cfssl_time(at_s, text)));
+    json_put(w, name, STR(cfssl_time(at_s, text)));
 }
 
-/* The items of one kind as an array; without any, the JSON text `none`. */
-static void add_list(struct buf *out, const char *name, const struct pki_list *list, unsigned kind,
-                     const char *none)
+/* The items of one kind as an array, or null if there are none. */
+static void add_list(struct json_writer *w, const char *name, const struct pki_list *list,
+                     unsigned kind)
 {
-    size_t n = 0;
-    begin(out, name);
-    for (size_t i = 0; i < list->n; i++) {
-        if (list->v[i].kind != kind)
-            continue;
-        buf_append_u8(out, n++ ? ',' : '[');
-        go_json_string(slice_str(list->v[i].text), out);
-    }
-    buf_append_str(out, n ? "]" : none);
+    json_begin_array(w, name);
+    for (size_t i = 0; i < list->n; i++)
+        if (list->v[i].kind == kind)
+            json_put_value(w, NULL, STR(list->v[i].text));
+    json_end_array_or_null(w);
 }
 
 static struct slice without_last_newline(const struct buf *pem)
@@ -66,15 +45,16 @@ static struct slice without_last_newline(const struct buf *pem)
     return slice_of(pem->p, pem->n - (pem->n > 0));
 }
 
-static void add_certs(struct buf *out, const char *name, const struct pki_cert *const *v, size_t n)
+static void add_certs(struct json_writer *w, const char *name, const struct pki_cert *const *v,
+                      size_t n)
 {
     AUTO(buf_fini) struct buf pem = {0};
     for (size_t i = 0; i < n; i++)
         pki_cert_write(v[i], &pem);
-    add_text(out, name, without_last_newline(&pem));
+    json_put(w, name, BYTES(without_last_newline(&pem)));
 }
 
-static void add_name(struct buf *out, const char *name, const struct pki_list *attributes)
+static void add_name(struct json_writer *w, const char *name, const struct pki_list *attributes)
 {
     static const char *const labels[PKI_ATTRIBUTES] = {
         [PKI_COUNTRY] = "Country",           [PKI_PROVINCE] = "Province",
@@ -88,7 +68,7 @@ static void add_name(struct buf *out, const char *name, const struct pki_list *a
         const char *value = pki_attribute_value(&attributes->v[i]);
         buf_printf(&text, "/%s=%s", label ? label : "", value ? value : "");
     }
-    add_text(out, name, buf_slice(&text));
+    json_put(w, name, BYTES(buf_slice(&text)));
 }
 
 static void add_once(struct pki_list *hosts, const char *host)
@@ -99,7 +79,7 @@ static void add_once(struct pki_list *hosts, const char *host)
     pki_list_add(hosts, PKI_DNS, slice_str(host));
 }
 
-static void add_hostnames(struct buf *out, const struct pki_template *leaf)
+static void add_hostnames(struct json_writer *w, const struct pki_template *leaf)
 {
     struct pki_list hosts = {0};
     const char *name = pki_list_find(&leaf->subject, PKI_COMMON_NAME);
@@ -108,11 +88,14 @@ static void add_hostnames(struct buf *out, const struct pki_template *leaf)
     for (size_t i = 0; i < leaf->names.n; i++)
         if (leaf->names.v[i].kind == PKI_DNS)
             add_once(&hosts, leaf->names.v[i].text);
-    add_list(out, "hostnames", &hosts, PKI_DNS, "[]");
+    if (hosts.n > 0)
+        add_list(w, "hostnames", &hosts, PKI_DNS);
+    else
+        json_put_raw(w, "hostnames", "[]");
     pki_list_fini(&hosts);
 }
 
-static void add_key(struct buf *out, const struct bundle *b)
+static void add_key(struct json_writer *w, const struct bundle *b)
 {
     AUTO(secret_buf_fini) struct buf pem = {0};
     struct pki_key *its = pki_cert_key(b->path.v[0]);
@@ -122,12 +105,11 @@ static void add_key(struct buf *out, const struct bundle *b)
     pki_key_free(its);
     if (b->key)
         pki_key_write(b->key, &pem);
-    add_text(out, "key", without_last_newline(&pem));
-    buf_printf(out, ",\"key_size\":%u,\"key_type\":", size);
+    json_put(w, "key", BYTES(without_last_newline(&pem)), "key_size", U64(size));
     if (type == PKI_ED25519)
-        buf_append_str(out, "\"Ed25519\"");
+        json_put(w, "key_type", STR("Ed25519"));
     else
-        buf_printf(out, "\"%u-bit %s\"", size, type == PKI_RSA ? "RSA" : "ECDSA");
+        json_put_raw(w, "key_type", "\"%u-bit %s\"", size, type == PKI_RSA ? "RSA" : "ECDSA");
 }
 
 /* Collect the key IDs of the certificates that expire soon, and the message about them. */
@@ -162,7 +144,7 @@ static bool differs_from_input(const struct pki_path *served, const struct pki_c
     return served->n != given->n;
 }
 
-static void add_status(struct buf *out, const struct bundle *b, const struct pki_path *served,
+static void add_status(struct json_writer *w, const struct bundle *b, const struct pki_path *served,
                        int64_t now_s)
 {
     struct pki_list ids = {0};
@@ -175,14 +157,15 @@ static void add_status(struct buf *out, const struct bundle *b, const struct pki
         pki_list_add(&messages, 0, slice_str(ecdsa_warning));
     if (b->rooted)
         pki_list_add(&messages, 0, slice_str(metadata_warning));
-    buf_append_str(out, ",\"status\":{");
-    add_bool(out, "rebundled", differs_from_input(served, b->given));
-    add_list(out, "expiring_SKIs", &ids, 0, "null");
-    buf_printf(out, ",\"untrusted_root_stores\":%s", b->rooted ? "[]" : "null");
-    add_list(out, "messages", &messages, 0, "null");
-    buf_printf(out, ",\"code\":%d}",
-               (about_expiry ? STATUS_EXPIRING : 0) |
-                   (messages.n > about_expiry ? STATUS_NOT_UBIQUITOUS : 0));
+    json_begin_object(w, "status");
+    json_put(w, "rebundled", BOOL(differs_from_input(served, b->given)));
+    add_list(w, "expiring_SKIs", &ids, 0);
+    json_put_raw(w, "untrusted_root_stores", "%s", b->rooted ? "[]" : "null");
+    add_list(w, "messages", &messages, 0);
+    json_put(w, "code",
+             U64((about_expiry ? STATUS_EXPIRING : 0) |
+                 (messages.n > about_expiry ? STATUS_NOT_UBIQUITOUS : 0)));
+    json_end(w);
     pki_list_fini(&ids);
     pki_list_fini(&messages);
 }
@@ -197,25 +180,26 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     if (b->rooted && served.n > 1 && !(ocsp && !b->leaf->ca && served.n == 2))
         served.n--;
     pki_cert_issuer(leaf, &issuer);
-    buf_append_u8(out, '{');
-    add_certs(out, "bundle", served.v, served.n);
-    add_bool(out, "crl_support", pki_list_find(&b->leaf->urls, PKI_URL_CRL));
-    add_certs(out, "crt", &leaf, 1);
-    add_time(out, "expires", rank_expiry_s(&served));
-    add_hostnames(out, b->leaf);
-    add_name(out, "issuer", &issuer);
+    struct json_writer w = json_begin(out, JSON_GO);
+    add_certs(&w, "bundle", served.v, served.n);
+    json_put(&w, "crl_support", BOOL(pki_list_find(&b->leaf->urls, PKI_URL_CRL)));
+    add_certs(&w, "crt", &leaf, 1);
+    add_time(&w, "expires", rank_expiry_s(&served));
+    add_hostnames(&w, b->leaf);
+    add_name(&w, "issuer", &issuer);
     AUTO(buf_fini) struct buf rest = {0};
-    buf_append_u8(&rest, '{');
-    add_time(&rest, "leaf_expires", pki_cert_not_after_s(leaf));
-    add_list(&rest, "ocsp", &b->leaf->urls, PKI_URL_OCSP, "null");
-    add_bool(&rest, "ocsp_support", ocsp);
-    add_certs(&rest, "root", &b->path.v[b->path.n - 1], b->rooted);
-    add_text(&rest, "signature", slice_str(cfssl_algorithm(leaf)));
-    add_status(&rest, b, &served, now_s);
-    add_name(&rest, "subject", &b->leaf->subject);
+    struct json_writer after_key = {&rest, JSON_GO, .comma = true};
+    add_time(&after_key, "leaf_expires", pki_cert_not_after_s(leaf));
+    add_list(&after_key, "ocsp", &b->leaf->urls, PKI_URL_OCSP);
+    json_put(&after_key, "ocsp_support", BOOL(ocsp));
+    add_certs(&after_key, "root", &b->path.v[b->path.n - 1], b->rooted);
+    json_put(&after_key, "signature", STR(cfssl_algorithm(leaf)));
+    add_status(&after_key, b, &served, now_s);
+    add_name(&after_key, "subject", &b->leaf->subject);
     /* The buffer must not move after the key is in it: that would leave a copy in freed memory. */
     secret_buf_reserve(out, rest.n + (b->key ? 2 * (size_t)pki_key_bits(b->key) + 1024 : 0));
-    add_key(out, b);
-    buf_printf(out, ",%.*s}", (int)rest.n - 1, (const char *)rest.p + 1);
+    add_key(&w, b);
+    buf_append_slice(out, buf_slice(&rest));
+    json_end(&w);
     pki_list_fini(&issuer);
 }

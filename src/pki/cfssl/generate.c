@@ -1,5 +1,5 @@
 #include "core/base/secret.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "pki/cfssl/commands.h"
 #include "pki/cfssl/sign.h"
 
@@ -14,13 +14,12 @@ struct made {
     struct buf cert;
 };
 
-static void add_part(struct buf *out, const char *name, struct slice text)
+static void add_part(struct json_writer *w, const char *name, struct slice text)
 {
     if (text.n == 0)
         return;
-    secret_buf_reserve(out, 2 * text.n + 64);
-    buf_printf(out, "%s\"%s\":", out->n ? "," : "{", name);
-    go_json_string(text, out);
+    secret_buf_reserve(w->out, 2 * text.n + 64);
+    json_put(w, name, BYTES(text));
 }
 
 /* Unless the command has failed, print {"cert":…,"csr":…,"key":…}, as far as there is each. Frees
@@ -28,11 +27,13 @@ static void add_part(struct buf *out, const char *name, struct slice text)
 static enum rc finish(const struct cfssl *c, struct made *m, enum rc rc)
 {
     struct buf out = {0};
-    add_part(&out, "cert", buf_slice(&m->cert));
-    add_part(&out, "csr", buf_slice(&m->csr));
-    add_part(&out, "key", buf_slice(&m->key_pem));
+    struct json_writer w = json_begin(&out, JSON_GO);
+    add_part(&w, "cert", buf_slice(&m->cert));
+    add_part(&w, "csr", buf_slice(&m->csr));
+    add_part(&w, "key", buf_slice(&m->key_pem));
+    json_end_line(&w);
     if (rc == RC_OK)
-        printf("%.*s}\n", (int)out.n, (const char *)out.p);
+        fwrite(out.p, 1, out.n, stdout);
     if (rc == RC_OK && isatty(STDOUT_FILENO))
         cfssl_log(c, CFSSL_INFO,
                   "to write this output to files, append to the command: | cfssljson -bare NAME");

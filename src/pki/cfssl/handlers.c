@@ -4,7 +4,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/crypto/digest.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "pki/cfssl/bundle.h"
 
 #include <stdlib.h>
@@ -203,17 +203,11 @@ static enum rc auth_sign(struct handlers *d, struct cfssl *c, const struct doc *
         rc = cfssl_fail(c, CFSSL_PLAIN, "\"token\" and \"request\" must be in base64");
     if (rc == RC_OK)
         rc = sign_proved(d, c, buf_slice(&token), buf_slice(&request), &cert, &a->wants_bundle);
-    buf_append_u8(a->out, '{');
-    if (rc == RC_OK && a->wants_bundle && d->bundles) {
-        buf_append_str(a->out, "\"bundle\":");
-        rc = bundler_answer(c, &d->bundler, buf_slice(&cert), a->out);
-        buf_append_u8(a->out, ',');
-    }
-    if (rc == RC_OK) {
-        buf_append_str(a->out, "\"certificate\":");
-        go_json_string(buf_slice(&cert), a->out);
-        buf_append_u8(a->out, '}');
-    }
+    struct json_writer w = json_begin(a->out, JSON_GO);
+    if (rc == RC_OK && a->wants_bundle && d->bundles)
+        rc = bundler_answer(c, &d->bundler, buf_slice(&cert), json_next(&w, "bundle"));
+    json_put(&w, "certificate", BYTES(buf_slice(&cert)));
+    json_end(&w);
     buf_fini(&token);
     buf_fini(&request);
     buf_fini(&cert);
@@ -247,10 +241,10 @@ static enum rc health(struct handlers *d, struct cfssl *c, const struct doc *t, 
 static void refuse(const struct cfssl *c, unsigned status, struct buf *out)
 {
     buf_clear(out);
-    buf_printf(out, "{\"success\":false,\"result\":null,\"errors\":[{\"code\":%u,\"message\":",
-               c->code == CFSSL_PLAIN ? status : (unsigned)c->code);
-    go_json_string(slice_str(c->text.text), out);
-    buf_append_str(out, "}],\"messages\":[]}\n");
+    buf_append_str(out, "{\"success\":false,\"result\":null,\"errors\":[");
+    json_write(out, JSON_GO, "code", U64(c->code == CFSSL_PLAIN ? status : (unsigned)c->code),
+               "message", STR(c->text.text));
+    buf_append_str(out, "],\"messages\":[]}\n");
 }
 
 static const struct service {
@@ -289,10 +283,9 @@ static enum rc run(struct handlers *d, struct cfssl *c, const struct service *s,
         rc = s->run(d, c, &t, &a);
     buf_append_str(out, ",\"errors\":[],\"messages\":[");
     if (a.wants_bundle && !d->bundles)
-        buf_printf(out,
-                   "{\"code\":%d,\"message\":\"This request requires a bundler, but one is not "
-                   "initialized for the API server.\"}",
-                   CFSSL_REQUEST);
+        json_write(
+            out, JSON_GO, "code", I64(CFSSL_REQUEST), "message",
+            STR("This request requires a bundler, but one is not initialized for the API server."));
     buf_append_str(out, "]}\n");
     doc_fini(&t);
     return rc;

@@ -6,7 +6,7 @@
 #include "core/base/text.h"
 #include "core/base/value.h"
 #include "core/os/atomic_file.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "core/x509/crl.h"
 #include "core/x509/extras.h"
 #include "pki/cfssl/commands.h"
@@ -20,36 +20,27 @@
 
 /* ---- certinfo ---- */
 
-/* Go's encoding/json with two blanks of indentation. */
-static void field(struct buf *out, const char *indent, const char *name, struct slice value)
-{
-    buf_printf(out, "%s%s\"%s\": ", out->p[out->n - 1] == '\n' ? "" : ",\n", indent, name);
-    go_json_string(value, out);
-}
-
 /* The items of the kinds as an array. Without any: null if `always`, else nothing. */
-static void list(struct buf *out, const char *indent, const char *name, const struct pki_list *from,
+static void list(struct json_writer *w, const char *name, const struct pki_list *from,
                  uint32_t kinds, bool always)
 {
-    const char *comma = out->p[out->n - 1] == '\n' ? "" : ",\n";
     size_t n = 0;
     for (size_t i = 0; i < from->n; i++) {
         const char *value = pki_attribute_value(&from->v[i]);
         if (!(kinds & TO(from->v[i].kind)))
             continue;
         if (n++ == 0)
-            buf_printf(out, "%s%s\"%s\": [", comma, indent, name);
-        buf_printf(out, "%s\n%s  ", n == 1 ? "" : ",", indent);
-        go_json_string(slice_str(value ? value : ""), out);
+            json_begin_array(w, name);
+        json_put_value(w, NULL, STR(value ? value : ""));
     }
     if (n > 0)
-        buf_printf(out, "\n%s]", indent);
+        json_end_array(w);
     else if (always)
-        buf_printf(out, "%s%s\"%s\": null", comma, indent, name);
+        json_put_raw(w, name, "null");
 }
 
 /* A subject or an issuer; what it has several times stands by commas. */
-static void print_name(struct buf *out, const char *which, const struct pki_list *from)
+static void print_name(struct json_writer *w, const char *which, const struct pki_list *from)
 {
     static const struct {
         const char *name;
@@ -59,7 +50,7 @@ static void print_name(struct buf *out, const char *which, const struct pki_list
                   {"organizational_unit", PKI_UNIT}, {"locality", PKI_LOCALITY},
                   {"province", PKI_PROVINCE},        {"street_address", PKI_STREET},
                   {"postal_code", PKI_POSTAL_CODE}};
-    buf_printf(out, "%s  \"%s\": {\n", out->p[out->n - 1] == '\n' ? "" : ",\n", which);
+    json_begin_object(w, which);
     for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
         struct buf all = {0};
         for (size_t k = 0; k < from->n; k++) {
@@ -70,12 +61,11 @@ static void print_name(struct buf *out, const char *which, const struct pki_list
             buf_printf(&all, "%s%s", all.n ? "," : "", from->v[k].text);
         }
         if (all.n > 0)
-            field(out, "    ", fields[i].name, buf_slice(&all));
+            json_put(w, fields[i].name, BYTES(buf_slice(&all)));
         buf_fini(&all);
     }
-    list(out, "    ", "names", from, UINT32_MAX, false);
-    out->n -= from->n == 0; /* an empty object has no line break */
-    buf_append_str(out, from->n ? "\n  }" : "}");
+    list(w, "names", from, UINT32_MAX, false);
+    json_end(w);
 }
 
 const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX])
@@ -86,18 +76,18 @@ const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX])
     return out;
 }
 
-static void print_time(struct buf *out, const char *name, int64_t at_s)
+static void print_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[CFSSL_TIME_MAX];
-    field(out, "  ", name, slice_str(cfssl_time(at_s, text)));
+    json_put(w, name, STR(cfssl_time(at_s, text)));
 }
 
-static void print_key_id(struct buf *out, const char *name, struct slice id)
+static void print_key_id(struct json_writer *w, const char *name, struct slice id)
 {
     struct buf text = {0};
     for (size_t i = 0; i < id.n; i++)
         buf_printf(&text, "%s%02X", i ? ":" : "", id.p[i]);
-    field(out, "  ", name, buf_slice(&text));
+    json_put(w, name, BYTES(buf_slice(&text)));
     buf_fini(&text);
 }
 
@@ -122,7 +112,7 @@ const char *cfssl_algorithm(const struct pki_cert *cert)
     return "Unknown Signature";
 }
 
-static enum rc print_cert(struct cfssl *c, const char *path, struct buf *out)
+static enum rc print_cert(struct cfssl *c, const char *path, struct json_writer *w)
 {
     struct pki_cert *cert = NULL;
     struct pki_template t = {0};
@@ -134,20 +124,20 @@ static enum rc print_cert(struct cfssl *c, const char *path, struct buf *out)
         rc = cfssl_fail(c, CFSSL_CERT_PARSE, "%s", err.text);
     if (rc == RC_OK) {
         pki_cert_issuer(cert, &issuer);
-        print_name(out, "subject", &t.subject);
-        print_name(out, "issuer", &issuer);
+        print_name(w, "subject", &t.subject);
+        print_name(w, "issuer", &issuer);
         pki_serial_write(slice_of(t.serial, t.serial_n), &text);
-        field(out, "  ", "serial_number", buf_slice(&text));
+        json_put(w, "serial_number", BYTES(buf_slice(&text)));
         request_sort_hosts(&t.names);
-        list(out, "  ", "sans", &t.names, TO(PKI_DNS) | TO(PKI_IP), false);
-        print_time(out, "not_before", t.life.from_s);
-        print_time(out, "not_after", t.life.to_s);
-        field(out, "  ", "sigalg", slice_str(cfssl_algorithm(cert)));
-        print_key_id(out, "authority_key_id", pki_cert_key_id(cert, true));
-        print_key_id(out, "subject_key_id", pki_cert_key_id(cert, false));
+        list(w, "sans", &t.names, TO(PKI_DNS) | TO(PKI_IP), false);
+        print_time(w, "not_before", t.life.from_s);
+        print_time(w, "not_after", t.life.to_s);
+        json_put(w, "sigalg", STR(cfssl_algorithm(cert)));
+        print_key_id(w, "authority_key_id", pki_cert_key_id(cert, true));
+        print_key_id(w, "subject_key_id", pki_cert_key_id(cert, false));
         buf_clear(&text);
         pki_cert_write(cert, &text);
-        field(out, "  ", "pem", buf_slice(&text));
+        json_put(w, "pem", BYTES(buf_slice(&text)));
     }
     buf_fini(&text);
     pki_list_fini(&issuer);
@@ -157,7 +147,7 @@ static enum rc print_cert(struct cfssl *c, const char *path, struct buf *out)
 }
 
 /* Of what cfssl says of a request, what people look for, under the same names. */
-static enum rc print_csr(struct cfssl *c, const char *path, struct buf *out)
+static enum rc print_csr(struct cfssl *c, const char *path, struct json_writer *w)
 {
     static const struct {
         const char *name;
@@ -172,16 +162,16 @@ static enum rc print_csr(struct cfssl *c, const char *path, struct buf *out)
     if (rc == RC_OK) {
         const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
         const char *serial = pki_list_find(&t.subject, PKI_SERIAL_NUMBER);
-        buf_append_str(out, "  \"Subject\": {\n");
+        json_begin_object(w, "Subject");
         for (size_t i = 0; i < ARRAY_LEN(lists); i++)
-            list(out, "    ", lists[i].name, &t.subject, TO(lists[i].kind), true);
-        field(out, "    ", "SerialNumber", slice_str(serial ? serial : ""));
-        field(out, "    ", "CommonName", slice_str(name ? name : ""));
-        buf_append_str(out, "\n  }");
-        list(out, "  ", "DNSNames", &t.names, TO(PKI_DNS), true);
-        list(out, "  ", "EmailAddresses", &t.names, TO(PKI_EMAIL), true);
-        list(out, "  ", "IPAddresses", &t.names, TO(PKI_IP), true);
-        list(out, "  ", "URIs", &t.names, TO(PKI_URI), true);
+            list(w, lists[i].name, &t.subject, TO(lists[i].kind), true);
+        json_put(w, "SerialNumber", STR(serial ? serial : ""));
+        json_put(w, "CommonName", STR(name ? name : ""));
+        json_end(w);
+        list(w, "DNSNames", &t.names, TO(PKI_DNS), true);
+        list(w, "EmailAddresses", &t.names, TO(PKI_EMAIL), true);
+        list(w, "IPAddresses", &t.names, TO(PKI_IP), true);
+        list(w, "URIs", &t.names, TO(PKI_URI), true);
     }
     pki_template_fini(&t);
     buf_fini(&pem);
@@ -207,9 +197,10 @@ enum rc cfssl_certinfo(struct cfssl *c)
         cfssl_hint_domain(c);
         return cfssl_fail(c, CFSSL_PLAIN, "Must specify certinfo target through -cert or -csr");
     }
-    buf_append_str(&out, "{\n");
-    enum rc rc = cert ? print_cert(c, cert, &out) : print_csr(c, csr, &out);
-    buf_append_str(&out, "\n}\n");
+    struct json_writer w = {&out, JSON_GO, .indent = true};
+    json_begin_object(&w, NULL);
+    enum rc rc = cert ? print_cert(c, cert, &w) : print_csr(c, csr, &w);
+    json_end_line(&w);
     if (rc == RC_OK)
         fwrite(out.p, 1, out.n, stdout);
     buf_fini(&out);

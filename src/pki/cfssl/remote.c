@@ -1,10 +1,9 @@
 #include "pki/cfssl/remote.h"
 
-#include "core/base/base64.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/crypto/digest.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "net/fetch/get.h"
 #include "net/tls/tls.h"
 #include "pki/cfssl/doc.h"
@@ -107,14 +106,8 @@ static enum rc call(struct cfssl *c, const struct remote *r, const char *path, s
 
 /* ---- What is asked ---- */
 
-static void add_member(struct buf *out, const char *name, struct slice value)
-{
-    buf_printf(out, "%s\"%s\":", out->p[out->n - 1] == '{' ? "" : ",", name);
-    go_json_string(value, out);
-}
-
 /* As cfssl's own requests have it: {"CN":…,"names":[{"O":…},…]}. */
-static void add_subject(struct buf *out, const struct pki_list *subject)
+static void add_subject(struct json_writer *w, const struct pki_list *subject)
 {
     static const char *const names[PKI_ATTRIBUTES] = {
         [PKI_COUNTRY] = "C",      [PKI_PROVINCE] = "ST", [PKI_LOCALITY] = "L",
@@ -122,21 +115,16 @@ static void add_subject(struct buf *out, const struct pki_list *subject)
     };
     const char *name = pki_list_find(subject, PKI_COMMON_NAME);
     const char *serial = pki_list_find(subject, PKI_SERIAL_NUMBER);
-    const char *comma = "";
-    buf_append_str(out, ",\"subject\":{");
-    add_member(out, "CN", slice_str(name ? name : ""));
+    json_begin_object(w, "subject");
+    json_put(w, "CN", STR(name ? name : ""));
     if (serial)
-        add_member(out, "SerialNumber", slice_str(serial));
-    buf_append_str(out, ",\"names\":[");
-    for (size_t i = 0; i < subject->n; i++) {
-        if (!names[subject->v[i].kind])
-            continue;
-        buf_printf(out, "%s{", comma);
-        add_member(out, names[subject->v[i].kind], slice_str(subject->v[i].text));
-        buf_append_u8(out, '}');
-        comma = ",";
-    }
-    buf_append_str(out, "]}");
+        json_put(w, "SerialNumber", STR(serial));
+    json_begin_array(w, "names");
+    for (size_t i = 0; i < subject->n; i++)
+        if (names[subject->v[i].kind])
+            json_put_object(w, NULL, names[subject->v[i].kind], STR(subject->v[i].text));
+    json_end_array(w);
+    json_end(w);
 }
 
 /* The subject and the hosts are sent only if they override the CSR: a server that gets a subject
@@ -145,22 +133,19 @@ static void write_request(const struct cfssl *c, const struct remote *r,
                           const struct pki_template *asked, const char *profile, struct slice csr,
                           struct buf *out)
 {
-    buf_append_u8(out, '{');
-    add_member(out, "certificate_request", csr);
-    add_member(out, "profile", slice_str(profile));
-    add_member(out, "label", slice_str(flag_string(c->flags, "label")));
-    add_member(out, "crl_override", slice_str(flag_string(c->flags, "crl")));
+    struct json_writer w = json_begin(out, JSON_GO);
+    json_put(&w, "certificate_request", BYTES(csr), "profile", STR(profile));
+    json_put(&w, "label", STR(flag_string(c->flags, "label")));
+    json_put(&w, "crl_override", STR(flag_string(c->flags, "crl")));
     if (r->sets_subject)
-        add_subject(out, &asked->subject);
+        add_subject(&w, &asked->subject);
     if (cfssl_flag(c, "hostname")) {
-        buf_append_str(out, ",\"hosts\":[");
-        for (size_t i = 0; i < asked->names.n; i++) {
-            buf_append_str(out, i ? "," : "");
-            go_json_string(slice_str(asked->names.v[i].text), out);
-        }
-        buf_append_u8(out, ']');
+        json_begin_array(&w, "hosts");
+        for (size_t i = 0; i < asked->names.n; i++)
+            json_put_value(&w, NULL, STR(asked->names.v[i].text));
+        json_end_array(&w);
     }
-    buf_append_u8(out, '}');
+    json_end(&w);
 }
 
 /* Wrap a request together with what proves it. */
@@ -169,11 +154,10 @@ static void prove(const struct remote *r, struct buf *request)
     uint8_t token[DIGEST_SHA256_LEN];
     struct buf out = {0};
     digest_hmac(secret_slice(&r->key), buf_slice(request), token);
-    buf_append_str(&out, "{\"token\":\"");
-    base64_encode(slice_of(token, sizeof(token)), &out);
-    buf_append_str(&out, "\",\"request\":\"");
-    base64_encode(buf_slice(request), &out);
-    buf_append_str(&out, "\"}");
+    struct json_writer w = json_begin(&out, JSON_GO);
+    json_base64(json_next(&w, "token"), slice_of(token, sizeof(token)));
+    json_base64(json_next(&w, "request"), buf_slice(request));
+    json_end(&w);
     buf_fini(request);
     *request = out;
 }
@@ -209,10 +193,8 @@ enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile
     const struct node *result = NULL;
     const char *cert = "";
     const char *life = "";
-    buf_append_u8(&request, '{');
-    add_member(&request, "label", slice_str(flag_string(c->flags, "label")));
-    add_member(&request, "profile", slice_str(profile));
-    buf_append_u8(&request, '}');
+    json_write(&request, JSON_GO, "label", STR(flag_string(c->flags, "label")), "profile",
+               STR(profile));
     enum rc rc = call(c, r, "/api/v1/cfssl/info", buf_slice(&request), &t, &result);
     if (rc == RC_OK)
         rc = doc_string(c, &t, result, "certificate", &cert);
@@ -220,16 +202,14 @@ enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile
         rc = doc_string(c, &t, result, "expiry", &life);
     if (rc == RC_OK) {
         const struct node *usages = doc_member(result, "usages");
-        buf_append_u8(out, '{');
-        add_member(out, "certificate", slice_str(cert));
-        buf_append_str(out, ",\"usages\":[");
-        for (const struct node *n = usages ? usages->first : NULL; n; n = n->next) {
-            go_json_string(slice_str(n->text ? n->text : ""), out);
-            buf_append_str(out, n->next ? "," : "");
-        }
-        buf_append_u8(out, ']');
-        add_member(out, "expiry", slice_str(life));
-        buf_append_u8(out, '}');
+        struct json_writer w = json_begin(out, JSON_GO);
+        json_put(&w, "certificate", STR(cert));
+        json_begin_array(&w, "usages");
+        for (const struct node *n = usages ? usages->first : NULL; n; n = n->next)
+            json_put_value(&w, NULL, STR(n->text ? n->text : ""));
+        json_end_array(&w);
+        json_put(&w, "expiry", STR(life));
+        json_end(&w);
     }
     doc_fini(&t);
     buf_fini(&request);

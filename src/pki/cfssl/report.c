@@ -3,7 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/text.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -61,9 +61,8 @@ int cfssl_report(const struct cfssl *c)
     struct buf json = {0};
     fflush(stdout);
     if (c->code != CFSSL_PLAIN) {
-        go_json_string(slice_str(c->text.text), &json);
-        fprintf(stderr, "{\"code\":%d,\"message\":%.*s}\n", c->code, (int)json.n,
-                (const char *)json.p);
+        json_write(&json, JSON_GO, "code", I64(c->code), "message", STR(c->text.text));
+        fprintf(stderr, "%.*s\n", (int)json.n, (const char *)json.p);
         buf_fini(&json);
     } else if (*text) {
         fprintf(stderr, "%s\n", text);

@@ -3,7 +3,7 @@
 #include "core/base/secret.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
-#include "core/text/gotext.h"
+#include "core/text/json_write.h"
 #include "core/x509/extras.h"
 #include "core/x509/serial.h"
 
@@ -314,19 +314,16 @@ void signer_info(const struct cfssl *c, const struct signer *s, const char *prof
     struct buf pem = {0};
     pki_cert_write(s->cert, &pem);
     pem.n--; /* its last line end */
-    buf_append_str(out, "{\"certificate\":");
-    go_json_string(buf_slice(&pem), out);
-    buf_append_str(out, ",\"usages\":[");
-    for (const struct node *n = usages ? usages->first : NULL; n; n = n->next) {
-        go_json_string(slice_str(n->text), out);
-        if (n->next)
-            buf_append_u8(out, ',');
-    }
+    struct json_writer w = json_begin(out, JSON_GO);
+    json_put(&w, "certificate", BYTES(buf_slice(&pem)));
+    json_begin_array(&w, "usages");
+    for (const struct node *n = usages ? usages->first : NULL; n; n = n->next)
+        json_put_value(&w, NULL, STR(n->text));
     if (!p->json)
         buf_append_str(out, "\"signing\",\"key encipherment\",\"server auth\",\"client auth\"");
-    buf_append_str(out, "],\"expiry\":");
-    go_json_string(slice_str(life ? life->text : p->json ? "" : "8760h"), out);
-    buf_append_u8(out, '}');
+    json_end_array(&w);
+    json_put(&w, "expiry", STR(life ? life->text : p->json ? "" : "8760h"));
+    json_end(&w);
     buf_fini(&pem);
 }
 

@@ -2,7 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
-#include "wire/json_encode.h"
+#include "core/text/json_write.h"
 
 #include <stdlib.h>
 
@@ -36,17 +36,14 @@ void doctor_print(const struct rule_report *r, struct buf *out)
 
 void doctor_print_json(const struct rule_report *r, struct buf *out)
 {
-    buf_append_str(out, "{\"findings\":[");
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    json_begin_array(&w, "findings");
     for (size_t i = 0; i < r->n; i++) {
         const struct rule_finding *f = &r->v[i];
-        const char *const members[][2] = {{"id", f->rule->id},     {"severity", severity(f)},
-                                          {"where", f->where},     {"cause", f->cause},
-                                          {"rule", f->rule->rule}, {"fix", f->fix}};
-        for (size_t m = 0; m < ARRAY_LEN(members); m++) {
-            buf_printf(out, "%s\"%s\":", m ? "," : i ? ",{" : "{", members[m][0]);
-            json_append_string(out, slice_str(members[m][1]));
-        }
-        buf_append_u8(out, '}');
+        json_put_object(&w, NULL, "id", STR(f->rule->id), "severity", STR(severity(f)), "where",
+                        STR(f->where), "cause", STR(f->cause), "rule", STR(f->rule->rule), "fix",
+                        STR(f->fix));
     }
-    buf_append_str(out, "]}\n");
+    json_end_array(&w);
+    json_end_line(&w);
 }

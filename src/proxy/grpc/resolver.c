@@ -3,9 +3,9 @@
  * etcd's proxies and ours list each other. The cluster's own list is for our endpoints. */
 #include "core/base/mem.h"
 #include "core/text/json_lex.h"
+#include "core/text/json_write.h"
 #include "proxy/grpc/inner.h"
 #include "proxy/grpc/namespace.h"
-#include "wire/json_encode.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -64,14 +64,9 @@ static void put_entry(struct resolver *r)
     AUTO(buf_fini) struct buf value = {0};
     buf_append_slice(&key, opt->prefix);
     buf_printf(&key, "%s/%s", opt->resolver_prefix, opt->advertised);
-    buf_append_str(&meta, "{\"name\":");
-    json_append_string(&meta, slice_str(r->host));
-    buf_append_u8(&meta, '}');
-    buf_append_str(&value, "{\"Op\":0,\"Addr\":");
-    json_append_string(&value, slice_str(opt->advertised));
-    buf_append_str(&value, ",\"Metadata\":");
-    json_append_string(&value, buf_slice(&meta));
-    buf_append_u8(&value, '}');
+    json_write(&meta, JSON_PROTO, "name", STR(r->host));
+    json_write(&value, JSON_PROTO, "Op", U64(0), "Addr", STR(opt->advertised), "Metadata",
+               BYTES(buf_slice(&meta)));
     ask_entry(r, METHOD_PUT,
               &(struct pb_put_request){
                   .key = buf_slice(&key), .value = buf_slice(&value), .lease = r->lease});

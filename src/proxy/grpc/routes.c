@@ -1,11 +1,11 @@
 /* The proxy's plain HTTP: the cluster's health and metrics, and its own. */
 #include "core/base/mem.h"
 #include "core/base/metric.h"
+#include "core/text/json_write.h"
 #include "net/fetch/get.h"
 #include "net/fetch/request.h"
 #include "proxy/grpc/inner.h"
 #include "proxy/grpc/namespace.h"
-#include "wire/json_encode.h"
 
 #include <stdlib.h>
 
@@ -64,9 +64,9 @@ static void tell_health(struct errand *e, const struct client_status *status)
         out.status = 503;
         buf_append_str(&reason, "GET ERROR:");
         client_status_print(status, &reason);
-        buf_append_str(&out.body, "{\"health\":\"false\",\"reason\":");
-        json_append_string(&out.body, buf_slice(&reason));
-        buf_append_str(&out.body, "}\n");
+        json_write(&out.body, JSON_PROTO, "health", STR("false"), "reason",
+                   BYTES(buf_slice(&reason)));
+        buf_append_u8(&out.body, '\n');
     }
     errand_answer(e, &out);
 }

@@ -3,7 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/text/json_lex.h"
-#include "wire/json_encode.h"
+#include "core/text/json_write.h"
 
 #include <stdlib.h>
 
@@ -177,11 +177,10 @@ enum rc lineup_read_file(struct slice text, struct lineup_urls *out, struct err 
 
 void lineup_write_file(const struct lineup_urls *peers, struct buf *out)
 {
-    buf_append_str(out, "{\"PeerURLs\":[");
-    for (size_t i = 0; i < peers->n; i++) {
-        if (i > 0)
-            buf_append_u8(out, ',');
-        json_append_string(out, slice_str(peers->v[i]));
-    }
-    buf_append_str(out, "]}");
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    json_begin_array(&w, "PeerURLs");
+    for (size_t i = 0; i < peers->n; i++)
+        json_put_value(&w, NULL, STR(peers->v[i]));
+    json_end_array(&w);
+    json_end(&w);
 }

@@ -1,10 +1,10 @@
 #include "proxy/v2/proxy.h"
 
 #include "core/base/mem.h"
+#include "core/text/json_write.h"
 #include "etcd/rpc/access.h"
 #include "proxy/v2/headers.h"
 #include "proxy/v2/inner.h"
-#include "wire/json_encode.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -55,15 +55,14 @@ void proxy_refuse(struct proxy *p, struct http_stream *s, const struct http_requ
 }
 
 /* Those that get requests now, the one in use first; returns how many. out may be NULL. */
-static size_t list_endpoints(struct proxy *p, struct buf *out)
+static size_t list_endpoints(struct proxy *p, struct json_writer *out)
 {
     uint64_t listed = 0;
     size_t n = 0;
     for (const struct director_endpoint *e; (e = director_pick(&p->director, &listed)); n++) {
-        if (out && n > 0)
-            buf_append_u8(out, ',');
+
         if (out)
-            json_append_string(out, slice_str(fetch_pool_url(e->up)));
+            json_put_value(out, NULL, STR(fetch_pool_url(e->up)));
     }
     return n;
 }
@@ -77,9 +76,11 @@ static void write_config(struct proxy *p, bool get, struct answer *a)
         buf_append_str(&a->body, "Method Not Allowed\n");
         return;
     }
-    buf_append_str(&a->body, "{\"endpoints\":[");
-    (void)list_endpoints(p, &a->body);
-    buf_append_str(&a->body, "]}\n");
+    struct json_writer w = json_begin(&a->body, JSON_PROTO);
+    json_begin_array(&w, "endpoints");
+    (void)list_endpoints(p, &w);
+    json_end_array(&w);
+    json_end_line(&w);
 }
 
 static void write_metrics(struct proxy *p, struct answer *a)
@@ -202,7 +203,7 @@ static void *on_metrics(struct http_handler *h, struct http_stream *s, const str
     if (has_path(r, "/health")) {
         bool well = list_endpoints(p, NULL) > 0;
         a = (struct answer){well ? 200 : 503, "application/json"};
-        buf_printf(&a.body, "{\"health\":\"%s\"}", well ? "true" : "false");
+        json_write(&a.body, JSON_PROTO, "health", STR(well ? "true" : "false"));
     } else {
         buf_append_str(&a.body, "404 page not found\n");
     }

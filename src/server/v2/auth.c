@@ -1,9 +1,9 @@
 #include "server/v2/auth.h"
 
 #include "core/base/secret.h"
+#include "core/text/json_write.h"
 #include "db/authz/password.h"
 #include "db/v2store/path.h"
-#include "db/v2store/text.h"
 #include "server/v2/accounts.h"
 #include "server/v2/change.h"
 #include "server/v2/rights.h"
@@ -59,9 +59,7 @@ static bool refuse_name(struct v2_call *call, unsigned status, const char *befor
     buf_printf(&text, "auth: %s", before);
     buf_append_slice(&text, name);
     buf_append_str(&text, after);
-    buf_append_str(&reply.body, "{\"message\":");
-    v2_text_string(&reply.body, buf_slice(&text));
-    buf_append_u8(&reply.body, '}');
+    json_write(&reply.body, JSON_V2, "message", BYTES(buf_slice(&text)));
     v2_call_answer(call, &reply);
     return false;
 }
@@ -89,8 +87,8 @@ struct listing {
     struct v2_call *call;
     struct buf body;
     size_t room;
-    size_t n;
-    bool has_root; /* of roles: that one is in its place */
+    struct json_writer json; /* appends a list to body */
+    bool has_root;           /* of roles: that one is in its place */
 };
 
 static struct listing listing_for(struct v2_call *call)
@@ -114,18 +112,21 @@ static const struct slice *append_user(struct listing *l, const struct v2_user *
                                        struct arena *arena)
 {
     const struct slice *missing = NULL;
+    struct json_writer w = json_begin(&l->body, JSON_V2);
     size_t n = 0;
-    buf_append_str(&l->body, "{\"user\":");
-    v2_text_string(&l->body, u->name);
+    json_put(&w, "user", BYTES(u->name));
     for (size_t i = 0; i < u->roles.n && l->body.n <= l->room; i++) {
         struct slice role = v2_accounts_role_json(store_of(l->call), u->roles.v[i], arena);
+        if (role.n > 0 && n++ == 0)
+            json_begin_array(&w, "roles");
         if (role.n > 0)
-            buf_append_str(&l->body, n++ == 0 ? ",\"roles\":[" : ",");
+            buf_append_slice(json_next(&w, NULL), role);
         else if (!missing)
             missing = &u->roles.v[i];
-        buf_append_slice(&l->body, role);
     }
-    buf_append_str(&l->body, n > 0 ? "]}" : "}");
+    if (n > 0)
+        json_end_array(&w);
+    json_end(&w);
     return missing;
 }
 
@@ -135,7 +136,7 @@ static bool list_user(void *arg, const struct v2_node *child)
     AUTO(arena_fini) struct arena arena = {0};
     struct v2_user user;
     if (v2_accounts_user(store_of(l->call), child->name, &arena, &user)) {
-        buf_append_u8(&l->body, l->n++ == 0 ? '[' : ',');
+        json_next(&l->json, NULL);
         append_user(l, &user, &arena);
     }
     return l->body.n <= l->room;
@@ -144,16 +145,17 @@ static bool list_user(void *arg, const struct v2_node *child)
 static void list_users(struct v2_call *call)
 {
     struct listing l = listing_for(call);
-    buf_append_str(&l.body, "{\"users\":");
+    l.json = json_begin(&l.body, JSON_V2);
+    json_begin_array(&l.json, "users");
     v2_each(store_of(call), V2_ADMIN, SLICE_LIT(V2_ACCOUNTS_USERS), list_user, &l);
-    buf_append_str(&l.body, l.n > 0 ? "]}" : "null}");
+    json_end_array_or_null(&l.json);
+    json_end(&l.json);
     answer_listing(&l);
 }
 
 static void append_role(struct listing *l, struct slice json)
 {
-    buf_append_u8(&l->body, l->n++ == 0 ? '[' : ',');
-    buf_append_slice(&l->body, json);
+    buf_append_slice(json_next(&l->json, NULL), json);
 }
 
 static void append_root_role(struct listing *l)
@@ -176,10 +178,12 @@ static bool list_role(void *arg, const struct v2_node *child)
 static void list_roles(struct v2_call *call)
 {
     struct listing l = listing_for(call);
-    buf_append_str(&l.body, "{\"roles\":");
+    l.json = json_begin(&l.body, JSON_V2);
+    json_begin_array(&l.json, "roles");
     v2_each(store_of(call), V2_ADMIN, SLICE_LIT(V2_ACCOUNTS_ROLES), list_role, &l);
     append_root_role(&l);
-    buf_append_str(&l.body, "]}");
+    json_end_array(&l.json);
+    json_end(&l.json);
     answer_listing(&l);
 }
 
@@ -495,7 +499,7 @@ void v2_auth_enable(struct v2_call *call)
 {
     struct buf body = {0};
     if (call->method == V2_CALL_GET) {
-        buf_printf(&body, "{\"enabled\":%s}", v2_rights_auth_enabled(call->api) ? "true" : "false");
+        json_write(&body, JSON_V2, "enabled", BOOL(v2_rights_auth_enabled(call->api)));
         answer(call, &body);
     } else if (v2_rights_need_root(call)) {
         bool on = call->method == V2_CALL_PUT;

@@ -1,7 +1,7 @@
 #include "server/v2/call.h"
 
 #include "core/base/mem.h"
-#include "db/v2store/text.h"
+#include "core/text/json_write.h"
 
 #include <stdlib.h>
 
@@ -95,13 +95,11 @@ void v2_call_refuse(struct v2_call *call, unsigned status, const char *message, 
                     bool cluster)
 {
     struct v2_reply reply = {.status = status, .cluster = cluster};
-    buf_append_str(&reply.body, "{\"message\":");
-    v2_text_string(&reply.body, slice_str(message));
-    if (explain) {
-        buf_append_str(&reply.body, ",\"explain\":");
-        v2_text_string(&reply.body, slice_str(explain));
-    }
-    buf_append_u8(&reply.body, '}');
+    struct json_writer w = json_begin(&reply.body, JSON_V2);
+    json_put(&w, "message", STR(message));
+    if (explain)
+        json_put(&w, "explain", STR(explain));
+    json_end(&w);
     v2_call_answer(call, &reply);
 }
 

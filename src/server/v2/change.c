@@ -1,8 +1,8 @@
 #include "server/v2/change.h"
 
+#include "core/text/json_write.h"
 #include "db/member/v2.h"
 #include "db/state/v2.h"
-#include "db/v2store/text.h"
 #include "server/v2/rights.h"
 
 /* ---- Failures ---- */
@@ -14,9 +14,8 @@ static struct v2_reply failure(enum etcd_error e, const char *explain)
     if (e != ETCD_ERROR_COUNT)
         buf_printf(&why, "%s%s", etcd_error_text(e), explain ? ": " : "");
     buf_append_str(&why, explain ? explain : "");
-    buf_append_str(&reply.body, "{\"message\":\"Internal Server Error\",\"explain\":");
-    v2_text_string(&reply.body, buf_slice(&why));
-    buf_append_u8(&reply.body, '}');
+    json_write(&reply.body, JSON_V2, "message", STR("Internal Server Error"), "explain",
+               BYTES(buf_slice(&why)));
     return reply;
 }
 

@@ -1,9 +1,9 @@
 #include "server/v2/keys.h"
 
+#include "core/text/json_write.h"
 #include "db/member/v2.h"
 #include "db/state/v2.h"
 #include "db/v2store/store.h"
-#include "db/v2store/text.h"
 #include "server/v2/gate.h"
 #include "server/v2/list.h"
 #include "server/v2/rights.h"
@@ -31,7 +31,7 @@ static struct v2_reply refusal(struct v2_refusal no)
     if (no.explain) {
         reply.body.n -= strlen("}\n");
         buf_append_str(&reply.body, ",\"explain\":");
-        v2_text_string(&reply.body, slice_str(no.explain));
+        json_quote(&reply.body, JSON_V2, slice_str(no.explain));
         buf_append_str(&reply.body, "}\n");
     }
     return reply;

@@ -1,9 +1,9 @@
 #include "server/v2/members.h"
 
 #include "core/base/text.h"
+#include "core/text/json_write.h"
 #include "core/text/url_split.h"
 #include "db/state/members.h"
-#include "db/v2store/text.h"
 #include "server/v2/change.h"
 #include "server/v2/record.h"
 #include "server/v2/rights.h"
@@ -52,13 +52,11 @@ bool v2_members_may_know(struct v2_call *call, enum api_member_list what)
 
 static void append_member(struct buf *out, const struct pb_member *m, bool full)
 {
-    buf_printf(out, "{\"id\":\"%" PRIx64 "\",\"name\":", m->id);
-    v2_text_string(out, full ? m->name : SLICE_LIT(""));
-    buf_append_str(out, ",\"peerURLs\":");
-    v2_names_json(out, &(struct v2_names){m->peer_urls, full ? m->peer_urls_n : 0, true});
-    buf_append_str(out, ",\"clientURLs\":");
-    v2_names_json(out, &(struct v2_names){m->client_urls, m->client_urls_n, true});
-    buf_append_u8(out, '}');
+    struct json_writer w = json_begin(out, JSON_V2);
+    json_put(&w, "id", HEX64(m->id), "name", BYTES(full ? m->name : SLICE_LIT("")));
+    json_put_strings(&w, "peerURLs", m->peer_urls, full ? m->peer_urls_n : 0);
+    json_put_strings(&w, "clientURLs", m->client_urls, m->client_urls_n);
+    json_end(&w);
 }
 
 static void list_members(struct v2_call *call)
@@ -67,12 +65,12 @@ static void list_members(struct v2_call *call)
     bool full = known_to(call) == API_MEMBERS_FULL;
     size_t n;
     const struct pb_member *members = api_members(call->api, &call->arena, &n);
-    buf_append_str(&reply.body, "{\"members\":[");
-    for (size_t i = 0; i < n; i++) {
-        buf_append_str(&reply.body, i > 0 ? "," : "");
-        append_member(&reply.body, &members[i], full);
-    }
-    buf_append_str(&reply.body, "]}\n");
+    struct json_writer w = json_begin(&reply.body, JSON_V2);
+    json_begin_array(&w, "members");
+    for (size_t i = 0; i < n; i++)
+        append_member(json_next(&w, NULL), &members[i], full);
+    json_end_array(&w);
+    json_end_line(&w);
     v2_call_answer(call, &reply);
 }
 

@@ -1,7 +1,7 @@
 #include "server/v2/record.h"
 
 #include "core/base/secret.h"
-#include "db/v2store/text.h"
+#include "core/text/json_write.h"
 
 #include <stdlib.h>
 
@@ -155,48 +155,45 @@ enum rc v2_role_parse(struct slice json, struct arena *arena, struct v2_role *ou
 
 /* ---- Writing ---- */
 
-void v2_names_json(struct buf *out, const struct v2_names *names)
+static void put_names(struct json_writer *w, const char *member, const struct v2_names *names)
 {
-    buf_append_str(out, names->given ? "[" : "null");
-    for (size_t i = 0; i < names->n; i++) {
-        buf_append_str(out, i > 0 ? "," : "");
-        v2_text_string(out, names->v[i]);
-    }
-    buf_append_str(out, names->given ? "]" : "");
+    if (names->given)
+        json_put_strings(w, member, names->v, names->n);
+    else
+        json_put_raw(w, member, "null");
 }
 
 void v2_user_json(struct buf *out, const struct v2_user *u)
 {
-    buf_append_str(out, "{\"user\":");
-    v2_text_string(out, u->name);
-    if (u->password.n > 0) {
-        buf_append_str(out, ",\"password\":");
-        v2_text_string(out, u->password);
-    }
-    buf_append_str(out, ",\"roles\":");
-    v2_names_json(out, &u->roles);
-    buf_append_u8(out, '}');
+    struct json_writer w = json_begin(out, JSON_V2);
+    json_put(&w, "user", BYTES(u->name));
+    if (u->password.n > 0)
+        json_put(&w, "password", BYTES(u->password));
+    put_names(&w, "roles", &u->roles);
+    json_end(&w);
 }
 
-static void permissions_json(struct buf *out, const char *member, const struct v2_permissions *p)
+static void put_permissions(struct json_writer *w, const char *member,
+                            const struct v2_permissions *p)
 {
-    buf_printf(out, ",\"%s\":{\"kv\":{\"read\":", member);
-    v2_names_json(out, &p->read);
-    buf_append_str(out, ",\"write\":");
-    v2_names_json(out, &p->write);
-    buf_append_str(out, "}}");
+    json_begin_object(w, member);
+    json_begin_object(w, "kv");
+    put_names(w, "read", &p->read);
+    put_names(w, "write", &p->write);
+    json_end(w);
+    json_end(w);
 }
 
 void v2_role_json(struct buf *out, const struct v2_role *r)
 {
-    buf_append_str(out, "{\"role\":");
-    v2_text_string(out, r->name);
-    permissions_json(out, "permissions", &r->permissions);
+    struct json_writer w = json_begin(out, JSON_V2);
+    json_put(&w, "role", BYTES(r->name));
+    put_permissions(&w, "permissions", &r->permissions);
     if (r->grant.given)
-        permissions_json(out, "grant", &r->grant);
+        put_permissions(&w, "grant", &r->grant);
     if (r->revoke.given)
-        permissions_json(out, "revoke", &r->revoke);
-    buf_append_u8(out, '}');
+        put_permissions(&w, "revoke", &r->revoke);
+    json_end(&w);
 }
 
 /* ---- Changes ---- */

@@ -56,7 +56,6 @@ void v2_names_parse(struct json_lex *l, struct arena *arena, struct v2_names *ou
  * if that is empty. */
 void v2_user_json(struct buf *out, const struct v2_user *u);
 void v2_role_json(struct buf *out, const struct v2_role *r);
-void v2_names_json(struct buf *out, const struct v2_names *names);
 
 bool v2_names_have(const struct v2_names *names, struct slice name);
 void v2_names_sort(struct v2_names *names); /* names->v must not be NULL */

@@ -1,8 +1,8 @@
 /* Serves /health, /livez and /readyz. The parts that tools parse match etcd 3.7 byte for byte. */
 #include "core/env/metrics.h"
+#include "core/text/json_write.h"
 #include "db/member/conflict.h"
 #include "server/web/inner.h"
-#include "wire/json_encode.h"
 
 #include <stdio.h>
 
@@ -66,9 +66,9 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     if (*member_warning(a->member)) /* also on the side that has a quorum, and stays healthy */
         buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
-    buf_printf(&out.body, "{\"health\":\"%s\",\"reason\":", healthy ? "true" : "false");
-    json_append_string(&out.body, buf_slice(&reason));
-    buf_append_str(&out.body, healthy ? "}" : "}\n"); /* Go's http.Error ends in a newline */
+    json_write(&out.body, JSON_PROTO, "health", STR(healthy ? "true" : "false"), "reason",
+               BYTES(buf_slice(&reason)));
+    buf_append_str(&out.body, healthy ? "" : "\n"); /* Go's http.Error ends in a newline */
     if (healthy)
         env_count(a->opt.env, health_success, 1);
     else

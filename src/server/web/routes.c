@@ -1,5 +1,6 @@
 /* The plain HTTP routes of each kind of listener, and the handlers of /version, /members and
  * /debug/vars. The parts that tools parse match etcd 3.7 byte for byte. */
+#include "core/text/json_write.h"
 #include "db/snapshot/member_json.h"
 #include "db/state/members.h"
 #include "net/http/on_behalf.h"
@@ -24,11 +25,12 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     struct rpc_http_reply out = {.content_type = "application/json"};
     /* Clients parse the first three members as plain versions; so our name has a member of its
      * own. */
-    buf_printf(&out.body,
-               "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\",\"moat\":\"%s\","
-               "\"moat_cluster\":\"%" PRIx64 "\"%s}",
-               v, cluster, cluster, MOAT_VERSION, a->opt.cluster_id,
-               rpc_http_trusts(req) ? "," ON_BEHALF_TRUSTED : "");
+    struct json_writer w = json_begin(&out.body, JSON_PROTO);
+    json_put(&w, "etcdserver", STR(v), "etcdcluster", STR(cluster), "storage", STR(cluster), "moat",
+             STR(MOAT_VERSION), "moat_cluster", HEX64(a->opt.cluster_id));
+    if (rpc_http_trusts(req))
+        buf_append_str(json_next(&w, NULL), ON_BEHALF_TRUSTED);
+    json_end(&w);
     rpc_http_answer(req, &out);
 }
 
@@ -58,11 +60,12 @@ static void serve_members(void *arg, struct rpc_http_request *req)
     struct rpc_http_reply out = {.content_type = "application/json",
                                  .extra_name = "x-etcd-cluster-id"};
     snprintf(out.extra_value, sizeof(out.extra_value), "%" PRIx64, a->opt.cluster_id);
-    for (size_t i = 0; i < n; i++) {
-        buf_append_u8(&out.body, i ? ',' : '[');
-        member_json(&out.body, &members[i]);
-    }
-    buf_append_str(&out.body, "]\n");
+    struct json_writer w = {&out.body, JSON_PROTO};
+    json_begin_array(&w, NULL);
+    for (size_t i = 0; i < n; i++)
+        member_json(json_next(&w, NULL), &members[i]);
+    json_end_array(&w);
+    buf_append_u8(&out.body, '\n');
     arena_fini(&arena);
     rpc_http_answer(req, &out);
 }
@@ -72,12 +75,12 @@ static void serve_vars(void *arg, struct rpc_http_request *req)
 {
     const struct api *a = api_of(arg);
     struct rpc_http_reply out = {.content_type = "application/json; charset=utf-8"};
-    buf_printf(&out.body,
-               "{\n\"raft.status\": {\"id\":\"%" PRIx64 "\",\"term\":%" PRIu64
-               ",\"commit\":%" PRIu64 ",\"lead\":\"%" PRIx64
-               "\",\"raftState\":\"%s\",\"applied\":%" PRIu64 "}\n}\n",
-               a->opt.self.id, consensus_term(a->consensus), consensus_committed(a->consensus),
-               consensus_leader(a->consensus), api_raft_state(a), consensus_applied(a->consensus));
+    buf_append_str(&out.body, "{\n\"raft.status\": ");
+    json_write(&out.body, JSON_GO, "id", HEX64(a->opt.self.id), "term",
+               U64(consensus_term(a->consensus)), "commit", U64(consensus_committed(a->consensus)),
+               "lead", HEX64(consensus_leader(a->consensus)), "raftState", STR(api_raft_state(a)),
+               "applied", U64(consensus_applied(a->consensus)));
+    buf_append_str(&out.body, "\n}\n");
     rpc_http_answer(req, &out);
 }
 

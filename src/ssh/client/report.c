@@ -1,7 +1,7 @@
 /* Formats one tunnel's report for `moat tunnel status`, as text or JSON. */
 #include "core/base/text.h"
+#include "core/text/json_write.h"
 #include "ssh/client/inner.h"
-#include "wire/json_encode.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -107,58 +107,58 @@ void report_as_text(const struct tunnel *t, struct buf *out)
 
 /* ---- JSON ---- */
 
-static void member(const char *name, const char *text, struct buf *out)
+static void member(const char *name, const char *text, struct json_writer *out)
 {
-    buf_printf(out, "\"%s\":", name);
     if (text && *text)
-        json_append_string(out, slice_str(text));
+        json_put(out, name, STR(text));
     else
-        buf_append_str(out, "null");
-    buf_append_u8(out, ',');
+        json_put_raw(out, name, "null");
 }
 
-static void host_as_json(const struct uplink *u, struct buf *out)
+static void host_as_json(const struct uplink *u, struct json_writer *out)
 {
+    json_begin_object(out, NULL);
     member("host", u->host->alias, out);
     member("hostname", u->host->hostname, out);
-    buf_printf(out, "\"port\":%u,", u->host->port);
+    json_put(out, "port", U64(u->host->port));
     member("user", u->host->user, out);
     member("state", state_of_host(u), out);
     member("last_failure", u->failure, out);
     if (answers(u))
-        buf_printf(out, "\"round_trip_ms\":%.3f,", (double)u->round_trip_ns / NS_PER_MS);
+        json_put_raw(out, "round_trip_ms", "%.3f", (double)u->round_trip_ns / NS_PER_MS);
     else
         member("round_trip_ms", NULL, out);
-    buf_printf(out, "\"since_s\":%" PRIu64 ",\"reconnects\":%" PRIu64 "}", seconds_so(u),
-               reconnects(u));
+    json_put(out, "since_s", U64(seconds_so(u)), "reconnects", U64(reconnects(u)));
+    json_end(out);
 }
 
-static void forward_as_json(const struct forward *f, struct buf *out)
+static void forward_as_json(const struct forward *f, struct json_writer *out)
 {
     char text[ADDRESS_TEXT_MAX];
     uint64_t bytes[2];
     size_t open = forward_conns_count(f, bytes);
+    json_begin_object(out, NULL);
     member("listen", address_format(&f->listen, text), out);
     member("on", f->is->remote ? f->uplink->host->alias : NULL, out);
     member("target", target_of(f, text), out);
     member("state", state_of_forward(f), out);
     member("last_failure", f->failure, out);
-    buf_printf(out, "\"connections\":%" PRIu64 ",\"open\":%zu,", f->connections, open);
-    buf_printf(out, "\"bytes_to_target\":%" PRIu64 ",\"bytes_back\":%" PRIu64 "}", bytes[0],
-               bytes[1]);
+    json_put(out, "connections", U64(f->connections), "open", U64(open), "bytes_to_target",
+             U64(bytes[0]), "bytes_back", U64(bytes[1]));
+    json_end(out);
 }
 
 void report_as_json(const struct tunnel *t, struct buf *out)
 {
-    buf_printf(out, "{\"pid\":%d,\"hosts\":[", getpid());
-    for (size_t i = 0; i < t->opt.n_hosts; i++) {
-        buf_append_str(out, i == 0 ? "{" : ",{");
-        host_as_json(&t->uplinks[i], out);
-    }
-    buf_append_str(out, "],\"forwards\":[");
-    list_each (item, &t->forwards) {
-        buf_append_str(out, item == t->forwards.next ? "{" : ",{");
-        forward_as_json(CONTAINER_OF(item, struct forward, item), out);
-    }
-    buf_append_str(out, "]}");
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    json_put(&w, "pid", I64(getpid()));
+    json_begin_array(&w, "hosts");
+    for (size_t i = 0; i < t->opt.n_hosts; i++)
+        host_as_json(&t->uplinks[i], &w);
+    json_end_array(&w);
+    json_begin_array(&w, "forwards");
+    list_each (item, &t->forwards)
+        forward_as_json(CONTAINER_OF(item, struct forward, item), &w);
+    json_end_array(&w);
+    json_end(&w);
 }

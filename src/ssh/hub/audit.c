@@ -3,7 +3,7 @@
 #include "core/base/mem.h"
 #include "core/env/log_limit.h"
 #include "core/os/chain_log.h"
-#include "wire/json_encode.h"
+#include "core/text/json_write.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -148,29 +148,27 @@ static bool flush(struct audit *a)
     return true;
 }
 
-static void add_text(struct buf *json, const char *name, const char *text)
+static void add_text(struct json_writer *json, const char *name, const char *text)
 {
     if (!text || !text[0])
         return;
-    buf_printf(json, ",\"%s\":", name);
-    size_t n = strlen(text);
-    json_append_string(json, slice_of(text, n < AUDIT_TEXT_MAX ? n : AUDIT_TEXT_MAX));
+    json_put(json, name, BYTES(slice_of(text, strnlen(text, AUDIT_TEXT_MAX))));
 }
 
-static void add_count(struct buf *json, const char *name, uint64_t count)
+static void add_count(struct json_writer *json, const char *name, uint64_t count)
 {
     if (count > 0)
-        buf_printf(json, ",\"%s\":%" PRIu64, name, count);
+        json_put(json, name, U64(count));
 }
 
 static void describe(const struct audit *a, const struct kind *kind, const struct audit_event *e,
-                     struct buf *json)
+                     struct json_writer *json)
 {
     char date[32];
     uint64_t ms = a->env->clock->wall_ns(a->env->clock) / NS_PER_MS;
     time_t seconds = (time_t)(ms / 1000);
     (void)strftime(date, sizeof(date), "%FT%T", gmtime_r(&seconds, &(struct tm){0}));
-    buf_printf(json, "{\"time\":\"%s.%03" PRIu64 "Z\"", date, ms % 1000);
+    json_put_raw(json, "time", "\"%s.%03" PRIu64 "Z\"", date, ms % 1000);
     add_text(json, "event", kind->name);
     add_count(json, "session", e->session);
     add_text(json, "from", e->from);
@@ -179,9 +177,8 @@ static void describe(const struct audit *a, const struct kind *kind, const struc
     add_text(json, "place", e->addr);
     add_text(json, "reason", e->reason);
     if (kind->has_totals)
-        buf_printf(json,
-                   ",\"bytes_in\":%" PRIu64 ",\"bytes_out\":%" PRIu64 ",\"duration_ms\":%" PRIu64,
-                   e->bytes_in, e->bytes_out, e->duration_ms);
+        json_put(json, "bytes_in", U64(e->bytes_in), "bytes_out", U64(e->bytes_out), "duration_ms",
+                 U64(e->duration_ms));
     add_count(json, "omitted", a->omitted);
     add_count(json, "lost", a->lost);
     add_count(json, "torn_bytes", a->torn_bytes);
@@ -199,12 +196,13 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
         a->lost++;
         return;
     }
-    describe(a, kind, e, &json);
+    struct json_writer w = json_begin(&json, JSON_PROTO);
+    describe(a, kind, e, &w);
     if (is_first) {
-        add_text(&json, "follows", a->hash);
+        add_text(&w, "follows", a->hash);
         a->hash[0] = '\0';
     }
-    buf_append_u8(&json, '}');
+    json_end(&w);
     chain_log_format_line(a->hash, buf_slice(&json), &a->rest);
     if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0) /* else this line will be given up, above */
         a->omitted = a->lost = a->torn_bytes = 0;

@@ -1,6 +1,7 @@
 /* Answers as etcd's gateway writes them, whole and in pieces of any size. */
 #include "wire/json_encode.h"
 
+#include "core/text/json_write.h"
 #include "wire/etcd.h"
 
 #include <setjmp.h>
@@ -102,7 +103,7 @@ static void test_a_string_that_is_not_utf8(void **state)
 {
     struct buf out = {0};
     (void)state;
-    json_append_string(&out, slice_str("a\xff\xc3"));
+    json_quote(&out, JSON_PROTO, slice_str("a\xff\xc3"));
     assert_true(slice_eq(buf_slice(&out), slice_str("\"a\xef\xbf\xbd\xef\xbf\xbd\"")));
     buf_fini(&out);
 }

@@ -34,22 +34,6 @@ static void a_cut_rune_is_quoted_byte_by_byte(void **state)
     quotes(SLICE_LIT("\xf0\x9f\x98"), "\"\\xf0\\x9f\\x98\"");
 }
 
-static void json_is(struct slice text, const char *wanted)
-{
-    struct buf out = {0};
-    go_json_string(text, &out);
-    assert_true(slice_eq(buf_slice(&out), slice_str(wanted)));
-    buf_fini(&out);
-}
-
-static void strings_of_json_are_escaped_as_for_html(void **state)
-{
-    (void)state;
-    json_is(SLICE_LIT("a\"\\<>&\n\t\b\f\r\x01\x7f\xc3\xa9"),
-            "\"a\\\"\\\\\\u003c\\u003e\\u0026\\n\\t\\b\\f\\r\\u0001\x7f\xc3\xa9\"");
-    json_is(SLICE_LIT("\xe2\x80\xa8\xe2\x80\xa9\xff"), "\"\\u2028\\u2029\\ufffd\"");
-}
-
 static void prints(int64_t ns, const char *wanted)
 {
     AUTO(buf_fini) struct buf out = {0};
@@ -202,7 +186,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(quotes_as_percent_q),
         cmocka_unit_test(a_cut_rune_is_quoted_byte_by_byte),
-        cmocka_unit_test(strings_of_json_are_escaped_as_for_html),
         cmocka_unit_test(prints_durations),
         cmocka_unit_test(reads_durations),
         cmocka_unit_test(reads_numbers),

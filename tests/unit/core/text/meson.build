@@ -3,6 +3,7 @@ foreach name : [
   'gotext',
   'host_url',
   'json_lex',
+  'json_write',
   'percent',
   'shell_quote',
   'url',

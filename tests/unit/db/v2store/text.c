@@ -1,4 +1,4 @@
-/* Strings and times are printed as Go prints them. */
+/* Times are printed as Go prints them. */
 #include "db/v2store/text.h"
 
 #include "lab.h"
@@ -11,17 +11,6 @@ static void expect(struct buf *b, const char *text)
     buf_append_u8(b, 0);
     assert_string_equal((char *)b->p, text);
     buf_fini(b);
-}
-
-static void test_what_a_browser_could_misread_is_escaped(void **state)
-{
-    (void)state;
-    struct buf b = {0};
-    v2_text_string(&b, SLICE_LIT("a\"\\\n\r\t\b\f\0<>&\x7f\xff\xe2\x80\xa8\xe2\x80\xa9\xe2\x80\xaa"
-                                 "é\xe2\x80"));
-    expect(&b, "\"a\\\"\\\\\\n\\r\\t\\u0008\\u000c\\u0000\\u003c\\u003e\\u0026\x7f\\ufffd\\u2028"
-               "\\u2029\xe2\x80\xaa"
-               "é\\ufffd\\ufffd\"");
 }
 
 static void test_a_fraction_has_no_zeros_at_its_end(void **state)
@@ -54,7 +43,6 @@ static void test_the_calendar_is_that_of_the_c_library(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_a_browser_could_misread_is_escaped),
         cmocka_unit_test(test_a_fraction_has_no_zeros_at_its_end),
         cmocka_unit_test(test_the_calendar_is_that_of_the_c_library),
     };

@@ -1,0 +1,86 @@
+/* json_write - appends JSON text (RFC 8259) to a buffer, with the commas and the string escapes.
+ *
+ * Members are given as name and value by turns, with the macros that log events use (STR, BYTES,
+ * U64, I64, HEX64 and BOOL in core/base/log.h). HEX64 is written as a string.
+ *
+ *     struct json_writer w = json_begin(out, JSON_GO);
+ *     json_put(&w, "name", STR(name), "ttl", I64(ttl));
+ *     json_put_strings(&w, "urls", urls, urls_n);
+ *     json_end(&w);
+ *
+ * Names are not escaped, so they must not come from input. A name of NULL means an array element or
+ * the top-level value. The writer does not check that each object and array is ended. */
+#ifndef MOAT_CORE_TEXT_JSON_WRITE_H
+#define MOAT_CORE_TEXT_JSON_WRITE_H
+
+#include "core/base/buf.h"
+#include "core/base/log.h"
+
+#define JSON_LOG_LINE_MAX (16u << 10) /* bytes; see JSON_LOG */
+
+/* The dialects differ only in how they escape strings. */
+enum json_dialect {
+    /* As Go's protojson. A byte that is not UTF-8 becomes the character U+FFFD. */
+    JSON_PROTO,
+    /* As Go's encoding/json: also escapes <, >, &, U+2028 and U+2029. A byte that is not UTF-8
+     * becomes the escape \ufffd. */
+    JSON_GO,
+    /* As JSON_GO, but backspace and form feed are \u0008 and \u000c, as in etcd 3.4's v2 API. */
+    JSON_V2,
+    /* For log lines. Bytes that are not UTF-8 are kept, DEL is escaped, and newline is the only
+     * control character with a short escape. A string is truncated when the buffer holds
+     * JSON_LOG_LINE_MAX bytes. */
+    JSON_LOG,
+};
+
+/* {out, dialect} is ready for a top-level value. */
+struct json_writer {
+    struct buf *out;
+    enum json_dialect dialect;
+    bool indent;    /* one value per line, indented by two spaces, as Go's MarshalIndent */
+    bool comma;     /* the open object or array already has a value */
+    unsigned depth; /* number of open objects and arrays */
+};
+
+/* ---- Single values, without a writer ---- */
+
+void json_quote(struct buf *out, enum json_dialect dialect, struct slice s); /* with its quotes */
+void json_unsigned(struct buf *out, uint64_t v);
+void json_signed(struct buf *out, int64_t v);
+void json_base64(struct buf *out, struct slice bytes); /* with its quotes */
+
+/* ---- Objects and arrays ---- */
+
+struct json_writer json_begin(struct buf *out, enum json_dialect dialect); /* a top-level object */
+void json_begin_object(struct json_writer *w, const char *name);
+void json_end(struct json_writer *w);      /* end the open object */
+void json_end_line(struct json_writer *w); /* end the open object, and append a newline */
+
+void json_begin_array(struct json_writer *w, const char *name);
+void json_end_array(struct json_writer *w);
+/* An array without elements becomes null, as Go writes a nil slice. */
+void json_end_array_or_null(struct json_writer *w);
+
+/* ---- Members and elements ---- */
+
+/* Append the comma and the name. The caller must append one value to the buffer that is returned.
+ */
+struct buf *json_next(struct json_writer *w, const char *name);
+void json_put_value(struct json_writer *w, const char *name, struct log_value value);
+void json_put_strings(struct json_writer *w, const char *name, const struct slice *v, size_t n);
+
+/* Append members to the open object. */
+#define json_put(w, ...) json_put_pairs(w, JSON_PAIRS(__VA_ARGS__))
+/* The formatted text is not escaped, and must be one JSON value. */
+#define json_put_raw(w, name, ...) buf_printf(json_next(w, name), __VA_ARGS__)
+/* Append a complete object with these members. */
+#define json_put_object(w, name, ...) json_put_object_pairs(w, name, JSON_PAIRS(__VA_ARGS__))
+/* Append a complete top-level object with these members. */
+#define json_write(out, dialect, ...)                                                              \
+    json_put_object(&((struct json_writer){out, dialect}), NULL, __VA_ARGS__)
+
+#define JSON_PAIRS(...) ((const struct log_pair[]){__VA_ARGS__, {NULL, {0}}})
+void json_put_pairs(struct json_writer *w, const struct log_pair *pairs);
+void json_put_object_pairs(struct json_writer *w, const char *name, const struct log_pair *pairs);
+
+#endif
