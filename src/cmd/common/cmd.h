@@ -1,4 +1,4 @@
-/* cmd - the commands of moat itself and of etcdutl: a table each. */
+/* cmd - the command tables of moat and etcdutl, and the functions that run their commands. */
 #ifndef MOAT_CMD_COMMON_CMD_H
 #define MOAT_CMD_COMMON_CMD_H
 
@@ -7,31 +7,35 @@
 
 struct cmd {
     struct command is;
-    int (*run)(struct cli *cli); /* NULL: it has subcommands. Returns the exit status. */
+    /* Runs the command and returns the exit status. NULL if the command only groups subcommands. */
+    int (*run)(struct cli *cli);
 };
 
 extern const struct program moat_program;
 extern const struct program etcdutl_program;
 
-/* The names under which moat can be installed, with the command that each stands for: a link named
- * etcdctl is `moat ctl`. Such a command gets a cli without a program. */
+/* The names under which moat can be installed, and the command that each name runs. For example, a
+ * link named etcdctl runs `moat ctl`. A command that is started this way has cli->program set to
+ * NULL. */
 extern const struct completion_name moat_names[];
 extern const size_t moat_names_n;
 
-/* Run a command line of one of the programs; name is what it was called by. */
+/* Parse and run a command line of moat or etcdutl, and return the exit status. name is the name by
+ * which the program was invoked. */
 int cmd_main(const struct program *program, const char *name, int argc, char **argv);
 
-/* Carry out a command of theirs. */
+/* Run a command from the table of moat or etcdutl, and return the exit status. */
 int cmd_run(const struct command *c, struct cli *cli);
 
-/* The same for what ctl hands over: etcdutl's command of the same path. */
+/* Run an offline command of etcdctl, such as `snapshot restore`, as the etcdutl command of the same
+ * name. */
 int etcdutl_offline(struct cli *cli);
 
-/* Print a doctor's findings as --write-out says; returns the exit status. */
+/* Print the findings of `moat doctor` in the --write-out format, and return the exit status. */
 struct rule_report;
 int moat_doctor_print(const struct cli *cli, const struct rule_report *r);
 
-/* The commands. */
+/* One function for each command. Each returns the exit status. */
 int moat_cfssl(struct cli *cli);
 int moat_cfssljson(struct cli *cli);
 int moat_ctl(struct cli *cli);

@@ -1,7 +1,8 @@
-/* agreement - checks that the given endpoints are members of one cluster.
+/* agreement - checks that the given endpoints are members of the same cluster.
  *
- * Equal cluster IDs do not prove that, because IDs are computed from flags. So the leaders and the
- * member lists are compared, too. Only etcd's own calls are used, and none needs a quorum. */
+ * Equal cluster IDs do not prove this, because IDs are computed from flags, so the leaders and
+ * member lists are compared too. The check uses only standard etcd calls, none of which needs a
+ * quorum. */
 #ifndef MOAT_CMD_CTL_AGREEMENT_H
 #define MOAT_CMD_CTL_AGREEMENT_H
 
@@ -10,7 +11,7 @@
 /* If two of the endpoints are in different clusters, print which and why on standard error, and
  * return false. Endpoints that do not answer are ignored. ctl->client is not used. */
 bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n);
-/* The same for the endpoints of the command line. */
+/* Run agreement_check on the endpoints given on the command line. */
 bool agreement_check_given(struct ctl *ctl);
 
 #endif

@@ -1,4 +1,4 @@
-/* auth - enable, disable, status. */
+/* auth - the etcdctl commands auth enable, auth disable and auth status. */
 #include "cmd/ctl/print.h"
 
 #include <inttypes.h>

@@ -1,4 +1,5 @@
-/* check - perf and datascale: can the cluster carry this load, and what memory do data take. */
+/* check - the etcdctl commands check perf, which tests whether the cluster can handle a load, and
+ * check datascale, which measures how much memory the data uses. */
 #include "cmd/ctl/load.h"
 #include "cmd/ctl/metric.h"
 #include "cmd/ctl/print.h"

@@ -1,8 +1,8 @@
-/* ctl - `moat ctl`, and moat under the name etcdctl: etcdctl's commands for API 3.
+/* ctl - etcdctl's commands for the v3 API, run as `moat ctl` or under the name etcdctl.
  *
- * What it prints to standard output, its exit codes and its "Error: …" lines are those of
- * etcdctl 3.7, so that scripts need not know the difference. Only
- * as `moat ctl` it also says, in a line behind such an error, what a moat server explains. */
+ * Standard output, exit codes and "Error:" lines match etcdctl 3.7, so that existing scripts work
+ * unchanged. When run as `moat ctl`, it also prints a moat server's explanation on the line after
+ * an error. */
 #ifndef MOAT_CMD_CTL_CTL_H
 #define MOAT_CMD_CTL_CTL_H
 
@@ -10,22 +10,24 @@
 
 extern const struct program ctl_program;
 
-/* What ctl cannot know by itself. */
+/* What the caller of ctl_main supplies: the program's name, and functions from higher layers. */
 struct ctl_caller {
-    const char *name; /* what the program was called by: "moat ctl" or "etcdctl" */
-    /* Carry out a command on files: what etcdutl does was part of etcdctl before 3.6. */
+    const char *name; /* the name by which the program was invoked: "moat ctl" or "etcdctl" */
+    /* Run an offline command, which works on files. Before etcd 3.6, etcdctl included these
+     * commands of etcdutl. */
     int (*offline)(struct cli *cli);
-    /* Append the script for a shell, one of completion_shells. */
+    /* Append the completion script for a shell, which is one of completion_shells. */
     void (*completion)(const char *shell, struct buf *out);
 };
 
-/* Run the command line behind the program's name. Returns the exit status. */
+/* Run a command line and return the exit status. argv excludes the program's name. */
 int ctl_main(int argc, char **argv, const struct ctl_caller *caller);
 
-/* Leave out what SRV records name without TLS, and say so. */
+/* Remove the endpoints without TLS from a list discovered through SRV records, and print a warning
+ * for each. */
 struct client_endpoints;
 void ctl_drop_insecure(struct client_endpoints *all);
-/* For --debug: say on standard error whether DNSSEC vouches for what was discovered. */
+/* For --debug: print on standard error whether DNSSEC validated the discovered endpoints. */
 void ctl_print_dnssec_status(const char *domain, const struct client_endpoints *all);
 
 #endif

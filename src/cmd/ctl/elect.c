@@ -1,4 +1,4 @@
-/* elect - stand for election, or watch who leads. */
+/* elect - the etcdctl command elect, which campaigns in an election or observes its leader. */
 #include "cmd/ctl/lock_waiter.h"
 #include "cmd/ctl/print.h"
 #include "etcd/client/watch.h"

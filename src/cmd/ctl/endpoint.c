@@ -1,4 +1,5 @@
-/* endpoint - health, status, hashkv: each endpoint asked by itself. */
+/* endpoint - the etcdctl commands endpoint health, status and hashkv. Each endpoint is queried
+ * separately. */
 #include "cmd/ctl/agreement.h"
 #include "cmd/ctl/gojson.h"
 #include "cmd/ctl/print.h"

@@ -1,4 +1,4 @@
-/* inner - what the commands of this folder share. */
+/* inner - the state and helper functions shared by the commands of `moat ctl`. */
 #ifndef MOAT_CMD_CTL_INNER_H
 #define MOAT_CMD_CTL_INNER_H
 
@@ -18,7 +18,7 @@ enum ctl_exit {
     EXIT_BAD_FEATURE = 4,
     EXIT_INTERRUPTED = 5,
     EXIT_BAD_ARGS = 128,
-    EXIT_KILLED = 255 /* of a program that a signal ended: Go's -1 */
+    EXIT_KILLED = 255 /* a child process was killed by a signal (Go's -1) */
 };
 
 enum ctl_format { FORMAT_SIMPLE, FORMAT_FIELDS, FORMAT_JSON, FORMAT_PROTOBUF, FORMAT_TABLE };
@@ -27,7 +27,8 @@ struct ctl;
 
 struct ctl_command {
     struct command is;
-    int (*run)(struct ctl *ctl); /* NULL: it has subcommands. Returns the exit status. */
+    /* Runs the command and returns the exit status. NULL if the command only groups subcommands. */
+    int (*run)(struct ctl *ctl);
 };
 extern const struct ctl_command ctl_commands[];
 extern const size_t ctl_commands_n;
@@ -36,110 +37,119 @@ struct ctl {
     const struct ctl_caller *caller;
     struct cli *cli;
     const struct ctl_command *command;
-    struct flag_values *flags; /* these, and what args point to, are the cli's */
+    struct flag_values *flags; /* flags, and the strings in args, are owned by cli */
     struct flag_args args;
-    struct client_endpoints endpoints; /* from ctl_setup on */
+    struct client_endpoints endpoints; /* set by ctl_setup */
     enum ctl_format format;
     bool hex;
     bool value_only;    /* --print-value-only */
-    uint64_t member_id; /* the member that a command changes */
+    uint64_t member_id; /* ID of the member that the command changes */
     struct blocking_loop loop;
     struct client *client;
-    struct client_status status; /* of the last call that failed */
-    struct input input;          /* standard input, when it is read by lines */
-    struct arena arena;          /* requests and answers; until the end */
-    void (*tick)(void *arg);     /* after each wait for a program; may be NULL */
+    struct client_status status; /* status of the last failed call */
+    struct input input;          /* standard input, for commands that read it line by line */
+    struct arena arena;          /* holds requests and responses until the command ends */
+    void (*tick)(void *arg);     /* called after each wait in ctl_exec; may be NULL */
     void *tick_arg;
 };
 
 /* Print an explanation that etcdctl does not have; prints nothing under the name etcdctl. */
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...) PRINTF(2, 3);
 
-/* Read the options and variables common to all commands, including the connection's settings.
- * Returns EXIT_OK, or an exit code after printing the error; so does ctl_connect. */
+/* Read the options and environment variables common to all commands, including the connection
+ * settings. Returns EXIT_OK, or an exit code after printing the error. */
 int ctl_setup(struct ctl *ctl);
-/* ctl_setup, then a client that is logged in: ctl->client. */
+/* Call ctl_setup, then create an authenticated client in ctl->client. Returns EXIT_OK, or an exit
+ * code after printing the error. */
 int ctl_connect(struct ctl *ctl);
 
-/* A client for these endpoints with the settings of ctl; NULL after *code was printed and set. */
+/* Create a client for the given endpoints with the command's settings. On failure, print the error,
+ * set *code to the exit code and return NULL. */
 struct client *ctl_client(struct ctl *ctl, const struct slice *endpoints, size_t n, int *code);
 
-/* For pages of endpoints with TLS (net/fetch/get.h), with the same settings; NULL: err has the
- * reason. */
+/* Create a TLS context from the command's settings, for fetching HTTPS pages such as /metrics. On
+ * failure, return NULL with the reason in err. */
 struct tls *ctl_page_tls(const struct ctl *ctl, struct err *err);
 
 struct credentials {
-    struct slice user; /* empty: no login */
+    struct slice user; /* empty means no login */
     struct slice password;
     struct slice token;
-    struct tls_options tls; /* no file is NULL */
-    bool secure;            /* TLS also where an endpoint has no scheme */
+    struct tls_options tls; /* the file names are never NULL */
+    bool secure;            /* use TLS even if an endpoint has no scheme */
 };
 
-/* The same, as somebody else. */
+/* Like ctl_client, but with the given credentials. */
 struct client *ctl_client_as(struct ctl *ctl, const struct slice *endpoints, size_t n,
                              const struct credentials *who, int *code);
-/* Take "name:password" apart when there is no password yet; ask when there is none at all. */
+/* If a user is given without a password or token, split "name:password" into its parts. If there is
+ * no colon, prompt for the password. */
 int ctl_split_user(struct ctl *ctl, const char *prompt, struct credentials *who);
 
-/* Where to connect to: what --discovery-srv has found, else --endpoints. */
+/* Return the endpoints to connect to: those found by --discovery-srv, or else --endpoints. */
 const struct slice *ctl_endpoints(struct ctl *ctl, size_t *n);
 
-/* --command-timeout from now. */
+/* Return the deadline for a call that starts now, according to --command-timeout. */
 uint64_t ctl_deadline(const struct ctl *ctl);
 
-/* A unary call of ctl->client within --command-timeout; its failure stands in ctl->status. */
+/* Make a unary call on ctl->client, limited by --command-timeout. A failure is stored in
+ * ctl->status and is not printed. */
 MUST_USE enum rc ctl_try(struct ctl *ctl, enum wire_method_id m, const void *request,
                          void *response);
-/* … which also prints the failure: EXIT_OK or EXIT_ERROR. */
+/* Like ctl_try, but print a failure. Returns EXIT_OK or EXIT_ERROR. */
 int ctl_call(struct ctl *ctl, enum wire_method_id m, const void *request, void *response);
-/* … without a deadline, as etcdctl makes some calls. */
+/* Like ctl_call, but without a deadline, because etcdctl has none for some calls. */
 int ctl_call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
                          void *response);
-/* Print ctl->status inside a text with one %s, or alone. */
+/* Print the error in ctl->status and return code. If `around` is not NULL, it is a message in which
+ * the error replaces one %s. */
 int ctl_call_failed(struct ctl *ctl, int code, const char *around);
 
-/* The end of the range of all keys with this prefix, in the arena (clientv3's GetPrefixRangeEnd).
- */
+/* Return the range end that selects all keys with this prefix, allocated in the arena (clientv3's
+ * GetPrefixRangeEnd). */
 struct slice ctl_prefix_end(struct arena *arena, struct slice prefix);
 
 struct slice ctl_arg(const struct ctl *ctl, size_t i);
-int ctl_lease_arg(const char *text, int64_t *id); /* hexadecimal */
-/* A number, which may have another spelling than Go's; the error is Go's. */
+int ctl_lease_arg(const char *text, int64_t *id); /* parses a hexadecimal lease ID */
+/* Parse a numeric argument in Go's syntax or in moat's more lenient syntax for the unit. On
+ * failure, err has Go's message. */
 MUST_USE enum rc ctl_number_arg(const char *text, enum value_unit unit, int64_t *out,
                                 struct err *err);
 
-/* Requests of get, put and del, from options and arguments; txn builds its operations from them. */
+/* Build the request of get, put or del from the options and arguments. txn also uses these
+ * functions for its operations. */
 int ctl_get_request(struct ctl *ctl, struct pb_range_request *out);
 int ctl_put_request(struct ctl *ctl, struct pb_put_request *out);
 int ctl_del_request(struct ctl *ctl, struct pb_delete_range_request *out);
 
 int ctl_consistency(const char *text, bool *serializable);
 
-/* Ask on the terminal, without echo; in a script, take a line of standard input. */
+/* Prompt for a password on the terminal, without echo. In a script, read a line from standard input
+ * instead. */
 int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out);
-/* Take the one word of the next line of standard input. */
+/* Read a password from the next line of standard input, which must contain one word. */
 int ctl_read_password(struct ctl *ctl, struct slice *out);
 
-/* Client URLs of all members; prints its failure. */
+/* Get the client URLs of all members. On failure, print the error and return an exit code. */
 int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n);
 
 int ctl_print_role(const struct ctl *ctl, struct slice name,
                    const struct pb_auth_role_get_response *r);
 
-/* Run a program with additional variables ("K=V", NULL at the end), while the loop and tick go on.
- * Unless RC_OK, the program could not be started or did not end with status 0: err has Go's
- * sentence for that, and *status is the exit code to use. */
+/* Run a program with additional environment variables (a NULL-terminated list of "K=V"), while the
+ * event loop and ctl->tick keep running. Fails if the program cannot be started or does not exit
+ * with status 0. err then has Go's message, and *status is the exit code to use. */
 MUST_USE enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more, int *status,
                           struct err *err);
 
-/* From now on SIGINT and SIGTERM do not kill: they end calls and waits. Returns a descriptor that
- * becomes readable then; the loop owns it. */
+/* Make SIGINT and SIGTERM interrupt calls and waits instead of terminating the process. Returns a
+ * descriptor, owned by the event loop, that becomes readable when either signal arrives. */
 int ctl_catch_stop(struct ctl *ctl);
-/* Has a signal arrived? This resets it: calls work again until the next one. */
+/* Return whether SIGINT or SIGTERM has arrived, and clear it, so that calls work again until the
+ * next signal. */
 bool ctl_take_stop(struct ctl *ctl);
 
-/* The commands. */
+/* One function for each command. Each returns the exit status. */
 int cmd_get(struct ctl *ctl);
 int cmd_put(struct ctl *ctl);
 int cmd_del(struct ctl *ctl);

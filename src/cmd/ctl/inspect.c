@@ -1,4 +1,5 @@
-/* inspect - what fills a moat server (du) and what keeps it busy (top); etcd cannot say. */
+/* inspect - the commands du, which shows what uses a moat server's space, and top, which shows its
+ * load. etcd servers do not support them. */
 #include "cmd/ctl/agreement.h"
 #include "cmd/ctl/live_view.h"
 #include "cmd/ctl/print.h"

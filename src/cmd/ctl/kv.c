@@ -1,4 +1,4 @@
-/* kv - get, put, del, compaction. */
+/* kv - the etcdctl commands get, put, del and compaction. */
 #include "cmd/ctl/print.h"
 #include "core/text/gotext.h"
 

@@ -1,4 +1,4 @@
-/* lease - grant, revoke, timetolive, list, keep-alive. */
+/* lease - the etcdctl commands lease grant, revoke, timetolive, list and keep-alive. */
 #include "cmd/ctl/gojson.h"
 #include "cmd/ctl/print.h"
 #include "core/text/gotext.h"

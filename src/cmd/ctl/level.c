@@ -1,4 +1,4 @@
-/* level - shows and raises the cluster level. */
+/* level - the command level, which shows or raises the cluster's feature level. */
 #include "cmd/ctl/print.h"
 
 #include <inttypes.h>

@@ -4,7 +4,8 @@
 
 #include "cmd/ctl/inner.h"
 
-/* draw appends the text; its failure ends the show and is returned. RC_OK: the user has left. */
+/* Call draw every every_ms milliseconds and display the text that it appends. Returns RC_OK when
+ * the user quits, or draw's error if draw fails. */
 MUST_USE enum rc live_view_run(struct ctl *ctl, uint64_t every_ms,
                                enum rc (*draw)(struct ctl *ctl, void *arg, struct buf *out),
                                void *arg);

@@ -1,4 +1,5 @@
-/* lock - hold a lock until stopped, or while a program runs. */
+/* lock - the etcdctl command lock, which holds a lock until it is interrupted or until a program
+ * that it runs exits. */
 #include "cmd/ctl/lock_waiter.h"
 #include "cmd/ctl/print.h"
 #include "core/base/mem.h"

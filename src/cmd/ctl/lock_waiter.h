@@ -1,7 +1,8 @@
-/* lock_waiter - waits for a lock, or to win an election: the oldest key below a prefix has it.
+/* lock_waiter - waits to acquire a lock or to win an election. The owner of the oldest key under a
+ * prefix is the winner.
  *
- * Each waiter puts PREFIX/LEASE-ID with a lease that it keeps alive, then waits until every older
- * key is gone (etcd's client/v3/concurrency). */
+ * Each waiter puts the key PREFIX/LEASE-ID with a lease that it keeps alive, then waits until all
+ * older keys are deleted. This is the protocol of etcd's client/v3/concurrency. */
 #ifndef MOAT_CMD_CTL_LOCK_WAITER_H
 #define MOAT_CMD_CTL_LOCK_WAITER_H
 
@@ -10,33 +11,35 @@
 
 enum lock_end {
     LOCK_WON,
-    LOCK_STOPPED, /* by a signal */
-    LOCK_EXPIRED, /* the lease is gone */
-    LOCK_FAILED,  /* ctl->status says why */
+    LOCK_STOPPED, /* interrupted by a signal */
+    LOCK_EXPIRED, /* the lease expired or was revoked */
+    LOCK_FAILED,  /* ctl->status has the error */
 };
 
 struct lock_waiter {
     struct ctl *ctl;
-    struct slice prefix; /* with its slash */
-    struct slice key;    /* ours */
+    struct slice prefix; /* includes the trailing slash */
+    struct slice key;    /* this waiter's key */
     int64_t lease;
-    int64_t revision; /* at which our key was created */
-    int64_t won_at;   /* revision of the answer that showed that we have won */
+    int64_t revision; /* revision at which this waiter's key was created */
+    int64_t won_at;   /* revision of the response that showed that this waiter had won */
     struct client_session *session;
-    bool claims; /* our key may exist */
+    bool claims; /* this waiter's key may exist on the server */
 };
 
-/* Get a lease. EXIT_OK, or the code after the error was printed. */
+/* Initialize the waiter and obtain its lease. Returns EXIT_OK, or an exit code after printing the
+ * error. */
 int lock_waiter_open(struct lock_waiter *c, struct ctl *ctl, struct slice name, int64_t ttl_s);
 void lock_waiter_close(struct lock_waiter *c);
 
-/* Put our key with this value, and wait until it is the oldest. */
+/* Put the waiter's key with the given value, and wait until it is the oldest key under the
+ * prefix. */
 enum lock_end lock_waiter_enter(struct lock_waiter *c, struct slice value);
 
-/* Wait until we are stopped or the lease is gone. */
+/* Hold the lock until a signal arrives or the lease expires. */
 enum lock_end lock_waiter_hold(struct lock_waiter *c);
 
-/* Remove our key. False: ctl->status says why. */
+/* Delete the waiter's key. Returns false on failure, with the error in ctl->status. */
 bool lock_waiter_leave(struct lock_waiter *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* maintenance - alarm, defrag, move-leader, downgrade. */
+/* maintenance - the etcdctl commands alarm, defrag, move-leader and downgrade. */
 #include "cmd/ctl/member_id.h"
 #include "cmd/ctl/print.h"
 #include "core/text/gotext.h"

@@ -1,4 +1,4 @@
-/* member - add, remove, update, list, promote. */
+/* member - the etcdctl commands member add, remove, update, list and promote. */
 #include "cmd/ctl/member_id.h"
 #include "cmd/ctl/print.h"
 #include "core/cli/table.h"

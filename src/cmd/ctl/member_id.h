@@ -1,10 +1,11 @@
-/* member_id - finds the member that an argument means: by its ID, or by its name. */
+/* member_id - resolves a command-line argument, which is a member's ID or name, to a member ID. */
 #ifndef MOAT_CMD_CTL_MEMBER_ID_H
 #define MOAT_CMD_CTL_MEMBER_ID_H
 
 #include "cmd/ctl/inner.h"
 
-/* Can the argument mean a member? Under the name etcdctl only an ID can; err then has Go's text. */
+/* Check that the argument can identify a member. Under the name etcdctl, only an ID is accepted,
+ * and err has Go's message. */
 MUST_USE enum rc member_id_check(const struct ctl *ctl, const char *text, struct err *err);
 
 /* Resolve an argument that has passed member_id_check, asking ctl->client if needed. A member's ID

@@ -1,5 +1,6 @@
-/* member top - how all members are: who leads, who lags behind, whose disk or network is slow. All
- * of it from what etcd tells, too: Status, Alarm and the page of metrics. */
+/* member_top - the command member top, which shows each member's role and lag and the latency of
+ * its disk and network. It uses only Status, Alarm and /metrics, so it also works with etcd
+ * servers. */
 #include "cmd/ctl/agreement.h"
 #include "cmd/ctl/live_view.h"
 #include "cmd/ctl/metric.h"

@@ -1,4 +1,4 @@
-/* metric - one number of a server's /metrics page. */
+/* metric - reads values and histograms from a server's /metrics page. */
 #ifndef MOAT_CMD_CTL_METRIC_H
 #define MOAT_CMD_CTL_METRIC_H
 
@@ -6,26 +6,28 @@
 #include "core/base/slice.h"
 #include "net/io/blocking.h"
 
-/* Fetch http://ENDPOINT/metrics and take the value of the series without labels. */
+/* Fetch http://ENDPOINT/metrics and get the value of the named series, which has no labels. */
 MUST_USE enum rc metric_fetch(struct blocking_loop *loop, struct slice endpoint, const char *name,
                               double *value, struct err *err);
 
-/* The value of a series without labels in a page. */
+/* Get the value of the named series, which has no labels, from the text of a metrics page. */
 MUST_USE enum rc metric_find(struct slice page, const char *name, double *value);
 
 #define METRIC_BUCKETS_MAX 64u
 
-/* A histogram's buckets, those of all its labels together. */
+/* The buckets of a histogram, summed over all its labels. */
 struct metric_histogram {
     size_t n;
-    double upto[METRIC_BUCKETS_MAX];  /* rising; the last one is infinite */
-    double count[METRIC_BUCKETS_MAX]; /* of values up to there */
+    double upto[METRIC_BUCKETS_MAX];  /* upper bounds, ascending; the last is infinite */
+    double count[METRIC_BUCKETS_MAX]; /* number of values up to each bound */
 };
 
-/* n is 0 if the page does not have it. */
+/* Read the named histogram from the text of a metrics page. out->n is 0 if the page does not have
+ * it. */
 void metric_histogram_find(struct slice page, const char *name, struct metric_histogram *out);
-/* The value below which a share q of those lies that came since `before`, or of all if none has
- * come; estimated as by Prometheus' histogram_quantile. Negative: there are none. */
+/* Estimate the quantile q of the values recorded since `before`, as Prometheus' histogram_quantile
+ * does. If there are no new values, use all values. Returns a negative number if the histogram is
+ * empty. */
 double metric_quantile(const struct metric_histogram *h, const struct metric_histogram *before,
                        double q);
 

@@ -1,4 +1,5 @@
-/* mirror - make-mirror: the keys of one cluster, then their changes, in another. */
+/* mirror - the etcdctl command make-mirror, which copies keys to another cluster and then
+ * replicates their changes. */
 #include "cmd/ctl/print.h"
 #include "core/base/mem.h"
 #include "etcd/client/watch.h"

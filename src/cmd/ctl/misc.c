@@ -1,4 +1,4 @@
-/* misc - version, empty, options, help, completion. */
+/* misc - the commands version, empty, options, help and completion. */
 #include "cmd/ctl/print.h"
 #include "core/cli/help.h"
 

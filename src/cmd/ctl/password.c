@@ -1,8 +1,8 @@
-/* password - passwords, typed or piped.
+/* password - reads a password from the terminal or from a pipe.
  *
- * Blanks around one are no part of it, as for etcdctl. An empty one comes from a variable that was
- * not set or a file that is not there, so it is refused, where etcdctl makes a user whom everybody
- * is. */
+ * Surrounding white space is removed, as in etcdctl. Unlike etcdctl, this code rejects an empty
+ * password. It usually comes from an unset variable or a missing file, and would let anyone log in
+ * as that user. */
 #include "cmd/ctl/inner.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"

@@ -1,4 +1,4 @@
-/* progress - shows the progress of long work on standard error, if that is a terminal. */
+/* progress - shows a progress bar on standard error, if standard error is a terminal. */
 #ifndef MOAT_CMD_CTL_PROGRESS_H
 #define MOAT_CMD_CTL_PROGRESS_H
 
@@ -7,16 +7,16 @@
 
 struct progress {
     const char *what;
-    uint64_t total; /* 0: not known */
+    uint64_t total; /* 0 if unknown */
     uint64_t done;
     uint64_t shown_ns;
     bool active;
-    bool colour; /* NO_COLOR is not set (no-color.org) */
+    bool colour; /* true unless NO_COLOR is set (no-color.org) */
 };
 
 void progress_begin(struct progress *p, const char *what, uint64_t total);
 void progress_total(struct progress *p, uint64_t total);
-void progress_set(struct progress *p, uint64_t done); /* draws at most ten times a second */
-void progress_end(struct progress *p);                /* removes the line */
+void progress_set(struct progress *p, uint64_t done); /* redraws at most ten times a second */
+void progress_end(struct progress *p);                /* erases the progress bar */
 
 #endif

@@ -1,4 +1,5 @@
-/* role - add, delete, get, list, grant-permission, revoke-permission. */
+/* role - the etcdctl commands role add, delete, get, list, grant-permission and
+ * revoke-permission. */
 #include "cmd/ctl/print.h"
 #include "core/text/gotext.h"
 

@@ -1,7 +1,8 @@
-/* snapshot - save: a member's data as one file; the rest works on such files.
+/* snapshot - the etcdctl command snapshot save, which downloads a member's data into one file. The
+ * other snapshot commands work offline on such files.
  *
- * The server sends the file with its SHA-256 behind it. It is written beside its place and moved
- * there once it is whole and on the disk. */
+ * The server sends the file followed by its SHA-256 hash. The file is written under a temporary
+ * name, and renamed once it is complete and synced to disk. */
 #include "cmd/ctl/print.h"
 #include "cmd/ctl/progress.h"
 #include "core/base/fd.h"

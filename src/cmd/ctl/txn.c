@@ -1,4 +1,4 @@
-/* txn - a transaction from standard input. */
+/* txn - the etcdctl command txn, which reads a transaction from standard input and runs it. */
 #include "cmd/ctl/print.h"
 #include "cmd/ctl/words.h"
 #include "core/base/mem.h"

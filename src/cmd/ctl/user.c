@@ -1,4 +1,4 @@
-/* user - add, delete, get, list, passwd, grant-role, revoke-role. */
+/* user - the etcdctl commands user add, delete, get, list, passwd, grant-role and revoke-role. */
 #include "cmd/ctl/print.h"
 #include "core/base/mem.h"
 

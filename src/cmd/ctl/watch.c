@@ -1,4 +1,5 @@
-/* watch - changes as they happen, or a program for each of them. */
+/* watch - the etcdctl command watch, which prints changes as they happen and can run a program for
+ * each change. */
 #include "etcd/client/watch.h"
 #include "cmd/ctl/gojson.h"
 #include "cmd/ctl/print.h"

@@ -1,7 +1,7 @@
-/* words - splits an input line of txn or watch into words, and parses a comparison of txn.
+/* words - splits an input line of txn or watch into words, and parses the comparisons of txn.
  *
- * A word is in double quotes with Go's escapes, in single quotes without any, or bare up to a
- * space; a quote that is never closed is left out (etcdctl's Argify). */
+ * A word is either in double quotes with Go's escapes, in single quotes without escapes, or
+ * unquoted up to the next space. An unmatched quote is dropped, as in etcdctl's Argify. */
 #ifndef MOAT_CMD_CTL_WORDS_H
 #define MOAT_CMD_CTL_WORDS_H
 
@@ -9,24 +9,25 @@
 #include "core/base/err.h"
 #include "wire/etcd.h"
 
-#define WORDS_MAX 256 /* in one line */
+#define WORDS_MAX 256 /* maximum number of words in a line */
 
 struct words {
-    char *v[WORDS_MAX + 1]; /* each with a zero behind it, in the arena; NULL at the end */
+    char *v[WORDS_MAX + 1]; /* NULL-terminated list of strings in the arena */
     int n;
-    struct err odd; /* a warning, if etcdctl reads the line differently than it looks */
+    struct err odd; /* a warning, if etcdctl's rules split the line in a surprising way */
 };
 
-/* RC_INVALID: an escape that is none; RC_LIMIT. */
+/* Split a line into words. Returns RC_INVALID for an invalid escape sequence, and RC_LIMIT for too
+ * many words. */
 MUST_USE enum rc words_split(struct slice line, struct arena *arena, struct words *out,
                              struct err *err);
 
-/* `mod("key") > "0"`. Sets all of *out but the range; borrows from arena. err has etcdctl's text.
- */
+/* Parse a comparison such as `mod("key") > "0"`. Sets every field of *out except the range end; the
+ * strings are allocated in the arena. On failure, err has etcdctl's message. */
 MUST_USE enum rc words_compare(struct slice line, struct arena *arena, struct pb_compare *out,
                                struct err *err);
 
-/* Without spaces at both ends. */
+/* Return s without leading and trailing white space. */
 struct slice words_trim(struct slice s);
 
 #endif

@@ -1,4 +1,5 @@
-/* auth - users and roles of API 2, and the switch. They are not those of API 3. */
+/* auth - the v2 etcdctl commands user, role and auth. The users and roles of the v2 API are
+ * separate from those of the v3 API. */
 #include "cmd/ctl2/inner.h"
 #include "core/base/secret.h"
 #include "core/text/json_write.h"

@@ -1,7 +1,7 @@
-/* ctl2 - `moat ctl`, and moat under the name etcdctl: etcdctl's commands for API 2.
+/* ctl2 - etcdctl's commands for the v2 API, run as `moat ctl` or under the name etcdctl.
  *
- * What it prints, its exit codes and its error lines are those of etcdctl 3.4 with ETCDCTL_API=2,
- * the last that had them all. Only as `moat ctl` it adds a line that explains an error. */
+ * Output, exit codes and error lines match etcdctl 3.4 with ETCDCTL_API=2, the last release that
+ * had all these commands. When run as `moat ctl`, it also prints a line that explains an error. */
 #ifndef MOAT_CMD_CTL2_CTL2_H
 #define MOAT_CMD_CTL2_CTL2_H
 
@@ -10,25 +10,27 @@
 
 extern const struct program ctl2_program;
 
-/* Is the command line behind the program's name for API 2? ETCDCTL_API decides. Without it, a line
- * is if API 2 understands all of it, and it has a command or an option that API 3 has not. */
+/* Return whether a command line (without the program's name) is for the v2 API. ETCDCTL_API decides
+ * if it is set. Otherwise, the whole line must be valid for v2 and must contain a command or an
+ * option that v3 does not have. */
 bool ctl2_is_selected(int argc, char **argv);
 
-/* What `backup` is to do. A directory of a log may be "". */
+/* The options of `etcdctl backup`. The two WAL directories may be "". */
 struct ctl2_backup {
     const char *data_dir;
     const char *wal_dir;
     const char *backup_dir;
     const char *backup_wal_dir;
-    /* How to reach the server, should it be running. */
-    const char *endpoints; /* NULL: none are given */
+    /* How to connect to the server if it is running. */
+    const char *endpoints; /* NULL if not given */
     const char *user;      /* NAME:PASSWORD, or NULL */
     struct tls_options tls;
 };
 
-/* What ctl2 cannot know by itself. */
+/* What the caller of ctl2_main supplies: the program's name, and the backup function from a higher
+ * layer. */
 struct ctl2_caller {
-    const char *name; /* what the program was called by: "moat ctl" or "etcdctl" */
+    const char *name; /* the name by which the program was invoked: "moat ctl" or "etcdctl" */
     enum rc (*backup)(const struct ctl2_backup *what, struct err *err);
 };
 

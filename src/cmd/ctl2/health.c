@@ -1,4 +1,5 @@
-/* health - cluster-health: the members by the endpoints, then /health of each at its own URLs. */
+/* health - the v2 etcdctl command cluster-health. It gets the member list from the endpoints, then
+ * requests /health from each member's own client URLs. */
 #include "cmd/ctl/process.h"
 #include "cmd/ctl2/inner.h"
 #include "net/fetch/request.h"

@@ -1,4 +1,4 @@
-/* help - what a command takes, made from the table, in the layout of etcdctl's API 2. */
+/* help - generates help text from the command table, in the layout of the v2 etcdctl. */
 #include "cmd/ctl2/inner.h"
 
 #include <stdio.h>

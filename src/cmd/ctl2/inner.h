@@ -1,4 +1,4 @@
-/* inner - what the commands of this folder share. */
+/* inner - the state and helper functions shared by the v2 etcdctl commands. */
 #ifndef MOAT_CMD_CTL2_INNER_H
 #define MOAT_CMD_CTL2_INNER_H
 
@@ -9,14 +9,15 @@
 
 #define CTL2_VERSION      "3.4.23"
 #define CTL2_ENDPOINTS    "http://127.0.0.1:2379,http://127.0.0.1:4001"
-#define CTL2_VALUE_MAX    (16u << 20) /* bytes of a value on standard input */
-#define CTL2_PASSWORD_MAX 1024u       /* bytes of one that is asked for */
-#define CTL2_PROGRAMS_MAX 256u        /* that exec-watch runs at once; further events wait */
+#define CTL2_VALUE_MAX    (16u << 20) /* Maximum bytes in a value read from standard input. */
+#define CTL2_PASSWORD_MAX 1024u       /* Maximum bytes in a password entered at a prompt. */
+/* Maximum number of programs that exec-watch runs at once. Further events wait. */
+#define CTL2_PROGRAMS_MAX 256u
 
 /* etcdctl's exit codes (ctlv2/command/error.go). */
 enum ctl2_exit {
     EXIT2_OK = 0,
-    EXIT2_ERROR = 1, /* of the command line; and whatever fails about members, users and roles */
+    EXIT2_ERROR = 1, /* a usage error, or any failure of a member, user or role command */
     EXIT2_BAD_CONNECTION = 2,
     EXIT2_NO_TOPIC = 3, /* an unknown command */
     EXIT2_SERVER_ERROR = 4,
@@ -27,17 +28,18 @@ struct ctl2;
 
 struct ctl2_command {
     struct command is;
-    size_t takes;               /* arguments that it looks at, at most */
-    int (*run)(struct ctl2 *c); /* NULL: it has subcommands. Returns the exit status. */
+    size_t takes; /* maximum number of arguments that the command uses */
+    /* Runs the command and returns the exit status. NULL if the command only groups subcommands. */
+    int (*run)(struct ctl2 *c);
 };
 
-/* A command line, as far as it could be read. */
+/* A parsed command line. After an error, it holds the part that could be parsed. */
 struct ctl2_line {
-    const struct ctl2_command *command; /* NULL: none */
-    struct flag_values flags;           /* the program's, and the command's */
+    const struct ctl2_command *command; /* NULL if no command was found */
+    struct flag_values flags;           /* both global options and the command's options */
     struct flag_args args;
-    const char *unknown; /* a word in the place of a command */
-    struct err wrong;    /* with an option */
+    const char *unknown; /* the word given as a command, if there is no such command */
+    struct err wrong;    /* the error, if an option is invalid */
 };
 
 void ctl2_line_read(int argc, char **argv, struct ctl2_line *out);
@@ -46,49 +48,52 @@ void ctl2_line_fini(struct ctl2_line *line);
 struct ctl2 {
     const struct ctl2_caller *caller;
     struct ctl2_line line;
-    struct flag_values *flags; /* the line's */
+    struct flag_values *flags; /* points to line.flags */
     char *const *args;
     size_t args_n;
     struct blocking_loop loop;
     struct client_v2_options options;
     struct client_v2 *client;
-    struct client_v2_failure failure; /* of the last call that failed */
+    struct client_v2_failure failure; /* details of the last failed call */
     struct input input;
-    struct arena arena; /* until the end */
+    struct arena arena; /* freed when the command ends */
 };
 
 /* Functions that return an int return EXIT2_OK, or an exit code after printing the error. */
 
-/* Make c->client. sync: ask the cluster for its endpoints, unless --no-sync. */
+/* Create c->client. If sync is set and --no-sync is not given, also ask the cluster for its
+ * endpoints. */
 int ctl2_connect(struct ctl2 *c, bool sync);
-/* Make c->options.tls, if url needs it. */
+/* Create the TLS context in c->options.tls if url uses TLS. */
 int ctl2_prepare_tls(struct ctl2 *c, const char *url);
-/* With --debug: print the endpoints. */
+/* Print the endpoints if --debug is given. */
 void ctl2_show_endpoints(const struct ctl2 *c);
-/* For calls that begin now, and have --total-timeout. */
+/* Return the parameters for calls that start now, with a deadline from --total-timeout. */
 struct client_v2_asking ctl2_asking(struct ctl2 *c);
-/* Ask on the terminal, without echo; in a script, take a line of standard input. */
+/* Prompt for a password on the terminal, without echo. In a script, read a line from standard input
+ * instead. */
 int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out);
 
 /* Print a line to standard error, and return code. */
 int ctl2_print_error(int code, const char *fmt, ...) PRINTF(2, 3);
-/* Under that name moat adds no lines of its own. */
+/* Return whether the program was invoked as etcdctl, in which case moat prints no extra lines. */
 bool ctl2_is_etcdctl(const struct ctl2 *c);
-/* Print c->failure as commands about keys do, and return code. */
+/* Print c->failure in the format of the key commands, and return code. */
 int ctl2_error(const struct ctl2 *c, int code);
-/* Print it as the others do, behind these words: EXIT2_ERROR. */
+/* Print `before` and then c->failure, in the format of the member, user and role commands. Returns
+ * EXIT2_ERROR. */
 int ctl2_failed(const struct ctl2 *c, const char *before);
 
-/* Print an answer in the format of --output. */
+/* Print a response in the format selected by --output. */
 void ctl2_print_event(const struct ctl2 *c, const struct client_v2_event *e);
 bool ctl2_is_simple(const struct ctl2 *c);
-void ctl2_print_line(struct slice text); /* whatever its bytes */
+void ctl2_print_line(struct slice text); /* text may contain any bytes */
 void ctl2_print_list(struct client_v2_texts list, const char *between);
 
-/* Print the help of a command (NULL: of the program). */
+/* Print the help for a command, or for the whole program if `about` is NULL. */
 void ctl2_help(const char *name, const struct command *about);
 
-/* The commands. */
+/* One function for each command. Each returns the exit status. */
 int ctl2_auth_disable(struct ctl2 *c);
 int ctl2_auth_enable(struct ctl2 *c);
 int ctl2_backup(struct ctl2 *c);

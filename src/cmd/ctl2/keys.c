@@ -1,4 +1,4 @@
-/* keys - get, ls, and the commands that change a key or a directory. */
+/* keys - the v2 etcdctl commands get and ls, and the commands that change a key or a directory. */
 #include "cmd/ctl2/inner.h"
 
 #include <errno.h>

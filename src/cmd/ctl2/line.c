@@ -1,9 +1,13 @@
-/* line - reads a command line by the rules of etcdctl's API 2 (urfave/cli, on Go's flag package).
+/* line - parses a command line by the rules of the v2 etcdctl (urfave/cli on top of Go's flag
+ * package).
  *
- * An option has one dash or two. Those of a command may stand anywhere behind it; after its first
- * argument a word that is none of them is an argument, so that `set key -1` works. The program's
- * options belong before the command. Behind it they are taken where they cannot be an argument:
- * etcdctl would refuse them there, or skip them and ask another server. */
+ * An option starts with one or two dashes. A command's options may appear anywhere after the
+ * command. After the first argument, a word that is not a known option is an argument, so that `set
+ * key -1` works.
+ *
+ * Global options belong before the command. This parser also accepts them after the command,
+ * wherever they cannot be an argument. etcdctl would reject them there, or ignore them and contact
+ * the wrong server. */
 #include "cmd/ctl/ctl.h"
 #include "cmd/ctl2/inner.h"
 #include "core/base/mem.h"

@@ -1,4 +1,4 @@
-/* member - member list, add, remove and update. */
+/* member - the v2 etcdctl commands member list, add, remove and update. */
 #include "cmd/ctl2/inner.h"
 #include "core/text/gotext.h"
 #include "core/text/url.h"

@@ -1,4 +1,4 @@
-/* print - answers and errors, as etcdctl's API 2 prints them. */
+/* print - prints responses and errors in the formats of the v2 etcdctl. */
 #include "cmd/ctl2/inner.h"
 #include "core/cli/cli.h"
 #include "core/text/json_write.h"

@@ -1,4 +1,4 @@
-/* watch - watch and exec-watch. SIGINT ends both with status 0. */
+/* watch - the v2 etcdctl commands watch and exec-watch. Both exit with status 0 on SIGINT. */
 #include "cmd/ctl/process.h"
 #include "cmd/ctl2/inner.h"
 #include "core/base/mem.h"

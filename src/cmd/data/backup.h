@@ -1,14 +1,16 @@
-/* backup - `etcdctl backup` of API 2: a copy of a data directory that starts as a new cluster.
+/* backup - the v2 command `etcdctl backup`, which makes a copy of a data directory that starts as a
+ * new cluster. The original is not changed.
  *
- * Of a stopped server the files are copied, and the copy goes the way of `moat recover take`: all
- * that its log has counts, it is the only member, and its cluster has a new ID. A running server is
- * asked for a snapshot instead, as by `moat import --from`. The original is only read. */
+ * If the server is stopped, its files are copied and then treated as by `moat recover take`: every
+ * entry in the log counts as committed, the copy is the only member, and the cluster gets a new ID.
+ * If the server is running, a snapshot is fetched from it instead, as by `moat import --from`. */
 #ifndef MOAT_CMD_DATA_BACKUP_H
 #define MOAT_CMD_DATA_BACKUP_H
 
 #include "cmd/ctl2/ctl2.h"
 
-/* The copy has the name under which a server finds it only once it is complete. */
+/* Make the backup. It is built under a temporary name, so a server never finds an incomplete
+ * copy. */
 MUST_USE enum rc backup_make(const struct ctl2_backup *what, struct err *err);
 
 #endif

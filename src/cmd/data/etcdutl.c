@@ -1,6 +1,6 @@
-/* `moat etcdutl`, and moat under the name etcdutl: etcdutl's commands, on snapshot files and on
- * moat's data. Output and exit codes are etcdutl 3.7's; of its log lines, only those that scripts
- * wait for are written. */
+/* etcdutl - etcdutl's commands, run as `moat etcdutl` or under the name etcdutl. They work on
+ * snapshot files and on moat's data directories. Output and exit codes match etcdutl 3.7. Of
+ * etcdutl's log lines, only those that scripts wait for are written. */
 #include "cmd/common/cmd.h"
 #include "cmd/common/complete.h"
 #include "cmd/data/import.h"

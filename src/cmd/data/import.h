@@ -1,19 +1,20 @@
-/* import - what `moat import` and `etcdutl snapshot restore` share. */
+/* import - code shared by `moat import` and `etcdutl snapshot restore`. */
 #ifndef MOAT_CMD_DATA_IMPORT_H
 #define MOAT_CMD_DATA_IMPORT_H
 
 #include "core/cli/flags.h"
 #include "server/datadir/restore.h"
 
-/* Restore into the data directory that the server's flags name (argv[0 … argc)). Shows the progress
- * on a terminal. */
+/* Restore a snapshot into the data directory that the server flags in argv specify. Shows a
+ * progress bar on a terminal. */
 MUST_USE enum rc import_with_flags(int argc, char *const *argv, struct restore_options *opt,
                                    struct import_result *out, struct err *err);
 
-/* Print where the data are now, as an absolute path. */
+/* Print the absolute path of the data directory that now holds the imported data. */
 void import_print_data_dir(const struct conf *conf);
 
-/* --bump-revision and --mark-compacted, as etcdutl has them: both or neither. */
+/* Read --bump-revision and --mark-compacted into opt. As in etcdutl, both or neither must be
+ * given. */
 MUST_USE enum rc import_bump(const struct flag_values *flags, struct restore_options *opt,
                              struct err *err);
 

@@ -1,5 +1,5 @@
-/* import_live - `moat import --from`: copy a running etcd, follow its changes, stop when told to.
- */
+/* import_live - `moat import --from`, which copies the data of a running etcd and then replicates
+ * its changes until it is stopped. */
 #ifndef MOAT_CMD_DATA_IMPORT_LIVE_H
 #define MOAT_CMD_DATA_IMPORT_LIVE_H
 
@@ -7,12 +7,12 @@
 #include "server/datadir/restore.h"
 
 struct import_live_options {
-    const char *from;          /* URLs */
-    struct remote_options who; /* root, if auth is on there */
-    bool until_caught_up;      /* end as soon as it has caught up; else at SIGINT or SIGTERM */
+    const char *from;          /* comma-separated URLs of the source */
+    struct remote_options who; /* the user must be root if the source has authentication enabled */
+    bool until_caught_up; /* stop once the copy has caught up, instead of at SIGINT or SIGTERM */
 };
 
-/* Into the data directory that the server's flags name (argv[0 … argc)). */
+/* Import from a running etcd into the data directory that the server flags in argv specify. */
 MUST_USE enum rc import_live(int argc, char *const *argv, const struct import_live_options *opt,
                              struct import_result *out, struct err *err);
 

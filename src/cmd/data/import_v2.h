@@ -1,19 +1,23 @@
-/* import_v2 - `moat import --from URL --v2`: copies the v2 store of a running server over HTTP.
+/* import_v2 - `moat import --from URL --v2`, which copies the v2 store of a running server over
+ * HTTP.
  *
- * One request reads the store, so the copy is of one moment. It is written by the v2 API, too: to a
- * running server (--to), or to one that runs on the data directory for the time
- * (cmd/data/temp_server.h). What is there already must be part of the copy; so an import that was
- * broken off can be repeated, and nothing is overwritten. */
+ * The whole store is read in one request, so the copy is consistent. It is written through the v2
+ * API, either to a running server (--to) or to a temporary server on the data directory
+ * (cmd/data/temp_server.h). Any data already in the destination must also be in the source. An
+ * interrupted import can therefore be repeated, and nothing is overwritten. */
 #ifndef MOAT_CMD_DATA_IMPORT_V2_H
 #define MOAT_CMD_DATA_IMPORT_V2_H
 
 #include "core/cli/cli.h"
 
-#define IMPORT_V2_WRITES_MAX 32u     /* under way at once, each on a connection that is kept */
-#define IMPORT_V2_CALL_MS    300000u /* for a request; one has the whole store */
-#define IMPORT_V2_START_MS   30000u  /* for a server that listens to have a leader */
+/* Maximum concurrent writes, each on its own persistent connection. */
+#define IMPORT_V2_WRITES_MAX 32u
+/* Timeout for a request. It is long because one response contains the whole store. */
+#define IMPORT_V2_CALL_MS 300000u
+/* How long to wait for a server that is already listening to elect a leader. */
+#define IMPORT_V2_START_MS 30000u
 
-/* Returns the exit status. */
+/* Run the import, and return the exit status. */
 int import_v2(struct cli *cli);
 
 #endif

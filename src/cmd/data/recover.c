@@ -1,5 +1,6 @@
-/* `moat recover`: the way back after a majority is lost. Each machine writes a report, they are
- * compared, and the newest member goes on as a new cluster. */
+/* recover - `moat recover`, which restores service after a cluster has permanently lost its quorum.
+ * Each surviving member writes a report, the reports are compared, and the member with the newest
+ * data continues as a new cluster. */
 #include "server/datadir/recover.h"
 
 #include "cmd/common/cmd.h"

@@ -1,9 +1,9 @@
-/* temp_server - a server that runs on a data directory for the time of a command, in a child
- * process.
+/* temp_server - runs a server on a data directory, in a child process, for the duration of a
+ * command.
  *
- * It has the user's flags, but listens only on Unix sockets in a private directory: no client sees
- * the data half done, and no port is taken from the server that it is to replace. It ends with the
- * command, however that ends. */
+ * The server uses the user's flags, but listens only on Unix sockets in a private directory. Thus
+ * no client sees incomplete data, and no port conflicts with the server being replaced. The child
+ * exits when the command exits, for whatever reason. */
 #ifndef MOAT_CMD_DATA_TEMP_SERVER_H
 #define MOAT_CMD_DATA_TEMP_SERVER_H
 
@@ -11,20 +11,21 @@
 
 #include <sys/types.h>
 
-struct temp_server { /* {0}: none */
+struct temp_server { /* all zero if there is no server */
     pid_t pid;
-    int go;    /* a pipe to it */
-    char *dir; /* of its sockets */
-    char *url; /* for clients */
+    int go;    /* pipe to the child process */
+    char *dir; /* directory of the server's sockets */
+    char *url; /* the server's client URL */
 };
 
-/* Make the process, before there are threads or loops. It touches nothing until temp_server_start.
- */
+/* Fork the child process. Call this before creating any thread or event loop. The child does
+ * nothing until temp_server_start. */
 MUST_USE enum rc temp_server_open(struct temp_server *s, struct conf *conf, struct err *err);
 void temp_server_start(struct temp_server *s);
-/* If not, it has said why on standard error. */
+/* Return whether the server is still running. If it is not, it has printed the reason on standard
+ * error. */
 bool temp_server_is_alive(const struct temp_server *s);
-/* Stop it, and wait. RC_IO: it did not end well. */
+/* Stop the server and wait for it to exit. Returns RC_IO if it did not exit cleanly. */
 MUST_USE enum rc temp_server_close(struct temp_server *s, struct err *err);
 
 #endif

@@ -1,5 +1,5 @@
-/* `moat verify`: do two servers have the same keys at a revision? Their hashes tell; where these
- * differ, the first key that does is named. */
+/* verify - `moat verify`, which checks that two servers have the same keys at a revision. It
+ * compares their hashes and, if the hashes differ, reports the first key that differs. */
 #include "cmd/common/cmd.h"
 #include "cmd/data/remote.h"
 

@@ -1,4 +1,5 @@
-/* The commands that pass their arguments to another parser, and `version` and `help`. */
+/* commands - `moat version`, `moat help`, and the commands that pass their arguments on to another
+ * program's parser, such as `moat ctl`. */
 #include "cmd/common/cmd.h"
 #include "cmd/common/complete.h"
 #include "cmd/ctl/ctl.h"

@@ -1,4 +1,4 @@
-/* `moat pki verify` and `moat pki lint`. */
+/* check - the commands `moat pki verify` and `moat pki lint`. */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"

@@ -1,4 +1,5 @@
-/* `moat doctor`: reads files and talks to a server, and lets src/pki/doctor judge both. */
+/* doctor - `moat doctor tls`. It reads certificate files and probes a server; src/pki/doctor
+ * diagnoses the results. */
 #include "cmd/common/cmd.h"
 #include "cmd/pki/probe.h"
 #include "core/base/mem.h"

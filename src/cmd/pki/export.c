@@ -1,4 +1,4 @@
-/* `moat pki export`. */
+/* export - `moat pki export`, which writes a certificate and its key to one file. */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"

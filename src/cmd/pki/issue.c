@@ -1,4 +1,4 @@
-/* `moat pki issue` and `moat pki renew`. */
+/* issue - the commands `moat pki issue` and `moat pki renew`. */
 #include "pki/ca/issue.h"
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"

@@ -1,4 +1,5 @@
-/* pki - what the commands of `moat pki` share: the directory, a CA's passphrase, output. */
+/* pki - code shared by the `moat pki` commands: opening the CA directory, getting the passphrase,
+ * and output. */
 #ifndef MOAT_CMD_PKI_PKI_H
 #define MOAT_CMD_PKI_PKI_H
 
@@ -6,51 +7,56 @@
 #include "core/text/json_write.h"
 #include "pki/ca/ca.h"
 
-#define PKI_CA_KEY "the CA's key" /* for pki_passphrase */
+#define PKI_CA_KEY "the CA's key" /* a value for the parameter `of` in pki_passphrase */
 
 struct pki {
     struct cli *cli;
     const char *dir;
     int64_t now_s;
     bool json;
-    struct ca_dir a;               /* once it was opened */
-    uint64_t lists[CA_ROLE_COUNT]; /* how many there were when pki_unlock was through */
-    struct buf passphrase; /* of the CAs' keys, with a zero behind it; empty: they have none */
+    struct ca_dir a;               /* set by pki_open or pki_unlock */
+    uint64_t lists[CA_ROLE_COUNT]; /* number of CRLs generated for each role, as of pki_unlock */
+    /* NUL-terminated passphrase of the CAs' keys; empty if they are not encrypted */
+    struct buf passphrase;
     struct err err;
 };
 
-/* Read the common options, and see that there are so many arguments. False: a mistake was printed;
- * exit with *status. */
+/* Read the common options and check the number of arguments. Returns false after printing a usage
+ * error; the caller must then exit with *status. */
 bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max, int *status);
 
-int64_t pki_seconds(const struct cli *cli, const char *flag); /* of a duration */
+/* Return the value of a duration flag in seconds. */
+int64_t pki_seconds(const struct cli *cli, const char *flag);
 
-/* Close the directory. Unless rc is RC_OK, print p->err. Returns the exit status. */
+/* Close the CA directory, print p->err unless rc is RC_OK, and return the exit status. */
 int pki_end(struct pki *p, enum rc rc);
 
-/* Open the directory, which is there. */
+/* Open an existing CA directory. */
 MUST_USE enum rc pki_open(struct pki *p, enum chain_log_mode mode);
 
-/* Open it for writing, with the CA's key, for which a passphrase may be asked. */
+/* Open the CA directory for writing and read the CAs' keys, prompting for the passphrase if
+ * necessary. */
 MUST_USE enum rc pki_unlock(struct pki *p);
 
-/* Append the passphrase of something, with a zero behind it, from --passphrase-file, or else from
- * the terminal, where a new one is asked for twice. To be wiped. */
+/* Read a passphrase from --passphrase-file, or else prompt for it on the terminal. `of` says in the
+ * prompt what the passphrase protects. If fresh is set, the passphrase is new and must be typed
+ * twice. It is appended, NUL-terminated, to out, which the caller must wipe. */
 MUST_USE enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *out);
 
-/* Has a new list of what is revoked been made since? */
+/* Return whether a new CRL has been generated for the role since pki_unlock. */
 bool pki_list_is_new(const struct pki *p, enum ca_role role);
 
 /* ---- Output ---- */
 
-void pki_print(struct buf *text); /* and free it */
+void pki_print(struct buf *text); /* prints the buffer and frees it */
 
 /* Append a member whose value is the time at_s, in the format of RFC 3339. */
 void pki_time(struct json_writer *w, const char *name, int64_t at_s);
 
-/* pki_show.c: append what was issued, with its files, as a JSON object. */
+/* Append an issued certificate and the paths of its files as a JSON object (show.c). */
 void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *out);
-const char *pki_state(const struct pki *p, const struct issued *i); /* "good", "revoked", … */
+/* Return the status of a certificate, such as "good" or "revoked". */
+const char *pki_state(const struct pki *p, const struct issued *i);
 
 /* ssh.c: append an SSH certificate as a JSON object. file, unless NULL, is where it was written. */
 void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file, struct buf *out);

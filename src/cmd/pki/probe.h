@@ -1,4 +1,5 @@
-/* probe - one probe of a server (pki/doctor/probe.h), over a connection of its own. */
+/* probe - connects to a server and runs one diagnostic probe (pki/doctor/probe.h) on that
+ * connection. */
 #ifndef MOAT_CMD_PKI_PROBE_H
 #define MOAT_CMD_PKI_PROBE_H
 
@@ -6,7 +7,7 @@
 #include "net/io/blocking.h"
 #include "pki/doctor/probe.h"
 
-/* Fill opt->out, which outlives the loop. */
+/* Probe the server, and wait for the results in opt->out, which must outlive the event loop. */
 void probe_server(struct blocking_loop *loop, const struct fetch_endpoint *to,
                   const struct probe_options *opt);
 

@@ -1,4 +1,4 @@
-/* `moat pki revoke` and `moat pki crl`. */
+/* revoke - the commands `moat pki revoke` and `moat pki crl`. */
 #include "pki/ca/revoke.h"
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"

@@ -1,4 +1,5 @@
-/* `moat pki rotate-ca`: one step of it at a time, each once all servers are ready for it. */
+/* rotate - `moat pki rotate-ca`. Each run performs one step of a CA rotation, provided that all
+ * servers are ready for that step. */
 #include "pki/ca/rotate.h"
 #include "cmd/pki/pki.h"
 #include "cmd/pki/probe.h"

@@ -1,4 +1,4 @@
-/* `moat pki list` and `moat pki inspect`. */
+/* show - the commands `moat pki list` and `moat pki inspect`. */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/cli/table.h"

@@ -1,4 +1,4 @@
-/* `moat pki ssh`: certificates for OpenSSH. */
+/* ssh - the `moat pki ssh` commands, which issue and revoke OpenSSH certificates. */
 #include "pki/ca/ssh.h"
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"

@@ -1,4 +1,5 @@
-/* gateway - the command line of `moat gateway start`, which is etcd's. */
+/* gateway - parses the command line of `moat gateway start`, which has the same flags as etcd's
+ * gateway. */
 #include "proxy/tcp/run.h"
 
 #include "cmd/common/cmd.h"

@@ -1,4 +1,4 @@
-/* grpc_proxy - `moat grpc-proxy start`, which is `etcd grpc-proxy start`, too. */
+/* grpc_proxy - the command `moat grpc-proxy start`, which also runs as `etcd grpc-proxy start`. */
 #ifndef MOAT_CMD_SERVE_GRPC_PROXY_H
 #define MOAT_CMD_SERVE_GRPC_PROXY_H
 

@@ -1,5 +1,5 @@
-/* `moat doctor ssh`: reads OpenSSH's files as the hub and the client do, and reports their notes.
- */
+/* doctor_ssh - `moat doctor ssh`. It parses OpenSSH's files in the same way as the hub and the
+ * tunnel client, and reports the parsers' warnings and errors. */
 #include "cmd/common/cmd.h"
 #include "cmd/ssh/sshd_lint.h"
 #include "core/base/mem.h"

@@ -1,12 +1,13 @@
-/* hub - what the commands below `moat hub` share. Their rows are in table.c; all of them take
- * -f (--config), --policy, --strict-openssh, --state-dir and --control. */
+/* hub - `moat hub` and its subcommands, which are listed in cmd/main/command_table.c. All of them
+ * accept -f (--config), --policy, --strict-openssh, --state-dir and --control. */
 #ifndef MOAT_CMD_SSH_HUB_H
 #define MOAT_CMD_SSH_HUB_H
 
 #include "core/cli/cli.h"
 #include "ssh/hub/options.h"
 
-/* Those options, completed. For hub_options_fini. */
+/* Return the options common to all hub commands, with defaults filled in. Free them with
+ * hub_options_fini. */
 struct hub_options hub_options_of(const struct cli *cli);
 
 int moat_hub(struct cli *cli);

@@ -1,4 +1,5 @@
-/* `moat hub audit verify` and `show` (docs/internals/formats/audit.md). */
+/* hub_audit - the commands `moat hub audit verify` and `moat hub audit show`
+ * (docs/internals/formats/audit.md). */
 #include "cmd/ssh/hub.h"
 #include "core/base/mem.h"
 #include "ssh/hub/audit.h"

@@ -1,4 +1,5 @@
-/* moat hub check, explain, who-can and graph: questions to a hub's files (ssh/policy/survey.h). */
+/* hub_query - the commands `moat hub check`, `explain`, `who-can` and `graph`, which analyze a
+ * hub's configuration files (ssh/policy/survey.h). */
 #include "cmd/ssh/hub.h"
 #include "core/base/ip.h"
 #include "core/base/mem.h"

@@ -1,4 +1,4 @@
-/* relay - the command line of `moat relay`. */
+/* relay - parses the command line of `moat relay`. */
 #include "ssh/client/relay.h"
 
 #include "cmd/common/cmd.h"

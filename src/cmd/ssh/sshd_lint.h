@@ -1,4 +1,5 @@
-/* sshd_lint - what a stock sshd still allows a key that was meant to be confined to one tunnel. */
+/* sshd_lint - finds what OpenSSH's sshd would still allow for a key that is meant to be restricted
+ * to one tunnel. */
 #ifndef MOAT_CMD_SSH_SSHD_LINT_H
 #define MOAT_CMD_SSH_SSHD_LINT_H
 
@@ -8,12 +9,13 @@
 
 struct sshd_lint_case {
     const struct sshconf_rules *rules;
-    struct sshconf_authorized key; /* {0}: any key without options */
-    bool has_no_shell;             /* the account's is nologin */
-    bool has_neighbours;           /* other keys log in to the account */
+    struct sshconf_authorized key; /* all zero for a key without options */
+    bool has_no_shell;             /* the account's shell is nologin */
+    bool has_neighbours;           /* other keys can log in to the same account */
 };
 
-/* A key that nothing confines is taken for an administrator's, and has no leaks. */
+/* Add a finding to out for each gap in the key's restrictions. A key with no restrictions at all is
+ * assumed to be an administrator's and is not reported. */
 void sshd_lint_check(const struct sshd_lint_case *c, struct rule_report *out);
 
 #endif

@@ -1,4 +1,5 @@
-/* `moat tunnel`, and moat under the name ssh: from a command line to a tunnel's options. */
+/* tunnel - converts the command line of `moat tunnel`, or of moat under the name ssh, into the
+ * options of a tunnel. */
 #include "ssh/client/tunnel.h"
 
 #include "cmd/common/cmd.h"
