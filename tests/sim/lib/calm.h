@@ -1,8 +1,9 @@
-/* calm - a simulated cluster in which nothing goes wrong, to see what members and distance cost.
+/* calm - simulates a cluster without faults, to measure the cost of more members and of network
+ * distance.
  *
- * The members are those of cluster.h, and their entries are judged in the same way. Every message
- * takes half a round trip, whatever its size; a write to a disk takes up to 3 ms, 1.5 on average;
- * computing takes no time. Clients are beside their member. */
+ * The members and the checks are those of cluster.h. Every message takes half a round trip,
+ * whatever its size. A disk write takes up to 3 ms, 1.5 ms on average. Computation takes no time,
+ * and there is no latency between a client and its member. */
 #ifndef MOAT_SIM_LIB_CALM_H
 #define MOAT_SIM_LIB_CALM_H
 
@@ -10,10 +11,10 @@
 
 struct calm_options {
     size_t members;         /* 2 to CLUSTER_MEMBERS_MAX */
-    uint64_t round_trip_ns; /* between any two; above 0 */
+    uint64_t round_trip_ns; /* between any two members; must be greater than 0 */
 };
 
-/* Gets are linearizable. */
+/* The kinds of request whose latency is measured. All gets are linearizable. */
 enum calm_kind {
     CALM_LEADER_PUT,
     CALM_FOLLOWER_PUT,
@@ -28,15 +29,15 @@ struct calm_result {
         uint64_t p50_ns;
         uint64_t p99_ns;
     } took[CALM_KINDS];
-    double messages; /* between all members, for each put to the leader; heartbeats included */
+    double messages; /* messages between all members per put to the leader, including heartbeats */
     double bytes;
 };
 
-/* 200 puts of 256 bytes a second: first to the leader; then to a follower, with 50 gets a second
- * from each of the two. */
+/* Send 200 puts of 256 bytes per second, first to the leader and then to a follower. During the
+ * second phase, also send 50 gets per second to each of the two. */
 void calm_run(const struct calm_options *opt, struct calm_result *out);
 
-/* 1,000 puts of that size (at most 8 KiB) to the leader, all at once. */
+/* Send 1,000 puts to the leader at once, each with a value of value_bytes (at most 8 KiB). */
 void calm_burst(const struct calm_options *opt, size_t value_bytes, struct calm_result *out);
 
 #endif

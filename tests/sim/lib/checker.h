@@ -1,5 +1,5 @@
-/* checker - checks everything that a node does against its earlier actions and against the model.
- */
+/* checker - checks everything that a node does against its earlier actions and against the
+ * reference models. */
 #ifndef MOAT_SIM_LIB_CHECKER_H
 #define MOAT_SIM_LIB_CHECKER_H
 
@@ -15,12 +15,12 @@ struct checker {
     struct auth_model auth;
     struct roster roster;
     struct v2_model v2;
-    uint64_t v2_entry;     /* the last that the model of the v2 store has seen */
-    uint64_t applied;      /* the last entry the model has seen */
-    uint64_t acknowledged; /* the last entry a client was told of */
+    uint64_t v2_entry;     /* index of the last entry applied to the v2 model */
+    uint64_t applied;      /* index of the last entry applied to the model */
+    uint64_t acknowledged; /* index of the last entry acknowledged to a client */
     int64_t acknowledged_revision;
-    uint64_t *ids;    /* by entry: the request in it, 0 for none */
-    uint64_t *hashes; /* by entry: the state after it */
+    uint64_t *ids;    /* request ID for each entry index; 0 if there is none */
+    uint64_t *hashes; /* state hash after each entry index */
     size_t cap;
     struct map seen; /* requests that were applied, by ID */
     struct arena seen_arena;
@@ -31,16 +31,18 @@ struct checker {
 void checker_init(struct checker *j);
 void checker_fini(struct checker *j);
 
-/* The judge_* functions return NULL, or a text that says what is wrong. */
+/* The functions below that return a string return NULL if the check passes, or else a description
+ * of the violation. */
 
-/* An entry was applied, with this reply and this hash of the state. The first time, the model says
- * what the reply must be. When it is applied again, it must be the same entry and lead to the same
- * state. */
+/* Check an applied entry, given its reply and the resulting state hash. The first time, the reply
+ * must match the model's. When the same index is applied again, the entry and the resulting state
+ * must be the same as before. */
 const char *checker_entry(struct checker *j, uint64_t index, struct slice body,
                           const struct state_reply *reply, uint64_t hash);
-/* Right after judge_entry: compare the nodes of the v2 store, if that entry was about them. */
+/* If the entry changed the v2 store, compare the store's nodes with the model. Call this directly
+ * after checker_entry. */
 const char *checker_v2(const struct checker *j, uint64_t index, struct state *s);
-/* A client was told that the entry is applied, and the revision after it. */
+/* Record that an entry, and the revision after it, has been acknowledged to a client. */
 void checker_acknowledge(struct checker *j, uint64_t index, int64_t revision);
 /* Check the state that storage held when the node started. */
 const char *checker_state(const struct checker *j, uint64_t index, uint64_t hash);

@@ -8,12 +8,12 @@
 
 #define CLIENT_LEASES 6
 
-/* The ID of one of a few leases. */
+/* Return one of a few lease IDs, at random. */
 int64_t client_lease(struct rng *rng);
 
-/* Generate a write for an entry: returns its field (enum raft_request_field), and the encoded
- * request in out. `next` makes each value unique. revision and compacted are the store's, so that
- * compactions make sense. */
+/* Generate a random write: append its encoding to out, and return its field number (enum
+ * raft_request_field). `next` makes each value unique. revision and compacted are the store's
+ * current values, so that generated compactions are meaningful. */
 uint32_t client_write(struct rng *rng, uint64_t next, int64_t revision, int64_t compacted,
                       struct arena *a, struct buf *out);
 

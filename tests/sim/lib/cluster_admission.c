@@ -1,11 +1,11 @@
-/* No request is authorized by a state older than the member's own admission.
+/* cluster_admission - checks that no member authorizes a request against a state from before it
+ * joined.
  *
- * A member checks permissions against its state, and any entry may have changed them. So whenever a
- * member says that it serves clients (db/member/serving.h), its state must contain
+ * A member checks permissions against its own state, and any entry may have changed them. So
+ * whenever a member reports that it serves clients (db/member/serving.h), its state must contain:
  *
- *   - every entry that was applied anywhere before the member's first start, which includes the
- *     entry that added it;
- *   - if it serves more than local reads, every entry that was applied before its latest start. */
+ * - every entry applied anywhere before its first start, including the entry that added it;
+ * - if it serves more than local reads, every entry applied before its latest start. */
 #include "db/member/serving.h"
 #include "sim/lib/cluster_inner.h"
 

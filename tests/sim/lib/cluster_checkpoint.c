@@ -1,4 +1,5 @@
-/* What each member has applied while the model does not apply (cluster_mistakes.c). */
+/* cluster_checkpoint - records what each member has applied during the final phase
+ * (cluster_mistakes.c), in which the reference model cannot be used. */
 #include "sim/lib/cluster_inner.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* Older copies of a member's disk, which the operator may put back, and the starts that a member
- * refuses afterwards. */
+/* cluster_copy - keeps old copies of a member's disk, which the simulated operator may restore, and
+ * handles the member's refusal to start afterwards. */
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"
 

@@ -1,9 +1,10 @@
-/* Rolling upgrades. In a third of the seeds, members support different cluster levels. The operator
- * upgrades and downgrades them and asks for raises, and clients propose entries of the newest
- * level. These choices use a random generator of their own, so they do not change the other seeds.
+/* cluster_level - simulates rolling upgrades. In a third of the seeds, members support different
+ * feature levels. The operator upgrades and downgrades members and requests level raises, and
+ * clients propose entries of the newest level. These choices use a separate random generator, so
+ * that they do not affect the other seeds.
  *
- * A member that joins or is downgraded while a raise may be under way can find itself shut out, and
- * is upgraded then. Every other old member "holds" the level, and must never be disturbed. */
+ * A member that joins or is downgraded while a raise may be in progress can be rejected as too old,
+ * and is then upgraded. Every other old member prevents the raise, and must never be rejected. */
 #include "db/member/conflict.h"
 #include "db/member/level.h"
 #include "db/state/entry.h"

@@ -1,5 +1,5 @@
-/* What a run says of itself: its story, the first thing that is wrong, and a number that only the
- * same run has. */
+/* cluster_log - the output of a run: the verbose event log, the first violated invariant, and a
+ * trace hash that identifies the run. */
 #include "sim/lib/cluster.h"
 #include "sim/lib/cluster_inner.h"
 

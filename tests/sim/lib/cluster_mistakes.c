@@ -1,10 +1,10 @@
-/* At the end of a run, the operator replaces the data of any set of members, which start in any
- * order, with or without links between them. Acknowledged writes may be lost then, and several
- * histories may arise, so the model no longer applies. These rules remain:
+/* cluster_mistakes - the last phase of a run. The operator replaces the data of any set of members,
+ * which then start in any order, connected or not. Acknowledged writes may be lost and histories
+ * may diverge, so the reference model cannot be used. These invariants remain:
  *
- *   - two connected members that report healthy have the same state at the same index;
- *   - two connected members that differ at the same index both say so;
- *   - a member never loses what it has applied, other than by the operator's hand. */
+ * - Two connected members that report healthy have the same state at the same index.
+ * - Two connected members that differ at the same index both report the conflict.
+ * - A member never loses applied entries, unless the operator replaces its data. */
 #include "db/member/conflict.h"
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"

@@ -1,9 +1,10 @@
-/* The operator gives a member the wrong data directory: an empty one, an older copy, or a restored
- * snapshot; or starts it empty with the wrong --initial-cluster-state.
+/* cluster_operator - simulates an operator who gives a member the wrong data directory (an empty
+ * one, an older copy or a restored snapshot), or starts it empty with the wrong
+ * --initial-cluster-state.
  *
- * Here it happens to one member at a time, after all others have seen that member run. Every rule
- * of cluster.h must go on holding, so no acknowledged write may be lost. cluster_mistakes.c drops
- * both conditions. */
+ * This happens to one member at a time, and only after all other members have seen that member run.
+ * Every invariant of cluster.h must still hold, so no acknowledged write may be lost.
+ * cluster_mistakes.c tests without these two restrictions. */
 #include "db/member/conflict.h"
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"

@@ -1,5 +1,6 @@
-/* A new cluster on a backup of the old one. Its data are as `snapshot restore` leaves them: keys
- * and leases, other members, and no place in any log. The snapshot's file is not simulated. */
+/* cluster_restore - starts a new cluster from a backup of the old one. The data is what `snapshot
+ * restore` produces: the same keys and leases, new members, and no log position. The snapshot file
+ * itself is not simulated. */
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "db/mvcc/map_storage.h"

@@ -1,4 +1,4 @@
-/* The phases of one seed: trouble, healing, and the operator's mistakes. */
+/* cluster_run - the phases of one run: fault injection, recovery, and the operator's mistakes. */
 #include "sim/lib/cluster_inner.h"
 
 /* ---- The end: everything works again ---- */

@@ -1,4 +1,4 @@
-/* lazy - reads a range in pieces while the world goes on, and checks the result. */
+/* lazy - reads a key range in pieces while the simulation continues, and checks the result. */
 #ifndef MOAT_SIM_LIB_LAZY_H
 #define MOAT_SIM_LIB_LAZY_H
 
@@ -12,8 +12,9 @@ struct lazy {
     struct buf want;
 };
 
-/* Open a range now and then, or read some bytes of the open one. Returns NULL, or what is wrong. */
+/* Occasionally start reading a range, or read more bytes of the open range. Returns NULL, or a
+ * description of the violation. */
 const char *lazy_step(struct lazy *l, struct rng *rng, struct kv *kv, struct arena *a);
-void lazy_close(struct lazy *l); /* harmless when closed */
+void lazy_close(struct lazy *l); /* does nothing if no range is open */
 
 #endif

@@ -1,27 +1,28 @@
-/* majority - simulates the loss of the majority, by a second voter that never starts, and
- * --force-new-cluster.
+/* majority - simulates the loss of quorum, by adding a second voting member that never starts, and
+ * the recovery with --force-new-cluster.
  *
- * Once the entry that adds the voter is applied, no write may be acknowledged and no linearizable
- * read answered, whatever crashes and starts follow, until a start with --force-new-cluster. If
- * that start is interrupted, either all members are left or only this one. */
+ * Once the entry that adds that member is applied, no write may be acknowledged and no linearizable
+ * read may succeed until a start with --force-new-cluster, regardless of crashes and restarts. If
+ * that start is interrupted, the cluster must have either all its members or only this one. */
 #ifndef MOAT_SIM_LIB_MAJORITY_H
 #define MOAT_SIM_LIB_MAJORITY_H
 
 #include "sim/lib/node.h"
 
 struct majority {
-    bool lost;   /* there is another voter, which does not answer */
+    bool lost;   /* quorum is lost: a second voting member exists and does not respond */
     bool forced; /* a start with --force-new-cluster was tried */
     uint64_t times;
 };
 
-/* Append a request (RAFT_REQUEST_MEMBER_ADD) that adds a voter which does not exist. */
+/* Append a request (RAFT_REQUEST_MEMBER_ADD) that adds a nonexistent voting member. */
 void majority_request(uint64_t id, struct buf *out);
 
-/* Should the next start use --force-new-cluster? */
+/* Return whether the next start should use --force-new-cluster. */
 bool majority_forces(struct majority *m, struct rng *rng);
 
-/* Check the node, after each turn and each start. Returns NULL, or what is wrong. */
+/* Check the node after each event loop turn and each start. Returns NULL, or a description of the
+ * violation. */
 const char *majority_note(struct majority *m, const struct node *n);
 
 #endif

@@ -1,5 +1,5 @@
-/* model - the expected key space, in the simplest possible form: a list with every version of every
- * key, which is walked for every question. Shares no code with src/db/mvcc. */
+/* model - a reference model of the key space: a plain list of every version of every key, searched
+ * linearly for each request. It shares no code with src/db/mvcc. */
 #ifndef MOAT_SIM_LIB_MODEL_H
 #define MOAT_SIM_LIB_MODEL_H
 
@@ -11,7 +11,7 @@
 #define MODEL_LEASES_MAX 8u
 
 struct model_version {
-    int64_t main; /* the revision that made it */
+    int64_t main; /* the revision that created this version */
     int64_t create;
     int64_t version;
     bool dead; /* a tombstone */
@@ -27,9 +27,9 @@ struct model_key {
 };
 
 struct model_lease {
-    int64_t id; /* 0: an empty slot */
+    int64_t id; /* 0 marks an empty slot */
     int64_t ttl;
-    uint64_t granted; /* index of the entry that granted it */
+    uint64_t granted; /* index of the entry that granted the lease */
 };
 
 struct model {
@@ -43,8 +43,9 @@ struct model {
 void model_init(struct model *m);
 void model_fini(struct model *m);
 
-/* Carry out a request, and write the expected response, with the header's revision, into the arena.
- * Supports only what sim/lib/client.h generates: no nested transactions. */
+/* Apply a request to the model, and allocate the expected response, including the header's
+ * revision, in the arena. Only the requests that sim/lib/client.h generates are supported; there
+ * are no nested transactions. */
 enum etcd_error model_put(struct model *m, const struct pb_put_request *r, struct arena *a,
                           struct pb_put_response *out);
 enum etcd_error model_delete(struct model *m, const struct pb_delete_range_request *r,
@@ -57,17 +58,18 @@ enum etcd_error model_grant(struct model *m, const struct pb_lease_grant_request
                             struct arena *a, struct pb_lease_grant_response *out);
 enum etcd_error model_revoke(struct model *m, const struct pb_lease_revoke_request *r,
                              struct arena *a, struct pb_lease_revoke_response *out);
-/* The lease is over, if it is there. */
+/* Expire the lease, if it exists. */
 void model_expire(struct model *m, int64_t id);
 const struct model_lease *model_lease_find(const struct model *m, int64_t id);
 
-/* Key order only, no filters. */
+/* Compute the expected response to a range request. Only key order is supported, and no filters. */
 enum etcd_error model_range(const struct model *m, const struct pb_range_request *r,
                             struct arena *a, struct pb_range_response *out);
 
-/* The version alive at a revision, or NULL. */
+/* Return the version of the key that is current at a revision, or NULL if the key does not exist
+ * then. */
 const struct model_version *model_alive(const struct model_key *k, int64_t at);
-/* Is the key in [key, end), as etcd reads the pair? */
+/* Return whether name is in the range [key, end), by etcd's rules for key and range_end. */
 bool model_in_range(struct slice name, struct slice key, struct slice end);
 
 #endif

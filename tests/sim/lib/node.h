@@ -1,8 +1,8 @@
-/* node - a member on a simulated disk, clock and threads.
+/* node - a member that runs on a simulated disk, clock and threads.
  *
- * A node is one run of the process, from a start to a stop or crash. Disk and storage outlive it,
- * and so are not part of it: node_crash frees the node's memory without letting it finish
- * anything. */
+ * A node is one run of the server process, from a start to a stop or crash. The disk and the
+ * storage outlive the node and are not part of it. node_crash frees the node's memory without
+ * letting it finish any work. */
 #ifndef MOAT_SIM_LIB_NODE_H
 #define MOAT_SIM_LIB_NODE_H
 
@@ -11,15 +11,16 @@
 #include "sim/lib/workers.h"
 
 #define NODE_CLUSTER 0x2222u
-/* Of a node that is alone. */
+/* The member ID and peer URL of a standalone node. */
 #define NODE_ID  0x1111u
 #define NODE_URL "http://127.0.0.1:2380"
 
-/* Of a node in a cluster. */
+/* The identity and the network callbacks of a node in a cluster. */
 struct node_links {
     uint64_t id;
     const char *address;
-    const struct consensus_bootstrap *beginning; /* NULL: it begins alone, or joins */
+    /* the founding members; NULL if the node starts alone or joins */
+    const struct consensus_bootstrap *beginning;
     bool joins;
     unsigned level_max; /* as in member_options */
     bool raises_new_cluster;
@@ -37,40 +38,42 @@ struct node {
     struct sim_workers workers;
     uint64_t now_ns;
     uint64_t wall_ns;                  /* the wall clock, which is independent of now_ns */
-    struct storage *storage;           /* the world's */
-    struct member *member;             /* NULL while it is down */
-    struct state *state;               /* the member's */
-    const struct consensus *consensus; /* the member's */
+    struct storage *storage;           /* owned by the simulation, not by the node */
+    struct member *member;             /* NULL while the node is down */
+    struct state *state;               /* owned by the member */
+    const struct consensus *consensus; /* owned by the member */
     const struct node_links *links;
     const char *client_url;
-    bool stopped; /* after a disk error: a real server would exit */
-    bool left;    /* it was removed from the cluster */
+    bool stopped; /* stopped by a disk error, after which a real server would exit */
+    bool left;    /* the member was removed from the cluster */
     char why[ERR_TEXT_MAX];
 };
 
-/* What a node starts with. */
+/* The options for node_start. */
 struct node_place {
     struct sim_disk *disk;
     struct storage *storage;
     uint64_t now_ns;
     uint64_t seed;
-    bool alone;                       /* --force-new-cluster */
-    bool usual_limits;                /* on waiting writes and the log's length, not tiny ones */
-    struct member_observer *observer; /* NULL: nobody looks */
-    const struct node_links *links;   /* NULL: it is alone */
-    const char *name;                 /* what it tells the others; NULL: nothing */
+    bool alone; /* --force-new-cluster */
+    /* use the normal limits on pending writes and log length instead of tiny ones */
+    bool usual_limits;
+    struct member_observer *observer; /* may be NULL */
+    const struct node_links *links;   /* NULL for a standalone node */
+    const char *name;                 /* the name that the member publishes; NULL for none */
     const char *client_url;
 };
 
-/* Start a node. On failure n is as if it was never started, and err says why. */
+/* Start a node. On failure, n is left as if it had never been started, and err has the reason. */
 MUST_USE enum rc node_start(struct node *n, const struct node_place *place, struct err *err);
-/* The end of a turn of the loop. True: there is more to do soon. */
+/* Finish one turn of the event loop. Returns true if more work is pending. */
 bool node_turn(struct node *n);
-/* A clean stop: everything is flushed. Then, or after a crash, only node_start may follow. */
+/* Stop the node cleanly, flushing everything. After a stop or a crash, only node_start may be
+ * called. */
 void node_stop(struct node *n);
 void node_crash(struct node *n);
 
-/* What its wall clock shows, as v2 counts time. */
+/* Return the node's wall clock time, which the v2 store uses for TTLs. */
 static inline int64_t node_wall_ns(const struct node *n)
 {
     return (int64_t)(n->now_ns + n->wall_ns);

@@ -1,7 +1,7 @@
-/* promises - checks that clients keep their leases as long as they were promised.
+/* promises - checks that no lease expires earlier than its client was promised.
  *
- * When a grant or a renewal is answered, the client has the lease for a whole TTL from then on,
- * whatever happens to the server. Only its own revocation may end it earlier. */
+ * Once a grant or a renewal is acknowledged, the client has the lease for a full TTL, whatever
+ * happens to the server. Only a revocation may end the lease earlier. */
 #ifndef MOAT_SIM_LIB_PROMISES_H
 #define MOAT_SIM_LIB_PROMISES_H
 
@@ -10,10 +10,10 @@
 #include "db/wal/wal.h"
 #include "sim/lib/client.h"
 
-#define PROMISES_RENEWALS_MAX 4u /* in progress at once */
+#define PROMISES_RENEWALS_MAX 4u /* maximum concurrent renewals */
 
 struct promises {
-    const uint64_t *now_ns; /* the world's */
+    const uint64_t *now_ns; /* points to the simulation's clock */
     uint64_t renewed;       /* number of answered renewals */
     struct renewing {
         struct lessor_renewal renewal;
@@ -22,27 +22,28 @@ struct promises {
         bool waiting;
     } renewals[PROMISES_RENEWALS_MAX];
     struct promise {
-        int64_t id; /* 0: free */
+        int64_t id; /* 0 marks a free slot */
         uint64_t until_ns;
-        uint64_t granted; /* by this entry */
+        uint64_t granted; /* index of the entry that granted the lease */
         int64_t ttl;
     } v[CLIENT_LEASES];
 };
 
-/* Let a client renew some lease. */
+/* Make a client renew a random lease. */
 void promises_renew(struct promises *p, struct rng *rng, struct lessor *l);
-/* The server goes down: unanswered renewals are lost. */
+/* Cancel all pending renewals, because the server is going down. */
 void promises_end(struct promises *p);
 
-/* An entry was applied, for the first time or again. told: its client is answered now. Returns
- * NULL, or what is wrong. */
+/* Check an entry that was applied, for the first time or again. Set `told` if the client receives
+ * its response now. Returns NULL, or a description of the violation. */
 const char *promises_judge(struct promises *p, const struct wal_entry *e,
                            const struct state_reply *reply, bool told);
 
-/* For clients of several members, who are told later than an entry is first applied: the client has
- * the lease for its time to live from when it asked, if it is still the one that this entry has
- * granted. */
+/* Record that a lease is promised for one TTL from asked_ns, provided that it is still the lease
+ * that the entry `granted` created. The cluster simulation uses this because its clients get their
+ * responses later than an entry is first applied. */
 void promises_hold(struct promises *p, int64_t id, uint64_t granted, uint64_t asked_ns);
-uint64_t promises_granted(const struct promises *p, int64_t id); /* by which entry; 0: by none */
+/* Return the index of the entry that granted the lease, or 0 if there is no such lease. */
+uint64_t promises_granted(const struct promises *p, int64_t id);
 
 #endif

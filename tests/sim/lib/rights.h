@@ -1,9 +1,9 @@
-/* rights - the expected decisions about permissions, in the simplest possible form (etcd's
- * server/etcdserver/apply/auth.go), and the identities of the simulated clients.
+/* rights - a reference model of permission checks (etcd's server/etcdserver/apply/auth.go), and the
+ * identities of the simulated clients.
  *
- * A client is identified by the token of its last login, if that is still valid, or states its user
- * and auth revision, like a JSON Web Token. Its requests are judged by the permissions in force
- * when they are applied. */
+ * A client either presents the token from its last login, if that is still valid, or states its
+ * user and auth revision, as a JSON Web Token does. Each request is authorized by the permissions
+ * in force when it is applied. */
 #ifndef MOAT_SIM_LIB_RIGHTS_H
 #define MOAT_SIM_LIB_RIGHTS_H
 
@@ -11,20 +11,20 @@
 #include "sim/lib/auth_model.h"
 #include "sim/lib/model.h"
 
-/* May the user of this entry have its request applied now? */
+/* Return the expected result of authorizing this entry's request for its user now. */
 enum etcd_error rights_judge(const struct auth_model *p, const struct model *m,
                              const struct raft_request *r);
-/* May the user read these keys now? */
+/* Return the expected result of authorizing the user to read this key range now. */
 enum etcd_error rights_read(const struct auth_model *p, const struct auth_who *who,
                             struct slice key, struct slice range_end);
 
-/* Choose who sends the next request. manages: it changes users and roles. Returns NULL, or what is
- * wrong with the client's token. */
+/* Choose the user who sends the next request. Set `manages` if the request changes users or roles.
+ * Returns NULL, or a description of what is wrong with the client's token. */
 const char *rights_who(const struct auth_model *p, struct rng *rng, struct auth *a, bool manages,
                        struct auth_who *out);
 
-/* Compare the server's users, roles and permissions with the model. Returns NULL, or what is
- * wrong. */
+/* Compare the server's users, roles and permissions with the model. Returns NULL, or a description
+ * of the difference. */
 const char *rights_check(const struct auth_model *p, const struct auth *a);
 
 #endif

@@ -1,5 +1,5 @@
-/* roster - who belongs to the simulated cluster, as its entries say: a model of db/state/members.h.
- */
+/* roster - a reference model of cluster membership (db/state/members.h), built from the applied
+ * entries. */
 #ifndef MOAT_SIM_LIB_ROSTER_H
 #define MOAT_SIM_LIB_ROSTER_H
 
@@ -8,7 +8,7 @@
 #include "wire/raft_request.h"
 #include "wire/status.h"
 
-#define ROSTER_MAX 96u /* members, and former ones */
+#define ROSTER_MAX 96u /* maximum number of current and former members */
 
 enum roster_role { ROSTER_VOTER, ROSTER_LEARNER, ROSTER_REMOVED };
 
@@ -17,15 +17,15 @@ struct roster {
         uint64_t id;
         enum roster_role role;
     } v[ROSTER_MAX];
-    size_t n; /* 0: nobody was recorded yet */
+    size_t n; /* 0 until the first member is recorded */
 };
 
-/* Carry out a request about members; returns what its answer must be. */
+/* Apply a membership request to the model, and return the expected result. */
 enum etcd_error roster_apply(struct roster *r, const struct raft_request *request, struct arena *a);
-/* NULL: it was never there. */
-const struct roster_row *remote_members_find(const struct roster *r, uint64_t id);
+/* Return the row of a current or former member, or NULL if the ID was never a member. */
+const struct roster_row *roster_find(const struct roster *r, uint64_t id);
 size_t roster_count(const struct roster *r, enum roster_role role);
-/* Does it belong to the cluster now? Somebody must have been recorded. */
+/* Return whether the ID is a current member. The roster must not be empty. */
 bool roster_has(const struct roster *r, uint64_t id);
 
 #endif

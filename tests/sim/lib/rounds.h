@@ -1,9 +1,10 @@
-/* rounds - simulates read rounds among several voters, with elections and late answers.
+/* rounds - simulates the rounds in which a leader confirms linearizable reads, with several voting
+ * members, elections and late responses.
  *
- * Every member may believe that it leads; only one does. A write commits when a majority has
- * adopted the leader's term. The rule: a confirmed read sees every write that was committed
- * anywhere before the read was requested. Of raft this simulates only terms, and who has adopted
- * them. */
+ * Any member may believe that it is the leader, but only one is. A write commits once a quorum has
+ * adopted the leader's term. The invariant is that a confirmed read sees every write committed
+ * anywhere before the read was requested. Only Raft's terms, and which members have adopted them,
+ * are simulated. */
 #ifndef MOAT_SIM_LIB_ROUNDS_H
 #define MOAT_SIM_LIB_ROUNDS_H
 
@@ -12,7 +13,7 @@
 
 struct rounds_result {
     bool failed;
-    uint64_t reads; /* confirmed */
+    uint64_t reads; /* confirmed reads */
     uint64_t refused;
     uint64_t elections;
     uint64_t trace;

@@ -1,13 +1,14 @@
-/* watchers - clients that watch a simulated server, and checks of what each of them receives.
+/* watchers - simulated clients that watch a server, and checks on the events that they receive.
  *
- * Of the keys it watches, a client must receive every change since it began (reliable), each once
- * (unique), in order of revisions (ordered), those of one revision together (atomic), with the
- * previous pair if it asked for that. After a crash it continues where it was (resumable). Once it
- * was told a revision, nothing up to there is missing (bookmarkable). Events that compaction has
- * removed, and only those, are reported as lost. The list is from etcd's document "KV API
- * guarantees".
+ * For its keys, a client must receive every change since the watch began (reliable), exactly once
+ * (unique), in revision order (ordered), with all events of a revision together (atomic), and with
+ * the previous value if it asked for it. After a crash, the watch continues where it stopped
+ * (resumable). Once the client is notified of a revision, no earlier event is missing
+ * (bookmarkable). Events are reported as lost if and only if compaction removed them. These
+ * properties are from etcd's document "KV API guarantees".
  *
- * Batches are recorded when they arrive, and checked once the model has reached their revisions. */
+ * Batches of events are recorded on arrival, and checked once the model has reached their
+ * revisions. */
 #ifndef MOAT_SIM_LIB_WATCHERS_H
 #define MOAT_SIM_LIB_WATCHERS_H
 
@@ -22,27 +23,28 @@ struct sim_watcher {
     const char *key;
     const char *range_end;
     unsigned kind;
-    unsigned takes;      /* how many batches it takes before it pauses */
-    int64_t next;        /* it has received everything before this revision */
-    struct list batches; /* not checked yet */
+    unsigned takes;      /* batches that the client accepts before it pauses */
+    int64_t next;        /* the client has received all events before this revision */
+    struct list batches; /* batches not yet checked */
 };
 
 struct watchers {
     const struct model *model;
-    struct kv *kv; /* NULL: the server is down */
+    struct kv *kv; /* NULL while the server is down */
     struct sim_watcher v[WATCHERS_MAX];
     const char *wrong; /* the first error found */
-    uint64_t batches;  /* judged */
+    uint64_t batches;  /* number of batches checked */
     uint64_t lost;     /* watches that ended because of a compaction */
 };
 
 void watchers_init(struct watchers *w, const struct model *model);
-/* The server is up: every client continues where it was. */
+/* Resume every client's watch after the server has started. */
 void watchers_begin(struct watchers *w, struct kv *kv);
-void watchers_end(struct watchers *w); /* the server goes down; may be repeated */
-/* Let some client begin to watch, read on, or leave. */
+/* Call when the server goes down. Calling it again is harmless. */
+void watchers_end(struct watchers *w);
+/* Make a random client start a watch, read more events, or cancel its watch. */
 void watchers_step(struct watchers *w, struct rng *rng);
-/* Check the recorded batches. Returns NULL, or what is wrong. */
+/* Check the recorded batches. Returns NULL, or a description of the violation. */
 const char *watchers_check(struct watchers *w);
 
 #endif

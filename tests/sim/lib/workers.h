@@ -1,8 +1,8 @@
-/* workers - the job queues of core/env/worker.h on one thread: a job runs when the simulation
- * decides it.
+/* workers - implements the job queues of core/env/worker.h on a single thread, so that the
+ * simulation decides when each job runs.
  *
- * A job's run and its done are two separate steps, and anything may happen in between, as with real
- * threads. */
+ * A job's `run` and `done` callbacks are separate steps. As with real threads, anything may happen
+ * between them. */
 #ifndef MOAT_SIM_LIB_WORKERS_H
 #define MOAT_SIM_LIB_WORKERS_H
 
@@ -14,7 +14,7 @@
 struct sim_queue {
     struct job *first;
     struct job *last;
-    struct job *ran; /* run has returned, done has not been called */
+    struct job *ran; /* the job whose `run` has returned and whose `done` is still to be called */
 };
 
 struct sim_workers {
@@ -29,16 +29,17 @@ static inline bool sim_workers_idle(const struct sim_workers *w, enum worker_que
     return !w->queues[queue].first && !w->queues[queue].ran;
 }
 
-/* Call run of the queue's next job; false when there is none, or one waits for its done. */
+/* Call `run` of the queue's next job. Returns false if there is no job, or if the previous job's
+ * `done` has not been called. */
 bool sim_workers_begin(struct sim_workers *w, enum worker_queue queue);
 
-/* Call done of the job that ran; false when none did. */
+/* Call `done` of the job that has run. Returns false if there is no such job. */
 bool sim_workers_finish(struct sim_workers *w, enum worker_queue queue);
 
-/* Run a job completely: begin it if necessary, then finish it. False when the queue is idle. */
+/* Run one job to completion, beginning it if necessary. Returns false if the queue is idle. */
 bool sim_workers_run_one(struct sim_workers *w, enum worker_queue queue);
 
-/* The process died: forget all jobs, without a call. */
+/* Drop all jobs without calling their callbacks, as when the process dies. */
 void sim_workers_forget(struct sim_workers *w);
 
 #endif
