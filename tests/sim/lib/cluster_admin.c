@@ -233,7 +233,7 @@ static const char *disagreement_of(const struct cluster *c, const struct site *s
     if (ms->n != there)
         return "the state has other members";
     for (size_t i = 0; i < ms->n; i++) {
-        const struct roster_row *row = roster_find(r, ms->v[i]->m.id);
+        const struct roster_row *row = roster_lookup(r, ms->v[i]->m.id);
         if (!row || row->role != (ms->v[i]->m.is_learner ? ROSTER_LEARNER : ROSTER_VOTER))
             return "the state has other members";
         if (!consensus_address(q, row->id))

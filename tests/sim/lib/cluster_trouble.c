@@ -90,7 +90,7 @@ static void fill(struct site *s)
  * alone. */
 static void lose_majority(struct cluster *c, struct site *s)
 {
-    const struct roster_row *row = roster_find(&c->checker.roster, s->links.id);
+    const struct roster_row *row = roster_lookup(&c->checker.roster, s->links.id);
     if (!s->up || s->node.stopped || !row || row->role != ROSTER_VOTER ||
         state_applied(s->node.state) != c->checker.applied)
         return;

@@ -10,7 +10,7 @@ static struct roster_row *find(struct roster *r, uint64_t id)
     return NULL;
 }
 
-const struct roster_row *roster_find(const struct roster *r, uint64_t id)
+const struct roster_row *roster_lookup(const struct roster *r, uint64_t id)
 {
     for (size_t i = 0; i < r->n; i++)
         if (r->v[i].id == id)
@@ -28,7 +28,7 @@ size_t roster_count(const struct roster *r, enum roster_role role)
 
 bool roster_has(const struct roster *r, uint64_t id)
 {
-    const struct roster_row *row = roster_find(r, id);
+    const struct roster_row *row = roster_lookup(r, id);
     return row && row->role != ROSTER_REMOVED;
 }
 

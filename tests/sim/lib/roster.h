@@ -23,7 +23,7 @@ struct roster {
 /* Apply a membership request to the model, and return the expected result. */
 enum etcd_error roster_apply(struct roster *r, const struct raft_request *request, struct arena *a);
 /* Return the row of a current or former member, or NULL if the ID was never a member. */
-const struct roster_row *roster_find(const struct roster *r, uint64_t id);
+const struct roster_row *roster_lookup(const struct roster *r, uint64_t id);
 size_t roster_count(const struct roster *r, enum roster_role role);
 /* Return whether the ID is a current member. The roster must not be empty. */
 bool roster_has(const struct roster *r, uint64_t id);
