@@ -21,24 +21,24 @@ static const struct pb_member *find_member(const struct view *v, uint64_t id)
     return NULL;
 }
 
-static bool call(struct ctl *ctl, struct client *client, enum wire_method_id method,
-                 const void *request, void *response)
+static bool call_endpoint(struct ctl *ctl, struct client *client, enum wire_method_id method,
+                          const void *request, void *response)
 {
     const struct client_request r = {method, request, blocking_deadline(ANSWER_MS)};
     return client_unary(client, &r, &ctl->arena, response, &ctl->status) == RC_OK;
 }
 
-static bool ask(struct ctl *ctl, struct slice endpoint, struct view *v)
+static bool fetch_view(struct ctl *ctl, struct slice endpoint, struct view *v)
 {
     const struct pb_status_request status = {0};
     const struct pb_member_list_request list = {0};
     int code;
     struct client *client = ctl_client(ctl, &endpoint, 1, &code);
     *v = (struct view){.endpoint = endpoint};
-    bool answered =
-        client && call(ctl, client, METHOD_STATUS, &status, &v->status) && v->status.header != NULL;
-    if (answered && call(ctl, client, METHOD_MEMBER_LIST, &list, &v->list) && v->list.header &&
-        v->list.header->member_id == v->status.header->member_id)
+    bool answered = client && call_endpoint(ctl, client, METHOD_STATUS, &status, &v->status) &&
+                    v->status.header != NULL;
+    if (answered && call_endpoint(ctl, client, METHOD_MEMBER_LIST, &list, &v->list) &&
+        v->list.header && v->list.header->member_id == v->status.header->member_id)
         v->self = find_member(v, v->status.header->member_id);
     client_free(client);
     return answered;
@@ -53,7 +53,7 @@ static bool same_attributes(const struct pb_member *a, const struct pb_member *b
 }
 
 /* Members of one cluster may lag or be in the middle of an election; that is no difference. */
-static bool differ(const struct view *a, const struct view *b, struct buf *why)
+static bool views_differ(const struct view *a, const struct view *b, struct buf *why)
 {
     const struct pb_status_response *x = &a->status;
     const struct pb_status_response *y = &b->status;
@@ -79,11 +79,11 @@ static bool still_differ(struct ctl *ctl, struct view *a, struct view *b, struct
 {
     struct view x;
     struct view y;
-    if (!ask(ctl, a->endpoint, &x) || !ask(ctl, b->endpoint, &y))
+    if (!fetch_view(ctl, a->endpoint, &x) || !fetch_view(ctl, b->endpoint, &y))
         return false;
     *a = x;
     *b = y;
-    return differ(a, b, why);
+    return views_differ(a, b, why);
 }
 
 bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
@@ -95,11 +95,11 @@ bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
     size_t seen = 0;
     for (size_t i = 0; i < n; i++) {
         struct view *b = &views[seen];
-        if (!ask(ctl, endpoints[i], b))
+        if (!fetch_view(ctl, endpoints[i], b))
             continue;
         seen++;
         for (struct view *a = views; a < b; a++) {
-            if (!differ(a, b, &why) || !still_differ(ctl, a, b, &why))
+            if (!views_differ(a, b, &why) || !still_differ(ctl, a, b, &why))
                 continue;
             fflush(stdout);
             fprintf(stderr,

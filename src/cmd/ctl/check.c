@@ -136,7 +136,7 @@ static bool report_errors(const struct load_result *r)
 
 /* perf */
 
-static int judge(const struct load_result *r, const struct model *m)
+static int report_perf_verdict(const struct load_result *r, const struct model *m)
 {
     bool fine = report_errors(r);
     double rate = load_rate(r);
@@ -182,7 +182,7 @@ int cmd_check_perf(struct ctl *ctl)
     if (code == EXIT_OK)
         code = clean_up(ctl, opt.prefix);
     if (code == EXIT_OK)
-        code = judge(&r, m);
+        code = report_perf_verdict(&r, m);
     load_result_fini(&r);
     return code;
 }

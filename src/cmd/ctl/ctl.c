@@ -71,7 +71,7 @@ static void print_settings(const struct ctl *ctl)
 }
 
 /* An empty file name is probably a variable that was not set. */
-static int refuse_missing(struct ctl *ctl)
+static int reject_missing(struct ctl *ctl)
 {
     static const char *const files[] = {"cert", "key", "cacert"};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
@@ -126,7 +126,7 @@ void ctl_print_dnssec_status(const char *domain, const struct client_endpoints *
             all->validated ? "" : "not ");
 }
 
-static int settle_endpoints(struct ctl *ctl)
+static int resolve_endpoints(struct ctl *ctl)
 {
     const struct client_domain domain = {flag_string(ctl->flags, "discovery-srv"),
                                          flag_string(ctl->flags, "discovery-srv-name")};
@@ -147,7 +147,7 @@ static int settle_endpoints(struct ctl *ctl)
     return EXIT_OK;
 }
 
-static int settle_format(struct ctl *ctl)
+static int resolve_format(struct ctl *ctl)
 {
     static const char *const names[] = {
         [FORMAT_SIMPLE] = "simple",     [FORMAT_FIELDS] = "fields", [FORMAT_JSON] = "json",
@@ -163,7 +163,7 @@ static int settle_format(struct ctl *ctl)
     return cli_fail(EXIT_BAD_FEATURE, "unsupported output format");
 }
 
-static int settle_route(struct ctl *ctl)
+static int resolve_route(struct ctl *ctl)
 {
     const struct bastion_options opt = bastion_options_of(ctl->flags);
     struct err err = {0};
@@ -179,12 +179,12 @@ int ctl_setup(struct ctl *ctl)
     if (code == EXIT_OK && flag_bool(ctl->flags, "debug"))
         print_settings(ctl);
     if (code == EXIT_OK)
-        code = settle_endpoints(ctl);
+        code = resolve_endpoints(ctl);
     if (code == EXIT_OK)
-        code = refuse_missing(ctl);
+        code = reject_missing(ctl);
     if (code == EXIT_OK)
-        code = settle_format(ctl);
-    return code == EXIT_OK ? settle_route(ctl) : code;
+        code = resolve_format(ctl);
+    return code == EXIT_OK ? resolve_route(ctl) : code;
 }
 
 /* Clients */
@@ -230,7 +230,7 @@ static bool needs_tls(const struct slice *endpoints, size_t n)
 }
 
 /* As etcdctl: files, or --insecure-transport=false, mean TLS for endpoints without a scheme. */
-static int settle_tls(const struct credentials *who, struct client_options *opt)
+static int resolve_tls(const struct credentials *who, struct client_options *opt)
 {
     const struct tls_options *tls = &who->tls;
     struct err err = {0};
@@ -258,7 +258,7 @@ struct client *ctl_client_as(struct ctl *ctl, const struct slice *endpoints, siz
         .trouble = on_trouble,
     };
     *code = n == 0 ? cli_fail(EXIT_BAD_CONNECTION, "etcdclient: no available endpoints")
-                   : settle_tls(who, &opt);
+                   : resolve_tls(who, &opt);
     if (*code != EXIT_OK)
         return NULL;
     struct client *client = client_new(&ctl->loop, &opt);
@@ -286,7 +286,7 @@ static const char *required_domain(const struct ctl *ctl)
                                       !flag_bool(ctl->flags, "insecure-discovery"));
 }
 
-static struct credentials who_is(const struct ctl *ctl)
+static struct credentials credentials_from_flags(const struct ctl *ctl)
 {
     return (struct credentials){
         .user = slice_str(flag_string(ctl->flags, "user")),
@@ -303,14 +303,14 @@ static struct credentials who_is(const struct ctl *ctl)
 
 struct tls *ctl_page_tls(const struct ctl *ctl, struct err *err)
 {
-    struct credentials who = who_is(ctl);
+    struct credentials who = credentials_from_flags(ctl);
     who.tls.protocols = "http/1.1";
     return client_tls_new(&who.tls, err);
 }
 
 struct client *ctl_client(struct ctl *ctl, const struct slice *endpoints, size_t n, int *code)
 {
-    struct credentials who = who_is(ctl);
+    struct credentials who = credentials_from_flags(ctl);
     *code = ctl_split_user(ctl, "Password: ", &who);
     return *code == EXIT_OK ? ctl_client_as(ctl, endpoints, n, &who, code) : NULL;
 }

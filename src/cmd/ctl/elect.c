@@ -67,7 +67,8 @@ struct observer {
 enum observed { OBSERVED_NEXT, OBSERVED_STOPPED, OBSERVED_LOST };
 
 /* Print each value that the leader's key takes, until it is deleted. */
-static enum observed follow(struct observer *o, struct slice key, int64_t revision, int *code)
+static enum observed watch_leader_key(struct observer *o, struct slice key, int64_t revision,
+                                      int *code)
 {
     const struct client_watch_options opt = {.key = key, .revision = revision};
     struct client_watch *w = client_watch_new(o->ctl->client, &opt);
@@ -148,7 +149,7 @@ static int observe(struct ctl *ctl)
             end = await_leader(&o, revision);
         } else if (code == EXIT_OK) {
             code = show(ctl, r.header, &r.kvs[0]);
-            end = follow(&o, r.kvs[0].key, revision + 1, &code);
+            end = watch_leader_key(&o, r.kvs[0].key, revision + 1, &code);
         }
     }
     buf_fini(&prefix);

@@ -28,7 +28,7 @@ struct answers {
     size_t n;
 };
 
-static struct slice keep(struct ctl *ctl, struct buf *text)
+static struct slice move_to_arena(struct ctl *ctl, struct buf *text)
 {
     struct slice s = arena_copy(&ctl->arena, buf_slice(text));
     buf_fini(text);
@@ -39,7 +39,7 @@ static struct slice status_text(struct ctl *ctl)
 {
     struct buf text = {0};
     client_status_print(&ctl->status, &text);
-    return keep(ctl, &text);
+    return move_to_arena(ctl, &text);
 }
 
 int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n)
@@ -86,7 +86,8 @@ static int targets(struct ctl *ctl, struct answers *out)
 }
 
 /* Ask each of them with a client of its own. */
-static int ask(struct ctl *ctl, struct answers *all, void (*one)(struct ctl *, struct answer *))
+static int query_endpoints(struct ctl *ctl, struct answers *all,
+                           void (*one)(struct ctl *, struct answer *))
 {
     for (size_t i = 0; i < all->n; i++) {
         int code;
@@ -282,7 +283,7 @@ int cmd_endpoint_status(struct ctl *ctl)
     if (code == EXIT_OK)
         code = targets(ctl, &all);
     if (code == EXIT_OK)
-        code = ask(ctl, &all, ask_status);
+        code = query_endpoints(ctl, &all, ask_status);
     if (code != EXIT_OK)
         return code;
     if (ctl->format == FORMAT_PROTOBUF)
@@ -334,7 +335,7 @@ int cmd_endpoint_hashkv(struct ctl *ctl)
     if (code == EXIT_OK)
         code = targets(ctl, &all);
     if (code == EXIT_OK)
-        code = ask(ctl, &all, ask_hash);
+        code = query_endpoints(ctl, &all, ask_hash);
     if (code != EXIT_OK)
         return code;
     if (ctl->format == FORMAT_PROTOBUF)
@@ -371,7 +372,7 @@ static struct slice alarm_text(struct ctl *ctl, const struct pb_alarm_response *
                               : kind == PB_ALARM_TYPE_CORRUPT ? "CORRUPT "
                                                               : "UNKNOWN ");
     }
-    return keep(ctl, &text);
+    return move_to_arena(ctl, &text);
 }
 
 static void ask_health(struct ctl *ctl, struct answer *a)
@@ -384,7 +385,7 @@ static void ask_health(struct ctl *ctl, struct answer *a)
     uint64_t start = blocking_now_ns();
     enum rc rc = ctl_try(ctl, METHOD_RANGE, &request, &response);
     go_duration((int64_t)(blocking_now_ns() - start), &took);
-    a->took = keep(ctl, &took);
+    a->took = move_to_arena(ctl, &took);
     a->healthy = rc == RC_OK || client_status_is(&ctl->status, ETCD_PERMISSION_DENIED);
     a->answered = a->healthy;
     if (!a->healthy) {
@@ -457,7 +458,7 @@ int cmd_endpoint_health(struct ctl *ctl)
     if (code == EXIT_OK)
         code = targets(ctl, &all);
     if (code == EXIT_OK)
-        code = ask(ctl, &all, ask_health);
+        code = query_endpoints(ctl, &all, ask_health);
     if (code != EXIT_OK)
         return code;
     if (ctl->format == FORMAT_PROTOBUF)

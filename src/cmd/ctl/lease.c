@@ -260,7 +260,7 @@ struct keeping {
     int code;
 };
 
-static void seen(void *arg, const struct pb_lease_keep_alive_response *r)
+static void on_keep_alive(void *arg, const struct pb_lease_keep_alive_response *r)
 {
     struct keeping *k = arg;
     if (k->code == EXIT_OK)
@@ -282,7 +282,7 @@ int cmd_lease_keep_alive(struct ctl *ctl)
     if (flag_bool(ctl->flags, "once"))
         return keep_alive_once(ctl, id);
     struct client_session *s =
-        client_session_new(ctl->client, id, CLIENT_SESSION_FIRST_S, seen, &k);
+        client_session_new(ctl->client, id, CLIENT_SESSION_FIRST_S, on_keep_alive, &k);
     while (client_session_alive(s) && k.code == EXIT_OK)
         blocking_loop_wait(&ctl->loop, BLOCKING_FOREVER, -1);
     client_session_free(s);

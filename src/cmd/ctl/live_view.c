@@ -18,7 +18,7 @@ static int open_wake(struct ctl *ctl, const struct screen *screen)
 }
 
 /* False: it is to stop. */
-static bool rest(struct ctl *ctl, struct screen *screen, uint64_t deadline_ns, int wake)
+static bool wait_for_redraw(struct ctl *ctl, struct screen *screen, uint64_t deadline_ns, int wake)
 {
     while (blocking_now_ns() < deadline_ns)
         if (blocking_loop_wait(&ctl->loop, deadline_ns, wake) &&
@@ -40,7 +40,7 @@ enum rc live_view_run(struct ctl *ctl, uint64_t every_ms,
         if (rc == RC_OK)
             screen_show(&screen, buf_slice(&text));
         buf_fini(&text);
-    } while (rc == RC_OK && rest(ctl, &screen, blocking_deadline(every_ms), wake));
+    } while (rc == RC_OK && wait_for_redraw(ctl, &screen, blocking_deadline(every_ms), wake));
     screen_close(&screen);
     close(wake);
     return rc != RC_OK && ctl_take_stop(ctl) ? RC_OK : rc;

@@ -77,7 +77,7 @@ static void note_success(struct load *l, uint64_t ns)
     r->latencies[r->n++] = (double)ns / (double)NS_PER_S;
 }
 
-static void begin(struct load *l, struct worker *w)
+static void start_put(struct load *l, struct worker *w)
 {
     const struct load_options *opt = l->opt;
     for (size_t i = 0; i < opt->key_len && i < 8; i++)
@@ -95,7 +95,7 @@ static void begin(struct load *l, struct worker *w)
 }
 
 /* Take the answer, if it is there as a whole. */
-static void finish(struct load *l, struct worker *w)
+static void finish_put(struct load *l, struct worker *w)
 {
     struct buf message = {0};
     enum rc rc;
@@ -147,9 +147,9 @@ static void drive(struct load *l, struct progress *bar)
         for (size_t i = 0; i < l->opt->clients; i++) {
             struct worker *w = &l->workers[(l->next + i) % l->opt->clients];
             if (w->call)
-                finish(l, w);
+                finish_put(l, w);
             if (!w->call && l->started < may)
-                begin(l, w);
+                start_put(l, w);
         }
         l->next = l->started % l->opt->clients; /* each connection has its turn */
         progress_set(bar, l->opt->time_s ? (now - l->start_ns) / NS_PER_S : l->out->n);

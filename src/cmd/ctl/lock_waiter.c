@@ -7,13 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static enum rc try_long(struct ctl *ctl, enum wire_method_id m, const void *request, void *response)
+static enum rc call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
+                                void *response)
 {
     return client_unary(ctl->client, &(struct client_request){m, request, BLOCKING_FOREVER},
                         &ctl->arena, response, &ctl->status);
 }
 
-static struct slice with(struct arena *arena, struct slice a, const char *b)
+static struct slice concat(struct arena *arena, struct slice a, const char *b)
 {
     struct buf text = {0};
     buf_append_slice(&text, a);
@@ -35,11 +36,11 @@ int lock_waiter_open(struct lock_waiter *c, struct ctl *ctl, struct slice name, 
     struct pb_lease_grant_response response;
     char id[32];
     *c = (struct lock_waiter){.ctl = ctl};
-    if (try_long(ctl, METHOD_LEASE_GRANT, &request, &response) != RC_OK)
+    if (call_no_deadline(ctl, METHOD_LEASE_GRANT, &request, &response) != RC_OK)
         return ctl_call_failed(ctl, EXIT_ERROR, NULL);
     snprintf(id, sizeof(id), "%" PRIx64, (uint64_t)response.id);
-    c->prefix = with(&ctl->arena, name, "/");
-    c->key = with(&ctl->arena, c->prefix, id);
+    c->prefix = concat(&ctl->arena, name, "/");
+    c->key = concat(&ctl->arena, c->prefix, id);
     c->lease = response.id;
     c->session = client_session_new(ctl->client, response.id, response.ttl, NULL, NULL);
     (void)ctl_catch_stop(ctl);
@@ -56,7 +57,7 @@ static bool drop_key(struct lock_waiter *c, bool stopped)
     c->claims = false;
     if (stopped)
         return ctl_try(c->ctl, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
-    return try_long(c->ctl, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
+    return call_no_deadline(c->ctl, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
 }
 
 void lock_waiter_close(struct lock_waiter *c)
@@ -80,7 +81,7 @@ static bool put_key(struct lock_waiter *c, struct slice value)
     const struct pb_txn_request txn = {&absent, 1, &success, 1, &failure, 1};
     struct pb_txn_response r;
     c->claims = true;
-    if (try_long(c->ctl, METHOD_TXN, &txn, &r) != RC_OK)
+    if (call_no_deadline(c->ctl, METHOD_TXN, &txn, &r) != RC_OK)
         return false;
     c->revision = c->won_at = r.header ? r.header->revision : 0;
     const struct pb_range_response *there = r.responses_n ? r.responses[0].response_range : NULL;
@@ -90,7 +91,7 @@ static bool put_key(struct lock_waiter *c, struct slice value)
 }
 
 /* The youngest key that is older than ours; RC_END: there is none. */
-static enum rc rival(struct lock_waiter *c, struct slice *key, int64_t *revision)
+static enum rc find_predecessor(struct lock_waiter *c, struct slice *key, int64_t *revision)
 {
     const struct pb_range_request request = {
         .key = c->prefix,
@@ -103,7 +104,7 @@ static enum rc rival(struct lock_waiter *c, struct slice *key, int64_t *revision
     struct pb_range_response r;
     if (c->revision <= 1)
         return RC_END;
-    if (try_long(c->ctl, METHOD_RANGE, &request, &r) != RC_OK)
+    if (call_no_deadline(c->ctl, METHOD_RANGE, &request, &r) != RC_OK)
         return RC_CLOSED;
     if (r.kvs_n == 0)
         return RC_END;
@@ -131,7 +132,7 @@ static bool has_delete(const struct pb_watch_response *r)
 }
 
 /* Until the key is gone. */
-static enum lock_end outlive(struct lock_waiter *c, struct slice key, int64_t revision)
+static enum lock_end wait_for_delete(struct lock_waiter *c, struct slice key, int64_t revision)
 {
     const struct client_watch_options opt = {.key = key, .revision = revision};
     struct client_watch *w = client_watch_new(c->ctl->client, &opt);
@@ -160,7 +161,7 @@ static enum lock_end check_key(struct lock_waiter *c)
 {
     const struct pb_range_request request = {.key = c->key};
     struct pb_range_response r;
-    if (try_long(c->ctl, METHOD_RANGE, &request, &r) != RC_OK)
+    if (call_no_deadline(c->ctl, METHOD_RANGE, &request, &r) != RC_OK)
         return LOCK_FAILED;
     c->won_at = r.header ? r.header->revision : 0;
     return r.kvs_n > 0 ? LOCK_WON : LOCK_EXPIRED;
@@ -174,8 +175,8 @@ enum lock_end lock_waiter_enter(struct lock_waiter *c, struct slice value)
     enum rc rc;
     if (!put_key(c, value))
         return LOCK_FAILED;
-    while ((rc = rival(c, &key, &revision)) == RC_OK) {
-        enum lock_end end = outlive(c, key, revision);
+    while ((rc = find_predecessor(c, &key, &revision)) == RC_OK) {
+        enum lock_end end = wait_for_delete(c, key, revision);
         if (end != LOCK_WON) {
             lock_waiter_leave(c);
             return end;

@@ -16,7 +16,8 @@ enum rc member_id_check(const struct ctl *ctl, const char *text, struct err *err
     return *text ? RC_OK : err_set(err, RC_INVALID, "the member's ID or name is empty");
 }
 
-static int refuse(const char *problem, const char *text, const struct pb_member_list_response *list)
+static int fail_with_member_list(const char *problem, const char *text,
+                                 const struct pb_member_list_response *list)
 {
     AUTO(buf_fini) struct buf known = {0};
     for (size_t i = 0; i < list->members_n; i++) {
@@ -54,9 +55,10 @@ int member_id_resolve(struct ctl *ctl, const char *text, uint64_t *id)
         }
     }
     if (named > 1)
-        return refuse("several members have the name", text, &list);
+        return fail_with_member_list("several members have the name", text, &list);
     if (named == 1)
         *id = found;
     /* For an unknown ID the server's answer is the one that scripts know. */
-    return named == 1 || is_number ? EXIT_OK : refuse("no member has the name", text, &list);
+    return named == 1 || is_number ? EXIT_OK
+                                   : fail_with_member_list("no member has the name", text, &list);
 }

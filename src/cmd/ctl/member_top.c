@@ -59,8 +59,8 @@ struct cluster_view {
     struct slice unlisted; /* why the members are not known; empty: they are */
 };
 
-static enum rc call(struct ctl *ctl, struct client *client, struct arena *arena,
-                    enum wire_method_id m, const void *request, void *response)
+static enum rc call_member(struct ctl *ctl, struct client *client, struct arena *arena,
+                           enum wire_method_id m, const void *request, void *response)
 {
     return client_unary(client, &(struct client_request){m, request, blocking_deadline(ANSWER_MS)},
                         arena, response, &ctl->status);
@@ -116,7 +116,7 @@ static enum rc read_metrics(struct ctl *ctl, struct cluster_view *r, struct memb
 }
 
 /* Who does not even give its metrics is not asked: a client would go on trying. */
-static void look_at(struct ctl *ctl, struct cluster_view *r, const struct pb_member *m)
+static void poll_member(struct ctl *ctl, struct cluster_view *r, const struct pb_member *m)
 {
     const struct pb_status_request ask = {0};
     struct member_view *s = member_view_of(r, m->id);
@@ -128,8 +128,8 @@ static void look_at(struct ctl *ctl, struct cluster_view *r, const struct pb_mem
         return;
     if (!s->client)
         s->client = ctl_client(ctl, &m->client_urls[0], 1, &code);
-    s->answered =
-        s->client && call(ctl, s->client, &r->arena, METHOD_STATUS, &ask, &s->status) == RC_OK;
+    s->answered = s->client &&
+                  call_member(ctl, s->client, &r->arena, METHOD_STATUS, &ask, &s->status) == RC_OK;
     if (s->answered)
         rate_update(&s->entries, (double)s->status.raft_applied_index);
 }
@@ -176,7 +176,7 @@ static bool is_troubled(const struct cluster_view *r)
     return troubled;
 }
 
-static enum rc look(struct ctl *ctl, struct cluster_view *r)
+static enum rc poll_cluster(struct ctl *ctl, struct cluster_view *r)
 {
     const struct pb_member_list_request list = {0}; /* also without a leader */
     const struct pb_alarm_request alarms = {.action = PB_ALARM_ACTION_GET};
@@ -203,12 +203,12 @@ static enum rc look(struct ctl *ctl, struct cluster_view *r)
     else if (rc != RC_OK)
         return rc;
     for (size_t i = 0; i < members.members_n; i++)
-        look_at(ctl, r, &members.members[i]);
+        poll_member(ctl, r, &members.members[i]);
     const struct pb_response_header *header = members.header ? members.header : given.header;
     r->cluster_id = header ? header->cluster_id : 0;
     r->leader = find_leader(r, &given);
     if (!is_troubled(r) ||
-        call(ctl, ctl->client, &r->arena, METHOD_ALARM, &alarms, &r->alarms) != RC_OK)
+        call_member(ctl, ctl->client, &r->arena, METHOD_ALARM, &alarms, &r->alarms) != RC_OK)
         r->alarms = (struct pb_alarm_response){0};
     return RC_OK;
 }
@@ -367,7 +367,7 @@ static void append_json(const struct cluster_view *r, struct buf *out)
 static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)
 {
     struct cluster_view *r = arg;
-    enum rc rc = look(ctl, r);
+    enum rc rc = poll_cluster(ctl, r);
     if (rc == RC_OK && ctl->format == FORMAT_JSON)
         append_json(r, out);
     else if (rc == RC_OK)
@@ -379,7 +379,7 @@ static enum rc draw_once(struct ctl *ctl, struct cluster_view *r, struct buf *ou
 {
     if (ctl->format != FORMAT_JSON) { /* rates need an earlier look */
         uint64_t until = blocking_deadline(SAMPLE_MS);
-        enum rc rc = look(ctl, r);
+        enum rc rc = poll_cluster(ctl, r);
         if (rc != RC_OK)
             return rc;
         while (blocking_now_ns() < until)
@@ -388,7 +388,7 @@ static enum rc draw_once(struct ctl *ctl, struct cluster_view *r, struct buf *ou
     return draw(ctl, r, out);
 }
 
-static void leave(struct cluster_view *r)
+static void cluster_view_fini(struct cluster_view *r)
 {
     for (size_t i = 0; i < r->n; i++)
         client_free(r->views[i].client);
@@ -416,7 +416,7 @@ int cmd_member_top(struct ctl *ctl)
     else
         rc = live_view_run(ctl, EVERY_MS, draw, &r);
     print_buf(&out);
-    leave(&r);
+    cluster_view_fini(&r);
     if (rc != RC_OK)
         return ctl_call_failed(ctl, EXIT_ERROR, NULL);
     if (r.leader == 0 && r.cluster_id != 0) /* not if it was stopped before the first look */

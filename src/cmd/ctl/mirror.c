@@ -43,8 +43,8 @@ static struct slice renamed(const struct mirror *m, struct arena *arena, struct 
     return slice_of(p, m->dest_prefix.n + rest.n);
 }
 
-static int call(struct mirror *m, struct client *c, enum wire_method_id method, const void *request,
-                struct arena *arena, void *response)
+static int call_cluster(struct mirror *m, struct client *c, enum wire_method_id method,
+                        const void *request, struct arena *arena, void *response)
 {
     if (client_unary(c, &(struct client_request){method, request, BLOCKING_FOREVER}, arena,
                      response, &m->ctl->status) == RC_OK)
@@ -58,13 +58,13 @@ static int copy_batch(struct mirror *m, const struct pb_range_request *request, 
 {
     struct arena arena = {0};
     struct pb_range_response r;
-    int code = call(m, m->ctl->client, METHOD_RANGE, request, &arena, &r);
+    int code = call_cluster(m, m->ctl->client, METHOD_RANGE, request, &arena, &r);
     *more = code == EXIT_OK && r.more && r.kvs_n > 0;
     for (size_t i = 0; code == EXIT_OK && i < r.kvs_n; i++) {
         const struct pb_put_request put = {.key = renamed(m, &arena, r.kvs[i].key),
                                            .value = r.kvs[i].value};
         struct pb_put_response done;
-        code = call(m, m->destination, METHOD_PUT, &put, &arena, &done);
+        code = call_cluster(m, m->destination, METHOD_PUT, &put, &arena, &done);
         m->total += code == EXIT_OK;
     }
     if (*more) {
@@ -116,12 +116,13 @@ static int commit(struct mirror *m, struct batch *b, struct arena *arena)
 {
     const struct pb_txn_request txn = {.success = b->ops, .success_n = b->n};
     struct pb_txn_response done;
-    int code = b->n ? call(m, m->destination, METHOD_TXN, &txn, arena, &done) : EXIT_OK;
+    int code = b->n ? call_cluster(m, m->destination, METHOD_TXN, &txn, arena, &done) : EXIT_OK;
     b->n = 0;
     return code;
 }
 
-static void add(struct mirror *m, struct batch *b, const struct pb_event *e, struct arena *arena)
+static void batch_add_event(struct mirror *m, struct batch *b, const struct pb_event *e,
+                            struct arena *arena)
 {
     struct slice key = renamed(m, arena, e->kv->key);
     struct pb_request_op *op = &b->ops[b->n++];
@@ -153,7 +154,7 @@ static int apply(struct mirror *m, const struct pb_watch_response *r, struct are
             code = commit(m, &b, arena);
         last = e->kv->mod_revision;
         if (code == EXIT_OK)
-            add(m, &b, e, arena);
+            batch_add_event(m, &b, e, arena);
     }
     if (code == EXIT_OK)
         code = commit(m, &b, arena);
@@ -161,7 +162,7 @@ static int apply(struct mirror *m, const struct pb_watch_response *r, struct are
     return code;
 }
 
-static int follow(struct mirror *m, int64_t revision)
+static int mirror_changes(struct mirror *m, int64_t revision)
 {
     const struct client_watch_options opt = {
         .key = m->prefix,
@@ -189,7 +190,7 @@ static int follow(struct mirror *m, int64_t revision)
     return code;
 }
 
-static int settle_destination(struct ctl *ctl, struct mirror *m)
+static int resolve_destination(struct ctl *ctl, struct mirror *m)
 {
     struct slice endpoint = ctl_arg(ctl, 0);
     struct credentials who = {
@@ -219,7 +220,7 @@ int cmd_make_mirror(struct ctl *ctl)
     m.ops_max = m.ops_max ? m.ops_max : 1;
     int code = ctl_connect(ctl);
     if (code == EXIT_OK)
-        code = settle_destination(ctl, &m);
+        code = resolve_destination(ctl, &m);
     if (code == EXIT_OK && no_prefix && m.dest_prefix.n > 0)
         code = cli_fail(EXIT_BAD_ARGS, "`--dest-prefix` and `--no-dest-prefix` cannot be set at "
                                        "the same time, choose one");
@@ -230,7 +231,7 @@ int cmd_make_mirror(struct ctl *ctl)
     if (code == EXIT_OK && revision <= 0)
         code = copy_all(&m, &revision);
     if (code == EXIT_OK)
-        code = follow(&m, revision + 1);
+        code = mirror_changes(&m, revision + 1);
     timer_stop(ctl->loop.timers, &m.report);
     client_free(m.destination);
     return code;

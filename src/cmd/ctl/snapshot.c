@@ -27,7 +27,7 @@ struct saving {
 };
 
 /* The system's reason between head and tail. */
-static int failed(const char *head, const char *tail)
+static int fail_with_errno(const char *head, const char *tail)
 {
     struct buf why = {0};
     go_errno(errno, &why);
@@ -45,7 +45,7 @@ static int take_chunk(struct saving *s, struct slice message, struct progress *b
         code = cli_fail(EXIT_INTERRUPTED,
                         "could not write snapshot: the server sent a malformed message");
     } else if (fd_write_all(s->fd, r.blob) != RC_OK) {
-        code = failed("could not write snapshot: ", "");
+        code = fail_with_errno("could not write snapshot: ", "");
     } else {
         s->size += r.blob.n;
         if (r.version.n > 0 && s->version.n == 0)
@@ -95,19 +95,19 @@ static int save(struct ctl *ctl, const char *path, const char *part, struct savi
     s->fd = atomic_file_begin(AT_FDCWD, part);
     if (s->fd < 0) {
         char *head = mem_printf("could not open %s (open %s: ", part, part);
-        int code = failed(head, ")");
+        int code = fail_with_errno(head, ")");
         free(head);
         return code;
     }
     int code = receive(ctl, s);
     if (code == EXIT_OK && fsync(s->fd) < 0)
-        code = failed("could not fsync snapshot: ", "");
+        code = fail_with_errno("could not fsync snapshot: ", "");
     if (close(s->fd) < 0 && code == EXIT_OK)
-        code = failed("could not close file descriptor: ", "");
+        code = fail_with_errno("could not close file descriptor: ", "");
     if (code == EXIT_OK && !atomic_file_commit(AT_FDCWD, part, path)) {
         char *head =
             mem_printf("could not rename %s to %s (rename %s %s: ", part, path, part, path);
-        code = failed(head, ")");
+        code = fail_with_errno(head, ")");
         free(head);
     }
     if (code != EXIT_OK)

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 /* "Role %s …": two words in a sentence. */
-static void say(const char *before, const char *a, const char *between, const char *b)
+static void print_sentence(const char *before, const char *a, const char *between, const char *b)
 {
     printf("%s%s%s%s\n", before, a, between, b);
 }
@@ -100,7 +100,7 @@ int cmd_user_add(struct ctl *ctl)
 static void delete_simple(const struct ctl *ctl, const void *reply)
 {
     (void)reply;
-    say("User ", ctl->args.v[0], " deleted", "");
+    print_sentence("User ", ctl->args.v[0], " deleted", "");
 }
 
 static void delete_fields(const struct ctl *ctl, const void *reply)
@@ -238,7 +238,7 @@ int cmd_user_passwd(struct ctl *ctl)
 static void grant_simple(const struct ctl *ctl, const void *reply)
 {
     (void)reply;
-    say("Role ", ctl->args.v[1], " is granted to user ", ctl->args.v[0]);
+    print_sentence("Role ", ctl->args.v[1], " is granted to user ", ctl->args.v[0]);
 }
 
 static void grant_fields(const struct ctl *ctl, const void *reply)
@@ -268,7 +268,7 @@ int cmd_user_grant_role(struct ctl *ctl)
 static void revoke_simple(const struct ctl *ctl, const void *reply)
 {
     (void)reply;
-    say("Role ", ctl->args.v[1], " is revoked from user ", ctl->args.v[0]);
+    print_sentence("Role ", ctl->args.v[1], " is revoked from user ", ctl->args.v[0]);
 }
 
 static void revoke_fields(const struct ctl *ctl, const void *reply)

@@ -117,7 +117,8 @@ static int run_for(struct ctl *ctl, const struct target *t, int64_t revision,
 }
 
 /* One answer. EXIT_OK, or what to end with. */
-static int take(struct ctl *ctl, const struct target *t, const struct pb_watch_response *r)
+static int handle_response(struct ctl *ctl, const struct target *t,
+                           const struct pb_watch_response *r)
 {
     int64_t revision = r->header ? r->header->revision : 0;
     if (r->canceled) {
@@ -148,7 +149,7 @@ static int drain(struct ctl *ctl, const struct target *t, bool *over)
         struct arena arena = {0};
         struct pb_watch_response r;
         enum rc rc = client_watch_next(t->watch, &arena, &r);
-        int code = rc == RC_OK ? take(ctl, t, &r) : EXIT_OK;
+        int code = rc == RC_OK ? handle_response(ctl, t, &r) : EXIT_OK;
         arena_fini(&arena);
         *over = rc == RC_END;
         if (rc != RC_OK || code != EXIT_OK)
@@ -181,7 +182,7 @@ static const char *key_of(const struct ctl *words, struct slice *key, struct sli
 }
 
 /* Begin the watch that words asks for; NULL, and *why, when they are wrong. */
-static struct client_watch *begin(struct ctl *ctl, struct ctl *words, const char **why)
+static struct client_watch *start_watch(struct ctl *ctl, struct ctl *words, const char **why)
 {
     struct client_watch_options opt = {0};
     *why = key_of(words, &opt.key, &opt.range_end);
@@ -233,7 +234,7 @@ static int add_watch(struct interactive *in, struct slice line, struct words *wo
     } else {
         struct target *t = &in->targets[in->n];
         t->argv = sub.args.has_dash ? sub.args.v + sub.args.dash : NULL;
-        t->watch = begin(in->ctl, &sub, &why);
+        t->watch = start_watch(in->ctl, &sub, &why);
         in->n += t->watch != NULL;
         if (why == bad_number || why == conflict || why == no_command)
             code = cli_fail(EXIT_BAD_ARGS, "%s", why);
@@ -248,7 +249,7 @@ static int add_watch(struct interactive *in, struct slice line, struct words *wo
     return code;
 }
 
-static int obey(struct interactive *in, struct slice line)
+static int run_input_line(struct interactive *in, struct slice line)
 {
     struct words words;
     struct err err = {0};
@@ -286,7 +287,7 @@ static int read_commands(struct interactive *in)
         size_t len = (size_t)(end - in->input.p);
         struct slice line = arena_copy(&in->ctl->arena, slice_of(in->input.p, len));
         buf_consume(&in->input, len + 1);
-        code = obey(in, line);
+        code = run_input_line(in, line);
     }
     if (code == EXIT_OK && n <= 0)
         code = cli_fail(EXIT_INVALID_INPUT, "error reading watch request line: EOF");
@@ -337,7 +338,7 @@ int cmd_watch(struct ctl *ctl)
     int code = why ? cli_fail(EXIT_BAD_ARGS, "%s", why) : ctl_connect(ctl);
     if (code != EXIT_OK)
         return code;
-    t.watch = begin(ctl, ctl, &why);
+    t.watch = start_watch(ctl, ctl, &why);
     if (!t.watch)
         return cli_fail(EXIT_BAD_ARGS, "%s", why);
     t.argv = ctl->args.has_dash ? ctl->args.v + ctl->args.dash : NULL;

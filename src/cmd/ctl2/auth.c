@@ -27,7 +27,7 @@ struct ask {
 };
 
 /* Check the number of arguments, then connect. */
-static int begin(struct ctl2 *c, const struct kind *kind)
+static int check_args_and_connect(struct ctl2 *c, const struct kind *kind)
 {
     size_t takes = c->line.command->takes;
     if (c->args_n != takes || (takes > 0 && !*c->args[0]))
@@ -39,7 +39,7 @@ static int begin(struct ctl2 *c, const struct kind *kind)
 }
 
 /* Returns a cursor on the answer in *out, which may be NULL. */
-static enum rc call(struct ctl2 *c, struct ask *ask, struct client_v2_json *out)
+static enum rc call_auth_api(struct ctl2 *c, struct ask *ask, struct client_v2_json *out)
 {
     AUTO(buf_fini) struct buf target = {0};
     struct client_v2_answer a;
@@ -69,9 +69,9 @@ static struct json_writer begin_body(struct ask *ask)
 }
 
 /* Make the call, and say what has become of the user or role. */
-static int conclude(struct ctl2 *c, struct ask *ask, const char *done)
+static int call_and_report(struct ctl2 *c, struct ask *ask, const char *done)
 {
-    if (call(c, ask, NULL) != RC_OK)
+    if (call_auth_api(c, ask, NULL) != RC_OK)
         return ctl2_failed(c, "");
     printf("%s %.*s %s\n", ask->kind->title, (int)ask->name.n, (const char *)ask->name.p, done);
     return EXIT2_OK;
@@ -103,7 +103,7 @@ static enum rc get_names(struct ctl2 *c, struct ask *ask, const struct kind *kin
 {
     struct client_v2_json j;
     struct slice name;
-    enum rc rc = call(c, ask, &j);
+    enum rc rc = call_auth_api(c, ask, &j);
     if (rc != RC_OK)
         return rc;
     for (bool first = true; client_v2_json_member(&j, &first, &name);) {
@@ -118,7 +118,7 @@ static enum rc get_names(struct ctl2 *c, struct ask *ask, const struct kind *kin
 static int list(struct ctl2 *c, const struct kind *kind)
 {
     struct client_v2_texts names = {0};
-    int code = begin(c, kind);
+    int code = check_args_and_connect(c, kind);
     if (code != EXIT2_OK)
         return code;
     if (get_names(c, &(struct ask){kind, "GET"}, kind, &names) != RC_OK)
@@ -130,20 +130,20 @@ static int list(struct ctl2 *c, const struct kind *kind)
 
 static int remove_one(struct ctl2 *c, const struct kind *kind)
 {
-    int code = begin(c, kind);
+    int code = check_args_and_connect(c, kind);
     if (code != EXIT2_OK)
         return code;
-    return conclude(c, &(struct ask){kind, "DELETE", slice_str(c->args[0])}, "removed");
+    return call_and_report(c, &(struct ask){kind, "DELETE", slice_str(c->args[0])}, "removed");
 }
 
 /* ---- The switch ---- */
 
-static int turn(struct ctl2 *c, bool on)
+static int set_auth_enabled(struct ctl2 *c, bool on)
 {
-    int code = begin(c, &switching);
+    int code = check_args_and_connect(c, &switching);
     if (code != EXIT2_OK)
         return code;
-    if (call(c, &(struct ask){&switching, on ? "PUT" : "DELETE"}, NULL) != RC_OK)
+    if (call_auth_api(c, &(struct ask){&switching, on ? "PUT" : "DELETE"}, NULL) != RC_OK)
         return ctl2_failed(c, "");
     puts(on ? "Authentication Enabled" : "Authentication Disabled");
     return EXIT2_OK;
@@ -151,12 +151,12 @@ static int turn(struct ctl2 *c, bool on)
 
 int ctl2_auth_enable(struct ctl2 *c)
 {
-    return turn(c, true);
+    return set_auth_enabled(c, true);
 }
 
 int ctl2_auth_disable(struct ctl2 *c)
 {
-    return turn(c, false);
+    return set_auth_enabled(c, false);
 }
 
 /* ---- Users ---- */
@@ -174,7 +174,7 @@ static struct ask put_password(struct slice user, struct slice password)
 
 int ctl2_user_add(struct ctl2 *c)
 {
-    int code = begin(c, &users);
+    int code = check_args_and_connect(c, &users);
     if (code != EXIT2_OK)
         return code;
     const char *colon = strchr(c->args[0], ':');
@@ -183,19 +183,19 @@ int ctl2_user_add(struct ctl2 *c)
     if (code != EXIT2_OK)
         return code;
     struct ask ask = put_password(slice_of(c->args[0], strcspn(c->args[0], ":")), password);
-    return conclude(c, &ask, "created");
+    return call_and_report(c, &ask, "created");
 }
 
 int ctl2_user_passwd(struct ctl2 *c)
 {
     struct slice password = {0};
-    int code = begin(c, &users);
+    int code = check_args_and_connect(c, &users);
     if (code == EXIT2_OK)
         code = ctl2_ask_password(c, "New password: ", &password);
     if (code != EXIT2_OK)
         return code;
     struct ask ask = put_password(slice_str(c->args[0]), password);
-    if (call(c, &ask, NULL) != RC_OK)
+    if (call_auth_api(c, &ask, NULL) != RC_OK)
         return ctl2_failed(c, "");
     puts("Password updated");
     return EXIT2_OK;
@@ -204,7 +204,7 @@ int ctl2_user_passwd(struct ctl2 *c)
 int ctl2_user_get(struct ctl2 *c)
 {
     struct client_v2_texts names = {0};
-    int code = begin(c, &users);
+    int code = check_args_and_connect(c, &users);
     if (code != EXIT2_OK)
         return code;
     if (get_names(c, &(struct ask){&users, "GET", slice_str(c->args[0])}, &roles, &names) != RC_OK)
@@ -231,7 +231,7 @@ static int change_roles(struct ctl2 *c, const char *verb)
     const struct flag_value *given = flag_strings(c->flags, "roles");
     if (given->list_n == 0)
         return ctl2_print_error(EXIT2_ERROR, "No roles specified; please use `--roles`");
-    int code = begin(c, &users);
+    int code = check_args_and_connect(c, &users);
     if (code != EXIT2_OK)
         return code;
     struct ask ask = {&users, "PUT", slice_str(c->args[0])};
@@ -242,7 +242,7 @@ static int change_roles(struct ctl2 *c, const char *verb)
         json_put_value(&w, NULL, STR(given->list[i]));
     json_end_array(&w);
     json_end(&w);
-    return conclude(c, &ask, "updated");
+    return call_and_report(c, &ask, "updated");
 }
 
 int ctl2_user_grant(struct ctl2 *c)
@@ -284,7 +284,7 @@ static enum rc call_role(struct ctl2 *c, struct ask *ask, struct rights *out)
 {
     struct client_v2_json j;
     *out = (struct rights){0};
-    enum rc rc = call(c, ask, &j);
+    enum rc rc = call_auth_api(c, ask, &j);
     if (rc != RC_OK)
         return rc;
     read_rights(&j, 2, out);
@@ -299,7 +299,7 @@ static enum rc get_role(struct ctl2 *c, struct rights *out)
 int ctl2_role_add(struct ctl2 *c)
 {
     struct rights rights;
-    int code = begin(c, &roles);
+    int code = check_args_and_connect(c, &roles);
     if (code != EXIT2_OK)
         return code;
     if (get_role(c, &rights) == RC_OK)
@@ -308,7 +308,7 @@ int ctl2_role_add(struct ctl2 *c)
     struct json_writer w = begin_body(&ask);
     json_put_raw(&w, "permissions", NO_RIGHTS);
     json_end(&w);
-    return conclude(c, &ask, "created");
+    return call_and_report(c, &ask, "created");
 }
 
 static void print_paths(const char *title, struct client_v2_texts paths)
@@ -321,7 +321,7 @@ static void print_paths(const char *title, struct client_v2_texts paths)
 int ctl2_role_get(struct ctl2 *c)
 {
     struct rights rights;
-    int code = begin(c, &roles);
+    int code = check_args_and_connect(c, &roles);
     if (code != EXIT2_OK)
         return code;
     if (get_role(c, &rights) != RC_OK)
@@ -378,7 +378,7 @@ static int change_right(struct ctl2 *c, const char *verb, const char *done)
     bool write;
     int code = check_right(c, &read, &write);
     if (code == EXIT2_OK)
-        code = begin(c, &roles);
+        code = check_args_and_connect(c, &roles);
     if (code != EXIT2_OK)
         return code;
     if (get_role(c, &before) != RC_OK)

@@ -133,7 +133,7 @@ int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out)
     return EXIT2_OK;
 }
 
-static int settle_user(struct ctl2 *c)
+static int resolve_user(struct ctl2 *c)
 {
     const char *text = flag_string(c->flags, "username");
     size_t n = strcspn(text, ":");
@@ -142,7 +142,7 @@ static int settle_user(struct ctl2 *c)
     return n == 0 || text[n] ? EXIT2_OK : ctl2_ask_password(c, "Password: ", &c->options.password);
 }
 
-static int settle_route(struct ctl2 *c)
+static int resolve_route(struct ctl2 *c)
 {
     const struct bastion_options opt = bastion_options_of(c->flags);
     struct err err = {0};
@@ -173,8 +173,8 @@ static void print_curl(void *arg, const struct client_v2_request *request, const
     ctl2_print_error(0, "%.*s", (int)line.n, (const char *)line.p);
 }
 
-static void say_endpoints(const struct ctl2 *c, const char *before, const char *between,
-                          const char *after)
+static void print_endpoints(const struct ctl2 *c, const char *before, const char *between,
+                            const char *after)
 {
     AUTO(buf_fini) struct buf list = {0};
     const char *url;
@@ -187,7 +187,7 @@ static void say_endpoints(const struct ctl2 *c, const char *before, const char *
 void ctl2_show_endpoints(const struct ctl2 *c)
 {
     if (flag_bool(c->flags, "debug"))
-        say_endpoints(c, "Cluster-Endpoints: ", ", ", "");
+        print_endpoints(c, "Cluster-Endpoints: ", ", ", "");
 }
 
 /* Not before it is needed: to read the system's CAs takes longer than all the rest. */
@@ -231,19 +231,19 @@ static int sync_endpoints(struct ctl2 *c)
     const struct client_v2_asking asking = ctl2_asking(c);
     bool debug = flag_bool(c->flags, "debug");
     if (debug)
-        say_endpoints(c, "start to sync cluster using endpoints(", ",", ")");
+        print_endpoints(c, "start to sync cluster using endpoints(", ",", ")");
     enum rc rc = client_v2_members_sync(&asking);
     if (rc == RC_NOT_FOUND) {
-        say_endpoints(c,
-                      "etcd cluster has no published client endpoints.\nTry '--no-sync' if you "
-                      "want to access non-published client endpoints(",
-                      ",", ").");
+        print_endpoints(c,
+                        "etcd cluster has no published client endpoints.\nTry '--no-sync' if you "
+                        "want to access non-published client endpoints(",
+                        ",", ").");
         return ctl2_error(c, EXIT2_SERVER_ERROR);
     }
     if (rc != RC_OK && c->failure.unreachable)
         return ctl2_error(c, EXIT2_BAD_CONNECTION);
     if (debug)
-        say_endpoints(c, "got endpoints(", ",", ") after sync");
+        print_endpoints(c, "got endpoints(", ",", ") after sync");
     return prepare_endpoints(c);
 }
 
@@ -252,7 +252,7 @@ int ctl2_connect(struct ctl2 *c, bool sync)
     struct client_endpoints all = {0};
     int code = find_endpoints(c, &all);
     if (code == EXIT2_OK)
-        code = settle_user(c);
+        code = resolve_user(c);
     if (code != EXIT2_OK)
         return code;
     c->options.head_timeout_ms = ms(c, "timeout");
@@ -261,7 +261,7 @@ int ctl2_connect(struct ctl2 *c, bool sync)
     client_v2_set_endpoints(c->client, all.v, all.n);
     code = prepare_endpoints(c);
     if (code == EXIT2_OK)
-        code = settle_route(c);
+        code = resolve_route(c);
     if (code == EXIT2_OK && sync && !flag_bool(c->flags, "no-sync"))
         code = sync_endpoints(c);
     if (code == EXIT2_OK)

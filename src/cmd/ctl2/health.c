@@ -31,7 +31,7 @@ static enum rc read_health(struct slice page, bool *healthy, struct err *why)
 }
 
 /* RC_CANCELED: SIGINT has come. */
-static enum rc ask(struct ctl2 *c, const char *url, bool *healthy, struct err *why)
+static enum rc fetch_health(struct ctl2 *c, const char *url, bool *healthy, struct err *why)
 {
     const struct fetch_request_options opt = {.method = "GET",
                                               .target = SLICE_LIT("/health"),
@@ -62,7 +62,7 @@ static enum rc check_member(struct ctl2 *c, const struct client_v2_member *m)
         const char *url = (const char *)m->client_urls.v[i].p;
         struct err why = {0};
         bool healthy = false;
-        enum rc rc = ask(c, url, &healthy, &why);
+        enum rc rc = fetch_health(c, url, &healthy, &why);
         if (rc == RC_CANCELED)
             return rc;
         if (rc == RC_OK) {

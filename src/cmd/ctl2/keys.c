@@ -27,7 +27,7 @@ static int read_value(struct ctl2 *c, struct slice *out)
 }
 
 /* Connect, complete op from the arguments, and carry it out. After a failure out is as it was. */
-static int perform(struct ctl2 *c, struct client_v2_op *op, struct client_v2_event *out)
+static int run_key_op(struct ctl2 *c, struct client_v2_op *op, struct client_v2_event *out)
 {
     bool sets = op->verb == CLIENT_V2_SET || op->verb == CLIENT_V2_IN_ORDER;
     int code = ctl2_connect(c, true);
@@ -59,10 +59,10 @@ static int perform(struct ctl2 *c, struct client_v2_op *op, struct client_v2_eve
 }
 
 /* The simple format has nothing to say about a directory. */
-static int change(struct ctl2 *c, struct client_v2_op op)
+static int run_change(struct ctl2 *c, struct client_v2_op op)
 {
     struct client_v2_event e = {0};
-    int code = perform(c, &op, &e);
+    int code = run_key_op(c, &op, &e);
     if (!e.node)
         return code;
     bool dir = op.verb == CLIENT_V2_DELETE ? e.node->dir : op.dir;
@@ -73,7 +73,7 @@ static int change(struct ctl2 *c, struct client_v2_op op)
 
 int ctl2_set(struct ctl2 *c)
 {
-    return change(
+    return run_change(
         c, (struct client_v2_op){.verb = CLIENT_V2_SET,
                                  .prev_value = slice_str(flag_string(c->flags, "swap-with-value")),
                                  .prev_index = (uint64_t)flag_int(c->flags, "swap-with-index")});
@@ -82,35 +82,35 @@ int ctl2_set(struct ctl2 *c)
 int ctl2_mk(struct ctl2 *c)
 {
     if (flag_bool(c->flags, "in-order"))
-        return change(c, (struct client_v2_op){CLIENT_V2_IN_ORDER});
-    return change(c, (struct client_v2_op){CLIENT_V2_SET, .exists = CLIENT_V2_IF_MISSING});
+        return run_change(c, (struct client_v2_op){CLIENT_V2_IN_ORDER});
+    return run_change(c, (struct client_v2_op){CLIENT_V2_SET, .exists = CLIENT_V2_IF_MISSING});
 }
 
 int ctl2_update(struct ctl2 *c)
 {
-    return change(c, (struct client_v2_op){CLIENT_V2_SET, .exists = CLIENT_V2_IF_THERE});
+    return run_change(c, (struct client_v2_op){CLIENT_V2_SET, .exists = CLIENT_V2_IF_THERE});
 }
 
 int ctl2_setdir(struct ctl2 *c)
 {
-    return change(c, (struct client_v2_op){CLIENT_V2_SET, .dir = true});
+    return run_change(c, (struct client_v2_op){CLIENT_V2_SET, .dir = true});
 }
 
 int ctl2_mkdir(struct ctl2 *c)
 {
-    return change(
+    return run_change(
         c, (struct client_v2_op){CLIENT_V2_SET, .dir = true, .exists = CLIENT_V2_IF_MISSING});
 }
 
 int ctl2_updatedir(struct ctl2 *c)
 {
-    return change(c,
-                  (struct client_v2_op){CLIENT_V2_SET, .dir = true, .exists = CLIENT_V2_IF_THERE});
+    return run_change(
+        c, (struct client_v2_op){CLIENT_V2_SET, .dir = true, .exists = CLIENT_V2_IF_THERE});
 }
 
 int ctl2_rm(struct ctl2 *c)
 {
-    return change(
+    return run_change(
         c, (struct client_v2_op){.verb = CLIENT_V2_DELETE,
                                  .dir = flag_bool(c->flags, "dir"),
                                  .recursive = flag_bool(c->flags, "recursive"),
@@ -120,10 +120,10 @@ int ctl2_rm(struct ctl2 *c)
 
 int ctl2_rmdir(struct ctl2 *c)
 {
-    return change(c, (struct client_v2_op){CLIENT_V2_DELETE, .dir = true});
+    return run_change(c, (struct client_v2_op){CLIENT_V2_DELETE, .dir = true});
 }
 
-static struct client_v2_op reading(const struct ctl2 *c)
+static struct client_v2_op read_op(const struct ctl2 *c)
 {
     return (struct client_v2_op){.verb = CLIENT_V2_GET,
                                  .sorted = flag_bool(c->flags, "sort"),
@@ -132,9 +132,9 @@ static struct client_v2_op reading(const struct ctl2 *c)
 
 int ctl2_get(struct ctl2 *c)
 {
-    struct client_v2_op op = reading(c);
+    struct client_v2_op op = read_op(c);
     struct client_v2_event e = {0};
-    int code = perform(c, &op, &e);
+    int code = run_key_op(c, &op, &e);
     if (!e.node)
         return code;
     if (e.node->dir)
@@ -156,11 +156,11 @@ static void list(const struct client_v2_node *dir, bool slash)
 
 int ctl2_ls(struct ctl2 *c)
 {
-    struct client_v2_op op = reading(c);
+    struct client_v2_op op = read_op(c);
     struct client_v2_event e = {0};
     op.key = SLICE_LIT("/");
     op.recursive = flag_bool(c->flags, "recursive");
-    int code = perform(c, &op, &e);
+    int code = run_key_op(c, &op, &e);
     if (!e.node)
         return code;
     if (!ctl2_is_simple(c))

@@ -33,7 +33,7 @@ static struct slice name_of(const char *word)
     return slice_of(name, strcspn(name, "="));
 }
 
-static struct flag_value *find(struct flag_values *flags, struct slice name)
+static struct flag_value *find_flag(struct flag_values *flags, struct slice name)
 {
     struct flag_value *v = flag_find(flags, name);
     return v || name.n != 1 ? v : flag_find_letter(flags, (char)name.p[0]);
@@ -42,7 +42,7 @@ static struct flag_value *find(struct flag_values *flags, struct slice name)
 static void read_option(struct reader *r, const char *word)
 {
     struct slice name = name_of(word);
-    struct flag_value *v = find(&r->line->flags, name);
+    struct flag_value *v = find_flag(&r->line->flags, name);
     struct err *wrong = &r->line->wrong;
     const char *text = (const char *)name.p;
     const char *value = text[name.n] ? text + name.n + 1 : NULL;
@@ -66,11 +66,11 @@ static void read_option(struct reader *r, const char *word)
 }
 
 /* Is a word with a dash, behind a command, meant as an option? */
-static bool is_meant_as_option(struct ctl2_line *line, const char *word)
+static bool looks_like_option(struct ctl2_line *line, const char *word)
 {
     if (line->args.n == 0)
         return true;
-    const struct flag_value *v = find(&line->flags, name_of(word));
+    const struct flag_value *v = find_flag(&line->flags, name_of(word));
     bool programs = v && (size_t)(v - line->flags.v) < ctl2_program.flags_n;
     return v && (!programs || line->args.n >= line->command->takes);
 }
@@ -104,7 +104,7 @@ void ctl2_line_read(int argc, char **argv, struct ctl2_line *out)
         if (!out->args.has_dash && strcmp(word, "--") == 0) {
             out->args.has_dash = true;
             out->args.dash = out->args.n;
-        } else if (!out->args.has_dash && is_option(word) && is_meant_as_option(out, word)) {
+        } else if (!out->args.has_dash && is_option(word) && looks_like_option(out, word)) {
             read_option(&r, word);
         } else if (found) {
             out->args.v[out->args.n++] = word;

@@ -11,7 +11,7 @@ static const char *text(struct slice s)
 }
 
 /* Check the number of arguments, then connect. */
-static int begin(struct ctl2 *c, const char *usage, struct client_v2_asking *out)
+static int check_args_and_connect(struct ctl2 *c, const char *usage, struct client_v2_asking *out)
 {
     int code = c->args_n == c->line.command->takes ? ctl2_connect(c, true)
                                                    : ctl2_print_error(EXIT2_ERROR, "%s", usage);
@@ -36,7 +36,7 @@ int ctl2_member_list(struct ctl2 *c)
     struct client_v2_asking asking;
     struct client_v2_members members;
     struct client_v2_member leader;
-    int code = begin(c, "No arguments accepted", &asking);
+    int code = check_args_and_connect(c, "No arguments accepted", &asking);
     if (code != EXIT2_OK)
         return code;
     if (client_v2_members_list(&asking, &members) != RC_OK)
@@ -83,7 +83,7 @@ int ctl2_member_add(struct ctl2 *c)
     struct client_v2_texts urls = {0};
     struct client_v2_member added;
     struct client_v2_members members;
-    int code = begin(c, "Provide a name and a single member peerURL", &asking);
+    int code = check_args_and_connect(c, "Provide a name and a single member peerURL", &asking);
     if (code == EXIT2_OK)
         code = read_urls(c, c->args[1], &urls);
     if (code != EXIT2_OK)
@@ -122,7 +122,7 @@ int ctl2_member_remove(struct ctl2 *c)
     struct client_v2_asking asking;
     struct client_v2_members members;
     bool found = false;
-    int code = begin(c, "Provide a single member ID", &asking);
+    int code = check_args_and_connect(c, "Provide a single member ID", &asking);
     if (code != EXIT2_OK)
         return code;
     if (client_v2_members_list(&asking, &members) != RC_OK)
@@ -152,10 +152,10 @@ int ctl2_member_update(struct ctl2 *c)
     struct client_v2_asking asking;
     struct client_v2_texts urls = {0};
     struct client_v2_members members;
-    int code = begin(c,
-                     "Provide an ID and a list of comma separated peerURL (0xabcd "
-                     "http://example.com,http://example1.com)",
-                     &asking);
+    int code = check_args_and_connect(c,
+                                      "Provide an ID and a list of comma separated peerURL (0xabcd "
+                                      "http://example.com,http://example1.com)",
+                                      &asking);
     if (code == EXIT2_OK)
         code = read_urls(c, c->args[1], &urls);
     if (code != EXIT2_OK)

@@ -32,7 +32,7 @@ static void take_signals(struct watching *w, int fd)
             w->running[i] = w->running[--w->running_n];
 }
 
-static int follow(struct watching *w, const char *key)
+static int run_watch(struct watching *w, const char *key)
 {
     static const int numbers[] = {SIGINT, SIGCHLD};
     struct ctl2 *c = w->c;
@@ -81,7 +81,7 @@ int ctl2_watch(struct ctl2 *c)
         return code;
     if (c->args_n == 0)
         return ctl2_print_error(EXIT2_ERROR, "Error:  key required");
-    return follow(&(struct watching){c, print_change}, c->args[0]);
+    return run_watch(&(struct watching){c, print_change}, c->args[0]);
 }
 
 /* As with etcdctl, the next change does not wait for the program's end. */
@@ -116,5 +116,5 @@ int ctl2_exec_watch(struct ctl2 *c)
     const char *key = args->v[key_first ? 0 : args->n - 1];
     if (!key_first)
         args->v[--args->n] = NULL;
-    return follow(&(struct watching){c, run_program, .program = args->v + key_first}, key);
+    return run_watch(&(struct watching){c, run_program, .program = args->v + key_first}, key);
 }

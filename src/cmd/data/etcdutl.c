@@ -246,7 +246,7 @@ static unsigned version_part(const char *text, const char **end)
 }
 
 /* "X.Y", of which etcdutl takes 3.5 and later. */
-static int judge_target(const char *target)
+static int check_target(const char *target)
 {
     const char *dot = strchr(target, '.');
     const char *end;
@@ -272,7 +272,7 @@ static int run_migrate(struct cli *cli)
     const char *target = flag_string(&cli->flags, "target-version");
     struct storage *storage = NULL;
     struct err err = {0};
-    int code = judge_target(target);
+    int code = check_target(target);
     if (code != 0)
         return code;
     AUTO(datadir_fini) struct datadir paths = {0};

@@ -212,7 +212,7 @@ static void take_signal(const struct live *v)
         ;
 }
 
-static enum rc follow(struct live *v)
+static enum rc replicate_changes(struct live *v)
 {
     const struct client_watch_options watch = {.key = SLICE_LIT("\0"),
                                                .range_end = SLICE_LIT("\0"),
@@ -252,7 +252,7 @@ static enum rc follow_stored(struct live *v, struct import_result *out)
     if (rc == RC_OK)
         rc = follow_open(io_loop_env(loop), storage, &v->follow, v->err);
     if (rc == RC_OK)
-        rc = follow(v);
+        rc = replicate_changes(v);
     if (v->follow) {
         out->revision = follow_revision(v->follow);
         out->leases = v->leases;

@@ -45,7 +45,7 @@ struct copying {
 
 /* ---- Reading ---- */
 
-static const char *given(const struct copying *c, const char *side, const char *what)
+static const char *side_flag(const struct copying *c, const char *side, const char *what)
 {
     AUTO(mem_free_at) char *name = mem_printf("%s-%s", side, what);
     return flag_given(c->flags, name);
@@ -54,11 +54,11 @@ static const char *given(const struct copying *c, const char *side, const char *
 /* name: "from" or "to", as its flags begin. */
 static enum rc open_side(struct copying *c, struct side *s, const char *name, const char *urls)
 {
-    const struct tls_options tls = {.cacert = given(c, name, "cacert"),
-                                    .cert = given(c, name, "cert"),
-                                    .key = given(c, name, "key"),
+    const struct tls_options tls = {.cacert = side_flag(c, name, "cacert"),
+                                    .cert = side_flag(c, name, "cert"),
+                                    .key = side_flag(c, name, "key"),
                                     .protocols = "http/1.1"};
-    const char *user = given(c, name, "user") ? given(c, name, "user") : "";
+    const char *user = side_flag(c, name, "user") ? side_flag(c, name, "user") : "";
     size_t colon = strcspn(user, ":");
     bool files = tls.cacert || tls.cert || tls.key;
     AUTO(buf_fini) struct buf all = {0};
@@ -94,7 +94,8 @@ static void close_side(struct side *s)
     free(s->nodes);
 }
 
-static enum rc failed(struct copying *c, const struct side *s, enum rc rc, struct slice key)
+static enum rc describe_failure(struct copying *c, const struct side *s, enum rc rc,
+                                struct slice key)
 {
     const struct client_v2_failure *f = &s->failure;
     bool ours = s == &c->to && c->server.url;
@@ -113,7 +114,7 @@ static enum rc failed(struct copying *c, const struct side *s, enum rc rc, struc
                    advice);
 }
 
-static enum rc get(struct side *s, const char *key, bool recursive, struct client_v2_event *out)
+static enum rc get_key(struct side *s, const char *key, bool recursive, struct client_v2_event *out)
 {
     const struct client_v2_op op = {.verb = CLIENT_V2_GET,
                                     .key = slice_str(key),
@@ -147,13 +148,13 @@ static enum rc read_side(struct copying *c, struct side *s)
     for (size_t i = 0; rc == RC_OK && i <= hidden->list_n; i++) {
         const char *key = i ? hidden->list[i - 1] : "/";
         struct client_v2_event e;
-        rc = get(s, key, true, &e);
+        rc = get_key(s, key, true, &e);
         if (rc == RC_OK)
             flatten(e.node, &all);
         else if (s == &c->to && s->failure.code == CLIENT_V2_KEY_NOT_FOUND)
             rc = RC_OK;
         else
-            rc = failed(c, s, rc, slice_str(key));
+            rc = describe_failure(c, s, rc, slice_str(key));
         if (rc == RC_OK && i == 0)
             s->read_ns = blocking_now_ns();
     }
@@ -173,14 +174,15 @@ static enum rc read_side(struct copying *c, struct side *s)
 static enum rc read_index(struct copying *c, struct side *s, uint64_t *out)
 {
     struct client_v2_event e;
-    enum rc rc = get(s, "/", false, &e);
+    enum rc rc = get_key(s, "/", false, &e);
     if (rc != RC_OK)
-        return failed(c, s, rc, SLICE_LIT("/"));
+        return describe_failure(c, s, rc, SLICE_LIT("/"));
     *out = e.index;
     return RC_OK;
 }
 
-static const struct client_v2_node *find(const struct side *s, const struct client_v2_node *like)
+static const struct client_v2_node *find_node(const struct side *s,
+                                              const struct client_v2_node *like)
 {
     return s->nodes ? bsearch(like, s->nodes, s->n, sizeof(*like), by_key) : NULL;
 }
@@ -190,7 +192,7 @@ static enum rc check_destination(struct copying *c)
     char quoted[TEXT_QUOTED_MAX];
     for (size_t i = 0; i < c->to.n; i++) {
         const struct client_v2_node *there = &c->to.nodes[i];
-        const struct client_v2_node *source = find(&c->from, there);
+        const struct client_v2_node *source = find_node(&c->from, there);
         if (!source || source->dir != there->dir || !slice_eq(source->value, there->value))
             return err_set(c->err, RC_EXISTS,
                            "%s already contains %s, which %s %s; nothing was copied: remove that "
@@ -230,7 +232,7 @@ static struct client_v2_call *write_leaf(struct copying *c, const struct client_
                                     .ttl_s = node->dir ? 0 : ttl_left(c, node),
                                     .exists = CLIENT_V2_IF_MISSING,
                                     .deadline_ns = blocking_deadline(IMPORT_V2_CALL_MS)};
-    if (is_implied(node) || find(&c->to, node))
+    if (is_implied(node) || find_node(&c->to, node))
         return NULL;
     if (!node->dir && node->expiration.n > 0 && op.ttl_s == 0) {
         c->expired++;
@@ -258,7 +260,7 @@ struct slot {
 };
 
 /* RC_OK: the slot is free. */
-static enum rc settle(struct copying *c, struct slot *slot)
+static enum rc finish_write(struct copying *c, struct slot *slot)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct client_v2_event e;
@@ -271,7 +273,7 @@ static enum rc settle(struct copying *c, struct slot *slot)
     unsigned code = rc == RC_INVALID && slot->node->dir ? c->to.failure.code : 0;
     if (rc == RC_OK || code == CLIENT_V2_NODE_EXISTS || code == CLIENT_V2_KEY_NOT_FOUND)
         return RC_OK;
-    return failed(c, &c->to, rc, slot->node->key);
+    return describe_failure(c, &c->to, rc, slot->node->key);
 }
 
 static void show_progress(struct copying *c, size_t done)
@@ -293,7 +295,7 @@ static enum rc write_all(struct copying *c,
     for (bool busy = true; busy && rc == RC_OK;) {
         busy = false;
         for (struct slot *s = slots; s < slots + ARRAY_LEN(slots) && rc == RC_OK; s++) {
-            rc = settle(c, s);
+            rc = finish_write(c, s);
             while (rc == RC_OK && !s->call && next < c->from.n) {
                 s->node = &c->from.nodes[next++];
                 s->call = write(c, s->node);
@@ -335,7 +337,7 @@ static enum rc await_server(struct copying *c)
     uint64_t deadline_ns = blocking_deadline(IMPORT_V2_START_MS);
     struct client_v2_event e;
     temp_server_start(&c->server);
-    while (get(&c->to, "/", false, &e) == RC_CLOSED) {
+    while (get_key(&c->to, "/", false, &e) == RC_CLOSED) {
         if (!temp_server_is_alive(&c->server))
             return err_set(c->err, RC_IO,
                            "cannot start a temporary server on %s; if a server is already running "

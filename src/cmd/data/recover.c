@@ -39,7 +39,7 @@ static bool read_format(const struct cli *cli, bool *json, int *status)
     return false;
 }
 
-static struct recover_place place_of(const struct cli *cli)
+static struct recover_place location_of(const struct cli *cli)
 {
     return (struct recover_place){.data_dir = flag_string(&cli->flags, "data-dir"),
                                   .wal_dir = flag_string(&cli->flags, "wal-dir")};
@@ -126,7 +126,7 @@ static void describe(const struct pb_recover_report *r, struct buf *out)
 
 int moat_recover_report(struct cli *cli)
 {
-    const struct recover_place at = place_of(cli);
+    const struct recover_place at = location_of(cli);
     struct pb_recover_report r;
     struct arena arena = {0};
     struct buf out = {0};
@@ -170,7 +170,7 @@ struct reports {
 
 /* Read the files that the command line names, and compare them with what is there already. A file
  * of that member's own is an older one. */
-static enum rc compare(const struct cli *cli, struct reports *r, struct err *err)
+static enum rc compare_reports(const struct cli *cli, struct reports *r, struct err *err)
 {
     uint64_t own = r->n > 0 ? r->v[0].member_id : 0;
     enum rc rc = RC_OK;
@@ -271,7 +271,7 @@ int moat_recover_compare(struct cli *cli)
         status = cli_usage_error(
             cli, "specify the report files written by `moat recover report -w json`");
     } else if (read_format(cli, &json, &status)) {
-        rc = compare(cli, r, &err);
+        rc = compare_reports(cli, r, &err);
         if (rc == RC_OK && json) {
             recover_reports_write_comparison(&r->found, &out);
         } else if (rc == RC_OK) {
@@ -288,7 +288,7 @@ int moat_recover_compare(struct cli *cli)
 /* ---- take ---- */
 
 /* Why it should not be done; "" if nothing speaks against it. */
-static void object(const struct reports *r, struct buf *out)
+static void append_objection(const struct reports *r, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
     const struct pb_recover_report *newest = report_of(r, c->newest);
@@ -305,7 +305,7 @@ static void object(const struct reports *r, struct buf *out)
     }
 }
 
-static bool ask(const struct reports *r)
+static bool confirm_takeover(const struct reports *r)
 {
     const struct pb_recover_report *own = &r->v[0];
     struct buf text = {0};
@@ -326,7 +326,7 @@ static bool ask(const struct reports *r)
     return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
 }
 
-static void say_what_next(const struct pb_recover_report *own, struct buf *out)
+static void print_next_steps(const struct pb_recover_report *own, struct buf *out)
 {
     append_member(own, own->member_id, out);
     buf_printf(
@@ -352,9 +352,9 @@ static void say_what_next(const struct pb_recover_report *own, struct buf *out)
     }
 }
 
-static int take(const struct cli *cli, struct reports *r)
+static int take_over(const struct cli *cli, struct reports *r)
 {
-    const struct recover_place at = place_of(cli);
+    const struct recover_place at = location_of(cli);
     struct pb_recover_report *own = &r->v[0];
     struct err err = {0};
     AUTO(buf_fini) struct buf why = {0};
@@ -363,27 +363,27 @@ static int take(const struct cli *cli, struct reports *r)
     bool again = own->left_cluster_id != 0; /* it was agreed to before */
     r->n = 1;
     if (rc == RC_OK && !again)
-        rc = compare(cli, r, &err);
+        rc = compare_reports(cli, r, &err);
     if (rc != RC_OK)
         return fail(&err, rc);
     if (!again)
-        object(r, &why);
+        append_objection(r, &why);
     if (why.n > 0 && !flag_bool(&cli->flags, "anyway"))
         return cli_fail(1, "nothing was changed: %.*s (or use --anyway to override)", (int)why.n,
                         (const char *)why.p);
-    if (!again && !flag_bool(&cli->flags, "yes") && !ask(r))
+    if (!again && !flag_bool(&cli->flags, "yes") && !confirm_takeover(r))
         return cli_fail(1, "not confirmed; nothing was changed");
     rc = recover_take(&at, own, &err);
     if (rc != RC_OK)
         return fail(&err, rc);
-    say_what_next(own, &out);
+    print_next_steps(own, &out);
     return print(&out);
 }
 
 int moat_recover_take(struct cli *cli)
 {
     struct reports *r = mem_zalloc(sizeof(*r));
-    int status = take(cli, r);
+    int status = take_over(cli, r);
     arena_fini(&r->arena);
     free(r);
     return status;

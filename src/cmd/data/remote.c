@@ -28,7 +28,7 @@ static void on_trouble(void *arg, const char *sentence)
 }
 
 /* Give up if no server has ever answered: the URL is probably wrong. */
-static enum rc greet(struct remote *r, struct err *err)
+static enum rc check_reachable(struct remote *r, struct err *err)
 {
     const struct pb_status_request ask = {0};
     struct pb_status_response answer;
@@ -68,7 +68,7 @@ enum rc remote_open(struct remote *r, const char *urls, const struct remote_opti
         return err->rc;
     opt.secure = who->tls.cacert || who->tls.cert || who->tls.key;
     r->client = client_new(&r->loop, &opt);
-    return greet(r, err);
+    return check_reachable(r, err);
 }
 
 void remote_close(struct remote *r)

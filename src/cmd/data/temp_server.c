@@ -23,7 +23,7 @@ static void remove_sockets(const struct temp_server *s)
     (void)rmdir(s->dir);
 }
 
-static enum rc hide(const struct temp_server *s, struct conf *conf, struct err *err)
+static enum rc use_private_sockets(const struct temp_server *s, struct conf *conf, struct err *err)
 {
     struct conf_urls *const urls[] = {&conf->listen_client_urls, &conf->listen_peer_urls};
     enum rc rc = RC_OK;
@@ -46,7 +46,7 @@ static NORETURN void serve(const struct temp_server *s, struct conf *conf, int g
     enum rc rc = RC_OK;
     char byte;
     if (read(go, &byte, 1) == 1 && prctl(PR_SET_PDEATHSIG, SIGTERM) == 0) {
-        rc = hide(s, conf, &err);
+        rc = use_private_sockets(s, conf, &err);
         rc = rc == RC_OK ? server_run(conf, NULL, &err) : rc;
     }
     if (rc != RC_OK)

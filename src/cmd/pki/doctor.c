@@ -18,8 +18,8 @@ struct own_pair {
 };
 
 /* Talk to the server until it is clear what it does. */
-static void visit_all(struct blocking_loop *loop, const struct fetch_endpoint *to,
-                      const struct doctor_case *c, struct doctor_link *link)
+static void run_probes(struct blocking_loop *loop, const struct fetch_endpoint *to,
+                       const struct doctor_case *c, struct doctor_link *link)
 {
     enum probe_mode mode;
     while ((mode = doctor_next_probe(link)) != PROBE_MODE_COUNT) {
@@ -121,7 +121,7 @@ static int examine(const struct cli *cli, const struct fetch_endpoint *to)
     struct doctor_link link = {.url = to->text, .secure = secure};
     if (to->text && !c.server) {
         c.link = &link;
-        visit_all(&loop, to, &c, &link);
+        run_probes(&loop, to, &c, &link);
     }
     doctor_examine_tls(&c, &report);
     blocking_loop_fini(&loop); /* what is left of the visits ends here */

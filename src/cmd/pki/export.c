@@ -47,7 +47,7 @@ static enum rc write_store(struct pki *p, const struct issued *i, struct slice p
     return rc;
 }
 
-static enum rc put_together(struct pki *p, const char *name, bool store, struct buf *out)
+static enum rc build_export(struct pki *p, const char *name, bool store, struct buf *out)
 {
     const struct issued *i = ca_find(&p->a, name);
     AUTO(secret_buf_fini) struct buf pem = {0};
@@ -86,7 +86,7 @@ int moat_pki_export(struct cli *cli)
         return cli_usage_error(cli, "invalid --format=%s: expected pem or pkcs12", format);
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK)
-        rc = put_together(&p, cli->args.v[0], store, &out);
+        rc = build_export(&p, cli->args.v[0], store, &out);
     if (rc == RC_OK && strcmp(to, "-") == 0)
         fwrite(out.p, 1, out.n, stdout);
     else if (rc == RC_OK)

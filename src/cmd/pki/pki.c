@@ -157,7 +157,7 @@ static enum rc take_line(struct pki *p, struct slice line, struct buf *out)
     return RC_OK;
 }
 
-static enum rc ask(struct pki *p, const char *prompt, struct buf *out)
+static enum rc prompt_passphrase(struct pki *p, const char *prompt, struct buf *out)
 {
     char text[PASSPHRASE_MAX + 1];
     size_t n = 0;
@@ -183,10 +183,10 @@ enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *ou
         enum rc rc = atomic_file_read(path, &text, &p->err);
         return rc == RC_OK ? take_line(p, buf_slice(&text), out) : rc;
     }
-    enum rc rc = ask(p, prompt, out);
+    enum rc rc = prompt_passphrase(p, prompt, out);
     if (rc != RC_OK || !fresh)
         return rc;
-    rc = ask(p, "Repeat the passphrase: ", &text);
+    rc = prompt_passphrase(p, "Repeat the passphrase: ", &text);
     if (rc == RC_OK && !slice_eq(buf_slice(&text), buf_slice(out)))
         rc = err_set(&p->err, RC_INVALID, "the passphrases do not match; nothing was changed");
     return rc;
@@ -195,7 +195,8 @@ enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *ou
 /* ---- init ---- */
 
 /* A file of the directory, and what it is for, in columns. */
-static void hint(const struct pki *p, struct buf *out, const char *file, const char *what)
+static void append_file_hint(const struct pki *p, struct buf *out, const char *file,
+                             const char *what)
 {
     buf_printf(out, "  %s/%-16s  %s\n", p->dir, file, what);
 }
@@ -217,10 +218,11 @@ static void print_created(const struct pki *p, bool made)
     event_time(ca->until_s, until);
     buf_printf(&out, "%s, valid until %.10s.\n\n",
                made ? "The CA is ready" : "The CA already exists", until);
-    hint(p, &out, "ca.pem", "CA bundle that servers use to verify clients");
-    hint(p, &out, "servers.pem", "CA bundle that clients use to verify servers");
-    hint(p, &out, "ca", "CA keys, which can issue any identity: keep them secret and back them up");
-    hint(p, &out, "policy.yaml", "certificate profiles and validity periods");
+    append_file_hint(p, &out, "ca.pem", "CA bundle that servers use to verify clients");
+    append_file_hint(p, &out, "servers.pem", "CA bundle that clients use to verify servers");
+    append_file_hint(p, &out, "ca",
+                     "CA keys, which can issue any identity: keep them secret and back them up");
+    append_file_hint(p, &out, "policy.yaml", "certificate profiles and validity periods");
     bool usual = !flag_changed(&p->cli->flags, "dir");
     buf_printf(&out, "\nNext: moat pki issue NAME --profile PROFILE --host HOST%s%s\n",
                usual ? "" : " --dir ", usual ? "" : p->dir);

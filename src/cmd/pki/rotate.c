@@ -52,7 +52,8 @@ static const struct server_state unconfirmed = {
 
 /* Does this URL ask for certificates of the other role? Then it cannot tell whom its server trusts
  * in this one, only what it shows. */
-static bool is_apart(const struct pki *p, const struct rotation_check *w, const struct probe *seen)
+static bool serves_other_role(const struct pki *p, const struct rotation_check *w,
+                              const struct probe *seen)
 {
     const struct rotation *r = &w->r;
     const struct ca *before = r->next ? r->signer : r->old;
@@ -67,8 +68,8 @@ static bool is_apart(const struct pki *p, const struct rotation_check *w, const 
 }
 
 /* Is this server ready for the next step? */
-static bool judge(const struct rotation_check *w, const struct probe *seen, bool apart,
-                  const struct server_state **state)
+static bool is_server_ready(const struct rotation_check *w, const struct probe *seen, bool apart,
+                            const struct server_state **state)
 {
     const struct rotation *r = &w->r;
     const struct server_state *others = w->role == CA_ROLE_MEMBERS ? &for_clients : &for_members;
@@ -79,7 +80,7 @@ static bool judge(const struct rotation_check *w, const struct probe *seen, bool
 }
 
 /* With a loop of its own, at whose end nothing is written to `seen` any more. */
-static enum rc look(const char *url, enum probe_mode mode, struct probe *seen, struct err *err)
+static enum rc probe_url(const char *url, enum probe_mode mode, struct probe *seen, struct err *err)
 {
     struct fetch_endpoint to = {0};
     struct blocking_loop loop;
@@ -93,15 +94,15 @@ static enum rc look(const char *url, enum probe_mode mode, struct probe *seen, s
     return RC_OK;
 }
 
-static enum rc ask(const struct pki *p, struct rotation_check *w, const char *url, bool *ready,
-                   const struct server_state **state, struct err *err)
+static enum rc check_server(const struct pki *p, struct rotation_check *w, const char *url,
+                            bool *ready, const struct server_state **state, struct err *err)
 {
     struct probe seen = {0};
     struct probe plain = {0};
-    enum rc rc = look(url, PROBE_TLS, &seen, err);
+    enum rc rc = probe_url(url, PROBE_TLS, &seen, err);
     if (rc == RC_OK && !seen.handshake_done)
-        rc = look(url, PROBE_PLAIN, &plain, err);
-    *ready = judge(w, &seen, is_apart(p, w, &seen), state);
+        rc = probe_url(url, PROBE_PLAIN, &plain, err);
+    *ready = is_server_ready(w, &seen, serves_other_role(p, w, &seen), state);
     if (plain.reply == PROBE_REPLY_EXPECTED) {
         *ready = true;
         *state = &plaintext;
@@ -129,7 +130,7 @@ static void print_state(const struct pki *p, struct rotation_check *w, const cha
                BOOL(ready));
 }
 
-static bool has(const struct pki_list *list, const char *text)
+static bool list_has(const struct pki_list *list, const char *text)
 {
     for (size_t i = 0; i < list->n; i++)
         if (strcmp(list->v[i].text, text) == 0)
@@ -139,7 +140,7 @@ static bool has(const struct pki_list *list, const char *text)
 
 /* The directory knows all members: name those that have not been heard. Until the next CA signs,
  * those that speak without TLS where it is to be trusted cannot be. */
-static void miss(const struct pki *p, struct rotation_check *w, size_t urls)
+static void report_missing_members(const struct pki *p, struct rotation_check *w, size_t urls)
 {
     struct pki_list missing = {0};
     size_t members = 0;
@@ -149,7 +150,7 @@ static void miss(const struct pki *p, struct rotation_check *w, size_t urls)
             ca_issuer_of(&p->a, is)->role != CA_ROLE_MEMBERS)
             continue;
         members++;
-        if (!has(&w->ready, is->name))
+        if (!list_has(&w->ready, is->name))
             pki_list_add(&missing, 0, slice_str(is->name));
     }
     /* Peer URLs often are plain. They excuse nobody until two URLs are named for each member. */
@@ -160,24 +161,24 @@ static void miss(const struct pki *p, struct rotation_check *w, size_t urls)
     pki_list_fini(&missing);
 }
 
-static enum rc ask_all(struct pki *p, struct rotation_check *w)
+static enum rc check_all_servers(struct pki *p, struct rotation_check *w)
 {
     const struct flag_value *urls = flag_strings(&p->cli->flags, "endpoints");
     enum rc rc = RC_OK;
     for (size_t i = 0; i < urls->list_n && rc == RC_OK; i++) {
         const struct server_state *state = &trust_states[TRUST_NO_TLS];
         bool ready = false;
-        rc = ask(p, w, urls->list[i], &ready, &state, &p->err);
+        rc = check_server(p, w, urls->list[i], &ready, &state, &p->err);
         print_state(p, w, "endpoint", urls->list[i], state, ready);
     }
     if ((w->role == CA_ROLE_MEMBERS || w->r.next) && urls->list_n > 0)
-        miss(p, w, urls->list_n);
+        report_missing_members(p, w, urls->list_n);
     return rc;
 }
 
 /* ---- Steps ---- */
 
-static bool is_young(const struct pki *p, const struct rotation_check *w)
+static bool was_rotated_recently(const struct pki *p, const struct rotation_check *w)
 {
     struct pki_template t = {0};
     bool another = false;
@@ -190,11 +191,11 @@ static bool is_young(const struct pki *p, const struct rotation_check *w)
 }
 
 /* Do the next step, if everybody is ready for it. */
-static enum rc step(struct pki *p, const struct rotation_check *w)
+static enum rc run_next_step(struct pki *p, const struct rotation_check *w)
 {
     bool asked = flag_strings(&p->cli->flags, "endpoints")->list_n > 0;
     if (!w->r.next && !w->r.old)
-        return is_young(p, w) && !flag_bool(&p->cli->flags, "again")
+        return was_rotated_recently(p, w) && !flag_bool(&p->cli->flags, "again")
                    ? err_set(&p->err, RC_EXISTS,
                              "the rotation to CA %s finished recently: to start another rotation, "
                              "add --again",
@@ -281,10 +282,10 @@ int moat_pki_rotate(struct cli *cli)
     if (rc == RC_OK) {
         rotation_status(&p.a, w.role, &w.r);
         if (look_only || w.r.next || w.r.old) /* the first step concerns none of them */
-            rc = ask_all(&p, &w);
+            rc = check_all_servers(&p, &w);
     }
     if (rc == RC_OK && !look_only)
-        rc = step(&p, &w);
+        rc = run_next_step(&p, &w);
     else if (rc == RC_OK && w.behind > 0)
         rc = err_set(&p.err, RC_INVALID, "%zu servers are not ready", w.behind);
     /* Also after a step that was refused: the one before may have been cut off. */

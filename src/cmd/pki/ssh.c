@@ -127,7 +127,7 @@ int moat_pki_ssh_init(struct cli *cli)
 /* ---- host, user ---- */
 
 /* As ssh-keygen has it, beside the key: id_ed25519-cert.pub. To be freed. */
-static char *place(const struct cli *cli)
+static char *output_path(const struct cli *cli)
 {
     const char *to = flag_given(&cli->flags, "out");
     const char *key = flag_string(&cli->flags, "key");
@@ -138,7 +138,7 @@ static char *place(const struct cli *cli)
     return mem_printf("%.*s-cert.pub", (int)n, key);
 }
 
-static enum rc deliver(struct pki *p, const struct issued *is, const char *to)
+static enum rc write_certificate(struct pki *p, const struct issued *is, const char *to)
 {
     AUTO(buf_fini) struct buf line = {0};
     struct buf out = {0};
@@ -196,7 +196,7 @@ static enum rc unlock_and_sign(struct pki *p, struct ssh_request *r)
 static int issue(struct cli *cli, struct ssh_request *r)
 {
     const char *key = flag_string(&cli->flags, "key");
-    AUTO(mem_free_at) char *to = place(cli);
+    AUTO(mem_free_at) char *to = output_path(cli);
     AUTO(buf_fini) struct buf text = {0};
     struct pki p;
     int status = 0;
@@ -214,7 +214,7 @@ static int issue(struct cli *cli, struct ssh_request *r)
     if (rc == RC_OK)
         rc = ca_update_files(&p.a, &p.err);
     if (rc == RC_OK)
-        rc = deliver(&p, issued_find(&p.a.ssh, r->name), to);
+        rc = write_certificate(&p, issued_find(&p.a.ssh, r->name), to);
     return pki_end(&p, rc);
 }
 

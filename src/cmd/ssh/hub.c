@@ -43,7 +43,7 @@ static const char *joined(struct line *l, const char *a, const char *between, co
     return (const char *)arena_copy(&l->opt.arena, slice_of(text, strlen(text) + 1)).p;
 }
 
-static void add(struct buf *list, const char *text)
+static void append_pointer(struct buf *list, const char *text)
 {
     buf_append(list, &text, sizeof(text));
 }
@@ -54,7 +54,7 @@ static const char *const *all_of(const struct buf *list, size_t *n)
     return (const void *)list->p;
 }
 
-static void take(struct line *l, int letter, const char *value)
+static void apply_switch(struct line *l, int letter, const char *value)
 {
     struct hub_options *opt = &l->opt;
     const struct {
@@ -98,9 +98,10 @@ static void take(struct line *l, int letter, const char *value)
         if (rows[i].text)
             *rows[i].text = value;
         if (rows[i].list)
-            add(rows[i].list, value);
+            append_pointer(rows[i].list, value);
         if (rows[i].setting)
-            add(&l->settings, value ? joined(l, rows[i].setting, " ", value) : rows[i].setting);
+            append_pointer(&l->settings,
+                           value ? joined(l, rows[i].setting, " ", value) : rows[i].setting);
     }
 }
 
@@ -121,7 +122,7 @@ static int parse(const struct cli *cli, struct line *l)
             return cli_usage_error(cli, "unknown option -%c", optopt);
         if (letter == '?')
             return cli_usage_error(cli, "unknown flag: %s", argv[optind - 1]);
-        take(l, letter == ':' ? HELP : letter, optarg);
+        apply_switch(l, letter == ':' ? HELP : letter, optarg);
     }
     if (optind < argc)
         return cli_unknown_command(cli, argv[optind]);
@@ -183,7 +184,7 @@ int moat_hub_connect(struct cli *cli)
                : cli_fail(1, "%s", err.text);
 }
 
-static int ask(const struct cli *cli, const char *verb, const char *name)
+static int admin_request(const struct cli *cli, const char *verb, const char *name)
 {
     AUTO(hub_options_fini) struct hub_options opt = hub_options_of(cli);
     AUTO(buf_fini) struct buf answer = {0};
@@ -197,11 +198,11 @@ int moat_hub_release(struct cli *cli)
 {
     if (cli->args.n != 1)
         return cli_usage_error(cli, "expected one endpoint, such as tun/localhost:8001");
-    return ask(cli, "release", cli->args.v[0]);
+    return admin_request(cli, "release", cli->args.v[0]);
 }
 
 int moat_hub_status(struct cli *cli)
 {
-    return cli->args.n == 0 ? ask(cli, "status", "")
+    return cli->args.n == 0 ? admin_request(cli, "status", "")
                             : cli_usage_error(cli, "hub status accepts no arguments");
 }

@@ -293,8 +293,9 @@ static void note_absence(const struct permit_survey *s, const struct permit_endp
 
 /* Where the name is an endpoint's, the question is about that: the right to a real port of the same
  * number is no yes. */
-static struct permit_verdict judge(const struct permit_survey *s,
-                                   const struct permit_survey_key *key, const struct target *t)
+static struct permit_verdict authorize_target(const struct permit_survey *s,
+                                              const struct permit_survey_key *key,
+                                              const struct target *t)
 {
     const struct permit_survey_target *first = s->hub.strict ? NULL : find_endpoint(t, s->targets);
     struct permit_opening o;
@@ -331,7 +332,8 @@ static void read_key(const char *word, struct buf *blob)
 }
 
 /* word NULL: the question is about a certificate. A line for its plain key does not answer that. */
-static bool is_meant(const struct cli *cli, const struct permit_survey_key *k, const char *word)
+static bool matches_query(const struct cli *cli, const struct permit_survey_key *k,
+                          const char *word)
 {
     const char *user = flag_given(&cli->flags, "user");
     if (user && strcmp(user, k->login.account) != 0)
@@ -417,9 +419,9 @@ int moat_hub_explain(struct cli *cli)
         return cli_fail(TROUBLE, "%s", q.err.text);
 
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next) {
-        if (!is_meant(cli, k, certified ? NULL : word))
+        if (!matches_query(cli, k, certified ? NULL : word))
             continue;
-        struct permit_verdict v = judge(&q.survey, k, &target);
+        struct permit_verdict v = authorize_target(&q.survey, k, &target);
         if (k->refusal)
             buf_append(&shut_out, &k, sizeof(void *));
         else
@@ -448,11 +450,12 @@ int moat_hub_explain(struct cli *cli)
 static void add_line(const struct permit_survey *s, const struct permit_survey_key *key,
                      const struct target *t, struct buf *out)
 {
-    struct permit_verdict v = judge(s, key, t);
+    struct permit_verdict v = authorize_target(s, key, t);
     AUTO(buf_fini) struct buf accounts = {0};
     char where[SSHCONF_WHERE_MAX];
     for (const struct permit_survey_key *k = s->keys; v.allowed && k; k = k->next) {
-        if (strcmp(k->login.fingerprint, key->login.fingerprint) != 0 || !judge(s, k, t).allowed)
+        if (strcmp(k->login.fingerprint, key->login.fingerprint) != 0 ||
+            !authorize_target(s, k, t).allowed)
             continue;
         if (accounts.n == 0 && k != key)
             return;

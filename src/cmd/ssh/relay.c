@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 /* A port alone is localhost's, and any other word without a colon is a path. */
-static enum rc read_place(const char *text, struct address *out, struct err *err)
+static enum rc read_address(const char *text, struct address *out, struct err *err)
 {
     const char *before = text[strspn(text, "0123456789")] ? "unix:" : "localhost:";
     AUTO(mem_free_at) char *whole = mem_printf("%s%s", strchr(text, ':') ? "" : before, text);
@@ -17,7 +17,7 @@ static enum rc read_place(const char *text, struct address *out, struct err *err
 }
 
 /* Why these options do not go together; NULL: they do. */
-static const char *misfit(const struct relay_options *opt, bool each)
+static const char *option_conflict(const struct relay_options *opt, bool each)
 {
     if (!opt->listen && !opt->connect)
         return "specify an ADDRESS, --listen ADDRESS or --connect ADDRESS";
@@ -52,8 +52,8 @@ int moat_relay(struct cli *cli)
         pair = mem_printf(strchr(args->v[0], ':') ? "[%s]:%s" : "%s:%s", args->v[0], args->v[1]);
     if (args->dash > 0)
         connect = pair ? pair : args->v[0];
-    if ((listen && read_place(listen, &from, &err) != RC_OK) ||
-        (connect && read_place(connect, &to, &err) != RC_OK))
+    if ((listen && read_address(listen, &from, &err) != RC_OK) ||
+        (connect && read_address(connect, &to, &err) != RC_OK))
         return cli_usage_error(cli, "%s", err.text);
     const struct relay_options opt = {
         .listen = listen ? &from : NULL,
@@ -62,7 +62,7 @@ int moat_relay(struct cli *cli)
         .plain = each || args->dash > 0,
         .mode = (unsigned)mode,
         .verbose = flag_bool(&cli->flags, "verbose")};
-    const char *why = misfit(&opt, each);
+    const char *why = option_conflict(&opt, each);
     if (why)
         return cli_usage_error(cli, "%s", why);
     if (relay_run(&opt, &err) == RC_OK)

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-static bool limits(const struct sshconf_permits *list)
+static bool is_restrictive(const struct sshconf_permits *list)
 {
     for (size_t i = 0; i < list->n; i++) {
         const struct sshconf_permit *p = &list->entries[i];
@@ -12,7 +12,7 @@ static bool limits(const struct sshconf_permits *list)
     return list->n > 0;
 }
 
-static bool finds(const struct sshd_lint_case *c, bool found, struct rule_values *words)
+static bool name_key_if(const struct sshd_lint_case *c, bool found, struct rule_values *words)
 {
     snprintf(words->who, sizeof(words->who), "%s",
              c->key.at.file ? "this key" : "a key without options");
@@ -22,8 +22,8 @@ static bool finds(const struct sshd_lint_case *c, bool found, struct rule_values
 static bool has_shell(const void *subject, struct rule_values *words)
 {
     const struct sshd_lint_case *c = subject;
-    return finds(c, !c->key.options.command && !c->rules->force_command.value && !c->has_no_shell,
-                 words);
+    return name_key_if(
+        c, !c->key.options.command && !c->rules->force_command.value && !c->has_no_shell, words);
 }
 
 static bool opens_anything(const void *subject, struct rule_values *words)
@@ -31,38 +31,40 @@ static bool opens_anything(const void *subject, struct rule_values *words)
     const struct sshd_lint_case *c = subject;
     if (c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_LOCAL)
         snprintf(words->got, sizeof(words->got), ", and any Unix socket that its account may use");
-    return finds(c,
-                 c->rules->allow_tcp_forwarding.value & SSHCONF_ALLOW_LOCAL &&
-                     !limits(&c->key.options.open) && !limits(&c->rules->permit_open),
-                 words);
+    return name_key_if(c,
+                       c->rules->allow_tcp_forwarding.value & SSHCONF_ALLOW_LOCAL &&
+                           !is_restrictive(&c->key.options.open) &&
+                           !is_restrictive(&c->rules->permit_open),
+                       words);
 }
 
 static bool chooses_its_port(const struct sshd_lint_case *c)
 {
     return c->rules->allow_tcp_forwarding.value & SSHCONF_ALLOW_REMOTE &&
-           !limits(&c->key.options.listen);
+           !is_restrictive(&c->key.options.listen);
 }
 
 static bool takes_any_port(const void *subject, struct rule_values *words)
 {
     const struct sshd_lint_case *c = subject;
-    return finds(c, chooses_its_port(c) && !limits(&c->rules->permit_listen), words);
+    return name_key_if(c, chooses_its_port(c) && !is_restrictive(&c->rules->permit_listen), words);
 }
 
 static bool shares_ports(const void *subject, struct rule_values *words)
 {
     const struct sshd_lint_case *c = subject;
     const struct sshconf_permits *list = &c->rules->permit_listen;
-    return finds(c,
-                 c->has_neighbours && chooses_its_port(c) && limits(list) &&
-                     list->entries[0].kind != SSHCONF_PERMIT_NONE,
-                 words);
+    return name_key_if(c,
+                       c->has_neighbours && chooses_its_port(c) && is_restrictive(list) &&
+                           list->entries[0].kind != SSHCONF_PERMIT_NONE,
+                       words);
 }
 
 static bool binds_any_socket(const void *subject, struct rule_values *words)
 {
     const struct sshd_lint_case *c = subject;
-    return finds(c, c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_REMOTE, words);
+    return name_key_if(c, c->rules->allow_stream_local_forwarding.value & SSHCONF_ALLOW_REMOTE,
+                       words);
 }
 
 static const struct diag_rule rules[] = {
@@ -103,9 +105,9 @@ static struct sshconf_at confined_at(const struct sshd_lint_case *c)
         return c->key.at;
     if (r->force_command.value)
         return r->force_command.at;
-    if (limits(&r->permit_open))
+    if (is_restrictive(&r->permit_open))
         return r->permit_open.at;
-    if (limits(&r->permit_listen))
+    if (is_restrictive(&r->permit_listen))
         return r->permit_listen.at;
     if (r->allow_tcp_forwarding.value != (SSHCONF_ALLOW_LOCAL | SSHCONF_ALLOW_REMOTE))
         return r->allow_tcp_forwarding.at;

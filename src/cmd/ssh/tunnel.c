@@ -51,23 +51,23 @@ static int print(struct buf *text)
 
 /* ---- The command line ---- */
 
-static const struct command *row(void)
+static const struct command *tunnel_command(void)
 {
     return command_at(&moat_program, "tunnel");
 }
 
 static bool has_value(const char *name)
 {
-    for (size_t i = 0; i < row()->flags_n; i++)
-        if (strcmp(name, row()->flags[i].name) == 0)
-            return row()->flags[i].type != FLAG_BOOL;
+    for (size_t i = 0; i < tunnel_command()->flags_n; i++)
+        if (strcmp(name, tunnel_command()->flags[i].name) == 0)
+            return tunnel_command()->flags[i].type != FLAG_BOOL;
     return false;
 }
 
 static enum rc parse_flags(struct call *c, size_t n, char **words, struct err *err)
 {
     AUTO(flag_args_fini) struct flag_args rest = {0};
-    command_flags(&moat_program, row(), &c->flags);
+    command_flags(&moat_program, tunnel_command(), &c->flags);
     c->flags.own_words = true;
     enum rc rc = flag_values_parse(&c->flags, (int)n, words, &rest, err);
     if (rc == RC_OK && rest.n > 0)
@@ -84,9 +84,10 @@ static enum rc parse(struct call *c, char **words, struct err *err)
     return rc == RC_OK ? parse_flags(c, own->n, (void *)own->at, err) : rc;
 }
 
-static int refuse(const struct call *c, const char *why)
+static int usage_error(const struct call *c, const char *why)
 {
-    return say("%s\nusage: %s %s\nRun '%s --help' for more.", why, c->name, row()->args, c->name);
+    return say("%s\nusage: %s %s\nRun '%s --help' for more.", why, c->name, tunnel_command()->args,
+               c->name);
 }
 
 /* Seeds are local forwards: each from its own port, or from behind the last one's. */
@@ -239,7 +240,7 @@ static bool has_warning(const struct sshconf_host *first, const struct sshconf_h
     return false;
 }
 
-static void tell_notes(const struct call *c, const struct sshconf_host *host)
+static void print_notes(const struct call *c, const struct sshconf_host *host)
 {
     bool is_open = c->opt.permitted.n == 0 && strcmp(host->permit_remote_open.at[0], "any") == 0;
     bool is_quiet = host->log_level < SSHCONF_LOG_INFO;
@@ -261,7 +262,7 @@ static void tell_notes(const struct call *c, const struct sshconf_host *host)
                 host->alias);
 }
 
-static void tell_seeds(const struct sshconf_host *host)
+static void print_seeds(const struct sshconf_host *host)
 {
     char here[ADDRESS_TEXT_MAX];
     char there[ADDRESS_TEXT_MAX];
@@ -286,7 +287,7 @@ static void on_ready(void *arg)
     const struct call *c = arg;
     const struct sshconf_host *host = c->opt.hosts[0];
     if (flag_changed(&c->flags, "seeds"))
-        tell_seeds(host);
+        print_seeds(host);
     if (!host->background)
         return;
     (void)setsid();
@@ -330,7 +331,7 @@ static int run(struct call *c)
     if (log && !redirect(STDERR_FILENO, log, O_WRONLY | O_CREAT | O_APPEND))
         return say("Couldn't open logfile %s: %s", log, strerrordesc_np(errno));
     for (size_t i = 0; i < c->opt.n_hosts; i++)
-        tell_notes(c, c->opt.hosts[i]);
+        print_notes(c, c->opt.hosts[i]);
     if (c->switches.print) {
         sshconf_host_print(c->opt.hosts[0], &text);
         return print(&text);
@@ -345,7 +346,7 @@ static int run(struct call *c)
 static int show_help(void)
 {
     struct buf text = {0};
-    help_print(&moat_program, "moat", row(), &text);
+    help_print(&moat_program, "moat", tunnel_command(), &text);
     return print(&text);
 }
 
@@ -388,7 +389,7 @@ int moat_tunnel(struct cli *cli)
     bool is_status = !c.as_ssh && cli->args.n > 0 && strcmp(words[0], "status") == 0;
     if ((is_status ? parse_flags(&c, cli->args.n - 1, words + 1, &err) : parse(&c, words, &err)) !=
         RC_OK)
-        return is_status ? cli_usage_error(cli, "%s", err.text) : refuse(&c, err.text);
+        return is_status ? cli_usage_error(cli, "%s", err.text) : usage_error(&c, err.text);
     if (flag_bool(&c.flags, "help"))
         return show_help();
     if (is_status)
@@ -398,6 +399,6 @@ int moat_tunnel(struct cli *cli)
     if (c.switches.question)
         return show_algorithms(c.switches.question);
     if (!c.switches.query.destination && !flag_changed(&c.flags, "ssh-url"))
-        return refuse(&c, "the destination is missing");
+        return usage_error(&c, "the destination is missing");
     return run(&c);
 }

@@ -35,8 +35,8 @@ static enum rc check_permitted(const struct pki_list *permitted, struct err *err
 }
 
 /* Make a key, and a certificate that it signs itself. */
-static enum rc make(struct pki_template *t, const struct rules_key *kind, struct pending_ca *out,
-                    struct err *err)
+static enum rc make_self_signed(struct pki_template *t, const struct rules_key *kind,
+                                struct pending_ca *out, struct err *err)
 {
     struct pki_cert *cert = NULL;
     t->usages = TO(PKI_CERT_SIGN) | TO(PKI_CRL_SIGN);
@@ -60,7 +60,7 @@ static enum rc make_first(const struct create_options *opt, int64_t now_s, struc
     struct pki_template t = {.life = {now_s - CA_BACKDATE_S, now_s + opt->life_s}};
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(opt->name ? opt->name : "moat CA"));
     names_constrain(&t, opt->permitted);
-    enum rc rc = make(&t, opt->key ? opt->key : &usual, out, err);
+    enum rc rc = make_self_signed(&t, opt->key ? opt->key : &usual, out, err);
     pki_template_fini(&t);
     return rc;
 }
@@ -86,11 +86,11 @@ static enum rc make_like(const struct ca *like, const struct new_ca *new, int64_
     t.serial_n = 0;
     t.life.from_s = now_s - CA_BACKDATE_S;
     t.life.to_s = t.life.from_s + life_s;
-    rc = make(&t, &kind, out, NULL);
+    rc = make_self_signed(&t, &kind, out, NULL);
     if (rc != RC_OK) { /* one that was adopted may have a kind that we do not make */
         pki_key_free(out->key);
         out->key = NULL;
-        rc = make(&t, &usual, out, err);
+        rc = make_self_signed(&t, &usual, out, err);
     }
     pki_key_free(key);
     pki_template_fini(&t);
@@ -149,7 +149,7 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
 
 /* Ours, or nobody's: the directory of something else is not to be filled. The record comes first
  * into it, so it is looked for last: another process may be at work. */
-static enum rc check_place(const char *dir, struct err *err)
+static enum rc check_directory(const char *dir, struct err *err)
 {
     AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
     size_t names = 0;
@@ -166,8 +166,8 @@ static enum rc check_place(const char *dir, struct err *err)
     return err_set(err, RC_EXISTS, "%s is not empty: specify a new directory with --dir", dir);
 }
 
-static enum rc found(struct ca_dir *a, const struct new_ca *new, const struct pending_ca *f,
-                     struct err *err)
+static enum rc store_new_ca(struct ca_dir *a, const struct new_ca *new, const struct pending_ca *f,
+                            struct err *err)
 {
     AUTO(mem_free_at) char *dir = ca_path(a, "ca/%s", new->id);
     AUTO(mem_free_at) char *issued = ca_path(a, "issued");
@@ -191,13 +191,13 @@ static enum rc found(struct ca_dir *a, const struct new_ca *new, const struct pe
 }
 
 /* A file that may not be written is no matter of passphrases. */
-static enum rc not_sealed(enum rc rc)
+static enum rc permission_as_io(enum rc rc)
 {
     return rc == RC_PERMISSION ? RC_IO : rc;
 }
 
 /* Does its key need no passphrase? */
-static bool is_open(const struct ca_dir *a, const struct ca *ca)
+static bool key_is_unencrypted(const struct ca_dir *a, const struct ca *ca)
 {
     AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/key.pem", ca->id);
     AUTO(secret_buf_fini) struct buf pem = {0};
@@ -214,21 +214,21 @@ enum rc ca_add(struct ca_dir *a, const struct new_ca *new, struct err *err)
     like = like ? like : ca_signer(a, CA_ROLE_TLS);
     struct new_ca one = *new;
     struct pending_ca f = {0};
-    if (is_open(a, like))
+    if (key_is_unencrypted(a, like))
         one.passphrase = NULL; /* whoever works with one works with both */
     enum rc rc = make_like(like, &one, a->now_s, &f, err);
     if (rc == RC_OK)
-        rc = found(a, &one, &f, err);
+        rc = store_new_ca(a, &one, &f, err);
     if (rc == RC_OK)
         rc = ca_unlock(a, new->passphrase, err);
     pki_key_free(f.key);
     buf_fini(&f.pem);
-    return not_sealed(rc);
+    return permission_as_io(rc);
 }
 
 enum rc ca_add_ssh(struct ca_dir *a, const char *id, const char *passphrase, struct err *err)
 {
-    bool open = is_open(a, ca_signer(a, CA_ROLE_TLS));
+    bool open = key_is_unencrypted(a, ca_signer(a, CA_ROLE_TLS));
     struct pending_ca f = {0};
     AUTO(buf_fini) struct buf blob = {0};
     enum rc rc = pki_key_new(PKI_ED25519, 0, &f.key, err);
@@ -236,21 +236,21 @@ enum rc ca_add_ssh(struct ca_dir *a, const char *id, const char *passphrase, str
         ssh_key_write(f.key, &blob);
         ssh_line_write(buf_slice(&blob), id, &f.pem);
         buf_append_u8(&f.pem, '\n');
-        rc = found(
+        rc = store_new_ca(
             a,
             &(struct new_ca){.id = id, .event = EVENT_CA, .passphrase = open ? NULL : passphrase},
             &f, err);
     }
     pki_key_free(f.key);
     buf_fini(&f.pem);
-    return not_sealed(rc);
+    return permission_as_io(rc);
 }
 
 /* Who gives a passphrase relies on it. */
-static enum rc check_sealed(struct ca_dir *a, const char *passphrase, struct err *err)
+static enum rc check_encrypted(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     for (size_t i = 0; i < a->cas_n; i++)
-        if (!a->cas[i].retired && is_open(a, &a->cas[i]))
+        if (!a->cas[i].retired && key_is_unencrypted(a, &a->cas[i]))
             return err_set(err, RC_EXISTS,
                            "the CA %s already exists, and its key has no passphrase: encrypt the "
                            "key with `openssl pkcs8 -topk8 -scrypt -in %s/ca/%s/key.pem -out "
@@ -260,8 +260,8 @@ static enum rc check_sealed(struct ca_dir *a, const char *passphrase, struct err
 }
 
 /* Is what is asked for what is there? */
-static enum rc compare(struct ca_dir *a, const struct create_options *opt,
-                       const struct pending_ca *f, struct err *err)
+static enum rc check_matches_existing(struct ca_dir *a, const struct create_options *opt,
+                                      const struct pending_ca *f, struct err *err)
 {
     const struct ca *ca = &a->cas[0]; /* whatever has followed it */
     struct pki_key *key = pki_cert_key(ca->chain.v[0]);
@@ -284,7 +284,7 @@ static enum rc compare(struct ca_dir *a, const struct create_options *opt,
                      "%s already contains %s, \"%s\": specify a new directory with --dir", a->dir,
                      other, name);
     else if (rc == RC_OK && opt->passphrase)
-        rc = check_sealed(a, opt->passphrase, err);
+        rc = check_encrypted(a, opt->passphrase, err);
     pki_key_free(key);
     pki_template_fini(&t);
     return rc;
@@ -308,7 +308,7 @@ static enum rc add_members(struct ca_dir *a, const char *passphrase, struct err 
 
 /* The first lists need the keys; if these are sealed, the next command that has them makes the
  * lists. */
-static enum rc complete(struct ca_dir *a, const char *passphrase, struct err *err)
+static enum rc write_initial_files(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     bool listed = true;
     for (size_t i = 0; i < a->cas_n; i++)
@@ -325,19 +325,19 @@ enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
     struct pending_ca f = {0};
     *a = (struct ca_dir){.record.fd = -1};
     *made = false;
-    enum rc rc = check_place(dir, err);
+    enum rc rc = check_directory(dir, err);
     if (rc == RC_OK)
         rc = opt->cert ? adopt(opt, now_s, &f, err) : check_permitted(opt->permitted, err);
     if (rc == RC_OK)
-        rc = not_sealed(atomic_file_make_dir(dir, err));
+        rc = permission_as_io(atomic_file_make_dir(dir, err));
     if (rc == RC_OK)
-        rc = not_sealed(ca_open(a, dir, CHAIN_LOG_CREATE, now_s, err));
+        rc = permission_as_io(ca_open(a, dir, CHAIN_LOG_CREATE, now_s, err));
     if (rc == RC_OK && a->cas_n > 0) {
-        rc = compare(a, opt, &f, err);
+        rc = check_matches_existing(a, opt, &f, err);
     } else if (rc == RC_OK) {
         rc = opt->cert ? RC_OK : make_first(opt, now_s, &f, err);
         if (rc == RC_OK)
-            rc = not_sealed(found(
+            rc = permission_as_io(store_new_ca(
                 a,
                 &(struct new_ca){.id = "tls-1", .event = EVENT_CA, .passphrase = opt->passphrase},
                 &f, err));
@@ -346,7 +346,7 @@ enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
     if (rc == RC_OK)
         rc = add_members(a, opt->passphrase, err);
     if (rc == RC_OK)
-        rc = not_sealed(complete(a, opt->passphrase, err));
+        rc = permission_as_io(write_initial_files(a, opt->passphrase, err));
     pki_key_free(f.key);
     buf_fini(&f.pem);
     return rc;

@@ -75,7 +75,7 @@ void event_write(const struct event *e, struct buf *out)
 }
 
 /* The text with a zero behind it, in the arena. */
-static const char *keep(struct arena *arena, struct slice text)
+static const char *copy_string(struct arena *arena, struct slice text)
 {
     char *copy = arena_alloc(arena, text.n + 1);
     if (text.n > 0)
@@ -90,13 +90,13 @@ static void read_field(const struct field *f, struct json_lex *l, struct arena *
     char *at = (char *)out + f->at;
     struct tm tm = {0};
     if (f->kind == FIELD_NUMBER) {
-        const char *digits = keep(arena, json_number(l));
+        const char *digits = copy_string(arena, json_number(l));
         uint64_t number = strtoull(digits, NULL, 10);
         memcpy(at, &number, sizeof(number));
         return;
     }
     size_t pos = l->at;
-    const char *text = keep(arena, json_string(l, scratch));
+    const char *text = copy_string(arena, json_string(l, scratch));
     if (f->kind == FIELD_TEXT) {
         memcpy(at, &text, sizeof(text));
         return;

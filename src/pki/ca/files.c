@@ -9,13 +9,13 @@
 #include <dirent.h>
 #include <unistd.h>
 
-static enum rc first(enum rc before, enum rc now)
+static enum rc first_error(enum rc before, enum rc now)
 {
     return before == RC_OK ? now : before;
 }
 
 /* Write what others may read, unless it is there already. */
-static enum rc follow(const char *path, struct slice want, struct err *err)
+static enum rc write_if_changed(const char *path, struct slice want, struct err *err)
 {
     AUTO(buf_fini) struct buf is = {0};
     if (atomic_file_read(path, &is, NULL) == RC_OK && slice_eq(buf_slice(&is), want))
@@ -25,7 +25,7 @@ static enum rc follow(const char *path, struct slice want, struct err *err)
 
 /* Take away what a command that was killed in the middle of a file has left
  * (core/os/atomic_file.h): nobody else writes here now. It may have a key in it. */
-static void sweep(const char *dir)
+static void remove_partial_files(const char *dir)
 {
     DIR *d = opendir(dir);
     const struct dirent *e;
@@ -39,7 +39,7 @@ static void sweep(const char *dir)
 }
 
 /* The same below a directory of ours, also where the record knows of nobody yet, or any more. */
-static void sweep_below(const struct ca_dir *a, const char *name)
+static void remove_partial_files_below(const struct ca_dir *a, const char *name)
 {
     AUTO(mem_free_at) char *path = ca_path(a, "%s", name);
     DIR *d = opendir(path);
@@ -47,7 +47,7 @@ static void sweep_below(const struct ca_dir *a, const char *name)
     while (d && (e = readdir(d))) { /* NOLINT(concurrency-mt-unsafe): the stream is our own */
         AUTO(mem_free_at) char *dir = mem_printf("%s/%s", path, e->d_name);
         if (e->d_name[0] != '.')
-            sweep(dir);
+            remove_partial_files(dir);
     }
     if (d)
         closedir(d);
@@ -74,7 +74,7 @@ static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, str
 }
 
 /* Who signs comes first: some programs read no further. */
-static const struct ca *in_turn(const struct ca_dir *a, enum ca_role role, size_t turn)
+static const struct ca *nth_trusted_ca(const struct ca_dir *a, enum ca_role role, size_t turn)
 {
     const struct ca *signer = ca_signer(a, role);
     if (turn == 0)
@@ -86,7 +86,7 @@ static const struct ca *in_turn(const struct ca_dir *a, enum ca_role role, size_
 void ca_append_trusted(const struct ca_dir *a, enum ca_role role, struct buf *out)
 {
     for (size_t i = 0; i <= a->cas_n; i++) {
-        const struct ca *ca = in_turn(a, role, i);
+        const struct ca *ca = nth_trusted_ca(a, role, i);
         buf_append_str(out, ca ? ca->pem : "");
     }
 }
@@ -95,7 +95,7 @@ enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *ou
 {
     enum rc rc = RC_OK;
     for (size_t i = 0; i <= a->cas_n && rc == RC_OK; i++) {
-        const struct ca *ca = in_turn(a, role, i);
+        const struct ca *ca = nth_trusted_ca(a, role, i);
         AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.pem", ca ? ca->id : "");
         if (ca && ca->crl_number > 0)
             rc = atomic_file_read(path, out, err);
@@ -112,23 +112,23 @@ struct trusted {
 };
 
 /* A member reads all that it needs where its issuer is. */
-static enum rc deliver_to_member(const struct ca_dir *a, const struct issued *i,
-                                 const struct trusted *trusted, struct err *err)
+static enum rc write_member_files(const struct ca_dir *a, const struct issued *i,
+                                  const struct trusted *trusted, struct err *err)
 {
     AUTO(mem_free_at) char *members = ca_path(a, "issued/%s/members.pem", i->name);
-    enum rc rc = follow(members, buf_slice(&trusted->of[CA_ROLE_MEMBERS]), err);
+    enum rc rc = write_if_changed(members, buf_slice(&trusted->of[CA_ROLE_MEMBERS]), err);
     for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
         AUTO(mem_free_at)
         char *to = ca_path(a, "issued/%s/%s", i->name, ca_names[r].revoked);
         if (trusted->revoked[r].n > 0)
-            rc = follow(to, buf_slice(&trusted->revoked[r]), err);
+            rc = write_if_changed(to, buf_slice(&trusted->revoked[r]), err);
     }
     return rc;
 }
 
 /* The key first: who loads the files between sees that they do not match, and keeps what he has. */
-static enum rc deliver(const struct ca_dir *a, const struct issued *i,
-                       const struct trusted *trusted, struct err *err)
+static enum rc write_issued_files(const struct ca_dir *a, const struct issued *i,
+                                  const struct trusted *trusted, struct err *err)
 {
     AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, i->name);
     AUTO(mem_free_at) char *cert = ca_path(a, "issued/%s/cert.pem", i->name);
@@ -139,13 +139,13 @@ static enum rc deliver(const struct ca_dir *a, const struct issued *i,
     buf_append_slice(&chain, buf_slice(&ca_issuer_of(a, i)->intermediates));
     enum rc rc = take_next_key(a, i, err);
     if (rc == RC_OK)
-        rc = follow(cert, buf_slice(&chain), err);
+        rc = write_if_changed(cert, buf_slice(&chain), err);
     if (rc == RC_OK)
-        rc = follow(ca, buf_slice(&trusted->of[CA_ROLE_TLS]), err);
+        rc = write_if_changed(ca, buf_slice(&trusted->of[CA_ROLE_TLS]), err);
     if (rc == RC_OK)
-        rc = follow(servers, buf_slice(&trusted->servers), err);
+        rc = write_if_changed(servers, buf_slice(&trusted->servers), err);
     if (rc == RC_OK && ca_issuer_of(a, i)->role == CA_ROLE_MEMBERS)
-        rc = deliver_to_member(a, i, trusted, err);
+        rc = write_member_files(a, i, trusted, err);
     if (rc == RC_OK)
         unlink(next);
     return rc;
@@ -173,15 +173,15 @@ static enum rc publish(const struct ca_dir *a, enum ca_role role, struct trusted
     if (!complete)
         buf_clear(&out->revoked[role]);
     buf_append_slice(&out->servers, buf_slice(&out->of[role]));
-    enum rc rc = first(listed, follow(certs, buf_slice(&out->of[role]), err));
+    enum rc rc = first_error(listed, write_if_changed(certs, buf_slice(&out->of[role]), err));
     if (out->revoked[role].n > 0)
-        rc = first(rc, follow(lists, buf_slice(&out->revoked[role]), err));
+        rc = first_error(rc, write_if_changed(lists, buf_slice(&out->revoked[role]), err));
     if (names->revoked_der && complete) {
         AUTO(mem_free_at) char *from = ca_path(a, "ca/%s/crl.der", signer->id);
         AUTO(mem_free_at) char *to = ca_path(a, "%s", names->revoked_der);
         AUTO(buf_fini) struct buf der = {0};
         if (atomic_file_read(from, &der, NULL) == RC_OK)
-            rc = first(rc, follow(to, buf_slice(&der), err));
+            rc = first_error(rc, write_if_changed(to, buf_slice(&der), err));
     }
     return rc;
 }
@@ -196,7 +196,7 @@ static enum rc publish_ssh(const struct ca_dir *a, struct err *err)
         AUTO(mem_free_at) char *path = ca_path(a, "%s", ssh_files[i].path);
         AUTO(buf_fini) struct buf text = {0};
         ssh_files[i].write(a, &text);
-        rc = follow(path, buf_slice(&text), err);
+        rc = write_if_changed(path, buf_slice(&text), err);
     }
     return rc;
 }
@@ -209,24 +209,24 @@ enum rc ca_update_files(const struct ca_dir *a, struct err *err)
     AUTO(mem_free_at) char *ssh = ca_path(a, "ssh");
     struct trusted trusted = {0};
     enum rc rc = RC_OK;
-    sweep(a->dir);
-    sweep(ssh);
-    sweep_below(a, "ca");
-    sweep_below(a, "issued");
+    remove_partial_files(a->dir);
+    remove_partial_files(ssh);
+    remove_partial_files_below(a, "ca");
+    remove_partial_files_below(a, "issued");
     for (size_t i = 0; i < a->cas_n; i++) {
         AUTO(mem_free_at) char *cert = ca_path(a, "ca/%s/cert.pem", a->cas[i].id);
-        rc = first(rc, follow(cert, slice_str(a->cas[i].pem), err));
+        rc = first_error(rc, write_if_changed(cert, slice_str(a->cas[i].pem), err));
     }
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++)
-        rc = first(rc, publish(a, r, &trusted, err));
+        rc = first_error(rc, publish(a, r, &trusted, err));
     if (trusted.servers.n > 0)
-        rc = first(rc, follow(servers, buf_slice(&trusted.servers), err));
-    rc = first(rc, publish_ssh(a, err));
+        rc = first_error(rc, write_if_changed(servers, buf_slice(&trusted.servers), err));
+    rc = first_error(rc, publish_ssh(a, err));
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct issued *one = &a->issued.v[i];
         AUTO(mem_free_at) char *dir = ca_path(a, "issued/%s", one->name ? one->name : "");
         if (one->name && one->revoked_s == 0 && !one->replaced && ca_is_writable_dir(dir))
-            rc = first(rc, deliver(a, one, &trusted, err));
+            rc = first_error(rc, write_issued_files(a, one, &trusted, err));
     }
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
         buf_fini(&trusted.of[r]);

@@ -117,8 +117,8 @@ static enum rc set_life(const struct ca_dir *a, const struct rules_profile *prof
 /* ---- Signing ---- */
 
 /* Is it good in the eyes of others? */
-static enum rc judge(const struct ca *by, const struct pki_cert *cert, const struct pki_template *t,
-                     int64_t now_s, struct err *err)
+static enum rc verify_new_cert(const struct ca *by, const struct pki_cert *cert,
+                               const struct pki_template *t, int64_t now_s, struct err *err)
 {
     struct err why = {0};
     enum rc rc = pki_chain_verify(&by->chain, cert, t->ca ? 0 : t->usages, now_s, &why);
@@ -132,7 +132,7 @@ static enum rc sign(const struct ca_dir *a, const struct ca *by, const struct pk
     struct pki_cert *cert = NULL;
     enum rc rc = pki_cert_issue(t, key, &(struct pki_issuer){by->chain.v[0], by->key}, &cert, err);
     if (rc == RC_OK)
-        rc = judge(by, cert, t, a->now_s, err);
+        rc = verify_new_cert(by, cert, t, a->now_s, err);
     if (rc == RC_OK)
         *out = cert;
     else
@@ -211,8 +211,9 @@ enum rc issue_check_room(const struct ca_dir *a, struct err *err)
 }
 
 /* Write the new key down, if there is one, and record the certificate. */
-static enum rc enroll(struct ca_dir *a, const char *name, const struct rules_profile *profile,
-                      const struct pki_cert *cert, const struct pki_key *key, struct err *err)
+static enum rc record_certificate(struct ca_dir *a, const char *name,
+                                  const struct rules_profile *profile, const struct pki_cert *cert,
+                                  const struct pki_key *key, struct err *err)
 {
     AUTO(mem_free_at) char *dir = ca_path(a, "issued/%s", name);
     AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, name);
@@ -253,8 +254,8 @@ static enum rc enroll(struct ca_dir *a, const char *name, const struct rules_pro
 /* ---- New ones ---- */
 
 /* RC_OK: the name is free; *same: it has what is asked for. */
-static enum rc look(const struct ca_dir *a, const struct issue_request *r,
-                    const struct pki_template *t, bool *same, struct err *err)
+static enum rc check_existing(const struct ca_dir *a, const struct issue_request *r,
+                              const struct pki_template *t, bool *same, struct err *err)
 {
     const struct issued *is = ca_find(a, r->name);
     AUTO(mem_free_at) char *key = ca_path(a, "issued/%s/key.pem", r->name);
@@ -294,7 +295,7 @@ enum rc ca_issue(struct ca_dir *a, const struct issue_request *r, bool *made, st
     if (rc == RC_OK)
         rc = follow_profile(r->name, profile, &hosts, &t, err);
     if (rc == RC_OK)
-        rc = look(a, r, &t, &same, err);
+        rc = check_existing(a, r, &t, &same, err);
     if (rc == RC_OK && !same) {
         rc = set_life(a, profile, &t.life, err);
         if (rc == RC_OK)
@@ -304,7 +305,7 @@ enum rc ca_issue(struct ca_dir *a, const struct issue_request *r, bool *made, st
         if (rc == RC_OK)
             rc = sign_or_explain(a, signer(a, profile), &t, key, &cert, err);
         if (rc == RC_OK)
-            rc = enroll(a, r->name, profile, cert, key, err);
+            rc = record_certificate(a, r->name, profile, cert, key, err);
         *made = rc == RC_OK;
     }
     pki_cert_free(cert);
@@ -362,7 +363,7 @@ enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *e
     if (rc == RC_OK)
         rc = sign(a, signer(a, profile), &t, key, &cert, err);
     if (rc == RC_OK)
-        rc = enroll(a, name, profile, cert, new_key ? key : NULL, err);
+        rc = record_certificate(a, name, profile, cert, new_key ? key : NULL, err);
     pki_template_fini(&t);
     pki_list_fini(&hosts);
     pki_cert_free(old);

@@ -5,7 +5,7 @@
 
 #define DAY_S 86400
 
-static void say_who(const struct pki_template *t, struct rule_values *w)
+static void set_subject_name(const struct pki_template *t, struct rule_values *w)
 {
     const char *name = pki_list_find(&t->subject, PKI_COMMON_NAME);
     snprintf(w->who, sizeof(w->who), "%s",
@@ -17,7 +17,7 @@ static void say_who(const struct pki_template *t, struct rule_values *w)
 static bool has_no_host(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
-    say_who(t, w);
+    set_subject_name(t, w);
     return t->usages & TO(PKI_SERVER_AUTH) && !pki_list_find(&t->names, PKI_DNS) &&
            !pki_list_find(&t->names, PKI_IP);
 }
@@ -25,14 +25,14 @@ static bool has_no_host(const void *subject, struct rule_values *w)
 static bool is_ca(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
-    say_who(t, w);
+    set_subject_name(t, w);
     return t->ca;
 }
 
 static bool is_for_all(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
-    say_who(t, w);
+    set_subject_name(t, w);
     return t->usages & TO(PKI_ANY_USAGE) || t->usages < TO(PKI_ANY_USAGE);
 }
 
@@ -40,7 +40,7 @@ static bool lives_long(const void *subject, struct rule_values *w)
 {
     const struct pki_template *t = subject;
     int64_t days = (t->life.to_s - t->life.from_s) / DAY_S;
-    say_who(t, w);
+    set_subject_name(t, w);
     snprintf(w->got, sizeof(w->got), "%" PRId64, days);
     return days > LINT_DAYS_MAX;
 }

@@ -20,7 +20,7 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
 }
 
 /* The next one of a name that is still good; NULL: none. */
-static const struct issued *find_good(const struct ca_dir *a, const char *name)
+static const struct issued *find_valid(const struct ca_dir *a, const char *name)
 {
     for (size_t i = 0; i < a->issued.n; i++)
         if (a->issued.v[i].name && strcmp(a->issued.v[i].name, name) == 0 &&
@@ -40,7 +40,7 @@ enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err 
     if (!ca_find(a, name))
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
-    while (rc == RC_OK && (i = find_good(a, name))) {
+    while (rc == RC_OK && (i = find_valid(a, name))) {
         rc = revoke_one(a, i, err);
         ++*count;
     }
@@ -123,8 +123,8 @@ enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *er
 }
 
 /* etcd 3.4 and moat read both forms, etcd 3.7 the plain one alone. */
-static enum rc write_list(const struct ca_dir *a, const struct ca *ca, const struct pki_crl *crl,
-                          bool pem, struct err *err)
+static enum rc write_crl(const struct ca_dir *a, const struct ca *ca, const struct pki_crl *crl,
+                         bool pem, struct err *err)
 {
     AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.%s", ca->id, pem ? "pem" : "der");
     AUTO(buf_fini) struct buf text = {0};
@@ -133,7 +133,7 @@ static enum rc write_list(const struct ca_dir *a, const struct ca *ca, const str
 }
 
 /* The files first: a list that is not in the record is none the worse, and is made again. */
-static enum rc list_revoked(struct ca_dir *a, const struct ca *ca, struct err *err)
+static enum rc renew_crl(struct ca_dir *a, const struct ca *ca, struct err *err)
 {
     struct pki_revoked *v = mem_calloc(a->issued.n + 1, sizeof(*v));
     struct pki_crl crl = {.v = v,
@@ -142,9 +142,9 @@ static enum rc list_revoked(struct ca_dir *a, const struct ca *ca, struct err *e
                           .number = ca->crl_number + 1};
     struct event e = {
         .kind = EVENT_CRL, .ca = ca->id, .until_s = crl.life.to_s, .number = crl.number};
-    enum rc rc = write_list(a, ca, &crl, false, err);
+    enum rc rc = write_crl(a, ca, &crl, false, err);
     if (rc == RC_OK)
-        rc = write_list(a, ca, &crl, true, err);
+        rc = write_crl(a, ca, &crl, true, err);
     if (rc == RC_OK)
         rc = ca_log_event(a, &e, err);
     free(v);
@@ -168,7 +168,7 @@ static bool is_due(const struct ca_dir *a, const struct ca *ca)
 
 /* One whose key was put away has revoked all that it will, until that is back. It holds up no
  * other. */
-static enum rc list_all(struct ca_dir *a, bool only_due, struct err *err)
+static enum rc renew_crls(struct ca_dir *a, bool only_due, struct err *err)
 {
     enum rc rc = RC_OK;
     for (size_t i = 0; i < a->cas_n; i++) {
@@ -177,7 +177,7 @@ static enum rc list_all(struct ca_dir *a, bool only_due, struct err *err)
         if (ca->retired || (only_due && !is_due(a, ca)))
             continue;
         if (ca->key)
-            one = list_revoked(a, ca, err);
+            one = renew_crl(a, ca, err);
         else if (ca->crl_outdated)
             one = err_set(err, RC_NOT_FOUND,
                           "the key of the CA %s is needed to sign its revocation list: restore the "
@@ -191,10 +191,10 @@ static enum rc list_all(struct ca_dir *a, bool only_due, struct err *err)
 
 enum rc ca_renew_crls(struct ca_dir *a, struct err *err)
 {
-    return list_all(a, false, err);
+    return renew_crls(a, false, err);
 }
 
 enum rc ca_finish(struct ca_dir *a, struct err *err)
 {
-    return list_all(a, true, err);
+    return renew_crls(a, true, err);
 }

@@ -8,7 +8,7 @@
 
 #define NAME_BYTES 56 /* of a common name's 64, the rest for a number */
 
-static bool needs(const struct ca_dir *a, const struct issued *i, const struct ca *ca)
+static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const struct ca *ca)
 {
     return i->name && !i->revoked_s && i->until_s > a->now_s && !i->replaced &&
            strcmp(i->ca, ca->id) == 0;
@@ -24,7 +24,7 @@ void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation 
         *(ca->signs ? &out->old : &out->next) = ca;
     }
     for (size_t i = 0; i < a->issued.n && out->old; i++)
-        out->left += needs(a, &a->issued.v[i], out->old);
+        out->left += depends_on_ca(a, &a->issued.v[i], out->old);
 }
 
 static bool is_taken(const struct ca_dir *a, const char *name)

@@ -164,8 +164,8 @@ static enum rc read_key(const struct ssh_request *r, struct buf *blob, struct ss
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", r->path, why.text);
 }
 
-static enum rc put_together(const struct ca_dir *a, const struct ssh_request *r, struct parts *of,
-                            struct ssh_cert *out, struct err *err)
+static enum rc build_certificate(const struct ca_dir *a, const struct ssh_request *r,
+                                 struct parts *of, struct ssh_cert *out, struct err *err)
 {
     enum rc rc = check_name(a, r, err);
     if (rc == RC_OK && r->principal_count == 0)
@@ -189,8 +189,8 @@ static enum rc put_together(const struct ca_dir *a, const struct ssh_request *r,
 
 /* ---- Issuing and revoking ---- */
 
-static enum rc enroll(struct ca_dir *a, const struct ssh_request *r, struct slice blob,
-                      struct err *err)
+static enum rc record_certificate(struct ca_dir *a, const struct ssh_request *r, struct slice blob,
+                                  struct err *err)
 {
     AUTO(buf_fini) struct buf line = {0};
     struct ssh_cert cert;
@@ -217,12 +217,12 @@ enum rc ca_ssh_issue(struct ca_dir *a, const struct ssh_request *r, struct err *
     struct parts parts = {0};
     struct ssh_cert cert = {0};
     AUTO(buf_fini) struct buf blob = {0};
-    enum rc rc = put_together(a, r, &parts, &cert, err);
+    enum rc rc = build_certificate(a, r, &parts, &cert, err);
     if (rc == RC_OK)
         rc = unlock(a, r, &ca, err);
     if (rc == RC_OK) {
         ssh_cert_issue(&cert, ca, &blob);
-        rc = enroll(a, r, buf_slice(&blob), err);
+        rc = record_certificate(a, r, buf_slice(&blob), err);
     }
     pki_key_free(ca);
     buf_fini(&parts.key);

@@ -106,7 +106,7 @@ struct choice {
     bool ubiquitous;
 };
 
-static void consider(void *arg, const struct pki_path *path)
+static void keep_best_path(void *arg, const struct pki_path *path)
 {
     struct choice *choice = arg;
     if (choice->best->n == 0 || rank_paths(path, choice->best, choice->ubiquitous) > 0)
@@ -156,7 +156,8 @@ static enum rc find_path(struct cfssl *c, const struct bundler *by, enum flavor 
 {
     const struct pki_cert *leaf = b->given->v[0];
     struct choice choice = {&b->path, flavor == FLAVOR_UBIQUITOUS};
-    struct pki_path_search search = {&by->roots, {&by->intermediates}, c->now_s, consider, &choice};
+    struct pki_path_search search = {
+        &by->roots, {&by->intermediates}, c->now_s, keep_best_path, &choice};
     struct err why = {0};
     if (pki_path_is_link(leaf, leaf))
         return cfssl_fail(c, CFSSL_SELF_SIGNED, "Certificate is self signed");
@@ -202,8 +203,8 @@ static enum rc check_key(struct cfssl *c, const struct pki_cert *leaf, const str
     return RC_OK;
 }
 
-static enum rc make(struct cfssl *c, const struct bundler *by, enum flavor flavor, struct slice pem,
-                    const struct pki_key *key, struct buf *out)
+static enum rc build_bundle(struct cfssl *c, const struct bundler *by, enum flavor flavor,
+                            struct slice pem, const struct pki_key *key, struct buf *out)
 {
     struct pki_chain given = {0};
     struct pki_template leaf = {0};
@@ -227,7 +228,7 @@ static enum rc make(struct cfssl *c, const struct bundler *by, enum flavor flavo
 
 enum rc bundler_answer(struct cfssl *c, const struct bundler *b, struct slice pem, struct buf *out)
 {
-    return make(c, b, FLAVOR_OPTIMAL, pem, NULL, out);
+    return build_bundle(c, b, FLAVOR_OPTIMAL, pem, NULL, out);
 }
 
 static enum flavor read_flavor(const struct cfssl *c)
@@ -265,7 +266,7 @@ enum rc cfssl_bundle(struct cfssl *c)
     if (rc == RC_OK && key_path)
         rc = sign_parse_key(c, key_path, buf_slice(&key_pem), &key);
     if (rc == RC_OK)
-        rc = make(c, &by, flavor, buf_slice(&pem), key, &out);
+        rc = build_bundle(c, &by, flavor, buf_slice(&pem), key, &out);
     if (rc == RC_OK)
         fwrite(out.p, 1, out.n, stdout);
     pki_key_free(key);

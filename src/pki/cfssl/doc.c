@@ -59,7 +59,7 @@ struct reader {
     struct buf scratch;
 };
 
-static const char *keep(struct reader *r, struct slice text)
+static const char *copy_string(struct reader *r, struct slice text)
 {
     char *copy = arena_zalloc(&r->t->arena, text.n + 1);
     if (text.n > 0)
@@ -93,13 +93,13 @@ static struct node *read_node(struct reader *r, unsigned depth)
         struct slice text = json_string(&r->lex, &r->scratch);
         if (text.n > 0 && memchr(text.p, 0, text.n))
             json_fail(&r->lex, RC_UNSUPPORTED, n->at, "a string contains a NUL byte");
-        n->text = keep(r, text);
+        n->text = copy_string(r, text);
     } else if (json_take_word(&r->lex, "true") || json_take_word(&r->lex, "false")) {
         n->kind = NODE_BOOL;
         n->truth = c == 't';
     } else if (!json_take_word(&r->lex, "null")) {
         n->kind = NODE_NUMBER;
-        n->text = keep(r, json_number(&r->lex));
+        n->text = copy_string(r, json_number(&r->lex));
     }
     return n;
 }
@@ -164,9 +164,10 @@ void doc_fini(struct doc *t)
 
 /* ---- Telling ---- */
 
-static char *placed(const struct doc *t, const struct node *n, const char *fmt, va_list args)
-    PRINTF(3, 0);
-static char *placed(const struct doc *t, const struct node *n, const char *fmt, va_list args)
+static char *format_with_position(const struct doc *t, const struct node *n, const char *fmt,
+                                  va_list args) PRINTF(3, 0);
+static char *format_with_position(const struct doc *t, const struct node *n, const char *fmt,
+                                  va_list args)
 {
     size_t line;
     size_t column;
@@ -183,7 +184,7 @@ void doc_help(struct cfssl *c, const struct doc *t, const struct node *n, const 
 {
     va_list args;
     va_start(args, fmt);
-    AUTO(mem_free_at) char *text = placed(t, n, fmt, args);
+    AUTO(mem_free_at) char *text = format_with_position(t, n, fmt, args);
     va_end(args);
     (void)err_set(&c->help, RC_INVALID, "%s", text);
 }
@@ -193,7 +194,7 @@ void doc_warn(const struct cfssl *c, const struct doc *t, const struct node *n, 
 {
     va_list args;
     va_start(args, fmt);
-    AUTO(mem_free_at) char *text = placed(t, n, fmt, args);
+    AUTO(mem_free_at) char *text = format_with_position(t, n, fmt, args);
     va_end(args);
     cfssl_log(c, CFSSL_WARNING, "%s", text);
 }

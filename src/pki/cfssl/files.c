@@ -48,8 +48,8 @@ static enum rc find_result(struct cfssl *c, const struct doc *t, const struct no
     return RC_INVALID;
 }
 
-static enum rc put(struct cfssl *c, const char *base, const struct output *file, const char *text,
-                   struct atomic_file_set *out)
+static enum rc write_output(struct cfssl *c, const char *base, const struct output *file,
+                            const char *text, struct atomic_file_set *out)
 {
     struct buf bytes = {0};
     struct err err = {0};
@@ -82,7 +82,7 @@ static enum rc put_bundle(struct cfssl *c, const struct doc *t, const char *base
     const char *root = "";
     if (!bundle || bundle->kind != NODE_OBJECT) {
         enum rc rc = doc_string(c, t, result, "bundle", &chain);
-        return rc == RC_OK && *chain ? put(c, base, &chain_file, chain, out) : rc;
+        return rc == RC_OK && *chain ? write_output(c, base, &chain_file, chain, out) : rc;
     }
     enum rc rc = doc_string(c, t, bundle, "bundle", &chain);
     if (rc == RC_OK)
@@ -91,8 +91,8 @@ static enum rc put_bundle(struct cfssl *c, const struct doc *t, const char *base
         return cfssl_fail(c, CFSSL_PLAIN, "%s parsing failed!", *chain ? "root" : "inner bundle");
     AUTO(mem_free_at) char *both = mem_printf("%s\n%s", chain, root);
     if (rc == RC_OK)
-        rc = put(c, base, &chain_file, both, out);
-    return rc == RC_OK ? put(c, base, &root_file, root, out) : rc;
+        rc = write_output(c, base, &chain_file, both, out);
+    return rc == RC_OK ? write_output(c, base, &root_file, root, out) : rc;
 }
 
 static enum rc write_files(struct cfssl *c, const struct doc *t, const char *base)
@@ -107,7 +107,7 @@ static enum rc write_files(struct cfssl *c, const struct doc *t, const char *bas
         if (rc == RC_OK && !*text && files[i].names[1])
             rc = doc_string(c, t, result, files[i].names[1], &text);
         if (rc == RC_OK && *text)
-            rc = put(c, base, &files[i], text, &written);
+            rc = write_output(c, base, &files[i], text, &written);
     }
     if (rc == RC_OK)
         rc = put_bundle(c, t, base, result, &written);

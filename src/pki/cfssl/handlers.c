@@ -83,7 +83,7 @@ void handlers_free(struct handlers *d)
 
 /* ---- What was signed before ---- */
 
-static struct kept *find_kept(const struct handlers *d, const uint8_t *request)
+static struct kept *find_cached(const struct handlers *d, const uint8_t *request)
 {
     for (size_t i = 0; i < d->kept_n; i++)
         if (memcmp(d->kept[i].request, request, DIGEST_SHA256_LEN) == 0)
@@ -92,8 +92,8 @@ static struct kept *find_kept(const struct handlers *d, const uint8_t *request)
 }
 
 /* k: what was kept for this request before, or NULL. */
-static void keep(struct handlers *d, struct kept *k, const uint8_t *request, struct slice cert,
-                 int64_t renew_s)
+static void cache_certificate(struct handlers *d, struct kept *k, const uint8_t *request,
+                              struct slice cert, int64_t renew_s)
 {
     if (!k && d->kept_n < HANDLERS_CACHE_MAX) {
         d->kept = mem_realloc(d->kept, (d->kept_n + 1) * sizeof(*d->kept));
@@ -144,7 +144,7 @@ static enum rc sign_asked(struct handlers *d, struct cfssl *c, const struct doc 
     return rc;
 }
 
-static bool is_proved(const struct secret keys[2], struct slice token, struct slice request)
+static bool is_authenticated(const struct secret keys[2], struct slice token, struct slice request)
 {
     uint8_t wanted[DIGEST_SHA256_LEN];
     bool proved = false;
@@ -156,8 +156,8 @@ static bool is_proved(const struct secret keys[2], struct slice token, struct sl
 }
 
 /* The request's bytes are proved by the token, and only then looked at any further. */
-static enum rc sign_proved(struct handlers *d, struct cfssl *c, struct slice token,
-                           struct slice request, struct buf *cert, bool *wants_bundle)
+static enum rc sign_authenticated(struct handlers *d, struct cfssl *c, struct slice token,
+                                  struct slice request, struct buf *cert, bool *wants_bundle)
 {
     const struct policy *policy = &d->signer->policy;
     uint8_t digest[DIGEST_SHA256_LEN];
@@ -171,19 +171,20 @@ static enum rc sign_proved(struct handlers *d, struct cfssl *c, struct slice tok
     const struct secret *keys = d->keys[profile - policy->v];
     if (rc == RC_OK && keys[0].n == 0)
         rc = cfssl_fail(c, CFSSL_PLAIN, "no authentication provider");
-    else if (rc == RC_OK && !is_proved(keys, token, request))
+    else if (rc == RC_OK && !is_authenticated(keys, token, request))
         rc = cfssl_fail(c, CFSSL_PLAIN, "invalid token");
     if (rc == RC_OK)
         rc = doc_bool(c, &t, t.root, "bundle", wants_bundle);
     digest_sha256(request, digest);
-    struct kept *k = find_kept(d, digest);
+    struct kept *k = find_cached(d, digest);
     if (rc == RC_OK && k && c->now_s < k->renew_s) {
         buf_append_slice(cert, buf_slice(&k->cert));
     } else if (rc == RC_OK) {
         struct pki_life life = policy_life(policy, profile, c->now_s);
         rc = sign_asked(d, c, &t, name, cert);
         if (rc == RC_OK)
-            keep(d, k, digest, buf_slice(cert), life.from_s + (life.to_s - life.from_s) / 3 * 2);
+            cache_certificate(d, k, digest, buf_slice(cert),
+                              life.from_s + (life.to_s - life.from_s) / 3 * 2);
     }
     doc_fini(&t);
     return rc;
@@ -202,7 +203,8 @@ static enum rc auth_sign(struct handlers *d, struct cfssl *c, const struct doc *
                         base64_decode(slice_str(texts[1]), &request) != RC_OK))
         rc = cfssl_fail(c, CFSSL_PLAIN, "\"token\" and \"request\" must be in base64");
     if (rc == RC_OK)
-        rc = sign_proved(d, c, buf_slice(&token), buf_slice(&request), &cert, &a->wants_bundle);
+        rc = sign_authenticated(d, c, buf_slice(&token), buf_slice(&request), &cert,
+                                &a->wants_bundle);
     struct json_writer w = json_begin(a->out, JSON_GO);
     if (rc == RC_OK && a->wants_bundle && d->bundles)
         rc = bundler_answer(c, &d->bundler, buf_slice(&cert), json_next(&w, "bundle"));
@@ -238,7 +240,7 @@ static enum rc health(struct handlers *d, struct cfssl *c, const struct doc *t, 
 
 /* ---- All requests ---- */
 
-static void refuse(const struct cfssl *c, unsigned status, struct buf *out)
+static void write_error(const struct cfssl *c, unsigned status, struct buf *out)
 {
     buf_clear(out);
     buf_append_str(out, "{\"success\":false,\"result\":null,\"errors\":[");
@@ -317,6 +319,6 @@ unsigned handlers_respond(struct handlers *d, struct slice method, struct slice 
         status = 200;
     }
     if (status != 200)
-        refuse(&c, status, out);
+        write_error(&c, status, out);
     return status;
 }

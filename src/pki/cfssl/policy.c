@@ -57,7 +57,7 @@ static const char *const ignored[] = {
 };
 
 /* Not null, false, 0, "", [] or {}, which ask for nothing. */
-static bool asks(const struct node *n)
+static bool is_nonempty(const struct node *n)
 {
     return n && (n->first || n->truth || (n->text && *n->text && strcmp(n->text, "0") != 0));
 }
@@ -68,7 +68,7 @@ static enum rc check_refused(struct cfssl *c, const struct doc *t, const struct 
         (void)doc_member(n, ignored[i]);
     for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
         const struct node *found = doc_member(n, refused[i]);
-        if (!asks(found))
+        if (!is_nonempty(found))
             continue;
         doc_help(
             c, t, found,
@@ -246,7 +246,8 @@ static enum rc read_profile(struct cfssl *c, const struct doc *t, const struct n
 {
     enum rc rc = doc_expect(c, t, object, "profile", NODE_OBJECT);
     out->json = object;
-    out->remote = asks(doc_member(object, "remote")) || asks(doc_member(object, "auth_remote"));
+    out->remote =
+        is_nonempty(doc_member(object, "remote")) || is_nonempty(doc_member(object, "auth_remote"));
     if (rc == RC_OK)
         rc = check_refused(c, t, object);
     if (rc == RC_OK)

@@ -85,8 +85,8 @@ static enum rc call_one(struct cfssl *c, const struct remote *r, const char *pat
 }
 
 /* r->url may list several servers, comma-separated. They are tried in order until one succeeds. */
-static enum rc call(struct cfssl *c, const struct remote *r, const char *path, struct slice json,
-                    struct doc *t, const struct node **result)
+static enum rc call_servers(struct cfssl *c, const struct remote *r, const char *path,
+                            struct slice json, struct doc *t, const struct node **result)
 {
     for (const char *rest = r->url;; rest += strcspn(rest, ",") + 1) {
         size_t n = strcspn(rest, ",");
@@ -149,7 +149,7 @@ static void write_request(const struct cfssl *c, const struct remote *r,
 }
 
 /* Wrap a request together with what proves it. */
-static void prove(const struct remote *r, struct buf *request)
+static void authenticate_request(const struct remote *r, struct buf *request)
 {
     uint8_t token[DIGEST_SHA256_LEN];
     struct buf out = {0};
@@ -172,9 +172,9 @@ enum rc remote_sign(struct cfssl *c, const struct remote *r, const char *profile
     bool proved = r->key.n > 0;
     write_request(c, r, asked, profile, csr, &request);
     if (proved)
-        prove(r, &request);
-    enum rc rc = call(c, r, proved ? "/api/v1/cfssl/authsign" : "/api/v1/cfssl/sign",
-                      buf_slice(&request), &t, &result);
+        authenticate_request(r, &request);
+    enum rc rc = call_servers(c, r, proved ? "/api/v1/cfssl/authsign" : "/api/v1/cfssl/sign",
+                              buf_slice(&request), &t, &result);
     if (rc == RC_OK)
         rc = doc_string(c, &t, result, "certificate", &cert);
     if (rc == RC_OK && !*cert)
@@ -195,7 +195,7 @@ enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile
     const char *life = "";
     json_write(&request, JSON_GO, "label", STR(flag_string(c->flags, "label")), "profile",
                STR(profile));
-    enum rc rc = call(c, r, "/api/v1/cfssl/info", buf_slice(&request), &t, &result);
+    enum rc rc = call_servers(c, r, "/api/v1/cfssl/info", buf_slice(&request), &t, &result);
     if (rc == RC_OK)
         rc = doc_string(c, &t, result, "certificate", &cert);
     if (rc == RC_OK)

@@ -11,7 +11,7 @@
 #include <time.h>
 
 /* What strangers have sent may be in a text: it is no line of ours, and no order to a terminal. */
-static char *harmless(const char *text)
+static char *escape_text(const char *text)
 {
     size_t max = strlen(text) * TEXT_SHOWN_MAX + 1;
     char *shown = mem_alloc(max);
@@ -32,7 +32,7 @@ void cfssl_log(const struct cfssl *c, enum cfssl_level level, const char *fmt, .
     va_start(args, fmt);
     must(vasprintf(&text, fmt, args) >= 0);
     va_end(args);
-    AUTO(mem_free_at) char *shown = harmless(text);
+    AUTO(mem_free_at) char *shown = escape_text(text);
     localtime_r(&now, &local);
     strftime(when, sizeof(when), "%Y/%m/%d %H:%M:%S", &local);
     fflush(stdout);
@@ -56,8 +56,8 @@ enum rc cfssl_fail(struct cfssl *c, enum cfssl_code code, const char *fmt, ...)
 
 int cfssl_report(const struct cfssl *c)
 {
-    AUTO(mem_free_at) char *text = harmless(c->text.text);
-    AUTO(mem_free_at) char *help = harmless(c->help.text);
+    AUTO(mem_free_at) char *text = escape_text(c->text.text);
+    AUTO(mem_free_at) char *help = escape_text(c->help.text);
     struct buf json = {0};
     fflush(stdout);
     if (c->code != CFSSL_PLAIN) {

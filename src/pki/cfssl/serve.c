@@ -114,7 +114,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
 
 /* ---- Connections ---- */
 
-static struct layer *talk(struct serve *s, struct slice address)
+static struct layer *new_http_layer(struct serve *s, struct slice address)
 {
     return http_conn_new(&(struct http_options){.env = s->daemon.env,
                                                 .handler = &s->handler,
@@ -137,7 +137,7 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
                   flag_string(g.serve->c->flags, "mutual-tls-cn"));
         return NULL;
     }
-    return talk(g.serve, g.address);
+    return new_http_layer(g.serve, g.address);
 }
 
 static void on_fail(void *arg, const struct tls_failure *f)
@@ -173,7 +173,7 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice add
     struct serve *s = arg;
     (void)conn;
     if (!s->tls)
-        return talk(s, address);
+        return new_http_layer(s, address);
     reload_if_changed(s);
     struct client_conn *g = mem_alloc(sizeof(*g));
     *g = (struct client_conn){s, address};

@@ -109,7 +109,7 @@ static void find_path(const struct doctor_chain *s, X509_STORE *to, bool server,
     ERR_clear_error();
 }
 
-static void say_who(const struct cert_subject *s, struct rule_values *w)
+static void set_subject_name(const struct cert_subject *s, struct rule_values *w)
 {
     cert_text_name(X509_get_subject_name(s->x), w->who, sizeof(w->who));
 }
@@ -144,7 +144,7 @@ static bool is_expired(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const ASN1_TIME *end = X509_get0_notAfter(s->x);
-    say_who(s, w);
+    set_subject_name(s, w);
     cert_text_date(end, s->shown->now_s, w->got, sizeof(w->got));
     return cert_text_seconds_until(end, s->shown->now_s) < 0;
 }
@@ -153,7 +153,7 @@ static bool is_of_future(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const ASN1_TIME *begin = X509_get0_notBefore(s->x);
-    say_who(s, w);
+    set_subject_name(s, w);
     cert_text_date(begin, s->shown->now_s, w->got, sizeof(w->got));
     return cert_text_seconds_until(begin, s->shown->now_s) > 0;
 }
@@ -165,7 +165,7 @@ static bool ends_soon(const void *subject, struct rule_values *w)
     const ASN1_TIME *end = X509_get0_notAfter(s->x);
     int64_t left = cert_text_seconds_until(end, s->shown->now_s);
     int64_t life = left - cert_text_seconds_until(X509_get0_notBefore(s->x), s->shown->now_s);
-    say_who(s, w);
+    set_subject_name(s, w);
     cert_text_date(end, s->shown->now_s, w->got, sizeof(w->got));
     return left >= 0 && left < (int64_t)CERT_SOON_DAYS * DAY_S && left < life / 4;
 }
@@ -176,7 +176,7 @@ static bool has_weak_key(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     const EVP_PKEY *pkey = X509_get0_pubkey(s->x);
-    say_who(s, w);
+    set_subject_name(s, w);
     if (pkey)
         WORD(w->got, "%s with %d bits", EVP_PKEY_get0_type_name(pkey), EVP_PKEY_get_bits(pkey));
     return pkey && EVP_PKEY_get_security_bits(pkey) < STRENGTH_BITS;
@@ -188,7 +188,7 @@ static bool has_weak_digest(const void *subject, struct rule_values *w)
     const struct cert_subject *s = subject;
     int digest = NID_undef;
     int bits = STRENGTH_BITS;
-    say_who(s, w);
+    set_subject_name(s, w);
     if (X509_self_signed(s->x, 1) == 1 ||
         X509_get_signature_info(s->x, &digest, NULL, &bits, NULL) != 1)
         return false;
@@ -202,7 +202,7 @@ static bool has_verdict(const void *subject, enum name_verdict verdict, struct r
 {
     const struct cert_subject *s = subject;
     const char *host = s->shown->host;
-    say_who(s, w);
+    set_subject_name(s, w);
     name_list(s->x, w->got, sizeof(w->got));
     WORD(w->want, "%s", !host ? "the server's name" : *host ? host : "localhost");
     return name_check(s->x, host) == verdict;
@@ -232,7 +232,7 @@ static bool has_other_names(const void *subject, struct rule_values *w)
 
 static bool lacks_usage(const struct cert_subject *s, uint32_t usage, struct rule_values *w)
 {
-    say_who(s, w);
+    set_subject_name(s, w);
     return !(X509_get_extended_key_usage(s->x) & (usage | XKU_ANYEKU));
 }
 
@@ -266,14 +266,14 @@ static bool is_not_for_clients(const void *subject, struct rule_values *w)
 static bool may_not_sign(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
-    say_who(s, w);
+    set_subject_name(s, w);
     return !(X509_get_key_usage(s->x) & KU_DIGITAL_SIGNATURE);
 }
 
 /* ---- the way to a CA ---- */
 
 /* A CA of the name that x has as its issuer's, if none of that name has signed it. */
-static const X509 *namesake(X509 *x, const STACK_OF(X509) *among)
+static const X509 *same_name_ca(X509 *x, const STACK_OF(X509) *among)
 {
     const X509 *found = NULL;
     for (int i = 0; i < sk_X509_num(among); i++) {
@@ -295,7 +295,7 @@ static bool has_namesake(const void *subject, struct rule_values *w)
         return false;
     for (int i = 0; i < sk_X509_num(s->shown->chain); i++) {
         X509 *x = sk_X509_value(s->shown->chain, i);
-        const X509 *ca = namesake(x, cacert->certs);
+        const X509 *ca = same_name_ca(x, cacert->certs);
         if (!ca)
             continue;
         cert_text_name(X509_get_subject_name(x), w->who, sizeof(w->who));
@@ -306,23 +306,23 @@ static bool has_namesake(const void *subject, struct rule_values *w)
     return false;
 }
 
-static void say_trusted(const struct cert_subject *s, struct rule_values *w)
+static void set_trust_source(const struct cert_subject *s, struct rule_values *w)
 {
-    say_who(s, w);
+    set_subject_name(s, w);
     WORD(w->want, "%s", s->shown->cacert ? s->shown->cacert->path : "the system trust store");
 }
 
 static bool is_alone(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
-    say_trusted(s, w);
+    set_trust_source(s, w);
     return s->path->error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
 }
 
 static bool has_other_root(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
-    say_trusted(s, w);
+    set_trust_source(s, w);
     if (s->path->error != X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN)
         return false;
     const X509 *root = sk_X509_value(s->path->certs, sk_X509_num(s->path->certs) - 1);
@@ -334,7 +334,7 @@ static bool has_gap(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
     int error = s->path->error;
-    say_trusted(s, w);
+    set_trust_source(s, w);
     if (error != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY &&
         error != X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE &&
         error != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT)
@@ -347,7 +347,7 @@ static bool has_gap(const void *subject, struct rule_values *w)
 static bool is_refused(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
-    say_who(s, w);
+    set_subject_name(s, w);
     WORD(w->got, "%s", X509_verify_cert_error_string(s->path->error));
     return s->path->error != X509_V_OK;
 }
@@ -375,7 +375,7 @@ static bool is_revoked(const void *subject, struct rule_values *w)
         X509_REVOKED *entry = NULL;
         if (!crl_covers(crl, s->x, s->path->certs) || X509_CRL_get0_by_cert(crl, &entry, s->x) != 1)
             continue;
-        say_who(s, w);
+        set_subject_name(s, w);
         cert_text_date(X509_REVOKED_get0_revocationDate(entry), s->shown->now_s, w->got,
                        sizeof(w->got));
         WORD(w->want, "%s", list->path);
@@ -475,7 +475,7 @@ static const struct diag_rule cert_rules[] = {
      PART_ANY},
 };
 
-static bool judge(const struct cert_subject *s, unsigned part, struct rule_report *out)
+static bool apply_cert_rules(const struct cert_subject *s, unsigned part, struct rule_report *out)
 {
     const struct doctor_chain *shown = s->shown;
     const char *where = shown->where;
@@ -497,12 +497,12 @@ bool doctor_check_chain(const struct doctor_chain *s, struct rule_report *out)
                     : !s->server  ? PART_CLIENT
                     : s->nameless ? PART_SERVER
                                   : PART_SERVER | PART_NAMED;
-    bool good = judge(&subject, part, out);
+    bool good = apply_cert_rules(&subject, part, out);
     /* Without a way to a CA its issuers are those that came with it. */
     const STACK_OF(X509) *certs = path.certs ? path.certs : s->chain;
     for (int i = 1; i < sk_X509_num(certs); i++) {
         subject.x = sk_X509_value(certs, i);
-        good &= judge(&subject, PART_ISSUER, out);
+        good &= apply_cert_rules(&subject, PART_ISSUER, out);
     }
     sk_X509_pop_free(path.certs, X509_free);
     return good;

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 /* The pattern's end is the host's, too, or all of it. */
-static bool is_meant(struct slice pattern, struct slice host)
+static bool wildcard_nearly_matches(struct slice pattern, struct slice host)
 {
     const uint8_t *star = memchr(pattern.p, '*', pattern.n);
     if (!star)
@@ -19,7 +19,7 @@ static bool is_meant(struct slice pattern, struct slice host)
 }
 
 /* What one of its names means for a host that none of them fits. */
-static enum name_verdict judge(const GENERAL_NAME *name, const char *host)
+static enum name_verdict classify_mismatch(const GENERAL_NAME *name, const char *host)
 {
     char text[256];
     if (name->type == GEN_IPADD)
@@ -31,7 +31,7 @@ static enum name_verdict judge(const GENERAL_NAME *name, const char *host)
     snprintf(text, sizeof(text), "%.*s", (int)dns.n, (const char *)dns.p);
     if (ip_is_address(text) && (!host || slice_eq_fold(dns, slice_str(host))))
         return NAME_AS_TEXT;
-    return host && is_meant(dns, slice_str(host)) ? NAME_WILDCARD : NAME_OTHER;
+    return host && wildcard_nearly_matches(dns, slice_str(host)) ? NAME_WILDCARD : NAME_OTHER;
 }
 
 enum name_verdict name_check(X509 *x, const char *host)
@@ -50,7 +50,7 @@ enum name_verdict name_check(X509 *x, const char *host)
     }
     GENERAL_NAMES *names = X509_get_ext_d2i(x, NID_subject_alt_name, NULL, NULL);
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
-        enum name_verdict v = judge(sk_GENERAL_NAME_value(names, i), host);
+        enum name_verdict v = classify_mismatch(sk_GENERAL_NAME_value(names, i), host);
         if (verdict == NAME_ABSENT || v == NAME_AS_TEXT ||
             (v == NAME_WILDCARD && verdict == NAME_OTHER))
             verdict = v;

@@ -23,7 +23,7 @@ struct probe_layer {
     bool spoken; /* our first bytes were made */
 };
 
-static struct probe_layer *of(struct layer *l)
+static struct probe_layer *probe_layer_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct probe_layer, layer);
 }
@@ -42,7 +42,7 @@ static int note_chain(X509_STORE_CTX *ctx, void *arg)
     return 1;
 }
 
-static int show_ours(SSL *ssl, void *arg)
+static int send_client_cert(SSL *ssl, void *arg)
 {
     struct probe_layer *p = arg;
     const STACK_OF(X509_NAME) *names = SSL_get0_peer_CA_list(ssl);
@@ -86,7 +86,7 @@ static void note_failure(struct probe_layer *p)
     finish(p);
 }
 
-static void agree(struct probe_layer *p)
+static void record_handshake(struct probe_layer *p)
 {
     static const struct slice http2 = SLICE_INIT(HTTP2_HELLO);
     static const struct slice http = SLICE_INIT(HTTP_ASK);
@@ -105,7 +105,7 @@ static void agree(struct probe_layer *p)
         SSL_write(p->ssl, ask.p, (int)ask.n);
 }
 
-static void listen_on(struct probe_layer *p)
+static void read_response(struct probe_layer *p)
 {
     char plain[1024];
     int n = SSL_read(p->ssl, plain, sizeof(plain));
@@ -115,18 +115,18 @@ static void listen_on(struct probe_layer *p)
         note_failure(p);
 }
 
-static void go_on(struct probe_layer *p)
+static void advance_tls(struct probe_layer *p)
 {
     ERR_clear_error();
     if (!p->out->handshake_done) {
         int rv = SSL_do_handshake(p->ssl);
         if (rv == 1)
-            agree(p);
+            record_handshake(p);
         else if (SSL_get_error(p->ssl, rv) != SSL_ERROR_WANT_READ)
             note_failure(p);
     }
     if (p->out->handshake_done && !p->out->accepted)
-        listen_on(p);
+        read_response(p);
     if (p->out->accepted)
         finish(p);
     ERR_clear_error();
@@ -134,7 +134,7 @@ static void go_on(struct probe_layer *p)
 
 /* ---- the layer ---- */
 
-static void hear_plain(struct probe_layer *p, struct slice in)
+static void feed_plain(struct probe_layer *p, struct slice in)
 {
     buf_append_slice(&p->heard, in);
     struct slice heard = buf_slice(&p->heard);
@@ -151,9 +151,9 @@ static void hear_plain(struct probe_layer *p, struct slice in)
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
-    struct probe_layer *p = of(l);
+    struct probe_layer *p = probe_layer_of(l);
     if (!p->ssl) {
-        hear_plain(p, in);
+        feed_plain(p, in);
         return RC_OK;
     }
     /* RFC 8446 5.1: a server begins with an alert or a handshake record. */
@@ -161,18 +161,18 @@ static enum rc layer_feed(struct layer *l, struct slice in)
         p->out->reply =
             in.p[0] == 21 || in.p[0] == 22 ? PROBE_REPLY_EXPECTED : PROBE_REPLY_OTHER_PROTOCOL;
     must(BIO_write(SSL_get_rbio(p->ssl), in.p, (int)in.n) == (int)in.n);
-    go_on(p);
+    advance_tls(p);
     l->below->wake(l->below);
     return RC_OK;
 }
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct probe_layer *p = of(l);
+    struct probe_layer *p = probe_layer_of(l);
     char *bytes;
     (void)max; /* it is a handshake at most */
     if (!p->spoken && p->ssl)
-        go_on(p);
+        advance_tls(p);
     else if (!p->spoken)
         buf_append_str(out, HTTP_ASK);
     p->spoken = true;
@@ -193,7 +193,7 @@ static bool layer_pending(const struct layer *l)
 
 static void layer_close(struct layer *l, enum rc why)
 {
-    struct probe_layer *p = of(l);
+    struct probe_layer *p = probe_layer_of(l);
     (void)why;
     if (p->out->state == PROBE_CONNECTED)
         p->out->state = PROBE_CLOSED;
@@ -220,7 +220,7 @@ static void set_up(struct probe_layer *p)
     }
     SSL_CTX_set_alpn_protos(p->ctx, protocols, sizeof(protocols) - 1);
     SSL_CTX_set_cert_verify_callback(p->ctx, note_chain, p);
-    SSL_CTX_set_cert_cb(p->ctx, show_ours, p);
+    SSL_CTX_set_cert_cb(p->ctx, send_client_cert, p);
     SSL_CTX_set_session_cache_mode(p->ctx, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
     SSL_CTX_sess_set_new_cb(p->ctx, note_ticket);
     p->ssl = SSL_new(p->ctx);

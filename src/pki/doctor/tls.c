@@ -74,7 +74,7 @@ static bool is_unreachable(const void *subject, struct rule_values *w)
 }
 
 /* got is the scheme for plaintext, want that for TLS. */
-static void say_schemes(const void *subject, struct rule_values *w)
+static void set_schemes(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
     WORD(w->got, "%s", s->c->host ? "http://" : "unix://, without certificate files");
@@ -83,7 +83,7 @@ static void say_schemes(const void *subject, struct rule_values *w)
 
 static bool is_plaintext(const void *subject, struct rule_values *w)
 {
-    say_schemes(subject, w);
+    set_schemes(subject, w);
     return is_secure(subject) &&
            (tls_of(subject)->reply == PROBE_REPLY_OTHER_PROTOCOL || is_http(plain_of(subject)));
 }
@@ -91,7 +91,7 @@ static bool is_plaintext(const void *subject, struct rule_values *w)
 static bool is_encrypted(const void *subject, struct rule_values *w)
 {
     const struct probe *tls = tls_of(subject);
-    say_schemes(subject, w);
+    set_schemes(subject, w);
     return !is_secure(subject) && tls->reply == PROBE_REPLY_EXPECTED;
 }
 
@@ -307,7 +307,7 @@ static const struct diag_rule list_rules[] = {
 
 /* ---- all together ---- */
 
-static bool judge_file(int64_t now_s, const struct pem_file *f, const struct pem_file *other,
+static bool check_file(int64_t now_s, const struct pem_file *f, const struct pem_file *other,
                        struct rule_report *out)
 {
     return f && pem_rules_check_file(&(struct file_subject){f, other, now_s}, out);
@@ -333,12 +333,12 @@ static bool has_host(const struct doctor_case *c)
 }
 
 /* Our certificate and its key. False: something is wrong with them. */
-static bool judge_own(const struct doctor_case *pair, struct doctor_chain *shown,
-                      struct rule_report *out)
+static bool check_own_pair(const struct doctor_case *pair, struct doctor_chain *shown,
+                           struct rule_report *out)
 {
     const struct pem_file *cert = pair->cert;
-    bool readable = judge_file(shown->now_s, cert, pair->key, out);
-    bool key = judge_file(shown->now_s, pair->key, cert, out);
+    bool readable = check_file(shown->now_s, cert, pair->key, out);
+    bool key = check_file(shown->now_s, pair->key, cert, out);
     bool good = readable || !cert;
     if (readable && key)
         good = pem_rules_check_pair(&(struct file_subject){cert, pair->key, shown->now_s}, out);
@@ -351,7 +351,7 @@ static bool judge_own(const struct doctor_case *pair, struct doctor_chain *shown
 }
 
 /* Of several a server wants each with its key. */
-static void judge_half(const struct doctor_case *pair, struct rule_report *out)
+static void check_pair_complete(const struct doctor_case *pair, struct rule_report *out)
 {
     const struct pem_file *any = pair->cert ? pair->cert : pair->key;
     (void)rule_apply(half_rules, ARRAY_LEN(half_rules), 1, &(struct link_subject){.c = pair},
@@ -360,8 +360,8 @@ static void judge_half(const struct doctor_case *pair, struct rule_report *out)
 
 void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out)
 {
-    bool cacert = judge_file(c->now_s, c->cacert, NULL, out);
-    (void)judge_file(c->now_s, c->crl, NULL, out);
+    bool cacert = check_file(c->now_s, c->cacert, NULL, out);
+    (void)check_file(c->now_s, c->crl, NULL, out);
     X509_STORE *trusted = cacert ? store_of(c->cacert) : NULL;
     struct link_subject subject = {.c = c, .own_good = true};
     /* The server may trust others than we do. */
@@ -374,9 +374,9 @@ void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out)
                                  .system = c->system,
                                  .crl = c->crl};
     for (const struct doctor_case *pair = c; pair; pair = pair->next) {
-        subject.own_good &= judge_own(pair, &shown, out);
+        subject.own_good &= check_own_pair(pair, &shown, out);
         if (c->next && c->key)
-            judge_half(pair, out);
+            check_pair_complete(pair, out);
     }
     if (c->link) {
         subject.own_good &=

@@ -38,8 +38,8 @@ enum rc depot_check_absent(const char *dir, const char *host, enum depot_file fi
                : err_set(err, RC_EXISTS, "%s already exists and was not changed.", path);
 }
 
-static enum rc add(struct atomic_file_set *files, const char *dir, const char *host,
-                   const struct depot_part *part, struct err *err)
+static enum rc add_part(struct atomic_file_set *files, const char *dir, const char *host,
+                        const struct depot_part *part, struct err *err)
 {
     bool secret = part->file == DEPOT_KEY;
     AUTO(mem_free_at) char *path = depot_path(dir, host, part->file);
@@ -67,7 +67,7 @@ enum rc depot_write(const char *dir, const char *host, const struct depot_part *
     if (lock >= 0)
         (void)flock(lock, LOCK_EX);
     for (size_t i = 0; i < n && rc == RC_OK; i++)
-        rc = add(&files, dir, host, &parts[i], err);
+        rc = add_part(&files, dir, host, &parts[i], err);
     if (rc == RC_OK)
         rc = atomic_file_set_commit(&files, err);
     atomic_file_set_fini(&files);

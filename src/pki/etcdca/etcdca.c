@@ -50,8 +50,8 @@ static enum rc read_file(struct etcdca *e, const char *host, enum depot_file fil
 }
 
 /* Say in which file something is wrong. */
-static enum rc blame(struct etcdca *e, const char *host, enum depot_file file,
-                     const struct err *why)
+static enum rc fail_with_path(struct etcdca *e, const char *host, enum depot_file file,
+                              const struct err *why)
 {
     AUTO(mem_free_at) char *path = depot_path(e->dir, host, file);
     return err_set(&e->err, why->rc, "%s: %s", path, why->text);
@@ -64,7 +64,7 @@ static enum rc read_cert(struct etcdca *e, const char *host, struct pki_cert **o
     enum rc rc = read_file(e, host, DEPOT_CERT, &pem);
     if (rc != RC_OK || pki_cert_read(buf_slice(&pem), out, &why) == RC_OK)
         return rc;
-    return blame(e, host, DEPOT_CERT, &why);
+    return fail_with_path(e, host, DEPOT_CERT, &why);
 }
 
 static enum rc read_request(struct etcdca *e, struct pki_template *out, struct pki_key **key)
@@ -74,7 +74,7 @@ static enum rc read_request(struct etcdca *e, struct pki_template *out, struct p
     enum rc rc = read_file(e, e->host, DEPOT_REQUEST, &pem);
     if (rc != RC_OK || pki_request_read(buf_slice(&pem), out, key, &why) == RC_OK)
         return rc;
-    return blame(e, e->host, DEPOT_REQUEST, &why);
+    return fail_with_path(e, e->host, DEPOT_REQUEST, &why);
 }
 
 /* Who has not given a passphrase is asked, if the key needs one. */
@@ -97,7 +97,7 @@ static enum rc read_key(struct etcdca *e, const char *host, struct pki_key **out
         why = (struct err){0};
         rc = pki_key_read(buf_slice(&pem), (const char *)answer.p, out, &why);
     }
-    return rc == RC_OK ? RC_OK : blame(e, host, DEPOT_KEY, &why);
+    return rc == RC_OK ? RC_OK : fail_with_path(e, host, DEPOT_KEY, &why);
 }
 
 /* ---- What is made ---- */
@@ -239,7 +239,7 @@ static enum rc end_with_ca(struct etcdca *e, const struct pki_cert *ca, struct p
     struct pki_template t = {0};
     struct err why = {0};
     if (pki_cert_template(ca, &t, &why) != RC_OK)
-        return blame(e, NULL, DEPOT_CERT, &why);
+        return fail_with_path(e, NULL, DEPOT_CERT, &why);
     if (t.life.to_s < life->to_s)
         life->to_s = t.life.to_s;
     pki_template_fini(&t);
@@ -347,7 +347,7 @@ static enum rc print_status(struct etcdca *e, const char *host)
     }
     enum rc rc = read_cert(e, host, &cert);
     if (rc == RC_OK && pki_cert_template(cert, &t, &why) != RC_OK)
-        rc = blame(e, host, DEPOT_CERT, &why);
+        rc = fail_with_path(e, host, DEPOT_CERT, &why);
     int64_t left_s = t.life.to_s - e->now_s;
     if (rc == RC_OK && left_s < 0)
         printf("%s: EXPIRED (%" PRId64 " days ago)\n", name_of(host), -left_s / DAY_S);
