@@ -293,7 +293,8 @@ struct rpc_access {
      * meaning. */
     const char *const *proxies;
     size_t proxy_count;
-    /* Serve a JSON call whose certificate names a user, which etcd refuses. The name is ignored. */
+    /* Accept a JSON call even if its client certificate names a user, and ignore that name. etcd
+     * rejects such calls. */
     bool json_with_names;
 };
 
@@ -341,7 +342,7 @@ struct rpc_options {
 
 struct rpc_server *rpc_server_new(const struct rpc_options *opt);
 void rpc_server_free(struct rpc_server *s); /* no call may be open */
-/* What a listener serves: everything, gRPC alone, or everything but gRPC. */
+/* The protocols that a listener serves: all, only gRPC, or all except gRPC. */
 enum rpc_protocols {
     RPC_PROTOCOLS_ALL,
     RPC_PROTOCOLS_GRPC,

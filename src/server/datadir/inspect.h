@@ -22,7 +22,7 @@ struct inspection {
     bool empty_log; /* the WAL has no entries */
 };
 
-/* Examine the database at db and the WAL of dir. Call survey_close even after a failure. */
+/* Examine the database at db and the WAL of dir. Call inspect_close even after a failure. */
 MUST_USE enum rc inspect_open(struct inspection *s, struct env *env, const struct datadir *dir,
                               const char *db, struct err *err);
 void inspect_close(struct inspection *s);

@@ -134,7 +134,7 @@ static enum rc plan_stored(struct first_start *f, struct err *err)
     bool alone = conf->force_new_cluster || (conf->member_count < 2 && !f->undiscovered);
     if (alone && datadir_has_log(f->dir, f->env->disk))
         return RC_OK;
-    /* Restored data has no log yet, and first_start_prepare needs its survey in any case. */
+    /* Restored data has no log yet, and first_start_prepare must inspect it in any case. */
     if (inspect_open(&f->inspection, f->env, f->dir, f->dir->db, &unused) != RC_OK || alone)
         return RC_OK;
     if (s->unowned)

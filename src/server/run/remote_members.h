@@ -31,10 +31,10 @@ struct remote_members_query {
 
 /* Ask the servers in turn. Returns RC_OK with the accepted answer in out, or RC_FOREIGN if one of
  * the servers is an etcd server. Any other result means that no answer was accepted. Call
- * roster_fini in every case. */
+ * remote_members_fini in every case. */
 MUST_USE enum rc remote_members_fetch(const struct remote_members_query *query,
                                       struct remote_members *out, struct err *why);
-/* Parse the members from a response to /members. Call roster_fini in every case. */
+/* Parse the members from a response to /members. Call remote_members_fini in every case. */
 bool remote_members_parse(struct slice page, struct remote_members *out);
 void remote_members_fini(struct remote_members *r);
 

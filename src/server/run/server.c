@@ -487,7 +487,7 @@ static enum rc install(struct server *s, struct err *err)
         return rc;
     store_on_row(s->storage, installing_yield, &s->installing);
     rc = open_data(s, err);
-    http_conns_shutdown(&s->conns); /* those of the interim */
+    http_conns_shutdown(&s->conns); /* opened during the installation */
     if (rc == RC_OK)
         log_info(s->env->log, "server.state_installed", "revision",
                  I64(kv_revision(state_kv(member_state(s->member)))), "what",

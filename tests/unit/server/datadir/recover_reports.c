@@ -142,7 +142,7 @@ static void what_cannot_be_compared_is_refused(void **state)
     v[1].member_id = 2;
     v[1].cluster_id = 0xdd;
     assert_int_equal(recover_reports_compare(v, 2, &arena, &c, &err), RC_FOREIGN);
-    assert_non_null(strstr(err.text, "belongs to cluster c1, and member 2 to cluster dd"));
+    assert_non_null(strstr(err.text, "belongs to cluster c1, but member 2 belongs to cluster dd"));
     arena_fini(&arena);
 }
 
