@@ -324,7 +324,7 @@ static void test_an_account_that_nobody_can_enter_has_no_sockets(void **state)
     assert_int_equal(reach("b"), RC_PERMISSION);
 }
 
-static void test_the_keeper_enforces_the_settings_for_sockets_itself(void **state)
+static void test_the_monitor_enforces_the_settings_for_sockets_itself(void **state)
 {
     static const struct {
         const char *settings;
@@ -446,7 +446,7 @@ static bool hub_is_confined(pid_t parent)
            (!in.seccomp || (is_alone(parent) && fork() < 0));
 }
 
-static bool keeper_is_confined(pid_t parent)
+static bool monitor_is_confined(pid_t parent)
 {
     struct sandbox in = sandbox_monitor();
     return opens("keys", O_WRONLY) != in.landlock &&
@@ -464,7 +464,7 @@ static void test_what_a_sandbox_says_is_in_force(void **state)
     (void)state;
     assert_int_equal(mkdir("state", 0700), 0);
     in_child(hub_is_confined, getpid());
-    in_child(keeper_is_confined, getpid());
+    in_child(monitor_is_confined, getpid());
     in_child(signer_is_confined, getpid());
 }
 
@@ -480,7 +480,7 @@ int main(void)
         TEST(test_a_canceled_bind_takes_back_its_own_socket_alone),
         TEST(test_no_other_name_leads_anywhere),
         TEST(test_an_account_that_nobody_can_enter_has_no_sockets),
-        TEST(test_the_keeper_enforces_the_settings_for_sockets_itself),
+        TEST(test_the_monitor_enforces_the_settings_for_sockets_itself),
         TEST(test_an_account_whose_keys_may_not_forward_has_no_sockets),
         TEST(test_requests_that_are_cut_are_refused),
         TEST(test_the_signer_signs_hashes_and_proofs_alone),
