@@ -1,12 +1,12 @@
-/* client - an etcd v3 client: endpoints, login, calls.
+/* client - an etcd v3 client: endpoints, authentication and calls.
  *
- * Calls go to the first endpoint that answers (etcd/client/connector.h). Reads, and calls that no
- * server has processed, are repeated on other endpoints until their deadline; a write that may have
- * happened is not (etcd's client/v3/retry.go). A token that the server no longer accepts is renewed
- * once per call.
+ * Calls go to the first endpoint that responds (etcd/client/connector.h). Reads, and calls that no
+ * server has processed, are retried on other endpoints until their deadline. A write that may have
+ * been executed is not retried (etcd's client/v3/retry.go). A token that the server no longer
+ * accepts is renewed once per call.
  *
- * Functions that return RC_AGAIN never block, so a server's loop can use them, too. The others
- * block until they are done, for commands. */
+ * Functions that return RC_AGAIN never block, so they can be used on a server's event loop. The
+ * other functions block until they are done, and are meant for commands. */
 #ifndef MOAT_ETCD_CLIENT_CLIENT_H
 #define MOAT_ETCD_CLIENT_CLIENT_H
 
@@ -15,96 +15,110 @@
 #include "net/io/blocking.h"
 #include "wire/method.h"
 
-#define CLIENT_SEND_MAX_DEFAULT (2u << 20)  /* bytes of a request, as etcd's client */
-#define CLIENT_RECV_MAX_DEFAULT 2147483647u /* bytes of one message, as etcd's client */
-/* As grpc: servers close connections that ping more often. */
+/* Default maximum size of a request, as in etcd's client. */
+#define CLIENT_SEND_MAX_DEFAULT (2u << 20)
+/* Default maximum size of a received message, as in etcd's client. */
+#define CLIENT_RECV_MAX_DEFAULT 2147483647u
+/* Minimum keepalive interval, as in gRPC. Servers close connections that ping more often. */
 #define CLIENT_KEEPALIVE_MS_MIN 10000u
-#define CLIENT_ATTEMPTS_MAX     100u  /* for one call, as in etcd's client */
-#define CLIENT_RETRY_MS         25u   /* between attempts */
-#define CLIENT_RETRY_MS_MAX     1000u /* … which doubles, up to this */
+#define CLIENT_ATTEMPTS_MAX     100u  /* attempts per call, as in etcd's client */
+#define CLIENT_RETRY_MS         25u   /* initial delay between attempts */
+#define CLIENT_RETRY_MS_MAX     1000u /* the delay between attempts doubles up to this limit */
 
 struct client_options {
     const struct slice *endpoints; /* at least one */
     size_t endpoints_n;
-    struct slice user; /* empty: no login */
+    struct slice user; /* if empty, the client does not log in */
     struct slice password;
-    struct slice token; /* an existing token; user is then ignored */
-    struct tls *tls; /* from client_tls_new; the client takes it over; NULL: no endpoint has TLS */
-    bool secure;     /* use TLS also for endpoints without a scheme */
-    uint64_t dial_timeout_ms; /* of a login */
-    uint64_t keepalive_ms;    /* 0: never ping; at least CLIENT_KEEPALIVE_MS_MIN */
+    struct slice token; /* an existing token; if set, `user` is ignored */
+    /* TLS settings from client_tls_new, or NULL if no endpoint uses TLS. The client takes
+     * ownership. */
+    struct tls *tls;
+    bool secure;              /* use TLS also for endpoints without a scheme */
+    uint64_t dial_timeout_ms; /* timeout for logging in */
+    uint64_t keepalive_ms; /* Ping interval, at least CLIENT_KEEPALIVE_MS_MIN. 0 disables pings. */
     uint64_t keepalive_timeout_ms;
-    size_t send_max; /* 0: the default */
+    size_t send_max; /* maximum request size; 0 selects the default */
     size_t recv_max;
-    /* Called when every endpoint has failed and all are tried again, or when a call's time is over
-     * before one has answered; not again until one answers. May be NULL. */
+    /* Called with an error message when all endpoints have failed and are about to be retried, or
+     * when a call times out before any has responded. It is not called again until an endpoint has
+     * responded. May be NULL. */
     void (*trouble)(void *arg, const char *sentence);
-    /* As in etcd/client/conn.h; NULL if the caller blocks. */
+    /* Called when the state of the connection or of a call changes. NULL if the caller uses the
+     * blocking functions. */
     void (*changed)(void *arg);
     void *arg;
 };
 
 struct client;
 
-/* Settings for endpoints with TLS; of opt it uses the files, skip_verify, and protocols if
- * there are any (net/fetch/get.h speaks "http/1.1"). New connections read
- * the files again, because certificates are renewed while a watch or a lock lives. NULL: err has
- * the reason. */
+/* Create the TLS settings for a client. Only the files, skip_verify and protocols (if set) of opt
+ * are used; net/fetch/get.h needs the protocol "http/1.1". Each new connection rereads the files,
+ * because certificates may be renewed during a long watch or lock. Returns NULL and sets err on
+ * failure. */
 struct tls *client_tls_new(const struct tls_options *opt, struct err *err);
 
-/* Nothing is connected yet. Copies what it needs. */
+/* Create a client without connecting yet. The options are copied. */
 struct client *client_new(struct blocking_loop *loop, const struct client_options *opt);
-void client_free(struct client *c); /* its calls must be freed before; NULL is fine */
+/* Free the client after all its calls have been freed. Accepts NULL. */
+void client_free(struct client *c);
 struct blocking_loop *client_loop_of(struct client *c);
-void client_changed(struct client *c); /* calls opt.changed, after a timer of its user has fired */
+/* Call opt.changed. Code built on the client uses this when one of its own timers fires. */
+void client_changed(struct client *c);
 
-/* Log in, if there is a user. Disabled authentication is not an error. */
+/* Log in if a user is configured. It is not an error if authentication is disabled on the
+ * server. */
 MUST_USE enum rc client_login(struct client *c, struct client_status *status);
-/* The same without blocking: RC_AGAIN until it is done. */
+/* Like client_login, but does not block. Returns RC_AGAIN until the login has finished. */
 MUST_USE enum rc client_login_next(struct client *c, struct client_status *status);
-/* Renew a stale token. `since` is client_logins at the beginning of the failed call: if a login has
- * ended since then, its token is used. So one login is enough for all calls. */
+/* Renew a token that the server rejected. `since` is the value of client_logins when the failed
+ * call began. If a login has finished since then, its token is used, so one login serves all
+ * calls. */
 MUST_USE enum rc client_renew_next(struct client *c, unsigned since, struct client_status *status);
 unsigned client_logins(const struct client *c);
 
 struct client_request {
     enum wire_method_id method;
-    const void *message; /* of the method's type */
+    const void *message; /* a message of the method's request type */
     uint64_t deadline_ns;
 };
 
-/* Make a unary call; response is of the method's type and leads into arena. Not RC_OK: *status says
- * why. */
+/* Make a unary call and wait for the result. `response` has the method's response type, and its
+ * contents are allocated in arena. On failure, *status has the reason. */
 MUST_USE enum rc client_unary(struct client *c, const struct client_request *request,
                               struct arena *arena, void *response, struct client_status *status);
 
-/* The same without a wait. Copies the request. */
+/* Begin a unary call without blocking. The request is copied. */
 struct client_unary *client_unary_begin(struct client *c, const struct client_request *request);
-/* RC_AGAIN: not done; call again when something has changed. */
+/* Get the result of a unary call. Returns RC_AGAIN if it has not finished; call again after
+ * opt.changed. */
 MUST_USE enum rc client_unary_next(struct client_unary *u, struct arena *arena, void *response,
                                    struct client_status *status);
-void client_unary_free(struct client_unary *u); /* cancels it if it is not over; NULL is fine */
+/* Free the call, canceling it if it has not finished. Accepts NULL. */
+void client_unary_free(struct client_unary *u);
 
-/* Is there a connection for calls of m? RC_AGAIN: not yet; call again when something has changed.
- * Afterwards client_open and client_start do not block. */
+/* Return RC_OK if there is a connection for calls of method m; client_open and client_start then do
+ * not block. After RC_AGAIN, call again when opt.changed has been called. */
 MUST_USE enum rc client_ready(struct client *c, enum wire_method_id m);
 
-/* Begin a streaming call. NULL: see *status. */
+/* Begin a streaming call. Returns NULL and sets *status on failure. */
 struct client_call *client_open(struct client *c, enum wire_method_id m, uint64_t deadline_ns,
                                 bool require_leader, struct client_status *status);
-/* Encode and send a request of m. */
+/* Encode a request of method m and send it on the call. */
 void client_send(struct client_call *call, enum wire_method_id m, const void *request);
 
-/* Begin a unary call without blocking; use client_call_next and client_call_status. */
+/* Begin a unary call without waiting for the response. Get the result with client_call_next and
+ * client_call_status. */
 struct client_call *client_start(struct client *c, const struct client_request *request,
                                  struct client_status *status);
 
-/* A stream was lost: switch to the next endpoint if this one cannot serve. Returns when to open the
- * stream again, which is later the longer no server has answered. */
+/* Report that a stream was lost, and switch to the next endpoint if the current one is unavailable.
+ * Returns the time at which to reopen the stream. The delay grows while no server responds. */
 uint64_t client_call_lost(struct client *c, const struct client_call *call);
 
-/* Wait for the call's next message, until the deadline: RC_OK, RC_END (see its status), RC_TIMEOUT
- * or RC_CANCELED (the loop's stop_fd). */
+/* Wait for the call's next message. Returns RC_OK, RC_END if the call has ended (see
+ * client_call_status), RC_TIMEOUT at the deadline, or RC_CANCELED if the loop's stop_fd is
+ * readable. */
 MUST_USE enum rc client_await(struct client *c, struct client_call *call, uint64_t deadline_ns,
                               struct buf *out);
 

@@ -1,17 +1,16 @@
 /* conn - one HTTP/2 connection to a server, and the gRPC calls on it.
  *
- * It lives on an event loop: a server's, or that of a command, which waits (net/io/blocking.h). The
- * only callback is `changed`; then ask connections and calls for their state.
+ * The connection runs on the event loop of a server or of a blocking command (net/io/blocking.h).
+ * After the `changed` callback, the owner polls the connection and its calls for their state.
  *
- * A call is a stream with messages in both directions; a unary call has one in each. Received
- * messages wait in the call until client_call_next takes them. Only then is the window returned, so
- * a caller that does not read slows down the server. When a connection ends, all its calls end with
- * UNAVAILABLE.
+ * A call is a stream of messages in both directions; a unary call has one message each way.
+ * Received messages are buffered until client_call_next takes them. Only then is the flow control
+ * window replenished, so a caller that does not read slows the server down. When the connection
+ * closes, all its calls end with UNAVAILABLE. If the response is not gRPC, for example a proxy's
+ * error page, the call's status describes it.
  *
- * If something else than gRPC answers a call, such as a proxy, the call's status says what it was.
- *
- * While calls are open and nothing arrives for keepalive_ms, a ping is sent; no answer within
- * keepalive_timeout_ms ends the connection (grpc's keepalive). */
+ * If calls are open and nothing is received for keepalive_ms, a ping is sent. The connection is
+ * closed if the ping is not answered within keepalive_timeout_ms (gRPC keepalive). */
 #ifndef MOAT_ETCD_CLIENT_CONN_H
 #define MOAT_ETCD_CLIENT_CONN_H
 
@@ -20,10 +19,11 @@
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
 
-/* Bytes that a server may send in each call before they are read. */
+/* Flow control window: how many unread bytes a server may send on each call. */
 #define CLIENT_WINDOW      (4u << 20)
-#define CLIENT_HEADERS_MAX 16 /* in a call, set by the caller */
-/* Bytes of an answer's headers, and of what follows it: a status message, say. More is left out. */
+#define CLIENT_HEADERS_MAX 16 /* maximum number of caller-supplied headers per call */
+/* Maximum size of a response's headers, and of its trailers, which carry the status message.
+ * Anything beyond it is dropped. */
 #define CLIENT_HEADER_LIST_MAX (128u << 10)
 
 struct client_conn;
@@ -37,57 +37,65 @@ struct client_header {
 struct client_conn_options {
     uint64_t keepalive_ms;
     uint64_t keepalive_timeout_ms;
-    size_t recv_max; /* bytes of one message */
-    unsigned turn;   /* for client_call_turn */
-    struct tls *tls; /* for an endpoint that has TLS */
-    bool reload;     /* read its files again first */
-    /* The state of the connection or of a call has changed. NULL: the owner waits on the loop
-     * instead. */
+    size_t recv_max; /* maximum size of a received message */
+    unsigned turn;   /* a value that client_call_turn returns */
+    struct tls *tls; /* used if the endpoint has TLS */
+    bool reload;     /* reread the TLS files before connecting */
+    /* Called when the state of the connection or of a call changes. NULL if the owner blocks on the
+     * event loop instead. */
     void (*changed)(void *arg);
     void *arg;
 };
 
-/* Begin to connect. */
+/* Begin connecting to the endpoint. */
 struct client_conn *client_conn_new(struct io_loop *loop, const struct fetch_endpoint *to,
                                     const struct client_conn_options *opt);
-/* Make no more calls on it. Calls in progress go on and are still reported by `changed`; the
- * connection is freed with the last one. NULL is fine. */
+/* Release the connection; no new calls may be made on it. Calls in progress continue and still
+ * trigger `changed`. The connection is freed when the last one ends. Accepts NULL. */
 void client_conn_free(struct client_conn *c);
 
-/* RC_OK: connected, and able to take calls; RC_AGAIN: not yet; else how it ended, with a sentence
- * in err. A peer that accepts the connection but sends no HTTP/2 preface (RFC 9113 3.4) does not
- * count as connected: it may be a tunnel or a proxy without a server. */
+/* Return RC_OK if the connection is ready for calls, or RC_AGAIN if it is still connecting. Any
+ * other result means that it has failed, and err has the reason. The connection is not ready until
+ * the peer has sent its HTTP/2 preface (RFC 9113 3.4), because the peer may be a tunnel or proxy
+ * with no server behind it. */
 enum rc client_conn_state(const struct client_conn *c, struct err *err);
 
-/* What is missing while the state is RC_AGAIN, for an error text: "no answer", for example. */
+/* Describe what a connection in state RC_AGAIN is waiting for, such as "no answer", for use in an
+ * error message. */
 const char *client_conn_missing(const struct client_conn *c);
 
-/* How many calls the server takes at once; further ones wait for the end of these. */
+/* Return the server's limit on concurrent calls. Further calls wait until earlier ones end. */
 size_t client_conn_calls_max(const struct client_conn *c);
 
-/* Begin a call. path and headers are copied; path is "/package.Service/Method". The connection must
- * be connected. */
+/* Begin a call on a connection that is ready. path has the form "/package.Service/Method". path and
+ * headers are copied. */
 struct client_call *client_call_new(struct client_conn *c, const char *path,
                                     const struct client_header *headers, size_t headers_n);
-/* Ask for a page on the same connection. When the call is over, client_call_unread has the body, of
- * at most CLIENT_WINDOW bytes; its status means nothing. */
+/* Send a plain HTTP GET on the connection. When the call has ended, client_call_unread returns the
+ * body, up to CLIENT_WINDOW bytes. The call's gRPC status is meaningless. */
 struct client_call *client_call_get(struct client_conn *c, const char *path);
-struct slice client_call_unread(const struct client_call *call); /* what has come, and waits */
-/* Call it before `changed` whenever this call has news, for an owner of many. It may use nothing of
- * the connection. */
+/* Return the bytes that have been received but not read yet. */
+struct slice client_call_unread(const struct client_call *call);
+/* Register a callback that runs before `changed` whenever this call's state changes, so that an
+ * owner of many calls need not poll them all. The callback must not use the connection. */
 void client_call_notify(struct client_call *call, void (*news)(void *arg), void *arg);
 void client_call_send(struct client_call *call, struct slice message);
-void client_call_finish(struct client_call *call); /* no more messages from us */
+/* Half-close the call: no more messages will be sent. */
+void client_call_finish(struct client_call *call);
 
-/* Move the next message to out, which is cleared first. RC_AGAIN: none yet; RC_END: the call is
- * over, see its status. */
+/* Replace the contents of out with the next received message. Returns RC_AGAIN if there is none
+ * yet, or RC_END if the call has ended (see client_call_status). */
 MUST_USE enum rc client_call_next(struct client_call *call, struct buf *out);
 bool client_call_is_over(const struct client_call *call);
-bool client_call_is_served(const struct client_call *call); /* a message has come */
-unsigned client_call_turn(const struct client_call *call);  /* `turn` of its connection's options */
-/* Has the server surely not processed the call? Then it may be repeated (RFC 9113 8.7). */
+/* Return true if a message has been received on the call. */
+bool client_call_is_served(const struct client_call *call);
+/* Return the `turn` option of the call's connection. */
+unsigned client_call_turn(const struct client_call *call);
+/* Return true if the server has certainly not processed the call, so that it is safe to retry (RFC
+ * 9113 8.7). */
 bool client_call_is_unseen(const struct client_call *call);
 const struct client_status *client_call_status(const struct client_call *call);
-void client_call_free(struct client_call *call); /* cancels it if it is not over; NULL is fine */
+/* Free the call, canceling it if it has not ended. Accepts NULL. */
+void client_call_free(struct client_call *call);
 
 #endif

@@ -1,9 +1,9 @@
-/* connector - connects a client to one of its endpoints that serves.
+/* connector - connects a client to one of its endpoints, and fails over between them.
  *
- * It uses one endpoint at a time, the first that answers. When the connection is lost, or the
- * server says that it cannot serve, the next endpoint is tried, and so on in turn, with growing
- * pauses between rounds. Nothing here blocks: after RC_AGAIN call again when something has
- * changed. */
+ * One endpoint is used at a time: the first that responds. When the connection is lost or the
+ * server reports that it is unavailable, the next endpoint is tried, in round-robin order with a
+ * growing delay between rounds. No function blocks. After RC_AGAIN, call again when opt->changed
+ * has been called. */
 #ifndef MOAT_ETCD_CLIENT_CONNECTOR_H
 #define MOAT_ETCD_CLIENT_CONNECTOR_H
 
@@ -12,39 +12,46 @@
 
 struct connector {
     struct io_loop *loop;
-    const struct client_options *opt; /* its owner's */
+    const struct client_options *opt; /* owned by the caller */
     struct fetch_endpoint *endpoints;
     size_t count;
-    size_t at; /* the endpoint in use */
+    size_t at; /* index of the endpoint in use */
     struct client_conn *conn;
-    struct client_call *proof; /* under way: can it serve? */
-    struct timer timer;        /* an endpoint's time, or a rest between rounds */
+    struct client_call *proof; /* health check in progress, or NULL */
+    struct timer timer;        /* connect timeout, or the delay between rounds */
     struct backoff backoff;
-    size_t tried;    /* in this round */
-    unsigned turn;   /* of the endpoint in use: an earlier turn's calls say nothing about it */
-    size_t failures; /* in a row, of whatever endpoint */
-    bool used;       /* it was given out */
-    bool proven;     /* a gRPC server has answered on it */
-    bool patient;    /* its time is over, and there is no other to try */
-    bool troubled;   /* opt->trouble was called, and nobody has served since */
+    size_t tried; /* endpoints tried in this round */
+    /* Identifies the current connection attempt. Failures of calls from an earlier turn are
+     * ignored. */
+    unsigned turn;
+    size_t failures; /* consecutive failures, across all endpoints */
+    bool used;       /* the connection has been handed to a caller */
+    bool proven;     /* a gRPC server has responded on this connection */
+    /* The connect timeout has passed, but the attempt continues because there is no other
+     * endpoint. */
+    bool patient;
+    bool troubled; /* opt->trouble was called, and no call has succeeded since */
 };
 
 void connector_init(struct connector *k, struct io_loop *loop, const struct client_options *opt);
 void connector_fini(struct connector *k);
 
-/* RC_OK: conn can be asked; RC_AGAIN: not yet. proven: it must also be known to reach a server.
- * What stands before the servers and cannot reach them (a proxy's 503) takes calls all the same; a
- * read is simply made again elsewhere, a write must not be. */
+/* Return RC_OK if k->conn is ready for calls, or RC_AGAIN if not yet. If `proven` is true, the
+ * connection must also be known to reach a gRPC server. Writes need this: a proxy that cannot reach
+ * any server still accepts calls and answers 503, and a write, unlike a read, cannot then be
+ * retried. */
 MUST_USE enum rc connector_ready(struct connector *k, bool proven);
-/* Who waited has no more time: tell what has not answered, unless trouble was told of. Others may
- * still wait for it. */
+/* Call this when a caller's deadline has passed. It reports the unresponsive endpoint through
+ * opt->trouble, unless a failure has already been reported. The connection attempt continues for
+ * other callers. */
 void connector_expire(struct connector *k);
 
-/* A call has shown that a server serves. */
+/* Record that a call has succeeded on the current endpoint. */
 void connector_succeed(struct connector *k);
-/* A call of that turn ended so, and is to be made again: by another endpoint, if this one cannot
- * serve. served: it did, and was lost later. What another call has found out is not found out
- * twice. */
+/* Record that a call made in `turn` failed with `status` and will be retried. Switches to the next
+ * endpoint if the current one is unavailable. `served` is true if the server had responded on the
+ * call before it failed. If several calls report the same failure, the endpoint is switched only
+ * once. */
 void connector_lose(struct connector *k, unsigned turn, bool served,
                     const struct client_status *status);
 

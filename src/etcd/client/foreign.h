@@ -1,14 +1,16 @@
-/* foreign - describes an answer that does not come from a gRPC server, but from a proxy or a web
+/* foreign - describes a response that came from a proxy or a web server instead of a gRPC
  * server. */
 #ifndef MOAT_ETCD_CLIENT_FOREIGN_H
 #define MOAT_ETCD_CLIENT_FOREIGN_H
 
 #include "etcd/client/status.h"
 
-/* Do headers with this status and content type (empty: none) belong to an answer of gRPC? */
+/* Return true if this HTTP status and content type (empty if absent) are those of a gRPC
+ * response. */
 bool foreign_is_grpc(unsigned http, struct slice content_type);
 
-/* The status for an answer that does not: what has answered, and the first words of its page. */
+/* Set the status for a response that is not gRPC. The message says what kind of server responded
+ * and quotes the first words of the body. */
 void foreign_status(struct client_status *s, unsigned http, struct slice content_type,
                     struct slice page);
 

@@ -5,13 +5,13 @@
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define MESSAGE_HEAD 5 /* bytes before a message: a flag and its length */
+#define MESSAGE_HEAD 5 /* size of the prefix: a compression flag and the length */
 
 void message_frame(struct slice message, struct buf *out);
 
-/* The first message of in, if it is there as a whole. RC_OK: it is *out, which borrows; RC_AGAIN:
- * more must come; RC_LIMIT: longer than max, *announced says how long; RC_UNSUPPORTED:
- * compressed, which nobody asked for. */
+/* Parse the first message of `in`. Returns RC_OK with *out pointing into `in`, or RC_AGAIN if the
+ * message is incomplete. Returns RC_LIMIT, with the length in *announced, if it is longer than max,
+ * and RC_UNSUPPORTED if it is compressed. */
 MUST_USE enum rc message_first(struct slice in, size_t max, struct slice *out, size_t *announced);
 
 #endif

@@ -1,13 +1,13 @@
-/* v2 - a client of etcd's v2 HTTP API: endpoints, login, calls.
+/* v2 - a client of etcd's v2 HTTP API: endpoints, authentication and calls.
  *
- * A call goes to the endpoint that answered last. If that cannot be reached, stays silent or says
- * 5xx, the others are tried in turn, once each. A request other than GET goes on only while no
- * server can have seen it. (etcd's client repeats most of them, and so may set a key twice.)
- * Redirections are followed; the password is not sent to another server on one.
+ * A call goes to the endpoint that responded last. If that endpoint is unreachable, times out or
+ * returns 5xx, each of the others is tried once. A request other than GET is retried only if no
+ * server can have received it. (etcd's client retries most such requests, and so may set a key
+ * twice.) Redirects are followed, but the password is not sent to a different server.
  *
- * Keys are in etcd/client/v2_keys.h, members in etcd/client/v2_members.h. Error texts are those of
- * etcd's Go client. client_v2_begin and client_v2_next never block, so a server's loop can use
- * them, too. */
+ * Operations on keys are in etcd/client/v2_keys.h, and on members in etcd/client/v2_members.h.
+ * Error messages match etcd's Go client. client_v2_begin and client_v2_next never block, so they
+ * can be used on a server's event loop. */
 #ifndef MOAT_ETCD_CLIENT_V2_H
 #define MOAT_ETCD_CLIENT_V2_H
 
@@ -16,109 +16,122 @@
 #include "net/io/blocking.h"
 #include "net/tls/tls.h"
 
-#define CLIENT_V2_ANSWER_MAX    (1u << 30) /* bytes of a body: a whole store may come in one */
-#define CLIENT_V2_REDIRECTS_MAX 10u        /* for one endpoint, as in etcd's client */
+/* Maximum size of a response body, which may contain the whole store. */
+#define CLIENT_V2_ANSWER_MAX    (1u << 30)
+#define CLIENT_V2_REDIRECTS_MAX 10u /* redirects per endpoint, as in etcd's client */
 
 #define CLIENT_V2_FORM "application/x-www-form-urlencoded"
 #define CLIENT_V2_JSON "application/json"
 
 struct client_v2_request {
     const char *method;
-    struct slice target;      /* path and query, escaped; an endpoint's own path comes before it */
-    const char *content_type; /* NULL: there is no body */
+    struct slice target;      /* escaped path and query, appended to the endpoint's own path */
+    const char *content_type; /* NULL if there is no body */
     struct slice body;
-    /* The answer may take any time, and comes in lines. The call ends with RC_END, and without a
-     * try elsewhere, if a server that took the request has no more lines. */
+    /* The request is a watch: the response may take any time and is read line by line. When a
+     * server that accepted the request ends the response, the call ends with RC_END and is not
+     * retried. */
     bool waits;
     uint64_t deadline_ns; /* for all of it; may be BLOCKING_FOREVER */
 };
 
 struct client_v2_options {
-    struct slice user; /* empty: no login */
+    struct slice user; /* if empty, no credentials are sent */
     struct slice password;
-    /* From client_tls_new with the protocol "http/1.1"; it stays the caller's. NULL: no endpoint
-     * has TLS. */
+    /* TLS settings from client_tls_new with the protocol "http/1.1", or NULL if no endpoint uses
+     * TLS. The caller keeps ownership. */
     struct tls *tls;
-    const char *server_name;  /* what certificates must be for; NULL: each endpoint's host */
-    uint64_t head_timeout_ms; /* for an endpoint to begin its answer; 0: none */
-    size_t response_max;      /* 0: CLIENT_V2_ANSWER_MAX */
-    /* Use connections again, for many calls without a pause. A write fails if it meets one that
-     * the server is just closing. */
+    /* The name that server certificates must be valid for. NULL means each endpoint's host. */
+    const char *server_name;
+    uint64_t head_timeout_ms; /* time allowed for the response headers; 0 means no limit */
+    size_t response_max;      /* maximum body size; 0 means CLIENT_V2_ANSWER_MAX */
+    /* Reuse connections, for many calls in quick succession. A write then fails if the server is
+     * just closing the connection. */
     bool keeps_connections;
     struct client_v2_proxy {
-        struct slice url;  /* of an HTTP proxy, without TLS; empty: there is none */
-        struct slice user; /* empty: no login */
+        struct slice url;  /* URL of a plaintext HTTP proxy, or empty for none */
+        struct slice user; /* if empty, no credentials are sent to the proxy */
         struct slice password;
     } proxy;
-    /* Called before each request is sent, with its whole URL. May be NULL. */
+    /* Called with the full URL before each request is sent. May be NULL. */
     void (*trace)(void *arg, const struct client_v2_request *request, const char *url);
-    /* A call has news: ask client_v2_next. NULL if the caller blocks. */
+    /* Called when the state of a call changes; then call client_v2_next. NULL if the caller uses
+     * the blocking functions. */
     void (*changed)(void *arg);
     void *arg;
 };
 
-struct client_v2_answer { /* borrowed from its call; from client_v2_do: in the arena */
+struct client_v2_answer { /* body points into the call, or into client_v2_do's arena */
     unsigned status;
-    uint64_t index; /* X-Etcd-Index; 0: none */
+    uint64_t index; /* the X-Etcd-Index header, or 0 if absent */
     struct slice body;
 };
 
-/* Why a call has failed. {0} is empty; each failure replaces the one before. */
+/* The reason why a call failed. Zero the struct before first use. Each failure overwrites the
+ * previous one. */
 struct client_v2_failure {
-    struct buf text;   /* with a zero behind its n bytes */
-    struct buf detail; /* if all endpoints have failed: a line for each */
-    struct err last;   /* what the last of them did; or a message that text leaves out */
-    size_t tried;      /* how many they were */
-    bool unreachable;  /* no connection was made to any, or the time ran out */
-    bool unsure;       /* a change may have been made all the same */
-    unsigned code;     /* errorCode of a refusal about keys, such as 100; else 0 */
+    struct buf text;   /* the error message, NUL-terminated */
+    struct buf detail; /* one line per endpoint, if all of them failed */
+    struct err last;   /* the last endpoint's error, or a message that `text` omits */
+    size_t tried;      /* number of endpoints tried */
+    bool unreachable;  /* no endpoint accepted a connection, or the call timed out */
+    bool unsure;       /* the write may have been executed despite the failure */
+    unsigned code;     /* errorCode from the keys API, such as 100; otherwise 0 */
 };
 void client_v2_failure_fini(struct client_v2_failure *f);
-/* Empty f, set its text, and return rc. */
+/* Clear f, set its message, and return rc. */
 enum rc client_v2_fail(struct client_v2_failure *f, enum rc rc, const char *fmt, ...) PRINTF(3, 4);
 
 struct client_v2;
 
-/* It has no endpoints yet. Copies what it needs. */
+/* Create a client that has no endpoints yet. The options are copied. */
 struct client_v2 *client_v2_new(struct blocking_loop *loop, const struct client_v2_options *opt);
-void client_v2_free(struct client_v2 *c); /* its calls must be freed before; NULL is fine */
+/* Free the client after all its calls have been freed. Accepts NULL. */
+void client_v2_free(struct client_v2 *c);
 struct blocking_loop *client_v2_loop(struct client_v2 *c);
-void client_v2_changed(struct client_v2 *c); /* calls opt.changed, after a timer of its user */
-void client_v2_set_tls(struct client_v2 *c, struct tls *tls); /* opt.tls, once it is needed */
+/* Call opt.changed. Code built on the client uses this when one of its own timers fires. */
+void client_v2_changed(struct client_v2 *c);
+/* Set opt.tls after the client has been created. */
+void client_v2_set_tls(struct client_v2 *c, struct tls *tls);
 
-/* Replace the endpoints (net/fetch/endpoint.h; here a path counts), while there is no call. The one
- * in use stays in use if it is among them. */
+/* Replace the endpoints (net/fetch/endpoint.h); a path in a URL is kept. No call may be in
+ * progress. The current endpoint stays in use if it is in the new list. */
 void client_v2_set_endpoints(struct client_v2 *c, const struct slice *urls, size_t n);
-/* The i-th in the order in which they would be tried now; NULL after the last. */
+/* Return the i-th endpoint in the order in which they would be tried now, or NULL after the
+ * last. */
 const char *client_v2_endpoint(const struct client_v2 *c, size_t i);
-/* For people: what a moat server has explained beside its last answer, or that this was a web page;
- * else "". */
+/* Return a hint for the user about the last response: a moat server's explanation, or a note that
+ * the response was a web page. Returns "" if there is none. */
 const char *client_v2_explanation(const struct client_v2 *c);
 
-/* Make a call, and wait for it. RC_OK: a server has answered, with a status below 500. Else see *f:
- * RC_TIMEOUT, RC_CLOSED, RC_LIMIT, or RC_CANCELED (the loop's stop_fd). */
+/* Make a call and wait for the response. Returns RC_OK if a server responded with a status below
+ * 500. Otherwise sets *f and returns RC_TIMEOUT, RC_CLOSED, RC_LIMIT, or RC_CANCELED if the loop's
+ * stop_fd is readable. */
 MUST_USE enum rc client_v2_do(struct client_v2 *c, const struct client_v2_request *request,
                               struct arena *arena, struct client_v2_answer *out,
                               struct client_v2_failure *f);
 
-/* The same without a wait. Copies target and body; method and content_type outlive the call. */
+/* Begin a call without blocking. target and body are copied; method and content_type must outlive
+ * the call. */
 struct client_v2_call *client_v2_begin(struct client_v2 *c,
                                        const struct client_v2_request *request);
-/* RC_AGAIN: call again when something has changed. Of a request that waits, each RC_OK with the
- * status 200 is a line, good until the next call; with RC_END out has the index. */
+/* Get the result of a call. After RC_AGAIN, call again when opt.changed has been called. If the
+ * request has `waits` set, each RC_OK with status 200 returns one line, which is valid until the
+ * next call of this function; at RC_END, out->index is set. */
 MUST_USE enum rc client_v2_next(struct client_v2_call *call, struct client_v2_answer *out,
                                 struct client_v2_failure *f);
-/* The same, with a wait in place of RC_AGAIN. */
+/* Like client_v2_next, but blocks instead of returning RC_AGAIN. */
 MUST_USE enum rc client_v2_await(struct client_v2_call *call, struct client_v2_answer *out,
                                  struct client_v2_failure *f);
-void client_v2_call_free(struct client_v2_call *call); /* cancels it; NULL is fine */
+/* Cancel and free the call. Accepts NULL. */
+void client_v2_call_free(struct client_v2_call *call);
 
-/* Append a path as it stands in a URL: with a slash in front, without "." and "..", escaped. A
- * slash at its end stays. */
+/* Append a path for use in a URL: with a leading slash, with "." and ".." resolved, and
+ * percent-encoded. A trailing slash is kept. */
 void client_v2_append_path(struct slice path, struct buf *out);
-/* The same, not escaped. */
+/* Like client_v2_append_path, but without percent-encoding. */
 void client_v2_clean_path(struct slice path, struct buf *out);
-/* Append name=value to a query or a form, with & before it unless out is empty or ends in ?. */
+/* Append name=value to a query or a form, preceded by "&" unless out is empty or ends in "?". */
 void client_v2_append_field(const char *name, struct slice value, struct buf *out);
 
 #endif

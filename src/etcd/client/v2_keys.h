@@ -1,11 +1,12 @@
-/* v2_keys - the keys of etcd's v2 API: get, set, delete, and watches (etcd/client/v2.h). */
+/* v2_keys - client for the v2 keys API: get, set, delete and watch (etcd/client/v2.h). */
 #ifndef MOAT_ETCD_CLIENT_V2_KEYS_H
 #define MOAT_ETCD_CLIENT_V2_KEYS_H
 
 #include "etcd/client/v2.h"
 
-#define CLIENT_V2_DEPTH_MAX 1000u /* directories within each other, in an answer */
-#define CLIENT_V2_REST_MS   100u  /* before a watch asks again after an answer without an event */
+#define CLIENT_V2_DEPTH_MAX 1000u /* maximum nesting of directories in a response */
+/* Delay before a watch is retried after a response without an event. */
+#define CLIENT_V2_REST_MS 100u
 
 /* Some values of client_v2_failure.code. */
 enum {
@@ -18,9 +19,9 @@ enum {
 enum client_v2_verb { CLIENT_V2_GET, CLIENT_V2_SET, CLIENT_V2_IN_ORDER, CLIENT_V2_DELETE };
 enum client_v2_exists { CLIENT_V2_ANYWAY, CLIENT_V2_IF_THERE, CLIENT_V2_IF_MISSING };
 
-struct client_v2_op { /* what is empty or 0 is not asked for */
+struct client_v2_op { /* fields that are empty or 0 are not sent */
     enum client_v2_verb verb;
-    const char *prefix; /* the path of all keys; NULL: "/v2/keys" */
+    const char *prefix; /* URL path of the keys API; NULL means "/v2/keys" */
     struct slice key;
     struct slice value;
     uint64_t ttl_s;
@@ -34,7 +35,7 @@ struct client_v2_op { /* what is empty or 0 is not asked for */
     uint64_t deadline_ns; /* may be BLOCKING_FOREVER */
 };
 
-struct client_v2_node { /* each text has a zero behind it */
+struct client_v2_node { /* all strings are NUL-terminated */
     struct slice key;
     struct slice value;
     bool dir;
@@ -42,46 +43,50 @@ struct client_v2_node { /* each text has a zero behind it */
     size_t nodes_n;
     uint64_t created_index;
     uint64_t modified_index;
-    struct slice expiration; /* RFC 3339; empty: never */
-    uint64_t ttl_s;          /* what is left, rounded up */
+    struct slice expiration; /* RFC 3339 time, or empty if the node never expires */
+    uint64_t ttl_s;          /* remaining TTL, rounded up */
 };
 
 struct client_v2_event {
-    struct slice action; /* "get", "set", "expire" … */
+    struct slice action; /* for example "get", "set" or "expire" */
     struct client_v2_node *node;
     struct client_v2_node *prev_node; /* may be NULL */
-    uint64_t index;                   /* of the store */
+    uint64_t index;                   /* the store's current index */
 };
 
-/* Carry out op; out leads into arena. RC_INVALID: the server refuses, and f->code says why;
- * RC_MALFORMED: what answers is no v2 server; else as client_v2_do. */
+/* Execute op and wait for the result, which is allocated in arena. Returns RC_INVALID, with the
+ * error in f->code, if the server rejects the request, and RC_MALFORMED if the response is not from
+ * a v2 server. Other errors are those of client_v2_do. */
 MUST_USE enum rc client_v2_keys(struct client_v2 *c, const struct client_v2_op *op,
                                 struct arena *arena, struct client_v2_event *out,
                                 struct client_v2_failure *f);
-/* The same without a wait: RC_AGAIN until it is done. Free the call with client_v2_call_free. */
+/* Begin op without blocking. client_v2_keys_next returns RC_AGAIN until it has finished. Free the
+ * call with client_v2_call_free. */
 struct client_v2_call *client_v2_keys_begin(struct client_v2 *c, const struct client_v2_op *op);
 MUST_USE enum rc client_v2_keys_next(struct client_v2_call *call, struct arena *arena,
                                      struct client_v2_event *out, struct client_v2_failure *f);
-/* What both make of a server's answer. */
+/* Parse a response of the keys API, as client_v2_keys and client_v2_keys_next do. */
 MUST_USE enum rc client_v2_keys_read(const struct client_v2_answer *a, struct arena *arena,
                                      struct client_v2_event *out, struct client_v2_failure *f);
 
-struct client_v2_watch_options { /* copied */
-    const char *prefix;          /* as above */
+struct client_v2_watch_options { /* client_v2_watch_new copies these */
+    const char *prefix;          /* URL path of the keys API; NULL means "/v2/keys" */
     struct slice key;
     bool recursive;
-    uint64_t after_index; /* 0: from now on */
-    /* Take all events from one request, for as long as that lasts. Only without after_index: etcd's
-     * stream stalls after an event from its history. */
+    uint64_t after_index; /* report events after this index; 0 means from now on */
+    /* Receive events as a stream on one request instead of one request per event. This applies only
+     * without after_index, because etcd's stream stalls after an event from its history. */
     bool stream;
 };
 
-/* Events in their order. After a lost connection it goes on where it was, on whichever endpoint. */
+/* Create a watch that delivers events in order. After a lost connection, it resumes where it
+ * stopped, on any endpoint. */
 struct client_v2_watch *client_v2_watch_new(struct client_v2 *c,
                                             const struct client_v2_watch_options *opt);
-void client_v2_watch_free(struct client_v2_watch *w); /* NULL is fine */
-/* RC_AGAIN: call again when something has changed. Failures as client_v2_keys, such as when no
- * endpoint answers; a call after one tries again. */
+void client_v2_watch_free(struct client_v2_watch *w); /* accepts NULL */
+/* Get the next event. After RC_AGAIN, call again when opt.changed has been called. Errors are those
+ * of client_v2_keys, for example when no endpoint responds. Calling again after an error retries
+ * the watch. */
 MUST_USE enum rc client_v2_watch_next(struct client_v2_watch *w, struct arena *arena,
                                       struct client_v2_event *out, struct client_v2_failure *f);
 

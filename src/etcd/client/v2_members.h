@@ -1,6 +1,6 @@
-/* v2_members - the members of a cluster, by etcd's v2 API (etcd/client/v2.h).
+/* v2_members - client for the v2 members API (etcd/client/v2.h).
  *
- * These calls block. They fail as client_v2_do, or since the server refuses. */
+ * These calls block. They fail like client_v2_do, or because the server rejects the request. */
 #ifndef MOAT_ETCD_CLIENT_V2_MEMBERS_H
 #define MOAT_ETCD_CLIENT_V2_MEMBERS_H
 
@@ -8,9 +8,9 @@
 
 #define CLIENT_V2_MEMBERS "/v2/members"
 
-struct client_v2_member { /* each text has a zero behind it */
+struct client_v2_member { /* all strings are NUL-terminated */
     struct slice id;      /* hexadecimal */
-    struct slice name;    /* empty: it has not started yet */
+    struct slice name;    /* empty if the member has not started yet */
     struct client_v2_texts peer_urls;
     struct client_v2_texts client_urls;
 };
@@ -20,7 +20,8 @@ struct client_v2_members {
     size_t n;
 };
 
-/* Whom to ask, until when, and where the outcome goes. */
+/* The arguments that all calls share: the client, the deadline, and where to store the result or
+ * the failure. */
 struct client_v2_asking {
     struct client_v2 *client;
     uint64_t deadline_ns;
@@ -30,7 +31,8 @@ struct client_v2_asking {
 
 MUST_USE enum rc client_v2_members_list(const struct client_v2_asking *a,
                                         struct client_v2_members *out);
-/* The same from the answer to a GET of CLIENT_V2_MEMBERS, for a caller that must not block. */
+/* Parse the response to a GET of CLIENT_V2_MEMBERS. This is for callers that cannot block in
+ * client_v2_members_list. */
 MUST_USE enum rc client_v2_members_read(const struct client_v2_answer *answer, struct arena *arena,
                                         struct client_v2_members *out, struct client_v2_failure *f);
 MUST_USE enum rc client_v2_members_leader(const struct client_v2_asking *a,
@@ -40,10 +42,11 @@ MUST_USE enum rc client_v2_members_add(const struct client_v2_asking *a,
                                        struct client_v2_member *out);
 MUST_USE enum rc client_v2_members_update(const struct client_v2_asking *a, struct slice id,
                                           struct client_v2_texts peer_urls);
-/* One that was removed before is no error. */
+/* Remove a member. It is not an error if the member was already removed. */
 MUST_USE enum rc client_v2_members_remove(const struct client_v2_asking *a, struct slice id);
 
-/* Make the client URLs of all members the client's endpoints. RC_NOT_FOUND: they have none. */
+/* Set the client's endpoints to the client URLs of all members. Returns RC_NOT_FOUND if no member
+ * has a client URL. */
 MUST_USE enum rc client_v2_members_sync(const struct client_v2_asking *a);
 
 #endif

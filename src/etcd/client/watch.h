@@ -1,8 +1,8 @@
-/* watch - one watch that outlives connections.
+/* watch - a v3 watch that survives lost connections.
  *
- * When its stream is lost it is created again after the last delivered event, so events come once
- * and in order (etcd's client/v3/watch.go). A watch that the server cancels (compacted, permission)
- * is over. */
+ * When the stream is lost, the watch is recreated after the last delivered event, so events arrive
+ * exactly once and in order (etcd's client/v3/watch.go). The watch ends if the server cancels it,
+ * for example because its revision was compacted or permission was denied. */
 #ifndef MOAT_ETCD_CLIENT_WATCH_H
 #define MOAT_ETCD_CLIENT_WATCH_H
 
@@ -13,26 +13,28 @@ struct client_watch;
 struct client_watch_options {
     struct slice key;
     struct slice range_end;
-    int64_t revision; /* 0: from now on */
+    int64_t revision; /* start revision; 0 means from now on */
     bool prev_kv;
     bool progress_notify;
     bool fragment;
 };
 
-/* Copies what it needs. */
+/* Create a watch. The options are copied. */
 struct client_watch *client_watch_new(struct client *c, const struct client_watch_options *opt);
-void client_watch_free(struct client_watch *w); /* NULL is fine */
+void client_watch_free(struct client_watch *w); /* accepts NULL */
 
-/* The next answer, for events, progress or the end (canceled); the answer that only says "created"
- * is kept back. It leads into arena. RC_AGAIN: none yet; RC_END: over. */
+/* Get the next response, allocated in arena: events, a progress notification or the cancellation.
+ * The response that only confirms the creation is skipped. Returns RC_AGAIN if there is none yet,
+ * or RC_END if the watch has ended. */
 MUST_USE enum rc client_watch_next(struct client_watch *w, struct arena *arena,
                                    struct pb_watch_response *out);
 void client_watch_request_progress(struct client_watch *w);
 
-/* Why a canceled watch ended, as etcd's client says it. */
+/* Append the reason why a watch was canceled, worded as in etcd's client. */
 void client_watch_reason(const struct pb_watch_response *r, struct buf *out);
 
-/* client_watch_next, waiting for it and for fd (-1: none). RC_CANCELED: fd has input. */
+/* Like client_watch_next, but blocks until there is a response. Returns RC_CANCELED if fd becomes
+ * readable first; pass -1 for no fd. */
 MUST_USE enum rc client_watch_await(struct client_watch *w, int fd, struct arena *arena,
                                     struct pb_watch_response *out);
 

@@ -1,4 +1,4 @@
-/* args - the command line and the environment, by the rules of Go's flag package and etcd's
+/* args - reads the command line and the environment, by the rules of Go's flag package and etcd's
  * pkg/flags. */
 #include "core/base/mem.h"
 #include "core/base/text.h"

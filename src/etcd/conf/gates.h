@@ -1,19 +1,20 @@
 /* gates - the feature gates of etcd 3.6 and 3.7 (--feature-gates=NAME=true,NAME=false).
  *
- * All of them are known. A gate without an effect here, or whose effect is always on, is accepted
- * with a note that says so. Rules and texts: etcd's pkg/featuregate. */
+ * All of etcd's gates are recognized. A gate that has no effect in moat, or whose behaviour is
+ * always enabled, is accepted and a message is logged. The rules and messages are those of etcd's
+ * pkg/featuregate. */
 #ifndef MOAT_ETCD_CONF_GATES_H
 #define MOAT_ETCD_CONF_GATES_H
 
 #include "etcd/conf/conf.h"
 
-/* On failure err has only the reason, in etcd's words. */
+/* Parse the value of --feature-gates. On failure, err has only the reason, worded as in etcd. */
 MUST_USE enum rc conf_gates_parse(const char *text, struct conf_gates *out, struct err *err);
-/* Call it when all flags are read: checks that the gates fit together, and notes those without an
- * effect. */
+/* Check that the gates are consistent with each other, and add a note for each gate that has no
+ * effect. Call this after all flags have been read. */
 MUST_USE enum rc conf_gates_resolve(const struct conf_gates *gates, struct conf_notes *notes,
                                     struct err *err);
-/* Append a description for people: NAME=DEFAULT, and what it does. */
+/* Append the help text of a gate: NAME=DEFAULT and what the gate does. */
 void conf_gate_describe(enum conf_gate gate, struct buf *out);
 
 #endif

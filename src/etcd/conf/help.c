@@ -1,4 +1,4 @@
-/* help - the table, printed for people. */
+/* help - generates --help, the reference page and the man page from the table of flags. */
 #include "etcd/conf/conf.h"
 #include "etcd/conf/gates.h"
 #include "etcd/conf/table.h"

@@ -1,4 +1,4 @@
-/* names - finding a row of the table by flag, alias, variable or YAML key. */
+/* names - finds a row of the flag table by flag name, alias, environment variable or YAML key. */
 #include "core/base/must.h"
 #include "core/text/edit_distance.h"
 #include "etcd/conf/table.h"

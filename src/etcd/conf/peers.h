@@ -1,15 +1,17 @@
-/* peers - what the settings mean for connections between members. */
+/* peers - derives the settings for connections between members from the configuration. */
 #ifndef MOAT_ETCD_CONF_PEERS_H
 #define MOAT_ETCD_CONF_PEERS_H
 
 #include "etcd/conf/conf.h"
 
-/* Does every peer URL that this member listens on require a certificate? Then it never dials a peer
- * without TLS: the log travels on outgoing connections. */
+/* Return true if every peer URL that this member listens on requires a client certificate. The
+ * member then never connects to a peer without TLS, because it sends its log over outgoing
+ * connections. */
 bool conf_peers_need_certificates(const struct conf *conf);
 
-/* The address to dial peers from, as in etcd: with the gate SetMemberLocalAddr, the first
- * advertised IP address that is neither loopback nor a wildcard. NULL: the kernel chooses. */
+/* Return the source address for connections to peers, or NULL to let the kernel choose. As in etcd,
+ * the feature gate SetMemberLocalAddr selects the first advertised IP address that is neither
+ * loopback nor a wildcard. */
 const char *conf_peers_source_address(const struct conf *conf);
 
 #endif

@@ -1,14 +1,15 @@
-/* resolve - turns the values of all flags into a configuration: defaults, conflicts, unsupported
- * features.
+/* resolve - builds the configuration from the values of all flags. It applies defaults, and rejects
+ * conflicts and unsupported features.
  *
- * The checks are in etcd's order (embed.Config.Validate), so that of several mistakes the same one
- * is reported; moat's own checks come last. */
+ * The checks run in etcd's order (embed.Config.Validate), so that moat reports the same error as
+ * etcd if there are several. moat's own checks come last. */
 #ifndef MOAT_ETCD_CONF_RESOLVE_H
 #define MOAT_ETCD_CONF_RESOLVE_H
 
 #include "etcd/conf/source.h"
 
-/* Fill out, which is {0}. On failure it may be half filled: conf_fini it. Adds to values->notes. */
+/* Fill out, which must be zeroed, and add messages to values->notes. On failure, out may be partly
+ * filled, so call conf_fini on it. */
 MUST_USE enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *err);
 
 #endif

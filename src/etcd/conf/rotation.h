@@ -4,7 +4,7 @@
 
 #include "etcd/conf/conf.h"
 
-/* Ignored members are noted. */
+/* Parse the flag's JSON object. Each ignored field adds a message to notes. */
 MUST_USE enum rc conf_rotation_parse(const char *text, struct conf_rotation *out,
                                      struct conf_notes *notes, struct err *err);
 

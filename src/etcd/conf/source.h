@@ -1,7 +1,7 @@
-/* source - reads the values of flags from the command line, ETCD_* variables or a YAML file.
+/* source - reads flag values from the command line, ETCD_* variables or a YAML file.
  *
- * Each reader stores checked texts in one array, with an element for each row of the table. Their
- * combined meaning is determined afterwards (etcd/conf/resolve.h). */
+ * Each reader stores the validated text of each value in one array, which has an element per row of
+ * the flag table. etcd/conf/resolve.h then combines the values into a configuration. */
 #ifndef MOAT_ETCD_CONF_SOURCE_H
 #define MOAT_ETCD_CONF_SOURCE_H
 
@@ -15,39 +15,44 @@ enum conf_origin { CONF_FROM_DEFAULT, CONF_FROM_FLAG, CONF_FROM_ENV, CONF_FROM_F
 
 struct conf_value {
     enum conf_origin origin;
-    char *text;  /* NULL unless given */
-    char *where; /* begins a sentence: "flag --name", "variable ETCD_NAME", "FILE:3: key name" */
+    char *text; /* NULL if the flag was not given */
+    /* The source of the value, for messages: "flag --name", "variable ETCD_NAME" or "FILE:3: key
+     * name". */
+    char *where;
     char *doubt; /* a message about an unknown name that resembles this flag */
 };
 
 struct conf_values {
-    struct conf_value v[CONF_FLAGS_MAX]; /* by row of conf_flags */
+    struct conf_value v[CONF_FLAGS_MAX]; /* indexed like conf_flags */
     struct conf_notes notes;
-    bool proxy;    /* the command is `moat proxy` */
-    bool as_etcd;  /* the program runs under the name etcd */
-    char *unclear; /* why it is unclear where the data are, although somebody tried to name the
-                      place */
+    bool proxy;   /* the command is `moat proxy` */
+    bool as_etcd; /* the program was started under the name etcd */
+    /* If not NULL, explains why the data directory is ambiguous although the user tried to set
+     * it. */
+    char *unclear;
 };
 
 void conf_values_fini(struct conf_values *values);
 
-/* Set a value; replaces an earlier one. Takes over `where`. */
+/* Set a flag's value, replacing any earlier one. Takes ownership of `where`. */
 void conf_values_set(struct conf_values *values, const struct conf_flag *flag,
                      enum conf_origin origin, const char *text, char *where);
 
-/* Note that an unknown name may mean this flag. Takes over sentence; only the first one is kept. */
+/* Record that an unknown name may be a misspelling of this flag. Takes ownership of `sentence`.
+ * Only the first such message is kept. */
 void conf_values_doubt(struct conf_values *values, const struct conf_flag *flag, char *sentence);
 
-/* Call it when a source is read. RC_INVALID if a flag that decides where the data are (flag->place)
- * has no value, but an unknown name may mean it: else an empty store would be served beside the
- * real one. The member's name matters for that only if no directory is named. */
+/* Check for a misspelled data location after a source has been read. Returns RC_INVALID if a flag
+ * that locates the data (flag->locates_data) is unset and an unknown name resembles it, because the
+ * server would otherwise start with an empty database. --name counts as such a flag only if no
+ * directory is given. */
 MUST_USE enum rc conf_values_settle(const struct conf_values *values, struct err *err);
 
 struct conf_value *conf_values_at(struct conf_values *values, const struct conf_flag *flag);
 
-/* The value of the flag with this name as given, or NULL. */
+/* Return the value that was given for the flag with this name, or NULL. */
 const struct conf_value *conf_values_given(const struct conf_values *values, const char *name);
-/* Or its default. */
+/* Return the text that was given for the flag with this name, or the flag's default. */
 const char *conf_values_text(const struct conf_values *values, const char *name);
 
 void conf_note(struct conf_notes *notes, enum log_level level, const char *fmt, ...) PRINTF(3, 4);
@@ -55,18 +60,19 @@ void conf_note(struct conf_notes *notes, enum log_level level, const char *fmt, 
 void conf_notes_log(const struct conf_notes *notes, struct log *log);
 void conf_notes_fini(struct conf_notes *notes);
 
-/* Read the command line. RC_MALFORMED as Go's flag package refuses it. *help is set at the first
- * --help, which ends the reading. */
+/* Read the command line. Returns RC_MALFORMED if Go's flag package would reject it. Reading stops
+ * at the first --help, which sets *help. */
 MUST_USE enum rc conf_read_args(int argc, char *const *argv, struct conf_values *values, bool *help,
                                 struct err *err);
 
-/* Read ETCD_* variables into what the command line left open. */
+/* Read the ETCD_* variables of the flags that the command line did not set. */
 MUST_USE enum rc conf_read_env(char *const *envp, struct conf_values *values, struct err *err);
 
-/* The value of the flag's variable, or "". */
+/* Return the value of the flag's environment variable, or "". */
 const char *conf_env_text(char *const *envp, const struct conf_flag *flag);
 
-/* Read a YAML file, or its bytes as those of path. */
+/* Read a YAML configuration file. conf_read_yaml takes the file's contents, and uses path only in
+ * messages. */
 MUST_USE enum rc conf_read_file(const char *path, struct conf_values *values, struct err *err);
 MUST_USE enum rc conf_read_yaml(const char *path, struct slice bytes, struct conf_values *values,
                                 struct err *err);

@@ -1,26 +1,26 @@
-/* table - every flag of etcd 3.4 to 3.7, and its effect here.
+/* table - every flag of etcd 3.4 to 3.7, and its effect in moat.
  *
- * A row has the flag, its variable (ETCD_ and the name in capitals), its key in the YAML file, the
- * help text and the default. When etcd versions use different names for one thing, the others are
- * aliases of one row. Rows are sorted by group, then by name. */
+ * A row gives the flag, its variable (ETCD_ followed by the name in capitals), its key in the YAML
+ * file, its help text and its default. If etcd versions use different names for one setting, the
+ * other names are aliases of one row. Rows are sorted by group, then by name. */
 #ifndef MOAT_ETCD_CONF_TABLE_H
 #define MOAT_ETCD_CONF_TABLE_H
 
 #include "core/base/value.h"
 
-#define CONF_FLAGS_MAX   160 /* rows; values are arrays of this size */
+#define CONF_FLAGS_MAX   160 /* maximum number of rows in the table */
 #define CONF_ENV_PREFIX  "ETCD_"
-#define CONF_ENV_KEY_MAX 96 /* bytes of a variable's name, terminating zero included */
+#define CONF_ENV_KEY_MAX 96 /* maximum size of a variable name, including the NUL */
 
 enum conf_type {
     CONF_BOOL,     /* bool */
-    CONF_CHOICE,   /* an enum whose values count through choices */
+    CONF_CHOICE,   /* an enum whose value is an index into `choices` */
     CONF_DURATION, /* int64_t, nanoseconds */
     CONF_GATES,    /* struct conf_gates */
     CONF_INT,      /* int64_t */
-    CONF_MEMBERS,  /* char *, NAME=URL by commas */
-    CONF_NAME,     /* char *, as it stands */
-    CONF_PATH,     /* char *, as it stands */
+    CONF_MEMBERS,  /* char *, comma-separated NAME=URL pairs */
+    CONF_NAME,     /* char *, not trimmed */
+    CONF_PATH,     /* char *, not trimmed */
     CONF_STRING,   /* char * */
     CONF_STRINGS,  /* struct conf_strings */
     CONF_UINT,     /* uint64_t */
@@ -30,9 +30,9 @@ enum conf_type {
 
 enum conf_state {
     CONF_WORKS,
-    CONF_NO_EFFECT, /* accepted without an effect; `why` has the reason */
-    CONF_LATER,   /* not supported yet: only values that change nothing are accepted; `why` has what
-                     is missing */
+    CONF_NO_EFFECT, /* accepted but ignored; `why` gives the reason */
+    /* Unsupported: only values that change nothing are accepted. `why` says what is missing. */
+    CONF_LATER,
     CONF_COMMAND, /* --config-file, --help, --version */
 };
 
@@ -60,18 +60,23 @@ struct conf_flag {
     const char *initial; /* the default, as text */
     size_t field;        /* offset in struct conf, or CONF_NO_FIELD */
     const char *help;
-    const char *why;     /* CONF_NO_EFFECT, CONF_LATER */
-    const char *yaml;    /* dotted path in the file; NULL: the name; "": not read from the file */
-    const char *choices; /* CONF_CHOICE: "a|b" */
-    const char *bad;   /* the beginning of etcd's error text, if it checks the choice after reading
-                          all flags */
-    const char *since; /* first etcd version of 3.4 … 3.7 that has it; "3.3" if gone by then;
-                        * "moat": our own */
-    enum value_unit unit; /* CONF_INT, CONF_UINT: what a bare number counts */
-    bool place; /* decides where the data are: the server does not start if a misspelt name may mean
-                   it */
-    bool secret;        /* its value stays out of the log */
-    bool verbatim;      /* blanks at the ends of its value count */
+    const char *why; /* explanation for CONF_NO_EFFECT and CONF_LATER */
+    /* Dotted path in the YAML file. NULL means the flag's name, and "" means that the flag cannot
+     * be set in the file. */
+    const char *yaml;
+    const char *choices; /* the values of a CONF_CHOICE, such as "a|b" */
+    /* The start of etcd's error message, for a choice that etcd validates only after reading all
+     * flags. */
+    const char *bad;
+    /* The first etcd version from 3.4 to 3.7 that has the flag, "3.3" if it was removed before 3.4,
+     * or "moat" for moat's own flags. */
+    const char *since;
+    enum value_unit unit; /* unit of a CONF_INT or CONF_UINT given without a suffix */
+    /* The flag determines where the data is. The server does not start if an unknown name looks
+     * like a misspelling of it. */
+    bool place;
+    bool secret;        /* the value is never logged */
+    bool verbatim;      /* leading and trailing blanks are part of the value */
     bool unset_differs; /* omitting the flag is not the same as setting it to its initial value */
 };
 
@@ -79,10 +84,10 @@ struct conf_flag {
 struct conf_alias {
     const char *name;
     const char *now;
-    const char *versions; /* of etcd */
+    const char *versions; /* the etcd versions that use this name */
 };
 
-/* The rows, conf_flag_count of them. */
+/* The table of flags, which has conf_flag_count rows. */
 extern const struct conf_flag conf_flags[];
 extern const size_t conf_flag_count;
 extern const struct conf_alias conf_aliases[];
@@ -90,27 +95,27 @@ extern const size_t conf_alias_count;
 
 const char *conf_group_title(enum conf_group group);
 
-/* The row of a flag's name or alias (without dashes), of a variable, or of a key's dotted path in
- * the YAML file; NULL if there is none. YAML keys match without regard to case, as in etcd. */
+/* Find a flag by its name or alias (without dashes), by its variable, or by its dotted path in the
+ * YAML file. Returns NULL if there is none. YAML keys are case-insensitive, as in etcd. */
 const struct conf_flag *conf_flag_find(struct slice name);
 const struct conf_flag *conf_flag_find_env(struct slice key);
 const struct conf_flag *conf_flag_find_yaml(const char *path);
 
-/* Whether some key of the YAML file lies below path. */
+/* Return true if path is a section of the YAML file, that is, the parent of a known key. */
 bool conf_yaml_is_section(const char *path);
 
-/* Flags of etcd 2 that etcd still takes and ignores. */
+/* Return true for a flag of etcd 2 that etcd still accepts and ignores. */
 bool conf_flag_is_obsolete(struct slice name);
 
-/* The known flag whose name is most similar to a misspelled flag, variable or key; NULL: none is
- * within edits_max letters. */
+/* conf_flag_near returns the flag whose name is most similar to a misspelled flag, variable or key,
+ * or NULL if none is within edits_max edits. This is the usual value of edits_max. */
 #define CONF_NEAR_EDITS 2
 const struct conf_flag *conf_flag_near(struct slice name, size_t edits_max);
 
-/* The flag's dotted path in the YAML file; "": it has none. */
+/* Return the flag's dotted path in the YAML file, or "" if it has none. */
 const char *conf_yaml_path(const struct conf_flag *flag);
 
-/* Write the name of a flag's variable. */
+/* Write the name of the environment variable for flag `name` to out. */
 void conf_env_key(const char *name, char out[CONF_ENV_KEY_MAX]);
 
 #endif

@@ -1,37 +1,39 @@
-/* value - parses the text of a setting, whichever source it came from.
+/* value - parses the text of a setting from any source.
  *
- * Numbers, sizes, durations and booleans are parsed by base/value; here are choices, lists and the
- * types of the table. */
+ * This module handles choices, lists and the types of the flag table. core/base/value.h parses
+ * numbers, sizes, durations and booleans. */
 #ifndef MOAT_ETCD_CONF_VALUE_H
 #define MOAT_ETCD_CONF_VALUE_H
 
 #include "etcd/conf/conf.h"
 #include "etcd/conf/table.h"
 
-/* The index of text in "a|b|c", in any case, or RC_NOT_FOUND. */
+/* Find the position of text in a list such as "a|b|c", ignoring case. Returns RC_NOT_FOUND if it is
+ * absent. */
 MUST_USE enum rc conf_parse_choice(const char *choices, const char *text, unsigned *out);
 
-/* Split at commas, without blanks around; each text once, in the order given; "" gives an empty
- * list. */
+/* Split a comma-separated list. Items are trimmed, duplicates are dropped, and the order is kept.
+ * "" gives an empty list. */
 void conf_parse_strings(const char *text, struct conf_strings *out);
 void conf_strings_fini(struct conf_strings *strings);
 
-/* A copy of text without blanks and quotation marks around it. Names, paths and what is verbatim
- * stay unchanged, and are checked later. */
+/* Return a copy of text without surrounding blanks and quotation marks. Names, paths and verbatim
+ * flags are copied unchanged, and are checked later. */
 MUST_USE char *conf_value_trim(const struct conf_flag *flag, const char *text);
 
-/* RC_INVALID for a path with invisible characters, or one that a shell should have expanded. err
- * has only the reason. */
+/* Return RC_INVALID if the path has invisible characters or syntax that a shell should have
+ * expanded. err gets only the reason. */
 MUST_USE enum rc conf_path_check(const char *path, struct err *err);
 
-/* Judge a trimmed text while settings are still being read. On failure err has the reason alone. A
- * choice with a sentence of its own (flag->bad) passes here. */
+/* Validate a trimmed value while settings are still being read. On failure, err has only the
+ * reason. A choice that has its own error message (flag->bad) is accepted here and checked
+ * later. */
 MUST_USE enum rc conf_value_check(const struct conf_flag *flag, const char *text, struct err *err);
 
-/* Whether two texts that passed the check mean the same. */
+/* Return true if two valid texts mean the same value for this flag. */
 bool conf_value_same(const struct conf_flag *flag, const char *a, const char *b);
 
-/* Store a checked text into the flag's field. An empty list of URLs stays empty. */
+/* Store a validated text in the flag's field of out. An empty list of URLs stays empty. */
 void conf_value_store(const struct conf_flag *flag, const char *text, struct conf *out);
 
 #endif

@@ -1,10 +1,10 @@
-/* yaml - the file of --config-file.
+/* yaml - reads the file given by --config-file.
  *
- * etcd turns YAML into JSON and that into structs (sigs.k8s.io/yaml), which gives the rules here:
- * keys match without regard to case, null leaves the default, the last of two equal keys counts,
- * unknown keys are passed over. We say so where etcd is silent, and take what it refuses without
- * need: quoted numbers, durations as text, one text where a list stands, and a list or a mapping
- * where etcd wants commas. */
+ * etcd converts YAML to JSON and then to structs (sigs.k8s.io/yaml), which determines the rules:
+ * keys are case-insensitive, null keeps the default, the last of two equal keys wins, and unknown
+ * keys are ignored. moat logs a message in cases where etcd is silent. It also accepts some input
+ * that etcd rejects: quoted numbers, durations as text, a single string in place of a list, and a
+ * list or mapping in place of a comma-separated string. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/text.h"

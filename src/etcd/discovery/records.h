@@ -1,12 +1,13 @@
-/* records - the first members, as a domain's SRV records name them.
+/* records - finds the initial members in a domain's DNS SRV records.
  *
- * Those of _etcd-server-ssl._tcp.DOMAIN stand for https peer URLs, those of
- * _etcd-server._tcp.DOMAIN for http. Each record is a member. The member itself is the one with the
- * host and port of an advertised peer URL, by name or by address; the others get numbers for names,
- * as in etcd.
+ * Records of _etcd-server-ssl._tcp.DOMAIN give https peer URLs, and records of
+ * _etcd-server._tcp.DOMAIN give http peer URLs. Each record is one member. The local member is the
+ * record whose host and port match an advertised peer URL, by name or by address. The other members
+ * get numbers as names, as in etcd.
  *
- * Members that count differently begin different clusters. So, unlike in etcd, a lookup that fails
- * is not taken for "no records", and a host without an address still counts. */
+ * Members that see different records would form different clusters. So, unlike in etcd, a failed
+ * lookup is not treated as "no records", and a host that has no address still counts as a
+ * member. */
 #ifndef MOAT_ETCD_DISCOVERY_RECORDS_H
 #define MOAT_ETCD_DISCOVERY_RECORDS_H
 
@@ -19,7 +20,8 @@ struct records_source { /* a test's own, or srv_query and getaddrinfo */
     resolve_fn *resolve;
 };
 
-/* Append them as --initial-cluster has them, and a zero. */
+/* Look up the members and append them to out in the format of --initial-cluster, followed by a
+ * NUL. */
 MUST_USE enum rc records_find(struct search *s, const struct records_source *from, struct buf *out,
                               struct err *err);
 

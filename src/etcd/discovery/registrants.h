@@ -1,8 +1,9 @@
-/* registrants - who has registered with a token, and what follows from that. It does no I/O.
+/* registrants - decides what to do next from the members that have registered with a discovery
+ * token. It does no I/O.
  *
- * A token has a size, and an entry for each member: its ID, and NAME=URL[,NAME=URL]. The first
- * entries, as many as the size says, are the cluster. So all who read them agree on it, however
- * many more come at the same moment (etcd's "Discovery service protocol"). */
+ * A token has a cluster size and one entry per member, which holds the member's ID and
+ * NAME=URL[,NAME=URL]. The first `size` entries form the cluster, so all readers agree on it even
+ * if more members register at the same time (etcd's "Discovery service protocol"). */
 #ifndef MOAT_ETCD_DISCOVERY_REGISTRANTS_H
 #define MOAT_ETCD_DISCOVERY_REGISTRANTS_H
 
@@ -11,37 +12,38 @@
 #include "core/base/err.h"
 
 struct roster_entry {
-    struct slice id; /* in hexadecimal digits */
+    struct slice id; /* the member ID in hexadecimal */
     struct slice value;
-    uint64_t order; /* the index or revision that has created it */
+    uint64_t order; /* the index or revision at which the entry was created */
 };
 
-struct roster { /* {0} is empty */
+struct roster { /* the entries of one token; a zeroed struct is empty */
     struct arena arena;
-    struct slice size; /* as it is stored */
+    struct slice size; /* the cluster size, as stored text */
     struct roster_entry *v;
     size_t n;
-    uint64_t index; /* of the store, when it was read */
-    bool tls_only;  /* refuse an entry without an https URL */
+    uint64_t index; /* the store's index or revision when the entries were read */
+    bool tls_only;  /* reject an entry without an https URL */
 };
 
 enum roster_verdict {
-    ROSTER_ENTER,    /* there is room, and the member is to register */
-    ROSTER_WAIT,     /* for others */
-    ROSTER_COMPLETE, /* all are there */
+    ROSTER_ENTER,    /* the cluster is not full, and the member should register */
+    ROSTER_WAIT,     /* wait for more members to register */
+    ROSTER_COMPLETE, /* all members have registered */
 };
 
 struct roster_view {
     enum roster_verdict verdict;
     size_t size;
-    size_t found; /* the first so many entries count */
+    size_t found; /* number of leading entries that belong to the cluster */
 };
 
-/* Sort the entries, and judge them for the member whose entry is self; NULL: for a proxy. Errors
- * begin with etcd's words. RC_EXISTS: the cluster is full without the member. */
+/* Sort the entries and decide the next step for the member whose entry is `self`, or for a proxy if
+ * self is NULL. Returns RC_EXISTS if the cluster is full without this member. Error messages begin
+ * with etcd's wording. */
 MUST_USE enum rc roster_judge(struct roster *r, const struct roster_entry *self,
                               struct roster_view *out, struct err *err);
-/* Append the first n entries as --initial-cluster has them, and a zero. */
+/* Append the first n entries to out in the format of --initial-cluster, followed by a NUL. */
 void roster_write(const struct roster *r, size_t n, struct buf *out);
 
 #endif

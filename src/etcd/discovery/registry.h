@@ -1,29 +1,32 @@
-/* registry - the service that keeps a token, and how members meet there.
+/* registry - the interface to a discovery service, and the protocol by which members find each
+ * other there.
  *
- * A member reads the roster, registers unless it is in it, and waits for a change; then it reads
- * all again. Nothing is concluded from events or remembered between two readings. So a lost answer,
- * a lost watch and a new start of the member are all the same case. */
+ * A member reads the token's entries, registers if it is not among them, waits for a change, and
+ * then reads all entries again. It does not interpret watch events, and keeps no entries between
+ * reads. A lost response, a lost watch and a restart of the member are therefore all handled
+ * alike. */
 #ifndef MOAT_ETCD_DISCOVERY_REGISTRY_H
 #define MOAT_ETCD_DISCOVERY_REGISTRY_H
 
 #include "etcd/discovery/registrants.h"
 #include "etcd/discovery/search.h"
 
-#define REGISTRY_ANSWER_MAX   (1u << 20) /* bytes */
-#define REGISTRY_WAIT_MS      30000u /* then it is read again: a connection may die in silence */
-#define REGISTRY_REST_MS      50u    /* between two readings, at least */
-#define REGISTRY_RETRY_MS     250u   /* after a failure; it doubles, … */
-#define REGISTRY_RETRY_MS_MAX 16000u /* … up to this */
+#define REGISTRY_ANSWER_MAX (1u << 20) /* maximum size of a response, in bytes */
+/* Reread the entries after waiting this long, because a connection may fail silently. */
+#define REGISTRY_WAIT_MS      30000u
+#define REGISTRY_REST_MS      50u    /* minimum time between two reads */
+#define REGISTRY_RETRY_MS     250u   /* initial delay after a failure */
+#define REGISTRY_RETRY_MS_MAX 16000u /* the delay after a failure doubles up to this limit */
 
 struct registry;
 
-/* Each may return RC_AGAIN: it has failed, err says how, and may work later. RC_CANCELED: a signal
- * has come. Any other failure is for good. */
+/* The operations of a discovery service. Each returns RC_AGAIN, with the reason in err, for a
+ * failure that may be retried, and RC_CANCELED after a signal. Any other failure is permanent. */
 struct registry_ops {
     enum rc (*read)(struct registry *r, struct roster *out, struct err *err);
-    /* RC_OK also if there is an entry with this ID already. */
+    /* Register the member. Also returns RC_OK if an entry with its ID already exists. */
     enum rc (*enter)(struct registry *r, const struct roster_entry *self, struct err *err);
-    /* Until something has changed after that index, or the deadline has come. */
+    /* Wait until something changes after `index`, or until the deadline. */
     enum rc (*wait)(struct registry *r, uint64_t index, uint64_t deadline_ns, struct err *err);
     void (*free)(struct registry *r);
 };
@@ -31,15 +34,18 @@ struct registry_ops {
 struct registry {
     const struct registry_ops *ops;
     struct search *search;
-    const char *place; /* for messages; without the token, which is a secret */
-    bool once;         /* it lets no member register twice, as etcd has it */
+    /* The service's address for messages. It omits the token, which is a secret. */
+    const char *place;
+    bool once; /* as in etcd, the service does not let a member register twice */
 };
 
-/* For --discovery, and for --discovery-endpoints. NULL: err says which flag is wrong. */
+/* Create a client for --discovery (v2) or --discovery-endpoints (v3). On failure, returns NULL and
+ * err names the invalid flag. */
 struct registry *registry_v2_new(struct search *s, struct err *err);
 struct registry *registry_v3_new(struct search *s, struct err *err);
 
-/* Append the cluster, as roster_write does, once it is complete. */
+/* Register and wait until all members have registered. Then append them to out in the format of
+ * --initial-cluster, followed by a NUL. */
 MUST_USE enum rc registry_meet(struct registry *r, struct buf *out, struct err *err);
 
 #endif

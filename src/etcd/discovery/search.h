@@ -1,5 +1,5 @@
-/* search - what one run of discovery has: a loop, the log, and an ear for signals. Only for the
- * files of src/etcd/discovery. */
+/* search - the state of one discovery run: its event loop, log and signal handling. Private to this
+ * folder. */
 #ifndef MOAT_ETCD_DISCOVERY_SEARCH_H
 #define MOAT_ETCD_DISCOVERY_SEARCH_H
 
@@ -10,25 +10,28 @@
 struct search {
     const struct conf *conf;
     struct log *log;
-    struct blocking_loop loop; /* its stop_fd has input after a signal */
-    bool joins;                /* a member's; else a proxy's, which only looks */
+    struct blocking_loop loop; /* loop.stop_fd becomes readable after a signal */
+    bool joins;                /* true for a member; false for a proxy, which does not register */
     uint64_t self;             /* the member's ID */
 };
 
-/* conf, log and the rest are set. s must not move. After a failure call search_close, too. */
+/* Create the event loop. Set all other fields first, and do not move s afterwards. Call
+ * search_close even if this fails. */
 MUST_USE enum rc search_open(struct search *s, struct err *err);
 void search_close(struct search *s);
 
-/* Let the loop run for so long. RC_CANCELED: a signal has come. */
+/* Run the event loop for ms milliseconds. Returns RC_CANCELED after a signal. */
 MUST_USE enum rc search_rest(struct search *s, uint64_t ms);
 
-/* A duration of the flags, rounded up; 0: no limit. */
+/* Convert a configured duration to milliseconds, rounding up. 0 means no limit. */
 uint64_t search_ms(int64_t ns);
-/* Of a request that begins now. */
+/* Return the deadline for a request that begins now. */
 uint64_t search_deadline(const struct search *s);
-/* Who to be at the service: --discovery-user may have the password, too. They borrow from conf. */
+/* Get the credentials for the discovery service. The password may also be part of --discovery-user.
+ * The slices point into the configuration. */
 void search_login(const struct search *s, struct slice *user, struct slice *password);
-/* NULL: err says which file is wrong. */
+/* Load the TLS settings for the discovery service. On failure, returns NULL and err names the
+ * invalid file. */
 struct tls *search_tls(const struct search *s, const char *protocol, struct err *err);
 
 #endif

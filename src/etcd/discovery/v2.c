@@ -1,4 +1,5 @@
-/* A token at a URL: a directory of the v2 keys API, with _config/size and a key for each member. */
+/* v2 discovery. The token is the URL of a directory in the v2 keys API, which holds _config/size
+ * and one key per member. */
 #include "core/base/mem.h"
 #include "etcd/client/v2_keys.h"
 #include "etcd/discovery/link.h"

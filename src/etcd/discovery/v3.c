@@ -1,4 +1,5 @@
-/* A token in a v3 store: /_etcd/registry/TOKEN/_config/size, and …/members/ID for each member. */
+/* v3 discovery. The token's keys are /_etcd/registry/TOKEN/_config/size and, for each member,
+ * /_etcd/registry/TOKEN/members/ID. */
 #include "core/base/mem.h"
 #include "etcd/client/v2.h"
 #include "etcd/client/watch.h"

@@ -1,4 +1,5 @@
-/* caller - for whom the cluster is asked. Only calls of equal callers ever share anything. */
+/* caller - the identity on whose behalf the proxy calls the cluster. Watches, lease renewals and
+ * cache entries are shared only between calls with the same identity. */
 #ifndef MOAT_PROXY_GRPC_CALLER_H
 #define MOAT_PROXY_GRPC_CALLER_H
 
@@ -6,25 +7,29 @@
 #include "etcd/rpc/rpc.h"
 
 struct caller {
-    struct slice token; /* p NULL: none */
-    struct slice name;  /* that its certificate has for a user; empty: none */
+    struct slice token; /* the auth token; token.p is NULL if there is none */
+    struct slice name;  /* user name from the client certificate, or empty */
     bool needs_leader;
-    bool own; /* it is the proxy itself, not a client */
+    bool own; /* the caller is the proxy itself, not a client */
 };
 
-struct caller caller_of(const struct rpc_call *call); /* borrows as long as the call lives */
+/* Return the identity of a call. Its slices are valid as long as the call exists. */
+struct caller caller_of(const struct rpc_call *call);
 
-/* Append bytes that are equal for equal callers only, whatever is appended to them. */
+/* Append an encoding of the identity to a map key. Keys of different identities always differ,
+ * whatever is appended to them afterwards. */
 void caller_write(const struct caller *who, struct buf *key);
-struct caller caller_read(struct slice key); /* borrows */
+/* Decode the identity at the start of a key. The result points into the key. */
+struct caller caller_read(struct slice key);
 
-/* What is found in a map by such a key. */
+/* A map entry whose key is a byte string, such as one from caller_write. */
 struct keyed {
     struct map_node node;
     struct buf key;
 };
 
-struct keyed *keyed_find(const struct map *m, struct slice key); /* NULL: none */
+/* Return the entry with this key, or NULL. */
+struct keyed *keyed_find(const struct map *m, struct slice key);
 void keyed_add(struct map *m, struct keyed *k);
 
 #endif

@@ -1,4 +1,4 @@
-/* inner - what the files of this folder share; not for others. */
+/* inner - declarations shared by the gRPC proxy's files. Private to this folder. */
 #ifndef MOAT_PROXY_GRPC_INNER_H
 #define MOAT_PROXY_GRPC_INNER_H
 
@@ -6,7 +6,7 @@
 #include "proxy/grpc/grpcproxy.h"
 #include "proxy/grpc/upstream_call.h"
 
-/* A stream to the cluster stays so long after its last client, for the next one. */
+/* How long a stream to the cluster stays open for reuse after its last client has left. */
 #define GRPCPROXY_LINGER_MS 1000u
 
 struct grpcproxy {
@@ -18,16 +18,16 @@ struct grpcproxy {
     struct cache cache;
     struct list relays;
     size_t relay_count;
-    struct map lines; /* of watches, by caller */
-    struct map lanes; /* of renewals */
-    uint64_t keepers; /* streams of keep-alives so far */
+    struct map lines; /* watch streams to the cluster, by caller */
+    struct map lanes; /* keep-alive streams to the cluster */
+    uint64_t keepers; /* number of client keep-alive streams opened so far */
     struct resolver *resolver;
-    int64_t revision; /* the highest that a read has had, with opt.ordering */
+    int64_t revision; /* highest revision that a read has returned (opt.ordering) */
     size_t scrapes;
     struct ask health;
-    struct list health_errands; /* that wait for it */
+    struct list health_errands; /* HTTP requests that wait for the health check */
     struct grpcproxy_counts {
-        uint64_t watchers; /* of clients, that a feed serves */
+        uint64_t watchers; /* client watches that a broadcast serves */
         uint64_t feeds;
         uint64_t events_shared;
         uint64_t renewals_shared;
@@ -36,21 +36,22 @@ struct grpcproxy {
     } counts;
 };
 
-/* ---- answer.c ---- */
+/* ---- response.c ---- */
 
-/* Count n bytes in the budget in the place of *charged. */
+/* Change an object's share of the memory budget from *charged to n bytes. */
 void grpcproxy_charge(struct grpcproxy *p, size_t *charged, size_t n);
 bool grpcproxy_is_full(const struct grpcproxy *p);
-/* End the call as the cluster has ended ours. */
+/* End the client's call with the status that the cluster returned. */
 void grpcproxy_fail(struct rpc_call *call, const struct client_status *status);
 void grpcproxy_bad_message(struct rpc_call *call);
 void grpcproxy_send(struct rpc_call *call, const void *response);
 
-/* ---- relay.c: calls with one request ---- */
+/* ---- unary.c: calls with one request ---- */
 
 void relay_serve(void *arg, struct rpc_call *call, struct slice message);
-extern const struct rpc_stream_ops relay_wait_ops;   /* one answer, which may never come */
-extern const struct rpc_stream_ops relay_stream_ops; /* several */
+/* For calls with one response, which may take indefinitely long. */
+extern const struct rpc_stream_ops relay_wait_ops;
+extern const struct rpc_stream_ops relay_stream_ops; /* For calls with several responses. */
 void relays_fini(struct grpcproxy *p);
 
 /* ---- watch.c, keep_alive.c ---- */
@@ -59,7 +60,7 @@ extern const struct rpc_stream_ops grpcproxy_watch_ops;
 extern const struct rpc_stream_ops grpcproxy_keep_alive_ops;
 void lanes_fini(struct grpcproxy *p);
 
-/* ---- resolver.c: the proxies, and the cluster's endpoints ---- */
+/* ---- resolver.c: proxy registration and endpoint refresh ---- */
 
 struct resolver *resolver_new(struct grpcproxy *p);
 void resolver_serve(void *arg, struct rpc_call *call, struct slice message);

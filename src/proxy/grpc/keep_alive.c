@@ -1,12 +1,14 @@
-/* Renews leases for many clients on few streams.
+/* Renews the leases of many clients over a few streams to the cluster.
  *
- * A request is answered by a renewal that was sent after it came, never by an older one. Those for
- * one lease that come meanwhile share the next; and where several clients keep one lease, the next
- * is put off a little, so that the cluster's work does not grow with their number. Answers for
- * different leases may overtake each other, as in etcd's proxy.
+ * A client's request is always answered by a renewal that was sent after the request arrived.
+ * Requests that arrive while a renewal of their lease is in flight share the next renewal. If
+ * several clients renew one lease, the next renewal is delayed slightly, so that the load on the
+ * cluster does not grow with their number. Responses for different leases may be reordered, as in
+ * etcd's proxy.
  *
- * A *lane* is a stream to the cluster for some leases of one caller. A server answers its requests
- * one after the other, so an error that ends it is about the first that is open. */
+ * A struct keepalive_upstream is a stream to the cluster for some of the leases of one caller. A
+ * server answers the requests on a stream in order, so an error that ends the stream belongs to the
+ * oldest unanswered request. */
 #include "core/base/mem.h"
 #include "proxy/grpc/inner.h"
 

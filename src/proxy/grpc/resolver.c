@@ -1,6 +1,7 @@
-/* What MemberList says behind a proxy: the proxies, so that clients that follow it stay with them.
- * Each registers below a prefix, with a lease, in the form of etcd's client/v3/naming/endpoints; so
- * etcd's proxies and ours list each other. The cluster's own list is for our endpoints. */
+/* Answers MemberList with the list of proxies, so that clients that sync their endpoints keep using
+ * the proxies. Each proxy registers under a key prefix with a lease, in the format of etcd's
+ * client/v3/naming/endpoints, so etcd's and moat's proxies list each other. The cluster's real
+ * member list is used to refresh this proxy's endpoints. */
 #include "core/base/mem.h"
 #include "core/text/json_lex.h"
 #include "core/text/json_write.h"

@@ -1,4 +1,4 @@
-/* What the proxy answers its clients, and the memory that it holds for them. */
+/* Sends responses to the proxy's clients, and accounts for the memory held for them. */
 #include "proxy/grpc/inner.h"
 
 #include "core/base/mem.h"

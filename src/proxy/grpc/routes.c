@@ -1,4 +1,5 @@
-/* The proxy's plain HTTP: the cluster's health and metrics, and its own. */
+/* The gRPC proxy's plain HTTP endpoints: health and metrics of the cluster and of the proxy
+ * itself. */
 #include "core/base/mem.h"
 #include "core/base/metric.h"
 #include "core/text/json_write.h"

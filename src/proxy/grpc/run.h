@@ -6,7 +6,7 @@
 #include "etcd/conf/conf.h"
 #include "proxy/grpc/grpcproxy.h"
 
-#define GRPC_PROXY_BUDGET (512ull << 20) /* bytes that may wait in connections */
+#define GRPC_PROXY_BUDGET (512ull << 20) /* memory limit for data buffered in connections */
 
 struct grpc_proxy_setup {
     enum log_level log_level;
@@ -19,7 +19,8 @@ struct grpc_proxy_setup {
     struct grpcproxy_options proxy;    /* grpc_proxy_run adds the event loop, TLS and callbacks */
 };
 
-/* Run until a signal arrives, or until the proxy finds that it must not serve this cluster. */
+/* Run the proxy until a signal arrives, or until it detects a configuration error, such as an
+ * endpoint that leads back to the proxy. */
 MUST_USE enum rc grpc_proxy_run(const struct grpc_proxy_setup *setup, struct err *err);
 
 #endif

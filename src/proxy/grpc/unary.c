@@ -1,7 +1,8 @@
-/* Passes on a call that has one request.
+/* Forwards calls that have a single request.
  *
- * A call that ends by itself is not canceled when its client goes: the end of a write is needed for
- * the cache, and its connection must bear no cancels (proxy/grpc/upstream.h). */
+ * A call that completes on its own is not canceled when its client disconnects. The cache needs to
+ * know when a write has finished, and the main connection must stay free of cancellations
+ * (proxy/grpc/upstream.h). */
 #include "core/base/mem.h"
 #include "proxy/grpc/inner.h"
 #include "proxy/grpc/namespace.h"

@@ -1,33 +1,36 @@
-/* upstream - the connections to the cluster, and the calls on them, which are called legs.
+/* upstream - the gRPC proxy's connections to the cluster, and the streams on them.
  *
- * One endpoint is used at a time (etcd/client/connector.h). Before any client's call goes on a
- * connection, that is greeted: does it lead back to this proxy, and does it believe whom the proxy
- * speaks for?
+ * One endpoint is used at a time (etcd/client/connector.h). Before a connection carries client
+ * calls, a preflight check determines whether it leads back to this proxy, and whether the server
+ * trusts the proxy to identify its clients.
  *
- * The first connection carries the legs that end by themselves. Legs that may last, or be canceled,
- * go on further ones to the same endpoint, called sides. A server limits both the open streams and
- * the cancels of a connection: no side gets more than it bears, and none of this holds up a write.
+ * The main connection carries the streams that complete on their own. Streams that may be
+ * long-lived or canceled use side connections to the same endpoint. A server limits both the open
+ * streams and the cancellations per connection. Each side connection stays within those limits, and
+ * writes are never delayed by them.
  *
- * A leg waits until there is a connection for it. All its callbacks run within uplink_turn, or from
- * a timer; never within a call of a function of this header. */
+ * A stream waits until a connection is available. Its callbacks run from uplink_turn or from a
+ * timer, never from another function of this header. */
 #ifndef MOAT_PROXY_GRPC_UPSTREAM_H
 #define MOAT_PROXY_GRPC_UPSTREAM_H
 
 #include "etcd/client/connector.h"
 #include "proxy/grpc/caller.h"
 
-#define UPLINK_ENDPOINTS_MAX 64u   /* that are taken from the list of members */
-#define UPLINK_DIAL_MS       3000u /* for one endpoint of several to answer */
+#define UPLINK_ENDPOINTS_MAX 64u   /* maximum number of endpoints taken from the member list */
+#define UPLINK_DIAL_MS       3000u /* connect timeout, if there are several endpoints */
 #define UPLINK_GREETING_MS   5000u
-#define UPLINK_WAIT_MS       7000u /* of a call, for any endpoint */
-#define UPLINK_REST_MS       250u  /* after a greeting that has failed */
+#define UPLINK_WAIT_MS       7000u /* how long a call waits for any endpoint to be ready */
+#define UPLINK_REST_MS       250u  /* delay after a failed preflight check */
 #define UPLINK_SIDES_MAX     64u
-/* A side's open legs and its recent cancels together. A member that stands still later reads all
- * cancels at once: after half a minute these are still below its HTTP_RESETS_MAX. */
+/* Limit on the sum of a side connection's open streams and recent cancellations. A member that
+ * stalls later reads all cancellations at once; after a stall of half a minute, their number is
+ * still below its HTTP_RESETS_MAX. */
 #define UPLINK_SIDE_LEGS_MAX 2000u
-#define UPLINK_CANCEL_MS     4u /* so often one of a side's cancels stops counting */
-/* The greeting is a health check of a service with this name, to which each proxy on its way adds
- * its own ID. */
+/* Once per this interval, one cancellation stops counting against its side connection. */
+#define UPLINK_CANCEL_MS 4u
+/* The preflight check is a gRPC health check for a service of this name. Each proxy on the path
+ * appends its own ID to the name, which reveals loops. */
 #define UPLINK_PROBE "moat.grpc-proxy"
 #define UPLINK_LOOP  "grpc-proxy: the endpoints lead back to this proxy"
 
@@ -35,14 +38,14 @@ struct uplink_options {
     struct io_loop *loop;
     const struct slice *endpoints; /* at least one */
     size_t endpoints_n;
-    struct tls *tls;  /* for those with TLS, … */
-    bool secure;      /* … and for those without a scheme */
-    const char *cert; /* the file of the certificate that is shown; "": none */
-    const char *name; /* its common name; "": none */
+    struct tls *tls;  /* TLS settings for the endpoints that use TLS */
+    bool secure;      /* also use TLS for endpoints without a scheme */
+    const char *cert; /* path of the proxy's client certificate, or "" */
+    const char *name; /* common name of the client certificate, or "" */
     uint64_t keepalive_ms;
     uint64_t keepalive_timeout_ms;
     size_t recv_max;
-    /* The first endpoint that has answered must not be used, which is a mistake in the setup. */
+    /* Called if the first endpoint that responds is unusable because of a configuration error. */
     void (*refused)(void *arg, const char *sentence);
     void *arg;
 };
@@ -50,9 +53,9 @@ struct uplink_options {
 enum uplink_state { UPLINK_DOWN, UPLINK_GREETING, UPLINK_READY };
 
 struct greeting {
-    struct client_call *probe; /* NULL: it is not under way */
+    struct client_call *probe; /* the health check in progress, or NULL */
     struct client_call *version;
-    bool believed; /* the server takes our word for who the client is */
+    bool believed; /* the server trusts the proxy to identify its clients */
 };
 
 struct uplink {
@@ -61,40 +64,42 @@ struct uplink {
     struct client_options client;
     struct connector connector;
     enum uplink_state state;
-    char id[18];   /* a comma, and random digits */
-    unsigned turn; /* the connector's, of which state speaks */
+    char id[18];   /* this proxy's ID: a comma followed by random digits */
+    unsigned turn; /* the connector's turn that `state` refers to */
     struct greeting greeting;
-    struct timer limit; /* of the greeting, or of the rest after it */
+    struct timer limit; /* timeout of the preflight check, or the delay after a failed one */
     struct timer patience;
     struct list sides;
-    struct side *next_side;  /* is being connected or greeted; NULL: none */
-    struct timer side_limit; /* of that, or of the rest after it has failed */
-    struct timer side_retry; /* while legs wait for room on a side */
-    struct list waiting;     /* legs, the oldest first */
-    struct list lasting;     /* … those for a side */
-    struct list probes;      /* legs that do not wait for the greeting */
+    struct side *next_side;  /* the side connection being set up, or NULL */
+    struct timer side_limit; /* timeout for setting up next_side, or the delay after a failure */
+    struct timer side_retry; /* runs while streams wait for room on a side connection */
+    struct list waiting;     /* streams that wait for the main connection, oldest first */
+    struct list lasting;     /* streams that wait for a side connection */
+    struct list probes;      /* streams that need not wait for the preflight check */
     struct list open;
-    struct list due; /* open ones with news */
+    struct list due; /* open streams whose state has changed */
     struct err trouble;
-    bool served; /* some endpoint has been ready */
+    bool served; /* some endpoint has been ready at least once */
     bool stirred;
 };
 
 void uplink_init(struct uplink *up, const struct uplink_options *opt);
-void uplink_fini(struct uplink *up); /* all legs are closed */
+void uplink_fini(struct uplink *up); /* All streams must have been closed. */
 void uplink_turn(struct uplink *up);
-/* Use these endpoints from now on; at least one. They are copied. */
+/* Replace the endpoints with a copy of this non-empty list. */
 void uplink_replace(struct uplink *up, const struct slice *endpoints, size_t n);
-/* The one in use, or being tried. */
+/* Return the endpoint that is in use or being tried. */
 const struct fetch_endpoint *uplink_endpoint(const struct uplink *up);
 
 struct leg;
 struct leg_ops {
-    void (*opened)(struct leg *l); /* l->call is there: send */
-    void (*news)(struct leg *l);   /* it may have messages, or be over */
-    /* No endpoint was ready in time, or the client has gone. The leg is closed. */
+    void (*opened)(struct leg *l); /* Called when l->call is open and ready for sending. */
+    void (*news)(struct leg *l);   /* Called when the call may have received messages or ended. */
+    /* Called after the stream was closed because no endpoint became ready in time or the client
+     * disconnected. */
     void (*failed)(struct leg *l, const struct client_status *status);
-    /* Another endpoint is in use now; the call goes on at the old one. May be NULL. */
+    /* Called when the proxy has switched to another endpoint. The stream stays open on the old one.
+     * May be NULL. */
     void (*left_behind)(struct leg *l);
 };
 
@@ -103,27 +108,33 @@ struct leg {
     const struct leg_ops *ops;
     const struct wire_method *method;
     struct caller who;
-    const struct rpc_call *client; /* nothing is sent once it has gone; may be NULL */
-    bool probe;                    /* another proxy's greeting, which may be part of our own */
-    bool lasts;                    /* it may wait for ever, or be closed before its end */
-    struct client_call *call;      /* NULL: not open */
-    struct side *side;             /* of that call; NULL: the first connection */
-    unsigned failures;             /* in a row; its owner clears them */
-    bool active;                   /* from leg_open to leg_close */
+    /* The client's call, or NULL. Nothing is sent once the client has disconnected. */
+    const struct rpc_call *client;
+    /* Another proxy's preflight check. In a loop, this may be this proxy's own check. */
+    bool probe;
+    bool lasts;               /* the stream may be long-lived or be canceled */
+    struct client_call *call; /* NULL while the stream is not open */
+    struct side *side;        /* the side connection in use, or NULL for the main connection */
+    unsigned failures;        /* consecutive failures; the owner resets this */
+    bool active;              /* true between opening and closing the stream */
     struct list link;
     struct list due;
     struct timer pause;
     uint64_t since_ns;
 };
 
-/* The first seven fields are set, and the others zero at the first time. */
+/* Open the stream once a connection is available. Set its first seven fields, and zero the others
+ * before first use. */
 void leg_open(struct leg *l);
-void leg_close(struct leg *l); /* cancels its call; harmless if it is not active */
-void leg_wake(struct leg *l);  /* have news called */
-/* Its call has ended with an error. Open it again, at another endpoint if this one cannot serve,
- * provided that no server has seen it, or that it is repeatable. False: the error stands. */
+/* Close the stream and cancel its call. Does nothing if it is not active. */
+void leg_close(struct leg *l);
+void leg_wake(struct leg *l); /* Schedule a call of the stream's `changed` callback. */
+/* Reopen a stream whose call has failed, on another endpoint if the current one is unavailable.
+ * This is done only if no server has processed the call or `repeatable` is true. Returns false if
+ * the error is final. */
 bool leg_recover(struct leg *l, bool repeatable);
-/* Open it again at another endpoint, as this one is of no use. False: all were tried. */
+/* Reopen the stream on the next endpoint, because the current one is unsuitable. Returns false if
+ * all endpoints have been tried. */
 bool leg_shun(struct leg *l);
 
 #endif

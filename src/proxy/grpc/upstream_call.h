@@ -1,34 +1,40 @@
-/* upstream_call - one request to the cluster, and its answer or answers. It is repeated elsewhere
- * while that does no harm: a write only if no server has seen it, a stream only before its first
- * message. */
+/* upstream_call - one request to the cluster, and its response or responses. A failed request is
+ * retried when that is safe: a write only if no server has processed it, and a streaming call only
+ * before its first response. */
 #ifndef MOAT_PROXY_GRPC_UPSTREAM_CALL_H
 #define MOAT_PROXY_GRPC_UPSTREAM_CALL_H
 
 #include "proxy/grpc/upstream.h"
 
 struct ask {
-    struct leg leg;       /* its owner sets up, method, who, lasts, and client or probe */
-    struct slice request; /* borrowed until the end */
-    /* One of several answers has come. False: it is of no use, which ends the ask. NULL: there is
-     * only one. */
+    struct leg leg;       /* The owner sets up, method, who, lasts, and either client or probe. */
+    struct slice request; /* must stay valid until the call ends */
+    /* Called for each response of a streaming call. Return false to reject the response and end the
+     * call. NULL for a call with one response. */
     bool (*part)(struct ask *a);
-    /* The only answer has come. False: it is out of date, and another endpoint is to be asked. May
-     * be NULL. */
+    /* Called with the response of a unary call. Return false if it is stale, to retry on another
+     * endpoint. May be NULL. */
     bool (*is_fresh)(struct ask *a);
-    /* So many bytes of answers wait. False: there is no room, which ends the ask. May be NULL. */
+    /* Called with the number of response bytes that are buffered. Return false if there is no
+     * memory for them, which ends the call. May be NULL. */
     bool (*affords)(struct ask *a, size_t bytes);
-    /* The end; a may be freed, or begun again. With GRPC_OK the only answer is there. */
+    /* Called when the call has ended. With GRPC_OK, `answer` holds the response of a unary call.
+     * The callback may free or restart the call. */
     void (*done)(struct ask *a, const struct client_status *status);
-    bool paused; /* no part is taken, which stops the cluster; leg_wake goes on */
+    /* Do not read responses, which applies backpressure to the cluster. To resume, clear this and
+     * call leg_wake. */
+    bool paused;
     struct buf answer;
-    struct buf own; /* the request of ask_own */
+    struct buf own; /* holds the encoded request for ask_own */
 };
 
 void ask_begin(struct ask *a);
-/* Ask in the proxy's own name. a is {0} but for done, or has ended. */
+/* Begin a call under the proxy's own identity. `a` must have ended, or be zeroed except for
+ * `done`. */
 void ask_own(struct ask *a, struct uplink *up, enum wire_method_id m, const void *request);
-/* Decode the answer. */
+/* Decode the response into out. Returns false if it is malformed. */
 MUST_USE bool ask_read(const struct ask *a, struct arena *arena, void *out);
-void ask_fini(struct ask *a); /* cancels it; done is not called */
+/* Cancel the call and free its buffers, without calling `done`. */
+void ask_fini(struct ask *a);
 
 #endif

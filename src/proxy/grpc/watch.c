@@ -1,5 +1,5 @@
-/* The clients' side of watches: their streams, their IDs, and what they are sent. Where the events
- * come from: proxy/grpc/watch_broadcast.h. */
+/* The client side of the gRPC proxy's watches: streams, watch IDs and responses. The events come
+ * from proxy/grpc/watch_broadcast.h. */
 #include "core/base/mem.h"
 #include "proxy/grpc/namespace.h"
 #include "proxy/grpc/watch_broadcast.h"

@@ -1,44 +1,45 @@
-/* watch_broadcast - watches at the cluster, each of which serves the equal watches of many clients.
+/* watch_broadcast - coalesces the identical watches of many clients into one watch on the cluster.
  *
- * A *line* is the watch stream of one caller to the cluster, a *feed* a watch on it, and a
- * *subscriber* a client's watch. Each subscriber knows the revision that it needs next, and gets no
- * event below it; a feed begins at or below what all its subscribers need. So nothing is lost or
- * doubled, however subscribers move between feeds.
+ * A watch_upstream is one caller's watch stream to the cluster. A broadcast is a watch on that
+ * stream, and a subscriber is a client's watch. Each subscriber records the revision that it needs
+ * next and gets no earlier event. A broadcast starts at or before the revisions that its
+ * subscribers need. So no event is lost or duplicated when subscribers move between broadcasts.
  *
- * A subscriber begins with a feed of its own: so the cluster judges its rights, and tells the
- * revision of the moment. If it needs the past, the feed is then made again from there. Once a feed
- * is current, it is merged with the current one for the same keys. No feed begins in the future:
- * the cluster would tell no progress on its line until then.
+ * A subscriber starts with its own broadcast, so that the cluster authorizes it and reports the
+ * current revision. If the subscriber needs past events, the broadcast is then recreated from that
+ * revision. A broadcast that has caught up is merged with the caught-up broadcast for the same
+ * keys. No broadcast starts at a future revision, because the cluster would send no progress
+ * notifications on the stream until then.
  *
- * A subscriber whose client does not read leaves its feed, and begins again later. When the member
- * changes, each feed is made again, with all its subscribers. */
+ * A subscriber whose client does not read leaves its broadcast and starts again later. When the
+ * proxy switches to another member, each broadcast is recreated with all its subscribers. */
 #ifndef MOAT_PROXY_GRPC_WATCH_BROADCAST_H
 #define MOAT_PROXY_GRPC_WATCH_BROADCAST_H
 
 #include "proxy/grpc/inner.h"
 
-/* A feed from the past counts as current after so long a silence. If that is wrong, those who join
- * it only wait with it. */
+/* A broadcast that started in the past is considered caught up after this long without events. If
+ * that guess is wrong, the subscribers that join it are only delayed. */
 #define FEED_QUIET_MS    1000u
-#define FEED_PROGRESS_MS 100u /* between requests for progress that are not answered */
+#define FEED_PROGRESS_MS 100u /* interval for repeating an unanswered progress request */
 
-#define SUBSCRIBERS_MAX      100000u    /* of one stream of a client */
-#define SUBSCRIBER_QUEUE_MAX (2u << 20) /* bytes of events that wait in it */
+#define SUBSCRIBERS_MAX      100000u    /* maximum number of watches on one client stream */
+#define SUBSCRIBER_QUEUE_MAX (2u << 20) /* maximum bytes of events queued on a client stream */
 
 struct line {
-    struct keyed name; /* the caller */
+    struct keyed name; /* keyed by the caller's identity */
     struct grpcproxy *proxy;
     struct leg leg;
-    struct pb_response_header header; /* the last one */
+    struct pb_response_header header; /* the most recent response header */
     struct list audiences;
-    struct list released; /* those whose create was answered just now */
-    struct list asking;   /* those for whom progress was requested, … */
-    struct list waiting;  /* … and those who have asked since */
+    struct list released; /* client streams whose create request was just answered */
+    struct list asking;   /* client streams covered by the pending progress request */
+    struct list waiting;  /* client streams that need the next progress request */
     struct list feeds;
-    struct list pending; /* feeds whose create is not answered, in order */
+    struct list pending; /* broadcasts whose create request is unanswered, in order */
     struct map by_id;
-    struct map current;   /* by what they watch */
-    struct feed *serving; /* its subscribers are being visited */
+    struct map current;   /* caught-up broadcasts, keyed by what they watch */
+    struct feed *serving; /* the broadcast whose subscribers are being iterated over */
     struct timer progress;
     struct timer linger;
 };
@@ -58,38 +59,41 @@ struct audience {
 
 struct subscriber {
     struct audience *audience;
-    struct feed *feed; /* NULL: parked, or over */
-    struct list link;  /* in the feed, or among the parked */
+    struct feed *feed; /* NULL if the subscriber is parked or canceled */
+    struct list link;  /* node in the broadcast's list or in the parked list */
     struct list sibling;
     struct map_node node;
-    struct buf what; /* a WatchCreateRequest with only what decides the events */
+    struct buf what; /* A WatchCreateRequest with only the fields that determine the events. */
     int64_t id;
-    int64_t start; /* as asked for */
-    int64_t next;  /* it has all events below this revision */
-    int64_t told;  /* progress of the stream, since its last event; the client would go on there */
+    int64_t start; /* the start revision that the client requested */
+    int64_t next;  /* all events before this revision have been sent */
+    /* Revision of the last progress notification on the stream since this watch's last event. The
+     * client would resume from there. */
+    int64_t told;
     size_t charged;
     bool created;
-    bool over; /* canceled by the cluster; its ID stays in use */
+    bool over; /* canceled by the cluster; the watch ID stays in use */
     bool progress_notify;
     bool fragment;
 };
 
-/* ---- feed.c ---- */
+/* ---- watch_broadcast.c ---- */
 
-void line_join(struct grpcproxy *p, struct audience *a); /* that of a->call's caller */
+/* Attach a client stream to the upstream watch stream of its caller. */
+void line_join(struct grpcproxy *p, struct audience *a);
 void line_leave(struct audience *a);
 void line_ask_progress(struct audience *a);
 void lines_fini(struct grpcproxy *p);
 void feed_subscribe(struct subscriber *s);
-void feed_unsubscribe(struct subscriber *s); /* harmless without a feed */
+void feed_unsubscribe(struct subscriber *s); /* Detach s from its broadcast, if it has one. */
 bool feed_is_current(const struct feed *f);
 
-/* ---- watch.c: what feeds tell. Each may unsubscribe s, but no other. ---- */
+/* ---- watch.c: called by broadcasts. Each function may unsubscribe only s. ---- */
 
-/* The events of one response, as clients get them. */
+/* The events of one response from the cluster, encoded for clients. */
 struct batch {
     const struct pb_watch_response *response;
-    struct slice header; /* encoded, as a field */
+    struct slice header; /* the response header, encoded as a protobuf field */
     struct blob *events;
 };
 
@@ -97,7 +101,8 @@ void subscriber_created(struct subscriber *s, const struct pb_watch_response *r)
 void subscriber_events(struct subscriber *s, const struct batch *b);
 void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r);
 void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r);
-/* The line has had all events up to the header's revision. False: tell it again later. */
+/* Notify the client that the upstream has received all events up to the header's revision. Returns
+ * false if this must be repeated later. */
 bool audience_progress(struct audience *a, struct pb_response_header *header);
 /* End the client's stream, with all its subscribers. */
 void audience_fail(struct audience *a, const struct client_status *status);

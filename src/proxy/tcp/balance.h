@@ -1,7 +1,8 @@
-/* balance - chooses the server for a connection, by the rules of SRV records (RFC 2782).
+/* balance - chooses the server for a connection, by the rules for SRV records (RFC 2782).
  *
- * Only the lowest priority that has a candidate counts. Within it each is chosen as often as its
- * weight says; those without a weight take turns, and beside weights they get one in a hundred. */
+ * Only the candidates with the lowest priority value are considered. Among them, each is chosen in
+ * proportion to its weight. Servers with weight 0 are used in round-robin order; if others have a
+ * weight, they get one connection in a hundred. */
 #ifndef MOAT_PROXY_TCP_BALANCE_H
 #define MOAT_PROXY_TCP_BALANCE_H
 
@@ -9,7 +10,7 @@
 
 #include <stddef.h>
 
-#define BALANCE_MAX 64u /* servers; a set of them is a bit for each */
+#define BALANCE_MAX 64u /* maximum number of servers, so that a set fits in 64 bits */
 
 struct balance {
     struct {
@@ -17,10 +18,10 @@ struct balance {
         uint16_t weight;
     } v[BALANCE_MAX];
     size_t n;
-    size_t last; /* of those that take turns */
+    size_t last; /* the last server chosen in round-robin order */
 };
 
-/* One of the candidates, of which there is at least one. */
+/* Choose a server from `candidates`, a non-empty bit set, and return its index. */
 size_t balance_pick(struct balance *b, uint64_t candidates, struct rng *rng);
 
 #endif

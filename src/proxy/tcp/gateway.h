@@ -1,16 +1,16 @@
-/* gateway - etcd's gateway: passes each TCP connection on to one endpoint, unread.
+/* gateway - etcd's gateway: forwards each TCP connection to one endpoint without interpreting it.
  *
- * An endpoint that takes no connection is deactivated, and the client's connection goes to another
- * one: nothing was sent yet. It is tried again after the retry delay, or by a client for whom no
- * active one is left. Half-closes are passed on (net/stream/splice.h).
+ * If an endpoint does not accept a connection, it is deactivated and another one is tried, which is
+ * safe because nothing has been sent yet. A deactivated endpoint is tried again after the retry
+ * delay, or when no active endpoint is left. Half-closes are forwarded (net/stream/splice.h).
  *
- * An endpoint that only DNS vouches for gets no client before it has shown a certificate for the
- * domain, nor after it has shown another one.
+ * An endpoint that is known only from DNS gets no clients until it has presented a certificate for
+ * the domain, and none after it has presented a different one.
  *
- * Gateways that lead to each other make connections without end, on which nobody answers. Nothing
- * can be added to a client's bytes, so an endpoint that looks like this gets a probe, on a
- * connection of its own. If the probe comes in at the listener before the endpoint has
- * answered any client, the endpoint is deactivated. */
+ * Gateways that point to each other would open connections endlessly, none of which gets a
+ * response. The gateway cannot add a marker to a client's bytes, so it sends a probe on a separate
+ * connection to an endpoint with many unanswered connections. If the probe arrives at the gateway's
+ * own listener before the endpoint has answered any client, the endpoint is deactivated. */
 #ifndef MOAT_PROXY_TCP_GATEWAY_H
 #define MOAT_PROXY_TCP_GATEWAY_H
 
@@ -19,42 +19,45 @@
 #include "net/tls/tls.h"
 #include "proxy/tcp/balance.h"
 
-#define GATEWAY_DIAL_MS     5000u /* for a connection to an endpoint; again for its handshake */
-#define GATEWAY_KEEPALIVE_S 15    /* a quiet connection is probed by TCP this often, as by Go */
+/* Timeout for connecting to an endpoint, and separately for its TLS handshake. */
+#define GATEWAY_DIAL_MS     5000u
+#define GATEWAY_KEEPALIVE_S 15 /* TCP keepalive interval, as in Go */
 
-#define GATEWAY_UNANSWERED_MAX 64u /* connections to an endpoint in a row: then it is probed, … */
-#define GATEWAY_PROBE_MS       1000u /* … at most this often */
+/* An endpoint is probed for a loop after this many consecutive connections without a response. */
+#define GATEWAY_UNANSWERED_MAX 64u
+#define GATEWAY_PROBE_MS       1000u /* minimum interval between probes of an endpoint */
 
 struct tcp_gateway_endpoint {
     char host[IO_HOST_MAX];
     uint16_t port;
     uint32_t priority;
     uint16_t weight;
-    bool unproven; /* it must show a certificate for the domain */
+    bool unproven; /* the endpoint must present a certificate for the domain */
 };
 
-struct tcp_gateway_options { /* what is pointed at outlives the gateway */
+struct tcp_gateway_options { /* everything pointed to must outlive the gateway */
     struct io_loop *loop;
     struct io_address address;
     const struct tcp_gateway_endpoint *endpoints;
     size_t endpoint_count; /* 1 to BALANCE_MAX */
     uint64_t retry_ns;
-    struct tls *tls;    /* with unproven endpoints: whom to trust, … */
-    const char *domain; /* … and for which name */
+    struct tls *tls;    /* trusted CAs for verifying unproven endpoints */
+    const char *domain; /* the name that their certificates must be valid for */
 };
 
 struct tcp_gateway;
 
-/* Would a connection to `at` come to a socket that listens on `listen`? */
+/* Return true if a connection to `at` would reach a socket that listens on `listen`. */
 bool tcp_gateway_is_own(const struct io_address *listen, const struct io_sockaddr *at);
 
-/* Bind the address, and begin to ask unproven endpoints. */
+/* Bind the listen address, and begin verifying the certificates of unproven endpoints. */
 MUST_USE enum rc tcp_gateway_open(const struct tcp_gateway_options *opt, struct tcp_gateway **out,
                                   struct err *err);
 bool tcp_gateway_is_asking(const struct tcp_gateway *g);
-/* Accept connections. RC_PERMISSION: every endpoint has answered, and none has proved itself. */
+/* Begin accepting connections. Returns RC_PERMISSION if every endpoint has responded but none has a
+ * valid certificate. */
 MUST_USE enum rc tcp_gateway_begin(struct tcp_gateway *g, struct err *err);
-/* Closes all connections of the loop. NULL is fine. */
+/* Free the gateway and close all connections of its event loop. Accepts NULL. */
 void tcp_gateway_close(struct tcp_gateway *g);
 
 #endif

@@ -1,5 +1,5 @@
-/* run - runs the TCP gateway (proxy/tcp/gateway.h): finds its endpoints, and serves until a
- * signal ends it. The log goes to standard error, as JSON. */
+/* run - runs the TCP gateway (proxy/tcp/gateway.h): finds its endpoints and serves until a signal
+ * arrives. The log is written to standard error as JSON. */
 #ifndef MOAT_PROXY_TCP_RUN_H
 #define MOAT_PROXY_TCP_RUN_H
 
@@ -9,20 +9,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GATEWAY_RETRY_S 300u /* for a retry delay of 0, as in etcd */
+#define GATEWAY_RETRY_S 300u /* retry delay used when 0 is given, as in etcd */
 
 struct gateway_flags {
-    const char *listen;     /* HOST:PORT */
-    char *const *endpoints; /* HOST:PORT, or URLs; beside a domain they are the last resort */
+    const char *listen; /* HOST:PORT */
+    /* HOST:PORT or URLs. If a domain is given, these are only the fallback. */
+    char *const *endpoints;
     size_t endpoint_count;
-    const char *domain; /* "": no SRV records are asked for */
+    const char *domain; /* domain for the SRV lookup, or "" for none */
     const char *service;
     const char *ca;
-    bool insecure; /* take what the records say without a certificate */
+    bool insecure; /* trust the SRV records without checking certificates */
     int64_t retry_ns;
 };
 
-/* err begins with etcd's words, where etcd refuses too. */
+/* Run the gateway. For errors that etcd also reports, the message in err begins with etcd's
+ * wording. */
 MUST_USE enum rc gateway_run(const struct gateway_flags *flags, struct err *err);
 
 #endif

@@ -1,21 +1,21 @@
-/* director - chooses the endpoint, a client URL of a member, that gets a request.
+/* director - chooses the endpoint (a member's client URL) for each request of the v2 proxy.
  *
- * All requests go to one endpoint for as long as it serves: v2 reads are local to a member, so only
- * then does a client read what it has just written. The order of the others is by chance, which
- * spreads proxies over a cluster. An endpoint that fails goes to the end, and is held off. */
+ * All requests go to the same endpoint while it works. v2 reads are local to a member, so only then
+ * does a client see its own writes. The other endpoints are in random order, which spreads proxies
+ * over the cluster. An endpoint that fails moves to the end and is suspended for hold_ms. */
 #ifndef MOAT_PROXY_V2_DIRECTOR_H
 #define MOAT_PROXY_V2_DIRECTOR_H
 
 #include "net/fetch/pool.h"
 #include "proxy/v2/member_urls.h"
 
-/* Whether an endpoint believes the proxy about who its clients are. */
+/* Whether an endpoint trusts the proxy to identify its clients. */
 enum director_trust { DIRECTOR_TRUST_UNKNOWN, DIRECTOR_TRUSTED, DIRECTOR_NOT_TRUSTED };
 
 struct director_endpoint {
-    struct fetch_pool *up; /* NULL: the place is free */
-    uint64_t rank;         /* the lowest is first */
-    uint64_t held_ns;      /* it gets no request before this time */
+    struct fetch_pool *up; /* NULL if this slot is unused */
+    uint64_t rank;         /* the endpoint with the lowest rank is tried first */
+    uint64_t held_ns;      /* the endpoint is suspended until this time */
     enum director_trust trust;
 };
 
@@ -24,23 +24,25 @@ struct director {
     uint32_t hold_ms;
     struct director_endpoint v[LINEUP_URLS_MAX];
     uint64_t last_rank;
-    struct err failure; /* the latest, with its URL */
+    struct err failure; /* the most recent failure, including the endpoint's URL */
 };
 
-/* These are the endpoints from now on; those that were there keep their state. True: a change. */
+/* Replace the endpoints. Endpoints that remain keep their state. Returns true if the set has
+ * changed. */
 bool director_set(struct director *d, const struct lineup_urls *urls);
 void director_fini(struct director *d);
 
-/* The first that is not held off, nor in *tried (a bit for each place), to which it is added. NULL:
- * there is none. */
+/* Return the first endpoint that is neither suspended nor in *tried, a bit set of slots, and add it
+ * to *tried. Returns NULL if there is none. */
 struct director_endpoint *director_pick(struct director *d, uint64_t *tried);
-size_t director_count(const struct director *d); /* also those that are held off */
+/* Return the number of endpoints, including suspended ones. */
+size_t director_count(const struct director *d);
 struct director_endpoint *director_find(struct director *d,
-                                        const struct fetch_pool *up); /* or NULL */
+                                        const struct fetch_pool *up); /* NULL if not found */
 
-/* Let the others go first. */
+/* Move the endpoint to the end of the order. */
 void director_demote(struct director *d, const struct fetch_pool *up);
-/* The same, and hold it off. */
+/* Move the endpoint to the end of the order and suspend it. */
 void director_fail(struct director *d, const struct fetch_pool *up, const char *why);
 
 #endif

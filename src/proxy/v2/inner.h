@@ -1,5 +1,4 @@
-/* inner - what the proxy's handler (proxy.c) and its errands (errand.c) share. Private to this
- * folder. */
+/* inner - declarations shared by proxy.c and request.c. Private to this folder. */
 #ifndef MOAT_PROXY_V2_INNER_H
 #define MOAT_PROXY_V2_INNER_H
 
@@ -13,7 +12,7 @@ struct proxy {
     struct proxy_options opt;
     struct env *env;
     struct director director;
-    struct scout *scout; /* NULL: it was stopped */
+    struct scout *scout; /* NULL after proxy_stop */
     struct list errands;
     size_t errand_count;
     struct log_window refused;
@@ -22,18 +21,19 @@ struct proxy {
     struct proxy_stats stats;
 };
 
-/* One request that is passed on, and its answer. */
+/* One proxied request and its response. */
 struct errand;
 
-/* For the functions of an http_handler. The stream is the errand's until errand_close. */
+/* These functions implement the callbacks of an http_handler. The request owns the stream until
+ * errand_close. */
 struct errand *errand_new(struct proxy *p, struct http_stream *s, const struct http_request *r);
 void errand_data(struct errand *x, struct slice piece);
 void errand_end(struct errand *x);
 void errand_close(struct errand *x);
 void errands_abort(struct proxy *p);
 
-/* An error as etcd's proxy sends it, {"message":"httpproxy: …"}, with the reason in moat-explain.
- */
+/* An error response in the format of etcd's proxy, {"message":"httpproxy: ..."}. `why` is sent in
+ * the moat-explain header. */
 struct proxy_error {
     unsigned status;
     const char *message;

@@ -1,44 +1,50 @@
-/* proxy - etcd's v2 proxy: an HTTP handler that passes requests on to the members of a cluster.
+/* proxy - etcd's v2 proxy: an HTTP handler that forwards requests to the members of a cluster.
  *
- * A request is read whole, so that another member can get it when one cannot be reached. It goes to
- * a second member only if no byte of it has left, or if it changes nothing (GET, HEAD) and no
- * answer has begun. Answers are passed on as they come, and as fast as the client takes them. The
- * proxy itself answers /metrics and /v2/config/local/proxy. */
+ * Each request is read completely, so that it can be sent to another member if one is unreachable.
+ * It is retried only if none of it was sent, or if it is a GET or HEAD whose response has not
+ * begun. Responses are streamed at the speed at which the client reads. The proxy answers /metrics
+ * and /v2/config/local/proxy itself. */
 #ifndef MOAT_PROXY_V2_PROXY_H
 #define MOAT_PROXY_V2_PROXY_H
 
 #include "etcd/rpc/rpc.h"
 #include "proxy/v2/refresh.h"
 
-#define PROXY_BODY_MAX     (16u << 20) /* bytes of a request's body */
-#define PROXY_BODY_MS      60000u      /* for its next byte */
-#define PROXY_REQUESTS_MAX 16384u      /* under way, waits included: each has a connection */
+#define PROXY_BODY_MAX (16u << 20) /* maximum size of a request body */
+#define PROXY_BODY_MS  60000u      /* timeout for the next byte of a request body */
+/* Maximum number of requests in progress, including watches. Each uses one connection to a
+ * member. */
+#define PROXY_REQUESTS_MAX 16384u
 
-struct proxy_options {                   /* what is pointed at outlives the proxy, but for first */
-    struct fetch_pool_options endpoints; /* towards client URLs */
+struct proxy_options {                   /* pointers other than `first` must outlive the proxy */
+    struct fetch_pool_options endpoints; /* for connections to client URLs */
     struct fetch_pool_options peers;
-    const struct lineup_urls *first; /* peer URLs, at least one */
-    const char *origin;              /* where these are from, for the log */
-    uint32_t hold_ms;                /* of an endpoint that has failed */
+    const struct lineup_urls *first; /* initial peer URLs, at least one */
+    const char *origin;              /* where the initial peer URLs came from, for the log */
+    uint32_t hold_ms;                /* how long a failed endpoint is suspended */
     uint32_t refresh_ms;
     bool readonly;
     bool no_http_peers;     /* ignore http peer URLs in the member list */
-    bool shows_certificate; /* to endpoints */
+    bool shows_certificate; /* the proxy presents a client certificate to endpoints */
     struct rpc_access access;
-    struct http_budget *budget; /* bodies count in it */
+    struct http_budget *budget; /* memory budget that request bodies count against */
     void *arg;
-    bool (*save)(void *arg, const struct lineup_urls *peers); /* as the scout's */
+    /* Store the peer URLs. Return false on failure, to be called again after the next refresh. */
+    bool (*save)(void *arg, const struct lineup_urls *peers);
     void (*more_metrics)(void *arg, struct buf *out);
 };
 
 struct proxy;
 
-struct proxy *proxy_new(const struct proxy_options *opt); /* it begins to look for the members */
-bool proxy_has_looked(const struct proxy *p);             /* with success or not */
+/* Create the proxy and begin fetching the member list. */
+struct proxy *proxy_new(const struct proxy_options *opt);
+/* Return true once the first attempt to fetch the member list has succeeded or failed. */
+bool proxy_has_looked(const struct proxy *p);
 struct http_handler *proxy_handler(struct proxy *p);
-struct http_handler *proxy_metrics_handler(struct proxy *p); /* serves nothing else */
-/* Give up what is under way, and connect to nobody any more. Then close the loop's connections, and
- * free it. Both take NULL. */
+/* Return a handler that serves only the metrics. */
+struct http_handler *proxy_metrics_handler(struct proxy *p);
+/* Abort the requests in progress and stop making connections. Then close the event loop's
+ * connections and call proxy_free. Both functions accept NULL. */
 void proxy_stop(struct proxy *p);
 void proxy_free(struct proxy *p);
 

@@ -1,4 +1,5 @@
-/* One request on its way: read whole, tried on endpoints, and its answer passed back. */
+/* One proxied request: reads it completely, tries the endpoints in turn, and streams the response
+ * back. */
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "etcd/rpc/access.h"

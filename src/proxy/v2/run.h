@@ -1,23 +1,24 @@
-/* run - runs the v2 proxy (proxy/v2/proxy.h) as a configuration says, in the place of a member.
+/* run - runs the v2 proxy (proxy/v2/proxy.h) from a server configuration, instead of a member.
  *
- * All that it stores is DATA-DIR/proxy/cluster, the peer URLs of the members, as etcd does. At a
- * start that file goes before the flags. */
+ * As in etcd, the proxy stores only DATA-DIR/proxy/cluster, which lists the members' peer URLs. At
+ * startup, that file takes precedence over the flags. */
 #ifndef MOAT_PROXY_V2_RUN_H
 #define MOAT_PROXY_V2_RUN_H
 
 #include "etcd/conf/conf.h"
 
-/* Clients are let in once the members are known, or after so long. */
+/* The proxy accepts clients once it knows the members, or after this timeout. */
 #define PROXY_FIRST_LOOK_MS 5000u
 
 enum proxy_dir { PROXY_DIR_NEW, PROXY_DIR_MEMBER, PROXY_DIR_PROXY };
 
-/* Whose the data directory is. As in etcd that decides what is run, and --proxy only where it is
- * new. RC_INVALID: it is both. */
+/* Determine whether the data directory is new, a member's or a proxy's. As in etcd, this decides
+ * what runs, and --proxy applies only to a new directory. Returns RC_INVALID if the directory has
+ * both member and proxy data. */
 MUST_USE enum rc proxy_look_at_dir(const struct conf *conf, enum proxy_dir *out, struct err *err);
 
-/* Serve until a signal ends it; readonly if --proxy says so, else as with --proxy=on. program is as
- * for server_run. */
+/* Run the proxy until a signal arrives. It is read-only with --proxy=readonly, and otherwise
+ * behaves as with --proxy=on. `program` has the same meaning as in server_run. */
 MUST_USE enum rc proxy_run(const struct conf *conf, const char *program, struct err *err);
 
 #endif

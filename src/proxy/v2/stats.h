@@ -1,19 +1,19 @@
-/* stats - what a proxy counts of its requests, under etcd's names (etcd_proxy_…). */
+/* stats - the v2 proxy's request metrics, under etcd's names (etcd_proxy_*). */
 #ifndef MOAT_PROXY_V2_STATS_H
 #define MOAT_PROXY_V2_STATS_H
 
 #include "core/base/metric.h"
 
-#define STATS_METHODS  6u    /* five that clients use, and all others as one */
-#define STATS_STATUSES 1000u /* a status has three digits */
+#define STATS_METHODS  6u    /* five common HTTP methods, and one slot for all others */
+#define STATS_STATUSES 1000u /* one counter per three-digit HTTP status */
 
 enum proxy_stats_drop { STATS_NO_ENDPOINT, STATS_NOT_SENT, STATS_NO_ANSWER, STATS_DROP_COUNT };
 
-struct proxy_counts { /* of one method */
+struct proxy_counts { /* the counters of one HTTP method */
     uint64_t requests;
     uint64_t handled[STATS_STATUSES];
     uint64_t dropped[STATS_DROP_COUNT];
-    struct metric_histogram seconds; /* until the answer begins */
+    struct metric_histogram seconds; /* time until the response begins */
 };
 
 struct proxy_stats {
