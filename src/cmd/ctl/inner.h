@@ -53,7 +53,8 @@ struct ctl {
     void *tick_arg;
 };
 
-/* Print an explanation that etcdctl does not have; prints nothing under the name etcdctl. */
+/* Print an extra explanation that the original etcdctl would not print. Does nothing if the program
+ * was invoked as etcdctl. */
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...) PRINTF(2, 3);
 
 /* Read the options and environment variables common to all commands, including the connection

@@ -1,4 +1,4 @@
-/* live_view - shows a text that is drawn anew every so often, until the user leaves. */
+/* live_view - displays a text and redraws it periodically until the user quits, as top(1) does. */
 #ifndef MOAT_CMD_CTL_LIVE_VIEW_H
 #define MOAT_CMD_CTL_LIVE_VIEW_H
 

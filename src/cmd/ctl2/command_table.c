@@ -1,4 +1,4 @@
-/* command_table - every command of etcdctl 3.4 for API 2, with its options, in the order of its
+/* command_table - every v2 command of etcdctl 3.4, with its options, in the order of etcdctl's
  * help. */
 #include "cmd/ctl2/inner.h"
 #include "ssh/client/bastion.h"

@@ -71,7 +71,7 @@ static bool is_member_s(const struct pki_template *t)
     return t->ca && t->permitted.n > 0 && t->usages & TO(PKI_SERVER_AUTH);
 }
 
-/* Judge a certificate by the rules of `moat doctor tls`, and by those of its issuer. The other
+/* Check a certificate by the rules of `moat doctor tls`, and by those of its issuer. The other
  * files may be NULL, or elsewhere. */
 static void lint(const struct pki *p, const char *cert_path, const char *const others[3],
                  struct rule_report *out)
@@ -177,7 +177,7 @@ static void lint_file(const struct pki *p, const char *path, struct rule_report 
         suggest_command(p, own, &out->v[i]);
 }
 
-/* What was taken to its machine is judged there. */
+/* Files that were moved to their own machine must be checked there. */
 static void lint_issued(const struct pki *p, const struct issued *i, struct rule_report *out)
 {
     AUTO(mem_free_at) char *cert = ca_path(&p->a, "issued/%s/cert.pem", i->name);

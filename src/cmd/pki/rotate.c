@@ -108,8 +108,8 @@ static enum rc check_server(const struct pki *p, struct rotation_check *w, const
         *state = &plaintext;
         w->plain++;
     }
-    bool told = !w->r.next || trust_in(&seen, slice_str(w->r.next->pem)) == TRUST_YES;
-    for (size_t i = 0; i < p->a.issued.n && *ready && told; i++)
+    bool confirmed = !w->r.next || trust_in(&seen, slice_str(w->r.next->pem)) == TRUST_YES;
+    for (size_t i = 0; i < p->a.issued.n && *ready && confirmed; i++)
         if (p->a.issued.v[i].name && trust_is_named(&seen, p->a.issued.v[i].name))
             pki_list_add(&w->ready, 0, slice_str(p->a.issued.v[i].name));
     probe_fini(&seen);

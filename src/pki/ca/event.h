@@ -28,7 +28,7 @@ struct event { /* fields that an event does not use are NULL or 0 */
     const char *serial; /* hexadecimal, as openssl prints it */
     int64_t until_s;
     uint64_t number;
-    const char *cert; /* PEM */
+    const char *cert; /* the certificate as PEM */
 };
 
 void event_write(const struct event *e, struct buf *out); /* appends the event as JSON */

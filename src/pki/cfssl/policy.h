@@ -17,7 +17,8 @@ struct profile {
     int64_t backdate_s;    /* 0 means five minutes */
     struct pki_life fixed; /* fixed start and end of validity; 0 if not given */
     struct pki_list urls; /* each kind of URL that is missing here comes from the default profile */
-    bool has_issuer_urls; /* even an empty list replaces the default profile's */
+    /* the profile sets issuer URLs; even an empty list overrides the default profile's */
+    bool has_issuer_urls;
     struct pki_list policies;
     bool copy_extensions;
     bool ca;

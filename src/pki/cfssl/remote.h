@@ -13,7 +13,7 @@
 struct remote {
     const char *url;   /* such as "host:port" or "https://host" */
     struct secret key; /* authentication key; empty for unauthenticated requests */
-    bool sets_subject; /* send the subject too, which replaces that of the CSR */
+    bool sets_subject; /* also send a subject, which overrides the subject in the CSR */
 };
 
 /* Ask the server to sign a certificate, and append the certificate to out as PEM. */

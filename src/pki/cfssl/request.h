@@ -6,7 +6,8 @@
 #include "core/x509/request.h"
 #include "pki/cfssl/doc.h"
 
-#define REQUEST_OID_DELEGATION "1.3.6.1.4.1.44363.44" /* RFC 9345 4.2 */
+/* OID of the DelegationUsage extension (RFC 9345 4.2). */
+#define REQUEST_OID_DELEGATION "1.3.6.1.4.1.44363.44"
 
 struct request {
     struct pki_template t; /* the subject, the alternative names, and whether it is a CA */

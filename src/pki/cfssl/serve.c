@@ -21,7 +21,7 @@ struct serve {
     struct io_listener *listener;
     struct tls *tls;           /* NULL: plaintext */
     struct whitelist *clients; /* -mutual-tls-cn; NULL: any common name */
-    struct timer look;
+    struct timer reload_timer;
     struct http_budget budget;
     struct http_conns conns;
 };
@@ -162,7 +162,7 @@ static void reload_if_changed(struct serve *s)
 /* Files change and certificates expire also while nobody connects. */
 static void on_reload_timer(struct timer *t)
 {
-    struct serve *s = CONTAINER_OF(t, struct serve, look);
+    struct serve *s = CONTAINER_OF(t, struct serve, reload_timer);
     reload_if_changed(s);
     (void)tls_close_untrusted(s->tls);
     env_after(s->daemon.env, t, LOOK_MS * (uint64_t)NS_PER_MS);
@@ -241,14 +241,14 @@ static enum rc start(void *arg, struct err *err)
     cfssl_log(s->c, CFSSL_INFO, "Now listening on %s%s:%u", s->tls ? "https://" : "", host,
               io_listener_port(s->listener));
     if (s->tls)
-        on_reload_timer(&s->look);
+        on_reload_timer(&s->reload_timer);
     return RC_OK;
 }
 
 static enum rc stop(void *arg, enum rc rc)
 {
     struct serve *s = arg;
-    timer_stop(s->daemon.env->timers, &s->look);
+    timer_stop(s->daemon.env->timers, &s->reload_timer);
     if (s->listener)
         io_listener_close(s->listener);
     http_conns_shutdown(&s->conns);
@@ -263,7 +263,7 @@ enum rc cfssl_serve(struct cfssl *c)
         .on_request = on_request, .on_data = on_data, .on_end = on_end, .on_close = on_close};
     struct serve s = {.handler = {&ops},
                       .c = c,
-                      .look.fire = on_reload_timer,
+                      .reload_timer.fire = on_reload_timer,
                       .budget = {.max = HANDLERS_BUFFERED_MAX}};
     const struct daemon_options opt = {
         .unmanaged = true, .arg = &s, .start = start, .stop = stop, .on_signal = on_signal};

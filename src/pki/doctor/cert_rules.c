@@ -29,7 +29,7 @@ struct path {
 struct cert_subject {
     const struct doctor_chain *shown;
     const struct path *path;
-    X509 *x; /* the one that is judged */
+    X509 *x; /* the certificate being checked */
 };
 
 struct finder {

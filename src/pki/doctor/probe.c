@@ -51,7 +51,7 @@ static int send_client_cert(SSL *ssl, void *arg)
         p->out->authorities = SSL_dup_CA_list(names);
     if (!p->opt.chain || !p->opt.key)
         return 1;
-    SSL_set_security_level(ssl, 0); /* the server is to judge */
+    SSL_set_security_level(ssl, 0); /* let the server decide whether it is too weak */
     if (SSL_use_certificate(ssl, sk_X509_value(p->opt.chain, 0)) != 1 ||
         SSL_use_PrivateKey(ssl, p->opt.key) != 1)
         return 0;

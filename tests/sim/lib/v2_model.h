@@ -6,8 +6,8 @@
 #include "db/v2store/store.h"
 
 #define V2_MODEL_PPM 80000u /* v2 requests per million client writes */
-/* A node's wall clock at simulated time 0. It is in 2025, because nodes get no TTL if the
- * clock is earlier. */
+/* A node's wall clock at simulated time 0. It is in 2025, because the v2 store ignores
+ * expiry times before the year 2000. */
 #define V2_MODEL_WALL_NS 1735732800000000000u
 
 /* A zeroed struct is a new, empty store. */
