@@ -4,8 +4,8 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "etcd/conf/cluster.h"
-#include "etcd/discovery/link.h"
 #include "etcd/discovery/registrants.h"
+#include "etcd/discovery/service_url.h"
 #include "net/stream/proxy_connect.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -56,22 +56,21 @@ static void as_answer(struct slice bytes)
 
 static void as_roster(struct slice bytes)
 {
-    struct roster_entry v[2 * CONF_MEMBERS_MAX];
-    struct roster r = {.size = slice_of(bytes.p, bytes.n > 0), .v = v};
-    struct roster_view view;
+    struct registrant v[2 * CONF_MEMBERS_MAX];
+    struct registrants r = {.size = slice_of(bytes.p, bytes.n > 0), .v = v};
+    struct registrants_view view;
     AUTO(buf_fini) struct buf text = {0};
     struct conf_member *members;
     size_t n;
     for (bytes = slice_skip(bytes, r.size.n); bytes.n > 1 && r.n < ARRAY_LEN(v); r.n++) {
         const uint8_t *end = memchr(bytes.p + 1, '\n', bytes.n - 1);
         size_t length = end ? (size_t)(end - bytes.p) : bytes.n;
-        v[r.n] =
-            (struct roster_entry){slice_of(bytes.p, 1), slice_of(bytes.p + 1, length - 1), r.n};
+        v[r.n] = (struct registrant){slice_of(bytes.p, 1), slice_of(bytes.p + 1, length - 1), r.n};
         bytes = slice_skip(bytes, length + (end != NULL));
     }
-    if (roster_judge(&r, NULL, &view, NULL) != RC_OK || view.verdict != ROSTER_COMPLETE)
+    if (registrants_decide(&r, NULL, &view, NULL) != RC_OK || view.verdict != REGISTRANTS_COMPLETE)
         return;
-    roster_write(&r, view.found, &text);
+    registrants_write(&r, view.found, &text);
     if (conf_members_parse(slice_str((const char *)text.p), &members, &n, NULL) != RC_OK)
         return;
     must(n == view.size);
@@ -82,9 +81,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct slice bytes = slice_of(data, size);
     AUTO(arena_fini) struct arena arena = {0};
-    struct link link;
-    if (link_parse(bytes, true, &arena, &link, NULL) == RC_OK)
-        must(!strpbrk((const char *)link.origin.p, " \r\n@"));
+    struct service_url service_url;
+    if (service_url_parse(bytes, true, &arena, &service_url, NULL) == RC_OK)
+        must(!strpbrk((const char *)service_url.origin.p, " \r\n@"));
     as_answer(bytes);
     as_roster(bytes);
     return 0;

@@ -7,22 +7,22 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void round_trip(const struct lineup_urls *peers)
+static void round_trip(const struct url_set *peers)
 {
     AUTO(buf_fini) struct buf text = {0};
-    AUTO(lineup_urls_fini) struct lineup_urls again = {0};
-    lineup_write_file(peers, &text);
-    must(lineup_read_file(buf_slice(&text), &again, NULL) == RC_OK);
-    must(lineup_urls_equal(peers, &again));
+    AUTO(url_set_fini) struct url_set again = {0};
+    member_urls_write_file(peers, &text);
+    must(member_urls_read_file(buf_slice(&text), &again, NULL) == RC_OK);
+    must(url_set_equal(peers, &again));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    AUTO(lineup_fini) struct lineup members = {0};
-    AUTO(lineup_urls_fini) struct lineup_urls peers = {0};
-    if (lineup_read_members(slice_of(data, size), &members, NULL) == RC_OK)
+    AUTO(member_urls_fini) struct lineup members = {0};
+    AUTO(url_set_fini) struct url_set peers = {0};
+    if (member_urls_read_members(slice_of(data, size), &members, NULL) == RC_OK)
         round_trip(&members.peers);
-    if (lineup_read_file(slice_of(data, size), &peers, NULL) == RC_OK)
+    if (member_urls_read_file(slice_of(data, size), &peers, NULL) == RC_OK)
         round_trip(&peers);
     return 0;
 }

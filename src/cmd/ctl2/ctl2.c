@@ -219,16 +219,16 @@ static int prepare_endpoints(struct ctl2 *c)
     return code;
 }
 
-struct client_v2_asking ctl2_asking(struct ctl2 *c)
+struct client_v2_members_call ctl2_asking(struct ctl2 *c)
 {
-    return (struct client_v2_asking){c->client, blocking_deadline(ms(c, "total-timeout")),
-                                     &c->arena, &c->failure};
+    return (struct client_v2_members_call){c->client, blocking_deadline(ms(c, "total-timeout")),
+                                           &c->arena, &c->failure};
 }
 
 /* If a server answers, but not with its members, the command is tried all the same. */
 static int sync_endpoints(struct ctl2 *c)
 {
-    const struct client_v2_asking asking = ctl2_asking(c);
+    const struct client_v2_members_call asking = ctl2_asking(c);
     bool debug = flag_bool(c->flags, "debug");
     if (debug)
         print_endpoints(c, "start to sync cluster using endpoints(", ",", ")");

@@ -118,7 +118,7 @@ int ctl2_cluster_health(struct ctl2 *c)
     int code = ctl2_connect(c, false);
     if (code != EXIT2_OK)
         return code;
-    struct client_v2_asking asking = ctl2_asking(c);
+    struct client_v2_members_call asking = ctl2_asking(c);
     if (c->options.head_timeout_ms > 0) /* silent endpoints must not use up the others' time */
         for (size_t i = 1; client_v2_endpoint(c->client, i); i++)
             asking.deadline_ns += c->options.head_timeout_ms * NS_PER_MS;

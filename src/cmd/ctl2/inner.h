@@ -69,7 +69,7 @@ int ctl2_prepare_tls(struct ctl2 *c, const char *url);
 /* Print the endpoints if --debug is given. */
 void ctl2_show_endpoints(const struct ctl2 *c);
 /* Return the parameters for calls that start now, with a deadline from --total-timeout. */
-struct client_v2_asking ctl2_asking(struct ctl2 *c);
+struct client_v2_members_call ctl2_asking(struct ctl2 *c);
 /* Prompt for a password on the terminal, without echo. In a script, read a line from standard input
  * instead. */
 int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out);

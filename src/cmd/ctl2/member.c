@@ -11,7 +11,8 @@ static const char *text(struct slice s)
 }
 
 /* Check the number of arguments, then connect. */
-static int check_args_and_connect(struct ctl2 *c, const char *usage, struct client_v2_asking *out)
+static int check_args_and_connect(struct ctl2 *c, const char *usage,
+                                  struct client_v2_members_call *out)
 {
     int code = c->args_n == c->line.command->takes ? ctl2_connect(c, true)
                                                    : ctl2_print_error(EXIT2_ERROR, "%s", usage);
@@ -33,7 +34,7 @@ static int read_urls(struct ctl2 *c, const char *list, struct client_v2_texts *o
 
 int ctl2_member_list(struct ctl2 *c)
 {
-    struct client_v2_asking asking;
+    struct client_v2_members_call asking;
     struct client_v2_members members;
     struct client_v2_member leader;
     int code = check_args_and_connect(c, "No arguments accepted", &asking);
@@ -79,7 +80,7 @@ static void print_settings(const struct client_v2_members *all, struct slice id,
 
 int ctl2_member_add(struct ctl2 *c)
 {
-    struct client_v2_asking asking;
+    struct client_v2_members_call asking;
     struct client_v2_texts urls = {0};
     struct client_v2_member added;
     struct client_v2_members members;
@@ -119,7 +120,7 @@ static struct slice id_of(const struct ctl2 *c, const struct client_v2_members *
 
 int ctl2_member_remove(struct ctl2 *c)
 {
-    struct client_v2_asking asking;
+    struct client_v2_members_call asking;
     struct client_v2_members members;
     bool found = false;
     int code = check_args_and_connect(c, "Provide a single member ID", &asking);
@@ -149,7 +150,7 @@ int ctl2_member_remove(struct ctl2 *c)
 
 int ctl2_member_update(struct ctl2 *c)
 {
-    struct client_v2_asking asking;
+    struct client_v2_members_call asking;
     struct client_v2_texts urls = {0};
     struct client_v2_members members;
     int code = check_args_and_connect(c,

@@ -42,7 +42,7 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
 {
     enum proxy_dir dir = PROXY_DIR_NEW;
     bool asked = conf->proxy.mode != CONF_PROXY_OFF;
-    enum rc rc = proxy_look_at_dir(conf, &dir, err);
+    enum rc rc = proxy_inspect_dir(conf, &dir, err);
     if (rc != RC_OK)
         return rc;
     if (dir == PROXY_DIR_MEMBER && only_proxy)

@@ -180,8 +180,8 @@ struct client_call *client_start(struct client *c, const struct client_request *
 uint64_t client_call_lost(struct client *c, const struct client_call *call)
 {
     const struct connector *k = &c->connector;
-    connector_lose(&c->connector, client_call_turn(call), client_call_is_served(call),
-                   client_call_status(call));
+    connector_call_failed(&c->connector, client_call_turn(call), client_call_is_served(call),
+                          client_call_status(call));
     struct backoff b = {.last_ms = CLIENT_RETRY_MS};
     for (size_t n = k->failures / k->count; n > 1 && b.last_ms < CLIENT_RETRY_MS_MAX; n--)
         backoff_next(&b, CLIENT_RETRY_MS, CLIENT_RETRY_MS_MAX);
@@ -308,11 +308,11 @@ static enum rc decode(const struct client_unary *u, struct arena *arena, void *r
 static bool may_repeat(struct client_unary *u, const struct client_status *status)
 {
     struct client *c = u->client;
-    bool unseen = u->call && client_call_is_unseen(u->call);
+    bool unseen = u->call && client_call_is_unprocessed(u->call);
     if (blocking_now_ns() >= u->deadline_ns || ++u->attempts == CLIENT_ATTEMPTS_MAX)
         return false;
     if (status->code == GRPC_UNAVAILABLE && (wire_methods[u->method].repeatable || unseen)) {
-        connector_lose(&c->connector, client_call_turn(u->call), false, status);
+        connector_call_failed(&c->connector, client_call_turn(u->call), false, status);
         return true;
     }
     if (u->method == METHOD_AUTHENTICATE || !client_status_is_stale(buf_slice(&status->text)))
@@ -326,7 +326,7 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
 }
 
 /* The server's deadline is reported like our own (clientv3's ContextError). */
-static void settle_status(struct client_status *status, uint64_t deadline_ns)
+static void normalize_deadline(struct client_status *status, uint64_t deadline_ns)
 {
     if ((status->code == GRPC_DEADLINE_EXCEEDED || status->code == GRPC_CANCELED) &&
         blocking_now_ns() >= deadline_ns) {
@@ -357,11 +357,11 @@ enum rc client_unary_next(struct client_unary *u, struct arena *arena, void *res
     if (rc == RC_AGAIN)
         return rc;
     if (rc == RC_OK) {
-        connector_succeed(&u->client->connector);
+        connector_call_succeeded(&u->client->connector);
         return rc;
     }
     if (!may_repeat(u, status)) {
-        settle_status(status, u->deadline_ns);
+        normalize_deadline(status, u->deadline_ns);
         return rc;
     }
     client_call_free(u->call);

@@ -51,13 +51,13 @@ struct client_call {
     struct buf in;
     size_t taken; /* bytes of in that were read already */
     size_t held;  /* bytes of the call's window that were not returned to the server yet */
-    bool unseen;
+    bool unprocessed;
     bool served;
     bool status_set;
     bool freed; /* by its owner; it is freed with its stream */
     enum call_kind kind;
-    void (*news)(void *arg);
-    void *news_arg;
+    void (*changed)(void *arg);
+    void *changed_arg;
     unsigned http_status;
     struct buf content_type;
     size_t recv_max;
@@ -65,7 +65,7 @@ struct client_call {
     struct client_status status;
 };
 
-static void tell(const struct client_conn *c)
+static void notify_owner(const struct client_conn *c)
 {
     if (c->opt.changed && !c->closing)
         c->opt.changed(c->opt.arg);
@@ -80,7 +80,7 @@ static void conn_free(struct client_conn *c)
 }
 
 /* Close the connection if nobody needs it any more. Its layers report their end later. */
-static void settle_conn(struct client_conn *c)
+static void close_if_unused(struct client_conn *c)
 {
     if (!c->freed || c->closing || !list_empty(&c->calls))
         return;
@@ -96,12 +96,12 @@ static void settle_conn(struct client_conn *c)
 }
 
 /* Something is new of a call; NULL: of one that is gone. */
-static void tell_of_call(struct client_conn *c, const struct client_call *call)
+static void notify_call(struct client_conn *c, const struct client_call *call)
 {
-    if (call && call->news && !call->freed)
-        call->news(call->news_arg);
-    tell(c);
-    settle_conn(c);
+    if (call && call->changed && !call->freed)
+        call->changed(call->changed_arg);
+    notify_owner(c);
+    close_if_unused(c);
 }
 
 /* Calls */
@@ -174,7 +174,7 @@ struct slice client_call_unread(const struct client_call *call)
 
 /* Return the call's window while its reader waits for the rest of a message, which may be larger
  * than the window. */
-static void settle_window(struct client_call *call)
+static void replenish_window(struct client_call *call)
 {
     struct slice message;
     size_t announced;
@@ -202,7 +202,7 @@ static void cancel(struct client_call *call)
     if (!c)
         return;
     abandon(call);
-    settle_conn(c);
+    close_if_unused(c);
 }
 
 static struct client_conn *conn_of(struct http_handler *h)
@@ -218,8 +218,8 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
     if (call->kind == CALL_FOREIGN) /* the first bytes of its page are enough */
         abandon(call);
     else
-        settle_window(call);
-    tell_of_call(conn_of(h), call);
+        replenish_window(call);
+    notify_call(conn_of(h), call);
 }
 
 /* The server has ended the call; reset is the name of the code if it was a reset, or NULL. */
@@ -244,7 +244,7 @@ static void on_end(struct http_handler *h, void *ctx)
     struct client_call *call = ctx;
     if (call->conn)
         call_ended(call, NULL);
-    tell_of_call(conn_of(h), call);
+    notify_call(conn_of(h), call);
 }
 
 static void call_free(struct client_call *call)
@@ -259,7 +259,7 @@ static void call_free(struct client_call *call)
 static void on_close(struct http_handler *h, void *ctx, enum rc why)
 {
     struct client_call *call = ctx;
-    call->unseen = http_stream_is_unprocessed(call->stream);
+    call->unprocessed = http_stream_is_unprocessed(call->stream);
     /* With its connection. */
     if (call->conn && why == RC_CLOSED)
         call_over(call);
@@ -269,7 +269,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
     bool freed = call->freed;
     if (freed)
         call_free(call);
-    tell_of_call(conn_of(h), freed ? NULL : call);
+    notify_call(conn_of(h), freed ? NULL : call);
 }
 
 static enum http_pull pull(struct http_source *src, struct buf *out, size_t max)
@@ -303,7 +303,7 @@ static void conn_fail(struct client_conn *c, enum rc rc, const char *who, const 
     }
     c->state = rc;
     err_set(&c->why, rc, "%s: %s", who, what);
-    tell(c);
+    notify_owner(c);
 }
 
 /* The same where TLS, or the lack of it, is the likeliest reason. */
@@ -318,7 +318,7 @@ static void on_greeting(struct http_handler *h)
 {
     struct client_conn *c = conn_of(h);
     c->greeted = true;
-    tell(c);
+    notify_owner(c);
 }
 
 static void on_lost(struct http_handler *h, enum rc why, const char *text)
@@ -383,7 +383,7 @@ static struct layer *on_connect(void *arg, struct io_conn *conn, struct slice pe
     if (!c->secure)
         return http_new(c, &(struct http_peer){.address = peer});
     if (c->opt.reload && (c->state = tls_reload(c->opt.tls, &c->why)) != RC_OK) {
-        tell(c);
+        notify_owner(c);
         return NULL;
     }
     c->state = RC_AGAIN;
@@ -430,7 +430,7 @@ void client_conn_free(struct client_conn *c)
     if (!c)
         return;
     c->freed = true;
-    settle_conn(c);
+    close_if_unused(c);
 }
 
 const char *client_conn_missing(const struct client_conn *c)
@@ -468,7 +468,7 @@ static struct client_call *begin(struct client_conn *c, bool page, const char *p
     call->kind = page ? CALL_PAGE : CALL_GRPC;
     if (!c->http) {
         client_status_set(&call->status, GRPC_UNAVAILABLE, "%s", c->why.text);
-        call->status_set = call->unseen = true;
+        call->status_set = call->unprocessed = true;
         return call;
     }
     struct http_header all[3 + CLIENT_HEADERS_MAX] = {
@@ -500,10 +500,10 @@ struct client_call *client_call_get(struct client_conn *c, const char *path)
     return begin(c, true, path, NULL, 0);
 }
 
-void client_call_notify(struct client_call *call, void (*news)(void *arg), void *arg)
+void client_call_notify(struct client_call *call, void (*changed)(void *arg), void *arg)
 {
-    call->news = news;
-    call->news_arg = arg;
+    call->changed = changed;
+    call->changed_arg = arg;
 }
 
 void client_call_send(struct client_call *call, struct slice message)
@@ -529,7 +529,7 @@ static void take(struct client_call *call, size_t n)
         buf_consume(&call->in, call->taken);
         call->taken = 0;
     }
-    settle_window(call);
+    replenish_window(call);
 }
 
 /* End the call because of a message that must not be read, such as one that is too large; as in
@@ -581,9 +581,9 @@ unsigned client_call_turn(const struct client_call *call)
     return call->turn;
 }
 
-bool client_call_is_unseen(const struct client_call *call)
+bool client_call_is_unprocessed(const struct client_call *call)
 {
-    return call->unseen;
+    return call->unprocessed;
 }
 
 const struct client_status *client_call_status(const struct client_call *call)

@@ -78,7 +78,7 @@ struct client_call *client_call_get(struct client_conn *c, const char *path);
 struct slice client_call_unread(const struct client_call *call);
 /* Register a callback that runs before `changed` whenever this call's state changes, so that an
  * owner of many calls need not poll them all. The callback must not use the connection. */
-void client_call_notify(struct client_call *call, void (*news)(void *arg), void *arg);
+void client_call_notify(struct client_call *call, void (*changed)(void *arg), void *arg);
 void client_call_send(struct client_call *call, struct slice message);
 /* Half-close the call: no more messages will be sent. */
 void client_call_finish(struct client_call *call);
@@ -93,7 +93,7 @@ bool client_call_is_served(const struct client_call *call);
 unsigned client_call_turn(const struct client_call *call);
 /* Return true if the server has certainly not processed the call, so that it is safe to retry (RFC
  * 9113 8.7). */
-bool client_call_is_unseen(const struct client_call *call);
+bool client_call_is_unprocessed(const struct client_call *call);
 const struct client_status *client_call_status(const struct client_call *call);
 /* Free the call, canceling it if it has not ended. Accepts NULL. */
 void client_call_free(struct client_call *call);

@@ -35,9 +35,9 @@ static void stop_timer(struct connector *k)
 
 static void drop(struct connector *k)
 {
-    client_call_free(k->proof);
+    client_call_free(k->health_check);
     client_conn_free(k->conn);
-    k->proof = NULL;
+    k->health_check = NULL;
     k->conn = NULL;
     stop_timer(k);
 }
@@ -52,14 +52,14 @@ void connector_fini(struct connector *k)
 
 /* ---- what is known of the endpoints ---- */
 
-void connector_succeed(struct connector *k)
+void connector_call_succeeded(struct connector *k)
 {
     k->proven = true;
     k->failures = 0;
     k->troubled = false;
 }
 
-static void complain(struct connector *k, const char *sentence)
+static void report_failure(struct connector *k, const char *sentence)
 {
     if (k->opt->trouble && !k->troubled)
         k->opt->trouble(k->opt->arg, sentence);
@@ -69,7 +69,7 @@ static void complain(struct connector *k, const char *sentence)
 static void note_failure(struct connector *k, const char *sentence)
 {
     if (++k->failures >= k->count)
-        complain(k, sentence);
+        report_failure(k, sentence);
 }
 
 /* The error text for an endpoint that has failed with this status. */
@@ -88,15 +88,15 @@ static enum rc no_answer(const struct connector *k, struct err *err)
                    client_conn_missing(k->conn));
 }
 
-void connector_lose(struct connector *k, unsigned turn, bool served,
-                    const struct client_status *status)
+void connector_call_failed(struct connector *k, unsigned turn, bool served,
+                           const struct client_status *status)
 {
     struct err err = {0};
     if (turn != k->turn)
         return;
     refusal(k, status, &err);
     if (served) /* which is no failure until it cannot be made again */
-        connector_succeed(k);
+        connector_call_succeeded(k);
     else
         note_failure(k, err.text);
     if (status->code != GRPC_UNAVAILABLE || k->count == 1)
@@ -130,7 +130,7 @@ static bool has_time(const struct connector *k)
 }
 
 /* A silent endpoint must not use up the time of the others. */
-static enum rc greeting(struct connector *k, struct err *err)
+static enum rc await_preface(struct connector *k, struct err *err)
 {
     enum rc rc = client_conn_state(k->conn, err);
     if (rc != RC_AGAIN || has_time(k))
@@ -144,29 +144,29 @@ static enum rc greeting(struct connector *k, struct err *err)
 }
 
 /* Test the endpoint with a harmless call, if there are others to try. */
-static enum rc prove(struct connector *k, struct err *err)
+static enum rc check_health(struct connector *k, struct err *err)
 {
     struct client_status status = {0};
     struct buf answer = {0};
     if (k->proven || k->count == 1)
         return RC_OK;
-    if (!k->proof) {
-        k->proof = client_call_new(k->conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
-        client_send(k->proof, METHOD_HEALTH_CHECK, &(struct pb_health_check_request){0});
-        client_call_finish(k->proof);
+    if (!k->health_check) {
+        k->health_check = client_call_new(k->conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
+        client_send(k->health_check, METHOD_HEALTH_CHECK, &(struct pb_health_check_request){0});
+        client_call_finish(k->health_check);
         if (k->opt->dial_timeout_ms)
             start_timer(k, k->opt->dial_timeout_ms);
     }
-    enum rc rc = client_call_next(k->proof, &answer);
+    enum rc rc = client_call_next(k->health_check, &answer);
     buf_fini(&answer);
     if (rc == RC_AGAIN && has_time(k))
         return rc;
     if (rc == RC_END)
-        client_status_copy(&status, client_call_status(k->proof));
+        client_status_copy(&status, client_call_status(k->health_check));
     else if (rc == RC_AGAIN)
         client_status_set(&status, GRPC_UNAVAILABLE, "no answer");
-    client_call_free(k->proof);
-    k->proof = NULL;
+    client_call_free(k->health_check);
+    k->health_check = NULL;
     k->proven = status.code != GRPC_UNAVAILABLE;
     if (!k->proven)
         refusal(k, &status, err);
@@ -175,7 +175,7 @@ static enum rc prove(struct connector *k, struct err *err)
 }
 
 /* Go to the next endpoint; after the last one pause before the next round. */
-static void move_on(struct connector *k, const char *sentence)
+static void next_endpoint(struct connector *k, const char *sentence)
 {
     drop(k);
     note_failure(k, sentence);
@@ -192,20 +192,20 @@ enum rc connector_ready(struct connector *k, bool proven)
         struct err err = {0};
         if (!k->conn)
             dial(k);
-        enum rc rc = greeting(k, &err);
+        enum rc rc = await_preface(k, &err);
         if (rc != RC_OK && k->used) { /* lost meanwhile, which is not a failure yet */
             drop(k);
             continue;
         }
         if (rc == RC_OK && proven)
-            rc = prove(k, &err);
+            rc = check_health(k, &err);
         if (rc == RC_AGAIN)
             return rc;
         if (rc != RC_OK) {
-            move_on(k, err.text);
+            next_endpoint(k, err.text);
             continue;
         }
-        if (!k->proof) /* which has its time */
+        if (!k->health_check) /* which has its time */
             stop_timer(k);
         k->tried = 0;
         backoff_reset(&k->backoff);
@@ -221,5 +221,5 @@ void connector_expire(struct connector *k)
     if (!k->conn) /* a rest, before which all have failed */
         return;
     (void)no_answer(k, &err);
-    complain(k, err.text);
+    report_failure(k, err.text);
 }

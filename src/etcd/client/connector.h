@@ -17,8 +17,8 @@ struct connector {
     size_t count;
     size_t at; /* index of the endpoint in use */
     struct client_conn *conn;
-    struct client_call *proof; /* health check in progress, or NULL */
-    struct timer timer;        /* connect timeout, or the delay between rounds */
+    struct client_call *health_check; /* health check in progress, or NULL */
+    struct timer timer;               /* connect timeout, or the delay between rounds */
     struct backoff backoff;
     size_t tried; /* endpoints tried in this round */
     /* Identifies the current connection attempt. Failures of calls from an earlier turn are
@@ -47,12 +47,12 @@ MUST_USE enum rc connector_ready(struct connector *k, bool proven);
 void connector_expire(struct connector *k);
 
 /* Record that a call has succeeded on the current endpoint. */
-void connector_succeed(struct connector *k);
+void connector_call_succeeded(struct connector *k);
 /* Record that a call made in `turn` failed with `status` and will be retried. Switches to the next
  * endpoint if the current one is unavailable. `served` is true if the server had responded on the
  * call before it failed. If several calls report the same failure, the endpoint is switched only
  * once. */
-void connector_lose(struct connector *k, unsigned turn, bool served,
-                    const struct client_status *status);
+void connector_call_failed(struct connector *k, unsigned turn, bool served,
+                           const struct client_status *status);
 
 #endif

@@ -302,7 +302,7 @@ static bool awaits_head(const struct client_v2_call *call)
 }
 
 /* What the endpoint has done. RC_OK: answered; RC_AGAIN: nothing yet; else it has failed. */
-static enum rc judge(struct client_v2_call *call, struct err *why)
+static enum rc check_response(struct client_v2_call *call, struct err *why)
 {
     const struct fetch_request *x = call->exchange;
     const char *url = call->client->endpoints[call->at].text;
@@ -367,8 +367,8 @@ static enum rc give_up(struct client_v2_call *call, const struct err *last,
 }
 
 /* The endpoint has failed. RC_AGAIN: the next one has the request. */
-static enum rc move_on(struct client_v2_call *call, const struct err *why,
-                       struct client_v2_failure *f)
+static enum rc next_endpoint(struct client_v2_call *call, const struct err *why,
+                             struct client_v2_failure *f)
 {
     struct client_v2 *c = call->client;
     buf_printf(&call->errors, "error #%zu: %s\n", call->tried++, why->text);
@@ -381,7 +381,7 @@ static enum rc move_on(struct client_v2_call *call, const struct err *why,
     return RC_AGAIN;
 }
 
-static void give(struct client_v2_call *call, size_t bytes, struct client_v2_answer *out)
+static void return_response(struct client_v2_call *call, size_t bytes, struct client_v2_answer *out)
 {
     const struct fetch_request *x = call->exchange;
     *out = (struct client_v2_answer){.status = x->status, .body = slice_of(x->body.p, bytes)};
@@ -401,7 +401,7 @@ static enum rc next_line(struct client_v2_call *call, struct client_v2_answer *o
     call->given = end ? (size_t)(end + 1 - x->body.p) : x->rc == RC_OK ? x->body.n : 0;
     if (call->given == 0 && x->rc == RC_AGAIN)
         return RC_AGAIN;
-    give(call, call->given, out);
+    return_response(call, call->given, out);
     return call->given > 0 ? RC_OK : RC_END;
 }
 
@@ -412,10 +412,10 @@ static enum rc step(struct client_v2_call *call, struct client_v2_answer *out,
     struct err why = {0};
     if (call->request.waits && x->status == 200 && x->rc != RC_LIMIT)
         return next_line(call, out);
-    enum rc rc = judge(call, &why);
+    enum rc rc = check_response(call, &why);
     if (rc == RC_OK)
-        give(call, x->body.n, out);
-    return rc == RC_OK || rc == RC_AGAIN ? rc : move_on(call, &why, f);
+        return_response(call, x->body.n, out);
+    return rc == RC_OK || rc == RC_AGAIN ? rc : next_endpoint(call, &why, f);
 }
 
 enum rc client_v2_next(struct client_v2_call *call, struct client_v2_answer *out,

@@ -215,15 +215,15 @@ struct client_v2_watch {
     struct client_v2 *client;
     struct client_v2_call *call;
     struct buf target; /* up to the fields that change */
-    struct timer rest;
+    struct timer backoff;
     uint64_t wait_index; /* of the next event; 0: whichever comes next */
     bool inferred;       /* that is from the beginning of a wait, not from an event or the caller */
     bool stream;
 };
 
-static void on_rested(struct timer *t)
+static void on_backoff(struct timer *t)
 {
-    client_v2_changed(CONTAINER_OF(t, struct client_v2_watch, rest)->client);
+    client_v2_changed(CONTAINER_OF(t, struct client_v2_watch, backoff)->client);
 }
 
 struct client_v2_watch *client_v2_watch_new(struct client_v2 *c,
@@ -231,7 +231,7 @@ struct client_v2_watch *client_v2_watch_new(struct client_v2 *c,
 {
     struct client_v2_watch *w = mem_zalloc(sizeof(*w));
     w->client = c;
-    w->rest.fire = on_rested;
+    w->backoff.fire = on_backoff;
     w->wait_index = opt->after_index ? opt->after_index + 1 : 0;
     w->stream = opt->stream && w->wait_index == 0;
     append_key(opt->prefix, opt->key, &w->target);
@@ -243,13 +243,13 @@ void client_v2_watch_free(struct client_v2_watch *w)
 {
     if (!w)
         return;
-    timer_stop(client_v2_loop(w->client)->timers, &w->rest);
+    timer_stop(client_v2_loop(w->client)->timers, &w->backoff);
     client_v2_call_free(w->call);
     buf_fini(&w->target);
     free(w);
 }
 
-static void ask(struct client_v2_watch *w)
+static void send_watch(struct client_v2_watch *w)
 {
     size_t fixed = w->target.n;
     if (w->stream)
@@ -278,10 +278,10 @@ enum rc client_v2_watch_next(struct client_v2_watch *w, struct arena *arena,
                              struct client_v2_event *out, struct client_v2_failure *f)
 {
     struct client_v2_answer a;
-    if (timer_active(&w->rest))
+    if (timer_active(&w->backoff))
         return RC_AGAIN;
     if (!w->call)
-        ask(w);
+        send_watch(w);
     enum rc rc = client_v2_next(w->call, &a, f);
     if (rc == RC_OK)
         rc = client_v2_keys_read(&a, arena, out, f);
@@ -303,6 +303,7 @@ enum rc client_v2_watch_next(struct client_v2_watch *w, struct arena *arena,
     w->stream &= w->wait_index == 0;
     if (rc != RC_END)
         return rc;
-    timer_start(client_v2_loop(w->client)->timers, &w->rest, blocking_deadline(CLIENT_V2_REST_MS));
+    timer_start(client_v2_loop(w->client)->timers, &w->backoff,
+                blocking_deadline(CLIENT_V2_BACKOFF_MS));
     return RC_AGAIN;
 }

@@ -6,7 +6,7 @@
 
 #define CLIENT_V2_DEPTH_MAX 1000u /* maximum nesting of directories in a response */
 /* Delay before a watch is retried after a response without an event. */
-#define CLIENT_V2_REST_MS 100u
+#define CLIENT_V2_BACKOFF_MS 100u
 
 /* Some values of client_v2_failure.code. */
 enum {

@@ -32,8 +32,9 @@ static enum rc unexpected(const struct client_v2_answer *answer, struct client_v
 }
 
 /* A request about one member, or about all (id is empty); with a body if there are peer URLs. */
-static enum rc ask(const struct client_v2_asking *a, const char *method, struct slice id,
-                   const struct client_v2_texts *peer_urls, struct client_v2_answer *out)
+static enum rc members_request(const struct client_v2_members_call *a, const char *method,
+                               struct slice id, const struct client_v2_texts *peer_urls,
+                               struct client_v2_answer *out)
 {
     AUTO(buf_fini) struct buf target = {0};
     AUTO(buf_fini) struct buf body = {0};
@@ -53,8 +54,9 @@ static enum rc ask(const struct client_v2_asking *a, const char *method, struct 
     return client_v2_do(a->client, &request, a->arena, out, a->failure);
 }
 
-static enum rc read_one(const struct client_v2_asking *a, const struct client_v2_answer *answer,
-                        unsigned status, struct client_v2_member *out)
+static enum rc read_one(const struct client_v2_members_call *a,
+                        const struct client_v2_answer *answer, unsigned status,
+                        struct client_v2_member *out)
 {
     struct client_v2_json j = {.lex.all = answer->body, .arena = a->arena};
     if (answer->status != status)
@@ -63,10 +65,11 @@ static enum rc read_one(const struct client_v2_asking *a, const struct client_v2
     return client_v2_json_end(&j, a->failure);
 }
 
-enum rc client_v2_members_list(const struct client_v2_asking *a, struct client_v2_members *out)
+enum rc client_v2_members_list(const struct client_v2_members_call *a,
+                               struct client_v2_members *out)
 {
     struct client_v2_answer answer;
-    enum rc rc = ask(a, "GET", SLICE_LIT(""), NULL, &answer);
+    enum rc rc = members_request(a, "GET", SLICE_LIT(""), NULL, &answer);
     return rc == RC_OK ? client_v2_members_read(&answer, a->arena, out, a->failure) : rc;
 }
 
@@ -97,29 +100,30 @@ enum rc client_v2_members_read(const struct client_v2_answer *answer, struct are
     return rc;
 }
 
-enum rc client_v2_members_leader(const struct client_v2_asking *a, struct client_v2_member *out)
+enum rc client_v2_members_leader(const struct client_v2_members_call *a,
+                                 struct client_v2_member *out)
 {
     struct client_v2_answer answer;
-    enum rc rc = ask(a, "GET", SLICE_LIT("leader"), NULL, &answer);
+    enum rc rc = members_request(a, "GET", SLICE_LIT("leader"), NULL, &answer);
     return rc == RC_OK ? read_one(a, &answer, 200, out) : rc;
 }
 
-enum rc client_v2_members_add(const struct client_v2_asking *a, struct client_v2_texts peer_urls,
-                              struct client_v2_member *out)
+enum rc client_v2_members_add(const struct client_v2_members_call *a,
+                              struct client_v2_texts peer_urls, struct client_v2_member *out)
 {
     struct client_v2_answer answer;
-    enum rc rc = ask(a, "POST", SLICE_LIT(""), &peer_urls, &answer);
+    enum rc rc = members_request(a, "POST", SLICE_LIT(""), &peer_urls, &answer);
     if (rc != RC_OK)
         return rc;
     return answer.status == 409 ? client_v2_json_refusal(&answer, a->failure)
                                 : read_one(a, &answer, 201, out);
 }
 
-enum rc client_v2_members_update(const struct client_v2_asking *a, struct slice id,
+enum rc client_v2_members_update(const struct client_v2_members_call *a, struct slice id,
                                  struct client_v2_texts peer_urls)
 {
     struct client_v2_answer answer;
-    enum rc rc = ask(a, "PUT", id, &peer_urls, &answer);
+    enum rc rc = members_request(a, "PUT", id, &peer_urls, &answer);
     if (rc != RC_OK || answer.status == 204)
         return rc;
     return answer.status == 404 || answer.status == 409
@@ -127,16 +131,16 @@ enum rc client_v2_members_update(const struct client_v2_asking *a, struct slice 
                : unexpected(&answer, a->failure);
 }
 
-enum rc client_v2_members_remove(const struct client_v2_asking *a, struct slice id)
+enum rc client_v2_members_remove(const struct client_v2_members_call *a, struct slice id)
 {
     struct client_v2_answer answer;
-    enum rc rc = ask(a, "DELETE", id, NULL, &answer);
+    enum rc rc = members_request(a, "DELETE", id, NULL, &answer);
     if (rc != RC_OK || answer.status == 204 || answer.status == 410)
         return rc;
     return unexpected(&answer, a->failure);
 }
 
-enum rc client_v2_members_sync(const struct client_v2_asking *a)
+enum rc client_v2_members_sync(const struct client_v2_members_call *a)
 {
     struct client_v2_members members = {0};
     AUTO(buf_fini) struct buf urls = {0};

@@ -22,31 +22,31 @@ struct client_v2_members {
 
 /* The arguments that all calls share: the client, the deadline, and where to store the result or
  * the failure. */
-struct client_v2_asking {
+struct client_v2_members_call {
     struct client_v2 *client;
     uint64_t deadline_ns;
     struct arena *arena;
     struct client_v2_failure *failure;
 };
 
-MUST_USE enum rc client_v2_members_list(const struct client_v2_asking *a,
+MUST_USE enum rc client_v2_members_list(const struct client_v2_members_call *a,
                                         struct client_v2_members *out);
 /* Parse the response to a GET of CLIENT_V2_MEMBERS. This is for callers that cannot block in
  * client_v2_members_list. */
 MUST_USE enum rc client_v2_members_read(const struct client_v2_answer *answer, struct arena *arena,
                                         struct client_v2_members *out, struct client_v2_failure *f);
-MUST_USE enum rc client_v2_members_leader(const struct client_v2_asking *a,
+MUST_USE enum rc client_v2_members_leader(const struct client_v2_members_call *a,
                                           struct client_v2_member *out);
-MUST_USE enum rc client_v2_members_add(const struct client_v2_asking *a,
+MUST_USE enum rc client_v2_members_add(const struct client_v2_members_call *a,
                                        struct client_v2_texts peer_urls,
                                        struct client_v2_member *out);
-MUST_USE enum rc client_v2_members_update(const struct client_v2_asking *a, struct slice id,
+MUST_USE enum rc client_v2_members_update(const struct client_v2_members_call *a, struct slice id,
                                           struct client_v2_texts peer_urls);
 /* Remove a member. It is not an error if the member was already removed. */
-MUST_USE enum rc client_v2_members_remove(const struct client_v2_asking *a, struct slice id);
+MUST_USE enum rc client_v2_members_remove(const struct client_v2_members_call *a, struct slice id);
 
 /* Set the client's endpoints to the client URLs of all members. Returns RC_NOT_FOUND if no member
  * has a client URL. */
-MUST_USE enum rc client_v2_members_sync(const struct client_v2_asking *a);
+MUST_USE enum rc client_v2_members_sync(const struct client_v2_members_call *a);
 
 #endif

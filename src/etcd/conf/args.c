@@ -74,7 +74,7 @@ static enum rc refuse_word(const char *word, struct err *err)
 static enum rc check_follower(const struct conf_flag *flag, const char *next, struct err *err)
 {
     struct arg arg = {0};
-    if (!flag->place || next[0] != '-' || arg_split(next, &arg, NULL) != RC_OK ||
+    if (!flag->locates_data || next[0] != '-' || arg_split(next, &arg, NULL) != RC_OK ||
         !conf_flag_find(arg.name))
         return RC_OK;
     return err_set(
@@ -161,14 +161,14 @@ static enum rc check_conflicts(char *const *envp, struct conf_values *values, st
  * to scripts of containers. */
 #define NEAR_EDITS 1
 
-static void doubt_variable(struct slice key, const struct conf_flag *near,
-                           struct conf_values *values)
+static void note_misspelled_variable(struct slice key, const struct conf_flag *near,
+                                     struct conf_values *values)
 {
     char meant[CONF_ENV_KEY_MAX];
     conf_env_key(near->name, meant);
-    conf_values_doubt(values, near,
-                      mem_printf("unknown variable %.*s: did you mean %s?", (int)key.n,
-                                 (const char *)key.p, meant));
+    conf_values_note_misspelled(values, near,
+                                mem_printf("unknown variable %.*s: did you mean %s?", (int)key.n,
+                                           (const char *)key.p, meant));
 }
 
 /* etcd prints the value too; but what is not ours may be a password. */
@@ -178,12 +178,12 @@ static void note_unknown(const struct variable *var, struct conf_values *values)
     conf_note(&values->notes, LOG_WARN, "unrecognized environment variable %.*s", (int)var->key.n,
               (const char *)var->key.p);
     if (near && *var->value)
-        doubt_variable(var->key, near, values);
+        note_misspelled_variable(var->key, near, values);
 }
 
 /* etcd ignores etcd_data_dir, MOAT_DATA_DIR, and ETCD_DATA_DIR after the byte-order mark of an env
  * file. Refuse them if they seem to name the data's place. */
-static void look_at_stranger(const char *entry, struct conf_values *values)
+static void check_foreign_variable(const char *entry, struct conf_values *values)
 {
     const char *equals = strchr(entry, '=');
     struct slice key = slice_of(entry, equals ? (size_t)(equals - entry) : 0);
@@ -193,8 +193,8 @@ static void look_at_stranger(const char *entry, struct conf_values *values)
          strncasecmp((const char *)seen.p, OWN_PREFIX, sizeof(OWN_PREFIX) - 1) != 0))
         return;
     const struct conf_flag *near = conf_flag_near(seen, NEAR_EDITS);
-    if (near && near->place && near->type == CONF_PATH)
-        doubt_variable(key, near, values);
+    if (near && near->locates_data && near->type == CONF_PATH)
+        note_misspelled_variable(key, near, values);
 }
 
 static enum rc set_variable(const struct variable *var, struct conf_values *values, struct err *err)
@@ -210,7 +210,7 @@ static enum rc set_variable(const struct variable *var, struct conf_values *valu
     if (*text == '\0') {
         conf_note(&values->notes, LOG_WARN,
                   "unrecognized environment variable %.*s=", (int)var->key.n, key);
-        if (var->flag->place && *var->flag->initial == '\0')
+        if (var->flag->locates_data && *var->flag->initial == '\0')
             conf_values_set(values, var->flag, CONF_FROM_ENV, "",
                             mem_printf("variable %.*s", (int)var->key.n, key));
         return RC_OK;
@@ -238,9 +238,9 @@ enum rc conf_read_env(char *const *envp, struct conf_values *values, struct err 
         if (variable_parse(*envp, &var))
             rc = set_variable(&var, values, err);
         else
-            look_at_stranger(*envp, values);
+            check_foreign_variable(*envp, values);
     }
-    return rc == RC_OK ? conf_values_settle(values, err) : rc;
+    return rc == RC_OK ? conf_values_check_misspelled(values, err) : rc;
 }
 
 const char *conf_env_text(char *const *envp, const struct conf_flag *flag)

@@ -53,7 +53,7 @@ static enum rc read_file_alone(const char *path, char *const *envp, struct conf_
 }
 
 /* Append the line of the file to an error about --FLAG. */
-static void add_place(const struct conf_values *values, struct err *err)
+static void add_file_line(const struct conf_values *values, struct err *err)
 {
     const char *name = err ? strstr(err->text, "--") : NULL;
     size_t n = name ? strspn(name, "-abcdefghijklmnopqrstuvwxyz0123456789") : 0;
@@ -81,7 +81,7 @@ static enum rc load(struct conf_values *values, char *const *envp, struct conf *
     if (rc == RC_OK) {
         rc = conf_resolve(values, out, err);
         if (rc != RC_OK)
-            add_place(values, err);
+            add_file_line(values, err);
     }
     if (rc != RC_OK) {
         conf_fini(out);

@@ -177,7 +177,7 @@ static void reference_row(struct buf *out, const struct conf_flag *flag)
     static const char *const states[] = {
         [CONF_WORKS] = "works",
         [CONF_NO_EFFECT] = "no effect: ",
-        [CONF_LATER] = "accepts only the default: ",
+        [CONF_UNSUPPORTED] = "accepts only the default: ",
         [CONF_COMMAND] = "works",
     };
     char key[CONF_ENV_KEY_MAX];
@@ -253,8 +253,8 @@ static void manual_entry(struct buf *out, const struct conf_flag *flag)
         buf_append_u8(out, '.');
     }
     if (flag->why) {
-        buf_append_str(out, flag->state == CONF_LATER ? " Only the default is accepted: "
-                                                      : " This flag has no effect: ");
+        buf_append_str(out, flag->state == CONF_UNSUPPORTED ? " Only the default is accepted: "
+                                                            : " This flag has no effect: ");
         append_scdoc(out, flag->why);
         buf_append_u8(out, '.');
     }

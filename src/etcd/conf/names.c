@@ -196,7 +196,8 @@ static size_t distance(struct slice name, const char *known)
 static bool is_part(struct slice name, const struct conf_flag *flag)
 {
     struct slice known = slice_str(flag->name);
-    return flag->place && flag->type == CONF_PATH && !flag->yaml && name.n >= PART_BYTES_MIN &&
+    return flag->locates_data && flag->type == CONF_PATH && !flag->yaml &&
+           name.n >= PART_BYTES_MIN &&
            (slice_has_prefix(known, name) || slice_has_prefix(name, known));
 }
 

@@ -420,7 +420,7 @@ static enum rc check_states(struct conf_values *values, struct err *err)
         if (!value->text || *value->text == '\0' ||
             conf_value_same(flag, value->text, flag->initial))
             continue;
-        if (flag->state == CONF_LATER)
+        if (flag->state == CONF_UNSUPPORTED)
             return err_set(err, RC_UNSUPPORTED, "%s is not supported: %s", value->where, flag->why);
         if (flag->state == CONF_NO_EFFECT)
             conf_note(&values->notes, LOG_WARN, "%s has no effect in moat: %s", value->where,

@@ -17,7 +17,7 @@ struct member {
     bool *flag;
 };
 
-static const struct member *find(const struct member *members, size_t n, const char *name)
+static const struct member *find_field(const struct member *members, size_t n, const char *name)
 {
     for (size_t i = 0; i < n; i++)
         if (strcasecmp(name, members[i].name) == 0)
@@ -62,7 +62,7 @@ static enum rc read_document(yaml_document_t *doc, struct conf_rotation *out,
         const yaml_node_t *key = yaml_document_get_node(doc, pair->key);
         const char *name =
             key->type == YAML_SCALAR_NODE ? (const char *)key->data.scalar.value : "{";
-        const struct member *m = find(members, ARRAY_LEN(members), name);
+        const struct member *m = find_field(members, ARRAY_LEN(members), name);
         if (strpbrk(name, "{\""))
             return err_set(err, RC_INVALID,
                            "improperly formatted log rotation config: expected a key, found %s",

@@ -11,7 +11,7 @@ static void value_fini(struct conf_value *value)
 {
     free(value->text);
     free(value->where);
-    free(value->doubt);
+    free(value->misspelling);
     *value = (struct conf_value){0};
 }
 
@@ -40,26 +40,27 @@ void conf_values_set(struct conf_values *values, const struct conf_flag *flag,
     value->where = where;
 }
 
-void conf_values_doubt(struct conf_values *values, const struct conf_flag *flag, char *sentence)
+void conf_values_note_misspelled(struct conf_values *values, const struct conf_flag *flag,
+                                 char *sentence)
 {
     struct conf_value *value = conf_values_at(values, flag);
-    if (value->doubt)
+    if (value->misspelling)
         free(sentence);
     else
-        value->doubt = sentence;
+        value->misspelling = sentence;
 }
 
-enum rc conf_values_settle(const struct conf_values *values, struct err *err)
+enum rc conf_values_check_misspelled(const struct conf_values *values, struct err *err)
 {
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_value *value = &values->v[i];
         if (conf_flags[i].type == CONF_NAME && *conf_values_text(values, "data-dir"))
             continue;
-        if (conf_flags[i].place && value->doubt && !(value->text && *value->text))
+        if (conf_flags[i].locates_data && value->misspelling && !(value->text && *value->text))
             return err_set(err, RC_INVALID,
                            "%s That setting determines where the data is stored: correct the name, "
                            "or remove it",
-                           value->doubt);
+                           value->misspelling);
     }
     return RC_OK;
 }

@@ -19,7 +19,7 @@ struct conf_value {
     /* The source of the value, for messages: "flag --name", "variable ETCD_NAME" or "FILE:3: key
      * name". */
     char *where;
-    char *doubt; /* a message about an unknown name that resembles this flag */
+    char *misspelling; /* a message about an unknown name that resembles this flag */
 };
 
 struct conf_values {
@@ -40,13 +40,14 @@ void conf_values_set(struct conf_values *values, const struct conf_flag *flag,
 
 /* Record that an unknown name may be a misspelling of this flag. Takes ownership of `sentence`.
  * Only the first such message is kept. */
-void conf_values_doubt(struct conf_values *values, const struct conf_flag *flag, char *sentence);
+void conf_values_note_misspelled(struct conf_values *values, const struct conf_flag *flag,
+                                 char *sentence);
 
 /* Check for a misspelled data location after a source has been read. Returns RC_INVALID if a flag
  * that locates the data (flag->locates_data) is unset and an unknown name resembles it, because the
  * server would otherwise start with an empty database. --name counts as such a flag only if no
  * directory is given. */
-MUST_USE enum rc conf_values_settle(const struct conf_values *values, struct err *err);
+MUST_USE enum rc conf_values_check_misspelled(const struct conf_values *values, struct err *err);
 
 struct conf_value *conf_values_at(struct conf_values *values, const struct conf_flag *flag);
 

@@ -36,10 +36,10 @@ const struct conf_flag conf_flags[] = {
     {"config-file", CONF_MEMBER, CONF_PATH, CONF_COMMAND, "", FIELD(config_file),
      "read the configuration from this YAML file, and ignore all other flags and environment "
      "variables", .yaml = "", .since = "3.4",
-     .place = true},
+     .locates_data = true},
     {"data-dir", CONF_MEMBER, CONF_PATH, CONF_WORKS, "", FIELD(data_dir),
      "path of the data directory; if empty, NAME.etcd, where NAME is the value of --name",
-     .since = "3.4", .place = true},
+     .since = "3.4", .locates_data = true},
     {"election-timeout", CONF_MEMBER, CONF_UINT, CONF_WORKS, "1000", FIELD(election_timeout_ms),
      "leader election timeout in milliseconds; must be at least 5 heartbeat intervals and at most "
      "50000",
@@ -100,7 +100,7 @@ const struct conf_flag conf_flags[] = {
     {"memory-mlock", CONF_MEMBER, CONF_BOOL, CONF_WORKS, "false", FIELD(memory_mlock),
      "lock the server's memory so that it is not swapped out", .since = "3.5"},
     {"name", CONF_MEMBER, CONF_NAME, CONF_WORKS, "default", FIELD(name),
-     "name of this member, as used in --initial-cluster", .since = "3.4", .place = true},
+     "name of this member, as used in --initial-cluster", .since = "3.4", .locates_data = true},
     {"quota-backend-bytes", CONF_MEMBER, CONF_INT, CONF_WORKS, "0", FIELD(quota_backend_bytes),
      "database size at which writes are rejected; 0 means 2 GiB, and a negative value means no "
      "limit",
@@ -128,7 +128,7 @@ const struct conf_flag conf_flags[] = {
      .yaml = "", .since = "3.4"},
     {"wal-dir", CONF_MEMBER, CONF_PATH, CONF_WORKS, "", FIELD(wal_dir),
      "directory for the write-ahead log (WAL); if empty, the WAL is stored in --data-dir",
-     .since = "3.4", .place = true},
+     .since = "3.4", .locates_data = true},
 
     {"advertise-client-urls", CONF_CLUSTER, CONF_URLS, CONF_WORKS, "http://localhost:2379",
      FIELD(advertise_client_urls),
@@ -408,7 +408,7 @@ const struct conf_flag conf_flags[] = {
      "number of spans to sample per million", .why = unused_tracing, .since = "3.5"},
     {"distributed-tracing-service-name", CONF_TRACING, CONF_STRING, CONF_NO_EFFECT, "etcd", NONE,
      "service name of the cluster in traces", .why = unused_tracing, .since = "3.5"},
-    {"enable-distributed-tracing", CONF_TRACING, CONF_BOOL, CONF_LATER, "false", NONE,
+    {"enable-distributed-tracing", CONF_TRACING, CONF_BOOL, CONF_UNSUPPORTED, "false", NONE,
      "send traces to a collector", .why = no_tracing, .since = "3.5"},
 
     {"bootstrap-defrag-threshold-megabytes", CONF_FEATURES, CONF_UINT, CONF_NO_EFFECT, "0", NONE,
@@ -458,7 +458,7 @@ const struct conf_flag conf_flags[] = {
      "served on loopback addresses and Unix sockets and, when moat is run as etcd, also on URLs "
      "that require a client certificate from --trusted-ca-file", .since = "3.4",
      .unset_differs = true},
-    {"experimental-enable-v2v3", CONF_V2, CONF_STRING, CONF_LATER, "", NONE,
+    {"experimental-enable-v2v3", CONF_V2, CONF_STRING, CONF_UNSUPPORTED, "", NONE,
      "emulate the v2 API with v3 keys under this prefix", .since = "3.4",
      .why = "moat stores v2 keys separately from v3 keys; use --enable-v2 to serve them"},
     {"proxy", CONF_V2, CONF_CHOICE, CONF_WORKS, "off", FIELD(proxy.mode),

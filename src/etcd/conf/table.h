@@ -32,7 +32,7 @@ enum conf_state {
     CONF_WORKS,
     CONF_NO_EFFECT, /* accepted but ignored; `why` gives the reason */
     /* Unsupported: only values that change nothing are accepted. `why` says what is missing. */
-    CONF_LATER,
+    CONF_UNSUPPORTED,
     CONF_COMMAND, /* --config-file, --help, --version */
 };
 
@@ -60,7 +60,7 @@ struct conf_flag {
     const char *initial; /* the default, as text */
     size_t field;        /* offset in struct conf, or CONF_NO_FIELD */
     const char *help;
-    const char *why; /* explanation for CONF_NO_EFFECT and CONF_LATER */
+    const char *why; /* explanation for CONF_NO_EFFECT and CONF_UNSUPPORTED */
     /* Dotted path in the YAML file. NULL means the flag's name, and "" means that the flag cannot
      * be set in the file. */
     const char *yaml;
@@ -74,7 +74,7 @@ struct conf_flag {
     enum value_unit unit; /* unit of a CONF_INT or CONF_UINT given without a suffix */
     /* The flag determines where the data is. The server does not start if an unknown name looks
      * like a misspelling of it. */
-    bool place;
+    bool locates_data;
     bool secret;        /* the value is never logged */
     bool verbatim;      /* leading and trailing blanks are part of the value */
     bool unset_differs; /* omitting the flag is not the same as setting it to its initial value */

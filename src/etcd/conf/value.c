@@ -120,7 +120,7 @@ enum rc conf_path_check(const char *path, struct err *err)
 
 /* Invisible characters in a path or a name would start an empty store beside the real one. They are
  * accepted if such a file exists, because an older version has created it. */
-static enum rc check_place(const struct conf_flag *flag, const char *text, struct err *err)
+static enum rc check_data_location(const struct conf_flag *flag, const char *text, struct err *err)
 {
     struct err why = {0};
     enum rc rc =
@@ -160,7 +160,7 @@ enum rc conf_value_check(const struct conf_flag *flag, const char *text, struct 
         return value_int(s, flag->unit, &i, err);
     case CONF_NAME:
     case CONF_PATH:
-        return flag->place ? check_place(flag, text, err) : RC_OK;
+        return flag->locates_data ? check_data_location(flag, text, err) : RC_OK;
     case CONF_UINT:
         return value_uint(s, flag->unit, UINT64_MAX, &u, err);
     case CONF_UINT32:

@@ -140,7 +140,7 @@ static enum rc node_text(struct reader *r, const struct conf_flag *flag, const c
 static enum rc check_lines(struct reader *r, const struct conf_flag *flag, const char *path,
                            const yaml_node_t *node)
 {
-    if (!flag->place || !is_plain(node) || node->end_mark.line == node->start_mark.line)
+    if (!flag->locates_data || !is_plain(node) || node->end_mark.line == node->start_mark.line)
         return RC_OK;
     return err_set(r->err, RC_INVALID,
                    "%s:%u: key %s: line %u is indented, so it becomes part of this value", r->path,
@@ -197,9 +197,9 @@ static void note_unknown(struct reader *r, const char *path, const yaml_node_t *
               line_of(key), path, near ? " (the nearest is " : "", near ? meant : "",
               near ? ")" : "");
     if (near && !is_null(value))
-        conf_values_doubt(r->values, near,
-                          mem_printf("%s:%u: unknown key %s: did you mean %s?", r->path,
-                                     line_of(key), path, meant));
+        conf_values_note_misspelled(r->values, near,
+                                    mem_printf("%s:%u: unknown key %s: did you mean %s?", r->path,
+                                               line_of(key), path, meant));
 }
 
 /* The whole configuration may be one level too deep, below an unknown key. */
@@ -213,9 +213,10 @@ static void look_below(struct reader *r, const char *path, const yaml_node_t *no
         const struct conf_flag *flag =
             key->type == YAML_SCALAR_NODE ? conf_flag_find(scalar(key)) : NULL;
         if (flag && flag->type == CONF_PATH && *conf_yaml_path(flag))
-            conf_values_doubt(r->values, flag,
-                              mem_printf("%s:%u: unknown key %s.%s: did you mean %s?", r->path,
-                                         line_of(key), path, flag->name, conf_yaml_path(flag)));
+            conf_values_note_misspelled(r->values, flag,
+                                        mem_printf("%s:%u: unknown key %s.%s: did you mean %s?",
+                                                   r->path, line_of(key), path, flag->name,
+                                                   conf_yaml_path(flag)));
     }
 }
 
@@ -423,7 +424,7 @@ enum rc conf_read_yaml(const char *path, struct slice bytes, struct conf_values 
     if (rc == RC_OK && r.keys > 0 && !r.known && !values->unclear)
         values->unclear = mem_printf("%s contains no known key", path);
     if (rc == RC_OK)
-        rc = conf_values_settle(values, err);
+        rc = conf_values_check_misspelled(values, err);
     yaml_document_delete(&r.doc);
     yaml_parser_delete(&parser);
     return rc;

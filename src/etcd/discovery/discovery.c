@@ -10,7 +10,7 @@ static enum rc ask_registry(struct search *s, struct buf *out, struct err *err)
         *s->conf->discovery.url ? registry_v2_new(s, &why) : registry_v3_new(s, &why);
     if (!r)
         return err_set(err, RC_INVALID, "%s", why.text);
-    enum rc rc = registry_meet(r, out, err);
+    enum rc rc = registry_await_members(r, out, err);
     r->ops->free(r);
     return rc;
 }
@@ -24,7 +24,7 @@ static enum rc search(struct search *s, struct buf *out, struct err *err)
         rc = *s->conf->discovery.domain ? records_find(s, &dns, out, err)
                                         : ask_registry(s, out, err);
     if (rc == RC_OK) /* a signal that came with the last answer */
-        rc = search_rest(s, 0);
+        rc = search_sleep(s, 0);
     search_close(s);
     return rc;
 }

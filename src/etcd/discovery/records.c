@@ -9,7 +9,7 @@
 #include <strings.h>
 
 /* A peer URL, of a record or of the member's own, and what its host turns out to be. */
-struct place {
+struct peer_host {
     struct conf_url url;
     struct lookup *lookup; /* NULL: it is over */
     struct addrinfo *addresses;
@@ -30,9 +30,9 @@ struct records {
     struct search *search;
     struct kind secure;
     struct kind plain;
-    struct place found[CONF_MEMBERS_MAX];
+    struct peer_host found[CONF_MEMBERS_MAX];
     size_t found_n;
-    struct place own[CONF_URLS_MAX]; /* their URLs are conf's */
+    struct peer_host own[CONF_URLS_MAX]; /* their URLs are conf's */
     size_t own_n;
 };
 
@@ -93,12 +93,12 @@ static void ask(struct records *r, struct kind *k, bool secure, srv_query_fn *fn
 
 static void on_addresses(void *arg, int error, struct addrinfo *all)
 {
-    struct place *p = arg;
+    struct peer_host *p = arg;
     p->lookup = NULL;
     p->addresses = error ? NULL : all;
 }
 
-static void resolve(struct records *r, struct place *places, size_t n, resolve_fn *fn)
+static void resolve(struct records *r, struct peer_host *places, size_t n, resolve_fn *fn)
 {
     for (size_t i = 0; i < n; i++) {
         char port[8];
@@ -139,7 +139,7 @@ static bool wants_proof(const struct search *s)
     return secure || conf_peers_need_certificates(s->conf);
 }
 
-static void tell_answer(const struct records *r, const struct kind *k)
+static void log_answer(const struct records *r, const struct kind *k)
 {
     if (k->n > 0)
         log_info(r->search->log, "discovery.srv_records", "service-name", STR(k->service),
@@ -152,8 +152,8 @@ static enum rc check_answers(const struct records *r, struct err *err)
     const struct kind *secure = &r->secure;
     const struct kind *plain = &r->plain;
     bool proof = wants_proof(r->search);
-    tell_answer(r, secure);
-    tell_answer(r, plain);
+    log_answer(r, secure);
+    log_answer(r, plain);
     if (secure->err.rc == RC_NOT_FOUND && plain->err.rc == RC_NOT_FOUND)
         return err_set(err, RC_NOT_FOUND,
                        "error querying DNS SRV records for _%s %s; for _%s %s (--discovery-srv)",
@@ -185,7 +185,7 @@ static void address_text(const struct addrinfo *a, char out[IO_PEER_TEXT_MAX])
     io_sockaddr_text(&at, out);
 }
 
-static bool is_same_place(const struct place *record, const struct place *own)
+static bool is_same_host(const struct peer_host *record, const struct peer_host *own)
 {
     char texts[2][IO_PEER_TEXT_MAX];
     for (const struct addrinfo *a = record->addresses; a; a = a->ai_next) {
@@ -199,11 +199,11 @@ static bool is_same_place(const struct place *record, const struct place *own)
     return is_same_name(&record->url, &own->url);
 }
 
-static enum rc check_record(const struct records *r, struct place *record, struct err *err)
+static enum rc check_record(const struct records *r, struct peer_host *record, struct err *err)
 {
-    const struct place *mismatch = NULL;
+    const struct peer_host *mismatch = NULL;
     for (size_t i = 0; i < r->own_n; i++) {
-        if (!is_same_place(record, &r->own[i]))
+        if (!is_same_host(record, &r->own[i]))
             continue;
         if (record->url.scheme == r->own[i].url.scheme)
             record->self = true;
@@ -226,7 +226,7 @@ static enum rc check_record(const struct records *r, struct place *record, struc
 static enum rc find_self(struct records *r, resolve_fn *fn, struct err *err)
 {
     const struct conf *conf = r->search->conf;
-    const struct place *self = NULL;
+    const struct peer_host *self = NULL;
     for (size_t i = 0; i < conf->initial_advertise_peer_urls.n; i++)
         if (!conf_url_is_socket(&conf->initial_advertise_peer_urls.v[i]))
             r->own[r->own_n++].url = conf->initial_advertise_peer_urls.v[i];
@@ -270,7 +270,7 @@ static void write_members(const struct records *r, struct buf *out)
     buf_append_u8(out, 0);
 }
 
-static void place_fini(struct place *p)
+static void peer_host_fini(struct peer_host *p)
 {
     if (p->lookup)
         lookup_cancel(p->lookup);
@@ -303,9 +303,9 @@ enum rc records_find(struct search *s, const struct records_source *from, struct
     kind_fini(&r->secure);
     kind_fini(&r->plain);
     for (size_t i = 0; i < r->own_n; i++)
-        place_fini(&r->own[i]);
+        peer_host_fini(&r->own[i]);
     for (size_t i = 0; i < r->found_n; i++) {
-        place_fini(&r->found[i]);
+        peer_host_fini(&r->found[i]);
         conf_url_fini(&r->found[i].url);
     }
     free(r);

@@ -24,14 +24,14 @@ static enum rc read_size(struct slice text, size_t *out, struct err *err)
 
 static int by_order(const void *a, const void *b)
 {
-    const struct roster_entry *x = a;
-    const struct roster_entry *y = b;
+    const struct registrant *x = a;
+    const struct registrant *y = b;
     return x->order != y->order ? (x->order > y->order) - (x->order < y->order)
                                 : slice_cmp(x->id, y->id);
 }
 
 /* An entry must name one member. *out is to be freed. */
-static enum rc read_entry(const struct roster_entry *e, struct conf_member **out, struct err *err)
+static enum rc read_entry(const struct registrant *e, struct conf_member **out, struct err *err)
 {
     char quoted[2][TEXT_QUOTED_MAX];
     struct conf_member *m = NULL;
@@ -67,7 +67,7 @@ static enum rc check_apart(const struct conf_member *a, const struct conf_member
 }
 
 /* Anybody who knows the token can register, and a plaintext peer shows no certificate. */
-static enum rc check_tls(const struct roster_entry *e, const struct conf_member *m, struct err *err)
+static enum rc check_tls(const struct registrant *e, const struct conf_member *m, struct err *err)
 {
     char quoted[2][TEXT_QUOTED_MAX];
     for (size_t i = 0; i < m->peer_urls.n; i++)
@@ -81,13 +81,13 @@ static enum rc check_tls(const struct roster_entry *e, const struct conf_member 
 }
 
 /* The first n entries, and one more if that is not NULL, can be members of one cluster. */
-static enum rc check_entries(const struct roster *r, size_t n, const struct roster_entry *more,
+static enum rc check_entries(const struct registrants *r, size_t n, const struct registrant *more,
                              struct err *err)
 {
     struct conf_member *all[CONF_MEMBERS_MAX + 1] = {0};
     enum rc rc = RC_OK;
     for (size_t i = 0; i < n + (more != NULL) && rc == RC_OK; i++) {
-        const struct roster_entry *e = i < n ? &r->v[i] : more;
+        const struct registrant *e = i < n ? &r->v[i] : more;
         rc = read_entry(e, &all[i], err);
         if (all[i] && r->tls_only)
             rc = check_tls(e, all[i], err);
@@ -101,8 +101,8 @@ static enum rc check_entries(const struct roster *r, size_t n, const struct rost
 
 /* RC_NOT_FOUND: it has no place, and there is room. An entry that is exactly the member's is from
  * an earlier start of its own, which has ended before there were data. */
-static enum rc find_self(const struct roster *r, const struct roster_view *view,
-                         const struct roster_entry *self, struct err *err)
+static enum rc find_self(const struct registrants *r, const struct registrants_view *view,
+                         const struct registrant *self, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
     for (size_t i = 0; i < view->found; i++) {
@@ -124,10 +124,10 @@ static enum rc find_self(const struct roster *r, const struct roster_view *view,
                    view->size);
 }
 
-enum rc roster_judge(struct roster *r, const struct roster_entry *self, struct roster_view *out,
-                     struct err *err)
+enum rc registrants_decide(struct registrants *r, const struct registrant *self,
+                           struct registrants_view *out, struct err *err)
 {
-    struct roster_view view = {0};
+    struct registrants_view view = {0};
     enum rc rc = read_size(r->size, &view.size, err);
     if (rc != RC_OK)
         return rc;
@@ -139,13 +139,15 @@ enum rc roster_judge(struct roster *r, const struct roster_entry *self, struct r
     /* Before it registers: a member with a wrong name must not spoil the token for all. */
     if (rc == RC_OK || enters)
         rc = check_entries(r, view.found, enters ? self : NULL, err);
-    view.verdict = enters ? ROSTER_ENTER : view.found < view.size ? ROSTER_WAIT : ROSTER_COMPLETE;
+    view.verdict = enters                   ? REGISTRANTS_REGISTER
+                   : view.found < view.size ? REGISTRANTS_WAIT
+                                            : REGISTRANTS_COMPLETE;
     if (rc == RC_OK)
         *out = view;
     return rc;
 }
 
-void roster_write(const struct roster *r, size_t n, struct buf *out)
+void registrants_write(const struct registrants *r, size_t n, struct buf *out)
 {
     for (size_t i = 0; i < n; i++) {
         buf_append_str(out, i ? "," : "");

@@ -11,29 +11,29 @@
 #include "core/base/buf.h"
 #include "core/base/err.h"
 
-struct roster_entry {
+struct registrant {
     struct slice id; /* the member ID in hexadecimal */
     struct slice value;
     uint64_t order; /* the index or revision at which the entry was created */
 };
 
-struct roster { /* the entries of one token; a zeroed struct is empty */
+struct registrants { /* the entries of one token; a zeroed struct is empty */
     struct arena arena;
     struct slice size; /* the cluster size, as stored text */
-    struct roster_entry *v;
+    struct registrant *v;
     size_t n;
     uint64_t index; /* the store's index or revision when the entries were read */
     bool tls_only;  /* reject an entry without an https URL */
 };
 
-enum roster_verdict {
-    ROSTER_ENTER,    /* the cluster is not full, and the member should register */
-    ROSTER_WAIT,     /* wait for more members to register */
-    ROSTER_COMPLETE, /* all members have registered */
+enum registrants_verdict {
+    REGISTRANTS_REGISTER, /* the cluster is not full, and the member should register */
+    REGISTRANTS_WAIT,     /* wait for more members to register */
+    REGISTRANTS_COMPLETE, /* all members have registered */
 };
 
-struct roster_view {
-    enum roster_verdict verdict;
+struct registrants_view {
+    enum registrants_verdict verdict;
     size_t size;
     size_t found; /* number of leading entries that belong to the cluster */
 };
@@ -41,9 +41,9 @@ struct roster_view {
 /* Sort the entries and decide the next step for the member whose entry is `self`, or for a proxy if
  * self is NULL. Returns RC_EXISTS if the cluster is full without this member. Error messages begin
  * with etcd's wording. */
-MUST_USE enum rc roster_judge(struct roster *r, const struct roster_entry *self,
-                              struct roster_view *out, struct err *err);
+MUST_USE enum rc registrants_decide(struct registrants *r, const struct registrant *self,
+                                    struct registrants_view *out, struct err *err);
 /* Append the first n entries to out in the format of --initial-cluster, followed by a NUL. */
-void roster_write(const struct roster *r, size_t n, struct buf *out);
+void registrants_write(const struct registrants *r, size_t n, struct buf *out);
 
 #endif

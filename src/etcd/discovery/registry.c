@@ -9,17 +9,17 @@
 struct meeting {
     struct registry *registry;
     struct log *log;
-    const struct roster_entry *self; /* NULL: a proxy */
-    bool entered;                    /* it has tried to, since this start */
-    size_t told;                     /* so many entries are in the log */
-    bool waiting;                    /* and so is that we wait */
+    const struct registrant *self; /* NULL: a proxy */
+    bool entered;                  /* it has tried to, since this start */
+    size_t logged;                 /* so many entries are in the log */
+    bool waiting;                  /* and so is that we wait */
     struct backoff backoff;
 };
 
-static void tell_entries(struct meeting *m, const struct roster *roster, size_t found)
+static void log_entries(struct meeting *m, const struct registrants *registrants, size_t found)
 {
-    for (size_t i = m->told; i < found; i++) {
-        const struct roster_entry *e = &roster->v[i];
+    for (size_t i = m->logged; i < found; i++) {
+        const struct registrant *e = &registrants->v[i];
         if (m->self && slice_eq(e->id, m->self->id))
             log_info(m->log, "found self from discovery server", "self", BYTES(e->id),
                      "of-an-earlier-start", BOOL(!m->entered));
@@ -27,8 +27,8 @@ static void tell_entries(struct meeting *m, const struct roster *roster, size_t 
             log_info(m->log, "found peer from discovery server", "peer", BYTES(e->id), "member",
                      BYTES(e->value));
     }
-    m->waiting &= m->told == found;
-    m->told = found;
+    m->waiting &= m->logged == found;
+    m->logged = found;
 }
 
 static enum rc enter(struct meeting *m, struct err *err)
@@ -38,10 +38,10 @@ static enum rc enter(struct meeting *m, struct err *err)
     enum rc rc = m->registry->ops->enter(m->registry, m->self, err);
     /* A service that forgets each entry is not written to without a pause. */
     uint64_t ms = backoff_peek(&m->backoff, REGISTRY_RETRY_MS, REGISTRY_RETRY_MS_MAX);
-    return rc == RC_OK && again ? search_rest(m->registry->search, ms) : rc;
+    return rc == RC_OK && again ? search_sleep(m->registry->search, ms) : rc;
 }
 
-static enum rc await_others(struct meeting *m, uint64_t index, const struct roster_view *view,
+static enum rc await_others(struct meeting *m, uint64_t index, const struct registrants_view *view,
                             struct err *err)
 {
     struct registry *r = m->registry;
@@ -52,12 +52,12 @@ static enum rc await_others(struct meeting *m, uint64_t index, const struct rost
     enum rc rc = r->ops->wait(r, index, blocking_deadline(REGISTRY_WAIT_MS), err);
     if (rc == RC_OK)
         backoff_reset(&m->backoff);
-    return rc == RC_OK ? search_rest(r->search, REGISTRY_REST_MS) : rc;
+    return rc == RC_OK ? search_sleep(r->search, REGISTRY_READ_INTERVAL_MS) : rc;
 }
 
 /* A member that has lost its data finds its old entry, too. The others then know that it has run,
  * and refuse it (server/run/join.h); but one that was alone has nobody to ask. */
-static enum rc conclude(const struct meeting *m, const struct roster *roster, size_t size,
+static enum rc conclude(const struct meeting *m, const struct registrants *registrants, size_t size,
                         struct buf *out, struct err *err)
 {
     if (m->self && !m->entered && size == 1 && m->registry->once)
@@ -67,45 +67,45 @@ static enum rc conclude(const struct meeting *m, const struct roster *roster, si
             "%s has no data: mount its volume, or create a new token to start an empty cluster",
             m->registry->search->conf->data_dir);
     log_info(m->log, "found all needed peers from discovery server", "found-peers", U64(size));
-    roster_write(roster, size, out);
+    registrants_write(registrants, size, out);
     return RC_END;
 }
 
 /* RC_END: out has the cluster. */
 static enum rc take_turn(struct meeting *m, struct buf *out, struct err *err)
 {
-    struct roster roster = {0};
-    struct roster_view view = {0};
-    enum rc rc = m->registry->ops->read(m->registry, &roster, err);
-    roster.tls_only = m->self && conf_peers_need_certificates(m->registry->search->conf);
+    struct registrants registrants = {0};
+    struct registrants_view view = {0};
+    enum rc rc = m->registry->ops->read(m->registry, &registrants, err);
+    registrants.tls_only = m->self && conf_peers_need_certificates(m->registry->search->conf);
     if (rc == RC_OK)
-        rc = roster_judge(&roster, m->self, &view, err);
+        rc = registrants_decide(&registrants, m->self, &view, err);
     if (rc == RC_OK) {
-        tell_entries(m, &roster, view.found);
-        rc = view.verdict == ROSTER_ENTER  ? enter(m, err)
-             : view.verdict == ROSTER_WAIT ? await_others(m, roster.index, &view, err)
-                                           : conclude(m, &roster, view.size, out, err);
+        log_entries(m, &registrants, view.found);
+        rc = view.verdict == REGISTRANTS_REGISTER ? enter(m, err)
+             : view.verdict == REGISTRANTS_WAIT   ? await_others(m, registrants.index, &view, err)
+                                                  : conclude(m, &registrants, view.size, out, err);
     }
-    arena_fini(&roster.arena);
+    arena_fini(&registrants.arena);
     return rc;
 }
 
 static enum rc back_off(struct meeting *m, const struct err *why)
 {
     uint64_t ms = backoff_next(&m->backoff, REGISTRY_RETRY_MS, REGISTRY_RETRY_MS_MAX);
-    log_warn(m->log, "retry connecting to discovery service", "url", STR(m->registry->place),
+    log_warn(m->log, "retry connecting to discovery service", "url", STR(m->registry->address),
              "reason", STR(why->text), "backoff", NS(ms * NS_PER_MS));
-    return search_rest(m->registry->search, ms);
+    return search_sleep(m->registry->search, ms);
 }
 
-enum rc registry_meet(struct registry *r, struct buf *out, struct err *err)
+enum rc registry_await_members(struct registry *r, struct buf *out, struct err *err)
 {
     const struct search *s = r->search;
     char id[17];
     snprintf(id, sizeof(id), "%" PRIx64, s->self);
-    const struct roster_entry self = {slice_str(id), slice_str(s->conf->initial_cluster)};
+    const struct registrant self = {slice_str(id), slice_str(s->conf->initial_cluster)};
     struct meeting m = {.registry = r, .log = s->log, .self = s->joins ? &self : NULL};
-    log_info(s->log, "discovery.begins", "url", STR(r->place));
+    log_info(s->log, "discovery.begins", "url", STR(r->address));
     for (;;) {
         struct err why = {0};
         enum rc rc = take_turn(&m, out, &why);

@@ -13,19 +13,19 @@
 
 #define REGISTRY_ANSWER_MAX (1u << 20) /* maximum size of a response, in bytes */
 /* Reread the entries after waiting this long, because a connection may fail silently. */
-#define REGISTRY_WAIT_MS      30000u
-#define REGISTRY_REST_MS      50u    /* minimum time between two reads */
-#define REGISTRY_RETRY_MS     250u   /* initial delay after a failure */
-#define REGISTRY_RETRY_MS_MAX 16000u /* the delay after a failure doubles up to this limit */
+#define REGISTRY_WAIT_MS          30000u
+#define REGISTRY_READ_INTERVAL_MS 50u    /* minimum time between two reads */
+#define REGISTRY_RETRY_MS         250u   /* initial delay after a failure */
+#define REGISTRY_RETRY_MS_MAX     16000u /* the delay after a failure doubles up to this limit */
 
 struct registry;
 
 /* The operations of a discovery service. Each returns RC_AGAIN, with the reason in err, for a
  * failure that may be retried, and RC_CANCELED after a signal. Any other failure is permanent. */
 struct registry_ops {
-    enum rc (*read)(struct registry *r, struct roster *out, struct err *err);
+    enum rc (*read)(struct registry *r, struct registrants *out, struct err *err);
     /* Register the member. Also returns RC_OK if an entry with its ID already exists. */
-    enum rc (*enter)(struct registry *r, const struct roster_entry *self, struct err *err);
+    enum rc (*enter)(struct registry *r, const struct registrant *self, struct err *err);
     /* Wait until something changes after `index`, or until the deadline. */
     enum rc (*wait)(struct registry *r, uint64_t index, uint64_t deadline_ns, struct err *err);
     void (*free)(struct registry *r);
@@ -35,7 +35,7 @@ struct registry {
     const struct registry_ops *ops;
     struct search *search;
     /* The service's address for messages. It omits the token, which is a secret. */
-    const char *place;
+    const char *address;
     bool once; /* as in etcd, the service does not let a member register twice */
 };
 
@@ -46,6 +46,6 @@ struct registry *registry_v3_new(struct search *s, struct err *err);
 
 /* Register and wait until all members have registered. Then append them to out in the format of
  * --initial-cluster, followed by a NUL. */
-MUST_USE enum rc registry_meet(struct registry *r, struct buf *out, struct err *err);
+MUST_USE enum rc registry_await_members(struct registry *r, struct buf *out, struct err *err);
 
 #endif

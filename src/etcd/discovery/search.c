@@ -37,7 +37,7 @@ void search_close(struct search *s)
         close(s->loop.stop_fd);
 }
 
-enum rc search_rest(struct search *s, uint64_t ms)
+enum rc search_sleep(struct search *s, uint64_t ms)
 {
     uint64_t until_ns = blocking_deadline(ms);
     do {

@@ -21,7 +21,7 @@ MUST_USE enum rc search_open(struct search *s, struct err *err);
 void search_close(struct search *s);
 
 /* Run the event loop for ms milliseconds. Returns RC_CANCELED after a signal. */
-MUST_USE enum rc search_rest(struct search *s, uint64_t ms);
+MUST_USE enum rc search_sleep(struct search *s, uint64_t ms);
 
 /* Convert a configured duration to milliseconds, rounding up. 0 means no limit. */
 uint64_t search_ms(int64_t ns);

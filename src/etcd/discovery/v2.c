@@ -2,15 +2,15 @@
  * and one key per member. */
 #include "core/base/mem.h"
 #include "etcd/client/v2_keys.h"
-#include "etcd/discovery/link.h"
 #include "etcd/discovery/registry.h"
+#include "etcd/discovery/service_url.h"
 
 #include <stdlib.h>
 
 struct v2 {
     struct registry is;
     struct arena arena;
-    struct link url;
+    struct service_url url;
     struct tls *tls;
     struct client_v2 *client;
     struct client_v2_failure failure;
@@ -21,7 +21,7 @@ static struct v2 *v2_of(struct registry *r)
     return CONTAINER_OF(r, struct v2, is);
 }
 
-static enum rc judge(const struct v2 *v, enum rc rc, struct err *err)
+static enum rc classify_result(const struct v2 *v, enum rc rc, struct err *err)
 {
     const struct client_v2_failure *f = &v->failure;
     const char *said = *f->last.text ? f->last.text : (const char *)f->text.p;
@@ -32,15 +32,15 @@ static enum rc judge(const struct v2 *v, enum rc rc, struct err *err)
             err, RC_INVALID,
             "discovery: bad discovery endpoint: %s does not respond like the v2 keys API; check "
             "that --discovery is the token's full URL and that the server has the v2 API enabled",
-            v->is.place);
+            v->is.address);
     if (rc != RC_INVALID)
         return err_set(err, RC_AGAIN, "%s", said);
     if (f->code == CLIENT_V2_KEY_NOT_FOUND)
         return err_set(err, RC_NOT_FOUND,
                        "discovery: size key not found: the --discovery token is unknown to %s or "
                        "has expired; create a new token (/new?size=N)",
-                       v->is.place);
-    return err_set(err, RC_INVALID, "discovery: %s rejected the request%s: %s", v->is.place,
+                       v->is.address);
+    return err_set(err, RC_INVALID, "discovery: %s rejected the request%s: %s", v->is.address,
                    f->code == CLIENT_V2_UNAUTHORIZED ? " (see --discovery-user)" : "",
                    (const char *)f->text.p);
 }
@@ -60,7 +60,7 @@ static struct slice last_name(struct slice key)
     return slash ? slice_skip(key, (size_t)(slash + 1 - key.p)) : key;
 }
 
-static enum rc read_roster(struct registry *r, struct roster *out, struct err *err)
+static enum rc read_registrants(struct registry *r, struct registrants *out, struct err *err)
 {
     struct v2 *v = v2_of(r);
     struct client_v2_event size;
@@ -70,7 +70,7 @@ static enum rc read_roster(struct registry *r, struct roster *out, struct err *e
     if (rc == RC_OK)
         rc = call(v, (struct client_v2_op){0}, &out->arena, &all);
     if (rc != RC_OK)
-        return judge(v, rc, err);
+        return classify_result(v, rc, err);
     out->size = size.node->value;
     out->index = all.index;
     out->v = arena_alloc(&out->arena, all.node->nodes_n * sizeof(*out->v));
@@ -78,12 +78,12 @@ static enum rc read_roster(struct registry *r, struct roster *out, struct err *e
         const struct client_v2_node *node = &all.node->nodes[i];
         struct slice id = last_name(node->key);
         if (!slice_eq(id, SLICE_LIT("_config")))
-            out->v[out->n++] = (struct roster_entry){id, node->value, node->created_index};
+            out->v[out->n++] = (struct registrant){id, node->value, node->created_index};
     }
     return RC_OK;
 }
 
-static enum rc enter(struct registry *r, const struct roster_entry *self, struct err *err)
+static enum rc enter(struct registry *r, const struct registrant *self, struct err *err)
 {
     struct v2 *v = v2_of(r);
     AUTO(arena_fini) struct arena arena = {0};
@@ -95,7 +95,7 @@ static enum rc enter(struct registry *r, const struct roster_entry *self, struct
                                             .exists = CLIENT_V2_IF_MISSING},
                       &arena, &made);
     bool there = rc == RC_INVALID && v->failure.code == CLIENT_V2_NODE_EXISTS;
-    return there ? RC_OK : judge(v, rc, err);
+    return there ? RC_OK : classify_result(v, rc, err);
 }
 
 static enum rc await_change(struct registry *r, uint64_t index, uint64_t deadline_ns,
@@ -134,11 +134,11 @@ static void free_v2(struct registry *r)
     free(v);
 }
 
-static enum rc read_flags(struct v2 *v, struct link *proxy, struct err *err)
+static enum rc read_flags(struct v2 *v, struct service_url *proxy, struct err *err)
 {
     const struct conf_discovery *d = &v->is.search->conf->discovery;
     struct err why = {0};
-    if (link_parse(slice_str(d->url), false, &v->arena, &v->url, &why) == RC_OK &&
+    if (service_url_parse(slice_str(d->url), false, &v->arena, &v->url, &why) == RC_OK &&
         v->url.path.n == 0)
         err_set(&why, RC_INVALID, "the URL has no token after the host");
     if (why.rc != RC_OK)
@@ -148,7 +148,7 @@ static enum rc read_flags(struct v2 *v, struct link *proxy, struct err *err)
             why.text);
     if (!*d->proxy)
         return RC_OK;
-    if (link_parse(slice_str(d->proxy), true, &v->arena, proxy, &why) == RC_OK && proxy->tls)
+    if (service_url_parse(slice_str(d->proxy), true, &v->arena, proxy, &why) == RC_OK && proxy->tls)
         err_set(&why, RC_UNSUPPORTED,
                 "TLS to the proxy is not supported: use http://; an https discovery URL is still "
                 "encrypted through the proxy");
@@ -160,9 +160,9 @@ static enum rc read_flags(struct v2 *v, struct link *proxy, struct err *err)
 
 struct registry *registry_v2_new(struct search *s, struct err *err)
 {
-    static const struct registry_ops ops = {read_roster, enter, await_change, free_v2};
+    static const struct registry_ops ops = {read_registrants, enter, await_change, free_v2};
     struct v2 *v = mem_zalloc(sizeof(*v));
-    struct link proxy = {0};
+    struct service_url proxy = {0};
     v->is = (struct registry){.ops = &ops, .search = s, .once = true};
     if (read_flags(v, &proxy, err) == RC_OK)
         v->tls = search_tls(s, "http/1.1", err); /* also for http, which may redirect */
@@ -178,7 +178,7 @@ struct registry *registry_v2_new(struct search *s, struct err *err)
         .proxy = {.url = proxy.origin, .user = proxy.user, .password = proxy.password}};
     if (*s->conf->discovery.user)
         search_login(s, &opt.user, &opt.password);
-    v->is.place = (const char *)v->url.origin.p;
+    v->is.address = (const char *)v->url.origin.p;
     v->client = client_v2_new(&s->loop, &opt);
     client_v2_set_endpoints(v->client, &v->url.origin, 1);
     return &v->is;

@@ -11,7 +11,7 @@
 
 struct v3 {
     struct registry is;
-    struct buf place;
+    struct buf address;
     struct buf size_key;
     struct buf members; /* their prefix, … */
     struct buf end;     /* … and the end of its range */
@@ -33,7 +33,7 @@ static void on_trouble(void *arg, const char *sentence)
     err_set(&v->trouble, RC_AGAIN, "%s", sentence);
 }
 
-static enum rc judge(struct v3 *v, enum rc rc, struct err *err)
+static enum rc classify_result(struct v3 *v, enum rc rc, struct err *err)
 {
     AUTO(buf_fini) struct buf said = {0};
     enum grpc_code code = v->status.code;
@@ -45,12 +45,12 @@ static enum rc judge(struct v3 *v, enum rc rc, struct err *err)
     buf_append_u8(&said, 0);
     if (code == GRPC_INVALID_ARGUMENT || code == GRPC_PERMISSION_DENIED)
         return err_set(err, RC_PERMISSION,
-                       "discovery: %s rejected the request (see --discovery-user): %s", v->is.place,
-                       (const char *)said.p);
+                       "discovery: %s rejected the request (see --discovery-user): %s",
+                       v->is.address, (const char *)said.p);
     if (code == GRPC_UNIMPLEMENTED)
         return err_set(err, RC_INVALID,
                        "discovery: bad discovery endpoint: %s does not serve the v3 API: %s",
-                       v->is.place, (const char *)said.p);
+                       v->is.address, (const char *)said.p);
     return err_set(err, RC_AGAIN, "%s", *v->trouble.text ? v->trouble.text : (const char *)said.p);
 }
 
@@ -63,7 +63,7 @@ static enum rc call(struct v3 *v, enum wire_method_id method, const void *reques
     return rc == RC_OK ? client_unary(v->client, &r, arena, response, &v->status) : rc;
 }
 
-static enum rc read_roster(struct registry *r, struct roster *out, struct err *err)
+static enum rc read_registrants(struct registry *r, struct registrants *out, struct err *err)
 {
     struct v3 *v = v3_of(r);
     const struct pb_range_request of_size = {.key = buf_slice(&v->size_key)};
@@ -77,14 +77,14 @@ static enum rc read_roster(struct registry *r, struct roster *out, struct err *e
     enum rc rc = call(v, METHOD_RANGE, &of_size, &out->arena, &size);
     if (rc == RC_OK)
         rc = call(v, METHOD_RANGE, &of_members, &out->arena, &all);
-    rc = judge(v, rc, err);
+    rc = classify_result(v, rc, err);
     if (rc != RC_OK)
         return rc;
     if (size.kvs_n == 0)
         return err_set(err, RC_NOT_FOUND,
                        "discovery: size key not found: %s does not know --discovery-token; on that "
                        "server, set /_etcd/registry/TOKEN/_config/size to the number of members",
-                       r->place);
+                       r->address);
     out->size = size.kvs[0].value;
     out->index = all.header ? (uint64_t)all.header->revision : 0;
     out->v = arena_alloc(&out->arena, all.kvs_n * sizeof(*out->v));
@@ -92,13 +92,13 @@ static enum rc read_roster(struct registry *r, struct roster *out, struct err *e
         const struct pb_key_value *kv = &all.kvs[i];
         /* etcd's members pass over what has no name, and all must count alike. */
         if (kv->key.n > v->members.n && kv->value.n > 0 && memchr(kv->value.p, '=', kv->value.n))
-            out->v[out->n++] = (struct roster_entry){slice_skip(kv->key, v->members.n), kv->value,
-                                                     (uint64_t)kv->create_revision};
+            out->v[out->n++] = (struct registrant){slice_skip(kv->key, v->members.n), kv->value,
+                                                   (uint64_t)kv->create_revision};
     }
     return RC_OK;
 }
 
-static enum rc enter(struct registry *r, const struct roster_entry *self, struct err *err)
+static enum rc enter(struct registry *r, const struct registrant *self, struct err *err)
 {
     struct v3 *v = v3_of(r);
     AUTO(arena_fini) struct arena arena = {0};
@@ -113,7 +113,7 @@ static enum rc enter(struct registry *r, const struct roster_entry *self, struct
     struct pb_request_op op = {.request_case = PB_OP_PUT, .request_put = &put};
     const struct pb_txn_request txn = {
         .compare = &missing, .compare_n = 1, .success = &op, .success_n = 1};
-    return judge(v, call(v, METHOD_TXN, &txn, &arena, &done), err);
+    return classify_result(v, call(v, METHOD_TXN, &txn, &arena, &done), err);
 }
 
 static enum rc await_change(struct registry *r, uint64_t index, uint64_t deadline_ns,
@@ -150,7 +150,7 @@ static void free_v3(struct registry *r)
     struct v3 *v = v3_of(r);
     client_free(v->client);
     client_status_fini(&v->status);
-    buf_fini(&v->place);
+    buf_fini(&v->address);
     buf_fini(&v->size_key);
     buf_fini(&v->members);
     buf_fini(&v->end);
@@ -166,7 +166,7 @@ static void append_key(const char *token, const char *name, struct buf *out)
 
 struct registry *registry_v3_new(struct search *s, struct err *err)
 {
-    static const struct registry_ops ops = {read_roster, enter, await_change, free_v3};
+    static const struct registry_ops ops = {read_registrants, enter, await_change, free_v3};
     const struct conf_discovery *d = &s->conf->discovery;
     struct tls *tls = search_tls(s, "h2", err);
     if (!tls)
@@ -175,9 +175,9 @@ struct registry *registry_v3_new(struct search *s, struct err *err)
     AUTO(mem_free_at) struct slice *endpoints = mem_calloc(d->endpoints.n, sizeof(*endpoints));
     for (size_t i = 0; i < d->endpoints.n; i++) {
         endpoints[i] = slice_str(d->endpoints.v[i]);
-        buf_printf(&v->place, "%s%s", i ? "," : "", d->endpoints.v[i]);
+        buf_printf(&v->address, "%s%s", i ? "," : "", d->endpoints.v[i]);
     }
-    buf_append_u8(&v->place, 0);
+    buf_append_u8(&v->address, 0);
     append_key(d->token, "_config/size", &v->size_key);
     append_key(d->token, "members/", &v->members);
     buf_append_slice(&v->end, buf_slice(&v->members));
@@ -194,7 +194,7 @@ struct registry *registry_v3_new(struct search *s, struct err *err)
                                  .trouble = on_trouble,
                                  .arg = v};
     search_login(s, &opt.user, &opt.password);
-    v->is = (struct registry){.ops = &ops, .search = s, .place = (const char *)v->place.p};
+    v->is = (struct registry){.ops = &ops, .search = s, .address = (const char *)v->address.p};
     v->client = client_new(&s->loop, &opt);
     return &v->is;
 }

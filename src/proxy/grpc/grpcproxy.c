@@ -25,7 +25,7 @@ struct grpcproxy *grpcproxy_new(const struct grpcproxy_options *opt)
     struct grpcproxy *p = mem_zalloc(sizeof(*p));
     p->opt = *opt;
     p->env = io_loop_env(opt->cluster.loop);
-    uplink_init(&p->up, &opt->cluster);
+    upstream_init(&p->up, &opt->cluster);
     cache_init(&p->cache, p->env->rng);
     list_init(&p->relays);
     list_init(&p->health_errands);
@@ -54,7 +54,7 @@ struct http_handler *grpcproxy_handler(struct grpcproxy *p, bool grpc)
 void grpcproxy_turn(struct grpcproxy *p)
 {
     rpc_server_turn(p->rpc);
-    uplink_turn(&p->up);
+    upstream_turn(&p->up);
 }
 
 void grpcproxy_leave(struct grpcproxy *p)
@@ -78,7 +78,7 @@ void grpcproxy_free(struct grpcproxy *p)
     lines_fini(p);
     lanes_fini(p);
     cache_fini(&p->cache);
-    uplink_fini(&p->up);
+    upstream_fini(&p->up);
     rpc_server_free(p->rpc);
     free(p);
 }

@@ -23,7 +23,7 @@ struct grpcproxy;
 
 /* The proxy's options. Everything that they point to must outlive the proxy. */
 struct grpcproxy_options {
-    struct uplink_options cluster;
+    struct upstream_options cluster;
     struct tls *page_tls; /* like cluster.tls, but for HTTP/1.1 requests */
     struct http_budget *budget;
     struct slice prefix; /* prefix added to all keys (--namespace) */

@@ -130,7 +130,7 @@ static void renew(struct renewal *r)
     if (l->leg.call)
         write_request(r);
     else if (!l->leg.active)
-        leg_open(&l->leg);
+        upstream_stream_open(&l->leg);
 }
 
 static void on_gathered(struct timer *t)
@@ -223,9 +223,9 @@ static enum rc take_answer(struct lane *l, struct buf *message)
 
 static void on_left_behind(struct leg *leg)
 {
-    leg_close(leg);
+    upstream_stream_close(leg);
     if (!list_empty(&lane_of(leg)->sent))
-        leg_open(leg);
+        upstream_stream_open(leg);
 }
 
 static void on_news(struct leg *leg)
@@ -242,9 +242,9 @@ static void on_news(struct leg *leg)
     if (rc == RC_MALFORMED)
         client_status_set(&status, GRPC_INTERNAL,
                           "grpc-proxy: the cluster's response is malformed");
-    if (rc == RC_END && leg_recover(leg, true))
+    if (rc == RC_END && upstream_stream_retry(leg, true))
         return;
-    leg_close(leg);
+    upstream_stream_close(leg);
     if (status.code == GRPC_UNAVAILABLE)
         on_failed(leg, &status);
     else if (!list_empty(&l->sent))
@@ -254,7 +254,7 @@ static void on_news(struct leg *leg)
 
 static void lane_free(struct lane *l)
 {
-    leg_close(&l->leg);
+    upstream_stream_close(&l->leg);
     for (struct map_node *n = map_after(&l->renewals, NULL), *next; n; n = next) {
         next = map_after(&l->renewals, n);
         renewal_free(CONTAINER_OF(n, struct renewal, name.node));
@@ -273,7 +273,7 @@ static void on_linger(struct timer *t)
 
 static struct lane *lane_for(struct keeper *k, int64_t id)
 {
-    static const struct leg_ops ops = {on_opened, on_news, on_failed, on_left_behind};
+    static const struct upstream_stream_ops ops = {on_opened, on_news, on_failed, on_left_behind};
     struct grpcproxy *p = k->proxy;
     const struct caller who = caller_of(k->call);
     struct buf key = {0};

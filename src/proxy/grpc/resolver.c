@@ -22,7 +22,7 @@ struct resolver {
     struct timer entry_due;
     int64_t lease; /* 0: none */
     bool registered;
-    struct err told; /* the last failure that was logged */
+    struct err logged; /* the last failure that was logged */
     struct ask sync;
     struct timer sync_due;
     struct buf endpoints; /* as last found */
@@ -42,9 +42,9 @@ static void warn(struct resolver *r, const char *event, const struct client_stat
     struct err why = {0};
     err_set(&why, RC_CLOSED, "%.*s", (int)status->text.n,
             status->text.n ? (const char *)status->text.p : "");
-    if (strcmp(why.text, r->told.text) != 0)
+    if (strcmp(why.text, r->logged.text) != 0)
         log_warn(r->proxy->env->log, event, "error", STR(why.text));
-    r->told = why;
+    r->logged = why;
 }
 
 /* ---- Our own entry ---- */
@@ -105,7 +105,7 @@ static void on_entry(struct ask *a, const struct client_status *status)
         wait_ns = r->lease != 0 ? 0 : wait_ns;
     } else if (!r->registered) {
         r->registered = true;
-        r->told = (struct err){0};
+        r->logged = (struct err){0};
         log_info(env->log, "registered session with lease", "addr", STR(opt->advertised),
                  "lease-ttl", I64(opt->resolver_ttl_s));
     } else if (!ask_read(a, &arena, &renewed) || renewed.ttl <= 0) {
@@ -215,9 +215,9 @@ void resolver_serve(void *arg, struct rpc_call *call, struct slice message)
 /* A proxy that speaks TLS is never led to an endpoint without. */
 static void follow(struct resolver *r, const struct pb_member_list_response *list)
 {
-    struct slice urls[UPLINK_ENDPOINTS_MAX];
+    struct slice urls[UPSTREAM_ENDPOINTS_MAX];
     AUTO(buf_fini) struct buf text = {0};
-    bool secure = uplink_endpoint(&r->proxy->up)->tls;
+    bool secure = upstream_endpoint(&r->proxy->up)->tls;
     size_t n = 0;
     for (size_t i = 0; i < list->members_n; i++) {
         const struct pb_member *m = &list->members[i];
@@ -234,7 +234,7 @@ static void follow(struct resolver *r, const struct pb_member_list_response *lis
     buf_clear(&r->endpoints);
     buf_append_slice(&r->endpoints, buf_slice(&text));
     log_info(r->proxy->env->log, "grpc_proxy.endpoints", "endpoints", BYTES(buf_slice(&text)));
-    uplink_replace(&r->proxy->up, urls, n);
+    upstream_replace(&r->proxy->up, urls, n);
 }
 
 static void on_synced(struct ask *a, const struct client_status *status)

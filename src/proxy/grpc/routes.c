@@ -95,7 +95,7 @@ static void serve_health(void *arg, struct rpc_http_request *req)
     struct pb_range_request range = {.key = SLICE_LIT("a"), .count_only = true};
     list_add_tail(&p->health_errands, &e->link);
     if (p->health.leg.call && client_call_turn(p->health.leg.call) != p->up.turn)
-        leg_close(&p->health.leg); /* it waits for a member that was left */
+        upstream_stream_close(&p->health.leg); /* it waits for a member that was left */
     if (p->health.leg.active)
         return;
     namespace_enter(p->opt.prefix, &arena, &range.key, NULL);
@@ -145,7 +145,7 @@ static void serve_metrics(void *arg, struct rpc_http_request *req)
         return;
     }
     p->scrapes++;
-    e->exchange = fetch_request_new(p->up.opt.loop, uplink_endpoint(&p->up),
+    e->exchange = fetch_request_new(p->up.opt.loop, upstream_endpoint(&p->up),
                                     &(struct fetch_request_options){.method = "GET",
                                                                     .target = SLICE_LIT("/metrics"),
                                                                     .response_max = FETCH_GET_MAX,
@@ -181,7 +181,7 @@ static void serve_own_metrics(void *arg, struct rpc_http_request *req)
          "Number of client watches that share another client's watch on the cluster."},
         {"moat_grpc_proxy_cluster_watchers", METRIC_GAUGE, c->feeds,
          "Number of watches that the proxy has open on the cluster."},
-        {"moat_grpc_proxy_connected", METRIC_GAUGE, p->up.state == UPLINK_READY,
+        {"moat_grpc_proxy_connected", METRIC_GAUGE, p->up.state == UPSTREAM_READY,
          "Whether the proxy is connected to a cluster endpoint (1) or not (0)."},
         {"moat_grpc_proxy_renewals_coalescing_total", METRIC_COUNTER, c->renewals_shared,
          "Number of client lease keep-alives served without a separate request to the cluster."},

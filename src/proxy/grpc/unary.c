@@ -308,11 +308,11 @@ static bool check_loop(struct relay *r)
     struct pb_health_check_request check;
     struct slice id = slice_str(r->proxy->up.id);
     if (wire_decode(&wire_health_check_request, r->request, &call->arena, &check) != RC_OK ||
-        !slice_has_prefix(check.service, SLICE_LIT(UPLINK_PROBE)))
+        !slice_has_prefix(check.service, SLICE_LIT(UPSTREAM_PROBE)))
         return true;
     if (memmem(check.service.p, check.service.n, id.p, id.n)) {
         relay_free(r);
-        rpc_fail(call, GRPC_FAILED_PRECONDITION, UPLINK_LOOP, NULL);
+        rpc_fail(call, GRPC_FAILED_PRECONDITION, UPSTREAM_LOOP, NULL);
         return false;
     }
     namespace_enter(check.service, &call->arena, &id, NULL);
@@ -364,7 +364,7 @@ static void on_drained(void *arg, struct rpc_call *call)
     struct relay *r = call->user;
     (void)arg;
     r->ask.paused = false;
-    leg_wake(&r->ask.leg);
+    upstream_stream_wake(&r->ask.leg);
 }
 
 static void on_closed(void *arg, struct rpc_call *call)

@@ -33,7 +33,7 @@ static void note_trouble(void *arg, const char *sentence)
     err_set(&up->trouble, RC_CLOSED, "%s", sentence);
 }
 
-const struct fetch_endpoint *uplink_endpoint(const struct uplink *up)
+const struct fetch_endpoint *upstream_endpoint(const struct uplink *up)
 {
     return &up->connector.endpoints[up->connector.at];
 }
@@ -42,14 +42,14 @@ const struct fetch_endpoint *uplink_endpoint(const struct uplink *up)
 
 static void greeting_begin(struct greeting *g, const struct uplink *up, struct client_conn *conn)
 {
-    char service[sizeof(UPLINK_PROBE) + sizeof(up->id)];
-    snprintf(service, sizeof(service), UPLINK_PROBE "%s", up->id);
+    char service[sizeof(UPSTREAM_PROBE) + sizeof(up->id)];
+    snprintf(service, sizeof(service), UPSTREAM_PROBE "%s", up->id);
     g->believed = false;
     g->probe = client_call_new(conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
     client_send(g->probe, METHOD_HEALTH_CHECK,
                 &(struct pb_health_check_request){slice_str(service)});
     client_call_finish(g->probe);
-    if (*up->opt.cert && uplink_endpoint(up)->tls)
+    if (*up->opt.cert && upstream_endpoint(up)->tls)
         g->version = client_call_get(conn, "/version");
 }
 
@@ -67,7 +67,7 @@ static enum rc refuse_name(const struct uplink *up, struct slice version, struct
                    "cert has non empty Common Name (%s): %s: at %s every client %s; if that server "
                    "runs moat, start it %swith --client-cert-auth and --trusted-proxy=%s; "
                    "otherwise use a certificate without a common name",
-                   up->opt.name, up->opt.cert, uplink_endpoint(up)->text,
+                   up->opt.name, up->opt.cert, upstream_endpoint(up)->text,
                    silent ? "may be authenticated as that user (the port does not serve /version, "
                             "so the proxy cannot check)"
                           : "would be authenticated as that user",
@@ -79,11 +79,11 @@ static enum rc refuse_name(const struct uplink *up, struct slice version, struct
 static enum rc greeting_judge(struct greeting *g, const struct uplink *up,
                               const struct client_conn *conn, struct err *err)
 {
-    const char *at = uplink_endpoint(up)->text;
+    const char *at = upstream_endpoint(up)->text;
     const struct client_status *s = client_call_status(g->probe);
     if (!client_call_is_over(g->probe) || (g->version && !client_call_is_over(g->version)))
         return RC_AGAIN;
-    if (slice_eq(buf_slice(&s->text), SLICE_LIT(UPLINK_LOOP)))
+    if (slice_eq(buf_slice(&s->text), SLICE_LIT(UPSTREAM_LOOP)))
         return err_set(err, RC_INVALID,
                        "the endpoint %s points back to this proxy: set --endpoints to the members "
                        "of the cluster",
@@ -102,7 +102,7 @@ static enum rc greeting_judge(struct greeting *g, const struct uplink *up,
 
 static enum rc no_answer(const struct uplink *up, struct err *err)
 {
-    return err_set(err, RC_CLOSED, "%s: no answer", uplink_endpoint(up)->text);
+    return err_set(err, RC_CLOSED, "%s: no answer", upstream_endpoint(up)->text);
 }
 
 /* ---- Sides ---- */
@@ -140,8 +140,8 @@ static void side_dial(struct uplink *up)
                                             .arg = up};
     up->next_side = mem_zalloc(sizeof(*up->next_side));
     list_init(&up->next_side->link);
-    up->next_side->conn = client_conn_new(up->opt.loop, uplink_endpoint(up), &opt);
-    env_after(up->env, &up->side_limit, UPLINK_GREETING_MS * (uint64_t)NS_PER_MS);
+    up->next_side->conn = client_conn_new(up->opt.loop, upstream_endpoint(up), &opt);
+    env_after(up->env, &up->side_limit, UPSTREAM_PREFLIGHT_MS * (uint64_t)NS_PER_MS);
 }
 
 /* NULL: none has room; then *full is their number. */
@@ -155,7 +155,7 @@ static struct side *side_with_room(struct uplink *up, size_t *full)
         if (client_conn_state(s->conn, NULL) != RC_OK)
             side_drop(s);
         else if (s->legs < client_conn_calls_max(s->conn) &&
-                 s->legs + calm_ms / UPLINK_CANCEL_MS < UPLINK_SIDE_LEGS_MAX)
+                 s->legs + calm_ms / UPSTREAM_CANCEL_MS < UPSTREAM_SIDE_STREAMS_MAX)
             return s;
         else
             ++*full;
@@ -171,7 +171,7 @@ static void side_leave(struct leg *l)
     l->side = NULL;
     if (!client_call_is_over(l->call))
         s->calm_ns =
-            (s->calm_ns > now_ns ? s->calm_ns : now_ns) + UPLINK_CANCEL_MS * (uint64_t)NS_PER_MS;
+            (s->calm_ns > now_ns ? s->calm_ns : now_ns) + UPSTREAM_CANCEL_MS * (uint64_t)NS_PER_MS;
     if (--s->legs == 0 && !s->conn)
         free(s);
     if (!list_empty(&l->up->lasting))
@@ -194,35 +194,35 @@ static void go_down(struct uplink *up)
 {
     greeting_end(&up->greeting);
     drop_sides(up);
-    up->state = UPLINK_DOWN;
+    up->state = UPSTREAM_DOWN;
     timer_stop(up->env->timers, &up->limit);
     stir(up);
 }
 
-static void move_on(struct uplink *up)
+static void next_endpoint(struct uplink *up)
 {
     const struct client_status status = {.code = GRPC_UNAVAILABLE};
     go_down(up);
-    connector_lose(&up->connector, up->turn, true, &status);
+    connector_call_failed(&up->connector, up->turn, true, &status);
 }
 
 static void greet(struct uplink *up)
 {
     go_down(up);
-    up->state = UPLINK_GREETING;
+    up->state = UPSTREAM_PREFLIGHT;
     up->turn = up->connector.turn;
     greeting_begin(&up->greeting, up, up->connector.conn);
-    env_after(up->env, &up->limit, UPLINK_GREETING_MS * (uint64_t)NS_PER_MS);
+    env_after(up->env, &up->limit, UPSTREAM_PREFLIGHT_MS * (uint64_t)NS_PER_MS);
 }
 
 static void become_ready(struct uplink *up)
 {
     go_down(up);
-    up->state = UPLINK_READY;
+    up->state = UPSTREAM_READY;
     up->served = true;
     up->trouble = (struct err){0};
-    connector_succeed(&up->connector);
-    log_info(up->env->log, "grpc_proxy.connected", "endpoint", STR(uplink_endpoint(up)->text),
+    connector_call_succeeded(&up->connector);
+    log_info(up->env->log, "grpc_proxy.connected", "endpoint", STR(upstream_endpoint(up)->text),
              "keeps-identity", BOOL(up->greeting.believed));
     struct list all;
     list_init(&all);
@@ -251,8 +251,8 @@ static void hear_greeting(struct uplink *up)
         up->opt.refused(up->opt.arg, err.text);
     else
         note_trouble(up, err.text);
-    move_on(up);
-    env_after(up->env, &up->limit, UPLINK_REST_MS * (uint64_t)NS_PER_MS);
+    next_endpoint(up);
+    env_after(up->env, &up->limit, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
 /* A side is greeted, too: behind one address there may be several members. */
@@ -280,8 +280,8 @@ static void hear_next_side(struct uplink *up)
     note_trouble(up, err.text);
     side_drop(s);
     if (list_empty(&up->sides) && up->connector.count > 1)
-        move_on(up);
-    env_after(up->env, &up->side_limit, UPLINK_REST_MS * (uint64_t)NS_PER_MS);
+        next_endpoint(up);
+    env_after(up->env, &up->side_limit, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
 static void on_limit(struct timer *t)
@@ -291,14 +291,14 @@ static void on_limit(struct timer *t)
 
 static void advance(struct uplink *up)
 {
-    if (up->state == UPLINK_GREETING)
+    if (up->state == UPSTREAM_PREFLIGHT)
         hear_greeting(up);
-    if (up->state == UPLINK_DOWN && timer_active(&up->limit))
+    if (up->state == UPSTREAM_DOWN && timer_active(&up->limit))
         return;
     if (connector_ready(&up->connector, false) != RC_OK) {
-        if (up->state != UPLINK_DOWN)
+        if (up->state != UPSTREAM_DOWN)
             go_down(up);
-    } else if (up->state == UPLINK_DOWN || up->turn != up->connector.turn) {
+    } else if (up->state == UPSTREAM_DOWN || up->turn != up->connector.turn) {
         greet(up);
     } else if (up->next_side) {
         hear_next_side(up);
@@ -311,7 +311,7 @@ static void fail_leg(struct leg *l, enum grpc_code code, const char *text, const
 {
     struct client_status status = {0};
     client_status_set(&status, code, "%s%s", text, why);
-    leg_close(l);
+    upstream_stream_close(l);
     l->ops->failed(l, &status);
     client_status_fini(&status);
 }
@@ -321,11 +321,11 @@ static void give_up(struct leg *l)
     struct uplink *up = l->up;
     char text[160];
     size_t full = 0;
-    if (l->lasts && !side_with_room(up, &full) && full == UPLINK_SIDES_MAX) {
+    if (l->lasts && !side_with_room(up, &full) && full == UPSTREAM_SIDES_MAX) {
         snprintf(text, sizeof(text),
                  "grpc-proxy: all %u connections for streams are full: raise the members' "
                  "--max-concurrent-streams, or add a proxy",
-                 UPLINK_SIDES_MAX);
+                 UPSTREAM_SIDES_MAX);
         fail_leg(l, GRPC_UNAVAILABLE, text, "");
         return;
     }
@@ -338,7 +338,7 @@ static uint64_t expire(struct uplink *up, struct list *legs)
 {
     while (!list_empty(legs)) {
         struct leg *l = CONTAINER_OF(legs->next, struct leg, link);
-        uint64_t due_ns = l->since_ns + UPLINK_WAIT_MS * (uint64_t)NS_PER_MS;
+        uint64_t due_ns = l->since_ns + UPSTREAM_WAIT_MS * (uint64_t)NS_PER_MS;
         if (due_ns > env_now_ns(up->env))
             return due_ns;
         give_up(l);
@@ -365,7 +365,7 @@ static void enqueue(struct leg *l)
     l->since_ns = env_now_ns(up->env);
     list_add_tail(l->probe ? &up->probes : l->lasts ? &up->lasting : &up->waiting, &l->link);
     if (!timer_active(&up->patience))
-        env_after(up->env, &up->patience, UPLINK_WAIT_MS * (uint64_t)NS_PER_MS);
+        env_after(up->env, &up->patience, UPSTREAM_WAIT_MS * (uint64_t)NS_PER_MS);
     stir(up);
 }
 
@@ -387,12 +387,12 @@ static void begin(struct leg *l, uint64_t pause_ms)
         enqueue(l);
 }
 
-void leg_open(struct leg *l)
+void upstream_stream_open(struct leg *l)
 {
     begin(l, 0);
 }
 
-void leg_close(struct leg *l)
+void upstream_stream_close(struct leg *l)
 {
     if (!l->active)
         return;
@@ -406,7 +406,7 @@ void leg_close(struct leg *l)
     timer_stop(l->up->env->timers, &l->pause);
 }
 
-void leg_wake(struct leg *l)
+void upstream_stream_wake(struct leg *l)
 {
     if (l->call && list_empty(&l->due))
         list_add_tail(&l->up->due, &l->due);
@@ -415,15 +415,15 @@ void leg_wake(struct leg *l)
 
 static void on_news(void *arg)
 {
-    leg_wake(arg);
+    upstream_stream_wake(arg);
 }
 
 static void leave_endpoint(const struct leg *l)
 {
     struct uplink *up = l->up;
-    if (up->state == UPLINK_READY && client_call_turn(l->call) == up->turn &&
+    if (up->state == UPSTREAM_READY && client_call_turn(l->call) == up->turn &&
         up->connector.count > 1)
-        move_on(up);
+        next_endpoint(up);
 }
 
 /* Each endpoint gets a try, and the first a second one: its connection may just have been old. */
@@ -431,16 +431,16 @@ static bool try_again(struct leg *l)
 {
     if (l->failures >= l->up->connector.count)
         return false;
-    leg_close(l);
+    upstream_stream_close(l);
     begin(l, l->failures++ > 0 ? CLIENT_RETRY_MS : 0);
     return true;
 }
 
-bool leg_recover(struct leg *l, bool repeatable)
+bool upstream_stream_retry(struct leg *l, bool repeatable)
 {
     const struct client_status *s = client_call_status(l->call);
     bool learner = client_status_is(s, ETCD_NOT_SUPPORTED_FOR_LEARNER);
-    bool unseen = learner || client_call_is_unseen(l->call);
+    bool unseen = learner || client_call_is_unprocessed(l->call);
     /* An etcd that stops cancels its streams. */
     bool lost = s->code == GRPC_UNAVAILABLE || s->code == GRPC_CANCELED;
     if (learner || (s->code == GRPC_UNAVAILABLE && !client_status_is(s, ETCD_LEADER_CHANGED)))
@@ -448,7 +448,7 @@ bool leg_recover(struct leg *l, bool repeatable)
     return (unseen || (lost && repeatable)) && try_again(l);
 }
 
-bool leg_shun(struct leg *l)
+bool upstream_stream_next(struct leg *l)
 {
     leave_endpoint(l);
     return try_again(l);
@@ -500,15 +500,15 @@ static void send_lasting(struct uplink *up)
         send_leg(CONTAINER_OF(list_pop(&up->lasting), struct leg, link), s);
     if (list_empty(&up->lasting))
         return;
-    if (full < UPLINK_SIDES_MAX && !up->next_side && !timer_active(&up->side_limit))
+    if (full < UPSTREAM_SIDES_MAX && !up->next_side && !timer_active(&up->side_limit))
         side_dial(up);
     if (!timer_active(&up->side_retry))
-        env_after(up->env, &up->side_retry, UPLINK_REST_MS * (uint64_t)NS_PER_MS);
+        env_after(up->env, &up->side_retry, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
 /* ---- The whole ---- */
 
-void uplink_turn(struct uplink *up)
+void upstream_turn(struct uplink *up)
 {
     while (up->stirred) {
         up->stirred = false;
@@ -517,11 +517,11 @@ void uplink_turn(struct uplink *up)
             l->ops->news(l);
         }
         advance(up);
-        if (up->state != UPLINK_DOWN)
+        if (up->state != UPSTREAM_DOWN)
             send_all(&up->probes);
-        if (up->state == UPLINK_READY)
+        if (up->state == UPSTREAM_READY)
             send_all(&up->waiting);
-        if (up->state == UPLINK_READY)
+        if (up->state == UPSTREAM_READY)
             send_lasting(up);
     }
 }
@@ -536,14 +536,14 @@ static void connect_to(struct uplink *up, const struct slice *endpoints, size_t 
     stir(up);
 }
 
-void uplink_init(struct uplink *up, const struct uplink_options *opt)
+void upstream_init(struct uplink *up, const struct upstream_options *opt)
 {
     uint64_t id = 0;
     *up = (struct uplink){.opt = *opt,
                           .env = io_loop_env(opt->loop),
                           .client = {.tls = opt->tls,
                                      .secure = opt->secure,
-                                     .dial_timeout_ms = UPLINK_DIAL_MS,
+                                     .dial_timeout_ms = UPSTREAM_DIAL_MS,
                                      .keepalive_ms = opt->keepalive_ms,
                                      .keepalive_timeout_ms = opt->keepalive_timeout_ms,
                                      .recv_max = opt->recv_max,
@@ -565,14 +565,14 @@ void uplink_init(struct uplink *up, const struct uplink_options *opt)
     connect_to(up, opt->endpoints, opt->endpoints_n);
 }
 
-void uplink_replace(struct uplink *up, const struct slice *endpoints, size_t n)
+void upstream_replace(struct uplink *up, const struct slice *endpoints, size_t n)
 {
     go_down(up);
     connector_fini(&up->connector);
     connect_to(up, endpoints, n);
 }
 
-void uplink_fini(struct uplink *up)
+void upstream_fini(struct uplink *up)
 {
     must(list_empty(&up->waiting) && list_empty(&up->lasting) && list_empty(&up->open));
     go_down(up);

@@ -9,7 +9,7 @@
  * streams and the cancellations per connection. Each side connection stays within those limits, and
  * writes are never delayed by them.
  *
- * A stream waits until a connection is available. Its callbacks run from uplink_turn or from a
+ * A stream waits until a connection is available. Its callbacks run from upstream_turn or from a
  * timer, never from another function of this header. */
 #ifndef MOAT_PROXY_GRPC_UPSTREAM_H
 #define MOAT_PROXY_GRPC_UPSTREAM_H
@@ -17,24 +17,24 @@
 #include "etcd/client/connector.h"
 #include "proxy/grpc/caller.h"
 
-#define UPLINK_ENDPOINTS_MAX 64u   /* maximum number of endpoints taken from the member list */
-#define UPLINK_DIAL_MS       3000u /* connect timeout, if there are several endpoints */
-#define UPLINK_GREETING_MS   5000u
-#define UPLINK_WAIT_MS       7000u /* how long a call waits for any endpoint to be ready */
-#define UPLINK_REST_MS       250u  /* delay after a failed preflight check */
-#define UPLINK_SIDES_MAX     64u
+#define UPSTREAM_ENDPOINTS_MAX 64u   /* maximum number of endpoints taken from the member list */
+#define UPSTREAM_DIAL_MS       3000u /* connect timeout, if there are several endpoints */
+#define UPSTREAM_PREFLIGHT_MS  5000u
+#define UPSTREAM_WAIT_MS       7000u /* how long a call waits for any endpoint to be ready */
+#define UPSTREAM_BACKOFF_MS    250u  /* delay after a failed preflight check */
+#define UPSTREAM_SIDES_MAX     64u
 /* Limit on the sum of a side connection's open streams and recent cancellations. A member that
  * stalls later reads all cancellations at once; after a stall of half a minute, their number is
  * still below its HTTP_RESETS_MAX. */
-#define UPLINK_SIDE_LEGS_MAX 2000u
+#define UPSTREAM_SIDE_STREAMS_MAX 2000u
 /* Once per this interval, one cancellation stops counting against its side connection. */
-#define UPLINK_CANCEL_MS 4u
+#define UPSTREAM_CANCEL_MS 4u
 /* The preflight check is a gRPC health check for a service of this name. Each proxy on the path
  * appends its own ID to the name, which reveals loops. */
-#define UPLINK_PROBE "moat.grpc-proxy"
-#define UPLINK_LOOP  "grpc-proxy: the endpoints lead back to this proxy"
+#define UPSTREAM_PROBE "moat.grpc-proxy"
+#define UPSTREAM_LOOP  "grpc-proxy: the endpoints lead back to this proxy"
 
-struct uplink_options {
+struct upstream_options {
     struct io_loop *loop;
     const struct slice *endpoints; /* at least one */
     size_t endpoints_n;
@@ -50,7 +50,7 @@ struct uplink_options {
     void *arg;
 };
 
-enum uplink_state { UPLINK_DOWN, UPLINK_GREETING, UPLINK_READY };
+enum upstream_state { UPSTREAM_DOWN, UPSTREAM_PREFLIGHT, UPSTREAM_READY };
 
 struct greeting {
     struct client_call *probe; /* the health check in progress, or NULL */
@@ -59,11 +59,11 @@ struct greeting {
 };
 
 struct uplink {
-    struct uplink_options opt;
+    struct upstream_options opt;
     struct env *env;
     struct client_options client;
     struct connector connector;
-    enum uplink_state state;
+    enum upstream_state state;
     char id[18];   /* this proxy's ID: a comma followed by random digits */
     unsigned turn; /* the connector's turn that `state` refers to */
     struct greeting greeting;
@@ -83,16 +83,16 @@ struct uplink {
     bool stirred;
 };
 
-void uplink_init(struct uplink *up, const struct uplink_options *opt);
-void uplink_fini(struct uplink *up); /* All streams must have been closed. */
-void uplink_turn(struct uplink *up);
+void upstream_init(struct uplink *up, const struct upstream_options *opt);
+void upstream_fini(struct uplink *up); /* All streams must have been closed. */
+void upstream_turn(struct uplink *up);
 /* Replace the endpoints with a copy of this non-empty list. */
-void uplink_replace(struct uplink *up, const struct slice *endpoints, size_t n);
+void upstream_replace(struct uplink *up, const struct slice *endpoints, size_t n);
 /* Return the endpoint that is in use or being tried. */
-const struct fetch_endpoint *uplink_endpoint(const struct uplink *up);
+const struct fetch_endpoint *upstream_endpoint(const struct uplink *up);
 
 struct leg;
-struct leg_ops {
+struct upstream_stream_ops {
     void (*opened)(struct leg *l); /* Called when l->call is open and ready for sending. */
     void (*news)(struct leg *l);   /* Called when the call may have received messages or ended. */
     /* Called after the stream was closed because no endpoint became ready in time or the client
@@ -105,7 +105,7 @@ struct leg_ops {
 
 struct leg {
     struct uplink *up;
-    const struct leg_ops *ops;
+    const struct upstream_stream_ops *ops;
     const struct wire_method *method;
     struct caller who;
     /* The client's call, or NULL. Nothing is sent once the client has disconnected. */
@@ -125,16 +125,16 @@ struct leg {
 
 /* Open the stream once a connection is available. Set its first seven fields, and zero the others
  * before first use. */
-void leg_open(struct leg *l);
+void upstream_stream_open(struct leg *l);
 /* Close the stream and cancel its call. Does nothing if it is not active. */
-void leg_close(struct leg *l);
-void leg_wake(struct leg *l); /* Schedule a call of the stream's `changed` callback. */
+void upstream_stream_close(struct leg *l);
+void upstream_stream_wake(struct leg *l); /* Schedule a call of the stream's `changed` callback. */
 /* Reopen a stream whose call has failed, on another endpoint if the current one is unavailable.
  * This is done only if no server has processed the call or `repeatable` is true. Returns false if
  * the error is final. */
-bool leg_recover(struct leg *l, bool repeatable);
+bool upstream_stream_retry(struct leg *l, bool repeatable);
 /* Reopen the stream on the next endpoint, because the current one is unsuitable. Returns false if
  * all endpoints have been tried. */
-bool leg_shun(struct leg *l);
+bool upstream_stream_next(struct leg *l);
 
 #endif

@@ -24,7 +24,8 @@ static bool conclude(struct ask *a, struct client_status *status)
     struct leg *l = &a->leg;
     const struct client_status *said = client_call_status(l->call);
     bool served = client_call_is_served(l->call);
-    if (said->code != GRPC_OK && leg_recover(l, l->method->repeatable && !(a->part && served)))
+    if (said->code != GRPC_OK &&
+        upstream_stream_retry(l, l->method->repeatable && !(a->part && served)))
         return false;
     client_status_copy(status, said);
     if (said->code != GRPC_OK || a->part)
@@ -35,7 +36,7 @@ static bool conclude(struct ask *a, struct client_status *status)
         client_status_set(status, GRPC_UNAVAILABLE,
                           "etcdclient: no cluster members have a revision higher than the "
                           "previously received revision");
-        return !leg_shun(l);
+        return !upstream_stream_next(l);
     }
     return true;
 }
@@ -60,16 +61,17 @@ static void news(struct leg *l)
             "grpc-proxy: not enough buffer memory: too many large responses are in progress");
     else if (rc != RC_END || !conclude(a, &status))
         return;
-    leg_close(l);
+    upstream_stream_close(l);
     a->done(a, &status);
 }
 
 void ask_begin(struct ask *a)
 {
-    static const struct leg_ops ops = {.opened = opened, .news = news, .failed = failed};
+    static const struct upstream_stream_ops ops = {
+        .opened = opened, .news = news, .failed = failed};
     a->leg.ops = &ops;
     a->leg.failures = 0;
-    leg_open(&a->leg);
+    upstream_stream_open(&a->leg);
 }
 
 void ask_own(struct ask *a, struct uplink *up, enum wire_method_id m, const void *request)
@@ -88,7 +90,7 @@ bool ask_read(const struct ask *a, struct arena *arena, void *out)
 
 void ask_fini(struct ask *a)
 {
-    leg_close(&a->leg);
+    upstream_stream_close(&a->leg);
     if (a->leg.method && a->leg.method->secret) /* a login's answer has the token */
         secret_buf_fini(&a->answer);
     buf_fini(&a->answer);

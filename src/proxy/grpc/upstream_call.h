@@ -22,7 +22,7 @@ struct ask {
      * The callback may free or restart the call. */
     void (*done)(struct ask *a, const struct client_status *status);
     /* Do not read responses, which applies backpressure to the cluster. To resume, clear this and
-     * call leg_wake. */
+     * call upstream_stream_wake. */
     bool paused;
     struct buf answer;
     struct buf own; /* holds the encoded request for ask_own */

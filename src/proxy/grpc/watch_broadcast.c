@@ -9,10 +9,10 @@
 #define NO_WATCH (-1) /* the watch_id of a response about the whole stream */
 
 enum feed_state {
-    FEED_UNSENT,  /* the line is not open */
-    FEED_PENDING, /* its create is not answered */
-    FEED_BEHIND,  /* it has begun in the past */
-    FEED_CURRENT, /* the only such for its keys */
+    BROADCAST_UNSENT,  /* the line is not open */
+    BROADCAST_PENDING, /* its create is not answered */
+    BROADCAST_BEHIND,  /* it has begun in the past */
+    BROADCAST_CURRENT, /* the only such for its keys */
 };
 
 struct feed {
@@ -61,9 +61,9 @@ static void send_request(struct line *l, const struct pb_watch_request *r)
 static void retire(struct feed *f)
 {
     struct line *l = f->line;
-    if (f->state == FEED_CURRENT)
+    if (f->state == BROADCAST_CURRENT)
         map_remove(&l->current, &f->what.node);
-    if (f->state == FEED_CURRENT || f->state == FEED_BEHIND) {
+    if (f->state == BROADCAST_CURRENT || f->state == BROADCAST_BEHIND) {
         struct pb_watch_cancel_request cancel = {f->id};
         map_remove(&l->by_id, &f->by_id);
         send_request(l, &(struct pb_watch_request){.request_union_case = PB_WATCH_CANCEL,
@@ -71,7 +71,7 @@ static void retire(struct feed *f)
     }
     list_remove(&f->pending);
     timer_stop(l->proxy->env->timers, &f->quiet);
-    f->state = FEED_UNSENT;
+    f->state = BROADCAST_UNSENT;
 }
 
 static void request(struct feed *f, int64_t start)
@@ -81,14 +81,14 @@ static void request(struct feed *f, int64_t start)
     struct pb_watch_create_request create;
     retire(f);
     if (!l->leg.active)
-        leg_open(&l->leg);
+        upstream_stream_open(&l->leg);
     if (l->leg.call && wire_decode(&wire_watch_create_request, buf_slice(&f->what.key), &arena,
                                    &create) == RC_OK) {
         create.start_revision = f->start = start;
         create.progress_notify = true;
         send_request(l, &(struct pb_watch_request){.request_union_case = PB_WATCH_CREATE,
                                                    .create_request = &create});
-        f->state = FEED_PENDING;
+        f->state = BROADCAST_PENDING;
         list_add_tail(&l->pending, &f->pending);
     }
     arena_fini(&arena);
@@ -97,7 +97,7 @@ static void request(struct feed *f, int64_t start)
 /* Free it, if nobody needs it and nothing is to come for it. */
 static bool drop_if_unused(struct feed *f)
 {
-    if (!list_empty(&f->subscribers) || f->state == FEED_PENDING || f->line->serving == f)
+    if (!list_empty(&f->subscribers) || f->state == BROADCAST_PENDING || f->line->serving == f)
         return false;
     retire(f);
     list_remove(&f->link);
@@ -124,7 +124,7 @@ static void make_current(struct feed *f)
         (void)drop_if_unused(given);
     }
     if (kept != other) {
-        kept->state = FEED_CURRENT;
+        kept->state = BROADCAST_CURRENT;
         keyed_add(&l->current, &kept->what);
     }
 }
@@ -136,7 +136,7 @@ static void on_quiet(struct timer *t)
 
 static void await_quiet(struct feed *f)
 {
-    env_after(f->line->proxy->env, &f->quiet, FEED_QUIET_MS * (uint64_t)NS_PER_MS);
+    env_after(f->line->proxy->env, &f->quiet, BROADCAST_QUIET_MS * (uint64_t)NS_PER_MS);
 }
 
 void feed_subscribe(struct subscriber *s)
@@ -170,7 +170,7 @@ void feed_unsubscribe(struct subscriber *s)
 
 bool feed_is_current(const struct feed *f)
 {
-    return f->state == FEED_CURRENT;
+    return f->state == BROADCAST_CURRENT;
 }
 
 /* ---- What the cluster says of a feed, which is line->serving meanwhile ---- */
@@ -212,7 +212,7 @@ static void on_created(struct feed *f, const struct pb_watch_response *r)
     int64_t from = INT64_MAX;
     f->id = r->watch_id;
     f->until = r->header->revision;
-    f->state = FEED_BEHIND;
+    f->state = BROADCAST_BEHIND;
     map_add(&f->line->by_id, &f->by_id, hash_id(f->line, f->id));
     list_each (item, &f->subscribers)
         if (!subscriber_at(item)->created)
@@ -262,7 +262,7 @@ static void on_events(struct feed *f, struct pb_watch_response *r)
     blob_release(b.events);
     buf_fini(&header);
     f->next = r->events[r->events_n - 1].kv->mod_revision + 1;
-    if (!stop_serving(f) || f->state != FEED_BEHIND)
+    if (!stop_serving(f) || f->state != BROADCAST_BEHIND)
         return;
     if (f->next > f->until)
         make_current(f);
@@ -276,7 +276,7 @@ static void on_progress(struct feed *f, const struct pb_watch_response *r)
         f->next = r->header->revision + 1;
     list_each (item, &f->subscribers)
         subscriber_progress(subscriber_at(item), r);
-    if (stop_serving(f) && f->state == FEED_BEHIND)
+    if (stop_serving(f) && f->state == BROADCAST_BEHIND)
         make_current(f);
 }
 
@@ -294,7 +294,7 @@ static void request_progress(struct line *l)
         return;
     send_request(l, &(struct pb_watch_request){.request_union_case = PB_WATCH_PROGRESS,
                                                .progress_request = &none});
-    env_after(l->proxy->env, &l->progress, FEED_PROGRESS_MS * (uint64_t)NS_PER_MS);
+    env_after(l->proxy->env, &l->progress, BROADCAST_PROGRESS_MS * (uint64_t)NS_PER_MS);
 }
 
 static void on_progress_due(struct timer *t)
@@ -348,7 +348,7 @@ static void dispatch(struct line *l, struct pb_watch_response *r)
         if (r->watch_id == NO_WATCH && !r->canceled)
             on_line_progress(l, r);
     } else if (r->created) {
-        f->state = FEED_UNSENT;
+        f->state = BROADCAST_UNSENT;
         (r->canceled ? on_refused : on_created)(f, r);
     } else if (r->canceled || r->compact_revision != 0) {
         on_canceled(f, r);
@@ -375,7 +375,7 @@ static void forget_watches(struct line *l)
 static void on_failed(struct leg *leg, const struct client_status *status)
 {
     struct line *l = line_of(leg);
-    leg_close(leg);
+    upstream_stream_close(leg);
     leg->failures = 0;
     forget_watches(l);
     while (!list_empty(&l->audiences))
@@ -417,7 +417,7 @@ static void on_news(struct leg *leg)
     if (rc == RC_MALFORMED)
         client_status_set(&status, GRPC_INTERNAL,
                           "grpc-proxy: the cluster's response is malformed");
-    if (rc == RC_END && leg_recover(leg, true))
+    if (rc == RC_END && upstream_stream_retry(leg, true))
         forget_watches(l);
     else
         on_failed(leg, &status);
@@ -426,14 +426,14 @@ static void on_news(struct leg *leg)
 /* The member that was left may be cut off from the others, and tell nothing any more. */
 static void on_left_behind(struct leg *leg)
 {
-    leg_close(leg);
+    upstream_stream_close(leg);
     forget_watches(line_of(leg));
-    leg_open(leg);
+    upstream_stream_open(leg);
 }
 
 static void line_free(struct line *l)
 {
-    leg_close(&l->leg);
+    upstream_stream_close(&l->leg);
     forget_watches(l);
     timer_stop(l->proxy->env->timers, &l->progress);
     timer_stop(l->proxy->env->timers, &l->linger);
@@ -451,7 +451,7 @@ static void on_linger(struct timer *t)
 
 static struct line *line_new(struct grpcproxy *p, struct slice key)
 {
-    static const struct leg_ops ops = {on_opened, on_news, on_failed, on_left_behind};
+    static const struct upstream_stream_ops ops = {on_opened, on_news, on_failed, on_left_behind};
     struct line *l = mem_zalloc(sizeof(*l));
     struct list *const lists[] = {&l->audiences, &l->released, &l->asking,
                                   &l->waiting,   &l->feeds,    &l->pending};

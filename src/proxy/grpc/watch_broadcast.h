@@ -20,8 +20,8 @@
 
 /* A broadcast that started in the past is considered caught up after this long without events. If
  * that guess is wrong, the subscribers that join it are only delayed. */
-#define FEED_QUIET_MS    1000u
-#define FEED_PROGRESS_MS 100u /* interval for repeating an unanswered progress request */
+#define BROADCAST_QUIET_MS    1000u
+#define BROADCAST_PROGRESS_MS 100u /* interval for repeating an unanswered progress request */
 
 #define SUBSCRIBERS_MAX      100000u    /* maximum number of watches on one client stream */
 #define SUBSCRIBER_QUEUE_MAX (2u << 20) /* maximum bytes of events queued on a client stream */

@@ -481,7 +481,7 @@ enum rc tcp_gateway_open(const struct tcp_gateway_options *opt, struct tcp_gatew
     return RC_OK;
 }
 
-bool tcp_gateway_is_asking(const struct tcp_gateway *g)
+bool tcp_gateway_is_verifying(const struct tcp_gateway *g)
 {
     for (size_t i = 0; i < g->balance.n; i++)
         if (g->remotes[i].asked)

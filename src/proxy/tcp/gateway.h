@@ -53,7 +53,7 @@ bool tcp_gateway_is_own(const struct io_address *listen, const struct io_sockadd
 /* Bind the listen address, and begin verifying the certificates of unproven endpoints. */
 MUST_USE enum rc tcp_gateway_open(const struct tcp_gateway_options *opt, struct tcp_gateway **out,
                                   struct err *err);
-bool tcp_gateway_is_asking(const struct tcp_gateway *g);
+bool tcp_gateway_is_verifying(const struct tcp_gateway *g);
 /* Begin accepting connections. Returns RC_PERMISSION if every endpoint has responded but none has a
  * valid certificate. */
 MUST_USE enum rc tcp_gateway_begin(struct tcp_gateway *g, struct err *err);

@@ -202,7 +202,7 @@ static enum rc find_endpoints(struct gateway_daemon *s, struct err *err)
 static bool has_asked(void *arg)
 {
     const struct gateway_daemon *s = arg;
-    return !tcp_gateway_is_asking(s->gateway);
+    return !tcp_gateway_is_verifying(s->gateway);
 }
 
 static uint64_t retry_ns(int64_t given_ns)

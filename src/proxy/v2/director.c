@@ -1,25 +1,25 @@
 #include "proxy/v2/director.h"
 
-_Static_assert(LINEUP_URLS_MAX <= 64, "a request has a bit for each endpoint");
+_Static_assert(URL_SET_MAX <= 64, "a request has a bit for each endpoint");
 
 static bool has_url(const struct director *d, const char *url)
 {
-    for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
+    for (size_t i = 0; i < URL_SET_MAX; i++)
         if (d->v[i].up && strcmp(fetch_pool_url(d->v[i].up), url) == 0)
             return true;
     return false;
 }
 
-bool director_set(struct director *d, const struct lineup_urls *urls)
+bool director_set(struct director *d, const struct url_set *urls)
 {
-    const char *fresh[LINEUP_URLS_MAX];
+    const char *fresh[URL_SET_MAX];
     size_t n = 0;
     bool changed = false;
     for (size_t i = 0; i < urls->n; i++)
         if (!has_url(d, urls->v[i]))
             fresh[n++] = urls->v[i];
-    for (struct director_endpoint *e = d->v; e < d->v + LINEUP_URLS_MAX; e++) {
-        if (e->up && !lineup_urls_have(urls, fetch_pool_url(e->up))) {
+    for (struct director_endpoint *e = d->v; e < d->v + URL_SET_MAX; e++) {
+        if (e->up && !url_set_have(urls, fetch_pool_url(e->up))) {
             fetch_pool_release(e->up);
             e->up = NULL;
             changed = true;
@@ -36,14 +36,14 @@ bool director_set(struct director *d, const struct lineup_urls *urls)
 
 void director_fini(struct director *d)
 {
-    (void)director_set(d, &(struct lineup_urls){0});
+    (void)director_set(d, &(struct url_set){0});
 }
 
 struct director_endpoint *director_pick(struct director *d, uint64_t *tried)
 {
     uint64_t now_ns = env_now_ns(io_loop_env(d->opt.loop));
     struct director_endpoint *best = NULL;
-    for (size_t i = 0; i < LINEUP_URLS_MAX; i++) {
+    for (size_t i = 0; i < URL_SET_MAX; i++) {
         struct director_endpoint *e = &d->v[i];
         if (e->up && e->held_ns <= now_ns && !(*tried >> i & 1) && (!best || e->rank < best->rank))
             best = e;
@@ -56,14 +56,14 @@ struct director_endpoint *director_pick(struct director *d, uint64_t *tried)
 size_t director_count(const struct director *d)
 {
     size_t n = 0;
-    for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
+    for (size_t i = 0; i < URL_SET_MAX; i++)
         n += d->v[i].up != NULL;
     return n;
 }
 
 struct director_endpoint *director_find(struct director *d, const struct fetch_pool *up)
 {
-    for (size_t i = 0; i < LINEUP_URLS_MAX; i++)
+    for (size_t i = 0; i < URL_SET_MAX; i++)
         if (d->v[i].up == up)
             return &d->v[i];
     return NULL;

@@ -22,14 +22,14 @@ struct director_endpoint {
 struct director {
     struct fetch_pool_options opt;
     uint32_t hold_ms;
-    struct director_endpoint v[LINEUP_URLS_MAX];
+    struct director_endpoint v[URL_SET_MAX];
     uint64_t last_rank;
     struct err failure; /* the most recent failure, including the endpoint's URL */
 };
 
 /* Replace the endpoints. Endpoints that remain keep their state. Returns true if the set has
  * changed. */
-bool director_set(struct director *d, const struct lineup_urls *urls);
+bool director_set(struct director *d, const struct url_set *urls);
 void director_fini(struct director *d);
 
 /* Return the first endpoint that is neither suspended nor in *tried, a bit set of slots, and add it

@@ -50,7 +50,7 @@ static bool is_for_one_hop(struct slice name, struct slice connection)
     return is_among(name, names, ARRAY_LEN(names)) || list_has(connection, name);
 }
 
-bool headers_path_is_fine(struct slice path)
+bool headers_path_is_valid(struct slice path)
 {
     for (size_t i = 0; i < path.n; i++)
         if (path.p[i] <= ' ' || path.p[i] == 0x7f)
@@ -137,7 +137,7 @@ bool headers_have_via(const struct http_header *v, size_t n, struct slice via)
     return false;
 }
 
-bool headers_tell_of_loop(const struct http_response *r, struct slice via)
+bool headers_report_loop(const struct http_response *r, struct slice via)
 {
     return r->status == HEADERS_LOOP && headers_have_via(r->headers, r->header_count, via);
 }

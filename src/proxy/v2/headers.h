@@ -23,7 +23,7 @@ struct headers_origin {
 };
 
 /* Return true if the request target is valid in HTTP/1. An HTTP/2 target may contain any bytes. */
-bool headers_path_is_fine(struct slice path);
+bool headers_path_is_valid(struct slice path);
 
 /* Build the request for a member. Hop-by-hop headers and headers that assert the client's identity
  * are removed. X-Forwarded-For, Via and the user of the client's certificate (net/http/on_behalf.h)
@@ -38,6 +38,6 @@ size_t headers_of_answer(const struct http_response *in, bool cors,
                          struct http_header out[HEADERS_ANSWER_MAX], int64_t *length);
 
 bool headers_have_via(const struct http_header *v, size_t n, struct slice via);
-bool headers_tell_of_loop(const struct http_response *r, struct slice via);
+bool headers_report_loop(const struct http_response *r, struct slice via);
 
 #endif

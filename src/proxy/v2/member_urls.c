@@ -15,25 +15,25 @@ static bool is_url(struct slice url)
             return false;
     for (size_t i = 0; i < ARRAY_LEN(schemes); i++)
         if (slice_has_prefix(url, slice_str(schemes[i])))
-            return url.n > strlen(schemes[i]) && url.n <= LINEUP_URL_BYTES_MAX;
+            return url.n > strlen(schemes[i]) && url.n <= URL_SET_URL_BYTES_MAX;
     return false;
 }
 
-bool lineup_urls_add(struct lineup_urls *urls, struct slice url)
+bool url_set_add(struct url_set *urls, struct slice url)
 {
     size_t at = 0;
     if (!is_url(url))
         return false;
     while (at < urls->n && slice_cmp(slice_str(urls->v[at]), url) < 0)
         at++;
-    if (urls->n == LINEUP_URLS_MAX || (at < urls->n && slice_eq(slice_str(urls->v[at]), url)))
+    if (urls->n == URL_SET_MAX || (at < urls->n && slice_eq(slice_str(urls->v[at]), url)))
         return true;
     memmove(urls->v + at + 1, urls->v + at, (urls->n++ - at) * sizeof(*urls->v));
     urls->v[at] = mem_printf("%.*s", (int)url.n, (const char *)url.p);
     return true;
 }
 
-void lineup_urls_drop_http(struct lineup_urls *urls)
+void url_set_drop_http(struct url_set *urls)
 {
     size_t kept = 0;
     for (size_t i = 0; i < urls->n; i++) {
@@ -45,7 +45,7 @@ void lineup_urls_drop_http(struct lineup_urls *urls)
     urls->n = kept;
 }
 
-bool lineup_urls_have(const struct lineup_urls *urls, const char *url)
+bool url_set_have(const struct url_set *urls, const char *url)
 {
     for (size_t i = 0; i < urls->n; i++)
         if (strcmp(urls->v[i], url) == 0)
@@ -53,7 +53,7 @@ bool lineup_urls_have(const struct lineup_urls *urls, const char *url)
     return false;
 }
 
-bool lineup_urls_equal(const struct lineup_urls *a, const struct lineup_urls *b)
+bool url_set_equal(const struct url_set *a, const struct url_set *b)
 {
     for (size_t i = 0; a->n == b->n && i < a->n; i++)
         if (strcmp(a->v[i], b->v[i]) != 0)
@@ -61,7 +61,7 @@ bool lineup_urls_equal(const struct lineup_urls *a, const struct lineup_urls *b)
     return a->n == b->n;
 }
 
-char *lineup_urls_text(const struct lineup_urls *urls, const char *quote)
+char *url_set_text(const struct url_set *urls, const char *quote)
 {
     struct buf text = {0};
     buf_append_u8(&text, '[');
@@ -71,17 +71,17 @@ char *lineup_urls_text(const struct lineup_urls *urls, const char *quote)
     return (char *)text.p;
 }
 
-void lineup_urls_fini(struct lineup_urls *urls)
+void url_set_fini(struct url_set *urls)
 {
     for (size_t i = 0; i < urls->n; i++)
         free(urls->v[i]);
     urls->n = 0;
 }
 
-void lineup_fini(struct lineup *r)
+void member_urls_fini(struct lineup *r)
 {
-    lineup_urls_fini(&r->peers);
-    lineup_urls_fini(&r->clients);
+    url_set_fini(&r->peers);
+    url_set_fini(&r->clients);
     r->incomplete = false;
 }
 
@@ -92,7 +92,7 @@ static void expect(struct json_lex *l, uint8_t c)
 }
 
 /* strict: what is no URL is an error; else it is left out, and the other members still count. */
-static void read_urls(struct json_lex *l, bool strict, struct lineup_urls *out)
+static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
 {
     AUTO(buf_fini) struct buf scratch = {0};
     char quoted[TEXT_QUOTED_MAX];
@@ -103,7 +103,7 @@ static void read_urls(struct json_lex *l, bool strict, struct lineup_urls *out)
     while (json_more(l, ']', &first)) {
         size_t at = l->at;
         struct slice url = json_string(l, &scratch);
-        if (l->failed == RC_OK && !lineup_urls_add(out, url) && strict)
+        if (l->failed == RC_OK && !url_set_add(out, url) && strict)
             json_fail(l, RC_MALFORMED, at, "%s is not a valid URL", text_quote(url, quoted));
     }
 }
@@ -111,7 +111,7 @@ static void read_urls(struct json_lex *l, bool strict, struct lineup_urls *out)
 static void read_member(struct json_lex *l, struct lineup *out)
 {
     AUTO(buf_fini) struct buf scratch = {0};
-    AUTO(lineup_urls_fini) struct lineup_urls clients = {0};
+    AUTO(url_set_fini) struct url_set clients = {0};
     bool first = true;
     bool learner = false;
     expect(l, '{');
@@ -128,10 +128,10 @@ static void read_member(struct json_lex *l, struct lineup *out)
     }
     out->incomplete |= !learner && clients.n == 0;
     for (size_t i = 0; !learner && i < clients.n; i++)
-        (void)lineup_urls_add(&out->clients, slice_str(clients.v[i]));
+        (void)url_set_add(&out->clients, slice_str(clients.v[i]));
 }
 
-static enum rc judge(struct json_lex *l, const struct lineup_urls *peers, struct err *err)
+static enum rc judge(struct json_lex *l, const struct url_set *peers, struct err *err)
 {
     (void)json_peek(l);
     if (l->at < l->all.n)
@@ -143,7 +143,7 @@ static enum rc judge(struct json_lex *l, const struct lineup_urls *peers, struct
     return peers->n > 0 ? RC_OK : err_set(err, RC_MALFORMED, "no peer URL is listed");
 }
 
-enum rc lineup_read_members(struct slice text, struct lineup *out, struct err *err)
+enum rc member_urls_read_members(struct slice text, struct lineup *out, struct err *err)
 {
     struct json_lex l = {.all = text};
     bool first = true;
@@ -152,11 +152,11 @@ enum rc lineup_read_members(struct slice text, struct lineup *out, struct err *e
         read_member(&l, out);
     enum rc rc = judge(&l, &out->peers, err);
     if (rc != RC_OK)
-        lineup_fini(out);
+        member_urls_fini(out);
     return rc;
 }
 
-enum rc lineup_read_file(struct slice text, struct lineup_urls *out, struct err *err)
+enum rc member_urls_read_file(struct slice text, struct url_set *out, struct err *err)
 {
     AUTO(buf_fini) struct buf scratch = {0};
     bool marked = slice_has_prefix(text, SLICE_LIT(JSON_MARK));
@@ -171,11 +171,11 @@ enum rc lineup_read_file(struct slice text, struct lineup_urls *out, struct err 
     }
     enum rc rc = judge(&l, out, err);
     if (rc != RC_OK)
-        lineup_urls_fini(out);
+        url_set_fini(out);
     return rc;
 }
 
-void lineup_write_file(const struct lineup_urls *peers, struct buf *out)
+void member_urls_write_file(const struct url_set *peers, struct buf *out)
 {
     struct json_writer w = json_begin(out, JSON_PROTO);
     json_begin_array(&w, "PeerURLs");

@@ -165,7 +165,7 @@ static struct proxy_error objection(const struct proxy *p, const struct http_req
     if (headers_have_via(r->headers, r->header_count, p->via))
         return (struct proxy_error){HEADERS_LOOP, "loop detected",
                                     "this proxy received a request that it had sent itself"};
-    if (!headers_path_is_fine(r->path))
+    if (!headers_path_is_valid(r->path))
         return (struct proxy_error){400, "malformed request target",
                                     "the path must begin with a slash and must not contain spaces"};
     if (!slice_eq(r->method, SLICE_LIT("GET")) && !access_origin_may_act(&p->opt.access, r))
@@ -249,22 +249,22 @@ struct proxy *proxy_new(const struct proxy_options *opt)
     proxy_stats_init(&p->stats);
     snprintf(p->via_text, sizeof(p->via_text), "1.1 moat-%016" PRIx64, rng_u64(p->env->rng));
     p->via = slice_str(p->via_text);
-    p->scout = scout_new(&(struct scout_options){.director = &p->director,
-                                                 .peers = opt->peers,
-                                                 .first = opt->first,
-                                                 .origin = opt->origin,
-                                                 .interval_ms = opt->refresh_ms,
-                                                 .via = p->via,
-                                                 .no_http_peers = opt->no_http_peers,
-                                                 .shows_certificate = opt->shows_certificate,
-                                                 .arg = opt->arg,
-                                                 .save = opt->save});
+    p->scout = refresh_new(&(struct refresh_options){.director = &p->director,
+                                                     .peers = opt->peers,
+                                                     .first = opt->first,
+                                                     .origin = opt->origin,
+                                                     .interval_ms = opt->refresh_ms,
+                                                     .via = p->via,
+                                                     .no_http_peers = opt->no_http_peers,
+                                                     .shows_certificate = opt->shows_certificate,
+                                                     .arg = opt->arg,
+                                                     .save = opt->save});
     return p;
 }
 
-bool proxy_has_looked(const struct proxy *p)
+bool proxy_has_refreshed(const struct proxy *p)
 {
-    return scout_has_looked(p->scout);
+    return refresh_has_run(p->scout);
 }
 
 struct http_handler *proxy_handler(struct proxy *p)
@@ -282,7 +282,7 @@ void proxy_stop(struct proxy *p)
     if (!p)
         return;
     errands_abort(p);
-    scout_free(p->scout);
+    refresh_free(p->scout);
     p->scout = NULL;
     director_fini(&p->director);
 }

@@ -19,9 +19,9 @@
 struct proxy_options {                   /* pointers other than `first` must outlive the proxy */
     struct fetch_pool_options endpoints; /* for connections to client URLs */
     struct fetch_pool_options peers;
-    const struct lineup_urls *first; /* initial peer URLs, at least one */
-    const char *origin;              /* where the initial peer URLs came from, for the log */
-    uint32_t hold_ms;                /* how long a failed endpoint is suspended */
+    const struct url_set *first; /* initial peer URLs, at least one */
+    const char *origin;          /* where the initial peer URLs came from, for the log */
+    uint32_t hold_ms;            /* how long a failed endpoint is suspended */
     uint32_t refresh_ms;
     bool readonly;
     bool no_http_peers;     /* ignore http peer URLs in the member list */
@@ -30,7 +30,7 @@ struct proxy_options {                   /* pointers other than `first` must out
     struct http_budget *budget; /* memory budget that request bodies count against */
     void *arg;
     /* Store the peer URLs. Return false on failure, to be called again after the next refresh. */
-    bool (*save)(void *arg, const struct lineup_urls *peers);
+    bool (*save)(void *arg, const struct url_set *peers);
     void (*more_metrics)(void *arg, struct buf *out);
 };
 
@@ -39,7 +39,7 @@ struct proxy;
 /* Create the proxy and begin fetching the member list. */
 struct proxy *proxy_new(const struct proxy_options *opt);
 /* Return true once the first attempt to fetch the member list has succeeded or failed. */
-bool proxy_has_looked(const struct proxy *p);
+bool proxy_has_refreshed(const struct proxy *p);
 struct http_handler *proxy_handler(struct proxy *p);
 /* Return a handler that serves only the metrics. */
 struct http_handler *proxy_metrics_handler(struct proxy *p);

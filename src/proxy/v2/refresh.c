@@ -12,9 +12,9 @@ struct scout;
 typedef void step(struct scout *s, const char *why);
 
 struct scout {
-    struct scout_options opt;
+    struct refresh_options opt;
     struct env *env;
-    struct lineup_urls peers;
+    struct url_set peers;
     struct timer rest; /* between rounds */
     /* The question under way. */
     struct fetch_pool_call call;
@@ -50,7 +50,7 @@ static void on_response(struct fetch_pool_call *call, const struct http_response
 {
     struct scout *s = CONTAINER_OF(call, struct scout, call);
     s->status = r->status;
-    if (headers_tell_of_loop(r, s->opt.via))
+    if (headers_report_loop(r, s->opt.via))
         go_on(s, HEADERS_LOOP_WHY);
 }
 
@@ -58,7 +58,7 @@ static void on_data(struct fetch_pool_call *call, struct slice piece)
 {
     struct scout *s = CONTAINER_OF(call, struct scout, call);
     fetch_pool_consumed(call, piece.n);
-    if (s->answer.n + piece.n > SCOUT_ANSWER_MAX)
+    if (s->answer.n + piece.n > REFRESH_RESPONSE_MAX)
         go_on(s, "the response is too large");
     else
         buf_append_slice(&s->answer, piece);
@@ -86,7 +86,7 @@ static void ask(struct scout *s, struct fetch_pool *up, const char *path, step *
     s->asked = up;
     s->then = then;
     buf_fini(&s->answer);
-    env_after(s->env, &s->deadline, (uint64_t)SCOUT_ASK_MS * NS_PER_MS);
+    env_after(s->env, &s->deadline, (uint64_t)REFRESH_TIMEOUT_MS * NS_PER_MS);
     fetch_pool_send(up, &s->call);
 }
 
@@ -101,10 +101,11 @@ static bool answer_begins(const struct scout *s, uint8_t c)
 static void rest(struct scout *s)
 {
     uint32_t ms = s->opt.interval_ms;
-    if (s->amiss && ms > SCOUT_SOON_MS)
-        ms = SCOUT_SOON_MS;
+    if (s->amiss && ms > REFRESH_SOON_MS)
+        ms = REFRESH_SOON_MS;
     buf_fini(&s->answer);
-    env_after(s->env, &s->rest, (uint64_t)(ms > SCOUT_REST_MS ? ms : SCOUT_REST_MS) * NS_PER_MS);
+    env_after(s->env, &s->rest,
+              (uint64_t)(ms > REFRESH_INTERVAL_MS_MIN ? ms : REFRESH_INTERVAL_MS_MIN) * NS_PER_MS);
 }
 
 static step on_version;
@@ -177,17 +178,17 @@ static void ask_health(struct scout *s)
 
 static void follow(struct scout *s, struct lineup *found)
 {
-    AUTO(mem_free_at) char *clients = lineup_urls_text(&found->clients, "\"");
+    AUTO(mem_free_at) char *clients = url_set_text(&found->clients, "\"");
     AUTO(mem_free_at) char *what = mem_printf("endpoints found %s", clients);
     if (director_set(s->opt.director, &found->clients) || s->trouble.rc != RC_OK)
         log_info(s->env->log, "endpoints found", "what", STR(what));
     if (s->opt.no_http_peers)
-        lineup_urls_drop_http(&found->peers);
-    if (found->peers.n > 0 && !lineup_urls_equal(&s->peers, &found->peers)) {
-        AUTO(mem_free_at) char *from = lineup_urls_text(&s->peers, "");
-        AUTO(mem_free_at) char *to = lineup_urls_text(&found->peers, "");
+        url_set_drop_http(&found->peers);
+    if (found->peers.n > 0 && !url_set_equal(&s->peers, &found->peers)) {
+        AUTO(mem_free_at) char *from = url_set_text(&s->peers, "");
+        AUTO(mem_free_at) char *to = url_set_text(&found->peers, "");
         log_info(s->env->log, "proxy updated peer URLs", "from", STR(from), "to", STR(to));
-        lineup_urls_fini(&s->peers);
+        url_set_fini(&s->peers);
         s->peers = found->peers;
         found->peers.n = 0;
         s->saved = false;
@@ -216,7 +217,7 @@ static enum rc read_members(struct scout *s, const char *why, struct lineup *out
         return err_set(&s->why, RC_MALFORMED, "%s returned status %u for /members%s", url,
                        s->status,
                        s->status == 404 ? ": check that it is a peer URL, not a client URL" : "");
-    if (lineup_read_members(buf_slice(&s->answer), out, &wrong) != RC_OK)
+    if (member_urls_read_members(buf_slice(&s->answer), out, &wrong) != RC_OK)
         return err_set(&s->why, RC_MALFORMED, "%s returned an invalid member list for /members: %s",
                        url, wrong.text);
     return RC_OK;
@@ -225,7 +226,7 @@ static enum rc read_members(struct scout *s, const char *why, struct lineup *out
 static void give_up(struct scout *s)
 {
     if (s->trouble.rc == RC_OK) {
-        AUTO(mem_free_at) char *peers = lineup_urls_text(&s->peers, "");
+        AUTO(mem_free_at) char *peers = url_set_text(&s->peers, "");
         log_warn(s->env->log, "failed to get cluster from remote peers", "peer-urls", STR(peers),
                  "from", STR(s->saved ? "the cluster" : s->opt.origin), "why", STR(s->why.text));
     }
@@ -243,7 +244,7 @@ static void ask_members(struct scout *s)
 
 static void on_members(struct scout *s, const char *why)
 {
-    AUTO(lineup_fini) struct lineup found = {0};
+    AUTO(member_urls_fini) struct lineup found = {0};
     enum rc rc = read_members(s, why, &found);
     fetch_pool_release(s->peer);
     s->peer = NULL;
@@ -270,7 +271,7 @@ static void begin_round(struct timer *t)
 
 /* ---- From outside ---- */
 
-struct scout *scout_new(const struct scout_options *opt)
+struct scout *refresh_new(const struct refresh_options *opt)
 {
     struct scout *s = mem_zalloc(sizeof(*s));
     s->opt = *opt;
@@ -279,12 +280,12 @@ struct scout *scout_new(const struct scout_options *opt)
     s->rest.fire = begin_round;
     s->deadline.fire = on_deadline;
     for (size_t i = 0; i < opt->first->n; i++)
-        (void)lineup_urls_add(&s->peers, slice_str(opt->first->v[i]));
+        (void)url_set_add(&s->peers, slice_str(opt->first->v[i]));
     begin_round(&s->rest);
     return s;
 }
 
-void scout_free(struct scout *s)
+void refresh_free(struct scout *s)
 {
     if (!s)
         return;
@@ -292,25 +293,25 @@ void scout_free(struct scout *s)
     fetch_pool_release(s->peer);
     timer_stop(s->env->timers, &s->rest);
     timer_stop(s->env->timers, &s->deadline);
-    lineup_urls_fini(&s->peers);
+    url_set_fini(&s->peers);
     buf_fini(&s->answer);
     free(s);
 }
 
-void scout_hurry(struct scout *s)
+void refresh_soon(struct scout *s)
 {
-    uint64_t soon_ns = env_now_ns(s->env) + (uint64_t)SCOUT_SOON_MS * NS_PER_MS;
+    uint64_t soon_ns = env_now_ns(s->env) + (uint64_t)REFRESH_SOON_MS * NS_PER_MS;
     s->amiss = true;
     if (timer_active(&s->rest) && s->rest.due_ns > soon_ns)
         timer_start(s->env->timers, &s->rest, soon_ns);
 }
 
-bool scout_has_looked(const struct scout *s)
+bool refresh_has_run(const struct scout *s)
 {
     return s->looked;
 }
 
-const char *scout_trouble(const struct scout *s)
+const char *refresh_error(const struct scout *s)
 {
     return s->trouble.text;
 }

@@ -104,7 +104,7 @@ static void on_response(struct fetch_pool_call *call, const struct http_response
     struct proxy *p = x->proxy;
     struct http_header headers[HEADERS_ANSWER_MAX];
     int64_t length;
-    if (headers_tell_of_loop(r, p->via)) { /* so no member has seen it */
+    if (headers_report_loop(r, p->via)) { /* so no member has seen it */
         director_fail(&p->director, x->up, HEADERS_LOOP_WHY);
         fetch_pool_cancel(call);
         x->counts->dropped[STATS_NOT_SENT]++;
@@ -112,7 +112,7 @@ static void on_response(struct fetch_pool_call *call, const struct http_response
         return;
     }
     if (r->status >= 500)
-        scout_hurry(p->scout);
+        refresh_soon(p->scout);
     x->counts->handled[r->status]++;
     metric_observe_ns(&x->counts->seconds, env_now_ns(p->env) - x->begun_ns);
     bool cors = access_headers(&p->opt.access, x->request, headers) > 0;
@@ -136,7 +136,7 @@ static void give_up(struct errand *x, const char *why)
 static void find_none(struct errand *x)
 {
     const struct proxy *p = x->proxy;
-    const char *trouble = scout_trouble(p->scout);
+    const char *trouble = refresh_error(p->scout);
     struct err why = {0};
     if (director_count(&p->director) > 0)
         err_set(&why, RC_CLOSED,
@@ -170,7 +170,7 @@ static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result
     struct errand *x = CONTAINER_OF(call, struct errand, call);
     struct proxy *p = x->proxy;
     if (end->outcome != FETCH_POOL_DONE)
-        scout_hurry(p->scout);
+        refresh_soon(p->scout);
     if (x->answering) { /* an answer that breaks off must not look whole */
         x->then = end->outcome == FETCH_POOL_DONE ? HTTP_PULL_END : HTTP_PULL_FAIL;
         drop_body(x);

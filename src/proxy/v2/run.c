@@ -23,9 +23,9 @@ struct proxy_daemon {
     const char *program; /* NULL: running under the name etcd */
     char *dir;
     char *file;
-    struct lineup_urls first; /* peer URLs */
-    char *origin;             /* of these */
-    struct buf stored;        /* what the file has */
+    struct url_set first; /* peer URLs */
+    char *origin;         /* of these */
+    struct buf stored;    /* what the file has */
     bool save_failed;
     struct tls_config clients;
     struct tls_config peers; /* no listener: it checks the files, and tells of their end */
@@ -46,7 +46,7 @@ static bool has(const struct conf *conf, const char *name)
     return access(path, F_OK) == 0;
 }
 
-enum rc proxy_look_at_dir(const struct conf *conf, enum proxy_dir *out, struct err *err)
+enum rc proxy_inspect_dir(const struct conf *conf, enum proxy_dir *out, struct err *err)
 {
     bool member = has(conf, "moat") || has(conf, "member");
     bool proxy = has(conf, "proxy");
@@ -62,7 +62,7 @@ enum rc proxy_look_at_dir(const struct conf *conf, enum proxy_dir *out, struct e
 static void add_peers(struct proxy_daemon *d, const struct conf_urls *urls)
 {
     for (size_t i = 0; i < urls->n; i++)
-        (void)lineup_urls_add(&d->first, slice_str(urls->v[i].text));
+        (void)url_set_add(&d->first, slice_str(urls->v[i].text));
 }
 
 static enum rc peers_of_flags(struct proxy_daemon *d, struct err *err)
@@ -92,7 +92,7 @@ static enum rc find_peers(struct proxy_daemon *d, struct err *err)
         return peers_of_flags(d, err);
     if (rc != RC_OK)
         return err_set(err, rc, "%s", why.text);
-    if (lineup_read_file(buf_slice(&d->stored), &d->first, &why) != RC_OK)
+    if (member_urls_read_file(buf_slice(&d->stored), &d->first, &why) != RC_OK)
         return err_set(
             err, RC_CORRUPT,
             "%s is not a valid list of peer URLs ({\"PeerURLs\":[\"http://…\"]}): %s. Remove the "
@@ -103,12 +103,12 @@ static enum rc find_peers(struct proxy_daemon *d, struct err *err)
 }
 
 /* On the loop: it is a few bytes, and only when the members change. */
-static bool save(void *arg, const struct lineup_urls *peers)
+static bool save(void *arg, const struct url_set *peers)
 {
     struct proxy_daemon *d = arg;
     AUTO(buf_fini) struct buf text = {0};
     struct err why = {0};
-    lineup_write_file(peers, &text);
+    member_urls_write_file(peers, &text);
     if (slice_eq(buf_slice(&text), buf_slice(&d->stored)))
         return true;
     bool done = atomic_file_write(d->file, buf_slice(&text), ATOMIC_FILE_SECRET, &why) == RC_OK;
@@ -149,8 +149,8 @@ static bool refuses_http_peers(const struct conf *c)
 
 static enum rc drop_http_peers(struct proxy_daemon *d, struct err *err)
 {
-    AUTO(mem_free_at) char *urls = lineup_urls_text(&d->first, "");
-    lineup_urls_drop_http(&d->first);
+    AUTO(mem_free_at) char *urls = url_set_text(&d->first, "");
+    url_set_drop_http(&d->first);
     if (d->first.n > 0)
         return RC_OK;
     return err_set(err, RC_INVALID,
@@ -303,7 +303,7 @@ static void make_proxy(struct proxy_daemon *d)
                                 .arg = d,
                                 .save = save,
                                 .more_metrics = write_metrics};
-    AUTO(mem_free_at) char *urls = lineup_urls_text(&d->first, "");
+    AUTO(mem_free_at) char *urls = url_set_text(&d->first, "");
     log_info(d->daemon.env->log, "proxy using peer URLS", "peer-urls", STR(urls), "from",
              STR(d->origin));
     opt.peers = opt.endpoints;
@@ -326,7 +326,7 @@ static enum rc take_addresses(struct proxy_daemon *d, struct err *err)
 static bool has_looked(void *arg)
 {
     const struct proxy_daemon *d = arg;
-    return proxy_has_looked(d->proxy);
+    return proxy_has_refreshed(d->proxy);
 }
 
 static void announce(const struct proxy_daemon *d)
@@ -370,7 +370,7 @@ static enum rc start(void *arg, struct err *err)
     if (rc != RC_OK)
         return rc;
     make_proxy(d);
-    io_loop_run_until(d->daemon.loop, PROXY_FIRST_LOOK_MS, has_looked, d);
+    io_loop_run_until(d->daemon.loop, PROXY_FIRST_REFRESH_MS, has_looked, d);
     rc = listeners_begin(&d->listeners, err);
     if (rc == RC_OK && !d->daemon.stopping)
         announce(d);
@@ -398,7 +398,7 @@ static enum rc stop(void *arg, enum rc rc)
     tls_config_close(&d->peers);
     tls_free(d->to_endpoints);
     tls_free(d->to_peers);
-    lineup_urls_fini(&d->first);
+    url_set_fini(&d->first);
     buf_fini(&d->stored);
     free(d->origin);
     if (rc == RC_OK)

@@ -8,14 +8,14 @@
 #include "etcd/conf/conf.h"
 
 /* The proxy accepts clients once it knows the members, or after this timeout. */
-#define PROXY_FIRST_LOOK_MS 5000u
+#define PROXY_FIRST_REFRESH_MS 5000u
 
 enum proxy_dir { PROXY_DIR_NEW, PROXY_DIR_MEMBER, PROXY_DIR_PROXY };
 
 /* Determine whether the data directory is new, a member's or a proxy's. As in etcd, this decides
  * what runs, and --proxy applies only to a new directory. Returns RC_INVALID if the directory has
  * both member and proxy data. */
-MUST_USE enum rc proxy_look_at_dir(const struct conf *conf, enum proxy_dir *out, struct err *err);
+MUST_USE enum rc proxy_inspect_dir(const struct conf *conf, enum proxy_dir *out, struct err *err);
 
 /* Run the proxy until a signal arrives. It is read-only with --proxy=readonly, and otherwise
  * behaves as with --proxy=on. `program` has the same meaning as in server_run. */

@@ -97,8 +97,8 @@ static struct ssh_session *session_for(const struct forward_conn *p)
 {
     const struct uplink *first = p->forward->uplink;
     for (const struct uplink *u = first; u < p->tunnel->uplinks + p->tunnel->opt.n_hosts; u++)
-        if (uplink_session(u) && (u == first || has_forward(u->host, p->forward->is)))
-            return uplink_session(u);
+        if (upstream_session(u) && (u == first || has_forward(u->host, p->forward->is)))
+            return upstream_session(u);
     return NULL;
 }
 

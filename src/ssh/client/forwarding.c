@@ -211,7 +211,7 @@ static void on_caught_up(void *arg, enum rc rc, struct slice body)
 static void request_remote_forward(struct timer *retry)
 {
     struct forward *f = CONTAINER_OF(retry, struct forward, retry);
-    struct ssh_session *s = uplink_session(f->uplink);
+    struct ssh_session *s = upstream_session(f->uplink);
     if (!s)
         return;
     /* What the host says before it answers this probe is about the login, and explains no forward.

@@ -108,8 +108,8 @@ static inline void tunnel_back_off(struct tunnel *t, struct timer *retry, struct
 }
 
 static inline struct ssh_session *
-uplink_session(const struct uplink
-                   *u) /* Return the session to the host, or NULL if the host is not connected. */
+upstream_session(const struct uplink
+                     *u) /* Return the session to the host, or NULL if the host is not connected. */
 {
     return u->is_up && !u->tunnel->is_over ? link_session(u->link) : NULL;
 }

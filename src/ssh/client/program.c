@@ -234,11 +234,11 @@ void program_start(struct uplink *u)
                               .status = TUNNEL_FAILED};
     t->n_programs++;
     if (t->opt.stdio)
-        direct_open(uplink_session(u), &(struct direct_options){.addr = *t->opt.stdio,
-                                                                .names = t->opt.names,
-                                                                .arg = p,
-                                                                .opened = on_stdio_channel,
-                                                                .refused = on_refused});
+        direct_open(upstream_session(u), &(struct direct_options){.addr = *t->opt.stdio,
+                                                                  .names = t->opt.names,
+                                                                  .arg = p,
+                                                                  .opened = on_stdio_channel,
+                                                                  .refused = on_refused});
     else
-        ssh_channel_open(uplink_session(u), &(struct ssh_open){SSH_CHANNEL_SESSION}, &opener, p);
+        ssh_channel_open(upstream_session(u), &(struct ssh_open){SSH_CHANNEL_SESSION}, &opener, p);
 }

@@ -8,19 +8,19 @@
 
 static bool answers(const struct uplink *u)
 {
-    return uplink_session(u) && u->round_trip_ns > 0;
+    return upstream_session(u) && u->round_trip_ns > 0;
 }
 
 /* On a slow link the answer to the probe waits behind the data, but other bytes arrive. */
 static bool is_responding(const struct uplink *u)
 {
-    const struct ssh_session *s = uplink_session(u);
+    const struct ssh_session *s = upstream_session(u);
     return answers(u) || (s && ssh_session_facts(s)->bytes_in != u->asked_at_byte);
 }
 
 static const char *state_of_host(const struct uplink *u)
 {
-    return is_responding(u) ? "up" : uplink_session(u) ? "silent" : "away";
+    return is_responding(u) ? "up" : upstream_session(u) ? "silent" : "away";
 }
 
 static uint64_t seconds_so(const struct uplink *u)
@@ -73,7 +73,7 @@ static void host_as_text(const struct uplink *u, struct buf *out)
     uint64_t s = seconds_so(u);
     buf_printf(out, "  %s (%s@%s port %u): %s", u->host->alias, u->host->user, u->host->hostname,
                u->host->port, state_of_host(u));
-    if (is_responding(u) || !uplink_session(u))
+    if (is_responding(u) || !upstream_session(u))
         buf_printf(out, " for %" PRIu64 ":%02" PRIu64 ":%02" PRIu64, s / 3600, s / 60 % 60, s % 60);
     if (answers(u))
         buf_printf(out, ", round trip %.1f ms", (double)u->round_trip_ns / NS_PER_MS);

@@ -84,13 +84,14 @@ static bool probe(struct tunnel *t)
 {
     bool all = true;
     for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
-        if (!uplink_session(u) || u->round_trip_ns > 0)
+        if (!upstream_session(u) || u->round_trip_ns > 0)
             continue;
         all = false;
         if (u->probed_ns > 0)
             continue;
         u->probed_ns = env_now_ns(t->env);
-        ssh_request_send(uplink_session(u), &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed, u);
+        ssh_request_send(upstream_session(u), &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed,
+                         u);
     }
     return all;
 }
@@ -117,7 +118,8 @@ static enum rc take_question(struct layer *l, struct slice in)
     for (size_t i = 0; i < k->tunnel->opt.n_hosts; i++) {
         struct uplink *u = &k->tunnel->uplinks[i];
         u->round_trip_ns = 0;
-        u->asked_at_byte = uplink_session(u) ? ssh_session_facts(uplink_session(u))->bytes_in : 0;
+        u->asked_at_byte =
+            upstream_session(u) ? ssh_session_facts(upstream_session(u))->bytes_in : 0;
     }
     k->until_ns = env_now_ns(k->tunnel->env) + (uint64_t)TUNNEL_PROBE_MS * NS_PER_MS;
     on_poll(&k->look);

@@ -128,10 +128,10 @@ static void on_changed(struct timer *soon)
     bool has_hope = false;
     bool has_channels = false;
     for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
-        if (uplink_session(u) && u->asked == 0 && !u->has_begun)
+        if (upstream_session(u) && u->asked == 0 && !u->has_begun)
             begin(u);
         has_hope |= u->link || timer_active(&u->retry);
-        has_channels |= uplink_session(u) && ssh_session_facts(uplink_session(u))->channels > 0;
+        has_channels |= upstream_session(u) && ssh_session_facts(upstream_session(u))->channels > 0;
     }
     /* As with ssh, connections that have come while the command ran are seen to their end. */
     bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_conns == 0));

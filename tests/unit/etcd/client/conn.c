@@ -211,12 +211,12 @@ static void a_refused_stream_was_never_seen(void **state)
     struct client_call *c = call(&l, SLICE_LIT("refuse"));
     assert_int_equal(next(&l, c, &out), RC_END);
     assert_int_equal(client_call_status(c)->code, GRPC_UNAVAILABLE);
-    assert_true(client_call_is_unseen(c));
+    assert_true(client_call_is_unprocessed(c));
     client_call_free(c);
     c = call(&l, SLICE_LIT("break"));
     assert_int_equal(next(&l, c, &out), RC_END);
     assert_int_equal(client_call_status(c)->code, GRPC_INTERNAL);
-    assert_false(client_call_is_unseen(c));
+    assert_false(client_call_is_unprocessed(c));
     client_call_free(c);
     close_lab(&l);
 }
@@ -245,7 +245,7 @@ static void a_lost_connection_takes_its_calls_along(void **state)
     client_call_free(c);
     c = call(&l, SLICE_LIT("x")); /* on a dead connection: over at once */
     assert_int_equal(next(&l, c, &out), RC_END);
-    assert_true(client_call_is_unseen(c));
+    assert_true(client_call_is_unprocessed(c));
     client_call_free(c);
     close_lab(&l);
 }

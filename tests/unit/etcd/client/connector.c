@@ -195,7 +195,7 @@ static void what_one_call_has_lost_others_keep(void **state)
     struct client_call *other = client_call_new(l.connector.conn, "/a/B", NULL, 0);
     client_call_send(other, SLICE_LIT("1"));
     assert_int_equal(next(&l, other), RC_OK);
-    connector_lose(&l.connector, l.connector.turn, false, &lost);
+    connector_call_failed(&l.connector, l.connector.turn, false, &lost);
     await(&l, false);
     assert_int_equal(l.connector.at, 1);
     assert_int_equal(io_loop_stats(l.loop.io)->connections, 2);

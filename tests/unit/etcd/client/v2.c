@@ -313,7 +313,7 @@ static void members_become_endpoints_and_the_one_in_use_stays(void **state)
     open_lab(&l, replies, NULL, NULL);
     snprintf(list, sizeof(list), "{\"members\":[{\"clientURLs\":[\"%s/x\",\"%s\"]}]}",
              l.sites[1].url, l.sites[0].url);
-    const struct client_v2_asking asking = {l.client, BLOCKING_FOREVER, &l.arena, &l.failure};
+    const struct client_v2_members_call asking = {l.client, BLOCKING_FOREVER, &l.arena, &l.failure};
     assert_int_equal(client_v2_members_sync(&asking), RC_NOT_FOUND);
     assert_int_equal(client_v2_members_sync(&asking), RC_OK);
     assert_string_equal(client_v2_endpoint(l.client, 0), l.sites[0].url);

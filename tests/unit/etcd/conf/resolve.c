@@ -401,7 +401,7 @@ static void test_no_flag_is_ignored_in_silence(void **state)
         const struct conf_flag *flag = &conf_flags[i];
         struct check check;
         char sentence[ERR_TEXT_MAX];
-        if (flag->state != CONF_LATER)
+        if (flag->state != CONF_UNSUPPORTED)
             continue;
         load_one(&check, flag, flag->initial);
         check_ok(&check);

@@ -34,7 +34,7 @@ static void test_each_row_explains_itself(void **state)
     (void)state;
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_flag *flag = &conf_flags[i];
-        bool refuses = flag->state == CONF_LATER || flag->state == CONF_NO_EFFECT;
+        bool refuses = flag->state == CONF_UNSUPPORTED || flag->state == CONF_NO_EFFECT;
         if (!flag->help || !*flag->help || !flag->since || !flag->initial)
             fail_msg("--%s lacks help, default or version", flag->name);
         if (refuses != (flag->why && *flag->why))

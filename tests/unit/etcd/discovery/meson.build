@@ -1,8 +1,8 @@
 foreach name : [
-  'link',
   'records',
   'registrants',
   'registry',
+  'service_url',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

@@ -7,13 +7,13 @@
 
 #include <cmocka.h>
 
-static const struct roster_entry ann = {SLICE_INIT("a"), SLICE_INIT("ann=http://a:1")};
-static const struct roster_entry bob = {SLICE_INIT("b"), SLICE_INIT("bob=http://b:1")};
+static const struct registrant ann = {SLICE_INIT("a"), SLICE_INIT("ann=http://a:1")};
+static const struct registrant bob = {SLICE_INIT("b"), SLICE_INIT("bob=http://b:1")};
 
 struct service {
     struct registry is;
     const char *size;
-    struct roster_entry v[4];
+    struct registrant v[4];
     size_t n;
     unsigned writes;
     bool loses;     /* the answer to a write */
@@ -21,25 +21,25 @@ struct service {
     bool silent;    /* and then the member is stopped */
 };
 
-static void add(struct service *s, const struct roster_entry *e)
+static void add(struct service *s, const struct registrant *e)
 {
     s->v[s->n] = *e;
     s->v[s->n].order = s->n;
     s->n++;
 }
 
-static enum rc read_roster(struct registry *r, struct roster *out, struct err *err)
+static enum rc read_registrants(struct registry *r, struct registrants *out, struct err *err)
 {
     struct service *s = CONTAINER_OF(r, struct service, is);
     if (s->silent) {
         assert_int_equal(raise(SIGTERM), 0);
         return err_set(err, RC_AGAIN, "silence");
     }
-    *out = (struct roster){.size = slice_str(s->size), .v = s->v, .n = s->n};
+    *out = (struct registrants){.size = slice_str(s->size), .v = s->v, .n = s->n};
     return RC_OK;
 }
 
-static enum rc enter(struct registry *r, const struct roster_entry *self, struct err *err)
+static enum rc enter(struct registry *r, const struct registrant *self, struct err *err)
 {
     struct service *s = CONTAINER_OF(r, struct service, is);
     if (s->overtaken)
@@ -61,7 +61,7 @@ static enum rc bob_comes(struct registry *r, uint64_t index, uint64_t deadline_n
 /* said: the cluster, or a part of the error. */
 static void meet(struct service *s, enum rc rc, const char *said)
 {
-    static const struct registry_ops ops = {read_roster, enter, bob_comes};
+    static const struct registry_ops ops = {read_registrants, enter, bob_comes};
     char own[] = "ann=http://a:1";
     const struct conf conf = {.initial_cluster = own, .data_dir = own};
     struct log quiet = {.level = LOG_FATAL};
@@ -70,7 +70,7 @@ static void meet(struct service *s, enum rc rc, const char *said)
     struct err err = {0};
     s->is = (struct registry){&ops, &search, "here", true};
     assert_int_equal(search_open(&search, NULL), RC_OK);
-    assert_int_equal(registry_meet(&s->is, &out, &err), rc);
+    assert_int_equal(registry_await_members(&s->is, &out, &err), rc);
     assert_non_null(strstr(rc == RC_OK ? (const char *)out.p : err.text, said));
     search_close(&search);
 }

@@ -40,9 +40,9 @@ static void test_the_proxy_alone_says_who_the_client_is(void **state)
 static void test_a_target_that_would_change_the_request_line_is_refused(void **state)
 {
     (void)state;
-    assert_true(headers_path_is_fine(SLICE_LIT("/v2/keys/\xc3\xa4?a=b")));
-    assert_false(headers_path_is_fine(SLICE_LIT("/a HTTP/1.0")));
-    assert_false(headers_path_is_fine(SLICE_LIT("http://elsewhere/")));
+    assert_true(headers_path_is_valid(SLICE_LIT("/v2/keys/\xc3\xa4?a=b")));
+    assert_false(headers_path_is_valid(SLICE_LIT("/a HTTP/1.0")));
+    assert_false(headers_path_is_valid(SLICE_LIT("http://elsewhere/")));
 }
 
 static void test_an_answer_keeps_its_length_however_many_headers_it_has(void **state)

@@ -17,14 +17,14 @@ static const char file[] = "{\"PeerURLs\":[\"http://a:1\",\"http://b:1\",\"http:
 
 static void test_all_are_peers_and_started_voters_are_endpoints(void **state)
 {
-    AUTO(lineup_fini) struct lineup found = {0};
+    AUTO(member_urls_fini) struct lineup found = {0};
     AUTO(buf_fini) struct buf text = {0};
     (void)state;
-    assert_int_equal(lineup_read_members(slice_str(members), &found, NULL), RC_OK);
+    assert_int_equal(member_urls_read_members(slice_str(members), &found, NULL), RC_OK);
     assert_int_equal(found.clients.n, 1);
     assert_string_equal(found.clients.v[0], "https://b:2");
     assert_true(found.incomplete);
-    lineup_write_file(&found.peers, &text);
+    member_urls_write_file(&found.peers, &text);
     assert_true(slice_eq(buf_slice(&text), slice_str(file)));
 }
 
@@ -33,26 +33,28 @@ static void test_a_text_that_is_cut_or_goes_on_is_refused(void **state)
     struct lineup found = {0};
     (void)state;
     for (size_t n = 0; n < strlen(members); n++)
-        assert_int_equal(lineup_read_members(slice_of(members, n), &found, NULL), RC_MALFORMED);
+        assert_int_equal(member_urls_read_members(slice_of(members, n), &found, NULL),
+                         RC_MALFORMED);
     for (size_t n = 0; n < strlen(file); n++)
-        assert_int_equal(lineup_read_file(slice_of(file, n), &found.peers, NULL), RC_MALFORMED);
-    assert_int_equal(lineup_read_file(slice_of(file, sizeof(file)), &found.peers, NULL),
+        assert_int_equal(member_urls_read_file(slice_of(file, n), &found.peers, NULL),
+                         RC_MALFORMED);
+    assert_int_equal(member_urls_read_file(slice_of(file, sizeof(file)), &found.peers, NULL),
                      RC_MALFORMED);
     assert_int_equal(found.peers.n + found.clients.n, 0);
 }
 
 static void test_urls_beyond_the_limit_are_left_out(void **state)
 {
-    AUTO(lineup_urls_fini) struct lineup_urls urls = {0};
-    char url[LINEUP_URL_BYTES_MAX + 2];
+    AUTO(url_set_fini) struct url_set urls = {0};
+    char url[URL_SET_URL_BYTES_MAX + 2];
     (void)state;
-    for (unsigned i = 0; i < 2 * LINEUP_URLS_MAX; i++) {
+    for (unsigned i = 0; i < 2 * URL_SET_MAX; i++) {
         snprintf(url, sizeof(url), "http://a:%u", i);
-        assert_true(lineup_urls_add(&urls, slice_str(url)));
+        assert_true(url_set_add(&urls, slice_str(url)));
     }
-    assert_int_equal(urls.n, LINEUP_URLS_MAX);
+    assert_int_equal(urls.n, URL_SET_MAX);
     memset(url + 7, 'a', sizeof(url) - 7);
-    assert_false(lineup_urls_add(&urls, slice_of(url, LINEUP_URL_BYTES_MAX + 1)));
+    assert_false(url_set_add(&urls, slice_of(url, URL_SET_URL_BYTES_MAX + 1)));
 }
 
 int main(void)

@@ -1,6 +1,6 @@
 /* The URL of a token or of a proxy is taken apart, and what is none is refused without a secret in
  * the message. */
-#include "etcd/discovery/link.h"
+#include "etcd/discovery/service_url.h"
 
 #include "core/base/mem.h"
 
@@ -22,8 +22,8 @@ static void test_a_url_is_taken_apart(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(all); i++) {
         AUTO(arena_fini) struct arena arena = {0};
-        struct link l;
-        assert_int_equal(link_parse(slice_str(all[i][0]), true, &arena, &l, NULL), RC_OK);
+        struct service_url l;
+        assert_int_equal(service_url_parse(slice_str(all[i][0]), true, &arena, &l, NULL), RC_OK);
         AUTO(mem_free_at)
         char *parts = mem_printf("%s|%s|%s|%s", (const char *)l.origin.p, (const char *)l.user.p,
                                  (const char *)l.password.p, (const char *)l.path.p);
@@ -45,9 +45,9 @@ static void test_what_is_no_url_is_refused(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(all); i++) {
         AUTO(arena_fini) struct arena arena = {0};
-        struct link l;
+        struct service_url l;
         struct err err = {0};
-        assert_int_equal(link_parse(slice_str(all[i]), false, &arena, &l, &err), RC_INVALID);
+        assert_int_equal(service_url_parse(slice_str(all[i]), false, &arena, &l, &err), RC_INVALID);
         assert_null(strstr(err.text, "secret"));
     }
 }
@@ -58,8 +58,9 @@ static void test_a_url_may_be_cut_anywhere(void **state)
     (void)state;
     for (size_t n = 0; n <= whole.n; n++) {
         AUTO(arena_fini) struct arena arena = {0};
-        struct link l;
-        if (link_parse(arena_copy(&arena, slice_of(whole.p, n)), true, &arena, &l, NULL) == RC_OK)
+        struct service_url l;
+        if (service_url_parse(arena_copy(&arena, slice_of(whole.p, n)), true, &arena, &l, NULL) ==
+            RC_OK)
             assert_true(slice_has_prefix(l.origin, SLICE_LIT("http")));
     }
 }

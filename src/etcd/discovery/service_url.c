@@ -1,4 +1,4 @@
-#include "etcd/discovery/link.h"
+#include "etcd/discovery/service_url.h"
 
 #include "core/base/buf.h"
 #include "core/base/mem.h"
@@ -6,14 +6,14 @@
 #include "core/text/url.h"
 #include "core/text/url_split.h"
 
-static enum rc read_origin(struct slice authority, struct arena *arena, struct link *link,
-                           struct err *err)
+static enum rc read_origin(struct slice authority, struct arena *arena,
+                           struct service_url *service_url, struct err *err)
 {
     struct conf_url url = {0};
     bool port = authority.n > 0 && authority.p[authority.n - 1] != ']' &&
                 memchr(authority.p, ':', authority.n);
     AUTO(mem_free_at)
-    char *text = mem_printf("http%s://%.*s%s", link->tls ? "s" : "", (int)authority.n,
+    char *text = mem_printf("http%s://%.*s%s", service_url->tls ? "s" : "", (int)authority.n,
                             (const char *)authority.p, port ? "" : ":80");
     bool good = conf_url_parse(slice_str(text), &url, NULL) == RC_OK && *url.host && url.port;
     conf_url_fini(&url);
@@ -21,16 +21,17 @@ static enum rc read_origin(struct slice authority, struct arena *arena, struct l
         return err_set(err, RC_INVALID, "the URL has no host or host:port after the scheme");
     size_t n = strlen(text) - (port ? 0 : strlen(":80"));
     text[n] = 0;
-    link->origin = slice_of(arena_copy(arena, slice_of(text, n + 1)).p, n);
+    service_url->origin = slice_of(arena_copy(arena, slice_of(text, n + 1)).p, n);
     return RC_OK;
 }
 
-enum rc link_parse(struct slice text, bool bare, struct arena *arena, struct link *out,
-                   struct err *err)
+enum rc service_url_parse(struct slice text, bool bare, struct arena *arena,
+                          struct service_url *out, struct err *err)
 {
     struct slice scheme = url_take_scheme(&text);
-    struct link link = {.tls = slice_eq_fold(scheme, SLICE_LIT("https"))};
-    if (scheme.p ? !link.tls && !slice_eq_fold(scheme, SLICE_LIT("http")) : !bare || text.n == 0)
+    struct service_url service_url = {.tls = slice_eq_fold(scheme, SLICE_LIT("https"))};
+    if (scheme.p ? !service_url.tls && !slice_eq_fold(scheme, SLICE_LIT("http"))
+                 : !bare || text.n == 0)
         return err_set(err, RC_INVALID, "the URL does not begin with http:// or https://");
     for (size_t i = 0; i < text.n; i++)
         if (text.p[i] <= ' ' || text.p[i] >= 0x7f || text.p[i] == '?' || text.p[i] == '#')
@@ -40,11 +41,11 @@ enum rc link_parse(struct slice text, bool bare, struct arena *arena, struct lin
     struct url_parts parts = url_split(text, "/");
     while (parts.rest.n > 0 && parts.rest.p[parts.rest.n - 1] == '/')
         parts.rest.n--;
-    link.user = percent_copy(parts.user, arena);
-    link.password = percent_copy(parts.password, arena);
-    link.path = percent_copy(parts.rest, arena);
-    enum rc rc = read_origin(parts.host_port, arena, &link, err);
+    service_url.user = percent_copy(parts.user, arena);
+    service_url.password = percent_copy(parts.password, arena);
+    service_url.path = percent_copy(parts.rest, arena);
+    enum rc rc = read_origin(parts.host_port, arena, &service_url, err);
     if (rc == RC_OK)
-        *out = link;
+        *out = service_url;
     return rc;
 }
