@@ -74,3 +74,9 @@ struct slice arena_copy(struct arena *a, struct slice s)
         memcpy(p, s.p, s.n);
     return (struct slice){p, s.n};
 }
+
+char *arena_string(struct arena *a, struct slice s)
+{
+    char *copy = arena_zalloc(a, s.n + 1);
+    return s.n ? memcpy(copy, s.p, s.n) : copy;
+}

@@ -23,5 +23,7 @@ void arena_wipe(struct arena *a); /* all that it took from the heap: secrets wer
 MUST_USE void *arena_alloc(struct arena *a, size_t n); /* aligned for any type; not zeroed */
 MUST_USE void *arena_zalloc(struct arena *a, size_t n);
 MUST_USE struct slice arena_copy(struct arena *a, struct slice s);
+/* Copy s into the arena and add a terminating NUL. */
+MUST_USE char *arena_string(struct arena *a, struct slice s);
 
 #endif

@@ -45,9 +45,15 @@ char *mem_printf(const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
+    char *text = mem_vprintf(fmt, args);
+    va_end(args);
+    return text;
+}
+
+char *mem_vprintf(const char *fmt, va_list args)
+{
     char *text = NULL;
     int n = vasprintf(&text, fmt, args);
-    va_end(args);
     must(n >= 0);
     return text;
 }

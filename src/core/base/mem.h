@@ -7,6 +7,7 @@
 
 #include "core/base/cc.h"
 
+#include <stdarg.h>
 #include <stddef.h>
 
 MUST_USE void *mem_alloc(size_t n);                   /* not zeroed */
@@ -15,6 +16,7 @@ MUST_USE void *mem_calloc(size_t count, size_t size); /* zeroed; aborts on overf
 MUST_USE void *mem_realloc(void *p, size_t n);
 MUST_USE char *mem_strdup(const char *s);
 MUST_USE char *mem_printf(const char *fmt, ...) PRINTF(1, 2);
+MUST_USE char *mem_vprintf(const char *fmt, va_list args) PRINTF(1, 0);
 
 /* For AUTO(): free the pointer that the variable at p holds. */
 void mem_free_at(void *p);

@@ -89,4 +89,30 @@ static inline struct slice slice_skip(struct slice s, size_t n)
     return (struct slice){n ? s.p + n : s.p, s.n - n}; /* NULL + 0 is undefined in C17 */
 }
 
+static inline bool slice_has_suffix(struct slice s, struct slice suffix)
+{
+    return s.n >= suffix.n && slice_eq(slice_skip(s, s.n - suffix.n), suffix);
+}
+
+static inline bool slice_has_byte(struct slice s, uint8_t c)
+{
+    return s.n > 0 && memchr(s.p, c, s.n);
+}
+
+/* Return the bytes of *rest before the first separator, and advance *rest past that separator. If
+ * there is no separator, return all of *rest and leave it empty. */
+static inline struct slice slice_take_until(struct slice *rest, uint8_t separator)
+{
+    const uint8_t *at = rest->n ? memchr(rest->p, separator, rest->n) : NULL;
+    struct slice before = {rest->p, at ? (size_t)(at - rest->p) : rest->n};
+    *rest = slice_skip(*rest, before.n + (at != NULL));
+    return before;
+}
+
+/* Return the bytes before the first separator, or all of s if there is no separator. */
+static inline struct slice slice_before(struct slice s, uint8_t separator)
+{
+    return slice_take_until(&s, separator);
+}
+
 #endif

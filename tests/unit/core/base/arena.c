@@ -96,6 +96,15 @@ static void a_secret_is_wiped_wherever_it_is(void **state)
     arena_fini(&a);
 }
 
+static void a_string_is_terminated(void **state)
+{
+    (void)state;
+    struct arena a = {0};
+    assert_string_equal(arena_string(&a, slice_of("abc", 2)), "ab");
+    assert_string_equal(arena_string(&a, (struct slice){0}), "");
+    arena_fini(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +114,7 @@ int main(void)
         cmocka_unit_test(large_pieces_have_room),
         cmocka_unit_test(a_copy_is_its_own),
         cmocka_unit_test(a_secret_is_wiped_wherever_it_is),
+        cmocka_unit_test(a_string_is_terminated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -79,12 +79,39 @@ static void hexadecimal_digits(void **state)
         assert_int_equal(hex_digit((uint8_t)digits[i]), i < 16 ? i : i - 6);
 }
 
+static void suffixes_and_bytes(void **state)
+{
+    (void)state;
+    assert_true(slice_has_suffix(SLICE_LIT("abc"), SLICE_LIT("bc")));
+    assert_true(slice_has_suffix((struct slice){0}, SLICE_LIT("")));
+    assert_false(slice_has_suffix(SLICE_LIT("c"), SLICE_LIT("bc")));
+    assert_false(slice_has_suffix(SLICE_LIT("abc"), SLICE_LIT("ab")));
+    assert_true(slice_has_byte(SLICE_LIT("a\0"), 0));
+    assert_false(slice_has_byte(SLICE_LIT("a"), 0));
+    assert_false(slice_has_byte((struct slice){0}, 0));
+}
+
+static void splits_at_a_separator(void **state)
+{
+    (void)state;
+    struct slice rest = SLICE_LIT("a,,bc");
+    assert_true(slice_is(slice_before(rest, ','), "a"));
+    assert_true(slice_eq(slice_before(rest, ';'), rest));
+    assert_true(slice_is(slice_take_until(&rest, ','), "a"));
+    assert_true(slice_is(slice_take_until(&rest, ','), ""));
+    assert_true(slice_is(rest, "bc"));
+    assert_true(slice_is(slice_take_until(&rest, ','), "bc"));
+    assert_int_equal(rest.n, 0);
+    assert_int_equal(slice_before((struct slice){0}, ',').n, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(order_is_bytewise),  cmocka_unit_test(an_empty_slice_needs_no_bytes),
         cmocka_unit_test(case_is_asciis),     cmocka_unit_test(prefixes),
         cmocka_unit_test(hexadecimal_digits), cmocka_unit_test(words_are_compared_to_their_end),
+        cmocka_unit_test(suffixes_and_bytes), cmocka_unit_test(splits_at_a_separator),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
