@@ -95,6 +95,7 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
 static bool is_final(const char *prohibition)
 {
     return strstr(prohibition, "grants: [") || strstr(prohibition, "forwarding is disabled") ||
+           strstr(prohibition, "forwards are off") /* the wording of moat 0.2 */ ||
            strstr(prohibition, "may not forward");
 }
 
