@@ -1,15 +1,15 @@
-/* etcd - the messages of etcd's v3 API as C structs, with their tables.
+/* etcd - the messages of etcd's v3 API as C structs, with their field tables.
  *
- * Made from wire/etcd.def: for etcdserverpb.PutRequest there are struct pb_put_request and
- * wire_put_request, and for enum RangeRequest.SortOrder the constants PB_SORT_ORDER_ASCEND ….
- * How a message becomes a struct: wire/message.h. A oneof's members stand side by side, so one that
- * is not set reads as zero or NULL, as in Go. */
+ * Generated from wire/etcd.def. For example, etcdserverpb.PutRequest becomes struct pb_put_request
+ * and the table wire_put_request, and RangeRequest.SortOrder becomes constants such as
+ * PB_SORT_ORDER_ASCEND. wire/message.h describes the layout of the structs. The members of a oneof
+ * are separate fields, so an unset member reads as zero or NULL, as in Go. */
 #ifndef MOAT_WIRE_ETCD_H
 #define MOAT_WIRE_ETCD_H
 
 #include "wire/message.h"
 
-/* An empty struct is not C: EMPTY_MESSAGE has a member, always zero. */
+/* C does not allow empty structs, so EMPTY_MESSAGE has one member, which is always zero. */
 
 /* A brace that opens in one macro and closes in another confuses clang-format. */
 /* clang-format off */
@@ -53,7 +53,7 @@
 #undef PB_BYTES
 #undef PB_STRING
 
-/* Values of a oneof's _case: the field numbers of its members. */
+/* The values of each oneof's _case field, which are the field numbers of its members. */
 
 /* request_case of RequestOp, response_case of ResponseOp */
 enum pb_op { PB_OP_RANGE = 1, PB_OP_PUT = 2, PB_OP_DELETE_RANGE = 3, PB_OP_TXN = 4 };

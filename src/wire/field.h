@@ -1,5 +1,5 @@
-/* field - writes single protobuf fields by hand; zero values are left out. A tag is one byte, so
- * field numbers go up to 15. */
+/* field - encodes single protobuf fields without a table. Zero values are omitted. Tags are one
+ * byte long, so field numbers are at most 15. */
 #ifndef MOAT_WIRE_FIELD_H
 #define MOAT_WIRE_FIELD_H
 
@@ -19,7 +19,7 @@ static inline size_t field_bytes_len(struct slice s)
     return s.n ? 1 + varint_len(s.n) + s.n : 0;
 }
 
-/* Write at p, with room for the length above, and return the end. */
+/* Write a field at p and return its end. p must have room for the matching field_*_len bytes. */
 static inline uint8_t *field_u64_store(uint8_t *p, uint8_t tag, uint64_t v)
 {
     if (!v)

@@ -1,26 +1,26 @@
-/* json_decode - a message in JSON to the same in protobuf, by the message table.
+/* json_decode - converts a message from JSON to protobuf, using the message's table.
  *
- * As etcd 3.7's gateway reads (protobuf's JSON page, Go's protojson): members under their .proto or
- * their JSON name, 64-bit numbers as strings or numbers, enums by name or number, bytes in either
- * alphabet of base64, null as absent; unknown members are skipped, a member twice is a fault, and
- * so are two of one oneof. Unlike etcd 3.7, and like 3.4, an enum's unknown name is a fault: read
- * as zero it would grant what nobody asked for (`"permType":"NOPE"` became READ).
+ * The rules are those of etcd 3.7's gateway (protobuf's JSON mapping, Go's protojson). Members may
+ * have their .proto or JSON name. 64-bit integers may be strings or numbers, enums may be names or
+ * numbers, and bytes may use either base64 alphabet. null means absent, and unknown members are
+ * skipped. A repeated member, or two members of one oneof, is an error. An unknown enum name is
+ * also an error, as in etcd 3.4 but not 3.7: treating it as zero would turn `"permType":"NOPE"`
+ * into a grant of READ.
  *
- * Straight from text to encoding, nothing between: what it takes beyond the text is the encoding,
- * which is at most JSON_GROWTH times as long. A parser of our own since neither jansson nor its
- * like does without a tree of the whole text, several times its size, and with 64-bit numbers
- * exactly. */
+ * The text is converted directly, so the only memory needed is the output, which is at most
+ * JSON_GROWTH times as long as the input. Libraries such as jansson build a tree several times the
+ * size of the text, and do not keep all 64-bit integers exact. */
 #ifndef MOAT_WIRE_JSON_DECODE_H
 #define MOAT_WIRE_JSON_DECODE_H
 
 #include "core/text/json_lex.h"
 #include "wire/message.h"
 
-#define JSON_GROWTH 6 /* "-1," in a list of enums is ten bytes, less than four times as long */
+#define JSON_GROWTH 6 /* worst case: "-1," in a list of enums encodes to about ten bytes */
 
-/* Append the encoding of the one value that in holds. Behind it may be white space and whatever
- * else, as with etcd. RC_MALFORMED, or RC_LIMIT when nested deeper than WIRE_DEPTH_MAX: then why
- * has a sentence, and out is as before. */
+/* Append the protobuf encoding of the first JSON value in `in`. As in etcd, anything after that
+ * value is ignored. Returns RC_MALFORMED, or RC_LIMIT if nesting exceeds WIRE_DEPTH_MAX; `why` then
+ * has the error message, and out is unchanged. */
 MUST_USE enum rc json_decode(const struct wire_message *m, struct slice in, struct buf *out,
                              char why[JSON_WHY_MAX]);
 

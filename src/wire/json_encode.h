@@ -1,10 +1,11 @@
-/* json_encode - a message in protobuf to the same in JSON, by the message table.
+/* json_encode - converts a message from protobuf to JSON, using the message's table.
  *
- * As etcd's gateway writes:.proto names, 64-bit numbers as strings, enums by name, bytes in base64;
- * default values are left out, except for the member of a oneof that is set. For messages that we
- * encoded ourselves: the elements of a repeated field stand together.
+ * The output matches etcd's gateway: .proto field names, 64-bit integers as strings, enums by name,
+ * and bytes in base64. Default values are omitted, except for a oneof member that is set. The
+ * elements of a repeated field must be adjacent in the input, as they are in messages that moat
+ * encodes.
  *
- * In pieces, so that a list of a million pairs needs the memory of one. */
+ * The conversion is incremental, so a list of a million keys needs memory for only one. */
 #ifndef MOAT_WIRE_JSON_ENCODE_H
 #define MOAT_WIRE_JSON_ENCODE_H
 
@@ -12,20 +13,21 @@
 
 struct json_encoder {
     const struct wire_message *m;
-    struct buf rest; /* the part of a field that has arrived */
+    struct buf rest; /* the bytes of an incomplete field */
     size_t count;    /* members written so far */
-    uint32_t list;   /* the number of the repeated field whose list is open; 0: none */
+    uint32_t list;   /* number of the repeated field whose array is open, or 0 */
 };
 
 /* Appends the opening brace. */
 void json_encoder_init(struct json_encoder *e, const struct wire_message *m, struct buf *out);
 void json_encoder_fini(struct json_encoder *e);
-/* Take a piece of the message, and append what is complete by it. RC_MALFORMED: it is none. */
+/* Consume a piece of the message, and append the JSON for each field that is now complete. Returns
+ * RC_MALFORMED if the input is not a valid message. */
 MUST_USE enum rc json_encoder_feed(struct json_encoder *e, struct slice piece, struct buf *out);
-/* The message is complete: append the rest. */
+/* Finish the message and append the remaining JSON. */
 MUST_USE enum rc json_encoder_end(struct json_encoder *e, struct buf *out);
 
-/* All at once. */
+/* Convert a whole message in one call. */
 MUST_USE enum rc json_encode(const struct wire_message *m, struct slice in, struct buf *out);
 
 #endif

@@ -1,13 +1,13 @@
-/* message - protobuf messages from one table.
+/* message - a table-driven protobuf encoder and decoder.
  *
- * src/wire/etcd.def describes each message once: fields with number, type and name. From it come
- * the C structs (wire/etcd.h: struct pb_put_request …), the decoder, the encoder, and JSON.
+ * src/wire/etcd.def lists the number, type and name of each field of each message. The C structs
+ * (wire/etcd.h), the decoder, the encoder and the JSON conversion all use that list.
  *
- * In a struct: bytes and string are struct slice, borrowed from the input; a sub-message is a
- * pointer, NULL when absent; a repeated field `kvs` is a pointer with `kvs_n` beside it; of a oneof
- * at most one member is set, and `<oneof>_case` holds its field number (0: none); enums are int32_t
- * and open. Unknown fields are skipped. Source: the protobuf encoding page; etcd's rpc.proto,
- * kv.proto. */
+ * In a struct, bytes and string fields are slices that point into the input. A sub-message is a
+ * pointer, which is NULL if absent. A repeated field `kvs` is an array with the length `kvs_n`. At
+ * most one member of a oneof is set, and `<oneof>_case` holds its field number, or 0. Enums are
+ * int32_t and may hold unknown values. Unknown fields are skipped. Source: protobuf's encoding
+ * guide; etcd's rpc.proto and kv.proto. */
 #ifndef MOAT_WIRE_MESSAGE_H
 #define MOAT_WIRE_MESSAGE_H
 
@@ -16,51 +16,51 @@
 #include "core/base/rc.h"
 #include "core/base/slice.h"
 
-/* Nested messages. A transaction within another is two, and etcd allows 128 of them, if each is the
- * only operation (--max-txn-ops). */
+/* Maximum nesting depth of messages. Each nested transaction adds two levels, and etcd allows 128
+ * nested transactions if each is the only operation (--max-txn-ops). */
 #define WIRE_DEPTH_MAX 300
 
-/* What wire_decode may take from the arena: more than any message needs, unless it repeats a
- * sub-message over and over to have it merged. An op of two bytes becomes a struct of 40. */
+/* The limit on the arena memory that wire_decode uses. Only a message that repeats a sub-message
+ * many times, to have it merged, can reach it. A two-byte operation decodes to a 40-byte struct. */
 #define WIRE_MEMORY_BASE     4096 /* bytes */
-#define WIRE_MEMORY_PER_BYTE 64   /* and this for each byte of input */
+#define WIRE_MEMORY_PER_BYTE 64   /* additional bytes per byte of input */
 
 static inline size_t wire_memory_max(size_t input)
 {
     return WIRE_MEMORY_BASE + input * WIRE_MEMORY_PER_BYTE;
 }
 
-struct wire_message; /* one message's table; wire/etcd.h declares wire_put_request … */
+struct wire_message; /* A message's field table, such as wire_put_request in wire/etcd.h. */
 
 struct wire_limits {
-    unsigned depth_max; /* nested messages, the outermost one counted; at most WIRE_DEPTH_MAX */
-    size_t memory_max;  /* bytes asked of the arena, whose heap may be up to four times that */
+    unsigned depth_max; /* nesting depth, including the outermost message; at most WIRE_DEPTH_MAX */
+    size_t memory_max;  /* bytes allocated from the arena, whose heap use may be four times that */
 };
 
 const char *wire_name(const struct wire_message *m); /* "etcdserverpb.PutRequest" */
-size_t wire_size(const struct wire_message *m);      /* bytes of its struct */
+size_t wire_size(const struct wire_message *m);      /* size of the message's C struct */
 
-/* Decode in into *out (of m's struct type, which it zeroes first). Pointers lead into in and arena.
- * RC_MALFORMED; RC_INVALID for a string that is not UTF-8; RC_LIMIT when nested deeper than
- * WIRE_DEPTH_MAX. Depth is checked before any recursion, and the elements of a repeated field are
- * counted before their array is made. After a failure *out is of no use.
+/* Decode `in` into *out, which has m's struct type and is zeroed first. The result points into `in`
+ * and the arena. Returns RC_MALFORMED, RC_INVALID for a string that is not UTF-8, or RC_LIMIT if
+ * nesting exceeds WIRE_DEPTH_MAX. Depth is checked before recursing, and the elements of a repeated
+ * field are counted before their array is allocated. After a failure, *out is undefined.
  *
- * Judged as by Go's protobuf (etcd 3.5 and later): a string must be UTF-8; a known field with
- * another wire type is unknown; scalars may come packed or not; of a oneof the last member on the
- * wire wins; a sub-message that comes again is merged into the first: scalars are replaced,
- * repeated fields are appended to. */
+ * The rules are those of Go's protobuf (etcd 3.5 and later). Strings must be UTF-8. A known field
+ * with the wrong wire type is treated as unknown. Repeated scalars may be packed or not. The last
+ * member of a oneof wins. A sub-message that appears again is merged into the first: scalars are
+ * replaced, and repeated fields are appended. */
 MUST_USE enum rc wire_decode(const struct wire_message *m, struct slice in, struct arena *arena,
                              void *out);
 
-/* The same within limits of the caller's; beyond either RC_LIMIT. For requests whose size does not
- * yet say what they cost: a Txn of 1.5 MB can hold 700,000 ops. */
+/* Like wire_decode, but returns RC_LIMIT beyond the caller's limits. Use it where a request's size
+ * does not bound its cost: a Txn of 1.5 MB can hold 700,000 operations. */
 MUST_USE enum rc wire_decode_limited(const struct wire_message *m, struct slice in,
                                      const struct wire_limits *limits, struct arena *arena,
                                      void *out);
 
 size_t wire_encoded_len(const struct wire_message *m, const void *msg);
-/* Append the encoding as etcd 3.7 writes it: fields in order of number, those of a oneof last, zero
- * values left out. A oneof's member is written even when it is zero. */
+/* Append the message as etcd 3.7 encodes it: fields in order of number, oneof members last, and
+ * zero values omitted. A oneof member that is set is written even if it is zero. */
 void wire_encode(const struct wire_message *m, const void *msg, struct buf *out);
 
 #endif

@@ -1,7 +1,6 @@
-/* method - one record for each RPC, with everything needed to serve, call, guard or translate it.
+/* method - describes each RPC, with all that is needed to serve, call, authorize or translate it.
  *
- * Made from wire/method.def, in the order of the paths, so that a path can be found by binary
- * search. */
+ * The table is generated from wire/method.def. It is sorted by path, for binary search. */
 #ifndef MOAT_WIRE_METHOD_H
 #define MOAT_WIRE_METHOD_H
 
@@ -9,13 +8,13 @@
 
 #define WIRE_JSON_PATHS_MAX 2
 
-/* Who may call a method while authentication is on. The content of the request may be checked
- * further. */
+/* The permission that a method requires when authentication is enabled. The contents of the request
+ * may be checked in addition. */
 enum wire_guard {
     WIRE_ROOT,      /* users with the role root */
-    WIRE_OPEN,      /* everybody: only the content is checked */
-    WIRE_LOGIN,     /* every user that has logged in */
-    WIRE_LOGIN_READ /* every user that has logged in may read, only the role root may change */
+    WIRE_OPEN,      /* any caller; only the contents of the request are checked */
+    WIRE_LOGIN,     /* any authenticated user */
+    WIRE_LOGIN_READ /* Any authenticated user may read, but changes require the role root. */
 };
 
 struct wire_method {
@@ -23,11 +22,12 @@ struct wire_method {
     const struct wire_message *request;
     const struct wire_message *response;
     enum wire_guard guard;
-    uint32_t entry;  /* the log entry that takes the request as it is (RAFT_REQUEST_…); 0: none */
-    bool repeatable; /* a read: asking again does no harm */
-    bool leader;     /* only a leader knows the answer */
-    bool secret;     /* the request has a password in it */
-    const char *json[WIRE_JSON_PATHS_MAX]; /* the gateway's paths, behind "/v3/"; or NULL */
+    /* The RAFT_REQUEST_ field of the log entry that holds the request unchanged, or 0. */
+    uint32_t entry;
+    bool repeatable;                       /* the method only reads, so it is safe to retry */
+    bool leader;                           /* only the leader can answer */
+    bool secret;                           /* the request contains a password */
+    const char *json[WIRE_JSON_PATHS_MAX]; /* JSON gateway paths, after "/v3/"; may be NULL */
 };
 
 #define METHOD(name, ...)    METHOD_##name,

@@ -1,15 +1,15 @@
-/* raft_request - the body of a log entry: etcd's InternalRaftRequest around one client request.
+/* raft_request - the body of a Raft log entry: etcd's InternalRaftRequest, which wraps one request.
  *
- * The client's bytes are embedded unchanged, so proposing needs no second encoding. Reading an
- * entry returns them as a slice, which only applying decodes. The header (field 100) is written
- * first, then the request: protobuf allows any order, and so the id is found without skipping the
- * request. Source: etcd's raft_internal.proto. */
+ * The client's bytes are embedded unchanged, so a proposal needs no second encoding. Parsing an
+ * entry returns those bytes as a slice, and they are decoded only when the entry is applied. The
+ * header (field 100) is written before the request, which protobuf allows, so that the ID can be
+ * read without skipping the request. Source: etcd's raft_internal.proto. */
 #ifndef MOAT_WIRE_RAFT_REQUEST_H
 #define MOAT_WIRE_RAFT_REQUEST_H
 
 #include "wire/message.h"
 
-/* The request an entry carries, by its field number in InternalRaftRequest. */
+/* The type of request in an entry, which is its field number in InternalRaftRequest. */
 enum raft_request_field {
     RAFT_REQUEST_NONE = 0,
     RAFT_REQUEST_RANGE = 3,
@@ -43,18 +43,22 @@ enum raft_request_field {
     RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET = 1301,
     RAFT_REQUEST_DOWNGRADE_INFO_SET = 1302,
     RAFT_REQUEST_DOWNGRADE_VERSION_TEST = 9900,
-    /* moat's own, in a range that etcd does not use. */
-    RAFT_REQUEST_LEASE_EXPIRE = 20000,    /* the time of many leases is up */
-    RAFT_REQUEST_LEASE_REMAINING = 20001, /* etcd's checkpoint, as of an entry */
-    RAFT_REQUEST_MEMBER_ADD = 20002,      /* a learner, or a voter */
-    RAFT_REQUEST_MEMBER_UPDATE = 20003,   /* its peer URLs */
+    /* Request types that only moat has. Their numbers are in a range that etcd does not use. */
+    RAFT_REQUEST_LEASE_EXPIRE = 20000,    /* expires a batch of leases */
+    RAFT_REQUEST_LEASE_REMAINING = 20001, /* a lease checkpoint, relative to a log entry */
+    RAFT_REQUEST_MEMBER_ADD = 20002,      /* adds a learner or a voting member */
+    RAFT_REQUEST_MEMBER_UPDATE = 20003,   /* changes a member's peer URLs */
     RAFT_REQUEST_MEMBER_REMOVE = 20004,
-    RAFT_REQUEST_MEMBER_ALONE = 20005,   /* all but the one that proposes: --force-new-cluster */
-    RAFT_REQUEST_MEMBER_BEGIN = 20006,   /* with whom a cluster begins */
-    RAFT_REQUEST_MEMBER_PROMOTE = 20007, /* a learner becomes a voter */
-    RAFT_REQUEST_V2 = 20008, /* a write of the v2 store; not protobuf (db/v2store/request.h) */
-    RAFT_REQUEST_LEVEL_RAISE = 20009, /* not protobuf (db/state/level.h) */
-    RAFT_REQUEST_TOKEN_RENEW = 20010, /* not protobuf (db/state/tokens.h) */
+    /* Removes all members except the proposer, for --force-new-cluster. */
+    RAFT_REQUEST_MEMBER_ALONE = 20005,
+    RAFT_REQUEST_MEMBER_BEGIN = 20006,   /* the initial members of a cluster */
+    RAFT_REQUEST_MEMBER_PROMOTE = 20007, /* makes a learner a voting member */
+    /* A write to the v2 store. The body is not protobuf (db/v2store/request.h). */
+    RAFT_REQUEST_V2 = 20008,
+    /* Raises the feature level. The body is not protobuf (db/state/level.h). */
+    RAFT_REQUEST_LEVEL_RAISE = 20009,
+    /* Renews auth tokens. The body is not protobuf (db/state/tokens.h). */
+    RAFT_REQUEST_TOKEN_RENEW = 20010,
 };
 
 struct raft_request {
@@ -66,13 +70,15 @@ struct raft_request {
     struct slice body;
 };
 
-/* Write an entry: begin (or begin_as), then embed once. */
+/* To encode an entry, call raft_request_begin or raft_request_begin_as, then raft_request_embed
+ * once. */
 void raft_request_begin(struct buf *out, uint64_t id);
 void raft_request_begin_as(struct buf *out, uint64_t id, struct slice username,
                            uint64_t auth_revision);
 void raft_request_embed(struct buf *out, uint32_t field, struct slice request);
 
-/* Read an entry. Borrows from in. RC_MALFORMED unless there is exactly one request. */
+/* Parse an entry. out points into `in`. Returns RC_MALFORMED unless the entry has exactly one
+ * request. */
 MUST_USE enum rc raft_request_parse(struct slice in, struct raft_request *out);
 
 #endif

@@ -1,8 +1,8 @@
-/* scan - reads the fields of an encoded message, one after another.
+/* scan - iterates over the fields of an encoded protobuf message.
  *
- * Every decoder here uses this reader, so that they agree on what is malformed. The rules are those
- * of Go's protobuf (protowire): field numbers are 1 … 2^29-1, a varint has at most ten bytes and
- * fits 64 bits, groups are closed in order. The caller knows what a field means. */
+ * All decoders in this folder use it, so they agree on what is malformed. The rules are those of
+ * Go's protowire: field numbers range from 1 to 2^29-1, a varint has at most ten bytes and fits in
+ * 64 bits, and groups are properly nested. The caller interprets the fields. */
 #ifndef MOAT_WIRE_SCAN_H
 #define MOAT_WIRE_SCAN_H
 
@@ -10,10 +10,10 @@
 #include "core/base/rc.h"
 #include "core/base/slice.h"
 
-#define SCAN_GROUPS_MAX 100        /* nested groups; nobody sends any */
+#define SCAN_GROUPS_MAX 100        /* maximum nesting of groups, which no client uses */
 #define SCAN_NUMBER_MAX 536870911u /* 2^29 - 1 */
 
-/* The encoding page's wire types. */
+/* Protobuf's wire types. */
 enum scan_type {
     SCAN_VARINT = 0,
     SCAN_FIXED64 = 1,
@@ -27,12 +27,12 @@ enum scan_type {
 
 struct scan_field {
     uint32_t tag;       /* SCAN_TAG(number, type) */
-    uint64_t value;     /* of SCAN_VARINT */
-    struct slice bytes; /* of SCAN_BYTES */
+    uint64_t value;     /* set for SCAN_VARINT */
+    struct slice bytes; /* set for SCAN_BYTES */
 };
 
-/* Read a varint from the front of in. False when it is cut short or longer than 64 bits; then in is
- * anywhere. */
+/* Read a varint from the front of `in`. Returns false if it is truncated or exceeds 64 bits; the
+ * position of `in` is then undefined. */
 MUST_USE bool scan_varint_long(struct slice *in, uint64_t *v);
 
 MUST_USE static inline bool scan_varint(struct slice *in, uint64_t *v)
@@ -45,11 +45,12 @@ MUST_USE static inline bool scan_varint(struct slice *in, uint64_t *v)
     return scan_varint_long(in, v);
 }
 
-/* Step over the value of a field that is neither varint nor bytes. */
+/* Skip the value of a field whose wire type is neither varint nor bytes. */
 MUST_USE enum rc scan_skip(struct slice *in, uint32_t tag);
 
-/* Read the next field; a group, or a fixed value, is stepped over. RC_END after the last one;
- * RC_MALFORMED; RC_LIMIT for groups nested too deep. */
+/* Read the next field. The values of groups and fixed-width fields are skipped. Returns RC_END
+ * after the last field, RC_MALFORMED for invalid input, or RC_LIMIT if groups are nested too
+ * deeply. */
 MUST_USE static inline enum rc scan_next(struct slice *in, struct scan_field *f)
 {
     if (in->n == 0)

@@ -1,14 +1,15 @@
-/* status - gRPC status codes, and etcd's errors as pairs of code and text.
+/* status - gRPC status codes, and the code and text of each etcd error.
  *
- * Clients look the whole text up (clientv3, Patroni), so both are etcd 3.7's byte for byte
- * (v3rpc/rpctypes/error.go; those of code UNKNOWN come bare from packages that it has no own for);
- * explanations travel elsewhere. */
+ * Clients such as clientv3 and Patroni match the whole error text, so codes and texts are exactly
+ * those of etcd 3.7 (v3rpc/rpctypes/error.go). Errors with the code UNKNOWN are those that etcd
+ * passes on from other packages without assigning a code. Explanations are never added to the
+ * text. */
 #ifndef MOAT_WIRE_STATUS_H
 #define MOAT_WIRE_STATUS_H
 
 #include "core/base/slice.h"
 
-/* gRPC's statuscodes document. */
+/* The status codes that gRPC defines. */
 enum grpc_code {
     GRPC_OK = 0,
     GRPC_CANCELED = 1,
@@ -29,8 +30,8 @@ enum grpc_code {
     GRPC_UNAUTHENTICATED = 16
 };
 
-/* The name in error texts and in JSON, as Go's codes.Code prints it: "InvalidArgument"; "Code(99)"
- * is the caller's to write, this gives NULL for an unknown code. */
+/* Return the name of a code as Go prints it in errors and JSON, such as "InvalidArgument". Returns
+ * NULL for an unknown code, for which the caller must write a text such as "Code(99)". */
 const char *grpc_code_name(enum grpc_code code);
 
 /* X(name, code, text) */
@@ -113,7 +114,7 @@ const char *grpc_code_name(enum grpc_code code);
     X(NO_INFLIGHT_DOWNGRADE, FAILED_PRECONDITION, "etcdserver: no inflight downgrade job")         \
     X(CANCELED, CANCELED, "etcdserver: request canceled")                                          \
     X(DEADLINE_EXCEEDED, DEADLINE_EXCEEDED, "etcdserver: context deadline exceeded")               \
-    X(NOT_PROPOSED, DEADLINE_EXCEEDED, "context deadline exceeded") /* Go's: no leader took it */  \
+    X(NOT_PROPOSED, DEADLINE_EXCEEDED, "context deadline exceeded") /* no leader accepted it */    \
     X(ELECTION_NO_LEADER, UNKNOWN, "election: no leader")                                          \
     X(ELECTION_NOT_LEADER, UNKNOWN, "election: not leader")                                        \
     X(ELECTION_LEADER_MISSING, UNKNOWN, "\"leader\" field must be provided")                       \
@@ -125,6 +126,7 @@ enum etcd_error { ETCD_OK, ETCD_ERROR_TABLE(ETCD_ERROR_ENUM) ETCD_ERROR_COUNT };
 
 enum grpc_code etcd_error_code(enum etcd_error e); /* GRPC_OK for ETCD_OK */
 const char *etcd_error_text(enum etcd_error e);    /* "" for ETCD_OK */
-enum etcd_error etcd_error_of(struct slice text);  /* ETCD_ERROR_COUNT: none has it */
+/* Return the error that has exactly this text, or ETCD_ERROR_COUNT if there is none. */
+enum etcd_error etcd_error_of(struct slice text);
 
 #endif

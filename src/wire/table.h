@@ -1,12 +1,12 @@
-/* table - what the codecs know of a message: its struct's layout and its fields.
+/* table - describes the fields and struct layout of each message, for the encoders and decoders.
  *
- * Built at compile time from wire/etcd.def; for the codecs only. */
+ * The tables are generated at compile time from wire/etcd.def. */
 #ifndef MOAT_WIRE_TABLE_H
 #define MOAT_WIRE_TABLE_H
 
 #include "core/base/slice.h"
 
-/* KIND(name, C type) of one value. An enum is open: any number is kept. */
+/* The kinds of field value, as KIND(name, C type). An enum field keeps unknown numbers. */
 #define KIND_TABLE(KIND)                                                                           \
     KIND(BOOL, bool)                                                                               \
     KIND(ENUM, int32_t)                                                                            \
@@ -36,33 +36,33 @@ struct wire_enum {
 
 struct wire_field {
     uint32_t number;
-    uint8_t kind;                        /* enum wire_kind */
-    uint8_t label;                       /* enum wire_label */
-    uint16_t offset;                     /* of the value, or of a repeated field's array pointer */
-    uint16_t beside;                     /* offset of `<name>_n` or `<oneof>_case` */
-    const char *name;                    /* in the .proto file */
-    const struct wire_message *message;  /* of WIRE_MESSAGE */
-    const struct wire_enum *enumeration; /* of WIRE_ENUM */
+    uint8_t kind;     /* enum wire_kind */
+    uint8_t label;    /* enum wire_label */
+    uint16_t offset;  /* struct offset of the value, or of a repeated field's array pointer */
+    uint16_t beside;  /* offset of `<name>_n` or `<oneof>_case` */
+    const char *name; /* the name in the .proto file */
+    const struct wire_message *message;  /* set for WIRE_MESSAGE */
+    const struct wire_enum *enumeration; /* set for WIRE_ENUM */
 };
 
-#define WIRE_FIELDS_MAX 40 /* in one message */
+#define WIRE_FIELDS_MAX 40 /* maximum fields in one message */
 
 struct wire_message {
     const char *name;
     const struct wire_field *fields; /* in the order of encoding */
     uint16_t fields_n;
-    uint16_t repeated_n; /* how many of them are repeated */
-    uint32_t size;       /* of the struct */
+    uint16_t repeated_n; /* number of repeated fields */
+    uint32_t size;       /* size of the C struct */
 };
 
-/* Every message there is, in the order of wire/etcd.def. */
+/* All messages, in the order of wire/etcd.def. */
 extern const struct wire_message *const wire_messages[];
 extern const size_t wire_messages_n;
 
 #define WIRE_NAME_MAX 64 /* bytes of a field's name, terminating zero included */
 
-/* The field's name in JSON: the .proto name in lowerCamelCase ("peer_urls" is "peerUrls", "ID"
- * stays "ID"; protobuf's JSON page). */
+/* Write the field's JSON name, which is its .proto name in lowerCamelCase: "peer_urls" becomes
+ * "peerUrls", and "ID" stays "ID". */
 void wire_json_name(const struct wire_field *f, char out[WIRE_NAME_MAX]);
 
 #endif

@@ -1,6 +1,7 @@
-/* blob - reference-counted, immutable bytes.
+/* blob - an immutable, reference-counted byte string.
  *
- * An event that a thousand clients watch is encoded once and shared, also between threads. */
+ * For example, an event that a thousand clients watch is encoded once and shared, also between
+ * threads. */
 #ifndef MOAT_CORE_BASE_BLOB_H
 #define MOAT_CORE_BASE_BLOB_H
 
@@ -10,16 +11,15 @@
 struct blob {
     size_t n;
     _Atomic uint32_t owners;
-    _Atomic uint32_t queues; /* how many owners are queues that count its bytes in a budget; only
-                                the first one does */
+    _Atomic uint32_t queues; /* queues holding the blob; only the first charges it to a budget */
     uint8_t *p;
-    _Atomic(struct blob *) json; /* the same content in JSON, once somebody needed it */
+    _Atomic(struct blob *) json; /* cached JSON form, created on first use */
 };
 
-/* With one owner, the caller. Takes over the bytes of b, which is empty after. */
+/* Create a blob with one reference. Takes ownership of the bytes of b, and leaves b empty. */
 MUST_USE struct blob *blob_new(struct buf *b);
-struct blob *blob_share(struct blob *b); /* one more owner; returns b */
-void blob_release(struct blob *b);       /* NULL is fine */
+struct blob *blob_share(struct blob *b); /* adds a reference and returns b */
+void blob_release(struct blob *b);       /* drops a reference; accepts NULL */
 
 static inline struct slice blob_slice(const struct blob *b)
 {

@@ -1,6 +1,6 @@
-/* buf - bytes that we own, growing at the end.
+/* buf - a growable byte buffer that owns its memory.
  *
- * {0} is empty. Appending never fails (core/base/mem.h). Invariant: n <= cap. */
+ * {0} is an empty buffer. Appending never fails (core/base/mem.h). Invariant: n <= cap. */
 #ifndef MOAT_CORE_BASE_BUF_H
 #define MOAT_CORE_BASE_BUF_H
 
@@ -13,16 +13,18 @@ struct buf {
     size_t cap;
 };
 
-void buf_fini(struct buf *b);                 /* free the bytes; b is empty after */
-void buf_reserve(struct buf *b, size_t more); /* make room for more bytes beyond n */
-uint8_t *buf_extend(struct buf *b, size_t n); /* add n bytes, unset, and return where they are */
+void buf_fini(struct buf *b); /* frees the memory and leaves b empty */
+/* makes room for `more` bytes after the contents */
+void buf_reserve(struct buf *b, size_t more);
+/* appends n uninitialized bytes and returns them */
+uint8_t *buf_extend(struct buf *b, size_t n);
 void buf_append(struct buf *b, const void *p, size_t n);
 void buf_append_slice(struct buf *b, struct slice s);
 void buf_append_u8(struct buf *b, uint8_t v);
 void buf_printf(struct buf *b, const char *fmt, ...) PRINTF(2, 3); /* no terminating zero */
 void buf_consume(struct buf *b, size_t n);                         /* drop the first n bytes */
 
-/* Inline, so that the compiler counts a literal. */
+/* Append a C string. This is inline so that the length of a literal is computed at compile time. */
 static inline void buf_append_str(struct buf *b, const char *s)
 {
     buf_append(b, s, strlen(s));

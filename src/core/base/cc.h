@@ -1,4 +1,4 @@
-/* cc - what we ask of the compiler beyond C17, under short names. */
+/* cc - short names for the compiler extensions that moat uses beyond C17. */
 #ifndef MOAT_CORE_BASE_CC_H
 #define MOAT_CORE_BASE_CC_H
 
@@ -7,15 +7,16 @@
 #define NORETURN         __attribute__((noreturn))
 #define NOINLINE         __attribute__((noinline))
 
-/* Run fini(&x) when x leaves its scope. For short functions; long ones use one fail ladder. */
+/* Call fini(&x) when the variable x goes out of scope. Use it in short functions; long functions
+ * clean up with goto. */
 #define AUTO(fini) __attribute__((cleanup(fini)))
 
 #define ARRAY_LEN(a) (sizeof(a) / sizeof((a)[0]))
 
-/* The struct of the given type whose member field is at ptr. */
+/* Return the struct of the given type whose member `field` is at ptr. */
 #define CONTAINER_OF(ptr, type, field) ((type *)(void *)((char *)(ptr)-offsetof(type, field)))
 
-/* One bit of a set of enum values, for tables of allowed moves. */
+/* The bit for an enum value in a bit set, as used in tables of allowed state transitions. */
 #define TO(state) (1u << (state))
 
 #endif

@@ -1,8 +1,9 @@
-/* fair - a fair queue: nobody waits long because others have queued much.
+/* fair - a fair queue, in which one busy connection cannot delay the others for long.
  *
- * Items come from origins (connections), which take turns of FAIR_QUANTUM bytes; what one does not
- * use is kept for its next turn. So a connection that sends little waits little, beside others that
- * send all they can. This is deficit round robin (M. Shreedhar and G. Varghese, 1995). */
+ * Each item has an origin, usually a connection. Origins are served in turn, FAIR_QUANTUM bytes at
+ * a time, and an unused allowance carries over to the next turn. A connection that sends little
+ * therefore waits only briefly, even if others send all they can. The algorithm is deficit round
+ * robin (M. Shreedhar and G. Varghese, 1995). */
 #ifndef MOAT_CORE_BASE_FAIR_H
 #define MOAT_CORE_BASE_FAIR_H
 
@@ -14,28 +15,28 @@
 #define FAIR_QUANTUM (64u << 10) /* bytes */
 #define FAIR_CLASSES 64u
 
-struct fair_flow; /* what waits of one origin */
+struct fair_flow; /* the queued items of one origin */
 
-struct fair_item { /* embedded in what waits */
+struct fair_item { /* embedded in each queued object */
     struct list link;
     struct fair_flow *flow;
     size_t size;
 };
 
-struct fair {                          /* takes no memory of its own while it is empty */
-    struct list buckets[FAIR_BUCKETS]; /* the flows by a hash of their origins … */
-    struct list active;                /* … in turn … */
-    struct list classes[FAIR_CLASSES]; /* … and by the highest bit of their bytes */
-    size_t bytes;                      /* of all that waits */
+struct fair {                          /* allocates no memory while it is empty */
+    struct list buckets[FAIR_BUCKETS]; /* flows, hashed by origin */
+    struct list active;                /* flows, in round-robin order */
+    struct list classes[FAIR_CLASSES]; /* flows, by the log2 of their queued bytes */
+    size_t bytes;                      /* total size of the queued items */
 };
 
 void fair_init(struct fair *f);
 void fair_push(struct fair *f, struct fair_item *item, uint64_t origin, size_t size);
-/* The item whose turn it is; NULL: the queue is empty. It stays the same until something is pushed
- * or removed. */
+/* Return the next item to serve, or NULL if the queue is empty. The result stays the same until an
+ * item is pushed or removed. */
 struct fair_item *fair_first(struct fair *f);
-/* The newest item of the origin with the most bytes, or, of very many, one with more than half as
- * many; NULL: the queue is empty. */
+/* Return the newest item of the origin with the most queued bytes, or NULL if the queue is empty.
+ * With very many origins, the chosen one may have as little as just over half of the maximum. */
 struct fair_item *fair_excess(struct fair *f);
 void fair_remove(struct fair *f, struct fair_item *item);
 void fair_check(const struct fair *f);

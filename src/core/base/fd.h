@@ -1,4 +1,4 @@
-/* fd - complete writes to a file descriptor. */
+/* fd - writes a whole buffer to a file descriptor. */
 #ifndef MOAT_CORE_BASE_FD_H
 #define MOAT_CORE_BASE_FD_H
 
@@ -6,8 +6,8 @@
 #include "core/base/rc.h"
 #include "core/base/slice.h"
 
-/* Write all bytes to a blocking descriptor. After a failure a part may be written, and errno has
- * the reason. */
+/* Write all bytes to a blocking descriptor. On failure, errno has the reason, and some bytes may
+ * have been written. */
 MUST_USE enum rc fd_write_all(int fd, struct slice s);
 
 #endif

@@ -1,5 +1,4 @@
-/* fnv - FNV-1a, 64 bits: for tables and digests where nobody gains anything by causing
- * collisions. */
+/* fnv - the 64-bit FNV-1a hash. Use it only where an attacker gains nothing from collisions. */
 #ifndef MOAT_CORE_BASE_FNV_H
 #define MOAT_CORE_BASE_FNV_H
 
@@ -7,7 +6,7 @@
 
 #define FNV_SEED 0xcbf29ce484222325u
 
-/* Begin with FNV_SEED, or with the hash of what stands before. */
+/* Add v to the hash h. Start with h = FNV_SEED, or with the hash of the preceding data. */
 static inline uint64_t fnv_add(uint64_t h, uint64_t v)
 {
     return (h ^ v) * 0x100000001b3u;

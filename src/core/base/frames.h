@@ -1,7 +1,7 @@
-/* frames - messages in a stream of bytes: each is its length (u32, little-endian), then so many
- * bytes.
+/* frames - length-prefixed messages in a byte stream. The prefix is a little-endian u32.
  *
- * The stream comes in pieces of any size. A message that lies within one piece is not copied. */
+ * The stream may arrive in pieces of any size. A message that lies within one piece is not
+ * copied. */
 #ifndef MOAT_CORE_BASE_FRAMES_H
 #define MOAT_CORE_BASE_FRAMES_H
 
@@ -11,17 +11,18 @@
 #define FRAME_HEAD_BYTES 4u
 
 struct frames {
-    size_t max;      /* bytes of a message; more is RC_LIMIT */
-    struct buf part; /* the beginning of a message */
+    size_t max;      /* maximum message size; a longer message gives RC_LIMIT */
+    struct buf part; /* the bytes of an incomplete message */
 };
 
 void frames_fini(struct frames *f);
 
-/* Take the next message from *in, which keeps what is left. RC_AGAIN: it is not whole yet, and *in
- * is used up. The message borrows from *in or from f, until the next call. */
+/* Read the next message and advance *in past it. Returns RC_AGAIN, with *in fully consumed, if the
+ * message is incomplete. *message points into *in or f, and is valid until the next call. */
 MUST_USE enum rc frames_next(struct frames *f, struct slice *in, struct slice *message);
 
-/* Write a message: begin, append its bytes, end with what begin has returned. */
+/* To write a message, call frame_begin, append the message, and pass the result of frame_begin to
+ * frame_end. */
 size_t frame_begin(struct buf *out);
 void frame_end(struct buf *out, size_t begun);
 

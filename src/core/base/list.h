@@ -1,6 +1,6 @@
-/* list - intrusive, doubly linked, circular.
+/* list - an intrusive, circular, doubly linked list.
  *
- * An unlinked item points at itself, so list_remove is safe to repeat. */
+ * An unlinked item points to itself, so list_remove may be called more than once. */
 #ifndef MOAT_CORE_BASE_LIST_H
 #define MOAT_CORE_BASE_LIST_H
 
@@ -39,7 +39,7 @@ static inline void list_remove(struct list *item)
     list_init(item);
 }
 
-/* All items of from, in their order, behind those of head; from is empty then. */
+/* Move all items of `from` to the end of `head`, keeping their order. */
 static inline void list_move_all(struct list *head, struct list *from)
 {
     if (list_empty(from))
@@ -51,7 +51,7 @@ static inline void list_move_all(struct list *head, struct list *from)
     list_init(from);
 }
 
-/* The first item, unlinked; NULL when empty. */
+/* Remove and return the first item, or return NULL if the list is empty. */
 static inline struct list *list_pop(struct list *head)
 {
     struct list *item = head->next;
@@ -61,7 +61,7 @@ static inline struct list *list_pop(struct list *head)
     return item;
 }
 
-/* Visit each item; it may be removed by the body, others may not. */
+/* Iterate over a list. The loop body may remove the current item, but no other. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): item is a name */
 #define list_each(item, head)                                                                      \
     for (struct list *item = (head)->next, *item##_next = item->next; item != (head);              \

@@ -1,9 +1,10 @@
-/* log - events with named values, one line each.
+/* log - structured logging: each event has a name and key-value pairs, and becomes one line.
  *
- *     log_warn(log, "wal.torn_tail", "segment", U64(seq), "path", STR(path));
+ * log_warn(log, "wal.torn_tail", "segment", U64(seq), "path", STR(path));
  *
- * A struct log is a sink with a level. The sink is app's; library folders log only at debug
- * (docs/internals/style.md, Logging). Values borrow; a sink must not keep them. */
+ * A struct log is an output with a minimum level; daemon/log provides the outputs. Library folders
+ * log only at debug level (docs/internals/style.md, Logging). Values are valid only during the
+ * call, so an output must not keep them. */
 #ifndef MOAT_CORE_BASE_LOG_H
 #define MOAT_CORE_BASE_LOG_H
 
@@ -35,12 +36,13 @@ struct log_pair {
 };
 
 struct log {
-    enum log_level level; /* events below are dropped */
+    enum log_level level; /* events below this level are dropped */
     void (*write)(struct log *log, enum log_level level, const char *event,
                   const struct log_pair *pairs);
 };
 
-/* Values for pairs. HEX64 prints an ID the way etcd does: bare hex. NS prints a duration. */
+/* Constructors for log values. HEX64 prints an ID in hexadecimal without a prefix, as etcd does. NS
+ * prints a duration given in nanoseconds. */
 #define STR(v)   ((struct log_value){.kind = LOG_KIND_STR, .s = slice_str(v)})
 #define BYTES(v) ((struct log_value){.kind = LOG_KIND_STR, .s = (v)})
 #define U64(v)   ((struct log_value){.kind = LOG_KIND_U64, .u = (uint64_t)(v)})
@@ -52,16 +54,16 @@ struct log {
 void log_event(struct log *log, enum log_level level, const char *event,
                const struct log_pair *pairs);
 
-/* The pairs end in a comma, also when there are none: C17 wants an argument for the dots. */
+/* The callers add a trailing comma to the pairs, because C17 requires an argument for "...". */
 #define LOG_AT(log, level, event, ...)                                                             \
     log_event(log, level, event, (const struct log_pair[]){__VA_ARGS__{NULL, {0}}})
 
-/* log, event, then name and value by turns. */
+/* Log an event. The arguments are the log, the event name, and then alternating keys and values. */
 #define log_debug(log, ...) LOG_AT(log, LOG_DEBUG, __VA_ARGS__, )
 #define log_info(log, ...)  LOG_AT(log, LOG_INFO, __VA_ARGS__, )
 #define log_warn(log, ...)  LOG_AT(log, LOG_WARN, __VA_ARGS__, )
 #define log_error(log, ...) LOG_AT(log, LOG_ERROR, __VA_ARGS__, )
 
-const char *log_level_name(enum log_level level); /* "debug" … "fatal", as etcd's --log-level */
+const char *log_level_name(enum log_level level); /* the name used by etcd's --log-level */
 
 #endif

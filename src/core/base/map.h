@@ -1,8 +1,8 @@
-/* map - an intrusive hash table for keys that clients choose.
+/* map - an intrusive hash table that is safe for keys that clients choose.
  *
- * The hash is keyed (SipHash-1-3: Aumasson and Bernstein, 2012), so that nobody can find keys that
- * all fall into one bucket. It differs from process to process. So nothing that must be equal on
- * other members may depend on it, or on the order of map_after. */
+ * The hash is keyed (SipHash-1-3; Aumasson and Bernstein, 2012), so an attacker cannot force
+ * collisions. Hash values differ between processes. Replicated state must therefore not depend on
+ * them, or on the iteration order of map_after. */
 #ifndef MOAT_CORE_BASE_MAP_H
 #define MOAT_CORE_BASE_MAP_H
 
@@ -11,35 +11,36 @@
 #include "core/base/slice.h"
 
 struct map_node {
-    struct map_node *next; /* in its bucket */
+    struct map_node *next; /* the next node in the bucket */
     uint64_t hash;
 };
 
 struct map {
     struct map_node **buckets;
     size_t n;
-    size_t cap; /* a power of two; 0: nothing allocated yet */
+    size_t cap; /* number of buckets: a power of two, or 0 before the first allocation */
     uint64_t key[2];
 };
 
 void map_init(struct map *m, struct rng *rng);
-void map_fini(struct map *m); /* nodes are the caller's */
+void map_fini(struct map *m); /* does not free the nodes */
 
 uint64_t map_hash(const struct map *m, struct slice key);
 
-/* The first node with this hash, and the next one after a node; NULL: none. The caller compares the
- * keys. */
+/* Return the first node with this hash, or the next such node after `node`, or NULL if there is
+ * none. The caller compares the keys. */
 struct map_node *map_find(const struct map *m, uint64_t hash);
 struct map_node *map_find_next(const struct map_node *node);
 
 void map_add(struct map *m, struct map_node *node, uint64_t hash);
 void map_remove(struct map *m, struct map_node *node);
-/* Prefetch for a node that will be removed soon. Changes nothing. */
+/* Prefetch the bucket, or its first node, for a node that will be removed soon. */
 void map_expect(const struct map *m, const struct map_node *node);
 void map_expect_first(const struct map *m, const struct map_node *node);
 
-/* Walk all nodes in no order: the one after node (NULL: the first), NULL at the end. The map must
- * not change meanwhile, but a node may be removed once the one after it is known. */
+/* Iterate over all nodes in unspecified order. Pass NULL to get the first node; returns NULL at the
+ * end. The map must not change during iteration, except that a node may be removed after its
+ * successor has been fetched. */
 struct map_node *map_after(const struct map *m, const struct map_node *node);
 
 #endif

@@ -1,7 +1,7 @@
-/* must - assertions that stay on in production.
+/* must - assertions that stay enabled in production.
  *
- * For what only a bug of ours can break. Never use must() to check input: a peer could stop the
- * server. */
+ * Use must() only for conditions that nothing but a bug in moat can violate. Never use it to
+ * validate input, because a peer could then stop the server. */
 #ifndef MOAT_CORE_BASE_MUST_H
 #define MOAT_CORE_BASE_MUST_H
 
@@ -9,14 +9,15 @@
 
 #define must(cond) ((cond) ? (void)0 : must_fail(#cond, __FILE__, __LINE__, __func__))
 
-/* Writes one sentence to stderr and aborts. */
+/* Print the failed condition to stderr and abort. */
 NORETURN void must_fail(const char *cond, const char *file, int line, const char *func);
 
-/* Invariant functions (x_check) are called through this: in debug builds and simulation only. */
+/* Wraps a call of an invariant check (x_check), which runs only in debug builds and in
+ * simulation. */
 #ifdef MOAT_CHECKS
 #    define CHECKED(call) (call)
 #else
-#    define CHECKED(call) (0 ? (call) : (void)0) /* compiled, so that it cannot rot; never run */
+#    define CHECKED(call) (0 ? (call) : (void)0) /* compiled but never run */
 #endif
 
 #endif

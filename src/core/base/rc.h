@@ -1,7 +1,7 @@
-/* rc - the one set of result codes.
+/* rc - the result codes that the whole program uses.
  *
- * A library's own codes are translated by the folder that owns the library, in one function.
- * What an operator reads is a struct err beside the code (core/base/err.h). */
+ * The folder that wraps a library translates the library's codes in one function. Messages for
+ * operators are passed separately, in a struct err (core/base/err.h). */
 #ifndef MOAT_CORE_BASE_RC_H
 #define MOAT_CORE_BASE_RC_H
 
@@ -37,7 +37,7 @@ enum rc { RC_TABLE(RC_ENUM) RC_COUNT };
 
 const char *rc_text(enum rc rc);
 
-/* The code for an errno value. Anything unusual is RC_IO. */
+/* Return the result code for an errno value. Values without a specific code map to RC_IO. */
 enum rc rc_of_errno(int err);
 
 #endif

@@ -1,8 +1,8 @@
-/* rd - a reading cursor whose first failure sticks.
+/* rd - a cursor for parsing binary data, which remembers its first failure.
  *
- * Read field after field, and check once at the end with rd_done(). After a failure every read
- * returns zero or an empty slice. Integers are little-endian unless the name says big. Borrows from
- * in. */
+ * Read all fields, then check once with rd_done(). After a failure, every read returns zero or an
+ * empty slice. Integers are little-endian unless the function name ends in _big. Returned slices
+ * point into the input. */
 #ifndef MOAT_CORE_BASE_RD_H
 #define MOAT_CORE_BASE_RD_H
 
@@ -11,7 +11,7 @@
 #include "core/base/slice.h"
 
 struct rd {
-    struct slice in; /* what is left */
+    struct slice in; /* the unread input */
     bool failed;
 };
 
@@ -24,7 +24,7 @@ uint64_t rd_u64_big(struct rd *r);
 uint64_t rd_varint(struct rd *r); /* protobuf base 128, at most 10 bytes */
 struct slice rd_bytes(struct rd *r, size_t n);
 
-/* RC_OK when nothing failed and nothing is left, else RC_MALFORMED. */
+/* Return RC_OK if all reads succeeded and no input is left, and RC_MALFORMED otherwise. */
 MUST_USE enum rc rd_done(const struct rd *r);
 
 #endif

@@ -1,4 +1,5 @@
-/* rng - pseudo-random numbers from a seed (xoshiro256**), repeatable; not for secrets. */
+/* rng - a seeded, reproducible pseudo-random generator (xoshiro256**). Do not use it for
+ * secrets. */
 #ifndef MOAT_CORE_BASE_RNG_H
 #define MOAT_CORE_BASE_RNG_H
 
@@ -11,8 +12,8 @@ struct rng {
 
 void rng_seed(struct rng *r, uint64_t seed);
 uint64_t rng_u64(struct rng *r);
-uint64_t rng_below(struct rng *r, uint64_t bound);             /* 0 … bound-1; bound > 0 */
-uint64_t rng_between(struct rng *r, uint64_t lo, uint64_t hi); /* lo … hi */
+uint64_t rng_below(struct rng *r, uint64_t bound);             /* from 0 to bound - 1; bound > 0 */
+uint64_t rng_between(struct rng *r, uint64_t lo, uint64_t hi); /* from lo to hi, inclusive */
 bool rng_chance(struct rng *r, uint64_t per_million);
 
 #endif

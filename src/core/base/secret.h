@@ -1,6 +1,7 @@
-/* secret - bytes that must not outlive their use: passwords, tokens, keys.
+/* secret - holds passwords, tokens and keys, and wipes them after use.
  *
- * Wiping is not removed by the compiler. {0} is empty. Nothing of a secret is ever logged. */
+ * The compiler cannot optimize the wiping away. {0} is an empty secret. Never log any part of a
+ * secret. */
 #ifndef MOAT_CORE_BASE_SECRET_H
 #define MOAT_CORE_BASE_SECRET_H
 
@@ -13,11 +14,12 @@ struct secret {
 
 void secret_wipe(void *p, size_t n); /* p may be NULL when n is 0 */
 struct secret secret_copy(struct slice s);
-void secret_fini(struct secret *s);                  /* wiped and freed; empty after */
-void secret_buf_reserve(struct buf *b, size_t more); /* leaves no copy behind as it grows */
-void secret_buf_fini(struct buf *b); /* the same for a buf, all that it has room for */
+void secret_fini(struct secret *s); /* wipes and frees the bytes, and leaves s empty */
+/* like buf_reserve, but wipes the old memory */
+void secret_buf_reserve(struct buf *b, size_t more);
+void secret_buf_fini(struct buf *b); /* like buf_fini, but first wipes the whole capacity */
 
-/* Equal, in a time that depends on the lengths alone. */
+/* Compare a and b in a time that depends only on their lengths. */
 bool secret_eq(struct slice a, struct slice b);
 
 static inline struct slice secret_slice(const struct secret *s)

@@ -1,8 +1,8 @@
-/* timers - deadlines in an intrusive binary heap.
+/* timers - timers in an intrusive binary heap.
  *
- * Knows no clock: the owner (the event loop, or the simulator) passes the time in, so a run is
- * repeatable. Timers due at one instant fire in the order they were started.
- * Read beside it: libuv's src/timer.c, for the same tie rule. */
+ * This module never reads a clock. The event loop or the simulator passes in the time, so runs are
+ * reproducible. Timers that are due at the same time fire in the order in which they were started,
+ * as in libuv's src/timer.c. */
 #ifndef MOAT_CORE_BASE_TIMERS_H
 #define MOAT_CORE_BASE_TIMERS_H
 
@@ -16,7 +16,7 @@ struct timer {
     void (*fire)(struct timer *t);
     uint64_t due_ns;
     uint64_t seq;
-    size_t slot; /* position in the heap plus one; 0: not started */
+    size_t slot; /* heap index plus one, or 0 if the timer is stopped */
 };
 
 struct timers {
@@ -24,28 +24,29 @@ struct timers {
     size_t n;
     size_t cap;
     uint64_t seq;
-    uint64_t now_ns; /* as last told by timers_run */
+    uint64_t now_ns; /* the time last passed to timers_run */
 };
 
 void timers_fini(struct timers *ts);
 
-/* Start, or move, a timer. fire runs from timers_run, once, with the timer stopped. */
+/* Start or reschedule a timer. When it is due, timers_run stops it and calls `fire` once. */
 void timer_start(struct timers *ts, struct timer *t, uint64_t due_ns);
-void timer_stop(struct timers *ts, struct timer *t); /* harmless when not started */
+void timer_stop(struct timers *ts, struct timer *t); /* does nothing if the timer is stopped */
 
 static inline bool timer_active(const struct timer *t)
 {
     return t->slot != 0;
 }
 
-/* Fire what is due at now_ns. A timer started by one that fires waits for the next call. */
+/* Fire all timers that are due at now_ns. A timer that a callback starts waits for the next
+ * call. */
 void timers_run(struct timers *ts, uint64_t now_ns);
 
-/* Use it instead of timers_run to handle several due timers together: returns the next due timer,
- * stopped but not fired; NULL: none. */
+/* Stop and return the next due timer without firing it, or return NULL if none is due. Use this
+ * instead of timers_run to handle several due timers together. */
 struct timer *timers_take(struct timers *ts, uint64_t now_ns);
 
-/* When the next timer is due, or TIMERS_NEVER. */
+/* Return the time at which the next timer is due, or TIMERS_NEVER. */
 uint64_t timers_next(const struct timers *ts);
 
 #endif

@@ -1,9 +1,9 @@
-/* value - parses numbers, sizes, durations and booleans, as people and programs write them.
+/* value - parses numbers, sizes, durations and booleans in flags and configuration files.
  *
  * Blanks and quotation marks around a value are ignored (core/base/text.h). All spellings of Go's
- * strconv and time packages are accepted, because command lines of etcd use them, and every other
- * spelling with only one possible meaning; ambiguous ones are refused. On failure *out is
- * unchanged, and err says only what is wrong with the value and what to write. */
+ * strconv and time packages are accepted, because etcd command lines use them. Other spellings are
+ * accepted if they are unambiguous. On failure, *out is unchanged, and err says only what is wrong
+ * with the value and what is expected. */
 #ifndef MOAT_CORE_BASE_VALUE_H
 #define MOAT_CORE_BASE_VALUE_H
 
@@ -15,23 +15,24 @@
 /* The unit of a plain number, which also decides the allowed unit suffixes. */
 enum value_unit {
     VALUE_ONES,  /* no unit */
-    VALUE_BYTES, /* 8G */
-    VALUE_MS,    /* a duration of whole milliseconds: 2s is 2000 */
-    VALUE_S,     /* … of whole seconds */
+    VALUE_BYTES, /* bytes, with an optional suffix: 8G */
+    VALUE_MS,    /* whole milliseconds: 2s is 2000 */
+    VALUE_S,     /* whole seconds */
 };
 
-/* Parse an integer in any spelling: 1000, 1_000, 0x3e8, 0b11, 0o17, 017 (octal, as in Go), 1e3,
- * 8.589934592e+09, 1000.0. RC_LIMIT: it is above max. */
+/* Parse an integer such as 1000, 1_000, 0x3e8, 0b11, 0o17, 017 (octal, as in Go), 1e3,
+ * 8.589934592e+09 or 1000.0. Returns RC_LIMIT if it is greater than max. */
 MUST_USE enum rc value_uint(struct slice text, enum value_unit unit, uint64_t max, uint64_t *out,
                             struct err *err);
 MUST_USE enum rc value_int(struct slice text, enum value_unit unit, int64_t *out, struct err *err);
 
-/* In nanoseconds, as time.ParseDuration: 90s, 1.5h, 1h30m; blanks may stand between the parts. */
+/* Parse a duration such as 90s, 1.5h or 1h30m into nanoseconds, like Go's time.ParseDuration.
+ * Blanks are allowed between the parts. */
 MUST_USE enum rc value_duration(struct slice text, int64_t *out, struct err *err);
 /* Return the nanoseconds in a duration unit (ns, us, µs, ms, s, m, h, d), or 0 for other names. */
 uint64_t value_unit_ns(struct slice name);
 
-/* true, yes, on, t, y, 1 and their opposites, in any case. */
+/* Parse true, yes, on, t, y, 1 or their opposites, ignoring case. */
 MUST_USE enum rc value_bool(struct slice text, bool *out, struct err *err);
 
 /* Parse digits strictly: blanks, signs and underscores are rejected. base is 2 to 16, or 0 to take

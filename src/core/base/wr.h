@@ -1,7 +1,7 @@
-/* wr - writing integers: loads and stores of fixed width, and appends to a buf.
+/* wr - loads and stores fixed-width integers and varints, and appends them to a buf.
  *
- * Little-endian unless the name says big. The hosts we support are little-endian; the loads and
- * stores are plain copies there. */
+ * Integers are little-endian unless the function name ends in _big. All supported hosts are
+ * little-endian, so those loads and stores are plain copies. */
 #ifndef MOAT_CORE_BASE_WR_H
 #define MOAT_CORE_BASE_WR_H
 
@@ -50,13 +50,13 @@ static inline void store_u64_big(uint8_t *p, uint64_t v)
     store_u64(p, __builtin_bswap64(v));
 }
 
-/* Bytes that store_varint(v) writes. */
+/* Return the number of bytes that store_varint writes for v. */
 static inline size_t varint_len(uint64_t v)
 {
     return (size_t)(70 - __builtin_clzll(v | 1)) / 7;
 }
 
-/* Write v as a protobuf varint and return the end. Room for VARINT_MAX bytes is the caller's. */
+/* Write v as a protobuf varint and return its end. p must have room for VARINT_MAX bytes. */
 static inline uint8_t *store_varint(uint8_t *p, uint64_t v)
 {
     while (v >= 0x80) {

@@ -1,7 +1,7 @@
-/* cli - parses a command line by its program's table, or says what is wrong with it.
+/* cli - parses a command line according to the program's command table, and reports usage errors.
  *
- * Help, the question "did you mean …?" and error messages are made here, the same for moat's own
- * commands and for those of etcd's programs. */
+ * Help, "did you mean" suggestions and error messages are produced here, both for moat's own
+ * commands and for those that replace etcd's programs. */
 #ifndef MOAT_CORE_CLI_CLI_H
 #define MOAT_CORE_CLI_CLI_H
 
@@ -11,39 +11,41 @@
 
 struct cli {
     const struct program *program;
-    const char *name; /* what the program was called by: "moat ctl", "etcdctl" */
+    const char *name; /* the name used to invoke the program: "moat ctl", "etcdctl" */
     const struct command *command;
     struct flag_values flags;
     struct flag_args args;
     char **words; /* a copy of the command line; args points into it */
 };
 
-/* Parse the words after the program's name, for a cli whose program and name are set. True: carry
- * out cli->command. False: a message was printed; exit with *status. */
+/* Parse the arguments after the program name. cli->program and cli->name must be set. Returns true
+ * if the caller should run cli->command. Otherwise a message has been printed, and the caller exits
+ * with *status. */
 bool cli_open(struct cli *cli, int argc, char *const *argv, int *status);
 
 /* Free the cli. Returns the exit status, which is a failure if standard output could not be
  * written. */
 int cli_close(struct cli *cli, int status);
 
-/* Report a mistake that the table cannot detect, with the usage. Returns the exit status. */
+/* Print a usage error that the parser could not detect, and the usage. Returns the exit status. */
 int cli_usage_error(const struct cli *cli, const char *fmt, ...) PRINTF(2, 3);
 
-/* Report a word that is no subcommand of cli->command, with the nearest one. Returns the exit
- * status. */
+/* Report that word is not a subcommand of cli->command, and suggest the closest one. Returns the
+ * exit status. */
 int cli_unknown_command(const struct cli *cli, const char *word);
 
-/* Under this name, messages and exit statuses are exactly etcdctl's, even the misleading ones. */
+/* Return true if the program was invoked as etcdctl. Messages and exit statuses are then exactly
+ * those of etcdctl, even the misleading ones. */
 bool cli_is_etcdctl(const char *name);
 
-/* What `PROGRAM help [command]` does. */
+/* Run `PROGRAM help [command]`. */
 int cli_help(struct cli *cli);
 
 /* Print "Error: …" and return status. */
 int cli_fail(int status, const char *fmt, ...) PRINTF(2, 3);
 
-/* Write a line to standard error in one piece. Text of users or servers is escaped: it must not
- * control the terminal, nor hide the rest of the line. */
+/* Write a line to standard error in a single write. Control characters are escaped, so that text
+ * from users or servers cannot control the terminal or hide the rest of the line. */
 void cli_print_escaped(const char *before, const char *fmt, va_list args) PRINTF(2, 0);
 
 #endif

@@ -1,81 +1,85 @@
-/* command - a program's commands: their words, options and help.
+/* command - the table of a program's commands, with their names, options and help texts.
  *
- * A program is a table with a row for each command. A row begins with a struct command; after that
- * the program adds a function of its own type. */
+ * The table has one row per command. Each row begins with a struct command, which the program
+ * follows with a handler of its own type. */
 #ifndef MOAT_CORE_CLI_COMMAND_H
 #define MOAT_CORE_CLI_COMMAND_H
 
 #include "core/cli/flags.h"
 
-/* How the words after a command are parsed. */
+/* How the arguments after a command name are parsed. */
 enum command_reads {
-    READS_ALL,     /* as options and arguments; an unknown option is an error */
-    READS_KNOWN,   /* the same, but an unknown option is an argument */
-    READS_NOTHING, /* all are arguments, for another parser */
+    READS_ALL,     /* options and arguments; an unknown option is an error */
+    READS_KNOWN,   /* options and arguments; an unknown option becomes an argument */
+    READS_NOTHING, /* everything is an argument, for another parser */
 };
 
 struct command {
-    const char *path;         /* "endpoint status" */
-    const char *args;         /* after the path in usage: "<key> [range_end]"; NULL: nothing */
-    const char *brief;        /* for the list of commands */
-    unsigned group;           /* among the program's */
-    const char *text;         /* for its own help; NULL: brief */
-    const struct flag *flags; /* a parent's are its subcommands', too */
+    const char *path;  /* "endpoint status" */
+    const char *args;  /* the arguments in the usage line, such as "<key> [range_end]", or NULL */
+    const char *brief; /* one line for the list of commands */
+    unsigned group;    /* index into program.groups */
+    const char *text;  /* the description in the command's help; NULL uses `brief` */
+    const struct flag *flags; /* options, which subcommands inherit */
     size_t flags_n;
-    const char *const *choices; /* possible values of its argument; NULL at the end */
+    const char *const *choices; /* possible values of the argument, ending with NULL */
     enum command_reads reads;
-    bool own; /* not in etcd's program: has no abbreviation; etcdctl does not suggest it */
+    /* Set if etcd's program lacks this command. It cannot be abbreviated, and etcdctl does not
+     * suggest it. */
+    bool own;
 };
 
-/* In a row that calls its struct command `is`. */
+/* Initializes the options in a table row whose struct command member is named `is`. */
 #define COMMAND_FLAGS(set) .is.flags = (set), .is.flags_n = ARRAY_LEN(set)
 
 struct program {
-    const char *about;              /* begins its help; NULL: help is usage alone */
-    const struct command *commands; /* the one in the first row */
-    size_t commands_n;              /* 0: the program has only flags and arguments … */
-    const char *args;               /* … such as these, in its usage */
+    const char *about; /* the first paragraph of the help; NULL prints only the usage */
+    const struct command *commands; /* the struct command in the first row of the table */
+    size_t commands_n;              /* 0 if the program has no subcommands */
+    const char *args; /* the arguments in the usage line of a program without subcommands */
     size_t row_size;
-    const char *const *groups; /* titles of the lists of commands; NULL: there is one list */
+    const char *const *groups; /* headings of the command lists; NULL for a single list */
     unsigned groups_n;
-    const struct flag *flags; /* options of every command … */
+    const struct flag *flags; /* global options, which every command accepts */
     size_t flags_n;
-    bool one_dash;         /* -name is --name: Go's flag package, not pflag */
-    bool flags_apart;      /* … which only `PROGRAM options` lists, not the commands' help */
-    const char *variables; /* "PREFIX_": --some-flag is also PREFIX_SOME_FLAG */
-    /* … except these, which have another meaning; NULL at the end */
+    bool one_dash;    /* -name means --name, as in Go's flag package */
+    bool flags_apart; /* list the global options only in `PROGRAM options`, not in each help */
+    /* With "PREFIX_", the variable PREFIX_SOME_FLAG sets the option --some-flag. */
+    const char *variables;
+    /* Variables that have the prefix but do not set an option. The list ends with NULL. */
     const char *const *variables_read;
-    /* A program of etcd's: commands can be abbreviated, and errors are reported in Go's words, with
-     * the usage, and exit status 1. Else they are reported in our words, with status 2. */
+    /* Set if the program replaces one of etcd's. Commands can then be abbreviated, and usage errors
+     * are reported in Go's wording, with the usage and exit status 1. Otherwise they are reported
+     * in moat's wording, with exit status 2. */
     bool etcds;
-    bool says_twice; /* … and repeated below the usage, where they are still visible */
+    bool says_twice; /* repeat an error below the usage, so that it stays visible */
 };
 
-/* The row after c (NULL: the first one). NULL at the end. */
+/* Return the command after c, or the first command if c is NULL. Returns NULL at the end. */
 const struct command *command_next(const struct program *p, const struct command *c);
 
-const struct command *command_at(const struct program *p, const char *path); /* NULL: none */
+const struct command *command_at(const struct program *p, const char *path); /* or NULL */
 
-/* The last word of a command's path. */
+/* Return the last word of a command's path. */
 const char *command_name(const struct command *c);
 
-/* Whether child is a direct subcommand of parent (NULL: of the program itself). */
+/* Return true if child is a direct subcommand of parent. A NULL parent means the program itself. */
 bool command_is_below(const struct command *child, const struct command *parent);
 bool command_is_parent(const struct program *p, const struct command *c);
-/* NULL: the program itself. */
+/* Return the parent of a command, or NULL for a top-level command. */
 const struct command *command_parent(const struct program *p, const struct command *c);
 
-/* Find the command in argv: the first word that is neither an option nor its value, then the next
- * one, as deep as there are subcommands. These words are removed from argv. *out is NULL if there
- * is none. RC_NOT_FOUND: an unknown word, in *word. */
+/* Find the command in argv, and remove its words from argv. The command is the first word that is
+ * neither an option nor an option's value, followed by any subcommand words. *out is NULL if there
+ * is no such word. Returns RC_NOT_FOUND, and sets *word, for an unknown command. */
 MUST_USE enum rc command_find(const struct program *p, int *argc, char **argv,
                               const struct command **out, const char **word);
 
-/* The first word of argv that is neither an option of c nor its value. NULL: there is none. */
+/* Return the first word of argv that is neither an option of c nor an option's value, or NULL. */
 const char *command_first_word(const struct program *p, const struct command *c, int argc,
                                char **argv);
 
-/* Add the options that a command takes: its own, those above it, the program's, --help. */
+/* Add all options that a command accepts: its own, its parents', the global ones, and --help. */
 void command_flags(const struct program *p, const struct command *c, struct flag_values *values);
 
 #endif

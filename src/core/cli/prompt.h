@@ -1,4 +1,4 @@
-/* prompt - a question on the terminal. */
+/* prompt - asks the user a question on the terminal. */
 #ifndef MOAT_CORE_CLI_PROMPT_H
 #define MOAT_CORE_CLI_PROMPT_H
 
@@ -7,11 +7,11 @@
 
 #include <stddef.h>
 
-/* Ask on the terminal of this process, wherever its output goes, and read a line without echo; its
- * end is part of *n. RC_NOT_FOUND: there is no terminal; RC_CANCELED: there was no answer, but
- * maybe a signal, which is delivered now. */
+/* Print a prompt on the controlling terminal, even if output is redirected, and read a line without
+ * echo. *n includes the newline. Returns RC_NOT_FOUND if there is no terminal, and RC_CANCELED if
+ * there was no answer; a signal that interrupted the prompt is then delivered. */
 MUST_USE enum rc prompt_secret(const char *prompt, char *text, size_t max, size_t *n);
-/* The same with echo, for what is no secret. */
+/* Like prompt_secret, but echoes the answer. */
 MUST_USE enum rc prompt_visible(const char *prompt, char *text, size_t max, size_t *n);
 
 #endif

@@ -1,5 +1,4 @@
-/* table - draws a table with lines around it, as etcdctl's "-w table" does
- * (olekukonko/tablewriter). */
+/* table - draws a table with borders, like etcdctl's "-w table" (olekukonko/tablewriter). */
 #ifndef MOAT_CORE_CLI_TABLE_H
 #define MOAT_CORE_CLI_TABLE_H
 
@@ -16,19 +15,20 @@ struct text_table {
 
 void table_init(struct text_table *b, const char *const *head, size_t columns);
 void table_fini(struct text_table *b);
-struct buf *table_cell(struct text_table *b); /* the next cell, empty; valid until the next call */
+/* Add an empty cell and return it. The pointer is valid until the next call. */
+struct buf *table_cell(struct text_table *b);
 
 void table_draw(const struct text_table *b, struct buf *out);
-/* The same for a terminal of this width: if it is too narrow, rows become columns. */
+/* Like table_draw, but swaps rows and columns if the table is wider than `columns` characters. */
 void table_draw_within(const struct text_table *b, size_t columns, struct buf *out);
-/* The width of standard output if it is a terminal, else unlimited. */
+/* Return the width of the terminal on standard output. The width is unlimited for other outputs. */
 size_t table_terminal_width(void);
-/* The same without lines, with the last column left-aligned: for people, in the simple format. */
+/* Draw the table without borders and with the last column left-aligned, for the simple format. */
 void table_columns(const struct text_table *b, struct buf *out);
-/* The same for a terminal of this width: columns that do not fit continue below, after the first
- * column again. */
+/* Like table_columns, for a terminal that is `columns` characters wide. Columns that do not fit are
+ * printed in another table below, which repeats the first column. */
 void table_columns_within(const struct text_table *b, size_t columns, struct buf *out);
-/* The rows only, with commas: the simple format. */
+/* Append only the rows, with comma-separated cells, as in etcdctl's simple format. */
 void table_lines(const struct text_table *b, struct buf *out);
 
 #endif

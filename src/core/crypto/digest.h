@@ -13,11 +13,11 @@ void digest_sha256(struct slice in, uint8_t out[DIGEST_SHA256_LEN]);
 /* HMAC-SHA-256 (RFC 2104). */
 void digest_hmac(struct slice key, struct slice in, uint8_t out[DIGEST_SHA256_LEN]);
 
-/* SHA-256 of what comes in pieces. */
+/* An incremental SHA-256 computation. */
 struct digest;
 struct digest *digest_begin(void);
 void digest_add(struct digest *d, struct slice in);
 void digest_end(struct digest *d, uint8_t out[DIGEST_SHA256_LEN]); /* frees d */
-void digest_abandon(struct digest *d);                             /* the same, NULL is fine */
+void digest_abandon(struct digest *d); /* frees d without a result; accepts NULL */
 
 #endif

@@ -1,43 +1,46 @@
-/* paths - certification paths (RFC 5280, section 6): the ways from a certificate to a trusted one.
+/* paths - builds certification paths (RFC 5280, section 6) from a certificate to a trusted one.
  *
- * OpenSSL builds one path. Without an authority key identifier it picks the first CA of the right
- * name, and it takes a certificate that has its CA's subject for a self-signed one. Go, and so
- * etcd, tries every CA of that name. So paths are built here, and OpenSSL validates each. */
+ * OpenSSL builds only one path. Without an authority key identifier it picks the first CA with the
+ * right name, and it treats a certificate with the same subject as its CA as self-signed. Go, and
+ * therefore etcd, tries every CA with that name. This module builds the paths, and OpenSSL
+ * validates each one. */
 #ifndef MOAT_CORE_CRYPTO_PATHS_H
 #define MOAT_CORE_CRYPTO_PATHS_H
 
 #include <openssl/x509.h>
 #include <stdbool.h>
 
-#define PATHS_LENGTH_MAX 16  /* certificates in one path */
-#define PATHS_STEPS_MAX  100 /* possible issuers that one search tries; Go's limit */
+#define PATHS_LENGTH_MAX 16  /* maximum certificates in one path */
+#define PATHS_STEPS_MAX  100 /* maximum candidate issuers per search, as in Go */
 
 struct paths_search {
-    X509_STORE *trusted;           /* each certificate in it ends a path, self-signed or not */
+    X509_STORE *trusted;           /* trust anchors, which need not be self-signed */
     const STACK_OF(X509) *offered; /* untrusted intermediates, in any order; may be NULL */
-    /* Gets each path, from the leaf to the trusted certificate, borrowed for the call. Only the
-     * names in it are known to fit together. True ends the search. */
+    /* Called with each path, from the leaf to the trusted certificate. The path is valid only
+     * during the call, and only its issuer and subject names have been matched. Return true to stop
+     * the search. */
     bool (*visit)(void *arg, STACK_OF(X509) *path);
     void *arg;
 };
 
-/* Visit the paths of a certificate, the likeliest first. True: a visit has ended the search. */
+/* Visit the paths of a certificate, the most likely first. Returns true if `visit` stopped the
+ * search. */
 bool paths_search(const struct paths_search *search, X509 *leaf);
 
-/* Is exactly this certificate in the store? */
+/* Return true if exactly this certificate is in the store. */
 bool paths_is_trusted(X509_STORE *trusted, X509 *x);
 
-/* The position of a certificate that the store marks as rejected for a use such as
- * X509_TRUST_SSL_CLIENT (openssl x509 -addreject); -1: there is none. */
+/* Return the index of a certificate in the path that the store rejects for a use such as
+ * X509_TRUST_SSL_CLIENT (openssl x509 -addreject), or -1 if there is none. */
 int paths_find_rejected(X509_STORE *trusted, const STACK_OF(X509) *path, int use);
 
 /* Validate signatures, basic constraints, name constraints, critical extensions, and the strength
- * of keys and digests for OpenSSL's security level; not dates and not extended key usages. Returns
- * X509_V_OK, or an error with the position of the certificate at fault in *depth. */
+ * of keys and digests for an OpenSSL security level. Dates and extended key usages are not checked.
+ * Returns X509_V_OK, or an error with the index of the faulty certificate in *depth. */
 int paths_validate(STACK_OF(X509) *path, int security_level, int *depth);
 
-/* Is each certificate signed by the next one? If not, the path is a coincidence of names, and its
- * other faults mean nothing. */
+/* Return true if each certificate is signed by the next one. If not, only the names happen to
+ * match, and any other errors in the path are meaningless. */
 bool paths_is_signed(const STACK_OF(X509) *path);
 
 #endif

@@ -1,10 +1,11 @@
-/* pem_text - splits PEM text (RFC 7468) into blocks, for every certificate, key and revocation list
- * that an operator supplies.
+/* pem_text - splits PEM text (RFC 7468) into blocks. It reads every certificate, key and revocation
+ * list that an operator supplies.
  *
- * OpenSSL's and Go's readers skip what they do not recognize, so that a CA can disappear from a
- * file without a message. This reader returns each block or records a flaw with its line number.
- * It accepts what has only one meaning: indentation, any line ending, any line length, byte-order
- * marks, and text between blocks. A block whose BEGIN line is commented out is skipped. */
+ * The readers of OpenSSL and Go skip what they do not recognize, so a CA in a file can be ignored
+ * without any message. This reader either returns each block or records a flaw with its line
+ * number. It accepts unambiguous deviations: indentation, any line ending, any line length,
+ * byte-order marks, and text between blocks. A block whose BEGIN line is commented out is
+ * skipped. */
 #ifndef MOAT_CORE_CRYPTO_PEM_TEXT_H
 #define MOAT_CORE_CRYPTO_PEM_TEXT_H
 
@@ -12,13 +13,13 @@
 
 #include <openssl/x509.h>
 
-/* What is unusual about the form of a file, as bits. */
+/* Bits for the formatting problems that a PEM file can have. */
 enum pem_text_flaw {
-    FLAW_DER = 1 << 0,       /* binary */
-    FLAW_UTF16 = 1 << 1,     /* text as PowerShell writes it */
+    FLAW_DER = 1 << 0,       /* the file is binary DER */
+    FLAW_UTF16 = 1 << 1,     /* the file is UTF-16, as PowerShell writes it */
     FLAW_BOM = 1 << 2,       /* a byte-order mark; harmless */
     FLAW_CRLF = 1 << 3,      /* Windows line endings; harmless */
-    FLAW_JOINED = 1 << 4,    /* two blocks meet in one line */
+    FLAW_JOINED = 1 << 4,    /* one block ends and the next begins on the same line */
     FLAW_CUT = 1 << 5,       /* a block has no END line */
     FLAW_DAMAGED = 1 << 6,   /* a block cannot be decoded */
     FLAW_TRAILING = 1 << 7,  /* text after the last block; harmless */
@@ -32,13 +33,13 @@ enum pem_text_flaw {
 
 struct pem_text_flaws {
     unsigned bits;
-    unsigned lines[FLAW_COUNT]; /* where each was first seen, from 1 */
+    unsigned lines[FLAW_COUNT]; /* the line on which each flaw first occurs, from 1 */
 };
 
 struct pem_text_block {
-    struct slice label; /* "CERTIFICATE"; borrows from the text */
-    struct slice der;   /* valid until the next call; empty if the block is cut or damaged */
-    unsigned line;      /* of BEGIN */
+    struct slice label; /* such as "CERTIFICATE"; points into the text */
+    struct slice der;   /* valid until the next call; empty if the block is truncated or damaged */
+    unsigned line;      /* number of the BEGIN line */
     bool encrypted;
 };
 
@@ -50,20 +51,22 @@ struct pem_text { /* initialize as {.rest = text} */
     struct buf der;
 };
 
-/* False: the text has no more blocks. The flaws are complete only then. */
+/* Read the next block. Returns false at the end of the text; only then is t->flaws complete. */
 bool pem_text_next(struct pem_text *t, struct pem_text_block *out);
-/* The same, skipping blocks whose label does not end with suffix. */
+/* Like pem_text_next, but skips blocks whose label does not end with suffix. */
 bool pem_text_find(struct pem_text *t, const char *suffix, struct pem_text_block *out);
 void pem_text_fini(struct pem_text *t); /* wipes the decoded bytes */
 bool pem_text_label_ends(const struct pem_text_block *b, const char *suffix);
 
 void pem_text_note(struct pem_text_flaws *f, enum pem_text_flaw flaw, unsigned line);
 unsigned pem_text_line_of(const struct pem_text_flaws *f, enum pem_text_flaw flaw);
-/* The first line with a flaw that makes a part of the text unreadable; 0: there is none. */
+/* Return the first line with a flaw that makes part of the text unreadable, or 0 if there is
+ * none. */
 unsigned pem_text_unreadable_line(const struct pem_text_flaws *f);
 
-/* Decode a block. NULL: the block is not exactly one such object. The caller frees the result. As
- * in Go, the content decides the format of a key (PKCS#1, PKCS#8, SEC 1), not the label. */
+/* Decode a block. Returns NULL unless the block holds exactly one object of that type. The caller
+ * frees the result. As in Go, the format of a key (PKCS#1, PKCS#8, SEC 1) is detected from the
+ * contents and not from the label. */
 X509 *pem_text_certificate(const struct pem_text_block *b);
 X509_CRL *pem_text_crl(const struct pem_text_block *b);
 EVP_PKEY *pem_text_private_key(const struct pem_text_block *b);

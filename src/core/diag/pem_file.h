@@ -1,8 +1,8 @@
-/* pem_file - a file of certificates, keys or revocation lists, with all that is wrong with its
- * form.
+/* pem_file - reads a file of certificates, keys or revocation lists, and records all its formatting
+ * problems.
  *
- * What OpenSSL and Go call "no start line" or "failed to find any PEM data" has a dozen causes;
- * each is distinguished here. core/crypto/pem_text.h splits the text into blocks. */
+ * The errors "no start line" (OpenSSL) and "failed to find any PEM data" (Go) have a dozen causes,
+ * which this module distinguishes. core/crypto/pem_text.h splits the text into blocks. */
 #ifndef MOAT_CORE_DIAG_PEM_FILE_H
 #define MOAT_CORE_DIAG_PEM_FILE_H
 
@@ -23,29 +23,29 @@ enum file_kind {
     FILE_KIND_COUNT,
 };
 
-/* What a file is given for: bits, for diag_rule.about. */
+/* The purpose for which a file was supplied. The values are bits for diag_rule.about. */
 enum file_role { ROLE_CERT = 1, ROLE_KEY = 2, ROLE_CACERT = 4, ROLE_CRL = 8, ROLE_PUBLIC_KEY = 16 };
 
 struct pem_file {
-    const char *path; /* its owner's */
+    const char *path; /* not copied */
     enum file_role role;
-    int error; /* errno of reading it; 0: it was read */
+    int error; /* errno from reading the file, or 0 */
     unsigned mode;
     unsigned owner;
     size_t size;
     struct pem_text_flaws flaws;
-    unsigned count[FILE_KIND_COUNT]; /* blocks of each kind, also those that cannot be decoded */
-    STACK_OF(X509) *certs;           /* as they stand there */
+    unsigned count[FILE_KIND_COUNT]; /* blocks of each kind, including undecodable ones */
+    STACK_OF(X509) *certs;           /* in file order */
     STACK_OF(X509_CRL) *crls;
-    EVP_PKEY *key; /* the first one */
+    EVP_PKEY *key; /* the first key in the file */
 };
 
 void pem_file_read(struct pem_file *f, const char *path, enum file_role role);
-/* The same from memory. */
+/* Like pem_file_read, but parses text that is already in memory. */
 void pem_file_parse(struct pem_file *f, struct slice text);
 void pem_file_fini(struct pem_file *f);
 
-/* The CAs that the system trusts: those of SSL_CERT_FILE and SSL_CERT_DIR, or OpenSSL's. */
+/* Load the system's trusted CAs, from SSL_CERT_FILE and SSL_CERT_DIR or OpenSSL's default paths. */
 X509_STORE *pem_file_system_cas_new(void);
 void pem_file_system_cas_free(X509_STORE *system);
 

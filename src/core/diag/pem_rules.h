@@ -1,4 +1,4 @@
-/* pem_rules - what can be wrong with a file, and with a pair of a certificate and its key. */
+/* pem_rules - diagnostic rules for a PEM file, and for a certificate together with its key. */
 #ifndef MOAT_CORE_DIAG_PEM_RULES_H
 #define MOAT_CORE_DIAG_PEM_RULES_H
 
@@ -7,15 +7,17 @@
 
 struct file_subject {
     const struct pem_file *file;
-    const struct pem_file *other; /* of the pair; NULL: not given */
+    const struct pem_file *other; /* the other file of a certificate and key pair, or NULL */
     int64_t now_s;
 };
 
-/* False: the file cannot be read whole, or lacks what its role requires; out has one finding. */
+/* Check a file's format. Returns false, and adds one finding to out, if the file cannot be read
+ * completely or lacks what its role requires. */
 bool pem_rules_check_format(const struct file_subject *s, struct rule_report *out);
-/* The same, followed by the rules about its content. False: it cannot be used in its role. */
+/* Check a file's format and then its contents. Returns false if the file cannot be used in its
+ * role. */
 bool pem_rules_check_file(const struct file_subject *s, struct rule_report *out);
-/* The file is a certificate's, the other one its key's, and both can be used. */
+/* Check a certificate (s->file) against its key (s->other). Each file must be usable on its own. */
 bool pem_rules_check_pair(const struct file_subject *s, struct rule_report *out);
 
 #endif

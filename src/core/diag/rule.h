@@ -1,10 +1,10 @@
-/* rule - what can be wrong with something: tables of what a rule looks at, what it says when it is
- * broken, and how that is mended.
+/* rule - table-driven diagnostic rules. Each rule has a check, a description of the problem, and a
+ * fix.
  *
- * Rules are pure. They judge what others have read or heard: a file, a certificate, a handshake.
- * Each kind of subject has a table of its own, and a function that applies it. What is found names
- * the cause, not its consequences: a rule that is the last for its subject ends the search there.
- */
+ * Rules have no side effects. They examine a subject that the caller has already obtained, such as
+ * a file, a certificate or a handshake. Each kind of subject has its own table of rules. Findings
+ * should name the cause and not its consequences, so a failed rule that is marked `last` stops
+ * further checks of that subject. */
 #ifndef MOAT_CORE_DIAG_RULE_H
 #define MOAT_CORE_DIAG_RULE_H
 
@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* What a rule has seen, for its sentences. */
+/* The values that a rule's check provides for the placeholders in its messages. */
 struct rule_values {
     char who[256];
     char got[512];
@@ -22,17 +22,18 @@ struct rule_values {
 };
 
 struct diag_rule {
-    const char *id; /* for scripts: never changes */
-    /* Fills the words that its sentences need. */
+    const char *id; /* a stable identifier for scripts */
+    /* Return true if the subject violates the rule, and fill in the values that the messages
+     * need. */
     bool (*broken)(const void *subject, struct rule_values *words);
-    /* In plain words. {who}, {got} and {want} are what `broken` has seen, {file} is where the
-     * subject was found, {path} the same as a word of a command line. */
+    /* Message templates. {who}, {got} and {want} are the values from `broken`. {file} is where the
+     * subject was found, and {path} is the same, quoted for the shell. */
     const char *cause;
     const char *rule;
     const char *fix;
-    unsigned about; /* the kinds of subject, as bits that its table defines */
-    bool warning;   /* it works, for now */
-    bool last;      /* if broken, no later rule can judge this subject */
+    unsigned about; /* bits for the kinds of subject that the rule applies to */
+    bool warning;   /* a violation does not prevent use yet */
+    bool last;      /* after a violation, skip the later rules for this subject */
 };
 
 struct rule_finding {
@@ -47,12 +48,13 @@ struct rule_report {
     size_t n;
 };
 
-/* Judge a subject by the rules that are about it. False: one is broken, warnings not counted. */
+/* Check a subject against the rules that match `about`, and add the findings to out. Returns false
+ * if a rule other than a warning is violated. */
 bool rule_apply(const struct diag_rule *rules, size_t n, unsigned about, const void *subject,
                 const char *where, struct rule_report *out);
 void rule_report_fini(struct rule_report *r);
 
-/* Append a word of a command line in a fix, quoted for the shell if it needs that. */
+/* Append a word of a suggested command, quoted for the shell if necessary. */
 void rule_append_shell_word(struct buf *out, const char *word);
 
 #endif

@@ -1,10 +1,11 @@
-/* disk - files and directories, as an interface. Calls block; they run at start, or in a worker.
+/* disk - the interface to files and directories. Calls block, so use them only at startup or on a
+ * worker thread.
  *
- * The caller takes care of durability, by the rules of POSIX: bytes are durable after file_sync,
- * names after disk_sync_dir of their directory. After a failed file_sync it is unknown what is
- * durable: stop, and never repeat it (PostgreSQL's fsync lesson; docs/internals/architecture.md,
- * Storage). Paths are used as given. Every call that fails with a path fills err, when not NULL,
- * with a sentence that names the path. */
+ * The caller is responsible for durability, under the rules of POSIX. File contents are durable
+ * after file_sync, and names after disk_sync_dir on their directory. After a failed file_sync it is
+ * unknown which data is durable, so the caller must stop and never retry, as PostgreSQL does
+ * (docs/internals/architecture.md, Storage). Paths are used as given. When a call that takes a path
+ * fails, it sets err, unless NULL, to a message that names the path. */
 #ifndef MOAT_CORE_ENV_DISK_H
 #define MOAT_CORE_ENV_DISK_H
 
@@ -12,21 +13,21 @@
 #include "core/base/err.h"
 #include "core/base/slice.h"
 
-#define DISK_NAME_MAX 255 /* bytes of one name in a directory */
+#define DISK_NAME_MAX 255 /* maximum length of a file name, in bytes */
 
 struct disk;
 struct file;
 
 enum disk_open {
-    DISK_READ = 1,      /* else read and write */
+    DISK_READ = 1,      /* read-only; the default is read and write */
     DISK_CREATE = 2,    /* create if absent, mode 0600 */
-    DISK_EXCLUSIVE = 4, /* with CREATE: RC_EXISTS if there */
+    DISK_EXCLUSIVE = 4, /* with DISK_CREATE: fail with RC_EXISTS if the file exists */
 };
 
 struct disk_ops {
     enum rc (*open)(struct disk *d, const char *path, unsigned flags, struct file **out,
                     struct err *err);
-    /* 0700; RC_EXISTS if there */
+    /* Create a directory with mode 0700. Returns RC_EXISTS if it exists. */
     enum rc (*mkdir)(struct disk *d, const char *path, struct err *err);
     enum rc (*rename)(struct disk *d, const char *from, const char *to, struct err *err);
     enum rc (*unlink)(struct disk *d, const char *path, struct err *err);
@@ -44,13 +45,14 @@ struct disk {
 struct file_ops {
     /* Read up to n bytes; *got < n only at the end of the file. */
     enum rc (*pread)(struct file *f, void *p, size_t n, uint64_t at, size_t *got);
-    enum rc (*pwrite)(struct file *f, const void *p, size_t n, uint64_t at); /* all or an error */
-    /* Allocate disk blocks for [0, size); new bytes are zero. RC_NO_SPACE does no harm. */
+    enum rc (*pwrite)(struct file *f, const void *p, size_t n, uint64_t at); /* never partial */
+    /* Allocate disk blocks for the first size bytes; new bytes are zero. The file remains usable
+     * after RC_NO_SPACE. */
     enum rc (*allocate)(struct file *f, uint64_t size);
     enum rc (*sync)(struct file *f); /* fdatasync */
     enum rc (*size)(struct file *f, uint64_t *out);
     enum rc (*truncate)(struct file *f, uint64_t size);
-    enum rc (*lock)(struct file *f); /* exclusive, until close; RC_LOCKED when another has it */
+    enum rc (*lock)(struct file *f); /* exclusive until close; RC_LOCKED if already held */
     void (*close)(struct file *f);
 };
 

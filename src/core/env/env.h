@@ -1,7 +1,8 @@
-/* env - the outside world for kv, state, wal, quorum and member.
+/* env - the interface through which the code in src/db reaches the operating system.
  *
- * They get time, randomness, files and threads only from here. So tests/sim/lib can run them with a
- * simulated disk and clock, repeatably from a seed. src/net/io implements all of it on libuv. */
+ * That code gets time, randomness, files and threads only from struct env. tests/sim/lib can
+ * therefore run it with a simulated disk and clock, reproducibly from a seed. src/net/io provides
+ * the real implementation, on libuv. */
 #ifndef MOAT_CORE_ENV_ENV_H
 #define MOAT_CORE_ENV_ENV_H
 
@@ -16,21 +17,21 @@
 #define NS_PER_S  1000000000u
 
 struct clock {
-    uint64_t (*mono_ns)(struct clock *c); /* never goes back; compare only with itself */
-    uint64_t (*wall_ns)(struct clock *c); /* since 1970, may jump */
+    uint64_t (*mono_ns)(struct clock *c); /* monotonic time, with an arbitrary origin */
+    uint64_t (*wall_ns)(struct clock *c); /* Unix time, which may jump */
 };
 
 struct metrics;
 
 struct env {
     struct clock *clock;
-    struct timers *timers; /* due times are mono_ns */
+    struct timers *timers; /* due times are on the mono_ns clock */
     struct rng *rng;
     struct disk *disk;
     struct workers *workers;
-    struct faults *faults; /* NULL: no fault points armed */
+    struct faults *faults; /* NULL if fault injection is off */
     struct log *log;
-    struct metrics *metrics; /* NULL: nothing is counted (core/env/metrics.h) */
+    struct metrics *metrics; /* NULL disables counting (core/env/metrics.h) */
 };
 
 static inline uint64_t env_now_ns(const struct env *env)

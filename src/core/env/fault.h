@@ -1,4 +1,4 @@
-/* fault - named points where a test can make a call fail. */
+/* fault - fault injection: named points at which a test can make a call fail. */
 #ifndef MOAT_CORE_ENV_FAULT_H
 #define MOAT_CORE_ENV_FAULT_H
 

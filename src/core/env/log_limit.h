@@ -9,11 +9,9 @@
 #include "core/base/timers.h"
 #include "core/env/env.h"
 
-#define LOG_WINDOW_NS NS_PER_S
-#define LOG_LIMIT_NS  (10ull * NS_PER_S)
-#define LOG_LIMIT_KINDS                                                                            \
-    256u /* pairs of user and method; any further pairs are counted together                       \
-          */
+#define LOG_WINDOW_NS   NS_PER_S
+#define LOG_LIMIT_NS    (10ull * NS_PER_S)
+#define LOG_LIMIT_KINDS 256u /* (user, method) pairs; the rest share one count */
 
 struct log_window {
     uint64_t until_ns;

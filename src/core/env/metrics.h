@@ -1,17 +1,18 @@
-/* metrics - everything that this server counts, under etcd's names (docs of etcd: "Metrics", and
- * its mixin). Metrics that etcd does not have begin with moat_.
+/* metrics - all metrics of the server, under etcd's names (see "Metrics" in etcd's documentation,
+ * and etcd's mixin). The names of metrics that etcd does not have begin with moat_.
  *
- * One struct hangs from env, so that any part can count: env_count(env, mvcc_puts, 1), or
- * env_metrics(env). Without it (in most tests, in the simulator) nothing is counted. Loop thread
- * only. Gauges whose value can be read elsewhere are set when somebody asks (server/web/metrics.c).
- */
+ * env->metrics points to the only instance, so any code can count, as in env_count(env, mvcc_puts,
+ * 1). If the pointer is NULL, as in most tests and the simulator, nothing is counted. Use it only
+ * on the loop thread. Gauges whose value is available elsewhere are set when the metrics are
+ * requested (server/web/metrics.c). */
 #ifndef MOAT_CORE_ENV_METRICS_H
 #define MOAT_CORE_ENV_METRICS_H
 
 #include "core/base/metric.h"
 #include "core/env/env.h"
 
-/* X(field, type, name, help). Help texts are etcd's. */
+/* Counters and gauges, as X(field, type, name, help). The help texts of etcd's metrics are
+ * etcd's. */
 #define METRICS_NUMBERS(X)                                                                         \
     X(disk_defrag_inflight, GAUGE, "etcd_disk_defrag_inflight",                                    \
       "Whether or not defrag is active on the member. 1 means active, 0 means not.")               \
@@ -120,9 +121,9 @@
     X(pinned_revisions, GAUGE, "moat_pinned_revisions",                                            \
       "Large responses in progress, each of which delays physical compaction.")
 
-/* X(field, buckets, name, help). moat saves no snapshot files: snap_save and snap_fsync time the
- * commit of storage that lets the log be trimmed. snap_db_* time a state received from the leader.
- */
+/* Histograms, as X(field, buckets, name, help). moat writes no snapshot files, so snap_save and
+ * snap_fsync measure the database commit that allows the WAL to be truncated. The snap_db_ metrics
+ * measure a snapshot received from the leader. */
 #define METRICS_HISTOGRAMS(X)                                                                      \
     X(backend_commit, disk, "etcd_disk_backend_commit_duration_seconds",                           \
       "The latency distributions of commit called by backend.")                                    \
@@ -151,7 +152,7 @@
     X(sweep_total, defrag, "moat_compaction_seconds",                                              \
       "Time taken to remove the revisions of one compaction from the database.")
 
-#define METRICS_REQUEST_TYPES 27 /* server/v3/latency.c names them */
+#define METRICS_REQUEST_TYPES 27 /* the types are listed in server/v3/latency.c */
 
 enum metrics_promotion_failure {
     PROMOTION_NOT_READY,
@@ -168,23 +169,23 @@ struct metrics {
 #define X(field, buckets, name, help) struct metric_histogram field;
     METRICS_HISTOGRAMS(X)
 #undef X
-    /* Series with labels, which src/server/v3 writes. The last index of a histogram is "success".
-     */
+    /* Metrics with labels, which src/server/v3 prints. The last array index of each histogram is
+     * the label "success". */
     struct metric_histogram requests[METRICS_REQUEST_TYPES][2];
     struct metric_histogram ranges[2];
     uint64_t promotion_failures[PROMOTION_FAILURE_COUNT];
-    uint64_t last_commit_ns; /* duration of the last commit of storage */
+    uint64_t last_commit_ns; /* duration of the last database commit */
 };
 
 void metrics_init(struct metrics *m);
-/* Append all of them as text, sorted by name. */
+/* Append all metrics in the Prometheus text format, sorted by name. */
 void metrics_write(const struct metrics *m, struct buf *out);
 
-/* Count n more of what field counts. */
+/* Add n to a counter. */
 #define env_count(env, field, n) ((env)->metrics ? (void)((env)->metrics->field += (n)) : (void)0)
 /* Set a gauge. */
 #define env_gauge(env, field, n) ((env)->metrics ? (void)((env)->metrics->field = (n)) : (void)0)
-/* Note a duration. */
+/* Record a duration in a histogram. */
 #define env_observe_ns(env, field, ns)                                                             \
     ((env)->metrics ? metric_observe_ns(&(env)->metrics->field, ns) : (void)0)
 

@@ -1,10 +1,10 @@
-/* clock - the system's clocks as a struct clock. */
+/* clock - implements struct clock with the system's clocks. */
 #ifndef MOAT_CORE_OS_CLOCK_H
 #define MOAT_CORE_OS_CLOCK_H
 
 #include "core/env/env.h"
 
 void os_clock_init(struct clock *c);
-uint64_t os_clock_now_ns(void); /* its mono_ns, for who has no struct clock at hand */
+uint64_t os_clock_now_ns(void); /* monotonic time, for callers without a struct clock */
 
 #endif

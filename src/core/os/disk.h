@@ -1,7 +1,8 @@
-/* disk - files of the operating system, as struct disk (core/env/disk.h).
+/* disk - implements struct disk (core/env/disk.h) with the operating system's files.
  *
- * New files have mode 0600, new directories 0700; descriptors are not inherited by children.
- * Stateless: any thread may use it, and so may commands that have no loop. */
+ * New files have mode 0600 and new directories 0700. Child processes do not inherit the
+ * descriptors. There is no state, so any thread may use it, as may commands without an event
+ * loop. */
 #ifndef MOAT_CORE_OS_DISK_H
 #define MOAT_CORE_OS_DISK_H
 

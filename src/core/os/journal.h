@@ -7,9 +7,9 @@
 
 #define JOURNAL_SOCKET "/run/systemd/journal/socket"
 
-/* Returns a socket, or -1 with errno if no journal listens. */
+/* Return a socket connected to the journal, or -1 with errno set if the journal is not running. */
 int journal_open(void);
-/* Send one entry. line ends with a newline. False: the journal did not get it. */
+/* Send one entry. line must end with a newline. Returns false if it could not be sent. */
 bool journal_send(int fd, enum log_level level, struct slice line);
 
 #endif

@@ -9,7 +9,7 @@
 #define NOTIFY_READY    "READY=1"
 #define NOTIFY_STOPPING "STOPPING=1"
 
-/* Send the state to $NOTIFY_SOCKET (sd_notify(3)). RC_OK if that is not set. */
+/* Send the state to $NOTIFY_SOCKET (sd_notify(3)). Returns RC_OK if that variable is not set. */
 MUST_USE enum rc notify_send(const char *state);
 
 #endif

@@ -1,4 +1,4 @@
-/* process - limits, memory and metrics of the process that a server runs in. */
+/* process - resource limits, memory locking and metrics of the current process. */
 #ifndef MOAT_CORE_OS_PROCESS_H
 #define MOAT_CORE_OS_PROCESS_H
 
@@ -6,21 +6,21 @@
 #include "core/base/cc.h"
 #include "core/base/err.h"
 
-/* Raise the soft limit of open descriptors to the hard one. Returns the limit now in force. */
+/* Raise the soft limit on open files to the hard limit. Returns the limit now in effect. */
 uint64_t process_raise_fd_limit(void);
 
-/* Keep what is in memory out of swap, page by page as it comes into use. RC_PERMISSION or RC_LIMIT
- * with a sentence. */
+/* Lock the process's memory so that it is never swapped; each page is locked on first use. On
+ * failure, sets err and returns RC_PERMISSION or RC_LIMIT. */
 MUST_USE enum rc process_lock_memory(struct err *err);
 
-/* Was this process started in a terminal, which may close? */
+/* Return true if the process was started from a terminal, which may later be closed. */
 bool process_has_terminal(void);
 
-/* Bytes of mapped files that count as this process's memory now (VmRSS less RssAnon); 0: unknown.
- */
+/* Return the resident bytes of memory-mapped files (VmRSS minus RssAnon), or 0 if unknown. */
 uint64_t process_resident_file_bytes(void);
 
-/* Append process_* and os_fd_* as Prometheus' own clients name them (proc(5), getrusage(2)). */
+/* Append the process_ and os_fd_ metrics, named as in Prometheus' client libraries. The values come
+ * from proc(5) and getrusage(2). */
 void process_write_metrics(struct buf *out);
 
 #endif

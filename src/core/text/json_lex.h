@@ -1,74 +1,80 @@
-/* json_lex - the tokens of a JSON text (RFC 8259), read strictly, with a position for each error.
+/* json_lex - a strict JSON tokenizer (RFC 8259) that reports the position of each error.
  *
- * A cursor whose first failure sticks: read on, and check `failed` where it matters. Error texts
- * are those of Go's protojson, which etcd's clients see; quoted input is truncated. */
+ * The cursor remembers its first failure, so the caller can keep reading and check `failed` later.
+ * The error messages are those of Go's protojson, which etcd's clients see. Input that a message
+ * quotes is truncated. */
 #ifndef MOAT_CORE_TEXT_JSON_LEX_H
 #define MOAT_CORE_TEXT_JSON_LEX_H
 
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define JSON_DEPTH_MAX 1000 /* nested arrays and objects of a value that is skipped */
-#define JSON_WHY_MAX   256  /* bytes of a sentence, terminating zero included */
-#define JSON_QUOTE_MAX 64   /* bytes of the input that a sentence repeats */
+#define JSON_DEPTH_MAX 1000 /* maximum nesting of a value that is skipped */
+#define JSON_WHY_MAX   256  /* buffer size for an error message */
+#define JSON_QUOTE_MAX 64   /* maximum bytes of input quoted in an error message */
 
-#define JSON_MARK "\xef\xbb\xbf" /* the byte-order mark that editors on Windows put first */
+#define JSON_MARK "\xef\xbb\xbf" /* the UTF-8 byte-order mark, which Windows editors add */
 
 struct json_lex {
     struct slice all;
     size_t at;
-    enum rc failed; /* RC_OK so far */
+    enum rc failed; /* RC_OK until the first failure */
     size_t failed_at;
     char why[JSON_WHY_MAX];
 };
 
-/* Where pos is; lines and columns count from 1, columns count characters. */
+/* Convert the byte offset pos to a line and a column, both from 1. Columns count characters. */
 void json_position(struct slice all, size_t pos, size_t *line, size_t *column);
 
-/* Fail, unless it has: RC_MALFORMED or RC_LIMIT, with the place pos in front of the sentence. */
+/* Record a failure (RC_MALFORMED or RC_LIMIT), unless one is already recorded. The message is
+ * prefixed with the position pos. */
 void json_fail(struct json_lex *l, enum rc rc, size_t pos, const char *fmt, ...) PRINTF(4, 5);
-/* The same for what is no JSON: RC_MALFORMED. */
+/* Like json_fail, for a syntax error. The code is RC_MALFORMED. */
 void json_fail_syntax(struct json_lex *l, size_t pos, const char *fmt, ...) PRINTF(3, 4);
-/* The text ended too early. */
+/* Record that the text ended unexpectedly. */
 void json_fail_end(struct json_lex *l);
-/* At pos is a JSON token in the wrong place, or no token at all. */
+/* Record that the token at pos is unexpected or invalid. */
 void json_fail_unexpected(struct json_lex *l, size_t pos);
 
-/* The byte that comes next, behind white space; 0 at the end, and after a failure. */
+/* Return the next byte after any white space. Returns 0 at the end of the text or after a
+ * failure. */
 uint8_t json_peek(struct json_lex *l);
 /* Consume c if it comes next. */
 bool json_take(struct json_lex *l, uint8_t c);
-/* The word null, true or false, if it comes next. */
+/* Consume `word` (null, true or false) if it comes next. */
 bool json_take_word(struct json_lex *l, const char *word);
-/* A string, which must come next: borrowed from the text, or written to scratch if it has escapes.
- * Always UTF-8. */
+/* Read a string, which must come next. The result is valid UTF-8. It points into the text, or into
+ * scratch if the string has escapes. */
 struct slice json_string(struct json_lex *l, struct buf *scratch);
-/* A number, which must come next, as it is written. */
+/* Read a number, which must come next, and return its text. */
 struct slice json_number(struct json_lex *l);
-/* Any value. */
+/* Skip the next value, of any type. */
 void json_skip(struct json_lex *l, struct buf *scratch);
-/* The name of a member and the colon behind it. */
+/* Read the name of an object member and the colon after it. */
 struct slice json_name(struct json_lex *l, struct buf *scratch);
 
-/* Between the members of an object, or the elements of an array, which ends in end: is there
- * another? Call with *first true before the first. Steps over the comma, or over the end. */
+/* Return true if the current object or array has another member, and consume the comma or the
+ * closing character `end`. Set *first to true before the first call. */
 bool json_more(struct json_lex *l, uint8_t end, bool *first);
 
-/* Is the number whole, and |it| below 2^64? 1.0 and 1e2 are (protobuf's JSON page). */
+/* Convert a number that is an integer with an absolute value below 2^64; otherwise return false. As
+ * in protobuf's JSON mapping, 1.0 and 1e2 count as integers. */
 MUST_USE bool json_number_whole(struct slice number, bool *negative, uint64_t *out);
-/* The length of the number that s begins with; 0: none. */
+/* Return the length of the JSON number at the start of s, or 0 if there is none. */
 size_t json_number_len(struct slice s);
 
-/* Finds the end of the first value in a text that arrives in pieces, without validating it. Only an
- * object, which every request is, can end before the text does. {0} is before the first byte. */
+/* Finds the end of the first JSON value in a text that arrives in pieces, without validating it.
+ * Only an object, such as a request, is recognized as ending before the text does. Initialize it
+ * with {0}. */
 struct json_span {
     uint32_t depth;
-    uint8_t mark_n; /* bytes of a byte-order mark */
+    uint8_t mark_n; /* bytes of a byte-order mark seen so far */
     bool begun;
     bool in_string;
     bool escaped;
 };
-/* Take bytes up to the end of the value: how many, and whether that was the end. */
+/* Consume bytes up to the end of the value. Returns the number consumed, and sets *complete if the
+ * value has ended. */
 size_t json_span_feed(struct json_span *s, struct slice piece, bool *complete);
 
 #endif

@@ -1,14 +1,15 @@
-/* utf8 - checks and writes UTF-8. */
+/* utf8 - validates and encodes UTF-8. */
 #ifndef MOAT_CORE_TEXT_UTF8_H
 #define MOAT_CORE_TEXT_UTF8_H
 
 #include "core/base/buf.h"
 
-/* RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF. */
+/* Return true if s is valid UTF-8 (RFC 3629): no overlong forms, no surrogates, and nothing above
+ * U+10FFFF. */
 bool utf8_valid(struct slice s);
-/* The length of the character at s, which is not empty; 0: it is malformed. */
+/* Return the length of the first character of s, or 0 if it is malformed. s must not be empty. */
 size_t utf8_len(struct slice s);
-/* Append the character c, a valid code point. */
+/* Append the UTF-8 encoding of c, which must be a valid code point. */
 void utf8_append(uint32_t c, struct buf *out);
 
 #endif

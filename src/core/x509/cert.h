@@ -1,6 +1,6 @@
-/* cert - certificates (RFC 5280), made of and read into templates.
+/* cert - issues X.509 certificates (RFC 5280) from templates, and parses them into templates.
  *
- * The digest of a signature goes by the strength of the key that signs: SHA-256 up to SHA-512. */
+ * The signature digest, from SHA-256 to SHA-512, depends on the strength of the signing key. */
 #ifndef MOAT_CORE_X509_CERT_H
 #define MOAT_CORE_X509_CERT_H
 
@@ -10,47 +10,52 @@
 
 struct pki_cert;
 
-/* Who signs. Without a certificate, it is the new one's own key: self-signed. */
+/* The signer of a certificate. If cert is NULL, the new certificate is self-signed with its own
+ * key. */
 struct pki_issuer {
     const struct pki_cert *cert;
     const struct pki_key *key;
 };
 
-/* Sign a certificate for the public half of a key. RC_INVALID: err says what in the template cannot
- * be encoded, or why the issuer cannot sign. */
+/* Issue a certificate for the public part of key. Returns RC_INVALID, with the reason in err, if
+ * the template cannot be encoded or the issuer cannot sign. */
 MUST_USE enum rc pki_cert_issue(const struct pki_template *t, const struct pki_key *key,
                                 const struct pki_issuer *issuer, struct pki_cert **out,
                                 struct err *err);
 
-/* The same at less cost, for a certificate that is only handed on: append it as PEM. */
+/* Like pki_cert_issue, but faster, for callers that need only the PEM text, which is appended to
+ * out. */
 MUST_USE enum rc pki_cert_issue_pem(const struct pki_template *t, const struct pki_key *key,
                                     const struct pki_issuer *issuer, struct pki_serial *serial,
                                     struct buf *out, struct err *err);
 
-/* Sign a certificate again, for another life: subject, names and all extensions stay as they are,
- * byte for byte, so that what it has signed still leads to it. The key may be another. */
+/* Issue a certificate again with a new validity period, and possibly a new key. The subject, names
+ * and extensions are copied byte for byte, so that certificates issued under the old one still
+ * chain to the new one. */
 MUST_USE enum rc pki_cert_renew(const struct pki_cert *old, const struct pki_life *life,
                                 const struct pki_key *key, const struct pki_issuer *issuer,
                                 struct pki_cert **out, struct err *err);
 
-void pki_cert_free(struct pki_cert *cert); /* NULL is fine */
+void pki_cert_free(struct pki_cert *cert); /* accepts NULL */
 
-/* The first one in a PEM text. RC_NOT_FOUND: there is none. */
+/* Parse the first certificate in a PEM text. Returns RC_NOT_FOUND if there is none. */
 MUST_USE enum rc pki_cert_read(struct slice pem, struct pki_cert **out, struct err *err);
 void pki_cert_write(const struct pki_cert *cert, struct buf *out); /* appends PEM */
 
-/* What it says. out is to be {0}. RC_MALFORMED: a name has a zero in it, or an extension is
- * damaged; out is {0} then. */
+/* Copy the certificate's contents into out, which must be {0}. Returns RC_MALFORMED, and leaves out
+ * {0}, if a name contains a NUL byte or an extension is damaged. */
 MUST_USE enum rc pki_cert_template(const struct pki_cert *cert, struct pki_template *out,
                                    struct err *err);
-void pki_cert_issuer(const struct pki_cert *cert, struct pki_list *out); /* enum pki_attribute */
-const char *pki_cert_algorithm(const struct pki_cert *cert); /* "ecdsa-with-SHA256"; static */
-int64_t pki_cert_not_after_s(const struct pki_cert *cert);   /* its last second, since 1970 */
+/* List the attributes of the issuer's name, with kinds from enum pki_attribute. */
+void pki_cert_issuer(const struct pki_cert *cert, struct pki_list *out);
+/* Return the signature algorithm as a static string, such as "ecdsa-with-SHA256". */
+const char *pki_cert_algorithm(const struct pki_cert *cert);
+int64_t pki_cert_not_after_s(const struct pki_cert *cert); /* notAfter, as Unix time */
 struct slice pki_cert_serial(const struct pki_cert *cert);
-struct slice pki_cert_key_id(const struct pki_cert *cert, bool issuer); /* empty: not said */
+struct slice pki_cert_key_id(const struct pki_cert *cert, bool issuer); /* empty if absent */
 bool pki_cert_matches_key(const struct pki_cert *cert, const struct pki_key *key);
 
-/* The key that it is for: the public half alone. The caller's to free; NULL: it cannot be read. */
+/* Return the certificate's public key, or NULL if it cannot be read. The caller frees it. */
 struct pki_key *pki_cert_key(const struct pki_cert *cert);
 
 #endif

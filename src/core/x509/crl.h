@@ -1,4 +1,4 @@
-/* crl - lists of revoked certificates (RFC 5280 5). */
+/* crl - certificate revocation lists (RFC 5280 5). */
 #ifndef MOAT_CORE_X509_CRL_H
 #define MOAT_CORE_X509_CRL_H
 
@@ -7,21 +7,22 @@
 
 struct pki_revoked {
     struct pki_serial serial;
-    int64_t when_s; /* since 1970 */
+    int64_t when_s; /* time of revocation, as Unix time */
 };
 
 struct pki_crl {
     const struct pki_revoked *v;
     size_t n;
-    struct pki_life life; /* it is renewed before the end */
-    uint64_t number;      /* higher than that of the issuer's last one */
+    struct pki_life life; /* thisUpdate and nextUpdate */
+    uint64_t number;      /* must be greater than that of the issuer's previous CRL */
 };
 
-/* Sign a list, and append it: as PEM, or as plain DER. */
+/* Sign a CRL and append it to out, as PEM or as DER. */
 MUST_USE enum rc pki_crl_write(const struct pki_crl *crl, const struct pki_issuer *issuer, bool pem,
                                struct buf *out, struct err *err);
 
-/* Read the number of a list that this CA has signed. RC_INVALID: it has not, or there is none. */
+/* Read the CRL number from a CRL. Returns RC_INVALID if the CA did not sign the CRL, or if there is
+ * no CRL number. */
 MUST_USE enum rc pki_crl_number(struct slice list, bool pem, const struct pki_cert *ca,
                                 uint64_t *out, struct err *err);
 

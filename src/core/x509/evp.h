@@ -1,4 +1,5 @@
-/* evp - a key is OpenSSL's under a name of ours: for folders that work with OpenSSL themselves. */
+/* evp - casts between struct pki_key and OpenSSL's EVP_PKEY, for folders that use OpenSSL
+ * directly. */
 #ifndef MOAT_CORE_X509_EVP_H
 #define MOAT_CORE_X509_EVP_H
 

@@ -1,5 +1,4 @@
-/* inner - what the files of src/core/x509 share: OpenSSL's own types, and how ours stand for them.
- */
+/* inner - private declarations of core/x509: conversions between moat's types and OpenSSL's. */
 #ifndef MOAT_CORE_X509_INNER_H
 #define MOAT_CORE_X509_INNER_H
 
@@ -8,9 +7,9 @@
 
 #include <openssl/x509v3.h>
 
-#define CURVE_NAME_MAX 64 /* bytes, with the zero */
+#define CURVE_NAME_MAX 64 /* buffer size for the name of a curve */
 
-/* A certificate is OpenSSL's under a name of ours, as a key is. */
+/* Cast a struct pki_cert to the OpenSSL X509 that it is. */
 static inline X509 *pki_x509(const struct pki_cert *cert)
 {
     union {
@@ -20,24 +19,26 @@ static inline X509 *pki_x509(const struct pki_cert *cert)
     return of.theirs;
 }
 
-/* The first reason in OpenSSL's queue, which is empty after; static. */
+/* Return the first error in OpenSSL's queue as a static string, and clear the queue. */
 const char *pki_reason(void);
 
-/* The digest for what a key signs; NULL: it has its own. */
+/* Return the digest to use for signatures with this key, or NULL if the algorithm has a fixed
+ * one. */
 const EVP_MD *pki_digest_for(const struct pki_key *key);
 
 BIO *pki_reader(struct slice pem);
 
-/* Say why what has this label was not read. RC_NOT_FOUND: there is none. */
+/* Set err to the reason why no PEM block with this label could be read. Returns RC_NOT_FOUND if the
+ * text has no such block. */
 enum rc pki_unreadable(struct slice pem, const char *label, struct err *err);
-/* The same where the block at that line is the cause: RC_MALFORMED. */
+/* Set err to say that the PEM block at this line is damaged. Returns RC_MALFORMED. */
 enum rc pki_damaged(const char *label, unsigned line, struct err *err);
 
-/* Append what a memory BIO holds, and free it. */
+/* Append the contents of a memory BIO to out, and free the BIO. */
 void pki_take_bio(BIO *bio, struct buf *out);
 
-/* extensions.c: a template's subject and extensions in OpenSSL's form, and back. A request has
- * fewer. */
+/* extensions.c: convert a template's subject and extensions to and from OpenSSL's types. A
+ * certificate request has fewer extensions than a certificate. */
 MUST_USE enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct err *err);
 MUST_USE enum rc pki_encode_extensions(const struct pki_template *t, bool request,
                                        STACK_OF(X509_EXTENSION) **out, struct err *err);

@@ -1,4 +1,4 @@
-/* key - a key pair, or its public half alone. */
+/* key - a private key with its public key, or a public key alone. */
 #ifndef MOAT_CORE_X509_KEY_H
 #define MOAT_CORE_X509_KEY_H
 
@@ -12,23 +12,25 @@ enum pki_key_type { PKI_RSA, PKI_ECDSA, PKI_ED25519, PKI_OTHER_KEY };
 
 struct pki_key;
 
-/* bits: an RSA key's, within the limits above; an ECDSA key's 256, 384 or 521, which names the
- * curve; else ignored. */
+/* Generate a key. For RSA, bits is from PKI_RSA_BITS_MIN to PKI_RSA_BITS_MAX. For ECDSA it is 256,
+ * 384 or 521, and selects the curve. For other types it is ignored. */
 MUST_USE enum rc pki_key_new(enum pki_key_type type, unsigned bits, struct pki_key **out,
                              struct err *err);
-void pki_key_free(struct pki_key *key); /* NULL is fine */
+void pki_key_free(struct pki_key *key); /* accepts NULL */
 
-/* Read a private key as PEM, in any of its forms. passphrase: NULL for none, nobody is asked.
- * RC_NOT_FOUND: there is no PEM; RC_PERMISSION: another passphrase is needed. */
+/* Parse a private key in any PEM format. passphrase may be NULL; the user is never prompted.
+ * Returns RC_NOT_FOUND if there is no PEM key, and RC_PERMISSION if the passphrase is missing or
+ * wrong. */
 MUST_USE enum rc pki_key_read(struct slice pem, const char *passphrase, struct pki_key **out,
                               struct err *err);
 
-/* Append it as PEM: RSA and ECDSA keys in their own forms, which old programs read, too. out is to
- * be wiped (secret_buf_fini). */
+/* Append the private key as PEM. RSA and ECDSA keys use their traditional formats, which old
+ * programs can also read. Free out with secret_buf_fini. */
 void pki_key_write(const struct pki_key *key, struct buf *out);
 
 enum pki_key_type pki_key_type(const struct pki_key *key);
 unsigned pki_key_bits(const struct pki_key *key);
-bool pki_key_same(const struct pki_key *a, const struct pki_key *b); /* their public halves */
+/* compares the public keys */
+bool pki_key_same(const struct pki_key *a, const struct pki_key *b);
 
 #endif

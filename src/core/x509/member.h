@@ -1,6 +1,5 @@
-/* member - a member of a cluster issues its own certificates, so that it can renew them without
- * anybody's help. Its issuer has a certificate that a CA has signed for the member's hosts alone.
- */
+/* member - lets a cluster member issue and renew its own certificates without an operator. The
+ * member has an intermediate CA certificate that is restricted to the member's own hosts. */
 #ifndef MOAT_CORE_X509_MEMBER_H
 #define MOAT_CORE_X509_MEMBER_H
 
@@ -8,15 +7,17 @@
 
 #define PKI_MEMBER_LIFE_S (30 * 86400L)
 
-/* The hosts that an issuer's certificate permits, added as alternative names. */
+/* Add the hosts that the issuer's name constraints permit to out, as subject alternative names. */
 void pki_member_hosts(const struct pki_template *issuer, struct pki_list *out);
 
-/* Issue a certificate for all of these hosts, and the name of the issuer: as a server, and as a
- * client of other members. RC_INVALID: the issuer's certificate has ended, or is none. */
+/* Issue a certificate with the issuer's name, for all hosts that the issuer permits. It is valid
+ * both as a server certificate and as a client certificate for other members. Returns RC_INVALID if
+ * the issuer's certificate has expired or is not a member's issuer certificate. */
 MUST_USE enum rc pki_member_issue(const struct pki_issuer *by, const struct pki_key *key,
                                   int64_t now_s, struct pki_cert **out, struct err *err);
 
-/* When it is to be renewed: after about two thirds of its life, members at different times. */
+/* Return the time at which to renew a certificate: after about two thirds of its validity period,
+ * varied so that members do not renew at the same time. */
 int64_t pki_member_due_s(const struct pki_template *t);
 
 #endif

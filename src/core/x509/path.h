@@ -8,10 +8,10 @@
 
 #include "core/x509/chain.h"
 
-#define PKI_PATH_MAX        16  /* certificates in a path */
-#define PKI_PATH_CHECKS_MAX 100 /* signatures that one search checks; Go's limit */
+#define PKI_PATH_MAX        16  /* maximum certificates in a path */
+#define PKI_PATH_CHECKS_MAX 100 /* maximum signature checks per search, as in Go */
 
-struct pki_path { /* borrows the certificates; the trusted one is last */
+struct pki_path { /* does not own the certificates; the trusted one is last */
     const struct pki_cert *v[PKI_PATH_MAX];
     size_t n;
 };
@@ -33,15 +33,17 @@ struct pki_path_search {
     void *arg;
 };
 
-/* Call `found` for each valid path. If there is none, return why; err names the certificate. */
+/* Call `found` for each valid path. If there is none, return the reason, and set err to a message
+ * that names the certificate. */
 enum pki_path_result pki_path_find(const struct pki_path_search *s, const struct pki_cert *cert,
                                    struct err *err);
 
-/* Whether issuer is a CA whose key signed cert. Names and dates are not compared. */
+/* Return true if issuer is a CA whose key signed cert. Names and dates are not checked. */
 bool pki_path_is_link(const struct pki_cert *cert, const struct pki_cert *issuer);
 bool pki_path_same(const struct pki_cert *a, const struct pki_cert *b);
 
-/* The file with the CAs that this system trusts, unless SSL_CERT_FILE names another; static. */
+/* Return the default path of the system's CA bundle, which SSL_CERT_FILE overrides. The string is
+ * static. */
 const char *pki_path_system_file(void);
 
 #endif

@@ -1,6 +1,6 @@
-/* OpenSSL's own type for a request makes each public key by asking every decoder there is, which
- * takes longer than to verify it. Here a request is read by the same means, but its key as what it
- * says that it is. */
+/* OpenSSL's own request type decodes a public key by trying every decoder, which takes longer than
+ * verifying the signature. This file parses requests with the same ASN.1 functions, but decodes the
+ * key directly as its declared type. */
 #include "core/x509/request.h"
 
 #include "core/base/must.h"

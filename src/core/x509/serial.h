@@ -1,4 +1,4 @@
-/* serial - a certificate's serial number as people write it: in decimal digits. */
+/* serial - converts a certificate's serial number to and from decimal text. */
 #ifndef MOAT_CORE_X509_SERIAL_H
 #define MOAT_CORE_X509_SERIAL_H
 
@@ -7,14 +7,14 @@
 #include "core/x509/template.h"
 
 struct pki_serial {
-    uint8_t p[PKI_SERIAL_MAX]; /* the highest byte first */
+    uint8_t p[PKI_SERIAL_MAX]; /* big-endian */
     size_t n;
 };
 
-void pki_serial_write(struct slice serial, struct buf *out); /* appends */
+void pki_serial_write(struct slice serial, struct buf *out); /* appends decimal digits */
 
-/* Read decimal digits, or hexadecimal ones as OpenSSL prints them: after "0x" or "serial=", or
- * with colons between them. */
+/* Parse a serial number in decimal, or in hexadecimal as OpenSSL prints it: after "0x" or
+ * "serial=", or separated by colons. */
 MUST_USE enum rc pki_serial_read(struct slice text, struct pki_serial *out);
 
 #endif

@@ -1,13 +1,14 @@
-/* template - what a certificate says, or what a request asks for, as plain data.
+/* template - the contents of a certificate or of a certificate request, as plain data.
  *
- * {0} with some lists filled in is a whole template. Texts are UTF-8 without a zero in them. */
+ * A zeroed struct with some lists filled in is a valid template. Strings are UTF-8 without NUL
+ * bytes. */
 #ifndef MOAT_CORE_X509_TEMPLATE_H
 #define MOAT_CORE_X509_TEMPLATE_H
 
 #include "core/base/cc.h"
 #include "core/base/slice.h"
 
-/* Texts with a kind each. {0} is empty; the texts are its own. */
+/* A list of strings, each tagged with a kind. The list owns the strings. {0} is an empty list. */
 struct pki_list {
     struct pki_item {
         unsigned kind;
@@ -16,8 +17,8 @@ struct pki_list {
     size_t n;
 };
 
-/* A subject's. They stand in a certificate in this order, those of one kind together, as Go and so
- * etcd's tools have it; other attributes come last, each by itself. */
+/* The attributes of a subject name. They are encoded in this order, with the values of one kind
+ * grouped together, as in Go and etcd's tools. Other attributes come last, and are not grouped. */
 enum pki_attribute {
     PKI_COUNTRY,
     PKI_PROVINCE,
@@ -27,24 +28,26 @@ enum pki_attribute {
     PKI_ORGANIZATION,
     PKI_UNIT,
     PKI_COMMON_NAME,
-    PKI_SERIAL_NUMBER, /* a device's, not the certificate's */
+    PKI_SERIAL_NUMBER, /* of a device, not of the certificate */
     PKI_EMAIL_ADDRESS,
-    PKI_OTHER_ATTRIBUTE, /* "OID=text", "OID#DER" for bits, else the OID alone (core/x509/extras.h)
-                          */
+    PKI_OTHER_ATTRIBUTE, /* "OID=text", "OID#DER" for a bit string, or only the OID; see extras.h */
     PKI_ATTRIBUTES
 };
 
-/* RFC 5280 4.2.1.6. In name constraints an address is a network: 10.0.0.0/8. */
+/* Types of subject alternative name (RFC 5280 4.2.1.6). In name constraints, PKI_IP is a network
+ * such as 10.0.0.0/8. */
 enum pki_name { PKI_DNS, PKI_EMAIL, PKI_IP, PKI_URI };
 
 enum pki_url { PKI_URL_OCSP, PKI_URL_ISSUER, PKI_URL_CRL };
 
-/* RFC 5280 4.2.1.4: a policy's OID, followed by its qualifiers (a URL, or a text for users). */
+/* Items of a certificate policy (RFC 5280 4.2.1.4): its OID, followed by qualifiers, each of which
+ * is a URL or a user notice. */
 enum pki_policy { PKI_POLICY, PKI_POLICY_STATEMENT, PKI_POLICY_NOTICE };
 
 enum pki_criticality { PKI_NOT_CRITICAL, PKI_CRITICAL };
 
-/* The first nine are the bits of RFC 5280 4.2.1.3, the others its extended usages. */
+/* The first nine values are the key usage bits (RFC 5280 4.2.1.3). The rest are extended key
+ * usages. */
 enum pki_usage {
     PKI_DIGITAL_SIGNATURE,
     PKI_CONTENT_COMMITMENT,
@@ -70,39 +73,41 @@ enum pki_usage {
     PKI_USAGES
 };
 
-struct pki_life { /* seconds since 1970 */
+struct pki_life { /* a validity period, in Unix time */
     int64_t from_s;
-    int64_t to_s; /* the last one */
+    int64_t to_s; /* inclusive */
 };
 
-#define PKI_SERIAL_MAX 20 /* bytes: RFC 5280 4.1.2.2 */
+#define PKI_SERIAL_MAX 20 /* maximum bytes of a serial number (RFC 5280 4.1.2.2) */
 
 struct pki_template {
     struct pki_list subject;   /* enum pki_attribute */
     struct pki_list names;     /* enum pki_name: subject alternative names */
-    struct pki_list permitted; /* enum pki_name: a CA's constraints on names below it */
+    struct pki_list permitted; /* enum pki_name: a CA's name constraints */
     struct pki_list excluded;
     struct pki_list urls;     /* enum pki_url */
-    struct pki_list policies; /* enum pki_policy; written, never read */
-    /* enum pki_criticality, "OID=DER in base64". Each replaces the extension of that OID that the
-     * other fields would make. Read from requests only, which list all their extensions here. */
+    struct pki_list policies; /* enum pki_policy; encoded, but never parsed */
+    /* Raw extensions, as "OID=DER in base64" with a kind from enum pki_criticality. Each replaces
+     * the extension with that OID that the other fields would produce. Parsing fills this list only
+     * for requests, with all their extensions. */
     struct pki_list extensions;
-    uint32_t usages; /* a set: TO(PKI_SERVER_AUTH) | … */
+    uint32_t usages; /* a bit set, such as TO(PKI_SERVER_AUTH) */
     bool ca;
-    bool path_limited; /* a CA's: no more than path_len other CAs below it */
+    bool path_limited; /* for a CA: at most path_len CAs may be below it */
     unsigned path_len;
     bool ocsp_no_check; /* RFC 6960 4.2.2.2.1 */
     struct pki_life life;
     uint8_t serial[PKI_SERIAL_MAX];
-    size_t serial_n; /* 0: 128 random bits */
+    size_t serial_n; /* 0 selects a random 128-bit serial number */
 };
 
 void pki_list_add(struct pki_list *list, unsigned kind, struct slice text);
 void pki_list_fini(struct pki_list *list);
-const char *pki_list_find(const struct pki_list *list, unsigned kind); /* the first; or NULL */
+/* Return the first string of this kind, or NULL. */
+const char *pki_list_find(const struct pki_list *list, unsigned kind);
 
-/* Add a host to alternative names by what it looks like: an address, an e-mail address, a URI,
- * else a DNS name. */
+/* Add a subject alternative name. Its type is detected from the text: IP address, email address,
+ * URI, or otherwise DNS name. */
 void pki_list_add_host(struct pki_list *names, struct slice host);
 
 void pki_template_fini(struct pki_template *t);

@@ -1,4 +1,5 @@
-/* dns - one question to the name servers of /etc/resolv.conf. It blocks: see net/io/resolve.h. */
+/* dns - sends one query to the name servers in /etc/resolv.conf. The call blocks, so run it through
+ * net/io/resolve.h. */
 #ifndef MOAT_NET_DNS_DNS_H
 #define MOAT_NET_DNS_DNS_H
 
@@ -6,24 +7,26 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define DNS_ANSWER_MAX  65535 /* bytes: no message of DNS is longer */
+#define DNS_ANSWER_MAX  65535 /* the largest possible DNS message, in bytes */
 #define DNS_SERVERS_MAX 200
 
-/* As etcdctl says it; so are most of the other reasons. */
+/* Error texts. These, and most other DNS errors, are worded as in etcdctl. */
 #define DNS_NO_SUCH_HOST "no such host"
 #define DNS_MALFORMED    "cannot unmarshal DNS message"
 
 struct dns_answer {
     uint8_t bytes[DNS_ANSWER_MAX];
     size_t n;
-    const char *why;               /* there is none; static. NULL: there is */
-    char servers[DNS_SERVERS_MAX]; /* that were asked: "10.0.0.1:53, 10.0.0.2:53" */
-    /* The server has checked it by DNSSEC (the AD bit, RFC 6840 5.8), and resolv.conf says with
-     * `options trust-ad` that the server, and the way to it, can be believed. */
+    const char *why; /* static text that says why there is no answer; NULL on success */
+    char servers[DNS_SERVERS_MAX]; /* the servers queried: "10.0.0.1:53, 10.0.0.2:53" */
+    /* The name server has validated the answer with DNSSEC (the AD bit, RFC 6840 5.8), and
+     * resolv.conf has `options trust-ad`, which declares the server and the path to it
+     * trustworthy. */
     bool validated;
 };
 
-/* out is zeroed. search: also try the name in the domains of the search list. */
+/* Query the records of a name. out must be zeroed. If search is true, the domains of the search
+ * list are tried too. */
 void dns_query(const char *name, int type, bool search, struct dns_answer *out);
 
 #endif

@@ -1,8 +1,8 @@
-/* conn - what http's files share: a connection, its streams, and the two protocols behind them.
+/* conn - private declarations of net/http: connections, streams and the protocol interface.
  *
- * conn.c and stream.c have the parts of a connection and a stream that do not depend on the
- * protocol. h1.c and h2.c use them, and are called through struct http_proto. sniff.c (for a
- * server) and client.c (for a client) choose one of the two. Private to this folder. */
+ * conn.c and stream.c contain the code that is the same for both HTTP versions. h1.c and h2.c use
+ * that code, and are called through struct http_proto. The version is chosen by sniff.c for a
+ * server, and by client.c for a client. */
 #ifndef MOAT_NET_HTTP_CONN_H
 #define MOAT_NET_HTTP_CONN_H
 
@@ -14,12 +14,14 @@
 
 #include <stdalign.h>
 
-#define HTTP_PEER_MAX           64u   /* bytes kept of the peer's address */
-#define HTTP_STREAM_FIRST       512u  /* bytes of arena inside a stream: a gRPC request's headers */
-#define HTTP_STREAM_FIRST_H1    1536u /* … both heads of HTTP/1, which has one stream at a time */
+#define HTTP_PEER_MAX 64u /* buffer size for the peer's address */
+/* Size of the arena block inside each stream; enough for the headers of a gRPC request. */
+#define HTTP_STREAM_FIRST 512u
+/* Size of the arena block inside an HTTP/1 stream; enough for request and response headers. */
+#define HTTP_STREAM_FIRST_H1    1536u
 #define HTTP_HEADER_COUNT_FIRST 8u
-#define HTTP_HEADER_OVERHEAD    32u /* RFC 9113 6.5.2: added to each header's name and value */
-#define HTTP_RESPONSE_HEADERS   32u /* headers, or trailers, of one response */
+#define HTTP_HEADER_OVERHEAD    32u /* bytes added to the size of each header (RFC 9113 6.5.2) */
+#define HTTP_RESPONSE_HEADERS   32u /* maximum number of headers, or of trailers, in a response */
 
 /* Progress of a stream's outgoing message: a server's response or a client's request. */
 enum http_send_state {
@@ -44,31 +46,33 @@ enum http_reply_state {
 };
 
 struct http_stream {
-    struct list link;    /* in the connection's streams */
-    struct list ready;   /* HTTP/2: has a response to submit */
-    struct timer linger; /* HTTP/2: answered early, for the rest of the request */
+    struct list link;  /* entry in conn->streams */
+    struct list ready; /* HTTP/2: entry in the list of responses to submit */
+    /* HTTP/2: limits the wait for the rest of a request after an early response. */
+    struct timer linger;
     struct http_conn *conn;
-    void *ctx; /* the handler's, once opened */
+    void *ctx; /* the handler's context, set when the stream is opened */
     struct http_source *source;
-    struct http_request request; /* a client's: only headers, and those are the answer's */
-    struct http_header *headers; /* the same, for us to add to */
+    /* The request. On a client, only the headers are set, and they are those of the response. */
+    struct http_request request;
+    struct http_header *headers; /* writable pointer to request.headers */
     size_t header_cap;
-    size_t list_size; /* of the headers so far, as RFC 9113 6.5.2 counts */
+    size_t list_size; /* size of the headers so far (RFC 9113 6.5.2) */
     struct http_header *response;
     struct http_header *trailers;
     size_t response_count;
     size_t trailer_count;
-    struct buf body; /* the whole body, unless there is a source */
-    size_t body_at;  /* sent so far */
-    int64_t length;  /* of the response's body, or -1 */
+    struct buf body; /* the whole outgoing body, unless there is a source */
+    size_t body_at;  /* bytes of body sent so far */
+    int64_t length;  /* length of the outgoing body, or -1 if unknown */
     size_t unconsumed;
-    size_t held; /* bytes counted in the budget */
+    size_t held; /* bytes charged to the memory budget */
     struct arena arena;
-    struct h2_head head; /* HTTP/2: the request as judged so far */
-    uint64_t begun_ns;   /* HTTP/2 */
-    int32_t id;          /* HTTP/2 */
+    struct h2_head head; /* HTTP/2: state of the request's validation */
+    uint64_t begun_ns;   /* HTTP/2: when the stream was created */
+    int32_t id;          /* HTTP/2 stream ID */
     uint32_t empty_frames;
-    uint16_t status; /* of the response; 0: none yet */
+    uint16_t status; /* response status, or 0 if not yet set */
     enum http_send_state send;
     enum http_body_state body_state;
     enum http_reply_state reply; /* used only by a client */
@@ -86,24 +90,24 @@ struct http_stream {
     alignas(max_align_t) uint8_t first[];
 };
 
-/* One version of HTTP on a connection. State is in conn->h1 or conn->h2. */
+/* The operations of one HTTP version. Its state is in conn->h1 or conn->h2. */
 struct http_proto {
     enum rc (*feed)(struct http_conn *c, struct slice in);
     enum rc (*emit)(struct http_conn *c, struct buf *out, size_t max);
     bool (*pending)(const struct http_conn *c);
     void (*timeout)(struct http_conn *c); /* the connection's timer fired */
     void (*shutdown)(struct http_conn *c);
-    void (*fini)(struct http_conn *c); /* after the streams are gone */
-    /* There is more of the stream's response to send. */
+    void (*fini)(struct http_conn *c); /* called after all streams are closed */
+    /* Called when the stream has more response data to send. */
     void (*respond)(struct http_stream *s);
     void (*consumed)(struct http_stream *s, size_t n);
     void (*expect)(struct http_stream *s);
     void (*reset)(struct http_stream *s, enum http_reset why);
     void (*set_class)(struct http_stream *s, enum http_class class);
-    /* A client's. */
+    /* The remaining operations are used only by clients. */
     void (*request)(struct http_stream *s, const struct http_request *r);
     bool (*takes_request)(const struct http_conn *c);
-    void (*ended)(struct http_conn *c); /* the server's end has come; or NULL */
+    void (*ended)(struct http_conn *c); /* the server has closed its half; may be NULL */
 };
 
 enum http_conn_state {
@@ -127,62 +131,65 @@ struct http_conn {
     struct list streams;
     size_t stream_count;
     enum http_conn_state state;
-    bool shutdown_pending; /* asked to shut down before the protocol was known */
-    bool is_client;        /* we are the client */
-    bool lost;             /* … and the connection is lost, which the handler hears last */
-    bool https;            /* … and the requests' scheme is https */
+    bool shutdown_pending; /* shutdown was requested before the HTTP version was known */
+    bool is_client;        /* this side is the client */
+    bool lost;             /* client: the connection is lost, and on_lost is the last callback */
+    bool https;            /* client: requests use the scheme https */
     uint8_t sniffed_count;
     uint8_t sniffed[16];
     struct http_peer peer;
     char address[HTTP_PEER_MAX];
-    uint8_t *name; /* peer's, if it has one */
+    uint8_t *name; /* storage for peer.name, or NULL */
 };
 
 /* conn.c */
-struct http_conn *http_conn_alloc(const struct http_options *opt); /* without a protocol yet */
+struct http_conn *
+http_conn_alloc(const struct http_options *opt); /* the caller then attaches a protocol */
 void http_conn_wake(struct http_conn *c);
-void http_conn_finish(struct http_conn *c); /* close once everything is sent; repeatable */
-void http_conn_timer(struct http_conn *c, uint32_t ms); /* 0: stop */
+/* Close the connection after all output has been sent. May be called more than once. */
+void http_conn_finish(struct http_conn *c);
+void http_conn_timer(struct http_conn *c, uint32_t ms); /* 0 stops the timer */
 void http_conn_charge(struct http_conn *c, size_t n);
 void http_conn_uncharge(struct http_conn *c, size_t n);
 bool http_conn_over_budget(const struct http_conn *c);
 
-/* Log that a limit ends the connection; `limit` is the name of its constant, or its flag. */
+/* Log that the connection is closed because of a limit. `limit` names the constant or the flag. */
 void http_conn_limited(struct http_conn *c, const char *limit);
 
 /* stream.c */
 MUST_USE struct http_stream *http_stream_new(struct http_conn *c);
-/* Copy one request header; the name is lower case and not empty. False: over the list limit, and
- * not kept. */
+/* Copy one request header. The name must be lower case and not empty. Returns false, without
+ * keeping the header, if the header list exceeds its size limit. */
 MUST_USE bool http_stream_add(struct http_stream *s, struct slice name, struct slice value);
 /* Count a header that is kept elsewhere (a pseudo header) towards the limit of the header list. */
 MUST_USE bool http_stream_count(struct http_stream *s, size_t name, size_t value);
-void http_stream_open(struct http_stream *s); /* tell the handler */
+void http_stream_open(struct http_stream *s); /* calls the handler's on_request */
 void http_stream_data(struct http_stream *s, struct slice piece);
 void http_stream_end(struct http_stream *s);
-/* The stream is over: tells the handler, frees s. */
+/* Call the handler's on_close and free the stream. */
 void http_stream_close(struct http_stream *s, enum rc why);
-/* Mark as reset: the handler's later calls on it are ignored. */
+/* Mark the stream as reset, so that the handler's later calls on it are ignored. */
 void http_stream_kill(struct http_stream *s);
 /* Record that the handler has set the whole outgoing body. */
 void http_stream_body_complete(struct http_stream *s);
 /* Append the next piece of the response's body to out, at most max bytes. */
 enum http_pull http_stream_pull(struct http_stream *s, struct buf *out, size_t max);
-/* Does the response consist of headers only? */
+/* Return true if the response consists of headers only. */
 bool http_stream_headers_only(const struct http_stream *s);
 
-/* A client's connection is lost, or useless: end its streams, and tell the handler. Not from within
- * nghttp2's callbacks. */
+/* Give up a client's connection: close its streams and call on_lost. Must not be called from an
+ * nghttp2 callback. */
 void http_conn_lose(struct http_conn *c, enum rc why, const char *text);
-void http_stream_respond(struct http_stream *s); /* a client's: report the head, or the trailers */
+/* Pass the received response headers or trailers to a client's handler. */
+void http_stream_respond(struct http_stream *s);
 
-/* h1.c, h2.c, and the client's halves: take the connection over. */
+/* Attach the server or client side of an HTTP version to the connection. */
 void h1_attach(struct http_conn *c);
 void h2_attach(struct http_conn *c);
 void h1_client_attach(struct http_conn *c);
 void h2_client_attach(struct http_conn *c);
 
-/* date.c: RFC 9110 5.6.7, "Sun, 06 Nov 1994 08:49:37 GMT" and a zero. */
+/* Buffer size for an HTTP date such as "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 5.6.7). */
 #define HTTP_DATE_SIZE 30u
 void http_date(uint64_t wall_ns, char out[HTTP_DATE_SIZE]);
 

@@ -1,4 +1,4 @@
-/* The client's side of HTTP/1.1: sends requests and receives answers, one at a time. */
+/* The HTTP/1.1 client: sends one request at a time and receives its response. */
 #include "net/http/h1.h"
 
 #include "core/base/must.h"

@@ -1,5 +1,5 @@
-/* An HTTP/1 connection that became a WebSocket (RFC 6455): the handshake, messages in as pieces of
- * the request's body, lines of the response's body out as messages. */
+/* WebSockets (RFC 6455) on an HTTP/1 connection. This file does the handshake, passes incoming
+ * messages on as the request body, and sends each line of the response body as a message. */
 #include "net/http/h1.h"
 
 #include "core/base/base64.h"

@@ -1,4 +1,5 @@
-/* The client's side of HTTP/2: receiving. Sending is shared with the server (h2_send.c). */
+/* The receiving half of the HTTP/2 client. The sending half, h2_send.c, is shared with the
+ * server. */
 #include "net/http/h2.h"
 
 #include "core/base/err.h"

@@ -1,13 +1,13 @@
-/* http - HTTP/1.1 and HTTP/2 on one connection's bytes, as a layer (core/env/layer.h).
+/* http - an HTTP/1.1 and HTTP/2 server, as a connection layer (core/env/layer.h).
  *
- * The first bytes decide between the two: HTTP/2's preface (prior knowledge) or an HTTP/1 request
- * line. Both present a request as a struct http_stream: headers, a body that arrives in pieces, and
- * a response with headers, a body that is pulled in pieces, and trailers. So handlers are written
- * once. There is no I/O in here: bytes come in by feed and go out by emit, and deadlines are env
- * timers.
+ * The client's first bytes select the version: the HTTP/2 preface (prior knowledge) or an HTTP/1
+ * request line. Both versions present a request as a struct http_stream, so one handler serves
+ * both. A request has headers and a body that arrives in pieces. A response has headers, a body
+ * that is pulled in pieces, and trailers. This folder does no I/O: bytes arrive through feed and
+ * leave through emit, and timeouts use the timers of struct env.
  *
- * Everything a peer sends meets a named limit here (struct http_limits, docs/internals/limits.md).
- * RFC 9110, 9112 (HTTP/1.1), 9113 (HTTP/2), 7541 (HPACK). */
+ * All input from a peer is subject to a named limit (struct http_limits, docs/internals/limits.md).
+ * See RFC 9110, RFC 9112 (HTTP/1.1), RFC 9113 (HTTP/2) and RFC 7541 (HPACK). */
 #ifndef MOAT_NET_HTTP_HTTP_H
 #define MOAT_NET_HTTP_HTTP_H
 
@@ -21,14 +21,16 @@ struct http_stream;
 struct http_conn;
 
 struct http_header {
-    struct slice name;  /* lower case */
-    struct slice value; /* of a request: no control byte but the tab, no space around it */
+    struct slice name; /* lower case */
+    /* In a request, the value is trimmed and has no control characters except tabs. */
+    struct slice value;
 };
 
 struct http_request {
     struct slice method;
-    /* Path and query as sent; never empty. Of HTTP/1: begins with '/' or is '*'. Of HTTP/2: any
-     * bytes that a value may have, as gRPC names its methods ("malformed" is for rpc to say). */
+    /* The path and query as sent; never empty. In HTTP/1 it begins with '/' or is '*'. In HTTP/2 it
+     * may be any valid header value, and etcd/rpc decides whether it is a valid gRPC method
+     * name. */
     struct slice path;
     struct slice authority; /* :authority or Host as sent: a host, a whole URL, or empty */
     const struct http_header *headers; /* without pseudo headers */
@@ -36,95 +38,103 @@ struct http_request {
     unsigned version; /* 1 or 2 */
 };
 
-/* The value of the first header of that name, or an empty slice with p == NULL. */
+/* Return the value of the first header with this name, or a slice with p == NULL if there is
+ * none. */
 struct slice http_request_header(const struct http_request *r, const char *name);
 
-/* The peer, as far as the layers below know it; unknown parts are empty. */
+/* What the lower layers know about the peer. Unknown fields are empty. */
 struct http_peer {
     struct slice address; /* "127.0.0.1:54321", for logs */
-    struct slice name;    /* the common name of its certificate, if it has shown one; verified */
-    bool tls;             /* what it sends and gets is encrypted */
-    bool local;           /* it came to a listener on loopback, or on a Unix socket */
-    const struct x509_st *certificate; /* that it has shown, verified; for the call; NULL: none */
+    struct slice name;    /* the user name in the peer's verified certificate, if any */
+    bool tls;             /* the connection uses TLS */
+    bool local;           /* the listener is on loopback or on a Unix socket */
+    /* The peer's verified certificate, or NULL. Valid only during the call that receives it. */
+    const struct x509_st *certificate;
 };
 
-/* What a response body is pulled from. */
+/* A source produces the body of a response on demand. */
 struct http_source;
 enum http_pull { HTTP_PULL_MORE, HTTP_PULL_WAIT, HTTP_PULL_END, HTTP_PULL_FAIL };
 struct http_source_ops {
-    /* Append at most max bytes of body to out. MORE: call again; WAIT: nothing now, continue after
-     * http_stream_resume; END: the body is complete (trailers follow if set); FAIL: reset the
-     * stream. */
+    /* Append at most max bytes of the body to out. Return MORE to be called again, WAIT to pause
+     * until http_stream_resume, END if the body is complete (any trailers follow), or FAIL to reset
+     * the stream. */
     enum http_pull (*pull)(struct http_source *src, struct buf *out, size_t max);
-    /* The stream no longer needs the source: it has ended, was reset, or the connection is gone.
-     * Called once. */
+    /* Called once, when the source is no longer needed: the stream has ended or was reset, or the
+     * connection has closed. */
     void (*release)(struct http_source *src);
-    /* The number of available bytes that HTTP/1 must send as one chunk, for clients that take a
-     * chunk for a message. NULL, or 0: any chunks will do. */
+    /* Return the number of available bytes that HTTP/1 must send as one chunk, for clients that
+     * treat each chunk as a message. If this is NULL or returns 0, chunks may have any size. */
     size_t (*whole)(const struct http_source *src);
-    /* If the body goes on with bytes of a blob, give the next ones, at most max, and a share of the
-     * blob: they are sent from there. NULL, or returning NULL: pull. */
+    /* Optional, to send without copying. If the next bytes of the body are in a blob, set *bytes to
+     * at most max of them and return a new reference to the blob. Otherwise return NULL, and pull
+     * is used. */
     struct blob *(*share)(struct http_source *src, struct slice *bytes, size_t max);
 };
 struct http_source {
     const struct http_source_ops *ops;
-    /* The stream whose body it is, for http_stream_resume; set by whoever takes the source over.
-     * NULL: it is pulled at once, to its end. */
+    /* The stream to pass to http_stream_resume. It is set by the code that takes ownership of the
+     * source. NULL means that the source is pulled to its end at once. */
     struct http_stream *stream;
 };
 
-/* The handler above, such as rpc. Its functions are called on the loop thread, from within feed,
- * emit, close and timers. Each may call any http_stream function on any open stream; none of those
- * calls back. */
+/* A request handler, such as etcd/rpc. Its callbacks run on the loop thread, from within feed,
+ * emit, close and timers. A callback may call any http_stream function on any open stream; those
+ * functions never call the handler. */
 struct http_handler;
 struct http_handler_ops {
-    /* Headers are complete; request borrows until on_close. Return a context that the later calls
-     * get. Responding from here is allowed. */
+    /* Called when the request headers are complete. `request` is valid until on_close. The return
+     * value is passed to the other callbacks as ctx. The handler may respond from this callback. */
     void *(*on_request)(struct http_handler *h, struct http_stream *s,
                         const struct http_request *request);
-    /* A piece of the request body. Its bytes occupy the stream's receive window (no other stream's)
-     * until http_stream_consumed returns them: do that at once, or when there is memory for
+    /* Called with a piece of the request body. The bytes count against this stream's receive window
+     * until the handler calls http_stream_consumed, either at once or when it has memory for
      * more. */
     void (*on_data)(struct http_handler *h, void *ctx, struct slice piece);
-    /* The request body is complete (once, also for a request without a body). */
+    /* Called once when the request body is complete, even if the request has no body. */
     void (*on_end)(struct http_handler *h, void *ctx);
-    /* The stream is over: its response is out (why RC_OK), the peer reset it (RC_CANCELED), or we
-     * did, or the connection is gone (RC_CLOSED). RC_OK may come before on_end, when the response
-     * was complete before the request. Last call: the stream must not be used afterwards. */
+    /* The last callback; the stream must not be used afterwards. `why` is RC_OK if the response was
+     * sent, RC_CANCELED if the peer reset the stream, and RC_CLOSED if this side reset it or the
+     * connection closed. If the response completes before the request, on_close comes without
+     * on_end. */
     void (*on_close)(struct http_handler *h, void *ctx, enum rc why);
-    const struct http_client_ops *client; /* with net/http/client.h; else NULL */
+    const struct http_client_ops *client; /* for net/http/client.h; NULL for a server */
 };
 struct http_handler {
     const struct http_handler_ops *ops;
 };
 
-/* Respond. Headers once; then a source, or http_stream_send for a small body, at once or later: the
- * headers do not wait for it beyond this turn. Neither is needed when length is 0. To HEAD, and
- * with 204 and 304, no body is sent, whatever is given. Trailers may be set until the body's end
- * and are sent behind it. In HTTP/1 a body is sent with content-length when length is known (>= 0),
- * else chunked; in HTTP/2 content-length is added when length > 0 and the type is not gRPC's.
- * Status and headers are copied; names in lower case, at most 32. Date is added (not to gRPC).
- * After a reset, by whomever, these calls do nothing until on_close; a source is released. */
+/* Send the status and headers of the response, once. Provide the body, now or later, with
+ * http_stream_source or http_stream_send, unless length is 0. The headers are sent in this loop
+ * iteration even without the body. No body is sent for HEAD, 204 or 304. Trailers may be set until
+ * the body ends.
+ *
+ * length is -1 if unknown. HTTP/1 sends content-length if the length is known, and otherwise uses
+ * chunked encoding. HTTP/2 adds content-length if length > 0 and the content type is not gRPC. The
+ * headers are copied; there may be at most 32, with names in lower case. Date is added, except for
+ * gRPC. After either side has reset the stream, these calls only release the source. */
 void http_stream_headers(struct http_stream *s, unsigned status, const struct http_header *h,
                          size_t n, int64_t length);
-void http_stream_source(struct http_stream *s, struct http_source *src); /* takes it over */
-/* The whole body at once, copied; may be empty. Ends the response. */
+/* takes ownership of src */
+void http_stream_source(struct http_stream *s, struct http_source *src);
+/* Send a copy of body, which may be empty, as the whole body, and end the response. */
 void http_stream_send(struct http_stream *s, struct slice body);
-void http_stream_give(struct http_stream *s, struct buf *body); /* the same, taken over */
-/* gRPC's hot answer in one call: status 200, `content-type: application/grpc`, body taken over
- * from *body (emptied), trailers grpc-status 0 and an empty grpc-message. */
+/* Like http_stream_send, but takes ownership of the buffer's contents. */
+void http_stream_give(struct http_stream *s, struct buf *body);
+/* Send a successful unary gRPC response in one call: status 200, `content-type: application/grpc`,
+ * the body, and the trailers grpc-status 0 and an empty grpc-message. Leaves *body empty. */
 void http_stream_grpc_reply(struct http_stream *s, struct buf *body);
 void http_stream_trailers(struct http_stream *s, const struct http_header *h, size_t n);
-void http_stream_resume(struct http_stream *s); /* a source that said WAIT has something */
+/* Call when a source that returned HTTP_PULL_WAIT has more data. */
+void http_stream_resume(struct http_stream *s);
 void http_stream_consumed(struct http_stream *s, size_t n);
-/* Allow the client to send much more of the body at once than HTTP_WINDOW_FIRST, the initial
- * window. */
+/* Enlarge the stream's receive window from HTTP_WINDOW_FIRST to the configured size. */
 void http_stream_expect(struct http_stream *s);
 /* Priority: streams of class URGENT (watch) send their DATA first. */
 enum http_class { HTTP_CLASS_NORMAL, HTTP_CLASS_URGENT };
 void http_stream_class(struct http_stream *s, enum http_class c);
 
-/* Why we reset a stream; with HTTP/1 this closes the connection. RFC 9113 7. */
+/* The error code for resetting a stream (RFC 9113 7). In HTTP/1, a reset closes the connection. */
 enum http_reset {
     HTTP_RESET_NO_ERROR,
     HTTP_RESET_CANCEL,
@@ -136,51 +146,60 @@ void http_stream_reset(struct http_stream *s, enum http_reset why);
 
 /* ---- WebSocket (RFC 6455), over HTTP/1.1 ---- */
 
-/* Does the request ask for a WebSocket? */
+/* Return true if the request asks for an upgrade to a WebSocket. */
 bool http_websocket_requested(const struct http_request *r);
-/* Turn the connection into a WebSocket; call it from on_request. The response then has no headers,
- * only a source or a body. The peer's messages become the request's body, each followed by a line
- * feed. Each line of the response's body becomes a message, and the body's end closes the
- * WebSocket. The request never ends; when the peer closes, on_close is called. protocol is the
- * subprotocol to agree on, or empty. A message of more than message_max bytes closes with 1009.
- * Returns 0, or the status of the refusal to send instead. */
+/* Upgrade the connection to a WebSocket. Call this from on_request, and then provide a source or a
+ * body but no headers. Each message from the peer is delivered as request body data, followed by a
+ * line feed. Each line of the response body is sent as a message, and the end of the body closes
+ * the WebSocket. on_end is never called; on_close is called when the peer closes.
+ *
+ * protocol is the subprotocol to accept, or empty. A message longer than message_max bytes closes
+ * the WebSocket with code 1009. Returns 0, or an error status that the caller must send instead. */
 MUST_USE unsigned http_stream_websocket(struct http_stream *s, struct slice protocol,
                                         uint64_t message_max);
 
-/* Do both name the same host and port? Case does not matter, nor a port that is the scheme's
- * default. */
+/* Return true if a and b name the same host and port, ignoring case and a default port. */
 bool http_same_authority(struct slice a, struct slice b, bool https);
 
-const char *http_reason(unsigned status); /* RFC 9110 15: "Not Found"; "" when unknown */
+/* Return the reason phrase of a status, such as "Not Found" (RFC 9110 15), or "" if unknown. */
+const char *http_reason(unsigned status);
 
 struct http_conn *http_stream_conn(struct http_stream *s);
 const struct http_peer *http_conn_peer(const struct http_conn *c);
 
-/* Limits; 0 in a field of the options means the default beside it. */
-#define HTTP_STREAMS_MAX       UINT32_MAX  /* MAX_CONCURRENT_STREAMS announced: etcd's default */
-#define HTTP_HEADER_LIST_MAX   (16u << 10) /* bytes, decoded */
+/* Default limits. A field of struct http_limits that is 0 gets its default from this list. */
+#define HTTP_STREAMS_MAX       UINT32_MAX  /* announced as MAX_CONCURRENT_STREAMS; etcd's default */
+#define HTTP_HEADER_LIST_MAX   (16u << 10) /* maximum bytes of decoded headers */
 #define HTTP_CONTINUATIONS_MAX 8u
-#define HTTP_RESETS_MAX        10000u /* requests that the peer resets or wastes (h2_waste) … */
-#define HTTP_RESETS_PER_S      1000u  /* … this many are forgotten each second */
-#define HTTP_RESET_YOUNG_MS    10u    /* older ones are not counted */
-#define HTTP_EMPTY_FRAMES_MAX  100u   /* empty DATA frames in a row of a stream that does not end */
-#define HTTP_CONTROL_QUEUE_MAX 1000u  /* SETTINGS and PING acknowledgements waiting to be sent */
-#define HTTP_SILENT_MS_MAX     60000u /* until the first byte comes */
-/* … and then until the preface, or a request's head, is complete */
+/* Maximum burst of requests that a peer resets or otherwise wastes (see h2_waste). */
+#define HTTP_RESETS_MAX        10000u
+#define HTTP_RESETS_PER_S      1000u  /* reset requests that are allowed per second after a burst */
+#define HTTP_RESET_YOUNG_MS    10u    /* resets of streams older than this are not counted */
+#define HTTP_EMPTY_FRAMES_MAX  100u   /* maximum consecutive empty DATA frames on a stream */
+#define HTTP_CONTROL_QUEUE_MAX 1000u  /* maximum queued SETTINGS and PING acknowledgements */
+#define HTTP_SILENT_MS_MAX     60000u /* timeout for a connection's first byte */
+/* Timeout from the first byte until the HTTP/2 preface or the HTTP/1 request headers are
+ * complete. */
 #define HTTP_PREFACE_MS_MAX 5000u
-#define HTTP_LINGER_MS      1000u       /* for the rest of a request that has its answer */
-#define HTTP_H1_HEAD_MAX    (16u << 10) /* bytes of request line and headers */
-#define HTTP_DATA_TURN      (16u << 10) /* bytes of one stream before the next one's turn */
-#define HTTP_FED_MAX        (64u << 10) /* bytes accepted from a peer that does not read its answers */
-#define HTTP_WINDOW_FIRST   (64u << 10) /* the same, before http_stream_expect */
+#define HTTP_LINGER_MS      1000u       /* wait for the rest of a request after an early response */
+#define HTTP_H1_HEAD_MAX    (16u << 10) /* maximum bytes of request line and headers */
+/* bytes sent for one stream before the next stream is served */
+#define HTTP_DATA_TURN (16u << 10)
+/* bytes accepted from a peer that does not read its responses */
+#define HTTP_FED_MAX      (64u << 10)
+#define HTTP_WINDOW_FIRST (64u << 10) /* a stream's receive window before http_stream_expect */
 /* Bytes a client may send on a stream before they are consumed. */
 #define HTTP_WINDOW_DEFAULT (1u << 20)
-/* Larger values are reduced: the connection's window is four times this. */
+/* The largest receive window of a stream; larger settings are reduced to it. A connection's window
+ * is four times that of a stream. */
 #define HTTP_WINDOW_MAX (1u << 28)
 
-#define HTTP_KEEPALIVE_MS         7200000u /* a quiet HTTP/2 connection is pinged (gRPC's default) */
-#define HTTP_KEEPALIVE_TIMEOUT_MS 20000u   /* … and ended, if nothing comes back */
-#define HTTP_PING_MIN_MS          300000u  /* between PINGs of a peer; the third too soon: GOAWAY */
+/* Idle time after which an HTTP/2 connection is pinged (gRPC's default). */
+#define HTTP_KEEPALIVE_MS 7200000u
+/* Time to wait for the reply to a keepalive PING before closing the connection. */
+#define HTTP_KEEPALIVE_TIMEOUT_MS 20000u
+/* Minimum interval between a peer's PINGs. The third PING that comes too soon causes a GOAWAY. */
+#define HTTP_PING_MIN_MS 300000u
 
 struct http_limits {
     uint32_t streams;
@@ -188,23 +207,27 @@ struct http_limits {
     uint32_t resets;
     uint32_t silent_ms;
     uint32_t preface_ms;
-    uint32_t idle_ms; /* HTTP/1 between requests, HTTP/2 without streams; 0: for ever */
+    /* Timeout between HTTP/1 requests, or for HTTP/2 without streams. 0 means no timeout. */
+    uint32_t idle_ms;
     uint32_t keepalive_ms;
     uint32_t keepalive_timeout_ms;
     uint32_t ping_min_ms;
-    uint32_t window; /* receive window of a stream, bytes; 0: 1 MiB; a connection has 4 times it */
+    /* A stream's receive window in bytes; 0 means 1 MiB. The connection's is four times as
+     * large. */
+    uint32_t window;
 };
 
-/* Memory used by connections (requests half read, responses half sent), for one server. */
+/* The memory that all connections of a server use for partly read requests and partly sent
+ * responses. */
 struct http_budget {
-    _Atomic uint64_t used; /* by whichever thread */
-    uint64_t max;          /* beyond it new streams are refused (REFUSED_STREAM, or 503) */
+    _Atomic uint64_t used; /* bytes; updated from any thread */
+    uint64_t max;          /* above this, new streams get REFUSED_STREAM or 503 */
 };
 
-/* What the connections of a server have in common. {0} begins. */
+/* State shared by all connections of a server. Initialize it with {0}. */
 struct http_conns {
     struct list open;
-    struct log_window limited; /* for the log: connections that a limit has ended */
+    struct log_window limited; /* limits log lines about connections that exceeded a limit */
 };
 
 struct http_options {
@@ -212,13 +235,14 @@ struct http_options {
     struct http_handler *handler;
     struct http_limits limits;
     struct http_budget *budget; /* shared by the connections of a server; may be NULL */
-    struct http_conns *conns;   /* likewise */
+    struct http_conns *conns;   /* also shared; may be NULL */
     struct http_peer peer;      /* copied */
 };
 
-/* A new connection's layer; freed by its close. */
+/* Create the HTTP layer for a new connection. The layer's close function frees it. */
 struct layer *http_conn_new(const struct http_options *opt);
-/* Say GOAWAY (or, HTTP/1, close after this response); the connection ends when its streams have. */
+/* Shut down gracefully: send GOAWAY, or in HTTP/1 close after the current response. The connection
+ * closes when its streams have ended. */
 void http_conn_shutdown(struct layer *l);
 void http_conns_shutdown(struct http_conns *all);
 

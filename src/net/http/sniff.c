@@ -1,5 +1,5 @@
-/* Detects from a client's first bytes which version of HTTP it speaks. Until then this is the
- * connection's protocol. */
+/* Detects the HTTP version from a client's first bytes. This file acts as the connection's protocol
+ * until the version is known. */
 #include "net/http/conn.h"
 
 /* RFC 9113 3.4: HTTP/2 with prior knowledge begins with this. Any other beginning is taken for

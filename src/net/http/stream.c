@@ -1,4 +1,4 @@
-/* The part of a stream that both versions of HTTP share: request headers and the response. */
+/* The stream code that HTTP/1 and HTTP/2 share: collects request headers and holds the response. */
 #include "net/http/conn.h"
 
 #include "core/base/mem.h"

@@ -1,8 +1,8 @@
-/* address - addresses to listen on, and those of peers.
+/* address - listen addresses and peer addresses.
  *
- * There is no name service here. A TCP host is an IP literal, a wildcard, or localhost, which
- * always means the loopback addresses, whatever /etc/hosts says (etcd, too, requires an IP in
- * listen URLs). */
+ * No name service is used. A TCP host is an IP address, a wildcard or localhost. localhost always
+ * means the loopback addresses, regardless of /etc/hosts. etcd also requires an IP address in
+ * listen URLs. */
 #ifndef MOAT_NET_IO_ADDRESS_H
 #define MOAT_NET_IO_ADDRESS_H
 
@@ -15,21 +15,22 @@
 #include <sys/un.h>
 
 #define IO_HOST_MAX      256 /* bytes, terminating zero included */
-#define IO_PATH_MAX      108 /* Linux's sun_path */
-#define IO_PEER_TEXT_MAX 64  /* "[ipv6%scope]:port" with its zero */
-#define IO_SOCKADDRS_MAX 2   /* localhost: 127.0.0.1 and ::1 */
+#define IO_PATH_MAX      108 /* size of sun_path on Linux */
+#define IO_PEER_TEXT_MAX 64  /* buffer size for "[ipv6%scope]:port" */
+#define IO_SOCKADDRS_MAX 2   /* localhost has two: 127.0.0.1 and ::1 */
 
 enum io_address_kind { IO_ADDRESS_TCP, IO_ADDRESS_UNIX };
 
 struct io_address {
     enum io_address_kind kind;
-    char host[IO_HOST_MAX]; /* TCP: "127.0.0.1", "::1", "localhost"; "", "0.0.0.0", "::" are any */
-    uint16_t port;          /* TCP; 0: the kernel picks one */
-    char path[IO_PATH_MAX]; /* Unix */
-    bool exact;             /* "0.0.0.0" is any of IPv4 only, "::" of IPv6 only; "" is both */
+    /* For TCP: an IP address or "localhost". The wildcards are "", "0.0.0.0" and "::". */
+    char host[IO_HOST_MAX];
+    uint16_t port;          /* for TCP; 0 lets the kernel choose */
+    char path[IO_PATH_MAX]; /* for a Unix socket */
+    bool exact; /* If set, "0.0.0.0" means IPv4 only and "::" IPv6 only. "" still means both. */
 };
 
-/* A socket address of any kind we use. */
+/* An IPv4, IPv6 or Unix socket address. */
 struct io_sockaddr {
     union {
         struct sockaddr any;
@@ -40,37 +41,40 @@ struct io_sockaddr {
     socklen_t len;
 };
 
-/* The socket addresses to bind for a, 1 or 2; *count is set on RC_OK only. A wildcard of either
- * family gives :: alone, to be bound for both families, as Go's listeners, and so etcd, do. */
+/* Compute the one or two socket addresses to bind for a. *count is set only on RC_OK. A wildcard of
+ * either family yields "::", which is bound for both families, as in Go and etcd. */
 MUST_USE enum rc io_address_resolve(const struct io_address *a,
                                     struct io_sockaddr out[IO_SOCKADDRS_MAX], size_t *count,
                                     struct err *err);
 
-/* Is it a wildcard: 0.0.0.0, :: or an empty host? */
+/* Return true if the host is a wildcard: 0.0.0.0, :: or empty. */
 bool io_address_is_any(const struct io_address *a);
 
-/* Is this IP address one of the machine's own? */
+/* Return true if this IP address belongs to the local machine. */
 bool io_host_is_own(const char *host);
 
-/* Does a socket listening on a receive connections to b? localhost covers more than 127.0.0.1, a
- * wildcard covers everything. An address whose port is still open (0) covers nothing. */
+/* Return true if a socket that listens on a would receive connections to b. localhost covers more
+ * than 127.0.0.1, and a wildcard covers every host. An address with port 0 covers nothing. */
 bool io_address_covers(const struct io_address *a, const struct io_address *b);
 
-/* As people write it: "127.0.0.1:2379", "[::1]:2379", "/run/x.sock". Cut to cap. */
+/* Format an address as "127.0.0.1:2379", "[::1]:2379" or "/run/x.sock", truncated to cap bytes. */
 void io_address_text(const struct io_address *a, char *out, size_t cap);
 
-/* The same for a peer; an IPv4 address mapped into IPv6 is shown as IPv4, a Unix peer as "@". */
+/* Format a peer's address and port. An IPv4-mapped address is shown as IPv4, and a Unix peer as
+ * "@". */
 void io_sockaddr_text(const struct io_sockaddr *sa, char out[IO_PEER_TEXT_MAX]);
 
-/* Its host alone, without brackets; "" of a Unix socket. */
+/* Format only the host, without brackets. A Unix socket yields "". */
 void io_sockaddr_host(const struct io_sockaddr *sa, char out[IO_PEER_TEXT_MAX]);
-/* The same, with the zone of a link-local address: "fe80::1%eth0". */
+/* Format only the host, with the zone of a link-local address: "fe80::1%eth0". */
 void io_sockaddr_host_and_zone(const struct io_sockaddr *sa, char out[IO_PEER_TEXT_MAX]);
 
-bool io_host_is_localhost(const char *host); /* that name, in either case, also with a last dot */
-bool io_sockaddr_is_loopback(const struct io_sockaddr *sa); /* 127.0.0.0/8, mapped or not; ::1 */
+/* Return true for "localhost", in any case, with or without a trailing dot. */
+bool io_host_is_localhost(const char *host);
+/* Return true for ::1 and for 127.0.0.0/8, including IPv4-mapped addresses. */
+bool io_sockaddr_is_loopback(const struct io_sockaddr *sa);
 
-uint16_t io_sockaddr_port(const struct io_sockaddr *sa); /* 0 when it has none */
+uint16_t io_sockaddr_port(const struct io_sockaddr *sa); /* 0 for a Unix socket */
 void io_sockaddr_set_port(struct io_sockaddr *sa, uint16_t port);
 
 #endif

@@ -1,8 +1,9 @@
-/* child - a program that runs beside the loop: with a connection to its standard input and output,
- * or to have its output collected.
+/* child - runs a child process from the event loop, either with a connection to its standard input
+ * and output, or to capture its output.
  *
- * It has our standard error and environment. When the connection is over it has a moment to end by
- * itself; then, or when the loop ends, it is told to (SIGTERM), and a moment later it is killed. */
+ * The child inherits standard error and the environment. After its connection has closed, the child
+ * has a grace period to exit. Then, or when the loop ends, it gets SIGTERM, and after another grace
+ * period SIGKILL. */
 #ifndef MOAT_NET_IO_CHILD_H
 #define MOAT_NET_IO_CHILD_H
 
@@ -11,8 +12,9 @@
 
 #define IO_CHILD_GRACE_MS 2000u
 
-/* argv ends with NULL; argv[0] is looked for in PATH. Unless it fails, `started` is called within
- * it, as a listener's on_accept. The program may read as slowly as it likes. */
+/* Start a program with a connection to its standard input and output. argv ends with NULL, and
+ * argv[0] is searched in PATH. On success, `started` is called before this function returns, and
+ * works like a listener's on_accept. Writes to the program never time out. */
 MUST_USE enum rc io_child_start(struct io_loop *loop, const char *const *argv,
                                 struct layer *(*started)(void *arg, struct io_conn *c), void *arg,
                                 struct err *err);
@@ -20,22 +22,23 @@ MUST_USE enum rc io_child_start(struct io_loop *loop, const char *const *argv,
 struct io_capture;
 
 struct io_capture_options {
-    const char *const *argv; /* as above; borrowed for the call */
+    const char *const *argv; /* as for io_child_start; not kept after the call */
     uint32_t limit_ms;
     size_t output_max;
-    /* The last call, never within io_capture_start. err->rc is RC_OK if the program has exited with
-     * status 0 and output is complete. Otherwise output is empty. Both are borrowed for the call.
-     */
+    /* Called once, never from within io_capture_start. err->rc is RC_OK if the program exited with
+     * status 0 and the output is complete; otherwise output is empty. The arguments are valid only
+     * during the call. */
     void (*done)(void *arg, struct slice output, const struct err *err);
     void *arg;
 };
 
-/* Run a program without input, and collect its standard output. A program that exceeds a limit gets
- * SIGTERM at once. NULL: it cannot be started. */
+/* Run a program without input and capture its standard output. A program that exceeds the time or
+ * size limit gets SIGTERM at once. Returns NULL if the program cannot be started. */
 struct io_capture *io_capture_start(struct io_loop *loop, const struct io_capture_options *opt,
                                     struct err *err);
-void io_capture_cancel(struct io_capture *c); /* ends it likewise; `done` is not called */
+/* terminates the program without calling `done` */
+void io_capture_cancel(struct io_capture *c);
 
-void children_close(struct io_loop *loop); /* by the loop, at its end */
+void children_close(struct io_loop *loop); /* called by the loop when it is freed */
 
 #endif

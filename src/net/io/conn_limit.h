@@ -1,11 +1,11 @@
 /* conn_limit - limits the number of connections, in total and per source address.
  *
- * A source is an IPv4 address, an IPv6 /64 (one customer has at least that many addresses, RFC
- * 6177), or all Unix peers together. A source is kept only while it has connections, so memory is
- * bounded by their number. The hash is seeded: nobody can fill one chain on purpose.
+ * A source is an IPv4 address, an IPv6 /64 (the least that one customer gets, RFC 6177), or all
+ * Unix socket peers together. A source is stored only while it has connections, which bounds
+ * memory. The hash is seeded, so an attacker cannot force collisions.
  *
- * Proxies and pools open connections before they need them, and such a connection costs little. So
- * a connection may stay silent for long, but when places run out it is closed to make room. */
+ * Proxies and pools open connections before they need them, and such connections cost little. A
+ * connection may therefore stay silent for a long time, but it is closed if its slot is needed. */
 #ifndef MOAT_NET_IO_CONN_LIMIT_H
 #define MOAT_NET_IO_CONN_LIMIT_H
 
@@ -13,11 +13,11 @@
 #include "core/base/rng.h"
 #include "net/io/address.h"
 
-#define CONN_LIMIT_CHAINS 1024u /* a power of two */
-/* A connection that was silent for less is not closed to make room. */
+#define CONN_LIMIT_CHAINS 1024u /* hash buckets; a power of two */
+/* A connection must have been silent for this long before it is closed to free a slot. */
 #define IO_SILENT_MS_MIN 5000u
 
-/* For a connection that has not sent a byte yet; else empty. */
+/* List entries for a connection that has not sent any data yet. They are unlinked otherwise. */
 struct conn_limit_silent {
     struct list in_all;
     struct list in_source;
@@ -32,32 +32,34 @@ struct conn_limit_source {
 };
 
 struct conn_limit {
-    uint32_t total_max;      /* 0: off */
-    uint32_t per_source_max; /* 0: off */
+    uint32_t total_max;      /* 0 means no limit */
+    uint32_t per_source_max; /* 0 means no limit */
     uint32_t total;
-    struct list silent; /* the longest silent first */
+    struct list silent; /* silent connections, oldest first */
     uint64_t seed;
     struct conn_limit_source *chains[CONN_LIMIT_CHAINS];
 };
 
-/* The reason to refuse a connection. */
+/* Whether a connection is accepted, or which limit rejects it. */
 enum conn_limit_result { CONN_LIMIT_OK, CONN_LIMIT_TOTAL, CONN_LIMIT_PER_SOURCE };
 
 void conn_limit_init(struct conn_limit *a, uint32_t total_max, uint32_t per_source_max,
                      struct rng *rng);
-/* CONN_LIMIT_OK counts the connection; *out goes to conn_limit_leave. With CONN_LIMIT_PER_SOURCE it
- * is the source that has too many. */
+/* Check the limits for a new connection. On CONN_LIMIT_OK the connection is counted, and *out must
+ * later be passed to conn_limit_leave. On CONN_LIMIT_PER_SOURCE, *out is the source that is at its
+ * limit. */
 enum conn_limit_result conn_limit_enter(struct conn_limit *a, const struct io_sockaddr *peer,
                                         struct conn_limit_source **out);
-/* Every connection must have left at the end. */
+/* Stop counting a connection. Every counted connection must be released in this way. */
 void conn_limit_leave(struct conn_limit *a, struct conn_limit_source *s);
 
-/* A connection of s begins, silent, … */
+/* Record that a new connection from source s has not sent any data yet. */
 void conn_limit_mark_silent(struct conn_limit *a, struct conn_limit_source *s,
                             struct conn_limit_silent *c, uint64_t now_ns);
-/* … and has sent something, or is gone; may be repeated */
+/* Record that a connection has sent data or has closed. May be called more than once. */
 void conn_limit_mark_active(struct conn_limit_silent *c);
-/* The connection to close to make room, among all (s NULL) or those of a source. NULL: none. */
+/* Return the silent connection to close to free a slot, or NULL if there is none. The search covers
+ * source s, or all sources if s is NULL. */
 struct conn_limit_silent *conn_limit_oldest_silent(struct conn_limit *a,
                                                    struct conn_limit_source *s, uint64_t now_ns);
 

@@ -1,4 +1,4 @@
-/* conn_private - a connection's inside, for those who make connections and for the loop. */
+/* conn_private - the internals of a connection, for the listener, the dialer and the loop. */
 #ifndef MOAT_NET_IO_CONN_PRIVATE_H
 #define MOAT_NET_IO_CONN_PRIVATE_H
 
@@ -9,10 +9,12 @@
 #include "net/io/loop_private.h"
 #include "net/io/share_private.h"
 
-/* CONNECTING → OPEN: the other end has answered. There is no layer before.
- * → FINISHING: nothing is fed any more, emit goes on until it gives none.
- * → LINGERING: the layer is gone, our end is shut, input is discarded. → CLOSED: no descriptor;
- * the memory goes when libuv lets go of the handle. */
+/* The states of a connection, in order:
+ * CONNECTING: the peer has not accepted yet, and there is no layer.
+ * OPEN: data flows in both directions.
+ * FINISHING: nothing more is fed, and the remaining output is emitted.
+ * LINGERING: the layer and the sending half are closed, and input is discarded.
+ * CLOSED: the descriptor is closed; the memory is freed when libuv releases the handle. */
 enum conn_state {
     CONN_CONNECTING,
     CONN_OPEN,
@@ -31,66 +33,70 @@ enum conn_output {
 };
 
 struct conn_owner {
-    /* Told once, when the connection has become CLOSED. */
+    /* Called once, when the connection enters CONN_CLOSED. */
     void (*gone)(struct conn_owner *owner, struct io_conn *c);
-    /* NULL: it is connected already. Else told once: it is now, or errnum says why not. */
+    /* Called once when connecting has succeeded, or has failed with errnum. NULL for a socket that
+     * is already connected. */
     void (*connected)(struct conn_owner *owner, struct io_conn *c, int errnum);
 };
 
 struct io_conn {
     uv_poll_t poll;
     struct layer_below below;
-    struct layer *layer; /* NULL from LINGERING on */
+    struct layer *layer; /* NULL from CONN_LINGERING on */
     struct io_loop *loop;
-    struct conn_owner *owner;         /* NULL: nobody is to be told */
-    struct conn_limit_source *source; /* the owner's, … */
-    struct conn_limit_silent silent;  /* … and this, until the peer speaks */
+    struct conn_owner *owner;         /* may be NULL */
+    struct conn_limit_source *source; /* set by the listener, for its connection limits */
+    struct conn_limit_silent silent;  /* linked until the peer sends its first byte */
     struct list in_conns;
-    struct list in_dirty;     /* in the loop's list, or in the share's */
-    struct io_share *share;   /* NULL: its work never waits */
-    struct share_event event; /* queued in the share, with the next two from libuv */
+    struct list in_dirty;   /* entry in the flush list of the loop or of the share */
+    struct io_share *share; /* NULL if the connection's work is never deferred */
+    /* A deferred event. event_status and event_mask hold libuv's arguments for it. */
+    struct share_event event;
     int event_status, event_mask;
-    struct timer timer; /* LINGERING: its end; before: a stalled send, or a pause of pace */
+    struct timer timer; /* for the write timeout, the rate limit, or the end of lingering */
     uint64_t progress_ns;
-    uint64_t stall_ns; /* 0: for ever */
-    struct buf unsent; /* what the kernel did not take; emit waits until it is empty */
-    size_t unsent_at;  /* bytes of it sent since */
+    uint64_t stall_ns; /* write timeout; 0 means none */
+    struct buf unsent; /* bytes that the kernel did not accept; emit waits for them */
+    size_t unsent_at;  /* bytes of `unsent` that have been sent */
     size_t emit_max;
-    uint64_t pace;              /* bytes a second; 0: any number */
-    uint64_t even_ns;           /* then pace allows for all that was sent */
-    struct io_conn *twin;       /* to which bulk is poured (net/io/splice_kernel.h); NULL: none */
-    const struct io_pipe *pipe; /* … through this */
-    size_t last_read;           /* bytes */
+    uint64_t pace;              /* rate limit in bytes per second; 0 means none */
+    uint64_t even_ns;           /* when the rate limit allows sending again */
+    struct io_conn *twin;       /* destination for net/io/splice_kernel.h, or NULL */
+    const struct io_pipe *pipe; /* the pipe used to splice to `twin` */
+    size_t last_read;           /* size of the last read, in bytes */
     int fd;
-    int interest; /* libuv's events that we wait for */
+    int interest; /* the libuv events being polled */
     enum conn_state state;
-    enum rc why;    /* FINISHING: for the layer's close */
-    enum rc broken; /* nothing can be sent any more; what has come is still being fed */
+    enum rc why;    /* in CONN_FINISHING, the code for the layer's close */
+    enum rc broken; /* a send error; data that has already arrived is still fed */
     bool cut;
     bool paused;
-    bool peer_ended; /* seen while paused: the kernel would tell again and again */
+    /* A hang-up was seen while paused. It is no longer polled, since it would be reported
+     * forever. */
+    bool peer_ended;
     bool emit_failed;
-    bool in_ended; /* the peer's end was read, and our layer goes on */
+    bool in_ended; /* the peer has half-closed, and the layer is still sending */
     enum conn_output output;
     char peer[IO_PEER_TEXT_MAX];
 };
 
-/* Takes over fd (non-blocking; connected, or about to be). The connection has no layer yet and is
- * idle. NULL when the kernel cannot watch one more descriptor; fd is then still the caller's. */
+/* Create an idle connection without a layer. Takes ownership of fd, which must be non-blocking and
+ * connected or connecting. Returns NULL if fd cannot be polled; the caller then still owns fd. */
 struct io_conn *conn_new(struct io_loop *loop, int fd, const struct io_sockaddr *peer,
                          struct conn_owner *owner);
-/* Put the stack on it and begin. */
+/* Attach the bottom layer and start polling. */
 void conn_start(struct io_conn *c, struct layer *layer, uint32_t write_stall_ms);
-/* At once, from outside feed and emit. */
+/* Close the connection at once. Must not be called from feed or emit. */
 void conn_close(struct io_conn *c, enum rc why);
 /* Close a connection that is still CONNECTING, without a call to its owner. With a share, the
  * descriptor is closed by a flush. */
 void conn_abandon(struct io_conn *c);
-/* Send what the layer has; by the loop, at the end of a turn. */
+/* Send the layer's pending output. The loop calls this at the end of an iteration. */
 void conn_flush(struct io_conn *c);
-/* In the place of a read (net/io/splice_kernel.h). False: nothing was done. */
+/* Try to splice instead of reading (net/io/splice_kernel.h). Returns false if nothing was done. */
 bool conn_splice(struct io_conn *c);
-/* No pacing on the way to a peer on this host. */
+/* On a loopback connection, select a TCP congestion control that does not pace. */
 void conn_unpace(int fd, const struct io_sockaddr *peer);
 
 #endif

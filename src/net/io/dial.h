@@ -1,11 +1,12 @@
-/* dial - connects to a server, and gives the connection its stack of layers.
+/* dial - connects to a server and attaches a stack of layers to the connection.
  *
- * A name's addresses are tried as in RFC 8305 ("happy eyeballs"): alternating between the families,
- * in the system's order of preference. The next one is tried when one has failed, or has not
- * answered for IO_DIAL_NEXT_MS. The first connection is used, the other attempts are dropped.
+ * The addresses of a name are tried as in RFC 8305 (Happy Eyeballs): in the system's order of
+ * preference, alternating between IPv4 and IPv6. The next attempt starts when the previous one has
+ * failed or has been pending for IO_DIAL_NEXT_MS. The first connection that succeeds is used, and
+ * the other attempts are canceled.
  *
- * Either on_connect or on_fail is called, once, on the loop, never within io_dial. When the loop
- * ends it is on_fail with RC_CLOSED; do not dial again then. */
+ * Exactly one of on_connect and on_fail is called, on the loop thread, never from within io_dial.
+ * When the loop ends, on_fail is called with RC_CLOSED, and the caller must not dial again. */
 #ifndef MOAT_NET_IO_DIAL_H
 #define MOAT_NET_IO_DIAL_H
 
@@ -16,51 +17,56 @@
 #include "net/io/share.h"
 
 #define IO_DIAL_NEXT_MS 250u       /* RFC 8305 5 */
-#define IO_STALL_NEVER  UINT32_MAX /* for stall_ms */
+#define IO_STALL_NEVER  UINT32_MAX /* a value of stall_ms that disables the write timeout */
 
 struct io_dial;
 
-struct io_dial_options { /* copied */
-    const char *path;    /* of a Unix socket; NULL: host and port */
-    const char *host;    /* a name or an address; "": this machine */
-    const char *port;    /* a number, or a service's name */
-    uint32_t timeout_ms; /* for all of it; 0: none */
-    uint32_t stall_ms;   /* a server that then takes no byte for so long is cut off; 0: 60 s */
-    resolve_fn *resolve; /* NULL: getaddrinfo */
-    int family;          /* AF_INET or AF_INET6: no address of the other; 0: both */
-    bool pin_localhost;  /* that name is 127.0.0.1 and ::1, whatever name services say */
-    bool keepalive;      /* TCP's own */
-    const char *from;    /* the address of this machine to connect from; NULL: any */
-    bool direct;         /* not by the loop's route */
-    struct lookup_owner owner; /* who is charged for looking up the name */
-    struct io_share *share;    /* of its sockets; must outlive the dial; NULL: none */
+struct io_dial_options {       /* copied */
+    const char *path;          /* a Unix socket, or NULL to use host and port */
+    const char *host;          /* a name or an IP address; "" means the local machine */
+    const char *port;          /* a number or a service name */
+    uint32_t timeout_ms;       /* for the lookup and all attempts together; 0 means none */
+    uint32_t stall_ms;         /* write timeout of the connection; 0 means 60 s */
+    resolve_fn *resolve;       /* NULL means getaddrinfo */
+    int family;                /* AF_INET or AF_INET6 to use only that family; 0 for both */
+    bool pin_localhost;        /* resolve localhost to 127.0.0.1 and ::1 without a lookup */
+    bool keepalive;            /* enable TCP keepalive */
+    const char *from;          /* the source address, or NULL for any */
+    bool direct;               /* bypass the loop's route */
+    struct lookup_owner owner; /* whose quota the name lookup uses */
+    struct io_share *share;    /* share for the sockets, or NULL; must outlive the dial */
     void *arg;
-    /* Asked right before each address is tried, perhaps within io_dial. An IPv4 address comes as
-     * such, never mapped into IPv6. If none is allowed, on_fail says RC_PERMISSION. NULL: all. */
+    /* Return true if the address may be tried. Called before each attempt, possibly from within
+     * io_dial. IPv4 addresses are never passed in IPv4-mapped form. If no address is allowed,
+     * on_fail gets RC_PERMISSION. NULL allows all addresses. */
     bool (*allows)(void *arg, const struct io_sockaddr *at);
-    /* Connected: as a listener's on_accept (net/io/listener.h). c is NULL if it went by a route. */
+    /* Called on success; works like a listener's on_accept (net/io/listener.h). c is NULL if the
+     * connection goes through a route. */
     struct layer *(*on_connect)(void *arg, struct io_conn *c, struct slice peer);
-    /* why is the system's word for it ("Connection refused"), and lives as long as the call. */
+    /* Called on failure. `why` is the system's error text, such as "Connection refused", and is
+     * valid only during the call. */
     void (*on_fail)(void *arg, enum rc rc, const char *why);
 };
 
 struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt);
-bool io_dial_is_looking_up(const struct io_dial *d); /* the host's addresses are not known yet */
-void io_dial_cancel(struct io_dial *d); /* before either callback; then neither is called */
+bool io_dial_is_looking_up(const struct io_dial *d); /* true until the name is resolved */
+/* Cancel a dial whose callback has not run yet. Neither callback is then called. */
+void io_dial_cancel(struct io_dial *d);
 
-/* Another way to servers than this machine's sockets, such as through an SSH host. */
+/* A route replaces direct TCP connections with another transport, such as an SSH tunnel. */
 struct io_route {
-    /* As io_dial, of whose options the place, arg and the last two count. Returns the attempt. */
+    /* Like io_dial, but only the address, arg, on_connect and on_fail apply. Returns a handle for
+     * `cancel`. */
     void *(*dial)(struct io_route *r, const struct io_dial_options *opt);
     void (*cancel)(void *attempt);
-    /* The loop is being drained: send what is left, and hang up. */
+    /* Called when the loop is draining. The route sends its remaining data and disconnects. */
     void (*drain)(struct io_route *r);
-    /* The loop ends; it has neither dials nor connections any more. */
+    /* Called when the loop is freed, after all dials and connections have ended. */
     void (*free)(struct io_route *r);
 };
-/* From now on the loop's dials go this way. Once for a loop. */
+/* Send all later dials of this loop through the route. May be called once per loop. */
 void io_dial_set_route(struct io_loop *loop, struct io_route *route);
 
-void dials_close(struct io_loop *loop); /* by the loop, at its end */
+void dials_close(struct io_loop *loop); /* called by the loop when it is freed */
 
 #endif

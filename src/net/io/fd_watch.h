@@ -1,5 +1,6 @@
-/* fd_watch - tells when a descriptor that is no connection can be read or written: a socket that
- * carries descriptors, inotify's. It tells in each turn for as long as that is so. */
+/* fd_watch - reports when a descriptor that is not a connection, such as inotify's or a socket for
+ * passing descriptors, is readable or writable. The report repeats in each loop iteration while the
+ * condition holds. */
 #ifndef MOAT_NET_IO_FD_WATCH_H
 #define MOAT_NET_IO_FD_WATCH_H
 
@@ -10,12 +11,13 @@
 
 struct fd_watch;
 
-/* It begins with IO_READABLE. fd stays the caller's, with the flags that it has. An error or a
- * hang-up counts as all that is waited for. NULL: fd cannot be watched, as a file cannot. */
+/* Start watching fd for IO_READABLE. The caller still owns fd, and its flags are not changed. An
+ * error or hang-up is reported as all of the watched events. Returns NULL if fd cannot be polled,
+ * as with a regular file. */
 struct fd_watch *fd_watch_new(struct io_loop *loop, int fd,
                               void (*ready)(void *arg, unsigned events), void *arg);
-void fd_watch_set_events(struct fd_watch *w, unsigned events); /* 0: nothing */
-/* Before fd is closed, and before the loop ends. Safe within `ready`. */
+void fd_watch_set_events(struct fd_watch *w, unsigned events); /* 0 suspends the watch */
+/* Free the watch before closing fd and before the loop ends. May be called from `ready`. */
 void fd_watch_free(struct fd_watch *w);
 
 #endif

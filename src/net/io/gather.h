@@ -1,5 +1,5 @@
-/* gather - what one emit gives: bytes appended to a buffer, and between them those of blobs, which
- * are sent from where they are. */
+/* gather - collects the output of one emit for a vectored send. The output is a buffer interleaved
+ * with pieces of blobs, which are sent without copying. */
 #ifndef MOAT_NET_IO_GATHER_H
 #define MOAT_NET_IO_GATHER_H
 
@@ -8,12 +8,12 @@
 
 #include <sys/types.h>
 
-#define GATHER_MAX 32u /* pieces of blobs; further ones are copied */
+#define GATHER_MAX 32u /* maximum blob pieces; further pieces are copied */
 
 struct gather {
     struct buf own;
     struct gather_piece {
-        size_t at; /* behind so many of own's bytes */
+        size_t at; /* the offset in `own` at which this piece is inserted */
         struct blob *blob;
         struct slice bytes;
     } pieces[GATHER_MAX];
@@ -21,12 +21,12 @@ struct gather {
     size_t piece_bytes;
 };
 
-/* These bytes of the blob come next; takes over one owner's share of it. */
+/* Append bytes that are in a blob. Takes ownership of one reference to the blob. */
 void gather_share(struct gather *g, struct blob *blob, struct slice bytes);
 size_t gather_len(const struct gather *g);
-ssize_t gather_send(const struct gather *g, int fd); /* as send(2) */
+ssize_t gather_send(const struct gather *g, int fd); /* returns what send(2) returns */
 /* Append all but the first n bytes to rest. */
 void gather_rest(const struct gather *g, size_t n, struct buf *rest);
-void gather_clear(struct gather *g); /* own keeps its memory */
+void gather_clear(struct gather *g); /* keeps the buffer's memory for reuse */
 
 #endif

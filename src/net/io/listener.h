@@ -1,12 +1,13 @@
-/* listener - a socket that accepts connections and gives each a stack of layers.
+/* listener - a socket that accepts connections and attaches a stack of layers to each.
  *
- * Limits are per listener, so that clients cannot use up what peers need. A connection beyond a
- * limit, or one for which there is no descriptor left, is accepted and closed at once, so that its
- * client knows; the log has at most one line a second about it. Before that, connections that have
- * been silent for long are closed to make room (net/io/conn_limit.h). Processes that may write to a
- * Unix socket's file may connect. The umask decides that: 022 allows this user only, 007 also the
- * group. The file of a dead server is replaced, that of a running one never. It is unlinked at
- * close if it is still ours. */
+ * Limits apply per listener, so that clients cannot exhaust the connections that peers need. At a
+ * limit, connections that have been silent for long are closed first (net/io/conn_limit.h). If that
+ * does not help, or no descriptor is left, the new connection is accepted and closed at once, so
+ * that the client notices. This is logged at most once per second.
+ *
+ * Any process with write permission on a Unix socket's file may connect. The umask decides that:
+ * 022 allows only this user, and 007 also the group. A stale socket file is replaced, but never
+ * that of a running server. The file is unlinked on close if it still belongs to this listener. */
 #ifndef MOAT_NET_IO_LISTENER_H
 #define MOAT_NET_IO_LISTENER_H
 
@@ -16,13 +17,14 @@
 #include "net/io/loop.h"
 #include "net/io/share.h"
 
-#define IO_CONNECTIONS_MAX 50000u /* of one listener */
-#define IO_PER_ADDRESS_MAX 20000u /* of one IPv4 address or IPv6 /64, or of all Unix peers */
+#define IO_CONNECTIONS_MAX 50000u /* default limit on connections per listener */
+/* Default limit on connections per IPv4 address, per IPv6 /64, or for all Unix socket peers. */
+#define IO_PER_ADDRESS_MAX 20000u
 
 struct io_limits {
-    uint32_t connections;    /* 0: off */
-    uint32_t per_address;    /* 0: off */
-    uint32_t write_stall_ms; /* 0: off */
+    uint32_t connections;    /* 0 means no limit */
+    uint32_t per_address;    /* 0 means no limit */
+    uint32_t write_stall_ms; /* write timeout; 0 means none */
 };
 
 #define IO_LIMITS_DEFAULT                                                                          \
@@ -33,32 +35,36 @@ struct io_listener;
 struct io_listener_options {
     struct io_address address;
     struct io_limits limits;
-    bool reuse_port; /* SO_REUSEPORT: others of this user may listen there, too */
-    unsigned mode;   /* of a Unix socket's file, from its first moment; 0: as the umask says */
-    bool keep_stale; /* not even the file of a dead server is replaced */
-    struct io_share *share; /* of the listener and its connections; NULL: none */
+    bool reuse_port;        /* SO_REUSEPORT: other processes of this user may bind the port too */
+    unsigned mode;          /* the mode with which a Unix socket is created; 0 uses the umask */
+    bool keep_stale;        /* do not replace a stale socket file */
+    struct io_share *share; /* share for the listener and its connections, or NULL */
     void *arg;
-    /* A connection: return the bottom layer of its stack, or NULL to refuse. The layer's below is
-     * set for it (io_conn_below(c), if needed earlier). peer ("127.0.0.1:54321", "[::1]:5", "@" of
-     * a Unix peer) lives as long as c, and c until the layer's close has been called. */
+    /* Called for each new connection. Returns its bottom layer, or NULL to reject it. The listener
+     * then sets the layer's `below`; use io_conn_below(c) if it is needed earlier. `peer` is the
+     * address as text ("127.0.0.1:54321", "[::1]:5", or "@" for a Unix peer) and lives as long as
+     * c. c lives until the layer's close has been called. */
     struct layer *(*on_accept)(void *arg, struct io_conn *c, struct slice peer);
 };
 
-/* Bind the address. Connections are refused until io_listener_begin. (A Unix socket is created only
- * then.) RC_ADDR_IN_USE, RC_PERMISSION, RC_INVALID …, here and there with a sentence. */
+/* Bind the address. Connections are refused until io_listener_begin, which is also when a Unix
+ * socket is created. Both functions set err and return codes such as RC_ADDR_IN_USE, RC_PERMISSION
+ * or RC_INVALID. */
 MUST_USE enum rc io_listener_bind(struct io_loop *loop, const struct io_listener_options *opt,
                                   struct io_listener **out, struct err *err);
-/* Begin to accept connections. After a failure l must still be closed. */
+/* Start accepting connections. After a failure, l must still be closed. */
 MUST_USE enum rc io_listener_begin(struct io_listener *l, struct err *err);
 
-/* Both steps, for a socket that is bound already. Takes over fd in any case. opt->address only
- * names it in messages, and no file is unlinked at the end. */
+/* Start accepting connections on a socket that is already bound. Always takes ownership of fd.
+ * opt->address is used only in messages, and no file is unlinked on close. */
 MUST_USE enum rc io_listener_adopt(struct io_loop *loop, const struct io_listener_options *opt,
                                    int fd, struct io_listener **out, struct err *err);
 
-/* Stop accepting; connections stay. l must not be used after. */
+/* Stop accepting connections. Open connections are not affected. l must not be used afterwards. */
 void io_listener_close(struct io_listener *l);
 
-uint16_t io_listener_port(const struct io_listener *l); /* the real one if 0 was asked; Unix: 0 */
+/* Return the bound TCP port, which the kernel chose if port 0 was requested. 0 for a Unix
+ * socket. */
+uint16_t io_listener_port(const struct io_listener *l);
 
 #endif

@@ -1,13 +1,14 @@
-/* loop - the event loop and the struct env that stands on it.
+/* loop - the event loop, and the struct env that it implements.
  *
- * It runs on one thread, in turns: wait for descriptors, read and feed, run completions, then
- * timers. At the end of a turn it calls the on_turn hook, which submits the next log batch so that
- * the disk starts first; then it flushes each dirty connection once. One send per response instead
- * of one per connection and turn would cost five times the CPU (docs/internals/architecture.md).
+ * The loop runs on one thread. Each iteration, called a turn, waits for descriptors, reads and
+ * feeds the layers, runs job completions, and fires timers. At the end of a turn the loop calls the
+ * on_turn hook, which submits the next WAL batch so that the disk write starts first. It then
+ * flushes each connection with pending output once. One send per response would cost five times as
+ * much CPU (docs/internals/architecture.md).
  *
- * All calls but io_loop_new are made on the loop's thread. From io_loop_new on SIGPIPE is ignored,
- * and so are SIGUSR1 and SIGUSR2, which scripts for log files may send. The only folder that knows
- * libuv is this one; a loop owns its handles, buffers and threads. */
+ * All functions except io_loop_new must be called on the loop's thread. io_loop_new makes the
+ * process ignore SIGPIPE, and also SIGUSR1 and SIGUSR2, which log rotation scripts may send. This
+ * is the only folder that uses libuv. A loop owns its handles, buffers and threads. */
 #ifndef MOAT_NET_IO_LOOP_H
 #define MOAT_NET_IO_LOOP_H
 
@@ -15,64 +16,66 @@
 
 #define IO_POOL_THREADS_DEFAULT 2u
 #define IO_POOL_THREADS_MAX     64u
-#define IO_DRAIN_MS             1000u /* for io_loop_drain, when a server stops */
+#define IO_DRAIN_MS             1000u /* timeout for io_loop_drain when a server stops */
 
 struct io_loop;
 
 struct io_loop_options {
     struct log *log;       /* may be NULL */
-    unsigned pool_threads; /* of QUEUE_POOL; 0: IO_POOL_THREADS_DEFAULT */
-    /* For a command, which ends soon and runs the loop by io_loop_wait: no workers, and signals
-     * keep their effect. */
+    unsigned pool_threads; /* threads of QUEUE_POOL; 0 means IO_POOL_THREADS_DEFAULT */
+    /* Set for a short-lived command that runs the loop with io_loop_wait. No worker threads are
+     * started, and signal dispositions are not changed. */
     bool command;
 };
 
-/* Counted since the start; for metrics and tests. */
+/* Counters since the loop was created, for metrics and tests. */
 struct io_stats {
     uint64_t turns;
     uint64_t accepted;
-    uint64_t refused; /* closed at accept: a limit, no descriptors, or on_accept said no */
+    uint64_t refused; /* closed at accept: by a limit, for lack of descriptors, or by on_accept */
     uint64_t recvs;   /* system calls */
     uint64_t recv_bytes;
     uint64_t sends; /* system calls */
     uint64_t send_bytes;
-    uint64_t connections; /* open now */
+    uint64_t connections; /* currently open */
 };
 
 MUST_USE enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop **out,
                              struct err *err);
 
-/* Closes what connections are left (RC_CLOSED), those under way too, runs all submitted jobs with
- * their done callbacks, ends the threads. Listeners must have been closed before. Timers left are
- * not fired. */
+/* Close all remaining connections and dials with RC_CLOSED, run all submitted jobs and their done
+ * callbacks, stop the threads, and free the loop. Listeners must already be closed. Pending timers
+ * do not fire. */
 void io_loop_free(struct io_loop *loop);
 
-/* Close every connection (RC_CLOSED), and whatever dials, now: for a stop, while what the layers
- * stand on still exists. Not from within a layer's calls. */
+/* Close every connection and dial now, with RC_CLOSED. Use this during shutdown, while the objects
+ * that the layers depend on still exist. Must not be called from a layer's callback. */
 void io_loop_close_conns(struct io_loop *loop);
 
-/* Until io_loop_stop. The end of the last turn has run when this returns. May be called again. */
+/* Run the loop until io_loop_stop, and complete the last iteration. May be called again. */
 void io_loop_run(struct io_loop *loop);
 void io_loop_stop(struct io_loop *loop);
-/* For a command, which waits again and again: run until something was done (bytes came or went, a
- * timer fired), fd (-1: none) has input, or until_ns (of the env's clock; TIMERS_NEVER) has come.
- * True when it is fd. Not from within a callback. */
+/* Run the loop until data has been sent or received, a timer has fired, fd is readable, or the time
+ * is until_ns. fd may be -1. until_ns is on the env's clock, and may be TIMERS_NEVER. Returns true
+ * if fd is readable. For commands; must not be called from a callback. */
 bool io_loop_wait(struct io_loop *loop, uint64_t until_ns, int fd);
-/* Go on until done says so after a turn, for at most so long, or until io_loop_stop. */
+/* Run the loop until `done` returns true after an iteration, ms have passed, or io_loop_stop is
+ * called. */
 void io_loop_run_until(struct io_loop *loop, uint32_t ms, bool (*done)(void *arg), void *arg);
-/* The same until all layers have finished. */
+/* Run the loop until all layers have finished, for at most ms milliseconds. */
 void io_loop_drain(struct io_loop *loop, uint32_t ms);
 
-/* The end of each turn; see above. fn NULL: none. */
+/* Set the function that is called at the end of each iteration, before the flush. fn may be
+ * NULL. */
 void io_loop_on_turn(struct io_loop *loop, void (*fn)(void *arg), void *arg);
 
-/* Called, on the loop, for each SIGINT, SIGTERM, SIGQUIT and SIGHUP that arrives. Before this they
- * kill as ever. A SIGHUP that whoever started us has ignored (nohup) stays so. */
+/* Call fn on the loop thread for each SIGINT, SIGTERM, SIGQUIT and SIGHUP. Until this call, those
+ * signals have their default effect. If SIGHUP was ignored at startup (nohup), it stays ignored. */
 MUST_USE enum rc io_loop_on_signal(struct io_loop *loop, void (*fn)(void *arg, int signum),
                                    void *arg, struct err *err);
 
-/* Do not block before the next turn: the end of this one left work (for use in on_turn and emit;
- * elsewhere the turn's end is still to come anyway). */
+/* Make the next iteration start without blocking, because work remains. This is needed only in
+ * on_turn and emit; in other callbacks the end of the current iteration has yet to run. */
 void io_loop_again(struct io_loop *loop);
 
 struct env *io_loop_env(struct io_loop *loop); /* lives as long as the loop */

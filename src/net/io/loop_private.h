@@ -1,4 +1,4 @@
-/* loop_private - the loop's inside, for the sockets that live on it. */
+/* loop_private - the internals of the event loop, for the other files of net/io. */
 #ifndef MOAT_NET_IO_LOOP_PRIVATE_H
 #define MOAT_NET_IO_LOOP_PRIVATE_H
 
@@ -10,10 +10,10 @@
 
 #include <uv.h>
 
-/* The descriptor that io_loop_wait waits for, in a set of its own: libuv would change its flags,
- * and so those of whoever else has that file open. */
+/* The extra descriptor that io_loop_wait waits for. It has its own epoll set, because libuv would
+ * change the descriptor's flags, which affects other processes that share the open file. */
 struct loop_wait {
-    int set; /* epoll's */
+    int set; /* the epoll descriptor */
     bool ready;
     uv_poll_t poll;
 };
@@ -27,14 +27,14 @@ struct io_loop {
     struct disk disk;
     struct rng rng;
     struct timers timers;
-    struct io_workers *workers; /* NULL: a command's */
+    struct io_workers *workers; /* NULL for a command's loop */
 
-    uv_prepare_t turn_end; /* runs right before the wait */
-    uv_idle_t no_wait;     /* active: the next turn does not wait */
+    uv_prepare_t turn_end; /* runs just before the loop waits */
+    uv_idle_t no_wait;     /* while active, the loop does not block */
     uv_timer_t alarm;      /* drives timers */
-    uint64_t alarm_ns;     /* what it is set to; TIMERS_NEVER: stopped */
-    uv_check_t after_wait; /* runs right behind the wait, and what it woke up for */
-    bool due;              /* the alarm has gone off: timers run there */
+    uint64_t alarm_ns;     /* when the alarm is due; TIMERS_NEVER if stopped */
+    uv_check_t after_wait; /* runs after the wait and its I/O callbacks */
+    bool due;              /* the alarm has fired, so after_wait must run the timers */
     uv_async_t completion; /* a worker has finished a job */
     uv_signal_t signals[LOOP_SIGNALS];
     unsigned signal_count;
@@ -46,24 +46,24 @@ struct io_loop {
     bool again;
     bool stop_asked;
 
-    struct list conns;         /* all of them */
-    struct list dials;         /* connections to be */
-    struct io_route *route;    /* theirs; NULL: sockets */
-    struct list children;      /* programs that have not been waited for */
-    struct io_stdio *stdio;    /* NULL: no layer is on it */
-    struct resolver *resolver; /* NULL: no name was looked up yet */
-    struct list dirty;         /* those with something to flush */
-    struct list busy_shares;   /* shares with work that waits for a later turn */
+    struct list conns;         /* all connections */
+    struct list dials;         /* dials in progress */
+    struct io_route *route;    /* the route for dials, or NULL for direct sockets */
+    struct list children;      /* child processes that have not been reaped */
+    struct io_stdio *stdio;    /* NULL unless a layer uses standard input and output */
+    struct resolver *resolver; /* NULL until the first name lookup */
+    struct list dirty;         /* connections with output to flush */
+    struct list busy_shares;   /* shares with deferred work */
     unsigned listen_count;     /* open listeners */
-    uint8_t *in;               /* IO_READ_MAX bytes */
-    struct gather out;         /* what one emit gives */
+    uint8_t *in;               /* the shared read buffer, IO_READ_MAX bytes */
+    struct gather out;         /* the shared buffer for emit */
     struct io_stats stats;
     struct trim trim;
     struct loop_wait wait;
 };
 
-void loop_run_due(struct io_loop *loop); /* the timers whose alarm has gone off */
-/* A command's. 0, or libuv's error. */
+void loop_run_due(struct io_loop *loop); /* runs the timers if the alarm has fired */
+/* Prepare a command's loop for io_loop_wait. Returns 0 or a libuv error code. */
 int loop_wait_begin(struct io_loop *loop);
 void loop_wait_end(struct io_loop *loop);
 

@@ -1,13 +1,11 @@
-/* resolve - ask name services, without holding up the loop.
+/* resolve - runs name lookups without blocking the event loop.
  *
- * An answer may take half a minute when a name server is silent. So questions are asked on threads
- * of their own, begun when they are needed, and nobody waits for one whose answer is no longer
- * wanted: not even io_loop_free.
+ * A lookup can take half a minute if a name server does not respond. Lookups therefore run on their
+ * own threads, which are started on demand. Nothing waits for a canceled lookup, not even
+ * io_loop_free.
  *
- * getaddrinfo asks whom this machine asks for a host (its files, DNS, what nsswitch.conf says), so
- * every name that works for other programs works here. For the servers of a service see
- * net/dns/srv.h.
- */
+ * Host lookups use getaddrinfo, and so the sources in nsswitch.conf. Every name that works for
+ * other programs works here. For SRV records, see net/dns/srv.h. */
 #ifndef MOAT_NET_IO_RESOLVE_H
 #define MOAT_NET_IO_RESOLVE_H
 
@@ -17,61 +15,64 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Lookups that run at once; others wait for their turn. A canceled one counts until it returns. */
-#define IO_LOOKUPS_MAX        16u   /* of those without an owner */
-#define IO_MEMBER_LOOKUPS_MAX 16u   /* of one owner */
-#define IO_GROUP_LOOKUPS_MAX  64u   /* of the owners in one group */
-#define IO_OWNED_LOOKUPS_MAX  1024u /* of all owners */
-#define IO_JOB_LOOKUPS_MAX    1024u /* of jobs */
+/* Limits on concurrent lookups; further lookups are queued. A canceled lookup counts until its
+ * thread returns. */
+#define IO_LOOKUPS_MAX        16u   /* for lookups without an owner */
+#define IO_MEMBER_LOOKUPS_MAX 16u   /* for one owner */
+#define IO_GROUP_LOOKUPS_MAX  64u   /* for all owners in one group */
+#define IO_OWNED_LOOKUPS_MAX  1024u /* for all owners together */
+#define IO_JOB_LOOKUPS_MAX    1024u /* for lookups with is_job set */
 
 struct io_loop;
 struct lookup;
 struct resolver;
 struct quota;
 
-/* The owner of a lookup, such as a key (member) of an account (group). The numbers are the
- * caller's choice. An owner whose lookups hang delays no other group. {0}: nobody. */
+/* The owner whose quota a lookup uses, such as an SSH key (member) of an account (group). The
+ * caller chooses the numbers. Lookups that hang do not delay other groups. {0} means no owner. */
 struct lookup_owner {
     uint64_t group;
     uint64_t member;
-    bool is_job; /* it only computes, and has a quota that no silent name server can use up */
+    /* A computation, not a query. Jobs have a separate quota, which slow lookups cannot exhaust. */
+    bool is_job;
 };
 
 struct lookup_kind {
-    void (*ask)(struct lookup *l);   /* on a thread; takes its time */
-    void (*found)(struct lookup *l); /* on the loop, once, unless it was canceled */
-    void (*free)(struct lookup *l);  /* after that, on either */
+    void (*ask)(struct lookup *l);   /* runs on a lookup thread, and may block */
+    void (*found)(struct lookup *l); /* runs once on the loop thread, unless canceled */
+    void (*free)(struct lookup *l);  /* runs last, on either thread */
 };
 
-/* What each kind of them begins with. */
+/* The common first member of every kind of lookup. */
 struct lookup {
     const struct lookup_kind *kind;
     struct lookup_owner owner;
     struct resolver *resolver;
     struct quota *quota;
-    struct list item; /* waiting or done; in neither while its thread works */
+    struct list item; /* entry in the waiting or done list; unlinked while running */
     bool canceled;
 };
 
-void lookup_begin(struct io_loop *loop, struct lookup *l); /* owns it from here on */
+void lookup_begin(struct io_loop *loop, struct lookup *l); /* takes ownership of l */
 void lookup_cancel(struct lookup *l);                      /* found will not be called */
 
-/* getaddrinfo, or a test's own. */
+/* The type of getaddrinfo, so that tests can replace it. */
 typedef int resolve_fn(const char *host, const char *port, const struct addrinfo *hints,
                        struct addrinfo **out);
 
-/* found has getaddrinfo's outcome: 0 and addresses to free, or its error. Copies host (NULL: this
- * machine) and port. */
+/* Start resolving a host and port, which are copied. A NULL host means the local machine. `found`
+ * receives getaddrinfo's error code, or 0 and a list of addresses that it must free. */
 struct lookup *lookup_host(struct io_loop *loop, resolve_fn *resolve, const char *host,
                            const char *port,
                            void (*found)(void *arg, int error, struct addrinfo *all), void *arg);
-/* The same, charged to an owner. */
+/* Like lookup_host, but uses the quota of an owner. */
 struct lookup *lookup_host_for(struct io_loop *loop, struct lookup_owner owner, resolve_fn *resolve,
                                const char *const host_and_port[2],
                                void (*found)(void *arg, int error, struct addrinfo *all),
                                void *arg);
 
-/* By the loop: tell of those that are through; and its end, when all were canceled. */
+/* Called by the loop. resolver_complete reports finished lookups. resolver_end releases the
+ * resolver after all lookups have been canceled. */
 void resolver_complete(struct resolver *r);
 void resolver_end(struct resolver *r);
 

@@ -1,26 +1,28 @@
-/* splice_kernel - moves bulk from one connection to another inside the kernel (splice(2)).
+/* splice_kernel - moves bulk data between two connections inside the kernel, with splice(2).
  *
- * For two connections whose layers only pass each other's bytes on. After a large read the next
- * bytes go through a pipe straight to the other socket, if nothing waits to be sent there; neither
- * layer sees them. What that socket does not take at once is fed as usual. So order, back pressure
- * and ends stay the layers' matter. Small messages are cheaper to copy, and are. */
+ * Use it for two connections whose layers only relay bytes to each other. After a large read, the
+ * following bytes go through a pipe directly to the other socket, provided that socket has no
+ * pending output. Neither layer sees those bytes. Bytes that the other socket does not accept at
+ * once are fed to the layer as usual, so the layers remain responsible for ordering, backpressure
+ * and closing. Small messages are copied, which is cheaper. */
 #ifndef MOAT_NET_IO_SPLICE_KERNEL_H
 #define MOAT_NET_IO_SPLICE_KERNEL_H
 
 #include "net/io/conn.h"
 
-#define IO_SPLICE_MIN (32u << 10)  /* bytes of a read that begins it */
-#define IO_SPLICE_MAX (512u << 10) /* bytes at once; so much may be fed beyond a pause */
+#define IO_SPLICE_MIN (32u << 10) /* a read of this many bytes starts splicing */
+/* Maximum bytes per splice. A layer may be fed this much after it has paused. */
+#define IO_SPLICE_MAX (512u << 10)
 
-/* Empty between two uses, so all connections of a loop share one. */
+/* The pipe for splicing. It is empty between uses, so all connections of a loop can share it. */
 struct io_pipe {
-    int fds[2]; /* -1: there is none, and all is copied */
+    int fds[2]; /* -1 if there is no pipe; all data is then copied */
 };
 
 void io_pipe_open(struct io_pipe *p);
 void io_pipe_close(struct io_pipe *p);
 
-/* In both directions, until either is closed. The pipe outlives them. */
+/* Enable splicing in both directions until either connection closes. The pipe must outlive both. */
 void io_splice_between(struct io_conn *a, struct io_conn *b, const struct io_pipe *p);
 
 #endif

@@ -1,19 +1,21 @@
-/* std_streams - a layer on standard input and output, as on a connection (net/io/conn.h), whatever
- * they are: pipes, sockets, terminals, files.
+/* std_streams - runs a layer on standard input and output as if they were a connection
+ * (net/io/conn.h). They may be pipes, sockets, terminals or files.
  *
- * Other processes may have the same files open, so their flags are changed only for the length of
- * one read or write. The end of the input is the peer's half-close. The layer's own, or its close,
- * ends the output for its reader; /dev/null takes its place. A reader may take any time. */
+ * Other processes may share these open files, so their flags are changed only for the duration of
+ * one read or write. End of input is treated as the peer's half-close. When the layer half-closes
+ * or closes, standard output is replaced with /dev/null, so that its reader sees end of file.
+ * Writes never time out. */
 #ifndef MOAT_NET_IO_STD_STREAMS_H
 #define MOAT_NET_IO_STD_STREAMS_H
 
 #include "core/env/layer.h"
 #include "net/io/loop.h"
 
-/* One at a time. The layer is closed when all is written, when nobody reads any more (RC_CLOSED),
- * or with the loop's connections. Without `input` it is as if that were /dev/null. */
+/* Attach a layer to standard input and output; only one layer can be attached at a time. The layer
+ * is closed when all output is written, when the reader has gone (RC_CLOSED), or together with the
+ * loop's connections. If `input` is false, standard input is treated as empty. */
 void io_stdio_start(struct io_loop *loop, struct layer *layer, bool input);
 
-void stdio_close(struct io_loop *loop); /* by the loop, at its end */
+void stdio_close(struct io_loop *loop); /* called by the loop when it is freed */
 
 #endif

@@ -1,4 +1,4 @@
-/* transit - ask the kernel how far the bytes of a connection have got (core/env/transit.h). */
+/* transit - asks the kernel about a connection's data in flight (core/env/transit.h). */
 #ifndef MOAT_NET_IO_TRANSIT_H
 #define MOAT_NET_IO_TRANSIT_H
 
@@ -6,7 +6,8 @@
 
 struct io_conn;
 
-/* On a Unix socket only `unacked` is set: it is about what the reader has not read yet. */
+/* Return the state of the data in flight. For a Unix socket only `unacked` is set, to approximately
+ * the bytes that the peer has not read. */
 struct transit io_conn_transit(const struct io_conn *c);
 
 #endif

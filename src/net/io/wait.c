@@ -1,4 +1,5 @@
-/* io_loop_wait: the loop, a turn at a time, and one descriptor more. */
+/* Implements io_loop_wait: runs the loop one iteration at a time while watching one extra
+ * descriptor. */
 #include "core/base/must.h"
 #include "net/io/loop_private.h"
 

@@ -1,9 +1,9 @@
-/* workers - threads, as struct workers (core/env/worker.h).
+/* workers - implements struct workers (core/env/worker.h) with threads.
  *
- * QUEUE_WAL and QUEUE_STORE have a thread each, the others a few. A thread that has run a job puts
- * it on its queue's list of finished ones and calls notify, from that thread; the loop's thread
- * then calls io_workers_complete, which runs the done callbacks. Within a queue done runs in the
- * order in which the jobs finished, also when a done callback itself drains the queue. */
+ * QUEUE_WAL and QUEUE_STORE have one thread each, and the other queues have a few. After running a
+ * job, a thread adds it to the queue's list of finished jobs and calls notify. The loop thread then
+ * calls io_workers_complete, which runs the done callbacks. Within a queue, done callbacks run in
+ * the order in which the jobs finished, even if a done callback drains the queue. */
 #ifndef MOAT_NET_IO_WORKERS_H
 #define MOAT_NET_IO_WORKERS_H
 
@@ -14,15 +14,15 @@
 
 struct io_workers;
 
-/* Start a thread without signals, which only the loop thread handles: none may interrupt a sync. 0,
- * or an errno. */
+/* Start a thread with all signals blocked, so that no signal interrupts a sync. Only the loop
+ * thread handles signals. Returns 0 or an errno value. */
 int io_thread_start(pthread_t *out, void *(*run)(void *arg), void *arg, const char *name);
 
-/* notify is called with arg, on any thread, when there may be something to complete. */
+/* Create the workers. notify(arg) is called, on any thread, when a job may have finished. */
 MUST_USE enum rc io_workers_new(unsigned pool_threads, void (*notify)(void *arg), void *arg,
                                 struct io_workers **out, struct err *err);
 
-/* Drain every queue, end the threads. */
+/* Drain every queue and stop the threads. */
 void io_workers_free(struct io_workers *ws);
 
 struct workers *io_workers_env(struct io_workers *ws);

@@ -1,4 +1,4 @@
-/* When what was read ends. */
+/* Reports when the loaded certificates and revocation lists expire. */
 #include "core/crypto/x509.h"
 #include "net/tls/inner.h"
 

@@ -1,4 +1,5 @@
-/* The files that TLS settings name: lists of names, changes on disk, and loading CAs and CRLs. */
+/* Handles the files named in TLS settings: splits file lists, detects changes, loads CAs and
+ * CRLs. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/diag/pem_load.h"

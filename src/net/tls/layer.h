@@ -1,7 +1,8 @@
-/* layer - TLS on one connection, as a layer (core/env/layer.h): the bottom one, on a socket.
+/* layer - TLS for one connection, as the layer (core/env/layer.h) directly above the socket.
  *
- * The layer above is made when the handshake is through, and told who is there; no byte of the
- * peer's gets anywhere before. Its last words go out before ours (close_notify). */
+ * The next layer is created only after the handshake, and is given the peer's identity. No data
+ * from the peer is passed on before that. When the connection closes, the upper layer's remaining
+ * output is sent before close_notify. */
 #ifndef MOAT_NET_TLS_LAYER_H
 #define MOAT_NET_TLS_LAYER_H
 
@@ -10,25 +11,28 @@
 #include "net/tls/failure.h"
 #include "net/tls/tls.h"
 
-/* Bytes of TLS's own that a peer may leave unread; more than any certificates take. */
+/* Maximum bytes of TLS protocol messages that a peer may leave unread; enough for any
+ * certificates. */
 #define TLS_UNREAD_MAX (256u << 10)
 
-/* Of a client that does not wait for the answer to its hello, until that is there. */
+/* Maximum bytes buffered from a client that keeps sending while its ClientHello is being
+ * processed. */
 #define TLS_EARLY_MAX (64u << 10)
 
-/* Key updates of a peer's in a row, with no data between them. Each costs us new keys. */
+/* Maximum consecutive key updates from a peer without data between them. Each one costs CPU
+ * time. */
 #define TLS_KEY_UPDATES_MAX 32u
 
-#define TLS_HANDSHAKE_MS 10000u /* with a server's clients; etcd's */
+#define TLS_HANDSHAKE_MS 10000u /* a server's handshake timeout, as in etcd */
 
-/* The other end, a server as well as a client; borrows for the call. */
+/* The peer of a connection, client or server. The fields are valid only during the callback. */
 struct tls_peer {
-    struct slice protocol; /* what was agreed on: "h2"; empty: nothing */
-    struct slice name;     /* that its certificate has for a user; empty: none that was checked */
-    const struct x509_st *certificate; /* NULL: none that was checked */
+    struct slice protocol; /* the ALPN result, such as "h2"; empty if none */
+    struct slice name;     /* the user name in the verified certificate; empty if none */
+    const struct x509_st *certificate; /* NULL if no certificate was verified */
 };
 
-/* The hosts that a certificate is for. */
+/* The DNS names and IP addresses among a certificate's subject alternative names. */
 struct tls_sans {
     char **dns;
     size_t dns_n;
@@ -38,22 +42,23 @@ struct tls_sans {
 void tls_peer_sans(const struct tls_peer *peer, struct tls_sans *out);
 void tls_sans_fini(struct tls_sans *sans);
 
-/* One of the two functions is called, once, within feed, emit or close. */
+/* Exactly one of on_ready and on_fail is called, once, from within feed, emit or close. */
 struct tls_layer_options {
     struct tls *tls;
-    /* A client's: the certificate is to be for this host, a name or an address: a subject
-     * alternative name says so (a wildcard needs two labels behind it), a common name counts for
-     * nothing. "": this machine. NULL: it need only be trusted. */
+    /* For a client: the host name or IP address that the server's certificate must be valid for.
+     * Only subject alternative names count, not the common name, and a wildcard must be followed by
+     * two labels. "" means localhost. NULL accepts any trusted certificate. */
     const char *host;
     void *arg;
-    /* The stack goes on with this layer; NULL: hang up. */
+    /* Called after the handshake. Returns the next layer, or NULL to close the connection. */
     struct layer *(*on_ready)(void *arg, const struct tls_peer *peer);
-    /* No handshake. The connection ends by itself. */
+    /* Called if the handshake fails. The connection then closes by itself. */
     void (*on_fail)(void *arg, const struct tls_failure *failure);
-    struct env *env; /* a server's, for the deadline */
+    struct env *env; /* for a server's handshake timeout */
 };
 
-/* A reason for the close of the layer above, such as an alert, is in its below->why. */
+/* Create a TLS layer. When the layer above is closed, its below->why may give the reason, such as a
+ * TLS alert. */
 struct layer *tls_layer_new(const struct tls_layer_options *opt);
 
 #endif

@@ -1,4 +1,4 @@
-/* Who a certificate says that it is, and what for. */
+/* Extracts the user name and the host names from a certificate. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "net/tls/inner.h"

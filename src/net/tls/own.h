@@ -1,4 +1,4 @@
-/* own - facts about the certificates that TLS settings present, for warnings. */
+/* own - information about this side's own certificates, for warnings. */
 #ifndef MOAT_NET_TLS_OWN_H
 #define MOAT_NET_TLS_OWN_H
 
@@ -6,14 +6,14 @@
 
 struct tls_own {
     const char *file; /* valid until the files are read again */
-    int64_t from_s;   /* notBefore and notAfter, since 1970 */
+    int64_t from_s;   /* notBefore and notAfter, as Unix times */
     int64_t to_s;
-    bool has_hosts; /* a subject alternative name is a DNS name or an IP address */
+    bool has_hosts; /* the subject alternative names include a DNS name or an IP address */
 };
 
-/* Describe certificate i, from 0. False: there is no such certificate. */
+/* Describe certificate i, counting from 0. Returns false if there is no such certificate. */
 bool tls_own_get(const struct tls *t, size_t i, struct tls_own *out);
-/* Is one of the certificates valid for this host, a name or an address? */
+/* Return true if one of the certificates is valid for this host name or IP address. */
 bool tls_own_covers(const struct tls *t, const char *host);
 
 #endif

@@ -1,4 +1,5 @@
-/* Our own certificates with their keys, and which of them a client gets. */
+/* Loads this side's certificates and keys, and selects the certificate to present to each
+ * client. */
 #include "core/base/mem.h"
 #include "core/crypto/x509.h"
 #include "core/diag/pem_load.h"

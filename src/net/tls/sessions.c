@@ -1,7 +1,8 @@
-/* Resumed sessions. The client's ticket holds the session, sealed with keys that are replaced at
- * each reload. OpenSSL puts only the client's own certificate into it, but revocation and expiry
- * concern the whole path. So the server keeps each distinct list of issuers, and the ticket has the
- * list's number: parsing the issuers at each resumption would cost as much as resumption saves. */
+/* TLS session resumption. The client's ticket holds the session, encrypted with keys that are
+ * replaced at each reload. OpenSSL stores only the client's own certificate in the ticket, but
+ * revocation and expiry apply to the whole chain. The server therefore keeps each distinct list of
+ * issuers, and stores the list's index in the ticket. Parsing the issuers at each resumption would
+ * cost as much as resumption saves. */
 #include "core/base/must.h"
 #include "net/tls/inner.h"
 

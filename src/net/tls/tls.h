@@ -1,9 +1,10 @@
-/* tls - settings shared by all TLS connections of one kind: certificates, trusted CAs, protocols.
+/* tls - settings shared by a set of TLS connections: certificates, trusted CAs and protocols.
  *
- * TLS 1.2 and later. A peer's certificate must lead to a trusted one, self-signed or not, as in Go.
- * The files are read here and by tls_reload; a connection keeps the settings with which it began
- * (net/tls/layer.h). A session can be resumed until the settings change or a certificate of its
- * path expires. src/net/tls/verify.c lists the checks. */
+ * TLS 1.2 and later are supported. As in Go, a peer's certificate must chain to a trusted
+ * certificate, which need not be self-signed. tls_new and tls_reload read the files, and a
+ * connection keeps the settings with which it began (net/tls/layer.h). A session can be resumed
+ * until the settings change or a certificate in its chain expires. src/net/tls/verify.c lists the
+ * checks. */
 #ifndef MOAT_NET_TLS_TLS_H
 #define MOAT_NET_TLS_TLS_H
 
@@ -15,66 +16,67 @@
 
 enum tls_version { TLS_VERSION_ANY, TLS_VERSION_12, TLS_VERSION_13 };
 
-/* What of a certificate is its user: the common name, or the first alternative name of a kind. */
+/* The certificate field that gives the user name: the common name, or the first subject alternative
+ * name of a type. */
 enum tls_user { TLS_USER_CN, TLS_USER_URI, TLS_USER_EMAIL, TLS_USER_DNS };
 
-/* Which certificates of the other end are accepted, beyond what the CAs say. A client applies crl,
- * names and hosts to its servers. */
+/* Restrictions on the peer's certificate, in addition to verification against the CAs. A client
+ * applies crl, names and hosts to server certificates. */
 struct tls_clients {
-    bool ask;        /* each must show one; so it is, too, where there is a cacert */
-    const char *crl; /* a file with lists of revoked ones, PEM or DER; NULL or "": none. A client
-                      * has it, too: of servers */
+    bool ask;        /* require a client certificate; implied if cacert is set */
+    const char *crl; /* path of a CRL file (PEM or DER); NULL or "" for none */
     enum tls_user user;
-    /* If any are given, one is its common name, or it is valid for one of the hosts. They outlive
-     * the settings. */
+    /* If any names or hosts are given, the certificate must have one of the names as its common
+     * name, or be valid for one of the hosts. The arrays must outlive the settings. */
     const char *const *names;
     size_t name_count;
     const char *const *hosts;
     size_t host_count;
 };
 
-/* Certificates of one's own. Their keys, even if all are RSA of 4096 bits, fit into guarded memory
- * for client URLs and peers' at once, also while all are replaced. */
+/* Maximum number of own certificates. Even if all keys are RSA 4096, the keys for client and peer
+ * listeners fit into locked memory together, also during a reload. */
 #define TLS_PAIRS_MAX 32u
 
-struct tls_options {    /* copied; files are of PEM, NULL or "" for none */
-    const char *cacert; /* whom to trust; none: whom the system trusts */
-    /* To show the peer, with its chain; of a server several by commas. Of those with a kind of key
-     * (RSA, ECDSA) that a client takes it gets one for the host it names, if there is; then one
-     * that is valid today; then the first. */
+struct tls_options {    /* copied; files are PEM, and NULL or "" means no file */
+    const char *cacert; /* the trusted CAs; by default, those of the system */
+    /* The certificate to present, with its chain. A server may have several, comma-separated. Among
+     * those whose key type (RSA, ECDSA) the client supports, the server prefers one that matches
+     * the requested host name, then one that is currently valid, then the first. */
     const char *cert;
     const char *key;
-    bool skip_verify;      /* a client's: take any certificate */
-    bool server;           /* the end that is connected to */
-    const char *protocols; /* to agree on one (ALPN), best first: "h2,http/1.1"; NULL: none */
+    bool skip_verify;      /* client: accept any server certificate */
+    bool server;           /* these settings are for the server side */
+    const char *protocols; /* ALPN protocols, preferred first: "h2,http/1.1"; may be NULL */
     struct tls_clients clients;
     enum tls_version min;
     enum tls_version max;
-    const char *const
-        *ciphers;        /* of TLS 1.2, best first, in Go's names; they outlive the settings */
-    size_t cipher_count; /* 0: OpenSSL's */
-    /* A client's: servers were found by this domain's SRV records, and their certificates must be
-     * for it, beside their hosts. Forged records can name any host. NULL or "": none. */
+    const char *const *ciphers; /* TLS 1.2 suites, preferred first, by Go's names; not copied */
+    size_t cipher_count;        /* 0 selects OpenSSL's default suites */
+    /* For a client that found its servers through this domain's SRV records. Server certificates
+     * must then be valid for the domain as well as for their host, because forged records can name
+     * any host. NULL or "" disables the check. */
     const char *domain;
 };
 
 struct tls;
 
-/* Keep private keys that are read from here on out of core dumps and swap, as far as the kernel
- * allows. For a program that runs long; may be repeated. */
+/* Keep private keys that are loaded after this call out of core dumps and swap, as far as the
+ * kernel allows. Intended for daemons. May be called more than once. */
 void tls_guard_keys(void);
 
-/* NULL: err says which file is wrong, and how. */
+/* Load the settings. On failure, returns NULL, and err names the file and the problem. */
 struct tls *tls_new(const struct tls_options *opt, struct err *err);
-/* Read the files again. What does not work changes nothing, and err says why. */
+/* Read the files again. On failure, the settings are unchanged and err has the reason. */
 MUST_USE enum rc tls_reload(struct tls *t, struct err *err);
 
-/* tls_reload in three steps, of which the second may run on another thread while connections use
- * the settings. Until the third, tls_reload does nothing and tls_is_stale is false. */
+/* The state of a reload in three steps: tls_reading_begin, _run and _end. The second step may run
+ * on another thread while connections use the settings. Until the third step, tls_reload does
+ * nothing and tls_is_stale returns false. */
 struct tls_reading {
     struct tls *tls;
     bool forced; /* read even if no file seems to have changed */
-    bool tried;  /* the files were read, with the result rc */
+    bool tried;  /* the files were read, and rc is the result */
     enum rc rc;
     struct err err;
     uint64_t stamp;
@@ -84,24 +86,24 @@ struct tls_reading tls_reading_begin(struct tls *t, bool forced);
 void tls_reading_run(struct tls_reading *r);
 void tls_reading_end(struct tls_reading *r);
 
-/* The next file in a list by commas, to be freed; NULL: there is none. */
+/* Return the next path from a comma-separated list, or NULL at the end. The caller frees it. */
 char *tls_next_file(const char **list);
-/* Have the files changed since they were last read, or tried? */
+/* Return true if the files have changed since the last attempt to read them. */
 bool tls_is_stale(const struct tls *t);
-/* End the connections whose certificate would be refused now, because it or a CA above it is
- * revoked, has expired, or is not trusted any more. Returns how many. */
+/* Close each connection whose peer certificate would now be rejected, because the certificate or
+ * one of its CAs is revoked, expired or no longer trusted. Returns the number closed. */
 size_t tls_close_untrusted(struct tls *t);
 
-/* When a file that a server has read ends. */
+/* Maximum number of expiry times, one per loaded file, that tls_expiries returns. */
 #define TLS_EXPIRIES_MAX (TLS_PAIRS_MAX + 2)
 struct tls_expiry {
-    int64_t at_s;     /* since 1970; of a list: when a newer one is due */
-    int64_t life_s;   /* from its beginning */
-    const char *file; /* good until the files are read again */
-    bool own;         /* a certificate that it shows */
+    int64_t at_s;     /* expiry as Unix time; for a CRL, its nextUpdate */
+    int64_t life_s;   /* length of the validity period */
+    const char *file; /* valid until the files are read again */
+    bool own;         /* the file is one of this side's own certificates */
 };
-/* Returns how many there are. What never ends is left out. */
+/* List when the loaded files expire, and return the count. Files that never expire are omitted. */
 size_t tls_expiries(const struct tls *t, struct tls_expiry out[TLS_EXPIRIES_MAX]);
-void tls_free(struct tls *t); /* its connections go on; NULL is fine */
+void tls_free(struct tls *t); /* accepts NULL; open connections keep working */
 
 #endif

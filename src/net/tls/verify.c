@@ -1,10 +1,10 @@
-/* Certificate verification, for both directions: a server's of its clients, and a client's of its
- * server. A certificate is accepted if one of its paths to a trusted CA (core/crypto/paths.h)
- * passes every function in `checks`. Resumed sessions and open connections are held to the same
- * checks.
+/* Certificate verification, for both client and server certificates. A certificate is accepted if
+ * one of its paths to a trusted CA (core/crypto/paths.h) passes every function in `checks`. The
+ * same checks apply to resumed sessions and to open connections.
  *
- * Two rules for members need more than certificates and follow the handshake: the address that a
- * peer connects from (daemon/listen/peer_san.h), and --peer-identity (server/peer/identity.c). */
+ * Two further checks on cluster members need more than the certificate, and run after the
+ * handshake: the peer's source address (daemon/listen/peer_san.h), and --peer-identity
+ * (server/peer/identity.c). */
 #include "core/base/ip.h"
 #include "core/base/must.h"
 #include "core/crypto/paths.h"
