@@ -18,7 +18,7 @@ static void round_trip(const struct url_set *peers)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    AUTO(member_urls_fini) struct lineup members = {0};
+    AUTO(member_urls_fini) struct member_urls members = {0};
     AUTO(url_set_fini) struct url_set peers = {0};
     if (member_urls_read_members(slice_of(data, size), &members, NULL) == RC_OK)
         round_trip(&members.peers);

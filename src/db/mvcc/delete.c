@@ -43,7 +43,7 @@ static void deletion_begin(struct kv *kv, struct deletion *d, int64_t sub)
 static bool stage_tombstones(struct kv *kv, struct deletion *d, size_t *max)
 {
     struct slice keys[KEYS_AT_ONCE];
-    int64_t next = kv->open ? kv->sub : 0; /* the ring's next entry */
+    int64_t next = kv->open ? kv->sub : 0; /* the write buffer's next entry */
     while (*max > 0) {
         unsigned want = *max < KEYS_AT_ONCE ? (unsigned)*max : KEYS_AT_ONCE;
         struct revision rev = {d->first.main, d->first.sub + d->n};

@@ -183,8 +183,8 @@ static struct revision next_revision(struct kv *kv)
     return next;
 }
 
-/*~ 9. A new revision: its bytes go into the ring, and its key into the index. Reads see it from now
- * on. The log keeps it safe until storage has it. */
+/*~ 9. A new revision: its bytes go into the write buffer, and its key into the index. Reads see it
+ * from now on. The log keeps it safe until storage has it. */
 void kv_put(struct kv *kv, struct slice key, struct slice value, int64_t lease)
 {
     struct index_hit before;

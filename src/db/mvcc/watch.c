@@ -173,7 +173,7 @@ void watch_stats(const struct kv *kv, struct watch_stats *out)
 
 /* ---- A transaction has ended ---- */
 
-/* The changes at hand: the last n of the ring. */
+/* The changes at hand: the last n entries of the write buffer. */
 struct live {
     struct kv *kv;
     size_t n;

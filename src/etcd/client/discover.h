@@ -13,7 +13,7 @@
 struct client_domain {
     const char *name;
     const char *service; /* service name suffix, or "" */
-    srv_query_fn *ask;   /* NULL: srv_query */
+    srv_query_fn *ask;   /* DNS lookup function; NULL selects srv_query */
 };
 
 struct client_endpoints {

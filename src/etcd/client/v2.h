@@ -32,7 +32,7 @@ struct client_v2_request {
      * server that accepted the request ends the response, the call ends with RC_END and is not
      * retried. */
     bool waits;
-    uint64_t deadline_ns; /* for all of it; may be BLOCKING_FOREVER */
+    uint64_t deadline_ns; /* deadline of the whole call; may be BLOCKING_FOREVER */
 };
 
 struct client_v2_options {

@@ -15,7 +15,7 @@
 #include "etcd/discovery/search.h"
 #include "net/dns/srv.h"
 
-struct records_source { /* a test's own, or srv_query and getaddrinfo */
+struct records_source { /* srv_query and getaddrinfo, or replacements in tests */
     srv_query_fn *ask;
     resolve_fn *resolve;
 };

@@ -28,9 +28,9 @@ struct grpcproxy *grpcproxy_new(const struct grpcproxy_options *opt)
     upstream_init(&p->up, &opt->cluster);
     cache_init(&p->cache, p->env->rng);
     list_init(&p->relays);
-    list_init(&p->health_errands);
-    map_init(&p->lines, p->env->rng);
-    map_init(&p->lanes, p->env->rng);
+    list_init(&p->health_requests);
+    map_init(&p->watch_upstreams, p->env->rng);
+    map_init(&p->keepalive_upstreams, p->env->rng);
     make_methods(p);
     p->rpc = rpc_server_new(&(struct rpc_options){
         .env = p->env,
@@ -73,10 +73,10 @@ void grpcproxy_free(struct grpcproxy *p)
     if (!p)
         return;
     resolver_free(p->resolver);
-    ask_fini(&p->health);
+    upstream_call_fini(&p->health);
     relays_fini(p);
-    lines_fini(p);
-    lanes_fini(p);
+    watch_upstreams_fini(p);
+    keepalive_upstreams_fini(p);
     cache_fini(&p->cache);
     upstream_fini(&p->up);
     rpc_server_free(p->rpc);

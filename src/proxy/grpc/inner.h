@@ -12,23 +12,23 @@
 struct grpcproxy {
     struct grpcproxy_options opt;
     struct env *env;
-    struct uplink up;
+    struct upstream up;
     struct rpc_method methods[METHOD_COUNT];
     struct rpc_server *rpc;
     struct cache cache;
     struct list relays;
     size_t relay_count;
-    struct map lines; /* watch streams to the cluster, by caller */
-    struct map lanes; /* keep-alive streams to the cluster */
-    uint64_t keepers; /* number of client keep-alive streams opened so far */
+    struct map watch_upstreams;     /* watch streams to the cluster, by caller */
+    struct map keepalive_upstreams; /* keep-alive streams to the cluster */
+    uint64_t keepalive_streams;     /* number of client keep-alive streams opened so far */
     struct resolver *resolver;
     int64_t revision; /* highest revision that a read has returned (opt.ordering) */
     size_t scrapes;
-    struct ask health;
-    struct list health_errands; /* HTTP requests that wait for the health check */
+    struct upstream_call health;
+    struct list health_requests; /* HTTP requests that wait for the health check */
     struct grpcproxy_counts {
         uint64_t watchers; /* client watches that a broadcast serves */
-        uint64_t feeds;
+        uint64_t broadcasts;
         uint64_t events_shared;
         uint64_t renewals_shared;
         uint64_t cache_hits;
@@ -58,7 +58,7 @@ void relays_fini(struct grpcproxy *p);
 
 extern const struct rpc_stream_ops grpcproxy_watch_ops;
 extern const struct rpc_stream_ops grpcproxy_keep_alive_ops;
-void lanes_fini(struct grpcproxy *p);
+void keepalive_upstreams_fini(struct grpcproxy *p);
 
 /* ---- resolver.c: proxy registration and endpoint refresh ---- */
 

@@ -18,10 +18,10 @@
 #define KEEP_ALIVE_OPEN_MAX  1024u /* requests of one client's stream without an answer */
 #define KEEP_ALIVE_GATHER_MS 500u  /* at most, and a twentieth of the TTL */
 
-struct lane {
+struct keepalive_upstream {
     struct keyed name; /* caller and number */
     struct grpcproxy *proxy;
-    struct leg leg;
+    struct upstream_stream stream;
     struct map renewals;
     struct list sent; /* in order */
     struct timer linger;
@@ -30,58 +30,58 @@ struct lane {
 /* A lease that is being renewed, or just was. */
 struct renewal {
     struct keyed name; /* its ID */
-    struct lane *lane;
+    struct keepalive_upstream *upstream;
     int64_t id;
     struct list sent;
-    struct list served;  /* wishes that the renewal under way answers, … */
+    struct list served;  /* requests that the renewal in flight answers */
     struct list waiting; /* … and those for the next */
-    uint64_t sole;       /* the keeper who alone has asked for the last one; 0: several have */
+    uint64_t sole;       /* the only client that requested the last renewal; 0 if several did */
     struct timer gather;
     size_t charged;
 };
 
 /* A client's stream. */
-struct keeper {
+struct keepalive_stream {
     struct grpcproxy *proxy;
     struct rpc_call *call;
     uint64_t number; /* from 1 */
-    struct list wishes;
+    struct list requests;
     size_t open;
     size_t charged;
     bool ended; /* the client sends no more */
 };
 
-struct wish {
-    struct keeper *keeper;
-    struct list of_keeper;
+struct renew_request {
+    struct keepalive_stream *client;
+    struct list of_client;
     struct list link;
 };
 
 /* ---- Clients ---- */
 
-static void wish_free(struct keeper *k, struct wish *w)
+static void renew_request_free(struct keepalive_stream *k, struct renew_request *w)
 {
     k->open--;
-    list_remove(&w->of_keeper);
+    list_remove(&w->of_client);
     list_remove(&w->link);
     free(w);
 }
 
-static void keeper_free(struct keeper *k)
+static void keepalive_stream_free(struct keepalive_stream *k)
 {
-    list_each (item, &k->wishes)
-        wish_free(k, CONTAINER_OF(item, struct wish, of_keeper));
+    list_each (item, &k->requests)
+        renew_request_free(k, CONTAINER_OF(item, struct renew_request, of_client));
     grpcproxy_charge(k->proxy, &k->charged, 0);
     free(k);
 }
 
 /* It may be freed, or take further requests. */
-static void keeper_go_on(struct keeper *k)
+static void keepalive_stream_resume(struct keepalive_stream *k)
 {
     struct rpc_call *call = k->call;
-    grpcproxy_charge(k->proxy, &k->charged, k->open * sizeof(struct wish));
+    grpcproxy_charge(k->proxy, &k->charged, k->open * sizeof(struct renew_request));
     if (k->ended && k->open == 0) {
-        keeper_free(k);
+        keepalive_stream_free(k);
         rpc_end(call);
     } else if (k->open >= KEEP_ALIVE_OPEN_MAX) {
         rpc_hold(call);
@@ -90,12 +90,12 @@ static void keeper_go_on(struct keeper *k)
     }
 }
 
-static void fail_wishes(struct list *wishes, const struct client_status *status)
+static void fail_requests(struct list *requests, const struct client_status *status)
 {
-    for (struct list *item; (item = list_pop(wishes));) {
-        struct keeper *k = CONTAINER_OF(item, struct wish, link)->keeper;
+    for (struct list *item; (item = list_pop(requests));) {
+        struct keepalive_stream *k = CONTAINER_OF(item, struct renew_request, link)->client;
         struct rpc_call *call = k->call;
-        keeper_free(k);
+        keepalive_stream_free(k);
         grpcproxy_fail(call, status);
     }
 }
@@ -104,7 +104,7 @@ static void fail_wishes(struct list *wishes, const struct client_status *status)
 
 static void renewal_free(struct renewal *r)
 {
-    struct lane *l = r->lane;
+    struct keepalive_upstream *l = r->upstream;
     list_remove(&r->sent);
     timer_stop(l->proxy->env->timers, &r->gather);
     map_remove(&l->renewals, &r->name.node);
@@ -117,20 +117,20 @@ static void renewal_free(struct renewal *r)
 
 static void write_request(const struct renewal *r)
 {
-    client_send(r->lane->leg.call, METHOD_LEASE_KEEP_ALIVE,
+    client_send(r->upstream->stream.call, METHOD_LEASE_KEEP_ALIVE,
                 &(struct pb_lease_keep_alive_request){r->id});
 }
 
 static void renew(struct renewal *r)
 {
-    struct lane *l = r->lane;
+    struct keepalive_upstream *l = r->upstream;
     timer_stop(l->proxy->env->timers, &r->gather);
     list_move_all(&r->served, &r->waiting);
     list_add_tail(&l->sent, &r->sent);
-    if (l->leg.call)
+    if (l->stream.call)
         write_request(r);
-    else if (!l->leg.active)
-        upstream_stream_open(&l->leg);
+    else if (!l->stream.active)
+        upstream_stream_open(&l->stream);
 }
 
 static void on_gathered(struct timer *t)
@@ -147,67 +147,67 @@ static void renew_if_alone(struct renewal *r)
 {
     if (!list_empty(&r->sent) || list_empty(&r->waiting))
         return;
-    const struct wish *first = CONTAINER_OF(r->waiting.next, struct wish, link);
-    if (!timer_active(&r->gather) || first->keeper->number == r->sole)
+    const struct renew_request *first = CONTAINER_OF(r->waiting.next, struct renew_request, link);
+    if (!timer_active(&r->gather) || first->client->number == r->sole)
         renew(r);
 }
 
 static void on_renewed(struct renewal *r, const struct pb_lease_keep_alive_response *answer)
 {
-    struct grpcproxy *p = r->lane->proxy;
+    struct grpcproxy *p = r->upstream->proxy;
     uint64_t gather_ms = answer->ttl <= 0 ? 0 : KEEP_ALIVE_GATHER_MS;
     if (answer->ttl > 0 && answer->ttl < 20 * KEEP_ALIVE_GATHER_MS / 1000)
         gather_ms = (uint64_t)answer->ttl * 1000 / 20;
     uint64_t served = 0;
     /* r stays among the sent meanwhile, so requests that are taken now wait for the next one. */
     for (struct list *item; (item = list_pop(&r->served)); served++) {
-        struct wish *w = CONTAINER_OF(item, struct wish, link);
-        struct keeper *k = w->keeper;
+        struct renew_request *w = CONTAINER_OF(item, struct renew_request, link);
+        struct keepalive_stream *k = w->client;
         bool alone = served == 0 || r->sole == k->number;
         r->sole = alone ? k->number : 0;
         p->counts.renewals_shared += served > 0;
-        wish_free(k, w);
+        renew_request_free(k, w);
         grpcproxy_send(k->call, answer);
-        keeper_go_on(k);
+        keepalive_stream_resume(k);
     }
     list_remove(&r->sent);
     env_after(p->env, &r->gather, gather_ms * NS_PER_MS);
     renew_if_alone(r);
 }
 
-static void fail_first(struct lane *l, const struct client_status *status)
+static void fail_first(struct keepalive_upstream *l, const struct client_status *status)
 {
     struct renewal *r = CONTAINER_OF(list_pop(&l->sent), struct renewal, sent);
-    fail_wishes(&r->served, status);
-    fail_wishes(&r->waiting, status);
+    fail_requests(&r->served, status);
+    fail_requests(&r->waiting, status);
     renewal_free(r);
 }
 
-/* ---- Lanes ---- */
+/* ---- Upstreams ---- */
 
-static struct lane *lane_of(struct leg *leg)
+static struct keepalive_upstream *keepalive_upstream_of(struct upstream_stream *stream)
 {
-    return CONTAINER_OF(leg, struct lane, leg);
+    return CONTAINER_OF(stream, struct keepalive_upstream, stream);
 }
 
-static void on_opened(struct leg *leg)
+static void on_opened(struct upstream_stream *stream)
 {
-    list_each (item, &lane_of(leg)->sent)
+    list_each (item, &keepalive_upstream_of(stream)->sent)
         write_request(CONTAINER_OF(item, struct renewal, sent));
 }
 
-static void on_failed(struct leg *leg, const struct client_status *status)
+static void on_failed(struct upstream_stream *stream, const struct client_status *status)
 {
-    leg->failures = 0;
-    while (!list_empty(&lane_of(leg)->sent))
-        fail_first(lane_of(leg), status);
+    stream->failures = 0;
+    while (!list_empty(&keepalive_upstream_of(stream)->sent))
+        fail_first(keepalive_upstream_of(stream), status);
 }
 
-static enum rc take_answer(struct lane *l, struct buf *message)
+static enum rc take_answer(struct keepalive_upstream *l, struct buf *message)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_lease_keep_alive_response answer;
-    enum rc rc = client_call_next(l->leg.call, message);
+    enum rc rc = client_call_next(l->stream.call, message);
     if (rc != RC_OK)
         return rc;
     if (wire_decode(&wire_lease_keep_alive_response, buf_slice(message), &arena, &answer) != RC_OK)
@@ -215,22 +215,22 @@ static enum rc take_answer(struct lane *l, struct buf *message)
     /* By its ID, since the endpoint may be a proxy, too. */
     struct keyed *found = keyed_find(&l->renewals, slice_of(&answer.id, sizeof(answer.id)));
     struct renewal *r = found ? CONTAINER_OF(found, struct renewal, name) : NULL;
-    l->leg.failures = 0;
+    l->stream.failures = 0;
     if (r && !list_empty(&r->sent))
         on_renewed(r, &answer);
     return RC_OK;
 }
 
-static void on_left_behind(struct leg *leg)
+static void on_endpoint_changed(struct upstream_stream *stream)
 {
-    upstream_stream_close(leg);
-    if (!list_empty(&lane_of(leg)->sent))
-        upstream_stream_open(leg);
+    upstream_stream_close(stream);
+    if (!list_empty(&keepalive_upstream_of(stream)->sent))
+        upstream_stream_open(stream);
 }
 
-static void on_news(struct leg *leg)
+static void on_changed(struct upstream_stream *stream)
 {
-    struct lane *l = lane_of(leg);
+    struct keepalive_upstream *l = keepalive_upstream_of(stream);
     AUTO(buf_fini) struct buf message = {0};
     AUTO(client_status_fini) struct client_status status = {0};
     enum rc rc;
@@ -238,29 +238,29 @@ static void on_news(struct leg *leg)
         ;
     if (rc == RC_AGAIN)
         return;
-    client_status_copy(&status, client_call_status(leg->call));
+    client_status_copy(&status, client_call_status(stream->call));
     if (rc == RC_MALFORMED)
         client_status_set(&status, GRPC_INTERNAL,
                           "grpc-proxy: the cluster's response is malformed");
-    if (rc == RC_END && upstream_stream_retry(leg, true))
+    if (rc == RC_END && upstream_stream_retry(stream, true))
         return;
-    upstream_stream_close(leg);
+    upstream_stream_close(stream);
     if (status.code == GRPC_UNAVAILABLE)
-        on_failed(leg, &status);
+        on_failed(stream, &status);
     else if (!list_empty(&l->sent))
         fail_first(l, &status);
-    on_left_behind(leg);
+    on_endpoint_changed(stream);
 }
 
-static void lane_free(struct lane *l)
+static void keepalive_upstream_free(struct keepalive_upstream *l)
 {
-    upstream_stream_close(&l->leg);
+    upstream_stream_close(&l->stream);
     for (struct map_node *n = map_after(&l->renewals, NULL), *next; n; n = next) {
         next = map_after(&l->renewals, n);
         renewal_free(CONTAINER_OF(n, struct renewal, name.node));
     }
     timer_stop(l->proxy->env->timers, &l->linger);
-    map_remove(&l->proxy->lanes, &l->name.node);
+    map_remove(&l->proxy->keepalive_upstreams, &l->name.node);
     map_fini(&l->renewals);
     buf_fini(&l->name.key);
     free(l);
@@ -268,56 +268,57 @@ static void lane_free(struct lane *l)
 
 static void on_linger(struct timer *t)
 {
-    lane_free(CONTAINER_OF(t, struct lane, linger));
+    keepalive_upstream_free(CONTAINER_OF(t, struct keepalive_upstream, linger));
 }
 
-static struct lane *lane_for(struct keeper *k, int64_t id)
+static struct keepalive_upstream *keepalive_upstream_for(struct keepalive_stream *k, int64_t id)
 {
-    static const struct upstream_stream_ops ops = {on_opened, on_news, on_failed, on_left_behind};
+    static const struct upstream_stream_ops ops = {on_opened, on_changed, on_failed,
+                                                   on_endpoint_changed};
     struct grpcproxy *p = k->proxy;
     const struct caller who = caller_of(k->call);
     struct buf key = {0};
     caller_write(&who, &key);
-    buf_append_u8(&key,
-                  (uint8_t)(map_hash(&p->lanes, slice_of(&id, sizeof(id))) % KEEP_ALIVE_LANES));
-    struct keyed *found = keyed_find(&p->lanes, buf_slice(&key));
+    buf_append_u8(&key, (uint8_t)(map_hash(&p->keepalive_upstreams, slice_of(&id, sizeof(id))) %
+                                  KEEP_ALIVE_LANES));
+    struct keyed *found = keyed_find(&p->keepalive_upstreams, buf_slice(&key));
     if (found) {
         buf_fini(&key);
-        return CONTAINER_OF(found, struct lane, name);
+        return CONTAINER_OF(found, struct keepalive_upstream, name);
     }
-    struct lane *l = mem_alloc(sizeof(*l));
-    *l = (struct lane){.name.key = key,
-                       .proxy = p,
-                       .leg = {.up = &p->up,
-                               .ops = &ops,
-                               .lasts = true,
-                               .method = &wire_methods[METHOD_LEASE_KEEP_ALIVE],
-                               .who = caller_read(buf_slice(&key))},
-                       .linger.fire = on_linger};
+    struct keepalive_upstream *l = mem_alloc(sizeof(*l));
+    *l = (struct keepalive_upstream){.name.key = key,
+                                     .proxy = p,
+                                     .stream = {.up = &p->up,
+                                                .ops = &ops,
+                                                .lasts = true,
+                                                .method = &wire_methods[METHOD_LEASE_KEEP_ALIVE],
+                                                .who = caller_read(buf_slice(&key))},
+                                     .linger.fire = on_linger};
     map_init(&l->renewals, p->env->rng);
     list_init(&l->sent);
-    keyed_add(&p->lanes, &l->name);
+    keyed_add(&p->keepalive_upstreams, &l->name);
     return l;
 }
 
-void lanes_fini(struct grpcproxy *p)
+void keepalive_upstreams_fini(struct grpcproxy *p)
 {
-    for (struct map_node *n = map_after(&p->lanes, NULL), *next; n; n = next) {
-        next = map_after(&p->lanes, n);
-        lane_free(CONTAINER_OF(n, struct lane, name.node));
+    for (struct map_node *n = map_after(&p->keepalive_upstreams, NULL), *next; n; n = next) {
+        next = map_after(&p->keepalive_upstreams, n);
+        keepalive_upstream_free(CONTAINER_OF(n, struct keepalive_upstream, name.node));
     }
-    map_fini(&p->lanes);
+    map_fini(&p->keepalive_upstreams);
 }
 
 /* ---- Requests ---- */
 
-static struct renewal *renewal_for(struct lane *l, int64_t id)
+static struct renewal *renewal_for(struct keepalive_upstream *l, int64_t id)
 {
     struct keyed *found = keyed_find(&l->renewals, slice_of(&id, sizeof(id)));
     if (found)
         return CONTAINER_OF(found, struct renewal, name);
     struct renewal *r = mem_alloc(sizeof(*r));
-    *r = (struct renewal){.lane = l, .id = id, .gather.fire = on_gathered};
+    *r = (struct renewal){.upstream = l, .id = id, .gather.fire = on_gathered};
     list_init(&r->sent);
     list_init(&r->served);
     list_init(&r->waiting);
@@ -330,45 +331,45 @@ static struct renewal *renewal_for(struct lane *l, int64_t id)
 
 static void on_open(void *arg, struct rpc_call *call)
 {
-    struct keeper *k = mem_alloc(sizeof(*k));
-    *k = (struct keeper){.proxy = arg, .call = call};
-    k->number = ++k->proxy->keepers;
-    list_init(&k->wishes);
+    struct keepalive_stream *k = mem_alloc(sizeof(*k));
+    *k = (struct keepalive_stream){.proxy = arg, .call = call};
+    k->number = ++k->proxy->keepalive_streams;
+    list_init(&k->requests);
     call->user = k;
 }
 
 static void on_message(void *arg, struct rpc_call *call, struct slice message)
 {
-    struct keeper *k = call->user;
+    struct keepalive_stream *k = call->user;
     struct pb_lease_keep_alive_request request;
     (void)arg;
     if (wire_decode(&wire_lease_keep_alive_request, message, &call->arena, &request) != RC_OK) {
-        keeper_free(k);
+        keepalive_stream_free(k);
         grpcproxy_bad_message(call);
         return;
     }
-    struct renewal *r = renewal_for(lane_for(k, request.id), request.id);
-    struct wish *w = mem_alloc(sizeof(*w));
-    w->keeper = k;
+    struct renewal *r = renewal_for(keepalive_upstream_for(k, request.id), request.id);
+    struct renew_request *w = mem_alloc(sizeof(*w));
+    w->client = k;
     k->open++;
-    list_add_tail(&k->wishes, &w->of_keeper);
+    list_add_tail(&k->requests, &w->of_client);
     list_add_tail(&r->waiting, &w->link);
     renew_if_alone(r);
-    keeper_go_on(k);
+    keepalive_stream_resume(k);
 }
 
 static void on_half_close(void *arg, struct rpc_call *call)
 {
-    struct keeper *k = call->user;
+    struct keepalive_stream *k = call->user;
     (void)arg;
     k->ended = true;
-    keeper_go_on(k);
+    keepalive_stream_resume(k);
 }
 
 static void on_closed(void *arg, struct rpc_call *call)
 {
     (void)arg;
-    keeper_free(call->user);
+    keepalive_stream_free(call->user);
 }
 
 const struct rpc_stream_ops grpcproxy_keep_alive_ops = {.open = on_open,

@@ -18,12 +18,12 @@
 struct resolver {
     struct grpcproxy *proxy;
     char host[HOST_NAME_MAX + 1];
-    struct ask entry; /* our own: its grant, put, renewal or revoke */
+    struct upstream_call entry; /* our own: its grant, put, renewal or revoke */
     struct timer entry_due;
     int64_t lease; /* 0: none */
     bool registered;
     struct err logged; /* the last failure that was logged */
-    struct ask sync;
+    struct upstream_call sync;
     struct timer sync_due;
     struct buf endpoints; /* as last found */
     struct list listings;
@@ -31,7 +31,7 @@ struct resolver {
 
 /* A MemberList that waits for the registered proxies. */
 struct listing {
-    struct ask ask;
+    struct upstream_call upstream_call;
     struct list link;
     struct resolver *resolver;
     struct rpc_call *call;
@@ -49,12 +49,12 @@ static void warn(struct resolver *r, const char *event, const struct client_stat
 
 /* ---- Our own entry ---- */
 
-static void on_entry(struct ask *a, const struct client_status *status);
+static void on_entry(struct upstream_call *a, const struct client_status *status);
 
-static void ask_entry(struct resolver *r, enum wire_method_id m, const void *request)
+static void request_entry(struct resolver *r, enum wire_method_id m, const void *request)
 {
     r->entry.done = on_entry;
-    ask_own(&r->entry, &r->proxy->up, m, request);
+    upstream_call_own(&r->entry, &r->proxy->up, m, request);
 }
 
 static void put_entry(struct resolver *r)
@@ -68,24 +68,24 @@ static void put_entry(struct resolver *r)
     json_write(&meta, JSON_PROTO, "name", STR(r->host));
     json_write(&value, JSON_PROTO, "Op", U64(0), "Addr", STR(opt->advertised), "Metadata",
                BYTES(buf_slice(&meta)));
-    ask_entry(r, METHOD_PUT,
-              &(struct pb_put_request){
-                  .key = buf_slice(&key), .value = buf_slice(&value), .lease = r->lease});
+    request_entry(r, METHOD_PUT,
+                  &(struct pb_put_request){
+                      .key = buf_slice(&key), .value = buf_slice(&value), .lease = r->lease});
 }
 
 static void on_entry_due(struct timer *t)
 {
     struct resolver *r = CONTAINER_OF(t, struct resolver, entry_due);
     if (r->lease == 0)
-        ask_entry(r, METHOD_LEASE_GRANT,
-                  &(struct pb_lease_grant_request){.ttl = r->proxy->opt.resolver_ttl_s});
+        request_entry(r, METHOD_LEASE_GRANT,
+                      &(struct pb_lease_grant_request){.ttl = r->proxy->opt.resolver_ttl_s});
     else if (!r->registered)
         put_entry(r);
     else
-        ask_entry(r, METHOD_LEASE_KEEP_ALIVE, &(struct pb_lease_keep_alive_request){r->lease});
+        request_entry(r, METHOD_LEASE_KEEP_ALIVE, &(struct pb_lease_keep_alive_request){r->lease});
 }
 
-static void on_entry(struct ask *a, const struct client_status *status)
+static void on_entry(struct upstream_call *a, const struct client_status *status)
 {
     struct resolver *r = CONTAINER_OF(a, struct resolver, entry);
     const struct grpcproxy_options *opt = &r->proxy->opt;
@@ -94,21 +94,21 @@ static void on_entry(struct ask *a, const struct client_status *status)
     struct pb_lease_grant_response granted;
     struct pb_lease_keep_alive_response renewed;
     uint64_t wait_ns = (uint64_t)opt->resolver_ttl_s * NS_PER_S / 3;
-    if (a->leg.method == &wire_methods[METHOD_LEASE_REVOKE])
+    if (a->stream.method == &wire_methods[METHOD_LEASE_REVOKE])
         return;
     if (status->code != GRPC_OK) {
         warn(r, "failed to create a session", status);
         r->lease = client_status_is(status, ETCD_LEASE_NOT_FOUND) ? 0 : r->lease;
         wait_ns = RESOLVER_RETRY_MS * (uint64_t)NS_PER_MS;
     } else if (r->lease == 0) {
-        r->lease = ask_read(a, &arena, &granted) ? granted.id : 0;
+        r->lease = upstream_call_read(a, &arena, &granted) ? granted.id : 0;
         wait_ns = r->lease != 0 ? 0 : wait_ns;
     } else if (!r->registered) {
         r->registered = true;
         r->logged = (struct err){0};
         log_info(env->log, "registered session with lease", "addr", STR(opt->advertised),
                  "lease-ttl", I64(opt->resolver_ttl_s));
-    } else if (!ask_read(a, &arena, &renewed) || renewed.ttl <= 0) {
+    } else if (!upstream_call_read(a, &arena, &renewed) || renewed.ttl <= 0) {
         log_warn(env->log, "session expired; possible network partition or server restart");
         r->lease = 0;
         wait_ns = 0;
@@ -120,14 +120,14 @@ static void on_entry(struct ask *a, const struct client_status *status)
 void resolver_leave(struct resolver *r)
 {
     timer_stop(r->proxy->env->timers, &r->entry_due);
-    ask_fini(&r->entry);
+    upstream_call_fini(&r->entry);
     if (r->lease != 0)
-        ask_entry(r, METHOD_LEASE_REVOKE, &(struct pb_lease_revoke_request){r->lease});
+        request_entry(r, METHOD_LEASE_REVOKE, &(struct pb_lease_revoke_request){r->lease});
 }
 
 bool resolver_left(const struct resolver *r)
 {
-    return !r->entry.leg.active;
+    return !r->entry.stream.active;
 }
 
 /* ---- MemberList ---- */
@@ -174,16 +174,16 @@ static void answer(struct resolver *r, struct rpc_call *call, const struct pb_ra
     grpcproxy_send(call, &out);
 }
 
-static void on_listed(struct ask *a, const struct client_status *status)
+static void on_listed(struct upstream_call *a, const struct client_status *status)
 {
-    struct listing *l = CONTAINER_OF(a, struct listing, ask);
+    struct listing *l = CONTAINER_OF(a, struct listing, upstream_call);
     struct pb_range_response found;
-    if (status->code != GRPC_OK || !ask_read(a, &l->call->arena, &found))
+    if (status->code != GRPC_OK || !upstream_call_read(a, &l->call->arena, &found))
         found = (struct pb_range_response){0};
     answer(l->resolver, l->call, &found);
     l->resolver->proxy->relay_count--;
     list_remove(&l->link);
-    ask_fini(a);
+    upstream_call_fini(a);
     free(l);
 }
 
@@ -203,11 +203,11 @@ void resolver_serve(void *arg, struct rpc_call *call, struct slice message)
                                      .limit = RESOLVER_PROXIES_MAX,
                                      .serializable = true};
     struct listing *l = mem_alloc(sizeof(*l));
-    *l = (struct listing){.ask.done = on_listed, .resolver = r, .call = call};
+    *l = (struct listing){.upstream_call.done = on_listed, .resolver = r, .call = call};
     list_add_tail(&r->listings, &l->link);
     p->relay_count++;
     namespace_enter(p->opt.prefix, &call->arena, &range.key, &range.range_end);
-    ask_own(&l->ask, &p->up, METHOD_RANGE, &range);
+    upstream_call_own(&l->upstream_call, &p->up, METHOD_RANGE, &range);
 }
 
 /* ---- The cluster's endpoints ---- */
@@ -237,14 +237,14 @@ static void follow(struct resolver *r, const struct pb_member_list_response *lis
     upstream_replace(&r->proxy->up, urls, n);
 }
 
-static void on_synced(struct ask *a, const struct client_status *status)
+static void on_synced(struct upstream_call *a, const struct client_status *status)
 {
     struct resolver *r = CONTAINER_OF(a, struct resolver, sync);
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_member_list_response list;
     if (status->code != GRPC_OK)
         warn(r, "Auto sync endpoints failed.", status);
-    else if (ask_read(a, &arena, &list))
+    else if (upstream_call_read(a, &arena, &list))
         follow(r, &list);
     env_after(r->proxy->env, &r->sync_due, r->proxy->opt.sync_ns);
 }
@@ -252,8 +252,8 @@ static void on_synced(struct ask *a, const struct client_status *status)
 static void on_sync_due(struct timer *t)
 {
     struct resolver *r = CONTAINER_OF(t, struct resolver, sync_due);
-    ask_own(&r->sync, &r->proxy->up, METHOD_MEMBER_LIST,
-            &(struct pb_member_list_request){.linearizable = true});
+    upstream_call_own(&r->sync, &r->proxy->up, METHOD_MEMBER_LIST,
+                      &(struct pb_member_list_request){.linearizable = true});
 }
 
 /* ---- The whole ---- */
@@ -278,12 +278,12 @@ struct resolver *resolver_new(struct grpcproxy *p)
 void resolver_free(struct resolver *r)
 {
     list_each (item, &r->listings)
-        on_listed(&CONTAINER_OF(item, struct listing, link)->ask,
+        on_listed(&CONTAINER_OF(item, struct listing, link)->upstream_call,
                   &(struct client_status){.code = GRPC_CANCELED});
     timer_stop(r->proxy->env->timers, &r->entry_due);
     timer_stop(r->proxy->env->timers, &r->sync_due);
-    ask_fini(&r->entry);
-    ask_fini(&r->sync);
+    upstream_call_fini(&r->entry);
+    upstream_call_fini(&r->sync);
     buf_fini(&r->endpoints);
     free(r);
 }

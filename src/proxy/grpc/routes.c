@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 /* A request that waits for the cluster. */
-struct errand {
+struct pending_request {
     struct grpcproxy *proxy;
     struct rpc_http_request *req;
     struct timer limit;
@@ -19,18 +19,19 @@ struct errand {
     struct fetch_request *exchange; /* … or for metrics */
 };
 
-static struct errand *errand_new(struct grpcproxy *p, struct rpc_http_request *req,
-                                 void (*late)(struct timer *t), uint64_t ms)
+static struct pending_request *pending_request_new(struct grpcproxy *p,
+                                                   struct rpc_http_request *req,
+                                                   void (*late)(struct timer *t), uint64_t ms)
 {
-    struct errand *e = mem_alloc(sizeof(*e));
-    *e = (struct errand){.proxy = p, .req = req, .limit.fire = late};
+    struct pending_request *e = mem_alloc(sizeof(*e));
+    *e = (struct pending_request){.proxy = p, .req = req, .limit.fire = late};
     list_init(&e->link);
     req->user = e;
     env_after(p->env, &e->limit, ms * NS_PER_MS);
     return e;
 }
 
-static void errand_free(struct errand *e)
+static void pending_request_free(struct pending_request *e)
 {
     e->proxy->scrapes -= e->exchange != NULL;
     timer_stop(e->proxy->env->timers, &e->limit);
@@ -39,22 +40,22 @@ static void errand_free(struct errand *e)
     free(e);
 }
 
-static void errand_answer(struct errand *e, struct rpc_http_reply *reply)
+static void pending_request_answer(struct pending_request *e, struct rpc_http_reply *reply)
 {
     struct rpc_http_request *req = e->req;
-    errand_free(e);
+    pending_request_free(e);
     rpc_http_answer(req, reply);
 }
 
 static void on_closed(void *arg, struct rpc_http_request *req)
 {
     (void)arg;
-    errand_free(req->user);
+    pending_request_free(req->user);
 }
 
 /* ---- Health: does a linearizable read get an answer, if only that we may not read? ---- */
 
-static void tell_health(struct errand *e, const struct client_status *status)
+static void report_health(struct pending_request *e, const struct client_status *status)
 {
     struct rpc_http_reply out = {.content_type = "text/plain; charset=utf-8"};
     AUTO(buf_fini) struct buf reason = {0};
@@ -69,55 +70,55 @@ static void tell_health(struct errand *e, const struct client_status *status)
                    BYTES(buf_slice(&reason)));
         buf_append_u8(&out.body, '\n');
     }
-    errand_answer(e, &out);
+    pending_request_answer(e, &out);
 }
 
-static void on_health(struct ask *a, const struct client_status *status)
+static void on_health(struct upstream_call *a, const struct client_status *status)
 {
     struct grpcproxy *p = CONTAINER_OF(a, struct grpcproxy, health);
-    while (!list_empty(&p->health_errands))
-        tell_health(CONTAINER_OF(p->health_errands.next, struct errand, link), status);
+    while (!list_empty(&p->health_requests))
+        report_health(CONTAINER_OF(p->health_requests.next, struct pending_request, link), status);
 }
 
 static void on_health_late(struct timer *t)
 {
     AUTO(client_status_fini) struct client_status status = {0};
     client_status_set(&status, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
-    tell_health(CONTAINER_OF(t, struct errand, limit), &status);
+    report_health(CONTAINER_OF(t, struct pending_request, limit), &status);
 }
 
 /* One read serves all who ask meanwhile, and is not canceled when they go. */
 static void serve_health(void *arg, struct rpc_http_request *req)
 {
     struct grpcproxy *p = arg;
-    struct errand *e = errand_new(p, req, on_health_late, GRPCPROXY_HEALTH_MS);
+    struct pending_request *e = pending_request_new(p, req, on_health_late, GRPCPROXY_HEALTH_MS);
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_range_request range = {.key = SLICE_LIT("a"), .count_only = true};
-    list_add_tail(&p->health_errands, &e->link);
-    if (p->health.leg.call && client_call_turn(p->health.leg.call) != p->up.turn)
-        upstream_stream_close(&p->health.leg); /* it waits for a member that was left */
-    if (p->health.leg.active)
+    list_add_tail(&p->health_requests, &e->link);
+    if (p->health.stream.call && client_call_turn(p->health.stream.call) != p->up.turn)
+        upstream_stream_close(&p->health.stream); /* it waits for a member that was left */
+    if (p->health.stream.active)
         return;
     namespace_enter(p->opt.prefix, &arena, &range.key, NULL);
     p->health.done = on_health;
-    ask_own(&p->health, &p->up, METHOD_RANGE, &range);
+    upstream_call_own(&p->health, &p->up, METHOD_RANGE, &range);
 }
 
 /* ---- The cluster's metrics: those of the endpoint in use ---- */
 
-static void fail_scrape(struct errand *e, const char *why)
+static void fail_scrape(struct pending_request *e, const char *why)
 {
     struct rpc_http_reply out = {.status = 500, .content_type = "text/plain; charset=utf-8"};
     buf_printf(&out.body,
                "Internal server error\n"
                "cannot get the cluster's metrics: %s\n",
                why);
-    errand_answer(e, &out);
+    pending_request_answer(e, &out);
 }
 
 static void on_scrape(void *arg)
 {
-    struct errand *e = arg;
+    struct pending_request *e = arg;
     struct fetch_request *x = e->exchange;
     struct rpc_http_reply out = {.content_type = "text/plain; version=0.0.4"};
     if (x->rc == RC_AGAIN)
@@ -128,18 +129,18 @@ static void on_scrape(void *arg)
     }
     out.body = x->body;
     x->body = (struct buf){0};
-    errand_answer(e, &out);
+    pending_request_answer(e, &out);
 }
 
 static void on_scrape_late(struct timer *t)
 {
-    fail_scrape(CONTAINER_OF(t, struct errand, limit), "no answer");
+    fail_scrape(CONTAINER_OF(t, struct pending_request, limit), "no answer");
 }
 
 static void serve_metrics(void *arg, struct rpc_http_request *req)
 {
     struct grpcproxy *p = arg;
-    struct errand *e = errand_new(p, req, on_scrape_late, GRPCPROXY_METRICS_MS);
+    struct pending_request *e = pending_request_new(p, req, on_scrape_late, GRPCPROXY_METRICS_MS);
     if (p->scrapes >= GRPCPROXY_SCRAPES_MAX) {
         fail_scrape(e, "too many concurrent metrics requests");
         return;
@@ -177,9 +178,9 @@ static void serve_own_metrics(void *arg, struct rpc_http_request *req)
         {"etcd_grpc_proxy_events_coalescing_total", METRIC_COUNTER, c->events_shared,
          "Number of events that the cluster did not have to send, because clients share a watch."},
         {"etcd_grpc_proxy_watchers_coalescing_total", METRIC_UNTYPED,
-         c->watchers > c->feeds ? c->watchers - c->feeds : 0,
+         c->watchers > c->broadcasts ? c->watchers - c->broadcasts : 0,
          "Number of client watches that share another client's watch on the cluster."},
-        {"moat_grpc_proxy_cluster_watchers", METRIC_GAUGE, c->feeds,
+        {"moat_grpc_proxy_cluster_watchers", METRIC_GAUGE, c->broadcasts,
          "Number of watches that the proxy has open on the cluster."},
         {"moat_grpc_proxy_connected", METRIC_GAUGE, p->up.state == UPSTREAM_READY,
          "Whether the proxy is connected to a cluster endpoint (1) or not (0)."},

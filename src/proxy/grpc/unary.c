@@ -16,7 +16,7 @@
 #define INVALIDATED_MAX 128u
 
 struct relay {
-    struct ask ask;
+    struct upstream_call upstream_call;
     struct list link;
     struct grpcproxy *proxy;
     struct rpc_call *call;
@@ -30,14 +30,14 @@ struct relay {
     uint64_t begun_ns;
 };
 
-static struct relay *relay_of(struct ask *a)
+static struct relay *relay_of(struct upstream_call *a)
 {
-    return CONTAINER_OF(a, struct relay, ask);
+    return CONTAINER_OF(a, struct relay, upstream_call);
 }
 
 static void relay_free(struct relay *r)
 {
-    ask_fini(&r->ask);
+    upstream_call_fini(&r->upstream_call);
     cache_fill(&r->proxy->cache, &r->ticket, (struct slice){0});
     grpcproxy_charge(r->proxy, &r->charged, 0);
     list_remove(&r->link);
@@ -46,7 +46,7 @@ static void relay_free(struct relay *r)
     free(r);
 }
 
-static void refuse(struct relay *r, enum etcd_error e, const char *explain)
+static void reject_call(struct relay *r, enum etcd_error e, const char *explain)
 {
     struct rpc_call *call = r->call;
     relay_free(r);
@@ -115,7 +115,7 @@ static int64_t revision_of(struct slice answer)
     return 0;
 }
 
-static bool is_fresh(struct ask *a)
+static bool is_fresh(struct upstream_call *a)
 {
     struct relay *r = relay_of(a);
     struct pb_txn_request txn;
@@ -161,7 +161,7 @@ static void charge(struct relay *r, size_t answer_bytes)
 }
 
 /* One answer may be larger than the budget, if there is little else. */
-static bool affords(struct ask *a, size_t bytes)
+static bool affords(struct upstream_call *a, size_t bytes)
 {
     struct relay *r = relay_of(a);
     const struct http_budget *budget = r->proxy->opt.budget;
@@ -170,7 +170,7 @@ static bool affords(struct ask *a, size_t bytes)
            budget->used - bytes <= budget->max / 2;
 }
 
-static bool on_part(struct ask *a)
+static bool on_part(struct upstream_call *a)
 {
     struct relay *r = relay_of(a);
     struct buf body = {0};
@@ -181,7 +181,7 @@ static bool on_part(struct ask *a)
     return true;
 }
 
-static void on_done(struct ask *a, const struct client_status *status)
+static void on_done(struct upstream_call *a, const struct client_status *status)
 {
     struct relay *r = relay_of(a);
     struct grpcproxy *p = r->proxy;
@@ -204,13 +204,13 @@ static void on_done(struct ask *a, const struct client_status *status)
 
 static void pass_on(struct relay *r)
 {
-    r->ask.leg.method = r->call->method->spec;
-    r->ask.request = r->request;
-    r->ask.done = on_done;
-    ask_begin(&r->ask);
+    r->upstream_call.stream.method = r->call->method->spec;
+    r->upstream_call.request = r->request;
+    r->upstream_call.done = on_done;
+    upstream_call_begin(&r->upstream_call);
 }
 
-static void on_lease_keys(struct ask *a, const struct client_status *status)
+static void on_lease_keys(struct upstream_call *a, const struct client_status *status)
 {
     struct relay *r = relay_of(a);
     struct pb_lease_time_to_live_response lease;
@@ -218,13 +218,14 @@ static void on_lease_keys(struct ask *a, const struct client_status *status)
         on_done(a, status);
         return;
     }
-    bool inside = ask_read(a, &r->call->arena, &lease);
+    bool inside = upstream_call_read(a, &r->call->arena, &lease);
     for (size_t i = 0; inside && i < lease.keys_n; i++)
         inside = slice_has_prefix(lease.keys[i], r->proxy->opt.prefix);
     if (inside)
         pass_on(r);
     else
-        refuse(r, ETCD_PERMISSION_DENIED, "the lease has keys outside the proxy's --namespace");
+        reject_call(r, ETCD_PERMISSION_DENIED,
+                    "the lease has keys outside the proxy's --namespace");
 }
 
 /* Leases belong to no namespace, and a revoke deletes keys: first see which. */
@@ -239,11 +240,11 @@ static void vet_revoke(struct relay *r)
     }
     wire_encode(&wire_lease_time_to_live_request,
                 &(struct pb_lease_time_to_live_request){.id = revoke.id, .keys = true},
-                &r->ask.own);
-    r->ask.leg.method = &wire_methods[METHOD_LEASE_TIME_TO_LIVE];
-    r->ask.request = buf_slice(&r->ask.own);
-    r->ask.done = on_lease_keys;
-    ask_begin(&r->ask);
+                &r->upstream_call.own);
+    r->upstream_call.stream.method = &wire_methods[METHOD_LEASE_TIME_TO_LIVE];
+    r->upstream_call.request = buf_slice(&r->upstream_call.own);
+    r->upstream_call.done = on_lease_keys;
+    upstream_call_begin(&r->upstream_call);
 }
 
 /* Each of these returns false if it has ended the call. */
@@ -252,9 +253,10 @@ static bool enter_namespace(struct relay *r)
     struct rpc_call *call = r->call;
     enum namespace_rule rule = namespace_rule(r->method);
     if (rule == NAMESPACE_REFUSE) {
-        refuse(r, ETCD_PERMISSION_DENIED,
-               "this request would reveal keys outside the proxy's --namespace: send it directly "
-               "to a member");
+        reject_call(
+            r, ETCD_PERMISSION_DENIED,
+            "this request would reveal keys outside the proxy's --namespace: send it directly "
+            "to a member");
         return false;
     }
     if (rule == NAMESPACE_PASS)
@@ -263,7 +265,7 @@ static bool enter_namespace(struct relay *r)
     r->rewrites = true;
     r->request = buf_slice(&r->rewritten);
     if (rc == RC_NOT_FOUND) {
-        refuse(r, ETCD_EMPTY_KEY, NULL);
+        reject_call(r, ETCD_EMPTY_KEY, NULL);
     } else if (rc != RC_OK) {
         relay_free(r);
         grpcproxy_bad_message(call);
@@ -290,7 +292,8 @@ static bool look_in_cache(struct relay *r)
     struct pb_range_request range;
     if (codec_range_request_parse(r->request, &range) != RC_OK || !range.serializable)
         return true;
-    const struct cache_question q = {r->ask.leg.who, r->request, range.key, range.range_end};
+    const struct cache_question q = {r->upstream_call.stream.who, r->request, range.key,
+                                     range.range_end};
     struct slice answer = cache_find(&p->cache, &q, env_now_ns(p->env), &r->ticket);
     if (!answer.p || revision_of(answer) < r->revision_min) {
         p->counts.cache_misses++;
@@ -301,7 +304,7 @@ static bool look_in_cache(struct relay *r)
     return false;
 }
 
-/* A proxy's greeting collects the IDs of those that it passes (proxy/grpc/upstream.h). */
+/* A proxy's preflight check collects the IDs of those that it passes (proxy/grpc/upstream.h). */
 static bool check_loop(struct relay *r)
 {
     struct rpc_call *call = r->call;
@@ -318,7 +321,7 @@ static bool check_loop(struct relay *r)
     namespace_enter(check.service, &call->arena, &id, NULL);
     wire_encode(&wire_health_check_request, &(struct pb_health_check_request){id}, &r->rewritten);
     r->request = buf_slice(&r->rewritten);
-    r->ask.leg.probe = true;
+    r->upstream_call.stream.probe = true;
     return true;
 }
 
@@ -331,17 +334,18 @@ void relay_serve(void *arg, struct rpc_call *call, struct slice message)
         return;
     }
     struct relay *r = mem_alloc(sizeof(*r));
-    *r = (struct relay){.ask = {.leg = {.up = &p->up,
-                                        .who = caller_of(call),
-                                        .client = call,
-                                        .lasts = call->method->stream != NULL},
-                                .part = rpc_method_streams(call->method) ? on_part : NULL},
-                        .proxy = p,
-                        .call = call,
-                        .method = (enum wire_method_id)(call->method - p->methods),
-                        .request = message,
-                        .revision_min = p->revision,
-                        .begun_ns = p->opt.log_calls ? env_now_ns(p->env) : 0};
+    *r =
+        (struct relay){.upstream_call = {.stream = {.up = &p->up,
+                                                    .who = caller_of(call),
+                                                    .client = call,
+                                                    .lasts = call->method->stream != NULL},
+                                         .part = rpc_method_streams(call->method) ? on_part : NULL},
+                       .proxy = p,
+                       .call = call,
+                       .method = (enum wire_method_id)(call->method - p->methods),
+                       .request = message,
+                       .revision_min = p->revision,
+                       .begun_ns = p->opt.log_calls ? env_now_ns(p->env) : 0};
     call->user = r;
     list_add_tail(&p->relays, &r->link);
     p->relay_count++;
@@ -350,9 +354,9 @@ void relay_serve(void *arg, struct rpc_call *call, struct slice message)
         (r->method == METHOD_HEALTH_CHECK && !check_loop(r)))
         return;
     charge(r, 0);
-    r->ask.affords = affords;
+    r->upstream_call.affords = affords;
     if (p->opt.ordering && (r->method == METHOD_RANGE || r->method == METHOD_TXN))
-        r->ask.is_fresh = is_fresh;
+        r->upstream_call.is_fresh = is_fresh;
     if (p->opt.prefix.n > 0 && r->method == METHOD_LEASE_REVOKE)
         vet_revoke(r);
     else
@@ -363,8 +367,8 @@ static void on_drained(void *arg, struct rpc_call *call)
 {
     struct relay *r = call->user;
     (void)arg;
-    r->ask.paused = false;
-    upstream_stream_wake(&r->ask.leg);
+    r->upstream_call.paused = false;
+    upstream_stream_wake(&r->upstream_call.stream);
 }
 
 static void on_closed(void *arg, struct rpc_call *call)
@@ -379,5 +383,5 @@ const struct rpc_stream_ops relay_stream_ops = {.drained = on_drained, .closed =
 void relays_fini(struct grpcproxy *p)
 {
     list_each (item, &p->relays)
-        refuse(CONTAINER_OF(item, struct relay, link), ETCD_STOPPED, NULL);
+        reject_call(CONTAINER_OF(item, struct relay, link), ETCD_STOPPED, NULL);
 }

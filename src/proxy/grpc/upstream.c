@@ -9,42 +9,43 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct side {
+struct side_conn {
     struct list link;
-    struct client_conn *conn; /* NULL: it is given up, and is freed with its last leg */
-    struct greeting greeting;
-    size_t legs;
+    struct client_conn *conn; /* NULL: it is given up, and is freed with its last stream */
+    struct preflight preflight;
+    size_t streams;
     uint64_t calm_ns; /* then none of its cancels counts any more */
 };
 
-static void stir(void *arg)
+static void schedule_turn(void *arg)
 {
-    struct uplink *up = arg;
-    up->stirred = true;
+    struct upstream *up = arg;
+    up->turn_due = true;
     io_loop_again(up->opt.loop);
 }
 
 static void note_trouble(void *arg, const char *sentence)
 {
-    struct uplink *up = arg;
+    struct upstream *up = arg;
     if (strncmp(up->trouble.text, sentence, sizeof(up->trouble.text) - 1) != 0)
         log_warn(up->env->log, "grpc_proxy.no_endpoint", "why", STR(sentence));
     up->trouble = (struct err){0};
     err_set(&up->trouble, RC_CLOSED, "%s", sentence);
 }
 
-const struct fetch_endpoint *upstream_endpoint(const struct uplink *up)
+const struct fetch_endpoint *upstream_endpoint(const struct upstream *up)
 {
     return &up->connector.endpoints[up->connector.at];
 }
 
-/* ---- The greeting ---- */
+/* ---- The preflight check ---- */
 
-static void greeting_begin(struct greeting *g, const struct uplink *up, struct client_conn *conn)
+static void preflight_begin(struct preflight *g, const struct upstream *up,
+                            struct client_conn *conn)
 {
     char service[sizeof(UPSTREAM_PROBE) + sizeof(up->id)];
     snprintf(service, sizeof(service), UPSTREAM_PROBE "%s", up->id);
-    g->believed = false;
+    g->trusted = false;
     g->probe = client_call_new(conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
     client_send(g->probe, METHOD_HEALTH_CHECK,
                 &(struct pb_health_check_request){slice_str(service)});
@@ -53,14 +54,14 @@ static void greeting_begin(struct greeting *g, const struct uplink *up, struct c
         g->version = client_call_get(conn, "/version");
 }
 
-static void greeting_end(struct greeting *g)
+static void preflight_end(struct preflight *g)
 {
     client_call_free(g->probe);
     client_call_free(g->version);
     g->probe = g->version = NULL;
 }
 
-static enum rc refuse_name(const struct uplink *up, struct slice version, struct err *err)
+static enum rc refuse_name(const struct upstream *up, struct slice version, struct err *err)
 {
     bool silent = !slice_has_prefix(version, SLICE_LIT("{"));
     return err_set(err, RC_INVALID,
@@ -76,8 +77,8 @@ static enum rc refuse_name(const struct uplink *up, struct slice version, struct
 
 /* RC_AGAIN: not over yet. RC_CLOSED: it cannot serve now. RC_INVALID: it must not be used as it is
  * set up. */
-static enum rc greeting_judge(struct greeting *g, const struct uplink *up,
-                              const struct client_conn *conn, struct err *err)
+static enum rc preflight_result(struct preflight *g, const struct upstream *up,
+                                const struct client_conn *conn, struct err *err)
 {
     const char *at = upstream_endpoint(up)->text;
     const struct client_status *s = client_call_status(g->probe);
@@ -95,40 +96,40 @@ static enum rc greeting_judge(struct greeting *g, const struct uplink *up,
         return RC_OK;
     if (client_conn_state(conn, err) != RC_OK)
         return RC_CLOSED;
-    g->believed = on_behalf_is_trusted(client_call_unread(g->version));
-    return g->believed || !*up->opt.name ? RC_OK
-                                         : refuse_name(up, client_call_unread(g->version), err);
+    g->trusted = on_behalf_is_trusted(client_call_unread(g->version));
+    return g->trusted || !*up->opt.name ? RC_OK
+                                        : refuse_name(up, client_call_unread(g->version), err);
 }
 
-static enum rc no_answer(const struct uplink *up, struct err *err)
+static enum rc no_answer(const struct upstream *up, struct err *err)
 {
     return err_set(err, RC_CLOSED, "%s: no answer", upstream_endpoint(up)->text);
 }
 
 /* ---- Sides ---- */
 
-/* Its legs go on. */
-static void side_drop(struct side *s)
+/* Its streams go on. */
+static void side_drop(struct side_conn *s)
 {
-    greeting_end(&s->greeting);
+    preflight_end(&s->preflight);
     client_conn_free(s->conn);
     s->conn = NULL;
     list_remove(&s->link);
-    if (s->legs == 0)
+    if (s->streams == 0)
         free(s);
 }
 
-static void drop_sides(struct uplink *up)
+static void drop_sides(struct upstream *up)
 {
     list_each (item, &up->sides)
-        side_drop(CONTAINER_OF(item, struct side, link));
+        side_drop(CONTAINER_OF(item, struct side_conn, link));
     if (up->next_side)
         side_drop(up->next_side);
     up->next_side = NULL;
     timer_stop(up->env->timers, &up->side_limit);
 }
 
-static void side_dial(struct uplink *up)
+static void side_dial(struct upstream *up)
 {
     const struct client_conn_options opt = {.keepalive_ms = up->opt.keepalive_ms,
                                             .keepalive_timeout_ms = up->opt.keepalive_timeout_ms,
@@ -136,7 +137,7 @@ static void side_dial(struct uplink *up)
                                             .turn = up->turn,
                                             .tls = up->opt.tls,
                                             .reload = up->opt.tls && tls_is_stale(up->opt.tls),
-                                            .changed = stir,
+                                            .changed = schedule_turn,
                                             .arg = up};
     up->next_side = mem_zalloc(sizeof(*up->next_side));
     list_init(&up->next_side->link);
@@ -145,17 +146,17 @@ static void side_dial(struct uplink *up)
 }
 
 /* NULL: none has room; then *full is their number. */
-static struct side *side_with_room(struct uplink *up, size_t *full)
+static struct side_conn *side_with_room(struct upstream *up, size_t *full)
 {
     uint64_t now_ns = env_now_ns(up->env);
     *full = 0;
     list_each (item, &up->sides) {
-        struct side *s = CONTAINER_OF(item, struct side, link);
+        struct side_conn *s = CONTAINER_OF(item, struct side_conn, link);
         uint64_t calm_ms = s->calm_ns > now_ns ? (s->calm_ns - now_ns) / NS_PER_MS : 0;
         if (client_conn_state(s->conn, NULL) != RC_OK)
             side_drop(s);
-        else if (s->legs < client_conn_calls_max(s->conn) &&
-                 s->legs + calm_ms / UPSTREAM_CANCEL_MS < UPSTREAM_SIDE_STREAMS_MAX)
+        else if (s->streams < client_conn_calls_max(s->conn) &&
+                 s->streams + calm_ms / UPSTREAM_CANCEL_MS < UPSTREAM_SIDE_STREAMS_MAX)
             return s;
         else
             ++*full;
@@ -163,59 +164,59 @@ static struct side *side_with_room(struct uplink *up, size_t *full)
     return NULL;
 }
 
-/* Before the leg's call is freed. */
-static void side_leave(struct leg *l)
+/* Before the stream's call is freed. */
+static void side_leave(struct upstream_stream *l)
 {
-    struct side *s = l->side;
+    struct side_conn *s = l->side;
     uint64_t now_ns = env_now_ns(l->up->env);
     l->side = NULL;
     if (!client_call_is_over(l->call))
         s->calm_ns =
             (s->calm_ns > now_ns ? s->calm_ns : now_ns) + UPSTREAM_CANCEL_MS * (uint64_t)NS_PER_MS;
-    if (--s->legs == 0 && !s->conn)
+    if (--s->streams == 0 && !s->conn)
         free(s);
     if (!list_empty(&l->up->lasting))
-        stir(l->up);
+        schedule_turn(l->up);
 }
 
 static void on_side_limit(struct timer *t)
 {
-    stir(CONTAINER_OF(t, struct uplink, side_limit));
+    schedule_turn(CONTAINER_OF(t, struct upstream, side_limit));
 }
 
 static void on_side_retry(struct timer *t)
 {
-    stir(CONTAINER_OF(t, struct uplink, side_retry));
+    schedule_turn(CONTAINER_OF(t, struct upstream, side_retry));
 }
 
 /* ---- The endpoint ---- */
 
-static void go_down(struct uplink *up)
+static void go_down(struct upstream *up)
 {
-    greeting_end(&up->greeting);
+    preflight_end(&up->preflight);
     drop_sides(up);
     up->state = UPSTREAM_DOWN;
     timer_stop(up->env->timers, &up->limit);
-    stir(up);
+    schedule_turn(up);
 }
 
-static void next_endpoint(struct uplink *up)
+static void next_endpoint(struct upstream *up)
 {
     const struct client_status status = {.code = GRPC_UNAVAILABLE};
     go_down(up);
     connector_call_failed(&up->connector, up->turn, true, &status);
 }
 
-static void greet(struct uplink *up)
+static void start_preflight(struct upstream *up)
 {
     go_down(up);
     up->state = UPSTREAM_PREFLIGHT;
     up->turn = up->connector.turn;
-    greeting_begin(&up->greeting, up, up->connector.conn);
+    preflight_begin(&up->preflight, up, up->connector.conn);
     env_after(up->env, &up->limit, UPSTREAM_PREFLIGHT_MS * (uint64_t)NS_PER_MS);
 }
 
-static void become_ready(struct uplink *up)
+static void become_ready(struct upstream *up)
 {
     go_down(up);
     up->state = UPSTREAM_READY;
@@ -223,22 +224,22 @@ static void become_ready(struct uplink *up)
     up->trouble = (struct err){0};
     connector_call_succeeded(&up->connector);
     log_info(up->env->log, "grpc_proxy.connected", "endpoint", STR(upstream_endpoint(up)->text),
-             "keeps-identity", BOOL(up->greeting.believed));
+             "keeps-identity", BOOL(up->preflight.trusted));
     struct list all;
     list_init(&all);
     list_move_all(&all, &up->open);
     for (struct list *item; (item = list_pop(&all));) {
-        struct leg *l = CONTAINER_OF(item, struct leg, link);
+        struct upstream_stream *l = CONTAINER_OF(item, struct upstream_stream, link);
         list_add_tail(&up->open, item);
-        if (l->ops->left_behind && client_call_turn(l->call) != up->turn)
-            l->ops->left_behind(l);
+        if (l->ops->endpoint_changed && client_call_turn(l->call) != up->turn)
+            l->ops->endpoint_changed(l);
     }
 }
 
-static void hear_greeting(struct uplink *up)
+static void poll_preflight(struct upstream *up)
 {
     struct err err = {0};
-    enum rc rc = greeting_judge(&up->greeting, up, up->connector.conn, &err);
+    enum rc rc = preflight_result(&up->preflight, up, up->connector.conn, &err);
     if (rc == RC_AGAIN && timer_active(&up->limit))
         return;
     if (rc == RC_AGAIN)
@@ -255,21 +256,21 @@ static void hear_greeting(struct uplink *up)
     env_after(up->env, &up->limit, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
-/* A side is greeted, too: behind one address there may be several members. */
-static void hear_next_side(struct uplink *up)
+/* A side is checked, too: behind one address there may be several members. */
+static void poll_next_side(struct upstream *up)
 {
-    struct side *s = up->next_side;
+    struct side_conn *s = up->next_side;
     struct err err = {0};
     enum rc rc = client_conn_state(s->conn, &err);
-    if (rc == RC_OK && !s->greeting.probe)
-        greeting_begin(&s->greeting, up, s->conn);
+    if (rc == RC_OK && !s->preflight.probe)
+        preflight_begin(&s->preflight, up, s->conn);
     if (rc == RC_OK)
-        rc = greeting_judge(&s->greeting, up, s->conn, &err);
+        rc = preflight_result(&s->preflight, up, s->conn, &err);
     if (rc == RC_AGAIN && timer_active(&up->side_limit))
         return;
     up->next_side = NULL;
     if (rc == RC_OK) {
-        greeting_end(&s->greeting);
+        preflight_end(&s->preflight);
         list_add_tail(&up->sides, &s->link);
         timer_stop(up->env->timers, &up->side_limit);
         up->trouble = (struct err){0};
@@ -286,28 +287,29 @@ static void hear_next_side(struct uplink *up)
 
 static void on_limit(struct timer *t)
 {
-    stir(CONTAINER_OF(t, struct uplink, limit));
+    schedule_turn(CONTAINER_OF(t, struct upstream, limit));
 }
 
-static void advance(struct uplink *up)
+static void advance(struct upstream *up)
 {
     if (up->state == UPSTREAM_PREFLIGHT)
-        hear_greeting(up);
+        poll_preflight(up);
     if (up->state == UPSTREAM_DOWN && timer_active(&up->limit))
         return;
     if (connector_ready(&up->connector, false) != RC_OK) {
         if (up->state != UPSTREAM_DOWN)
             go_down(up);
     } else if (up->state == UPSTREAM_DOWN || up->turn != up->connector.turn) {
-        greet(up);
+        start_preflight(up);
     } else if (up->next_side) {
-        hear_next_side(up);
+        poll_next_side(up);
     }
 }
 
-/* ---- Legs ---- */
+/* ---- Streams ---- */
 
-static void fail_leg(struct leg *l, enum grpc_code code, const char *text, const char *why)
+static void fail_stream(struct upstream_stream *l, enum grpc_code code, const char *text,
+                        const char *why)
 {
     struct client_status status = {0};
     client_status_set(&status, code, "%s%s", text, why);
@@ -316,9 +318,9 @@ static void fail_leg(struct leg *l, enum grpc_code code, const char *text, const
     client_status_fini(&status);
 }
 
-static void give_up(struct leg *l)
+static void give_up(struct upstream_stream *l)
 {
-    struct uplink *up = l->up;
+    struct upstream *up = l->up;
     char text[160];
     size_t full = 0;
     if (l->lasts && !side_with_room(up, &full) && full == UPSTREAM_SIDES_MAX) {
@@ -326,18 +328,18 @@ static void give_up(struct leg *l)
                  "grpc-proxy: all %u connections for streams are full: raise the members' "
                  "--max-concurrent-streams, or add a proxy",
                  UPSTREAM_SIDES_MAX);
-        fail_leg(l, GRPC_UNAVAILABLE, text, "");
+        fail_stream(l, GRPC_UNAVAILABLE, text, "");
         return;
     }
-    fail_leg(l, GRPC_UNAVAILABLE, "grpc-proxy: no cluster endpoint is available: ",
-             up->trouble.rc != RC_OK ? up->trouble.text : "no answer");
+    fail_stream(l, GRPC_UNAVAILABLE, "grpc-proxy: no cluster endpoint is available: ",
+                up->trouble.rc != RC_OK ? up->trouble.text : "no answer");
 }
 
 /* Returns when the next one's time is over. */
-static uint64_t expire(struct uplink *up, struct list *legs)
+static uint64_t expire(struct upstream *up, struct list *streams)
 {
-    while (!list_empty(legs)) {
-        struct leg *l = CONTAINER_OF(legs->next, struct leg, link);
+    while (!list_empty(streams)) {
+        struct upstream_stream *l = CONTAINER_OF(streams->next, struct upstream_stream, link);
         uint64_t due_ns = l->since_ns + UPSTREAM_WAIT_MS * (uint64_t)NS_PER_MS;
         if (due_ns > env_now_ns(up->env))
             return due_ns;
@@ -346,9 +348,9 @@ static uint64_t expire(struct uplink *up, struct list *legs)
     return TIMERS_NEVER;
 }
 
-static void on_patience(struct timer *t)
+static void on_wait_timeout(struct timer *t)
 {
-    struct uplink *up = CONTAINER_OF(t, struct uplink, patience);
+    struct upstream *up = CONTAINER_OF(t, struct upstream, wait_timeout);
     struct list *const queues[] = {&up->probes, &up->waiting, &up->lasting};
     uint64_t due_ns = TIMERS_NEVER;
     for (size_t i = 0; i < ARRAY_LEN(queues); i++) {
@@ -359,22 +361,22 @@ static void on_patience(struct timer *t)
         timer_start(up->env->timers, t, due_ns);
 }
 
-static void enqueue(struct leg *l)
+static void enqueue(struct upstream_stream *l)
 {
-    struct uplink *up = l->up;
+    struct upstream *up = l->up;
     l->since_ns = env_now_ns(up->env);
     list_add_tail(l->probe ? &up->probes : l->lasts ? &up->lasting : &up->waiting, &l->link);
-    if (!timer_active(&up->patience))
-        env_after(up->env, &up->patience, UPSTREAM_WAIT_MS * (uint64_t)NS_PER_MS);
-    stir(up);
+    if (!timer_active(&up->wait_timeout))
+        env_after(up->env, &up->wait_timeout, UPSTREAM_WAIT_MS * (uint64_t)NS_PER_MS);
+    schedule_turn(up);
 }
 
 static void on_pause(struct timer *t)
 {
-    enqueue(CONTAINER_OF(t, struct leg, pause));
+    enqueue(CONTAINER_OF(t, struct upstream_stream, pause));
 }
 
-static void begin(struct leg *l, uint64_t pause_ms)
+static void begin(struct upstream_stream *l, uint64_t pause_ms)
 {
     must(!l->active);
     l->active = true;
@@ -387,12 +389,12 @@ static void begin(struct leg *l, uint64_t pause_ms)
         enqueue(l);
 }
 
-void upstream_stream_open(struct leg *l)
+void upstream_stream_open(struct upstream_stream *l)
 {
     begin(l, 0);
 }
 
-void upstream_stream_close(struct leg *l)
+void upstream_stream_close(struct upstream_stream *l)
 {
     if (!l->active)
         return;
@@ -406,28 +408,28 @@ void upstream_stream_close(struct leg *l)
     timer_stop(l->up->env->timers, &l->pause);
 }
 
-void upstream_stream_wake(struct leg *l)
+void upstream_stream_wake(struct upstream_stream *l)
 {
     if (l->call && list_empty(&l->due))
         list_add_tail(&l->up->due, &l->due);
-    stir(l->up);
+    schedule_turn(l->up);
 }
 
-static void on_news(void *arg)
+static void on_changed(void *arg)
 {
     upstream_stream_wake(arg);
 }
 
-static void leave_endpoint(const struct leg *l)
+static void leave_endpoint(const struct upstream_stream *l)
 {
-    struct uplink *up = l->up;
+    struct upstream *up = l->up;
     if (up->state == UPSTREAM_READY && client_call_turn(l->call) == up->turn &&
         up->connector.count > 1)
         next_endpoint(up);
 }
 
 /* Each endpoint gets a try, and the first a second one: its connection may just have been old. */
-static bool try_again(struct leg *l)
+static bool try_again(struct upstream_stream *l)
 {
     if (l->failures >= l->up->connector.count)
         return false;
@@ -436,7 +438,7 @@ static bool try_again(struct leg *l)
     return true;
 }
 
-bool upstream_stream_retry(struct leg *l, bool repeatable)
+bool upstream_stream_retry(struct upstream_stream *l, bool repeatable)
 {
     const struct client_status *s = client_call_status(l->call);
     bool learner = client_status_is(s, ETCD_NOT_SUPPORTED_FOR_LEARNER);
@@ -448,18 +450,18 @@ bool upstream_stream_retry(struct leg *l, bool repeatable)
     return (unseen || (lost && repeatable)) && try_again(l);
 }
 
-bool upstream_stream_next(struct leg *l)
+bool upstream_stream_next(struct upstream_stream *l)
 {
     leave_endpoint(l);
     return try_again(l);
 }
 
 /* side: NULL for the first connection. */
-static void send_leg(struct leg *l, struct side *side)
+static void send_stream(struct upstream_stream *l, struct side_conn *side)
 {
-    struct uplink *up = l->up;
+    struct upstream *up = l->up;
     if (l->client && rpc_gone(l->client)) {
-        fail_leg(l, GRPC_CANCELED, "context canceled", "");
+        fail_stream(l, GRPC_CANCELED, "context canceled", "");
         return;
     }
     struct client_header headers[3];
@@ -470,7 +472,7 @@ static void send_leg(struct leg *l, struct side *side)
     if (l->who.needs_leader)
         headers[n++] = (struct client_header){"hasleader", SLICE_LIT("true")};
     on_behalf_encode(l->who.name, &name);
-    if (!l->who.own && (side ? side->greeting : up->greeting).believed)
+    if (!l->who.own && (side ? side->preflight : up->preflight).trusted)
         headers[n++] =
             (struct client_header){ON_BEHALF_HEADER, name.n ? buf_slice(&name) : SLICE_LIT("")};
     else if (!l->who.own && *up->opt.cert)
@@ -480,24 +482,24 @@ static void send_leg(struct leg *l, struct side *side)
     l->call = client_call_new(side ? side->conn : up->connector.conn, l->method->path, headers, n);
     l->side = side;
     if (side)
-        side->legs++;
+        side->streams++;
     buf_fini(&name);
-    client_call_notify(l->call, on_news, l);
+    client_call_notify(l->call, on_changed, l);
     list_add_tail(&up->open, &l->link);
     l->ops->opened(l);
 }
 
-static void send_all(struct list *legs)
+static void send_all(struct list *streams)
 {
-    for (struct list *item; (item = list_pop(legs));)
-        send_leg(CONTAINER_OF(item, struct leg, link), NULL);
+    for (struct list *item; (item = list_pop(streams));)
+        send_stream(CONTAINER_OF(item, struct upstream_stream, link), NULL);
 }
 
-static void send_lasting(struct uplink *up)
+static void send_lasting(struct upstream *up)
 {
     size_t full = 0;
-    for (struct side *s; !list_empty(&up->lasting) && (s = side_with_room(up, &full));)
-        send_leg(CONTAINER_OF(list_pop(&up->lasting), struct leg, link), s);
+    for (struct side_conn *s; !list_empty(&up->lasting) && (s = side_with_room(up, &full));)
+        send_stream(CONTAINER_OF(list_pop(&up->lasting), struct upstream_stream, link), s);
     if (list_empty(&up->lasting))
         return;
     if (full < UPSTREAM_SIDES_MAX && !up->next_side && !timer_active(&up->side_limit))
@@ -508,13 +510,13 @@ static void send_lasting(struct uplink *up)
 
 /* ---- The whole ---- */
 
-void upstream_turn(struct uplink *up)
+void upstream_turn(struct upstream *up)
 {
-    while (up->stirred) {
-        up->stirred = false;
+    while (up->turn_due) {
+        up->turn_due = false;
         for (struct list *item; (item = list_pop(&up->due));) {
-            struct leg *l = CONTAINER_OF(item, struct leg, due);
-            l->ops->news(l);
+            struct upstream_stream *l = CONTAINER_OF(item, struct upstream_stream, due);
+            l->ops->changed(l);
         }
         advance(up);
         if (up->state != UPSTREAM_DOWN)
@@ -526,34 +528,34 @@ void upstream_turn(struct uplink *up)
     }
 }
 
-static void connect_to(struct uplink *up, const struct slice *endpoints, size_t n)
+static void connect_to(struct upstream *up, const struct slice *endpoints, size_t n)
 {
     unsigned turn = up->connector.turn;
     up->client.endpoints = endpoints;
     up->client.endpoints_n = n;
     connector_init(&up->connector, up->opt.loop, &up->client);
     up->connector.turn = turn; /* calls of earlier turns may still be open */
-    stir(up);
+    schedule_turn(up);
 }
 
-void upstream_init(struct uplink *up, const struct upstream_options *opt)
+void upstream_init(struct upstream *up, const struct upstream_options *opt)
 {
     uint64_t id = 0;
-    *up = (struct uplink){.opt = *opt,
-                          .env = io_loop_env(opt->loop),
-                          .client = {.tls = opt->tls,
-                                     .secure = opt->secure,
-                                     .dial_timeout_ms = UPSTREAM_DIAL_MS,
-                                     .keepalive_ms = opt->keepalive_ms,
-                                     .keepalive_timeout_ms = opt->keepalive_timeout_ms,
-                                     .recv_max = opt->recv_max,
-                                     .trouble = note_trouble,
-                                     .changed = stir,
-                                     .arg = up},
-                          .limit.fire = on_limit,
-                          .side_limit.fire = on_side_limit,
-                          .side_retry.fire = on_side_retry,
-                          .patience.fire = on_patience};
+    *up = (struct upstream){.opt = *opt,
+                            .env = io_loop_env(opt->loop),
+                            .client = {.tls = opt->tls,
+                                       .secure = opt->secure,
+                                       .dial_timeout_ms = UPSTREAM_DIAL_MS,
+                                       .keepalive_ms = opt->keepalive_ms,
+                                       .keepalive_timeout_ms = opt->keepalive_timeout_ms,
+                                       .recv_max = opt->recv_max,
+                                       .trouble = note_trouble,
+                                       .changed = schedule_turn,
+                                       .arg = up},
+                            .limit.fire = on_limit,
+                            .side_limit.fire = on_side_limit,
+                            .side_retry.fire = on_side_retry,
+                            .wait_timeout.fire = on_wait_timeout};
     os_random(&id, sizeof(id));
     snprintf(up->id, sizeof(up->id), ",%016" PRIx64, id);
     list_init(&up->sides);
@@ -565,18 +567,18 @@ void upstream_init(struct uplink *up, const struct upstream_options *opt)
     connect_to(up, opt->endpoints, opt->endpoints_n);
 }
 
-void upstream_replace(struct uplink *up, const struct slice *endpoints, size_t n)
+void upstream_replace(struct upstream *up, const struct slice *endpoints, size_t n)
 {
     go_down(up);
     connector_fini(&up->connector);
     connect_to(up, endpoints, n);
 }
 
-void upstream_fini(struct uplink *up)
+void upstream_fini(struct upstream *up)
 {
     must(list_empty(&up->waiting) && list_empty(&up->lasting) && list_empty(&up->open));
     go_down(up);
-    timer_stop(up->env->timers, &up->patience);
+    timer_stop(up->env->timers, &up->wait_timeout);
     timer_stop(up->env->timers, &up->side_retry);
     connector_fini(&up->connector);
 }

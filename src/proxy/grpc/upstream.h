@@ -52,13 +52,13 @@ struct upstream_options {
 
 enum upstream_state { UPSTREAM_DOWN, UPSTREAM_PREFLIGHT, UPSTREAM_READY };
 
-struct greeting {
+struct preflight {
     struct client_call *probe; /* the health check in progress, or NULL */
     struct client_call *version;
-    bool believed; /* the server trusts the proxy to identify its clients */
+    bool trusted; /* the server trusts the proxy to identify its clients */
 };
 
-struct uplink {
+struct upstream {
     struct upstream_options opt;
     struct env *env;
     struct client_options client;
@@ -66,11 +66,11 @@ struct uplink {
     enum upstream_state state;
     char id[18];   /* this proxy's ID: a comma followed by random digits */
     unsigned turn; /* the connector's turn that `state` refers to */
-    struct greeting greeting;
+    struct preflight preflight;
     struct timer limit; /* timeout of the preflight check, or the delay after a failed one */
-    struct timer patience;
+    struct timer wait_timeout;
     struct list sides;
-    struct side *next_side;  /* the side connection being set up, or NULL */
+    struct side_conn *next_side; /* the side connection being set up, or NULL */
     struct timer side_limit; /* timeout for setting up next_side, or the delay after a failure */
     struct timer side_retry; /* runs while streams wait for room on a side connection */
     struct list waiting;     /* streams that wait for the main connection, oldest first */
@@ -80,31 +80,33 @@ struct uplink {
     struct list due; /* open streams whose state has changed */
     struct err trouble;
     bool served; /* some endpoint has been ready at least once */
-    bool stirred;
+    bool turn_due;
 };
 
-void upstream_init(struct uplink *up, const struct upstream_options *opt);
-void upstream_fini(struct uplink *up); /* All streams must have been closed. */
-void upstream_turn(struct uplink *up);
+void upstream_init(struct upstream *up, const struct upstream_options *opt);
+void upstream_fini(struct upstream *up); /* All streams must have been closed. */
+void upstream_turn(struct upstream *up);
 /* Replace the endpoints with a copy of this non-empty list. */
-void upstream_replace(struct uplink *up, const struct slice *endpoints, size_t n);
+void upstream_replace(struct upstream *up, const struct slice *endpoints, size_t n);
 /* Return the endpoint that is in use or being tried. */
-const struct fetch_endpoint *upstream_endpoint(const struct uplink *up);
+const struct fetch_endpoint *upstream_endpoint(const struct upstream *up);
 
-struct leg;
+struct upstream_stream;
 struct upstream_stream_ops {
-    void (*opened)(struct leg *l); /* Called when l->call is open and ready for sending. */
-    void (*news)(struct leg *l);   /* Called when the call may have received messages or ended. */
+    void (*opened)(
+        struct upstream_stream *l); /* Called when l->call is open and ready for sending. */
+    void (*changed)(
+        struct upstream_stream *l); /* Called when the call may have received messages or ended. */
     /* Called after the stream was closed because no endpoint became ready in time or the client
      * disconnected. */
-    void (*failed)(struct leg *l, const struct client_status *status);
+    void (*failed)(struct upstream_stream *l, const struct client_status *status);
     /* Called when the proxy has switched to another endpoint. The stream stays open on the old one.
      * May be NULL. */
-    void (*left_behind)(struct leg *l);
+    void (*endpoint_changed)(struct upstream_stream *l);
 };
 
-struct leg {
-    struct uplink *up;
+struct upstream_stream {
+    struct upstream *up;
     const struct upstream_stream_ops *ops;
     const struct wire_method *method;
     struct caller who;
@@ -114,7 +116,7 @@ struct leg {
     bool probe;
     bool lasts;               /* the stream may be long-lived or be canceled */
     struct client_call *call; /* NULL while the stream is not open */
-    struct side *side;        /* the side connection in use, or NULL for the main connection */
+    struct side_conn *side;   /* the side connection in use, or NULL for the main connection */
     unsigned failures;        /* consecutive failures; the owner resets this */
     bool active;              /* true between opening and closing the stream */
     struct list link;
@@ -125,16 +127,17 @@ struct leg {
 
 /* Open the stream once a connection is available. Set its first seven fields, and zero the others
  * before first use. */
-void upstream_stream_open(struct leg *l);
+void upstream_stream_open(struct upstream_stream *l);
 /* Close the stream and cancel its call. Does nothing if it is not active. */
-void upstream_stream_close(struct leg *l);
-void upstream_stream_wake(struct leg *l); /* Schedule a call of the stream's `changed` callback. */
+void upstream_stream_close(struct upstream_stream *l);
+void upstream_stream_wake(
+    struct upstream_stream *l); /* Schedule a call of the stream's `changed` callback. */
 /* Reopen a stream whose call has failed, on another endpoint if the current one is unavailable.
  * This is done only if no server has processed the call or `repeatable` is true. Returns false if
  * the error is final. */
-bool upstream_stream_retry(struct leg *l, bool repeatable);
+bool upstream_stream_retry(struct upstream_stream *l, bool repeatable);
 /* Reopen the stream on the next endpoint, because the current one is unsuitable. Returns false if
  * all endpoints have been tried. */
-bool upstream_stream_next(struct leg *l);
+bool upstream_stream_next(struct upstream_stream *l);
 
 #endif

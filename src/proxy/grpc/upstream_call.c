@@ -2,26 +2,26 @@
 
 #include "core/base/secret.h"
 
-static struct ask *ask_of(struct leg *l)
+static struct upstream_call *upstream_call_of(struct upstream_stream *l)
 {
-    return CONTAINER_OF(l, struct ask, leg);
+    return CONTAINER_OF(l, struct upstream_call, stream);
 }
 
-static void opened(struct leg *l)
+static void opened(struct upstream_stream *l)
 {
-    client_call_send(l->call, ask_of(l)->request);
+    client_call_send(l->call, upstream_call_of(l)->request);
     client_call_finish(l->call);
 }
 
-static void failed(struct leg *l, const struct client_status *status)
+static void failed(struct upstream_stream *l, const struct client_status *status)
 {
-    ask_of(l)->done(ask_of(l), status);
+    upstream_call_of(l)->done(upstream_call_of(l), status);
 }
 
 /* Fill status with the call's outcome. False: there is none yet, as it is made again. */
-static bool conclude(struct ask *a, struct client_status *status)
+static bool conclude(struct upstream_call *a, struct client_status *status)
 {
-    struct leg *l = &a->leg;
+    struct upstream_stream *l = &a->stream;
     const struct client_status *said = client_call_status(l->call);
     bool served = client_call_is_served(l->call);
     if (said->code != GRPC_OK &&
@@ -41,9 +41,9 @@ static bool conclude(struct ask *a, struct client_status *status)
     return true;
 }
 
-static void news(struct leg *l)
+static void changed(struct upstream_stream *l)
 {
-    struct ask *a = ask_of(l);
+    struct upstream_call *a = upstream_call_of(l);
     AUTO(client_status_fini) struct client_status status = {0};
     enum rc rc = RC_OK;
     while (rc == RC_OK && !a->paused) {
@@ -65,33 +65,34 @@ static void news(struct leg *l)
     a->done(a, &status);
 }
 
-void ask_begin(struct ask *a)
+void upstream_call_begin(struct upstream_call *a)
 {
     static const struct upstream_stream_ops ops = {
-        .opened = opened, .news = news, .failed = failed};
-    a->leg.ops = &ops;
-    a->leg.failures = 0;
-    upstream_stream_open(&a->leg);
+        .opened = opened, .changed = changed, .failed = failed};
+    a->stream.ops = &ops;
+    a->stream.failures = 0;
+    upstream_stream_open(&a->stream);
 }
 
-void ask_own(struct ask *a, struct uplink *up, enum wire_method_id m, const void *request)
+void upstream_call_own(struct upstream_call *a, struct upstream *up, enum wire_method_id m,
+                       const void *request)
 {
-    a->leg = (struct leg){.up = up, .method = &wire_methods[m], .who.own = true};
+    a->stream = (struct upstream_stream){.up = up, .method = &wire_methods[m], .who.own = true};
     buf_clear(&a->own);
     wire_encode(wire_methods[m].request, request, &a->own);
     a->request = buf_slice(&a->own);
-    ask_begin(a);
+    upstream_call_begin(a);
 }
 
-bool ask_read(const struct ask *a, struct arena *arena, void *out)
+bool upstream_call_read(const struct upstream_call *a, struct arena *arena, void *out)
 {
-    return wire_decode(a->leg.method->response, buf_slice(&a->answer), arena, out) == RC_OK;
+    return wire_decode(a->stream.method->response, buf_slice(&a->answer), arena, out) == RC_OK;
 }
 
-void ask_fini(struct ask *a)
+void upstream_call_fini(struct upstream_call *a)
 {
-    upstream_stream_close(&a->leg);
-    if (a->leg.method && a->leg.method->secret) /* a login's answer has the token */
+    upstream_stream_close(&a->stream);
+    if (a->stream.method && a->stream.method->secret) /* a login's answer has the token */
         secret_buf_fini(&a->answer);
     buf_fini(&a->answer);
     buf_fini(&a->own);

@@ -6,35 +6,37 @@
 
 #include "proxy/grpc/upstream.h"
 
-struct ask {
-    struct leg leg;       /* The owner sets up, method, who, lasts, and either client or probe. */
+struct upstream_call {
+    struct upstream_stream
+        stream;           /* The owner sets up, method, who, lasts, and either client or probe. */
     struct slice request; /* must stay valid until the call ends */
     /* Called for each response of a streaming call. Return false to reject the response and end the
      * call. NULL for a call with one response. */
-    bool (*part)(struct ask *a);
+    bool (*part)(struct upstream_call *a);
     /* Called with the response of a unary call. Return false if it is stale, to retry on another
      * endpoint. May be NULL. */
-    bool (*is_fresh)(struct ask *a);
+    bool (*is_fresh)(struct upstream_call *a);
     /* Called with the number of response bytes that are buffered. Return false if there is no
      * memory for them, which ends the call. May be NULL. */
-    bool (*affords)(struct ask *a, size_t bytes);
+    bool (*affords)(struct upstream_call *a, size_t bytes);
     /* Called when the call has ended. With GRPC_OK, `answer` holds the response of a unary call.
      * The callback may free or restart the call. */
-    void (*done)(struct ask *a, const struct client_status *status);
+    void (*done)(struct upstream_call *a, const struct client_status *status);
     /* Do not read responses, which applies backpressure to the cluster. To resume, clear this and
      * call upstream_stream_wake. */
     bool paused;
     struct buf answer;
-    struct buf own; /* holds the encoded request for ask_own */
+    struct buf own; /* holds the encoded request for upstream_call_own */
 };
 
-void ask_begin(struct ask *a);
+void upstream_call_begin(struct upstream_call *a);
 /* Begin a call under the proxy's own identity. `a` must have ended, or be zeroed except for
  * `done`. */
-void ask_own(struct ask *a, struct uplink *up, enum wire_method_id m, const void *request);
+void upstream_call_own(struct upstream_call *a, struct upstream *up, enum wire_method_id m,
+                       const void *request);
 /* Decode the response into out. Returns false if it is malformed. */
-MUST_USE bool ask_read(const struct ask *a, struct arena *arena, void *out);
+MUST_USE bool upstream_call_read(const struct upstream_call *a, struct arena *arena, void *out);
 /* Cancel the call and free its buffers, without calling `done`. */
-void ask_fini(struct ask *a);
+void upstream_call_fini(struct upstream_call *a);
 
 #endif

@@ -10,12 +10,12 @@
 #define NO_WATCH (-1)
 #define HEAD_MAX 64 /* bytes of an encoded header and a watch_id */
 
-static uint64_t hash_id(const struct audience *a, int64_t id)
+static uint64_t hash_id(const struct watch_stream *a, int64_t id)
 {
     return map_hash(&a->by_id, slice_of(&id, sizeof(id)));
 }
 
-static struct subscriber *find(const struct audience *a, int64_t id)
+static struct subscriber *find_subscriber(const struct watch_stream *a, int64_t id)
 {
     for (struct map_node *n = map_find(&a->by_id, hash_id(a, id)); n; n = map_find_next(n))
         if (CONTAINER_OF(n, struct subscriber, node)->id == id)
@@ -25,34 +25,35 @@ static struct subscriber *find(const struct audience *a, int64_t id)
 
 static void subscriber_free(struct subscriber *s)
 {
-    feed_unsubscribe(s);
+    broadcast_unsubscribe(s);
     if (s->created)
-        map_remove(&s->audience->by_id, &s->node);
+        map_remove(&s->watch_stream->by_id, &s->node);
     list_remove(&s->sibling);
-    grpcproxy_charge(s->audience->line->proxy, &s->charged, 0);
+    grpcproxy_charge(s->watch_stream->upstream->proxy, &s->charged, 0);
     buf_fini(&s->what);
     free(s);
 }
 
-static void audience_free(struct audience *a)
+static void watch_stream_free(struct watch_stream *a)
 {
     list_each (item, &a->subscribers)
         subscriber_free(CONTAINER_OF(item, struct subscriber, sibling));
-    line_leave(a);
+    watch_upstream_leave(a);
     map_fini(&a->by_id);
     free(a);
 }
 
-void audience_fail(struct audience *a, const struct client_status *status)
+void watch_stream_fail(struct watch_stream *a, const struct client_status *status)
 {
     struct rpc_call *call = a->call;
-    audience_free(a);
+    watch_stream_free(a);
     grpcproxy_fail(call, status);
 }
 
 /* ---- What is sent ---- */
 
-static void send_refusal(struct audience *a, struct pb_response_header *header, struct slice reason)
+static void send_refusal(struct watch_stream *a, struct pb_response_header *header,
+                         struct slice reason)
 {
     grpcproxy_send(a->call, &(struct pb_watch_response){.header = header,
                                                         .watch_id = NO_WATCH,
@@ -63,22 +64,22 @@ static void send_refusal(struct audience *a, struct pb_response_header *header, 
 
 void subscriber_created(struct subscriber *s, const struct pb_watch_response *r)
 {
-    struct audience *a = s->audience;
-    list_add_tail(&a->line->released, &a->released);
-    if (s->id != 0 && find(a, s->id)) {
+    struct watch_stream *a = s->watch_stream;
+    list_add_tail(&a->upstream->released, &a->released);
+    if (s->id != 0 && find_subscriber(a, s->id)) {
         send_refusal(a, r->header,
                      SLICE_LIT("mvcc: duplicate watch ID provided on the WatchStream"));
         subscriber_free(s);
         return;
     }
     if (s->id == 0) {
-        while (find(a, a->next_id))
+        while (find_subscriber(a, a->next_id))
             a->next_id++;
         s->id = a->next_id++;
     }
     s->created = true;
     s->next = s->start != 0 ? s->start : r->header->revision + 1;
-    s->told = INT64_MIN;
+    s->progress_sent = INT64_MIN;
     map_add(&a->by_id, &s->node, hash_id(a, s->id));
     grpcproxy_send(a->call, &(struct pb_watch_response){
                                 .header = r->header, .watch_id = s->id, .created = true});
@@ -86,14 +87,14 @@ void subscriber_created(struct subscriber *s, const struct pb_watch_response *r)
 
 void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r)
 {
-    struct audience *a = s->audience;
+    struct watch_stream *a = s->watch_stream;
     if (!s->created) {
-        list_add_tail(&a->line->released, &a->released);
+        list_add_tail(&a->upstream->released, &a->released);
         send_refusal(a, r->header, r->cancel_reason);
         subscriber_free(s);
         return;
     }
-    feed_unsubscribe(s);
+    broadcast_unsubscribe(s);
     s->over = true;
     grpcproxy_send(a->call, &(struct pb_watch_response){.header = r->header,
                                                         .watch_id = s->id,
@@ -103,9 +104,9 @@ void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r
 }
 
 /* Above RPC_QUEUED_LOW, so that `drained` will be called. */
-static bool is_slow(const struct audience *a)
+static bool is_slow(const struct watch_stream *a)
 {
-    const struct http_budget *budget = a->line->proxy->opt.budget;
+    const struct http_budget *budget = a->upstream->proxy->opt.budget;
     size_t queued = rpc_queued(a->call);
     return queued > RPC_QUEUED_LOW &&
            (queued > SUBSCRIBER_QUEUE_MAX || budget->used > budget->max / 2);
@@ -125,15 +126,15 @@ static void send_own(struct subscriber *s, const struct pb_watch_response *r, si
                 break;
         }
         out.fragment = first < r->events_n;
-        grpcproxy_send(s->audience->call, &out);
+        grpcproxy_send(s->watch_stream->call, &out);
     }
 }
 
 void subscriber_events(struct subscriber *s, const struct batch *b)
 {
-    struct audience *a = s->audience;
+    struct watch_stream *a = s->watch_stream;
     const struct pb_watch_response *r = b->response;
-    size_t limit = s->fragment ? a->line->proxy->opt.send_max + RPC_MESSAGE_OVERHEAD : SIZE_MAX;
+    size_t limit = s->fragment ? a->upstream->proxy->opt.send_max + RPC_MESSAGE_OVERHEAD : SIZE_MAX;
     size_t first = 0;
     while (first < r->events_n && r->events[first].kv->mod_revision < s->next)
         first++;
@@ -141,13 +142,13 @@ void subscriber_events(struct subscriber *s, const struct batch *b)
         return;
     if (is_slow(a)) {
         s->next = r->events[first].kv->mod_revision; /* there was nothing for it before */
-        s->told = INT64_MIN;
-        feed_unsubscribe(s);
+        s->progress_sent = INT64_MIN;
+        broadcast_unsubscribe(s);
         list_add_tail(&a->parked, &s->link);
         return;
     }
     s->next = r->events[r->events_n - 1].kv->mod_revision + 1;
-    s->told = INT64_MIN;
+    s->progress_sent = INT64_MIN;
     if (first > 0 || HEAD_MAX + b->events->n >= limit) {
         send_own(s, r, first, limit);
         return;
@@ -161,7 +162,7 @@ void subscriber_events(struct subscriber *s, const struct batch *b)
 /* Progress never goes back, as it might at a member that lags, and never precedes the start. */
 static bool has_reached(const struct subscriber *s, int64_t revision)
 {
-    return revision + 1 >= s->next && revision >= s->told && revision >= s->start;
+    return revision + 1 >= s->next && revision >= s->progress_sent && revision >= s->start;
 }
 
 void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r)
@@ -169,14 +170,14 @@ void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r
     if (!has_reached(s, r->header->revision))
         return;
     s->next = r->header->revision + 1;
-    if (s->progress_notify && !is_slow(s->audience))
-        grpcproxy_send(s->audience->call,
+    if (s->progress_notify && !is_slow(s->watch_stream))
+        grpcproxy_send(s->watch_stream->call,
                        &(struct pb_watch_response){.header = r->header, .watch_id = s->id});
 }
 
 /* As a server, it does not answer if there is no watch, or one that waits for its client or for its
  * first revision. */
-bool audience_progress(struct audience *a, struct pb_response_header *header)
+bool watch_stream_progress(struct watch_stream *a, struct pb_response_header *header)
 {
     size_t alive = 0;
     bool current = true;
@@ -184,16 +185,16 @@ bool audience_progress(struct audience *a, struct pb_response_header *header)
         const struct subscriber *s = CONTAINER_OF(item, struct subscriber, sibling);
         if (s->over || !s->created)
             continue;
-        if (!s->feed || s->start > header->revision)
+        if (!s->broadcast || s->start > header->revision)
             return true;
         alive++;
         current = current && has_reached(s, header->revision) &&
-                  (feed_is_current(s->feed) || s->next > header->revision);
+                  (broadcast_is_current(s->broadcast) || s->next > header->revision);
     }
     if (alive == 0 || !current)
         return alive == 0;
     list_each (item, &a->subscribers)
-        CONTAINER_OF(item, struct subscriber, sibling)->told = header->revision;
+        CONTAINER_OF(item, struct subscriber, sibling)->progress_sent = header->revision;
     grpcproxy_send(a->call, &(struct pb_watch_response){.header = header, .watch_id = NO_WATCH});
     return true;
 }
@@ -201,7 +202,8 @@ bool audience_progress(struct audience *a, struct pb_response_header *header)
 /* ---- Requests ---- */
 
 /* Equal watches get equal bytes. */
-static void describe(struct audience *a, const struct pb_watch_create_request *r, struct buf *out)
+static void describe(struct watch_stream *a, const struct pb_watch_create_request *r,
+                     struct buf *out)
 {
     static const int32_t known[] = {PB_FILTER_TYPE_NOPUT, PB_FILTER_TYPE_NODELETE};
     int32_t filters[ARRAY_LEN(known)];
@@ -216,31 +218,33 @@ static void describe(struct audience *a, const struct pb_watch_create_request *r
         if (i < r->filters_n)
             filters[what.filters_n++] = known[k];
     }
-    namespace_enter(a->line->proxy->opt.prefix, &a->call->arena, &what.key, &what.range_end);
+    namespace_enter(a->upstream->proxy->opt.prefix, &a->call->arena, &what.key, &what.range_end);
     wire_encode(&wire_watch_create_request, &what, out);
 }
 
 /* The next request waits for the answer to this one: a client knows it by its order. */
-static void create(struct audience *a, const struct pb_watch_create_request *r)
+static void create(struct watch_stream *a, const struct pb_watch_create_request *r)
 {
-    struct grpcproxy *p = a->line->proxy;
+    struct grpcproxy *p = a->upstream->proxy;
     struct buf what = {0};
-    /* As etcd 3.7 does. 3.4 takes -1, for no certain revision: no feed could go on from there. */
+    /* As etcd 3.7 does. 3.4 takes -1, for no certain revision: no broadcast could go on from there.
+     */
     if (r->start_revision < 0) {
-        send_refusal(a, &a->line->header, slice_str(etcd_error_text(ETCD_COMPACTED)));
+        send_refusal(a, &a->upstream->header, slice_str(etcd_error_text(ETCD_COMPACTED)));
         return;
     }
     describe(a, r, &what);
-    /* The cluster would end the line for too large a request, and with it the others' watches. */
+    /* The cluster would end the upstream for too large a request, and with it the others' watches.
+     */
     bool large = what.n > p->opt.send_max;
     if (large || a->by_id.n >= SUBSCRIBERS_MAX || grpcproxy_is_full(p)) {
         enum etcd_error e = large ? ETCD_REQUEST_TOO_LARGE : ETCD_REQUEST_TOO_MANY_REQUESTS;
-        send_refusal(a, &a->line->header, slice_str(etcd_error_text(e)));
+        send_refusal(a, &a->upstream->header, slice_str(etcd_error_text(e)));
         buf_fini(&what);
         return;
     }
     struct subscriber *s = mem_alloc(sizeof(*s));
-    *s = (struct subscriber){.audience = a,
+    *s = (struct subscriber){.watch_stream = a,
                              .what = what,
                              .id = r->watch_id,
                              .start = r->start_revision,
@@ -249,17 +253,17 @@ static void create(struct audience *a, const struct pb_watch_create_request *r)
     list_add_tail(&a->subscribers, &s->sibling);
     grpcproxy_charge(p, &s->charged, sizeof(*s) + what.cap);
     rpc_hold(a->call);
-    feed_subscribe(s);
+    broadcast_subscribe(s);
 }
 
-static void cancel(struct audience *a, int64_t id)
+static void cancel(struct watch_stream *a, int64_t id)
 {
-    struct subscriber *s = find(a, id);
+    struct subscriber *s = find_subscriber(a, id);
     if (!s)
         return;
     subscriber_free(s);
     grpcproxy_send(a->call, &(struct pb_watch_response){
-                                .header = &a->line->header, .watch_id = id, .canceled = true});
+                                .header = &a->upstream->header, .watch_id = id, .canceled = true});
     if (a->by_id.n == 0)
         list_remove(&a->progress);
 }
@@ -267,44 +271,44 @@ static void cancel(struct audience *a, int64_t id)
 static void on_open(void *arg, struct rpc_call *call)
 {
     struct grpcproxy *p = arg;
-    struct audience *a = mem_zalloc(sizeof(*a));
+    struct watch_stream *a = mem_zalloc(sizeof(*a));
     call->user = a;
     a->call = call;
     list_init(&a->subscribers);
     list_init(&a->parked);
     map_init(&a->by_id, p->env->rng);
-    line_join(p, a);
+    watch_upstream_join(p, a);
 }
 
 static void on_message(void *arg, struct rpc_call *call, struct slice message)
 {
-    struct audience *a = call->user;
+    struct watch_stream *a = call->user;
     struct pb_watch_request r;
     (void)arg;
     if (wire_decode(&wire_watch_request, message, &call->arena, &r) != RC_OK) {
-        audience_free(a);
+        watch_stream_free(a);
         grpcproxy_bad_message(call);
     } else if (r.create_request) {
         create(a, r.create_request);
     } else if (r.cancel_request) {
         cancel(a, r.cancel_request->watch_id);
     } else if (r.progress_request && a->by_id.n > 0) {
-        line_ask_progress(a);
+        watch_upstream_request_progress(a);
     }
 }
 
 static void on_drained(void *arg, struct rpc_call *call)
 {
-    struct audience *a = call->user;
+    struct watch_stream *a = call->user;
     (void)arg;
     for (struct list *item; (item = list_pop(&a->parked));)
-        feed_subscribe(CONTAINER_OF(item, struct subscriber, link));
+        broadcast_subscribe(CONTAINER_OF(item, struct subscriber, link));
 }
 
 static void on_closed(void *arg, struct rpc_call *call)
 {
     (void)arg;
-    audience_free(call->user);
+    watch_stream_free(call->user);
 }
 
 const struct rpc_stream_ops grpcproxy_watch_ops = {.open = on_open,

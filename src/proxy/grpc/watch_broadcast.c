@@ -8,17 +8,17 @@
 
 #define NO_WATCH (-1) /* the watch_id of a response about the whole stream */
 
-enum feed_state {
-    BROADCAST_UNSENT,  /* the line is not open */
+enum broadcast_state {
+    BROADCAST_UNSENT,  /* the upstream is not open */
     BROADCAST_PENDING, /* its create is not answered */
     BROADCAST_BEHIND,  /* it has begun in the past */
     BROADCAST_CURRENT, /* the only such for its keys */
 };
 
-struct feed {
+struct watch_broadcast {
     struct keyed what;
-    struct line *line;
-    enum feed_state state;
+    struct watch_upstream *upstream;
+    enum broadcast_state state;
     struct list link;
     struct list pending;
     struct list subscribers;
@@ -36,31 +36,31 @@ static struct subscriber *subscriber_at(struct list *item)
     return CONTAINER_OF(item, struct subscriber, link);
 }
 
-static uint64_t hash_id(const struct line *l, int64_t id)
+static uint64_t hash_id(const struct watch_upstream *l, int64_t id)
 {
     return map_hash(&l->by_id, slice_of(&id, sizeof(id)));
 }
 
-static struct feed *find_feed(const struct line *l, int64_t id)
+static struct watch_broadcast *find_broadcast(const struct watch_upstream *l, int64_t id)
 {
     for (struct map_node *n = map_find(&l->by_id, hash_id(l, id)); n; n = map_find_next(n))
-        if (CONTAINER_OF(n, struct feed, by_id)->id == id)
-            return CONTAINER_OF(n, struct feed, by_id);
+        if (CONTAINER_OF(n, struct watch_broadcast, by_id)->id == id)
+            return CONTAINER_OF(n, struct watch_broadcast, by_id);
     return NULL;
 }
 
-static void send_request(struct line *l, const struct pb_watch_request *r)
+static void send_request(struct watch_upstream *l, const struct pb_watch_request *r)
 {
-    if (l->leg.call)
-        client_send(l->leg.call, METHOD_WATCH, r);
+    if (l->stream.call)
+        client_send(l->stream.call, METHOD_WATCH, r);
 }
 
-/* ---- A feed's life ---- */
+/* ---- A broadcast's life ---- */
 
 /* End its watch at the cluster. Not while its create may still be answered. */
-static void retire(struct feed *f)
+static void retire(struct watch_broadcast *f)
 {
-    struct line *l = f->line;
+    struct watch_upstream *l = f->upstream;
     if (f->state == BROADCAST_CURRENT)
         map_remove(&l->current, &f->what.node);
     if (f->state == BROADCAST_CURRENT || f->state == BROADCAST_BEHIND) {
@@ -74,16 +74,16 @@ static void retire(struct feed *f)
     f->state = BROADCAST_UNSENT;
 }
 
-static void request(struct feed *f, int64_t start)
+static void request(struct watch_broadcast *f, int64_t start)
 {
-    struct line *l = f->line;
+    struct watch_upstream *l = f->upstream;
     struct arena arena = {0};
     struct pb_watch_create_request create;
     retire(f);
-    if (!l->leg.active)
-        upstream_stream_open(&l->leg);
-    if (l->leg.call && wire_decode(&wire_watch_create_request, buf_slice(&f->what.key), &arena,
-                                   &create) == RC_OK) {
+    if (!l->stream.active)
+        upstream_stream_open(&l->stream);
+    if (l->stream.call && wire_decode(&wire_watch_create_request, buf_slice(&f->what.key), &arena,
+                                      &create) == RC_OK) {
         create.start_revision = f->start = start;
         create.progress_notify = true;
         send_request(l, &(struct pb_watch_request){.request_union_case = PB_WATCH_CREATE,
@@ -95,31 +95,32 @@ static void request(struct feed *f, int64_t start)
 }
 
 /* Free it, if nobody needs it and nothing is to come for it. */
-static bool drop_if_unused(struct feed *f)
+static bool drop_if_unused(struct watch_broadcast *f)
 {
-    if (!list_empty(&f->subscribers) || f->state == BROADCAST_PENDING || f->line->serving == f)
+    if (!list_empty(&f->subscribers) || f->state == BROADCAST_PENDING || f->upstream->serving == f)
         return false;
     retire(f);
     list_remove(&f->link);
-    f->line->proxy->counts.feeds--;
-    grpcproxy_charge(f->line->proxy, &f->charged, 0);
+    f->upstream->proxy->counts.broadcasts--;
+    grpcproxy_charge(f->upstream->proxy, &f->charged, 0);
     buf_fini(&f->what.key);
     free(f);
     return true;
 }
 
-/* Of two current feeds the one that begins earlier serves all. f may be freed. */
-static void make_current(struct feed *f)
+/* Of two current broadcasts the one that begins earlier serves all. f may be freed. */
+static void make_current(struct watch_broadcast *f)
 {
-    struct line *l = f->line;
+    struct watch_upstream *l = f->upstream;
     struct keyed *found = keyed_find(&l->current, buf_slice(&f->what.key));
-    struct feed *other = found ? CONTAINER_OF(found, struct feed, what) : NULL;
-    struct feed *kept = other && other->next <= f->next ? other : f;
-    struct feed *given = kept == f ? other : f;
+    struct watch_broadcast *other =
+        found ? CONTAINER_OF(found, struct watch_broadcast, what) : NULL;
+    struct watch_broadcast *kept = other && other->next <= f->next ? other : f;
+    struct watch_broadcast *given = kept == f ? other : f;
     timer_stop(l->proxy->env->timers, &f->quiet);
     if (given) {
         list_each (item, &given->subscribers)
-            subscriber_at(item)->feed = kept;
+            subscriber_at(item)->broadcast = kept;
         list_move_all(&kept->subscribers, &given->subscribers);
         (void)drop_if_unused(given);
     }
@@ -131,66 +132,66 @@ static void make_current(struct feed *f)
 
 static void on_quiet(struct timer *t)
 {
-    make_current(CONTAINER_OF(t, struct feed, quiet));
+    make_current(CONTAINER_OF(t, struct watch_broadcast, quiet));
 }
 
-static void await_quiet(struct feed *f)
+static void await_quiet(struct watch_broadcast *f)
 {
-    env_after(f->line->proxy->env, &f->quiet, BROADCAST_QUIET_MS * (uint64_t)NS_PER_MS);
+    env_after(f->upstream->proxy->env, &f->quiet, BROADCAST_QUIET_MS * (uint64_t)NS_PER_MS);
 }
 
-void feed_subscribe(struct subscriber *s)
+void broadcast_subscribe(struct subscriber *s)
 {
-    struct line *l = s->audience->line;
-    struct feed *f = mem_zalloc(sizeof(*f));
-    f->line = l;
+    struct watch_upstream *l = s->watch_stream->upstream;
+    struct watch_broadcast *f = mem_zalloc(sizeof(*f));
+    f->upstream = l;
     f->quiet.fire = on_quiet;
     buf_append_slice(&f->what.key, buf_slice(&s->what));
     list_init(&f->pending);
     list_init(&f->subscribers);
-    list_add_tail(&l->feeds, &f->link);
+    list_add_tail(&l->broadcasts, &f->link);
     list_add_tail(&f->subscribers, &s->link);
-    s->feed = f;
-    l->proxy->counts.feeds++;
+    s->broadcast = f;
+    l->proxy->counts.broadcasts++;
     l->proxy->counts.watchers++;
     grpcproxy_charge(l->proxy, &f->charged, sizeof(*f) + 2 * f->what.key.cap);
     request(f, 0);
 }
 
-void feed_unsubscribe(struct subscriber *s)
+void broadcast_unsubscribe(struct subscriber *s)
 {
-    struct feed *f = s->feed;
+    struct watch_broadcast *f = s->broadcast;
     list_remove(&s->link);
-    s->feed = NULL;
+    s->broadcast = NULL;
     if (!f)
         return;
-    f->line->proxy->counts.watchers--;
+    f->upstream->proxy->counts.watchers--;
     (void)drop_if_unused(f);
 }
 
-bool feed_is_current(const struct feed *f)
+bool broadcast_is_current(const struct watch_broadcast *f)
 {
     return f->state == BROADCAST_CURRENT;
 }
 
-/* ---- What the cluster says of a feed, which is line->serving meanwhile ---- */
+/* ---- What the cluster says of a broadcast, which is upstream->serving meanwhile ---- */
 
-/* Where a new feed must begin for it. */
+/* Where a new broadcast must begin for it. */
 static int64_t needs(const struct subscriber *s)
 {
-    return s->told >= s->next ? s->told + 1 : s->next;
+    return s->progress_sent >= s->next ? s->progress_sent + 1 : s->next;
 }
 
-/* False: the feed is gone. */
-static bool stop_serving(struct feed *f)
+/* False: the broadcast is gone. */
+static bool stop_serving(struct watch_broadcast *f)
 {
-    f->line->serving = NULL;
+    f->upstream->serving = NULL;
     return !drop_if_unused(f);
 }
 
 /* A token may have ended since the client's watch began. The client logs in again when its stream
  * breaks, as it does when it loses a member. */
-static void on_refused(struct feed *f, const struct pb_watch_response *r)
+static void on_refused(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     struct client_status status = {0};
     client_status_set(
@@ -199,7 +200,7 @@ static void on_refused(struct feed *f, const struct pb_watch_response *r)
     while (!list_empty(&f->subscribers)) {
         struct subscriber *s = subscriber_at(f->subscribers.next);
         if (s->created && client_status_is_stale(r->cancel_reason))
-            audience_fail(s->audience, &status);
+            watch_stream_fail(s->watch_stream, &status);
         else
             subscriber_canceled(s, r);
     }
@@ -207,13 +208,13 @@ static void on_refused(struct feed *f, const struct pb_watch_response *r)
     (void)stop_serving(f);
 }
 
-static void on_created(struct feed *f, const struct pb_watch_response *r)
+static void on_created(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     int64_t from = INT64_MAX;
     f->id = r->watch_id;
     f->until = r->header->revision;
     f->state = BROADCAST_BEHIND;
-    map_add(&f->line->by_id, &f->by_id, hash_id(f->line, f->id));
+    map_add(&f->upstream->by_id, &f->by_id, hash_id(f->upstream, f->id));
     list_each (item, &f->subscribers)
         if (!subscriber_at(item)->created)
             subscriber_created(subscriber_at(item), r);
@@ -230,8 +231,8 @@ static void on_created(struct feed *f, const struct pb_watch_response *r)
         make_current(f);
 }
 
-/* A compaction takes nothing from those who are ahead of the feed. */
-static void on_canceled(struct feed *f, const struct pb_watch_response *r)
+/* A compaction takes nothing from those who are ahead of the broadcast. */
+static void on_canceled(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     list_each (item, &f->subscribers)
         if (r->compact_revision <= f->next || needs(subscriber_at(item)) < r->compact_revision)
@@ -240,9 +241,9 @@ static void on_canceled(struct feed *f, const struct pb_watch_response *r)
         request(f, 0);
 }
 
-static void on_events(struct feed *f, struct pb_watch_response *r)
+static void on_events(struct watch_broadcast *f, struct pb_watch_response *r)
 {
-    struct grpcproxy *p = f->line->proxy;
+    struct grpcproxy *p = f->upstream->proxy;
     struct buf header = {0};
     struct buf events = {0};
     for (size_t i = 0; i < r->events_n; i++) {
@@ -270,7 +271,7 @@ static void on_events(struct feed *f, struct pb_watch_response *r)
         await_quiet(f);
 }
 
-static void on_progress(struct feed *f, const struct pb_watch_response *r)
+static void on_progress(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     if (r->header->revision >= f->next)
         f->next = r->header->revision + 1;
@@ -280,15 +281,16 @@ static void on_progress(struct feed *f, const struct pb_watch_response *r)
         make_current(f);
 }
 
-/* ---- Progress of the whole line ---- */
+/* ---- Progress of the whole upstream ---- */
 
-/* A server does not answer while some watch of the line is behind, which may be another client's.
+/* A server does not answer while some watch of the upstream is behind, which may be another
+ * client's.
  */
-static void request_progress(struct line *l)
+static void request_progress(struct watch_upstream *l)
 {
     struct pb_watch_progress_request none = {0};
     list_move_all(&l->asking, &l->waiting);
-    while (list_empty(&l->feeds) && list_pop(&l->asking))
+    while (list_empty(&l->broadcasts) && list_pop(&l->asking))
         ;
     if (list_empty(&l->asking))
         return;
@@ -299,22 +301,22 @@ static void request_progress(struct line *l)
 
 static void on_progress_due(struct timer *t)
 {
-    request_progress(CONTAINER_OF(t, struct line, progress));
+    request_progress(CONTAINER_OF(t, struct watch_upstream, progress));
 }
 
-void line_ask_progress(struct audience *a)
+void watch_upstream_request_progress(struct watch_stream *a)
 {
-    struct line *l = a->line;
+    struct watch_upstream *l = a->upstream;
     list_remove(&a->progress);
     list_add_tail(&l->waiting, &a->progress);
     if (!timer_active(&l->progress))
         request_progress(l);
 }
 
-static void on_line_progress(struct line *l, const struct pb_watch_response *r)
+static void on_upstream_progress(struct watch_upstream *l, const struct pb_watch_response *r)
 {
     list_each (item, &l->asking)
-        if (audience_progress(CONTAINER_OF(item, struct audience, progress), r->header))
+        if (watch_stream_progress(CONTAINER_OF(item, struct watch_stream, progress), r->header))
             list_remove(item);
     if (list_empty(&l->asking))
         timer_stop(l->proxy->env->timers, &l->progress);
@@ -322,14 +324,14 @@ static void on_line_progress(struct line *l, const struct pb_watch_response *r)
         request_progress(l);
 }
 
-/* ---- The line ---- */
+/* ---- The upstream ---- */
 
-static struct line *line_of(struct leg *leg)
+static struct watch_upstream *watch_upstream_of(struct upstream_stream *stream)
 {
-    return CONTAINER_OF(leg, struct line, leg);
+    return CONTAINER_OF(stream, struct watch_upstream, stream);
 }
 
-static bool is_sound(const struct line *l, const struct pb_watch_response *r)
+static bool is_sound(const struct watch_upstream *l, const struct pb_watch_response *r)
 {
     for (size_t i = 0; i < r->events_n; i++)
         if (!r->events[i].kv || r->events[i].kv->mod_revision == INT64_MAX)
@@ -337,16 +339,17 @@ static bool is_sound(const struct line *l, const struct pb_watch_response *r)
     return r->header && r->header->revision < INT64_MAX && !(r->created && list_empty(&l->pending));
 }
 
-static void dispatch(struct line *l, struct pb_watch_response *r)
+static void dispatch(struct watch_upstream *l, struct pb_watch_response *r)
 {
-    struct feed *f = r->created ? CONTAINER_OF(list_pop(&l->pending), struct feed, pending)
-                                : find_feed(l, r->watch_id);
+    struct watch_broadcast *f =
+        r->created ? CONTAINER_OF(list_pop(&l->pending), struct watch_broadcast, pending)
+                   : find_broadcast(l, r->watch_id);
     if (r->header->revision > 0)
         l->header = *r->header;
     l->serving = f;
     if (!f) {
         if (r->watch_id == NO_WATCH && !r->canceled)
-            on_line_progress(l, r);
+            on_upstream_progress(l, r);
     } else if (r->created) {
         f->state = BROADCAST_UNSENT;
         (r->canceled ? on_refused : on_created)(f, r);
@@ -357,55 +360,55 @@ static void dispatch(struct line *l, struct pb_watch_response *r)
     } else {
         on_progress(f, r);
     }
-    /* Only now: the clients' next requests may change any feed. */
+    /* Only now: the clients' next requests may change any broadcast. */
     for (struct list *item; (item = list_pop(&l->released));)
-        rpc_unhold(CONTAINER_OF(item, struct audience, released)->call);
+        rpc_unhold(CONTAINER_OF(item, struct watch_stream, released)->call);
 }
 
 /* The call is gone, and its watches with it. */
-static void forget_watches(struct line *l)
+static void forget_watches(struct watch_upstream *l)
 {
-    list_each (item, &l->feeds) {
-        struct feed *f = CONTAINER_OF(item, struct feed, link);
+    list_each (item, &l->broadcasts) {
+        struct watch_broadcast *f = CONTAINER_OF(item, struct watch_broadcast, link);
         retire(f);
         (void)drop_if_unused(f);
     }
 }
 
-static void on_failed(struct leg *leg, const struct client_status *status)
+static void on_failed(struct upstream_stream *stream, const struct client_status *status)
 {
-    struct line *l = line_of(leg);
-    upstream_stream_close(leg);
-    leg->failures = 0;
+    struct watch_upstream *l = watch_upstream_of(stream);
+    upstream_stream_close(stream);
+    stream->failures = 0;
     forget_watches(l);
-    while (!list_empty(&l->audiences))
-        audience_fail(CONTAINER_OF(l->audiences.next, struct audience, link), status);
+    while (!list_empty(&l->watch_streams))
+        watch_stream_fail(CONTAINER_OF(l->watch_streams.next, struct watch_stream, link), status);
 }
 
-static void on_opened(struct leg *leg)
+static void on_opened(struct upstream_stream *stream)
 {
-    list_each (item, &line_of(leg)->feeds)
-        request(CONTAINER_OF(item, struct feed, link), 0);
+    list_each (item, &watch_upstream_of(stream)->broadcasts)
+        request(CONTAINER_OF(item, struct watch_broadcast, link), 0);
 }
 
-static enum rc take_response(struct line *l, struct buf *message)
+static enum rc take_response(struct watch_upstream *l, struct buf *message)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_watch_response r;
-    enum rc rc = client_call_next(l->leg.call, message);
+    enum rc rc = client_call_next(l->stream.call, message);
     if (rc != RC_OK)
         return rc;
     if (wire_decode(&wire_watch_response, buf_slice(message), &arena, &r) != RC_OK ||
         !is_sound(l, &r))
         return RC_MALFORMED;
-    l->leg.failures = 0;
+    l->stream.failures = 0;
     dispatch(l, &r);
     return RC_OK;
 }
 
-static void on_news(struct leg *leg)
+static void on_changed(struct upstream_stream *stream)
 {
-    struct line *l = line_of(leg);
+    struct watch_upstream *l = watch_upstream_of(stream);
     AUTO(buf_fini) struct buf message = {0};
     AUTO(client_status_fini) struct client_status status = {0};
     enum rc rc;
@@ -413,31 +416,31 @@ static void on_news(struct leg *leg)
         ;
     if (rc == RC_AGAIN)
         return;
-    client_status_copy(&status, client_call_status(leg->call));
+    client_status_copy(&status, client_call_status(stream->call));
     if (rc == RC_MALFORMED)
         client_status_set(&status, GRPC_INTERNAL,
                           "grpc-proxy: the cluster's response is malformed");
-    if (rc == RC_END && upstream_stream_retry(leg, true))
+    if (rc == RC_END && upstream_stream_retry(stream, true))
         forget_watches(l);
     else
-        on_failed(leg, &status);
+        on_failed(stream, &status);
 }
 
 /* The member that was left may be cut off from the others, and tell nothing any more. */
-static void on_left_behind(struct leg *leg)
+static void on_endpoint_changed(struct upstream_stream *stream)
 {
-    upstream_stream_close(leg);
-    forget_watches(line_of(leg));
-    upstream_stream_open(leg);
+    upstream_stream_close(stream);
+    forget_watches(watch_upstream_of(stream));
+    upstream_stream_open(stream);
 }
 
-static void line_free(struct line *l)
+static void watch_upstream_free(struct watch_upstream *l)
 {
-    upstream_stream_close(&l->leg);
+    upstream_stream_close(&l->stream);
     forget_watches(l);
     timer_stop(l->proxy->env->timers, &l->progress);
     timer_stop(l->proxy->env->timers, &l->linger);
-    map_remove(&l->proxy->lines, &l->name.node);
+    map_remove(&l->proxy->watch_upstreams, &l->name.node);
     map_fini(&l->by_id);
     map_fini(&l->current);
     buf_fini(&l->name.key);
@@ -446,25 +449,26 @@ static void line_free(struct line *l)
 
 static void on_linger(struct timer *t)
 {
-    line_free(CONTAINER_OF(t, struct line, linger));
+    watch_upstream_free(CONTAINER_OF(t, struct watch_upstream, linger));
 }
 
-static struct line *line_new(struct grpcproxy *p, struct slice key)
+static struct watch_upstream *watch_upstream_new(struct grpcproxy *p, struct slice key)
 {
-    static const struct upstream_stream_ops ops = {on_opened, on_news, on_failed, on_left_behind};
-    struct line *l = mem_zalloc(sizeof(*l));
-    struct list *const lists[] = {&l->audiences, &l->released, &l->asking,
-                                  &l->waiting,   &l->feeds,    &l->pending};
+    static const struct upstream_stream_ops ops = {on_opened, on_changed, on_failed,
+                                                   on_endpoint_changed};
+    struct watch_upstream *l = mem_zalloc(sizeof(*l));
+    struct list *const lists[] = {&l->watch_streams, &l->released,   &l->asking,
+                                  &l->waiting,       &l->broadcasts, &l->pending};
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
         list_init(lists[i]);
     buf_append_slice(&l->name.key, key);
-    keyed_add(&p->lines, &l->name);
+    keyed_add(&p->watch_upstreams, &l->name);
     l->proxy = p;
-    l->leg = (struct leg){.up = &p->up,
-                          .ops = &ops,
-                          .lasts = true,
-                          .method = &wire_methods[METHOD_WATCH],
-                          .who = caller_read(buf_slice(&l->name.key))};
+    l->stream = (struct upstream_stream){.up = &p->up,
+                                         .ops = &ops,
+                                         .lasts = true,
+                                         .method = &wire_methods[METHOD_WATCH],
+                                         .who = caller_read(buf_slice(&l->name.key))};
     map_init(&l->by_id, p->env->rng);
     map_init(&l->current, p->env->rng);
     l->progress.fire = on_progress_due;
@@ -472,34 +476,35 @@ static struct line *line_new(struct grpcproxy *p, struct slice key)
     return l;
 }
 
-void line_join(struct grpcproxy *p, struct audience *a)
+void watch_upstream_join(struct grpcproxy *p, struct watch_stream *a)
 {
     AUTO(buf_fini) struct buf key = {0};
     const struct caller who = caller_of(a->call);
     caller_write(&who, &key);
-    struct keyed *found = keyed_find(&p->lines, buf_slice(&key));
-    a->line = found ? CONTAINER_OF(found, struct line, name) : line_new(p, buf_slice(&key));
-    timer_stop(p->env->timers, &a->line->linger);
-    list_add_tail(&a->line->audiences, &a->link);
+    struct keyed *found = keyed_find(&p->watch_upstreams, buf_slice(&key));
+    a->upstream = found ? CONTAINER_OF(found, struct watch_upstream, name)
+                        : watch_upstream_new(p, buf_slice(&key));
+    timer_stop(p->env->timers, &a->upstream->linger);
+    list_add_tail(&a->upstream->watch_streams, &a->link);
     list_init(&a->released);
     list_init(&a->progress);
 }
 
-void line_leave(struct audience *a)
+void watch_upstream_leave(struct watch_stream *a)
 {
-    struct line *l = a->line;
+    struct watch_upstream *l = a->upstream;
     list_remove(&a->link);
     list_remove(&a->released);
     list_remove(&a->progress);
-    if (list_empty(&l->audiences))
+    if (list_empty(&l->watch_streams))
         env_after(l->proxy->env, &l->linger, GRPCPROXY_LINGER_MS * (uint64_t)NS_PER_MS);
 }
 
-void lines_fini(struct grpcproxy *p)
+void watch_upstreams_fini(struct grpcproxy *p)
 {
-    for (struct map_node *n = map_after(&p->lines, NULL), *next; n; n = next) {
-        next = map_after(&p->lines, n);
-        line_free(CONTAINER_OF(n, struct line, name.node));
+    for (struct map_node *n = map_after(&p->watch_upstreams, NULL), *next; n; n = next) {
+        next = map_after(&p->watch_upstreams, n);
+        watch_upstream_free(CONTAINER_OF(n, struct watch_upstream, name.node));
     }
-    map_fini(&p->lines);
+    map_fini(&p->watch_upstreams);
 }

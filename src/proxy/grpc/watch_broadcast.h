@@ -26,27 +26,27 @@
 #define SUBSCRIBERS_MAX      100000u    /* maximum number of watches on one client stream */
 #define SUBSCRIBER_QUEUE_MAX (2u << 20) /* maximum bytes of events queued on a client stream */
 
-struct line {
+struct watch_upstream {
     struct keyed name; /* keyed by the caller's identity */
     struct grpcproxy *proxy;
-    struct leg leg;
+    struct upstream_stream stream;
     struct pb_response_header header; /* the most recent response header */
-    struct list audiences;
+    struct list watch_streams;
     struct list released; /* client streams whose create request was just answered */
     struct list asking;   /* client streams covered by the pending progress request */
     struct list waiting;  /* client streams that need the next progress request */
-    struct list feeds;
+    struct list broadcasts;
     struct list pending; /* broadcasts whose create request is unanswered, in order */
     struct map by_id;
-    struct map current;   /* caught-up broadcasts, keyed by what they watch */
-    struct feed *serving; /* the broadcast whose subscribers are being iterated over */
+    struct map current;              /* caught-up broadcasts, keyed by what they watch */
+    struct watch_broadcast *serving; /* the broadcast whose subscribers are being iterated over */
     struct timer progress;
     struct timer linger;
 };
 
 /* A client's watch stream. */
-struct audience {
-    struct line *line;
+struct watch_stream {
+    struct watch_upstream *upstream;
     struct rpc_call *call;
     struct list link;
     struct list released;
@@ -58,9 +58,9 @@ struct audience {
 };
 
 struct subscriber {
-    struct audience *audience;
-    struct feed *feed; /* NULL if the subscriber is parked or canceled */
-    struct list link;  /* node in the broadcast's list or in the parked list */
+    struct watch_stream *watch_stream;
+    struct watch_broadcast *broadcast; /* NULL if the subscriber is parked or canceled */
+    struct list link;                  /* node in the broadcast's list or in the parked list */
     struct list sibling;
     struct map_node node;
     struct buf what; /* A WatchCreateRequest with only the fields that determine the events. */
@@ -69,7 +69,7 @@ struct subscriber {
     int64_t next;  /* all events before this revision have been sent */
     /* Revision of the last progress notification on the stream since this watch's last event. The
      * client would resume from there. */
-    int64_t told;
+    int64_t progress_sent;
     size_t charged;
     bool created;
     bool over; /* canceled by the cluster; the watch ID stays in use */
@@ -80,13 +80,13 @@ struct subscriber {
 /* ---- watch_broadcast.c ---- */
 
 /* Attach a client stream to the upstream watch stream of its caller. */
-void line_join(struct grpcproxy *p, struct audience *a);
-void line_leave(struct audience *a);
-void line_ask_progress(struct audience *a);
-void lines_fini(struct grpcproxy *p);
-void feed_subscribe(struct subscriber *s);
-void feed_unsubscribe(struct subscriber *s); /* Detach s from its broadcast, if it has one. */
-bool feed_is_current(const struct feed *f);
+void watch_upstream_join(struct grpcproxy *p, struct watch_stream *a);
+void watch_upstream_leave(struct watch_stream *a);
+void watch_upstream_request_progress(struct watch_stream *a);
+void watch_upstreams_fini(struct grpcproxy *p);
+void broadcast_subscribe(struct subscriber *s);
+void broadcast_unsubscribe(struct subscriber *s); /* Detach s from its broadcast, if it has one. */
+bool broadcast_is_current(const struct watch_broadcast *f);
 
 /* ---- watch.c: called by broadcasts. Each function may unsubscribe only s. ---- */
 
@@ -103,8 +103,8 @@ void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r
 void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r);
 /* Notify the client that the upstream has received all events up to the header's revision. Returns
  * false if this must be repeated later. */
-bool audience_progress(struct audience *a, struct pb_response_header *header);
+bool watch_stream_progress(struct watch_stream *a, struct pb_response_header *header);
 /* End the client's stream, with all its subscribers. */
-void audience_fail(struct audience *a, const struct client_status *status);
+void watch_stream_fail(struct watch_stream *a, const struct client_status *status);
 
 #endif

@@ -53,12 +53,12 @@ struct tcp_gateway {
 struct tap {
     struct layer layer;
     struct layer *end;
-    struct passenger *passenger;
-    void (*first)(struct passenger *p, struct slice bytes); /* NULL: they have come */
+    struct gateway_conn *conn;
+    void (*first)(struct gateway_conn *p, struct slice bytes); /* NULL: they have come */
 };
 
 /* A client's connection. */
-struct passenger {
+struct gateway_conn {
     struct tcp_gateway *gateway;
     struct tap taps[2];
     struct splice *splice;
@@ -232,7 +232,7 @@ static enum rc tap_feed(struct layer *l, struct slice in)
 {
     struct tap *t = CONTAINER_OF(l, struct tap, layer);
     if (t->first)
-        t->first(t->passenger, in);
+        t->first(t->conn, in);
     t->first = NULL;
     return t->end->ops->feed(t->end, in);
 }
@@ -257,8 +257,8 @@ static void tap_ended(struct layer *l)
     end_of(l)->ops->ended(end_of(l));
 }
 
-static struct layer *tap(struct passenger *p, unsigned end, struct io_conn *c,
-                         void (*first)(struct passenger *p, struct slice bytes))
+static struct layer *tap(struct gateway_conn *p, unsigned end, struct io_conn *c,
+                         void (*first)(struct gateway_conn *p, struct slice bytes))
 {
     static const struct layer_ops ops = {tap_feed, tap_emit, tap_pending, tap_close, tap_ended};
     p->taps[end] = (struct tap){{.ops = &ops}, splice_end(p->splice, end), p, first};
@@ -312,14 +312,14 @@ static void count_connection(struct remote *r)
              .arg = r, .allows = remote_allows, .on_connect = on_probing, .on_fail = on_unprobed});
 }
 
-static void on_answer(struct passenger *p, struct slice bytes)
+static void on_answer(struct gateway_conn *p, struct slice bytes)
 {
     (void)bytes;
     p->remote->unanswered = 0;
     p->gateway->probed &= ~p->remote->bit;
 }
 
-static void on_request(struct passenger *p, struct slice bytes)
+static void on_request(struct gateway_conn *p, struct slice bytes)
 {
     struct tcp_gateway *g = p->gateway;
     for (struct remote *r = g->remotes; g->probed && r < g->remotes + g->balance.n; r++) {
@@ -335,17 +335,17 @@ static void on_request(struct passenger *p, struct slice bytes)
 
 /* ---- Clients ---- */
 
-static void try_next(struct passenger *p);
+static void try_next(struct gateway_conn *p);
 
-static bool passenger_allows(void *arg, const struct io_sockaddr *at)
+static bool gateway_conn_allows(void *arg, const struct io_sockaddr *at)
 {
-    const struct passenger *p = arg;
+    const struct gateway_conn *p = arg;
     return remote_allows(p->remote, at);
 }
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
-    struct passenger *p = arg;
+    struct gateway_conn *p = arg;
     (void)peer;
     if (!p->remote->asked && (p->gateway->proven & ~p->gateway->looping & p->remote->bit))
         activate(p->remote);
@@ -356,7 +356,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     return tap(p, SERVER, c, on_answer);
 }
 
-static void drop(struct passenger *p)
+static void drop(struct gateway_conn *p)
 {
     struct layer *server = splice_end(p->splice, SERVER);
     server->ops->close(server, RC_CLOSED);
@@ -364,7 +364,7 @@ static void drop(struct passenger *p)
 
 static void on_fail(void *arg, enum rc rc, const char *why)
 {
-    struct passenger *p = arg;
+    struct gateway_conn *p = arg;
     if (p->gateway->closing) {
         drop(p);
         return;
@@ -375,7 +375,7 @@ static void on_fail(void *arg, enum rc rc, const char *why)
 }
 
 /* False: no endpoint is left. */
-static bool choose(struct passenger *p)
+static bool choose(struct gateway_conn *p)
 {
     struct tcp_gateway *g = p->gateway;
     uint64_t left = g->proven & ~g->looping & ~p->tried;
@@ -396,14 +396,15 @@ static bool choose(struct passenger *p)
     return false;
 }
 
-static void dial_for(struct passenger *p)
+static void dial_for(struct gateway_conn *p)
 {
-    dial(p->remote,
-         (struct io_dial_options){
-             .arg = p, .allows = passenger_allows, .on_connect = on_connect, .on_fail = on_fail});
+    dial(p->remote, (struct io_dial_options){.arg = p,
+                                             .allows = gateway_conn_allows,
+                                             .on_connect = on_connect,
+                                             .on_fail = on_fail});
 }
 
-static void try_next(struct passenger *p)
+static void try_next(struct gateway_conn *p)
 {
     if (choose(p))
         dial_for(p);
@@ -420,7 +421,7 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
 
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
 {
-    struct passenger *p = mem_zalloc(sizeof(*p));
+    struct gateway_conn *p = mem_zalloc(sizeof(*p));
     (void)peer;
     p->gateway = arg;
     p->client = c;

@@ -12,9 +12,9 @@ struct proxy {
     struct proxy_options opt;
     struct env *env;
     struct director director;
-    struct scout *scout; /* NULL after proxy_stop */
-    struct list errands;
-    size_t errand_count;
+    struct refresh *refresh; /* NULL after proxy_stop */
+    struct list requests;
+    size_t request_count;
     struct log_window refused;
     char via_text[32];
     struct slice via;
@@ -22,15 +22,16 @@ struct proxy {
 };
 
 /* One proxied request and its response. */
-struct errand;
+struct proxy_request;
 
 /* These functions implement the callbacks of an http_handler. The request owns the stream until
- * errand_close. */
-struct errand *errand_new(struct proxy *p, struct http_stream *s, const struct http_request *r);
-void errand_data(struct errand *x, struct slice piece);
-void errand_end(struct errand *x);
-void errand_close(struct errand *x);
-void errands_abort(struct proxy *p);
+ * proxy_request_close. */
+struct proxy_request *proxy_request_new(struct proxy *p, struct http_stream *s,
+                                        const struct http_request *r);
+void proxy_request_data(struct proxy_request *x, struct slice piece);
+void proxy_request_end(struct proxy_request *x);
+void proxy_request_close(struct proxy_request *x);
+void proxy_requests_abort(struct proxy *p);
 
 /* An error response in the format of etcd's proxy, {"message":"httpproxy: ..."}. `why` is sent in
  * the moat-explain header. */

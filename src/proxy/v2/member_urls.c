@@ -78,7 +78,7 @@ void url_set_fini(struct url_set *urls)
     urls->n = 0;
 }
 
-void member_urls_fini(struct lineup *r)
+void member_urls_fini(struct member_urls *r)
 {
     url_set_fini(&r->peers);
     url_set_fini(&r->clients);
@@ -108,7 +108,7 @@ static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
     }
 }
 
-static void read_member(struct json_lex *l, struct lineup *out)
+static void read_member(struct json_lex *l, struct member_urls *out)
 {
     AUTO(buf_fini) struct buf scratch = {0};
     AUTO(url_set_fini) struct url_set clients = {0};
@@ -131,7 +131,7 @@ static void read_member(struct json_lex *l, struct lineup *out)
         (void)url_set_add(&out->clients, slice_str(clients.v[i]));
 }
 
-static enum rc judge(struct json_lex *l, const struct url_set *peers, struct err *err)
+static enum rc check_end(struct json_lex *l, const struct url_set *peers, struct err *err)
 {
     (void)json_peek(l);
     if (l->at < l->all.n)
@@ -143,14 +143,14 @@ static enum rc judge(struct json_lex *l, const struct url_set *peers, struct err
     return peers->n > 0 ? RC_OK : err_set(err, RC_MALFORMED, "no peer URL is listed");
 }
 
-enum rc member_urls_read_members(struct slice text, struct lineup *out, struct err *err)
+enum rc member_urls_read_members(struct slice text, struct member_urls *out, struct err *err)
 {
     struct json_lex l = {.all = text};
     bool first = true;
     expect(&l, '[');
     while (json_more(&l, ']', &first))
         read_member(&l, out);
-    enum rc rc = judge(&l, &out->peers, err);
+    enum rc rc = check_end(&l, &out->peers, err);
     if (rc != RC_OK)
         member_urls_fini(out);
     return rc;
@@ -169,7 +169,7 @@ enum rc member_urls_read_file(struct slice text, struct url_set *out, struct err
         else
             json_skip(&l, &scratch);
     }
-    enum rc rc = judge(&l, out, err);
+    enum rc rc = check_end(&l, out, err);
     if (rc != RC_OK)
         url_set_fini(out);
     return rc;

@@ -17,7 +17,7 @@ struct url_set {
     size_t n;
 };
 
-struct lineup {
+struct member_urls {
     struct url_set peers;
     /* Client URLs of the voting members only, because a learner serves very few requests. */
     struct url_set clients;
@@ -33,11 +33,12 @@ bool url_set_equal(const struct url_set *a, const struct url_set *b);
  * result. */
 char *url_set_text(const struct url_set *urls, const char *quote);
 void url_set_fini(struct url_set *urls);
-void member_urls_fini(struct lineup *r);
+void member_urls_fini(struct member_urls *r);
 
 /* Parse a member list, or the proxy's file, into an empty `out`. Returns RC_MALFORMED, with the
  * reason in err, if the text is invalid or has no peer URL. */
-MUST_USE enum rc member_urls_read_members(struct slice text, struct lineup *out, struct err *err);
+MUST_USE enum rc member_urls_read_members(struct slice text, struct member_urls *out,
+                                          struct err *err);
 MUST_USE enum rc member_urls_read_file(struct slice text, struct url_set *out, struct err *err);
 void member_urls_write_file(const struct url_set *peers, struct buf *out);
 

@@ -95,7 +95,7 @@ static void write_metrics(struct proxy *p, struct answer *a)
     metric_sample(&a->body, endpoints, "state=\"held\"", director_count(&p->director) - available);
     metric_family(&a->body, open, METRIC_GAUGE,
                   "Number of requests in progress, including watches.");
-    metric_sample(&a->body, open, "", p->errand_count);
+    metric_sample(&a->body, open, "", p->request_count);
     p->opt.more_metrics(p->opt.arg, &a->body);
 }
 
@@ -170,10 +170,10 @@ static struct proxy_error objection(const struct proxy *p, const struct http_req
                                     "the path must begin with a slash and must not contain spaces"};
     if (!slice_eq(r->method, SLICE_LIT("GET")) && !access_origin_may_act(&p->opt.access, r))
         return (struct proxy_error){403, "forbidden", "this origin is not allowed by --cors"};
-    if (!p->scout)
+    if (!p->refresh)
         return (struct proxy_error){503, "zero endpoints currently available",
                                     "the proxy is shutting down"};
-    if (p->errand_count >= PROXY_REQUESTS_MAX)
+    if (p->request_count >= PROXY_REQUESTS_MAX)
         return (struct proxy_error){
             503, "too many requests are in flight",
             "the proxy handles at most 16384 requests at a time, including watches"};
@@ -189,7 +189,7 @@ static void *on_request(struct http_handler *h, struct http_stream *s, const str
         return NULL;
     struct proxy_error e = objection(p, r);
     if (e.status == 0)
-        return errand_new(p, s, r);
+        return proxy_request_new(p, s, r);
     proxy_refuse(p, s, r, e);
     return NULL;
 }
@@ -211,19 +211,19 @@ static void *on_metrics(struct http_handler *h, struct http_stream *s, const str
     return NULL;
 }
 
-/* Without an errand the answer is given, and the stream ends without the rest of the request. */
+/* Without an request the answer is given, and the stream ends without the rest of the request. */
 static void on_data(struct http_handler *h, void *ctx, struct slice piece)
 {
     (void)h;
     if (ctx)
-        errand_data(ctx, piece);
+        proxy_request_data(ctx, piece);
 }
 
 static void on_end(struct http_handler *h, void *ctx)
 {
     (void)h;
     if (ctx)
-        errand_end(ctx);
+        proxy_request_end(ctx);
 }
 
 static void on_close(struct http_handler *h, void *ctx, enum rc why)
@@ -231,7 +231,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
     (void)h;
     (void)why;
     if (ctx)
-        errand_close(ctx);
+        proxy_request_close(ctx);
 }
 
 struct proxy *proxy_new(const struct proxy_options *opt)
@@ -245,26 +245,26 @@ struct proxy *proxy_new(const struct proxy_options *opt)
     p->env = io_loop_env(opt->endpoints.loop);
     p->director.opt = opt->endpoints;
     p->director.hold_ms = opt->hold_ms;
-    list_init(&p->errands);
+    list_init(&p->requests);
     proxy_stats_init(&p->stats);
     snprintf(p->via_text, sizeof(p->via_text), "1.1 moat-%016" PRIx64, rng_u64(p->env->rng));
     p->via = slice_str(p->via_text);
-    p->scout = refresh_new(&(struct refresh_options){.director = &p->director,
-                                                     .peers = opt->peers,
-                                                     .first = opt->first,
-                                                     .origin = opt->origin,
-                                                     .interval_ms = opt->refresh_ms,
-                                                     .via = p->via,
-                                                     .no_http_peers = opt->no_http_peers,
-                                                     .shows_certificate = opt->shows_certificate,
-                                                     .arg = opt->arg,
-                                                     .save = opt->save});
+    p->refresh = refresh_new(&(struct refresh_options){.director = &p->director,
+                                                       .peers = opt->peers,
+                                                       .first = opt->first,
+                                                       .origin = opt->origin,
+                                                       .interval_ms = opt->refresh_ms,
+                                                       .via = p->via,
+                                                       .no_http_peers = opt->no_http_peers,
+                                                       .shows_certificate = opt->shows_certificate,
+                                                       .arg = opt->arg,
+                                                       .save = opt->save});
     return p;
 }
 
 bool proxy_has_refreshed(const struct proxy *p)
 {
-    return refresh_has_run(p->scout);
+    return refresh_has_run(p->refresh);
 }
 
 struct http_handler *proxy_handler(struct proxy *p)
@@ -281,9 +281,9 @@ void proxy_stop(struct proxy *p)
 {
     if (!p)
         return;
-    errands_abort(p);
-    refresh_free(p->scout);
-    p->scout = NULL;
+    proxy_requests_abort(p);
+    refresh_free(p->refresh);
+    p->refresh = NULL;
     director_fini(&p->director);
 }
 

@@ -7,15 +7,15 @@
 
 #include <stdlib.h>
 
-struct scout;
+struct refresh;
 /* Goes on with an answer, or without one: then why is not NULL. */
-typedef void step(struct scout *s, const char *why);
+typedef void step(struct refresh *s, const char *why);
 
-struct scout {
+struct refresh {
     struct refresh_options opt;
     struct env *env;
     struct url_set peers;
-    struct timer rest; /* between rounds */
+    struct timer next_round; /* between rounds */
     /* The question under way. */
     struct fetch_pool_call call;
     struct http_header via;
@@ -39,7 +39,7 @@ struct scout {
 
 /* ---- Questions ---- */
 
-static void go_on(struct scout *s, const char *why)
+static void next_step(struct refresh *s, const char *why)
 {
     fetch_pool_cancel(&s->call);
     timer_stop(s->env->timers, &s->deadline);
@@ -48,33 +48,33 @@ static void go_on(struct scout *s, const char *why)
 
 static void on_response(struct fetch_pool_call *call, const struct http_response *r)
 {
-    struct scout *s = CONTAINER_OF(call, struct scout, call);
+    struct refresh *s = CONTAINER_OF(call, struct refresh, call);
     s->status = r->status;
     if (headers_report_loop(r, s->opt.via))
-        go_on(s, HEADERS_LOOP_WHY);
+        next_step(s, HEADERS_LOOP_WHY);
 }
 
 static void on_data(struct fetch_pool_call *call, struct slice piece)
 {
-    struct scout *s = CONTAINER_OF(call, struct scout, call);
+    struct refresh *s = CONTAINER_OF(call, struct refresh, call);
     fetch_pool_consumed(call, piece.n);
     if (s->answer.n + piece.n > REFRESH_RESPONSE_MAX)
-        go_on(s, "the response is too large");
+        next_step(s, "the response is too large");
     else
         buf_append_slice(&s->answer, piece);
 }
 
 static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
 {
-    go_on(CONTAINER_OF(call, struct scout, call), end->why);
+    next_step(CONTAINER_OF(call, struct refresh, call), end->why);
 }
 
 static void on_deadline(struct timer *t)
 {
-    go_on(CONTAINER_OF(t, struct scout, deadline), "timed out waiting for a response");
+    next_step(CONTAINER_OF(t, struct refresh, deadline), "timed out waiting for a response");
 }
 
-static void ask(struct scout *s, struct fetch_pool *up, const char *path, step *then)
+static void send_get(struct refresh *s, struct fetch_pool *up, const char *path, step *then)
 {
     static const struct fetch_pool_call_ops ops = {on_response, on_data, on_over};
     s->call = (struct fetch_pool_call){.ops = &ops,
@@ -90,7 +90,7 @@ static void ask(struct scout *s, struct fetch_pool *up, const char *path, step *
     fetch_pool_send(up, &s->call);
 }
 
-static bool answer_begins(const struct scout *s, uint8_t c)
+static bool answer_begins(const struct refresh *s, uint8_t c)
 {
     struct slice text = text_trim_blanks(buf_slice(&s->answer));
     return text.n > 0 && text.p[0] == c;
@@ -98,19 +98,19 @@ static bool answer_begins(const struct scout *s, uint8_t c)
 
 /* ---- The last step: who believes us ---- */
 
-static void rest(struct scout *s)
+static void schedule_round(struct refresh *s)
 {
     uint32_t ms = s->opt.interval_ms;
     if (s->amiss && ms > REFRESH_SOON_MS)
         ms = REFRESH_SOON_MS;
     buf_fini(&s->answer);
-    env_after(s->env, &s->rest,
+    env_after(s->env, &s->next_round,
               (uint64_t)(ms > REFRESH_INTERVAL_MS_MIN ? ms : REFRESH_INTERVAL_MS_MIN) * NS_PER_MS);
 }
 
 static step on_version;
 
-static void ask_version(struct scout *s)
+static void ask_version(struct refresh *s)
 {
     const struct director_endpoint *e = NULL;
     if (s->opt.shows_certificate)
@@ -118,12 +118,12 @@ static void ask_version(struct scout *s)
             e = director_pick(s->opt.director, &s->tried);
         while (e && !fetch_pool_is_tls(e->up));
     if (e)
-        ask(s, e->up, "/version", on_version);
+        send_get(s, e->up, "/version", on_version);
     else
-        rest(s);
+        schedule_round(s);
 }
 
-static void on_version(struct scout *s, const char *why)
+static void on_version(struct refresh *s, const char *why)
 {
     struct director_endpoint *e = director_find(s->opt.director, s->asked);
     if (e && !why && s->status == 200 && s->answer.n > 0) {
@@ -145,7 +145,7 @@ static void on_version(struct scout *s, const char *why)
 
 /* ---- The second step: is the endpoint in use well ---- */
 
-static void on_health(struct scout *s, const char *why)
+static void on_health(struct refresh *s, const char *why)
 {
     if (!why && !answer_begins(s, '{'))
         why =
@@ -162,21 +162,21 @@ static void on_health(struct scout *s, const char *why)
     ask_version(s);
 }
 
-static void ask_health(struct scout *s)
+static void ask_health(struct refresh *s)
 {
     uint64_t none = 0;
     const struct director_endpoint *e = director_pick(s->opt.director, &none);
     s->looked = true;
     s->amiss |= !e;
     if (e)
-        ask(s, e->up, "/health", on_health);
+        send_get(s, e->up, "/health", on_health);
     else
-        rest(s);
+        schedule_round(s);
 }
 
 /* ---- The first step: who the members are ---- */
 
-static void follow(struct scout *s, struct lineup *found)
+static void follow(struct refresh *s, struct member_urls *found)
 {
     AUTO(mem_free_at) char *clients = url_set_text(&found->clients, "\"");
     AUTO(mem_free_at) char *what = mem_printf("endpoints found %s", clients);
@@ -198,7 +198,7 @@ static void follow(struct scout *s, struct lineup *found)
     s->trouble = (struct err){0};
 }
 
-static enum rc read_members(struct scout *s, const char *why, struct lineup *out)
+static enum rc read_members(struct refresh *s, const char *why, struct member_urls *out)
 {
     const char *url = fetch_pool_url(s->asked);
     struct err wrong = {0};
@@ -223,7 +223,7 @@ static enum rc read_members(struct scout *s, const char *why, struct lineup *out
     return RC_OK;
 }
 
-static void give_up(struct scout *s)
+static void give_up(struct refresh *s)
 {
     if (s->trouble.rc == RC_OK) {
         AUTO(mem_free_at) char *peers = url_set_text(&s->peers, "");
@@ -236,15 +236,15 @@ static void give_up(struct scout *s)
 
 static step on_members;
 
-static void ask_members(struct scout *s)
+static void ask_members(struct refresh *s)
 {
     s->peer = fetch_pool_new(&s->opt.peers, s->peers.v[s->turn++ % s->peers.n]);
-    ask(s, s->peer, "/members", on_members);
+    send_get(s, s->peer, "/members", on_members);
 }
 
-static void on_members(struct scout *s, const char *why)
+static void on_members(struct refresh *s, const char *why)
 {
-    AUTO(member_urls_fini) struct lineup found = {0};
+    AUTO(member_urls_fini) struct member_urls found = {0};
     enum rc rc = read_members(s, why, &found);
     fetch_pool_release(s->peer);
     s->peer = NULL;
@@ -261,7 +261,7 @@ static void on_members(struct scout *s, const char *why)
 
 static void begin_round(struct timer *t)
 {
-    struct scout *s = CONTAINER_OF(t, struct scout, rest);
+    struct refresh *s = CONTAINER_OF(t, struct refresh, next_round);
     s->refused = 0;
     s->tried = 0;
     s->why = (struct err){0};
@@ -271,47 +271,47 @@ static void begin_round(struct timer *t)
 
 /* ---- From outside ---- */
 
-struct scout *refresh_new(const struct refresh_options *opt)
+struct refresh *refresh_new(const struct refresh_options *opt)
 {
-    struct scout *s = mem_zalloc(sizeof(*s));
+    struct refresh *s = mem_zalloc(sizeof(*s));
     s->opt = *opt;
     s->env = io_loop_env(opt->peers.loop);
     s->via = (struct http_header){SLICE_LIT("via"), opt->via};
-    s->rest.fire = begin_round;
+    s->next_round.fire = begin_round;
     s->deadline.fire = on_deadline;
     for (size_t i = 0; i < opt->first->n; i++)
         (void)url_set_add(&s->peers, slice_str(opt->first->v[i]));
-    begin_round(&s->rest);
+    begin_round(&s->next_round);
     return s;
 }
 
-void refresh_free(struct scout *s)
+void refresh_free(struct refresh *s)
 {
     if (!s)
         return;
     fetch_pool_cancel(&s->call);
     fetch_pool_release(s->peer);
-    timer_stop(s->env->timers, &s->rest);
+    timer_stop(s->env->timers, &s->next_round);
     timer_stop(s->env->timers, &s->deadline);
     url_set_fini(&s->peers);
     buf_fini(&s->answer);
     free(s);
 }
 
-void refresh_soon(struct scout *s)
+void refresh_soon(struct refresh *s)
 {
     uint64_t soon_ns = env_now_ns(s->env) + (uint64_t)REFRESH_SOON_MS * NS_PER_MS;
     s->amiss = true;
-    if (timer_active(&s->rest) && s->rest.due_ns > soon_ns)
-        timer_start(s->env->timers, &s->rest, soon_ns);
+    if (timer_active(&s->next_round) && s->next_round.due_ns > soon_ns)
+        timer_start(s->env->timers, &s->next_round, soon_ns);
 }
 
-bool refresh_has_run(const struct scout *s)
+bool refresh_has_run(const struct refresh *s)
 {
     return s->looked;
 }
 
-const char *refresh_error(const struct scout *s)
+const char *refresh_error(const struct refresh *s)
 {
     return s->trouble.text;
 }

@@ -29,16 +29,16 @@ struct refresh_options {
     bool (*save)(void *arg, const struct url_set *peers);
 };
 
-struct scout;
+struct refresh;
 
 /* Create the refresher and begin its first round. */
-struct scout *refresh_new(const struct refresh_options *opt);
-void refresh_free(struct scout *s);
+struct refresh *refresh_new(const struct refresh_options *opt);
+void refresh_free(struct refresh *s);
 /* Start the next round early, because an endpoint has failed. */
-void refresh_soon(struct scout *s);
+void refresh_soon(struct refresh *s);
 /* Return true once a peer has returned the member list or all peers have failed. */
-bool refresh_has_run(const struct scout *s);
+bool refresh_has_run(const struct refresh *s);
 /* Return why the last round did not get a member list, or "" if it did. */
-const char *refresh_error(const struct scout *s);
+const char *refresh_error(const struct refresh *s);
 
 #endif

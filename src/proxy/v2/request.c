@@ -11,7 +11,7 @@
 
 #define ARENA_FIRST 512u /* bytes: the headers of a usual request */
 
-struct errand {
+struct proxy_request {
     struct proxy *proxy;
     struct list in_proxy;
     struct http_stream *stream;
@@ -37,20 +37,20 @@ struct errand {
 
 /* ---- Memory ---- */
 
-static void charge(struct errand *x)
+static void charge(struct proxy_request *x)
 {
     size_t now = x->body.cap + x->answer.cap;
     x->proxy->opt.budget->used += (uint64_t)now - x->charged;
     x->charged = now;
 }
 
-static void drop_body(struct errand *x)
+static void drop_body(struct proxy_request *x)
 {
     secret_buf_fini(&x->body); /* a password may be in it */
     charge(x);
 }
 
-static void refuse(struct errand *x, struct proxy_error e)
+static void reject_request(struct proxy_request *x, struct proxy_error e)
 {
     x->refused = true;
     timer_stop(x->proxy->env->timers, &x->silence);
@@ -62,7 +62,7 @@ static void refuse(struct errand *x, struct proxy_error e)
 
 static enum http_pull pull(struct http_source *source, struct buf *out, size_t max)
 {
-    struct errand *x = CONTAINER_OF(source, struct errand, source);
+    struct proxy_request *x = CONTAINER_OF(source, struct proxy_request, source);
     size_t left = x->answer.n - x->answer_at;
     size_t n = left < max ? left : max;
     if (n == 0)
@@ -80,12 +80,12 @@ static enum http_pull pull(struct http_source *source, struct buf *out, size_t m
 
 static void release(struct http_source *source)
 {
-    (void)source; /* a part of the errand */
+    (void)source; /* a part of the request */
 }
 
 static void on_data(struct fetch_pool_call *call, struct slice piece)
 {
-    struct errand *x = CONTAINER_OF(call, struct errand, call);
+    struct proxy_request *x = CONTAINER_OF(call, struct proxy_request, call);
     if (x->answer_at > x->answer.n / 2) {
         buf_consume(&x->answer, x->answer_at);
         x->answer_at = 0;
@@ -95,12 +95,12 @@ static void on_data(struct fetch_pool_call *call, struct slice piece)
     http_stream_resume(x->stream);
 }
 
-static void try_next(struct errand *x, const char *why);
+static void try_next(struct proxy_request *x, const char *why);
 
 static void on_response(struct fetch_pool_call *call, const struct http_response *r)
 {
     static const struct http_source_ops ops = {.pull = pull, .release = release};
-    struct errand *x = CONTAINER_OF(call, struct errand, call);
+    struct proxy_request *x = CONTAINER_OF(call, struct proxy_request, call);
     struct proxy *p = x->proxy;
     struct http_header headers[HEADERS_ANSWER_MAX];
     int64_t length;
@@ -112,7 +112,7 @@ static void on_response(struct fetch_pool_call *call, const struct http_response
         return;
     }
     if (r->status >= 500)
-        refresh_soon(p->scout);
+        refresh_soon(p->refresh);
     x->counts->handled[r->status]++;
     metric_observe_ns(&x->counts->seconds, env_now_ns(p->env) - x->begun_ns);
     bool cors = access_headers(&p->opt.access, x->request, headers) > 0;
@@ -125,18 +125,18 @@ static void on_response(struct fetch_pool_call *call, const struct http_response
 
 /* ---- Endpoints ---- */
 
-static void give_up(struct errand *x, const char *why)
+static void give_up(struct proxy_request *x, const char *why)
 {
     char message[64];
     snprintf(message, sizeof(message), "unable to get response from %u endpoint(s)", x->tries);
     x->counts->dropped[STATS_NO_ANSWER]++;
-    refuse(x, (struct proxy_error){502, message, why});
+    reject_request(x, (struct proxy_error){502, message, why});
 }
 
-static void find_none(struct errand *x)
+static void find_none(struct proxy_request *x)
 {
     const struct proxy *p = x->proxy;
-    const char *trouble = refresh_error(p->scout);
+    const char *trouble = refresh_error(p->refresh);
     struct err why = {0};
     if (director_count(&p->director) > 0)
         err_set(&why, RC_CLOSED,
@@ -147,11 +147,11 @@ static void find_none(struct errand *x)
     else
         err_set(&why, RC_CLOSED, "no member has published its client URLs yet");
     x->counts->dropped[STATS_NO_ENDPOINT]++;
-    refuse(x, (struct proxy_error){503, "zero endpoints currently available", why.text});
+    reject_request(x, (struct proxy_error){503, "zero endpoints currently available", why.text});
 }
 
 /* why: of the last try; NULL: there was none. */
-static void try_next(struct errand *x, const char *why)
+static void try_next(struct proxy_request *x, const char *why)
 {
     const struct director_endpoint *e = director_pick(&x->proxy->director, &x->tried);
     if (!e && why) {
@@ -167,10 +167,10 @@ static void try_next(struct errand *x, const char *why)
 
 static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
 {
-    struct errand *x = CONTAINER_OF(call, struct errand, call);
+    struct proxy_request *x = CONTAINER_OF(call, struct proxy_request, call);
     struct proxy *p = x->proxy;
     if (end->outcome != FETCH_POOL_DONE)
-        refresh_soon(p->scout);
+        refresh_soon(p->refresh);
     if (x->answering) { /* an answer that breaks off must not look whole */
         x->then = end->outcome == FETCH_POOL_DONE ? HTTP_PULL_END : HTTP_PULL_FAIL;
         drop_body(x);
@@ -194,15 +194,16 @@ static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result
 
 static void on_silence(struct timer *t)
 {
-    refuse(CONTAINER_OF(t, struct errand, silence),
-           (struct proxy_error){408, "failed to read request body: i/o timeout",
-                                "no request body data received for 60 s"});
+    reject_request(CONTAINER_OF(t, struct proxy_request, silence),
+                   (struct proxy_error){408, "failed to read request body: i/o timeout",
+                                        "no request body data received for 60 s"});
 }
 
-struct errand *errand_new(struct proxy *p, struct http_stream *s, const struct http_request *r)
+struct proxy_request *proxy_request_new(struct proxy *p, struct http_stream *s,
+                                        const struct http_request *r)
 {
-    struct errand *x = mem_alloc(sizeof(*x));
-    memset(x, 0, offsetof(struct errand, first));
+    struct proxy_request *x = mem_alloc(sizeof(*x));
+    memset(x, 0, offsetof(struct proxy_request, first));
     x->proxy = p;
     x->stream = s;
     x->request = r;
@@ -211,26 +212,27 @@ struct errand *errand_new(struct proxy *p, struct http_stream *s, const struct h
     x->silence.fire = on_silence;
     x->then = HTTP_PULL_WAIT;
     arena_init(&x->arena, x->first, sizeof(x->first));
-    list_add_tail(&p->errands, &x->in_proxy);
-    p->errand_count++;
+    list_add_tail(&p->requests, &x->in_proxy);
+    p->request_count++;
     x->counts->requests++;
     env_after(p->env, &x->silence, (uint64_t)PROXY_BODY_MS * NS_PER_MS);
     return x;
 }
 
-void errand_data(struct errand *x, struct slice piece)
+void proxy_request_data(struct proxy_request *x, struct slice piece)
 {
     const struct http_budget *budget = x->proxy->opt.budget;
     http_stream_consumed(x->stream, piece.n);
     if (x->refused)
         return;
     if (x->body.n + piece.n > PROXY_BODY_MAX) {
-        refuse(x, (struct proxy_error){413, "failed to read request body: body is too large",
-                                       "the proxy accepts at most 16 MiB"});
+        reject_request(x,
+                       (struct proxy_error){413, "failed to read request body: body is too large",
+                                            "the proxy accepts at most 16 MiB"});
     } else if (budget->used >= budget->max) {
-        refuse(x, (struct proxy_error){
-                      503, "too many requests are in flight",
-                      "pending request bodies have reached the proxy's memory limit"});
+        reject_request(x, (struct proxy_error){
+                              503, "too many requests are in flight",
+                              "pending request bodies have reached the proxy's memory limit"});
     } else {
         secret_buf_reserve(&x->body, piece.n);
         buf_append_slice(&x->body, piece);
@@ -239,7 +241,7 @@ void errand_data(struct errand *x, struct slice piece)
     }
 }
 
-void errand_end(struct errand *x)
+void proxy_request_end(struct proxy_request *x)
 {
     static const struct fetch_pool_call_ops ops = {on_response, on_data, on_over};
     const struct http_request *r = x->request;
@@ -256,7 +258,7 @@ void errand_end(struct errand *x)
     try_next(x, NULL);
 }
 
-void errand_close(struct errand *x)
+void proxy_request_close(struct proxy_request *x)
 {
     fetch_pool_cancel(&x->call);
     timer_stop(x->proxy->env->timers, &x->silence);
@@ -264,14 +266,14 @@ void errand_close(struct errand *x)
     drop_body(x);
     arena_fini(&x->arena);
     list_remove(&x->in_proxy);
-    x->proxy->errand_count--;
+    x->proxy->request_count--;
     free(x);
 }
 
-void errands_abort(struct proxy *p)
+void proxy_requests_abort(struct proxy *p)
 {
-    list_each (item, &p->errands) {
-        struct errand *x = CONTAINER_OF(item, struct errand, in_proxy);
+    list_each (item, &p->requests) {
+        struct proxy_request *x = CONTAINER_OF(item, struct proxy_request, in_proxy);
         x->refused = true;
         fetch_pool_cancel(&x->call);
         http_stream_reset(x->stream, HTTP_RESET_CANCEL);

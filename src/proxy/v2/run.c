@@ -323,7 +323,7 @@ static enum rc take_addresses(struct proxy_daemon *d, struct err *err)
     return listeners_open(&d->listeners, &opt, err);
 }
 
-static bool has_looked(void *arg)
+static bool has_refreshed(void *arg)
 {
     const struct proxy_daemon *d = arg;
     return proxy_has_refreshed(d->proxy);
@@ -370,7 +370,7 @@ static enum rc start(void *arg, struct err *err)
     if (rc != RC_OK)
         return rc;
     make_proxy(d);
-    io_loop_run_until(d->daemon.loop, PROXY_FIRST_REFRESH_MS, has_looked, d);
+    io_loop_run_until(d->daemon.loop, PROXY_FIRST_REFRESH_MS, has_refreshed, d);
     rc = listeners_begin(&d->listeners, err);
     if (rc == RC_OK && !d->daemon.stopping)
         announce(d);

@@ -17,7 +17,7 @@ static const char file[] = "{\"PeerURLs\":[\"http://a:1\",\"http://b:1\",\"http:
 
 static void test_all_are_peers_and_started_voters_are_endpoints(void **state)
 {
-    AUTO(member_urls_fini) struct lineup found = {0};
+    AUTO(member_urls_fini) struct member_urls found = {0};
     AUTO(buf_fini) struct buf text = {0};
     (void)state;
     assert_int_equal(member_urls_read_members(slice_str(members), &found, NULL), RC_OK);
@@ -30,7 +30,7 @@ static void test_all_are_peers_and_started_voters_are_endpoints(void **state)
 
 static void test_a_text_that_is_cut_or_goes_on_is_refused(void **state)
 {
-    struct lineup found = {0};
+    struct member_urls found = {0};
     (void)state;
     for (size_t n = 0; n < strlen(members); n++)
         assert_int_equal(member_urls_read_members(slice_of(members, n), &found, NULL),
