@@ -1,7 +1,7 @@
-/* arena - memory of one request, freed at once.
+/* arena - an allocator for the memory of one request, which is freed all at once.
  *
- * {0} is empty. It grows in blocks; nothing is freed before arena_fini. The caller can provide the
- * first block (arena_init), so that a small request needs no allocation. */
+ * {0} is an empty arena. It grows in blocks, and nothing is freed before arena_fini. The caller can
+ * provide the first block with arena_init, so that a small request needs no heap allocation. */
 #ifndef MOAT_CORE_BASE_ARENA_H
 #define MOAT_CORE_BASE_ARENA_H
 
@@ -14,12 +14,13 @@ struct arena {
     uint8_t *at;
     size_t left;
     struct arena_block *blocks;
-    size_t total; /* bytes taken from the heap, for budgets */
+    size_t total; /* bytes allocated from the heap, for memory budgets */
 };
 
 void arena_init(struct arena *a, void *first, size_t n);
 void arena_fini(struct arena *a);
-void arena_wipe(struct arena *a); /* all that it took from the heap: secrets were in it */
+/* Overwrite all heap blocks of the arena, which may have held secrets. */
+void arena_wipe(struct arena *a);
 MUST_USE void *arena_alloc(struct arena *a, size_t n); /* aligned for any type; not zeroed */
 MUST_USE void *arena_zalloc(struct arena *a, size_t n);
 MUST_USE struct slice arena_copy(struct arena *a, struct slice s);

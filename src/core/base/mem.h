@@ -1,7 +1,7 @@
-/* mem - allocation that does not fail.
+/* mem - memory allocation that never returns NULL.
  *
- * Sizes from outside meet a named limit first; after that, running out of memory ends the process
- * (docs/internals/style.md, Memory). Release with free(). */
+ * Running out of memory terminates the process, so callers must first check external sizes against
+ * a named limit (docs/internals/style.md, Memory). Release the memory with free(). */
 #ifndef MOAT_CORE_BASE_MEM_H
 #define MOAT_CORE_BASE_MEM_H
 

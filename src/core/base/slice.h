@@ -1,4 +1,4 @@
-/* slice - bytes that somebody else owns. */
+/* slice - a pointer and length that refer to bytes owned by something else. */
 #ifndef MOAT_CORE_BASE_SLICE_H
 #define MOAT_CORE_BASE_SLICE_H
 
@@ -12,7 +12,8 @@ struct slice {
     size_t n;
 };
 
-/* The slice of a string literal, its zero left out. SLICE_INIT is for static initialisers. */
+/* A slice of a string literal, without its terminating NUL. SLICE_INIT is for static
+ * initializers. */
 #define SLICE_INIT(s)                                                                              \
     {                                                                                              \
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
@@ -34,7 +35,8 @@ static inline bool slice_eq(struct slice a, struct slice b)
     return a.n == b.n && (a.n == 0 || memcmp(a.p, b.p, a.n) == 0);
 }
 
-/* For looking through tables of short words: most differ early, and are never measured. */
+/* Return true if s equals word. It stops at the first difference without calling strlen, which
+ * makes it fast for searching tables of short words. */
 static inline bool slice_is(struct slice s, const char *word)
 {
     size_t i = 0;
@@ -44,7 +46,7 @@ static inline bool slice_is(struct slice s, const char *word)
     return i == s.n;
 }
 
-/* Equal but for the case of ASCII's letters. */
+/* Return true if a and b are equal, ignoring ASCII case. */
 static inline bool slice_eq_fold(struct slice a, struct slice b)
 {
     for (size_t i = 0; a.n == b.n && i < a.n; i++) {
@@ -61,7 +63,7 @@ static inline bool slice_has_prefix_fold(struct slice s, struct slice prefix)
     return s.n >= prefix.n && slice_eq_fold((struct slice){s.p, prefix.n}, prefix);
 }
 
-/* The value of a hexadecimal digit; -1: it is none. */
+/* Return the value of a hexadecimal digit, or -1 if c is not one. */
 static inline int hex_digit(uint8_t c)
 {
     if (c >= '0' && c <= '9')
@@ -70,7 +72,7 @@ static inline int hex_digit(uint8_t c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* Bytewise order, a prefix before what it begins; < 0, 0, > 0 as memcmp. */
+/* Compare bytewise and return a result like memcmp's. A prefix sorts before the longer string. */
 static inline int slice_cmp(struct slice a, struct slice b)
 {
     size_t n = a.n < b.n ? a.n : b.n;
@@ -83,7 +85,7 @@ static inline bool slice_has_prefix(struct slice s, struct slice prefix)
     return s.n >= prefix.n && (prefix.n == 0 || memcmp(s.p, prefix.p, prefix.n) == 0);
 }
 
-/* Without the first n bytes; n <= s.n. */
+/* Return s without its first n bytes. n must not exceed s.n. */
 static inline struct slice slice_skip(struct slice s, size_t n)
 {
     return (struct slice){n ? s.p + n : s.p, s.n - n}; /* NULL + 0 is undefined in C17 */

@@ -13,8 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Its end is looked for so often. SIGCHLD belongs to the whole process, not to a loop. */
-#define LOOK_MS 50u
+/* How often to check whether the child has exited. SIGCHLD belongs to the whole process, not to a
+ * loop. */
+#define POLL_MS 50u
 #define PIECE   (16u << 10)
 
 struct child {
@@ -45,10 +46,10 @@ static void on_child_poll(struct timer *t)
         forget(c);
         return;
     }
-    c->waited_ms += LOOK_MS;
+    c->waited_ms += POLL_MS;
     if (c->waited_ms % IO_CHILD_GRACE_MS == 0)
         (void)kill(c->pid, c->waited_ms == IO_CHILD_GRACE_MS ? SIGTERM : SIGKILL);
-    env_after(&c->loop->env, t, (uint64_t)LOOK_MS * NS_PER_MS);
+    env_after(&c->loop->env, t, (uint64_t)POLL_MS * NS_PER_MS);
 }
 
 static void on_gone(struct conn_owner *owner, struct io_conn *conn)
@@ -139,7 +140,7 @@ struct io_capture {
     struct buf output;
     struct timer limit;
     struct timer poll_timer;
-    uint32_t look_ms;
+    uint32_t poll_ms;
 };
 
 void io_capture_cancel(struct io_capture *c)
@@ -173,7 +174,7 @@ static void on_limit(struct timer *t)
     conclude(c, &err);
 }
 
-/* The exit usually follows the end of the output at once, so the first looks are close together. */
+/* The exit usually follows the end of the output at once, so the first polls are close together. */
 static void on_exit_poll(struct timer *t)
 {
     struct io_capture *c = CONTAINER_OF(t, struct io_capture, poll_timer);
@@ -181,8 +182,8 @@ static void on_exit_poll(struct timer *t)
     int how = 0;
     pid_t pid = waitpid(c->pid, &how, WNOHANG);
     if (pid == 0) {
-        c->look_ms += c->look_ms < LOOK_MS;
-        env_after(&c->loop->env, t, (uint64_t)c->look_ms * NS_PER_MS);
+        c->poll_ms += c->poll_ms < POLL_MS;
+        env_after(&c->loop->env, t, (uint64_t)c->poll_ms * NS_PER_MS);
         return;
     }
     c->pid = 0;

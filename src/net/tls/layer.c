@@ -24,20 +24,20 @@ struct tls_layer {
     struct buf out;              /* encrypted, to be emitted */
     struct list in_tls;          /* tls->layers */
     struct timer deadline;       /* of a server's handshake */
-    struct job step;             /* of the handshake, … */
-    bool on_worker;              /* … which a worker takes: all from ssl to out is the worker's */
+    struct job step;             /* a handshake step that runs on a worker */
+    bool on_worker;              /* the worker owns the fields from ssl to out */
     atomic_bool gone;            /* the connection ended meanwhile: the step need not be taken */
-    struct buf held;             /* the bytes that the worker is given … */
-    struct buf early;            /* … and those that come meanwhile */
+    struct buf held;             /* input given to the worker */
+    struct buf early;            /* input that arrives while the worker runs */
     uint64_t left_ns;            /* of the deadline: what a worker takes is not the client's time */
     enum rc failed;              /* what the layer below could not be told within feed */
     unsigned key_updates;        /* of the peer, since its last data */
     bool reported;               /* one of opt's functions was called */
     bool in_over;                /* nothing is fed any more */
-    bool ending;                 /* our close_notify follows what there is to emit … */
-    bool out_over;               /* … and was sent, or cannot be */
-    bool heard_end;              /* the peer's last word */
-    bool cut;                    /* the connection ended without it */
+    bool ending;                 /* send close_notify after the remaining output */
+    bool out_over;               /* close_notify was sent, or cannot be sent */
+    bool heard_end;              /* the peer's close_notify has arrived */
+    bool cut;                    /* the connection ended without close_notify */
 };
 
 static struct tls_layer *tls_layer_of(struct layer *l)
