@@ -34,7 +34,7 @@ struct renewal {
     int64_t id;
     struct list sent;
     struct list served;  /* requests that the renewal in flight answers */
-    struct list waiting; /* … and those for the next */
+    struct list waiting; /* requests that wait for the next renewal */
     uint64_t sole;       /* the only client that requested the last renewal; 0 if several did */
     struct timer gather;
     size_t charged;

@@ -234,7 +234,7 @@ static void create(struct watch_stream *a, const struct pb_watch_create_request 
         return;
     }
     describe(a, r, &what);
-    /* The cluster would end the upstream for too large a request, and with it the others' watches.
+    /* The cluster would end the stream for too large a request, and with it all other watches.
      */
     bool large = what.n > p->opt.send_max;
     if (large || a->by_id.n >= SUBSCRIBERS_MAX || grpcproxy_is_full(p)) {
