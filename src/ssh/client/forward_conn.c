@@ -95,17 +95,17 @@ static bool has_forward(const struct sshconf_host *host, const struct sshconf_fo
 
 static struct ssh_session *session_for(const struct forward_conn *p)
 {
-    const struct uplink *first = p->forward->uplink;
-    for (const struct uplink *u = first; u < p->tunnel->uplinks + p->tunnel->opt.n_hosts; u++)
-        if (upstream_session(u) && (u == first || has_forward(u->host, p->forward->is)))
-            return upstream_session(u);
+    const struct server_conn *first = p->forward->server;
+    for (const struct server_conn *u = first; u < p->tunnel->servers + p->tunnel->opt.n_hosts; u++)
+        if (server_conn_session(u) && (u == first || has_forward(u->host, p->forward->is)))
+            return server_conn_session(u);
     return NULL;
 }
 
 static void reject_conn(struct forward_conn *p)
 {
     char text[ADDRESS_TEXT_MAX];
-    const struct uplink *u = p->forward->uplink;
+    const struct server_conn *u = p->forward->server;
     const char *why = u->failure ? u->failure : "the login has not finished yet";
     refuse(p, SOCKS_NO_NETWORK,
            "Rejected a connection to %s because the tunnel to %s is down: %.*s",
@@ -221,9 +221,9 @@ static void dial(struct forward_conn *p)
     char port[sizeof("65535")];
     bool by_option = permits(&p->tunnel->opt.permitted, &p->target);
     if (!by_option ||
-        (p->socks && !permits(&p->forward->uplink->host->permit_remote_open, &p->target))) {
+        (p->socks && !permits(&p->forward->server->host->permit_remote_open, &p->target))) {
         refuse(p, SOCKS_NOT_ALLOWED, "Rejected a connection from %s; to allow it, add %s to %s",
-               p->forward->uplink->host->alias, address_format(&p->target, text),
+               p->forward->server->host->alias, address_format(&p->target, text),
                by_option ? "PermitRemoteOpen" : "--permit-remote-open");
         return;
     }
@@ -380,7 +380,7 @@ static struct forward_conn *forward_conn_new(struct forward *f, const struct ssh
 {
     static const struct layer_ops ops = {greeter_feed, greeter_emit, greeter_pending, greeter_close,
                                          greeter_ended};
-    struct tunnel *t = f->uplink->tunnel;
+    struct tunnel *t = f->server->tunnel;
     struct forward_conn *p = mem_alloc(sizeof(*p));
     *p = (struct forward_conn){.greeter.ops = &ops,
                                .tunnel = t,

@@ -23,7 +23,7 @@ static enum rc listen_at(struct forward *f, struct io_listener_options *opt, str
     opt->limits.connections = IO_CONNECTIONS_MAX;
     opt->arg = f;
     opt->on_accept = forward_conn_from_socket;
-    enum rc rc = io_listener_bind(f->uplink->tunnel->loop, opt, &l, err);
+    enum rc rc = io_listener_bind(f->server->tunnel->loop, opt, &l, err);
     if (rc != RC_OK)
         return rc;
     rc = io_listener_begin(l, err);
@@ -36,7 +36,7 @@ static enum rc listen_at(struct forward *f, struct io_listener_options *opt, str
 
 static void listen_on_path(struct forward *f, struct err *err)
 {
-    const struct sshconf_host *host = f->uplink->host;
+    const struct sshconf_host *host = f->server->host;
     struct io_listener_options opt = {.address.kind = IO_ADDRESS_UNIX,
                                       .mode = S_IRUSR | (0777 & ~host->bind_mask)};
     const char *path = f->listen.name;
@@ -50,7 +50,7 @@ static void listen_on_path(struct forward *f, struct err *err)
     if (host->bind_unlink && lstat(path, &st) == 0 && S_ISSOCK(st.st_mode))
         (void)unlink(path);
     if (listen_at(f, &opt, err) == RC_OK)
-        tunnel_log(f->uplink->tunnel, SSHCONF_LOG_DEBUG, "Local forwarding listening on path %s.",
+        tunnel_log(f->server->tunnel, SSHCONF_LOG_DEBUG, "Local forwarding listening on path %s.",
                    path);
 }
 
@@ -59,11 +59,11 @@ static void listen_on_path(struct forward *f, struct err *err)
 static void listen_on_port(struct forward *f, struct err *err)
 {
     static const int families[] = {AF_UNSPEC, AF_INET, AF_INET6};
-    const struct tunnel *t = f->uplink->tunnel;
+    const struct tunnel *t = f->server->tunnel;
     const char *name = f->listen.name;
     bool is_any = strcmp(name, "*") == 0;
     struct addrinfo hints = {.ai_flags = is_any ? AI_PASSIVE : 0,
-                             .ai_family = families[f->uplink->host->family],
+                             .ai_family = families[f->server->host->family],
                              .ai_socktype = SOCK_STREAM};
     struct addrinfo *all;
     int error = getaddrinfo(is_any || io_host_is_localhost(name) ? NULL : name, "0", &hints, &all);
@@ -92,8 +92,8 @@ static void listen_on_port(struct forward *f, struct err *err)
 
 static void listen_here(struct forward *f)
 {
-    struct tunnel *t = f->uplink->tunnel;
-    bool is_fatal = f->uplink->host->exit_on_forward_failure;
+    struct tunnel *t = f->server->tunnel;
+    bool is_fatal = f->server->host->exit_on_forward_failure;
     struct err err = {0};
     if (f->listen.is_path)
         listen_on_path(f, &err);
@@ -118,7 +118,7 @@ static struct address on_the_wire(const struct forward *f)
     return strcmp(f->listen.name, "*") == 0 ? (struct address){"", f->listen.port} : f->listen;
 }
 
-static void log_pending_notice(struct uplink *u)
+static void log_pending_notice(struct server_conn *u)
 {
     if (*u->notice)
         tunnel_log(u->tunnel, u->said_shows ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "Remote: %s",
@@ -130,7 +130,7 @@ static void take_grant(struct forward *f, struct slice body)
 {
     char listen[ADDRESS_TEXT_MAX];
     char text[ADDRESS_TEXT_MAX];
-    const struct tunnel *t = f->uplink->tunnel;
+    const struct tunnel *t = f->server->tunnel;
     const char *target = f->is->socks ? "socks:0" : address_format(&f->target, text);
     if (!f->listen.is_path && f->listen.port == 0) {
         f->listen.port = (uint16_t)rd_u32_big(&(struct rd){.in = body});
@@ -140,16 +140,16 @@ static void take_grant(struct forward *f, struct slice body)
     tunnel_log(t, f->backoff.last_ms ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG,
                "remote forward success for: listen %s, connect %s",
                address_format(&f->listen, listen), target);
-    f->uplink->said_shows &= !f->has_listened;
-    log_pending_notice(f->uplink);
+    f->server->said_shows &= !f->has_listened;
+    log_pending_notice(f->server);
     f->listens = f->has_listened = true;
     *f->failure = '\0';
 }
 
 static const char *reason_for_refusal(const struct forward *f)
 {
-    if (*f->uplink->notice)
-        return f->uplink->notice;
+    if (*f->server->notice)
+        return f->server->notice;
     if (f->listen.is_path)
         return "The server gave no reason. An old socket file may exist (set StreamLocalBindUnlink "
                "yes in the server's sshd_config to replace it), or the account may not create a "
@@ -162,7 +162,7 @@ static const char *reason_for_refusal(const struct forward *f)
 /* What we have had before is likely held by our own last session, which will not live long. */
 static void take_refusal(struct forward *f)
 {
-    struct uplink *u = f->uplink;
+    struct server_conn *u = f->server;
     struct tunnel *t = u->tunnel;
     bool is_fatal = u->host->exit_on_forward_failure && !f->has_listened;
     bool is_near =
@@ -193,12 +193,12 @@ static void on_answer(void *arg, enum rc rc, struct slice body)
     struct forward *f = arg;
     if (rc == RC_CLOSED)
         return;
-    f->uplink->asked--;
+    f->server->asked--;
     if (rc == RC_OK)
         take_grant(f, body);
     else
         take_refusal(f);
-    tunnel_changed(f->uplink->tunnel);
+    tunnel_changed(f->server->tunnel);
 }
 
 static void on_caught_up(void *arg, enum rc rc, struct slice body)
@@ -211,13 +211,13 @@ static void on_caught_up(void *arg, enum rc rc, struct slice body)
 static void request_remote_forward(struct timer *retry)
 {
     struct forward *f = CONTAINER_OF(retry, struct forward, retry);
-    struct ssh_session *s = upstream_session(f->uplink);
+    struct ssh_session *s = server_conn_session(f->server);
     if (!s)
         return;
     /* What the host says before it answers this probe is about the login, and explains no forward.
      */
-    if (f->uplink->asked++ == 0)
-        ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_caught_up, f->uplink);
+    if (f->server->asked++ == 0)
+        ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_caught_up, f->server);
     ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_LISTEN, on_the_wire(f)}, on_answer, f);
 }
 
@@ -231,7 +231,7 @@ static bool listens_already(struct tunnel *t, const struct sshconf_forward *is)
     return false;
 }
 
-void forwards_open(struct uplink *u)
+void forwards_open(struct server_conn *u)
 {
     struct tunnel *t = u->tunnel;
     for (size_t i = 0; i < u->host->n_forwards && !t->is_over; i++) {
@@ -240,7 +240,7 @@ void forwards_open(struct uplink *u)
             continue;
         struct forward *f = mem_alloc(sizeof(*f));
         *f = (struct forward){.is = is,
-                              .uplink = u,
+                              .server = u,
                               .listen = is->listen,
                               .target = is->target,
                               .retry.fire = request_remote_forward};
@@ -261,20 +261,20 @@ void forwards_close(struct tunnel *t)
             io_listener_close(forward_of(item)->listeners[--forward_of(item)->n_listeners]);
 }
 
-void forwards_request(struct uplink *u)
+void forwards_request(struct server_conn *u)
 {
     list_each (item, &u->tunnel->forwards)
-        if (forward_of(item)->uplink == u && forward_of(item)->is->remote)
+        if (forward_of(item)->server == u && forward_of(item)->is->remote)
             request_remote_forward(&forward_of(item)->retry);
 }
 
-void forwards_disconnected(struct uplink *u)
+void forwards_disconnected(struct server_conn *u)
 {
     log_pending_notice(u);
     u->asked = 0;
     list_each (item, &u->tunnel->forwards) {
         struct forward *f = forward_of(item);
-        if (f->uplink != u || !f->is->remote)
+        if (f->server != u || !f->is->remote)
             continue;
         f->listens = false;
         backoff_reset(&f->backoff);
@@ -284,7 +284,7 @@ void forwards_disconnected(struct uplink *u)
 
 void forwards_on_notice(void *arg, const char *line, bool show)
 {
-    struct uplink *u = arg;
+    struct server_conn *u = arg;
     log_pending_notice(u);
     u->said_shows = show;
     if (u->asked > 0)
@@ -294,12 +294,12 @@ void forwards_on_notice(void *arg, const char *line, bool show)
 }
 
 /* Some servers name the address that they have bound, and not the one that they were asked for. */
-static struct forward *find_granted(const struct uplink *u, const struct address *addr)
+static struct forward *find_granted(const struct server_conn *u, const struct address *addr)
 {
     struct forward *by_port = NULL;
     list_each (item, &u->tunnel->forwards) {
         struct forward *f = forward_of(item);
-        if (f->uplink != u || !f->is->remote || !f->listens || f->listen.port != addr->port)
+        if (f->server != u || !f->is->remote || !f->listens || f->listen.port != addr->port)
             continue;
         const struct address asked = on_the_wire(f);
         if (address_eq(&asked, addr))
@@ -312,7 +312,7 @@ static struct forward *find_granted(const struct uplink *u, const struct address
 
 void forwards_on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
 {
-    struct uplink *u = arg;
+    struct server_conn *u = arg;
     struct forward *f = open->kind == SSH_CHANNEL_FORWARDED ? find_granted(u, &open->addr) : NULL;
     char text[ADDRESS_TEXT_MAX];
     if (f) {

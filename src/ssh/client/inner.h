@@ -15,7 +15,7 @@
 #define FORWARD_LISTENERS 4 /* maximum number of addresses that one forward listens on */
 
 /* One SSH host of a tunnel, and the current session to it, if any. */
-struct uplink {
+struct server_conn {
     struct tunnel *tunnel;
     const struct sshconf_host *host;
     struct link *link;
@@ -39,9 +39,9 @@ struct uplink {
 struct forward {
     struct list item;
     const struct sshconf_forward *is;
-    struct uplink *uplink; /* for a local forward, the first host that is configured with it */
-    struct address listen; /* includes the port that the server allocated */
-    struct address target; /* spelled with the host name that last worked */
+    struct server_conn *server; /* for a local forward, the first host that is configured with it */
+    struct address listen;      /* includes the port that the server allocated */
+    struct address target;      /* spelled with the host name that last worked */
     struct io_listener *listeners[FORWARD_LISTENERS];
     size_t n_listeners;
     struct timer retry;
@@ -59,7 +59,7 @@ struct tunnel {
     struct io_loop *loop;
     struct env *env;
     struct keyring *keyring;
-    struct uplink *uplinks; /* one for each host */
+    struct server_conn *servers; /* one for each host */
     struct list forwards;
     struct list waiting; /* forwarded connections that are waiting for a host */
     size_t n_waiting;
@@ -107,9 +107,9 @@ static inline void tunnel_back_off(struct tunnel *t, struct timer *retry, struct
     env_after(t->env, retry, rng_between(t->env->rng, ms / 2, ms) * NS_PER_MS);
 }
 
-static inline struct ssh_session *
-upstream_session(const struct uplink
-                     *u) /* Return the session to the host, or NULL if the host is not connected. */
+static inline struct ssh_session *server_conn_session(
+    const struct server_conn
+        *u) /* Return the session to the host, or NULL if the host is not connected. */
 {
     return u->is_up && !u->tunnel->is_over ? link_session(u->link) : NULL;
 }
@@ -126,17 +126,17 @@ void report_as_json(const struct tunnel *t, struct buf *out);
 
 /* ---- program.c: the command, or the shell, or -W ---- */
 
-void program_start(struct uplink *u);
+void program_start(struct server_conn *u);
 
 /* ---- forwarding.c: the listeners of forwards ---- */
 
-void forwards_open(struct uplink *u);
+void forwards_open(struct server_conn *u);
 /* Stop listening. The caller still has to free the forwards. */
 void forwards_close(struct tunnel *t);
 /* Request the host's remote forwards. Called after each login. */
-void forwards_request(struct uplink *u);
-void forwards_disconnected(struct uplink *u);
-/* The session's `notice` and `channel` callbacks. `arg` is the uplink. */
+void forwards_request(struct server_conn *u);
+void forwards_disconnected(struct server_conn *u);
+/* The session's `notice` and `channel` callbacks. `arg` is the server. */
 void forwards_on_notice(void *arg, const char *line, bool show);
 void forwards_on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open);
 

@@ -17,14 +17,14 @@ struct far_program {
     struct layer layer;
     struct layer_below below;
     struct layer *above; /* NULL: there is no splice */
-    struct uplink *uplink;
+    struct server_conn *server;
     bool has_ended; /* its output */
     int status;
 };
 
 static void program_free(struct far_program *p, bool is_done)
 {
-    struct tunnel *t = p->uplink->tunnel;
+    struct tunnel *t = p->server->tunnel;
     if (is_done && !t->is_over)
         t->status = p->status;
     t->is_done |= is_done;
@@ -36,7 +36,7 @@ static void program_free(struct far_program *p, bool is_done)
 static void print(struct far_program *p, int fd, struct slice bytes)
 {
     if (fd_write_all(fd, bytes) != RC_OK && fd == STDOUT_FILENO)
-        tunnel_end(p->uplink->tunnel, TUNNEL_FAILED);
+        tunnel_end(p->server->tunnel, TUNNEL_FAILED);
 }
 
 /* ---- Towards the channel ---- */
@@ -104,14 +104,14 @@ static void program_ended(struct layer *l)
     if (program_of(l)->above)
         program_of(l)->above->ops->ended(program_of(l)->above);
     /* ssh -W ends here. A program's input is seen to its end, but a person's is not waited for. */
-    if (program_of(l)->uplink->tunnel->opt.stdio && isatty(STDIN_FILENO))
+    if (program_of(l)->server->tunnel->opt.stdio && isatty(STDIN_FILENO))
         l->below->finish(l->below);
 }
 
 static void program_close(struct layer *l, enum rc why)
 {
     struct far_program *p = program_of(l);
-    if (p->uplink->tunnel->opt.stdio && why != RC_CLOSED)
+    if (p->server->tunnel->opt.stdio && why != RC_CLOSED)
         p->status = 0;
     if (p->above)
         p->above->ops->close(p->above, why);
@@ -124,7 +124,7 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
     struct far_program *p = arg;
     (void)s;
     if (why != RC_OK && why != RC_END && why != RC_CLOSED) {
-        tunnel_log(p->uplink->tunnel, SSHCONF_LOG_ERROR, "cannot write to standard output: %s",
+        tunnel_log(p->server->tunnel, SSHCONF_LOG_ERROR, "cannot write to standard output: %s",
                    rc_text(why));
         p->status = TUNNEL_FAILED;
     }
@@ -133,12 +133,12 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
 
 static void splice_to_stdio(struct far_program *p)
 {
-    struct tunnel *t = p->uplink->tunnel;
+    struct tunnel *t = p->server->tunnel;
     struct splice *s =
         splice_new(&(struct splice_options){.env = t->env, .arg = p, .done = on_done});
     p->above = splice_end(s, 1);
     p->above->below = &p->below;
-    io_stdio_start(t->loop, splice_end(s, 0), !p->uplink->host->stdin_null);
+    io_stdio_start(t->loop, splice_end(s, 0), !p->server->host->stdin_null);
 }
 
 /* ---- A program ---- */
@@ -161,7 +161,7 @@ static bool on_request(void *arg, struct slice name, struct slice body)
 
 static void on_answered(void *arg, bool yes)
 {
-    const struct uplink *u = ((struct far_program *)arg)->uplink;
+    const struct server_conn *u = ((struct far_program *)arg)->server;
     if (yes)
         return;
     tunnel_log(u->tunnel, SSHCONF_LOG_ERROR,
@@ -181,12 +181,12 @@ static struct layer *on_session(void *arg, struct ssh_channel *c)
     static const struct ssh_program_ops ops = {on_request, on_answered, on_errors};
     AUTO(buf_fini) struct buf body = {0};
     struct far_program *p = arg;
-    const struct sshconf_host *host = p->uplink->host;
+    const struct sshconf_host *host = p->server->host;
     if (host->remote_command)
         ssh_wr_string(&body, slice_str(host->remote_command));
     ssh_channel_set_program(c, &ops, p);
     ssh_channel_request(c, kind_of(host), buf_slice(&body), true);
-    if (!p->uplink->tunnel->opt.reconnect)
+    if (!p->server->tunnel->opt.reconnect)
         splice_to_stdio(p);
     return &p->layer;
 }
@@ -194,7 +194,7 @@ static struct layer *on_session(void *arg, struct ssh_channel *c)
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
 {
     struct far_program *p = arg;
-    const struct tunnel *t = p->uplink->tunnel;
+    const struct tunnel *t = p->server->tunnel;
     if (refusal != SSH_REFUSAL_LOST)
         tunnel_log(t, SSHCONF_LOG_ERROR, "channel 0: open failed: %s: %s\n%s%s",
                    ssh_refusal_text(refusal), text, t->opt.stdio ? "stdio forwarding failed\n" : "",
@@ -216,12 +216,12 @@ static struct layer *on_stdio_channel(void *arg, struct ssh_channel *c,
     (void)c;
     (void)accepted;
     if (note)
-        tunnel_log(p->uplink->tunnel, SSHCONF_LOG_INFO, "%s", note);
+        tunnel_log(p->server->tunnel, SSHCONF_LOG_INFO, "%s", note);
     splice_to_stdio(p);
     return &p->layer;
 }
 
-void program_start(struct uplink *u)
+void program_start(struct server_conn *u)
 {
     static const struct layer_ops ops = {program_feed, program_emit, program_pending, program_close,
                                          program_ended};
@@ -230,15 +230,16 @@ void program_start(struct uplink *u)
     struct far_program *p = mem_alloc(sizeof(*p));
     *p = (struct far_program){.layer.ops = &ops,
                               .below = {below_wake, below_pause, below_finish, below_end},
-                              .uplink = u,
+                              .server = u,
                               .status = TUNNEL_FAILED};
     t->n_programs++;
     if (t->opt.stdio)
-        direct_open(upstream_session(u), &(struct direct_options){.addr = *t->opt.stdio,
-                                                                  .names = t->opt.names,
-                                                                  .arg = p,
-                                                                  .opened = on_stdio_channel,
-                                                                  .refused = on_refused});
+        direct_open(server_conn_session(u), &(struct direct_options){.addr = *t->opt.stdio,
+                                                                     .names = t->opt.names,
+                                                                     .arg = p,
+                                                                     .opened = on_stdio_channel,
+                                                                     .refused = on_refused});
     else
-        ssh_channel_open(upstream_session(u), &(struct ssh_open){SSH_CHANNEL_SESSION}, &opener, p);
+        ssh_channel_open(server_conn_session(u), &(struct ssh_open){SSH_CHANNEL_SESSION}, &opener,
+                         p);
 }

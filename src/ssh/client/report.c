@@ -6,29 +6,29 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-static bool answers(const struct uplink *u)
+static bool answers(const struct server_conn *u)
 {
-    return upstream_session(u) && u->round_trip_ns > 0;
+    return server_conn_session(u) && u->round_trip_ns > 0;
 }
 
 /* On a slow link the answer to the probe waits behind the data, but other bytes arrive. */
-static bool is_responding(const struct uplink *u)
+static bool is_responding(const struct server_conn *u)
 {
-    const struct ssh_session *s = upstream_session(u);
+    const struct ssh_session *s = server_conn_session(u);
     return answers(u) || (s && ssh_session_facts(s)->bytes_in != u->asked_at_byte);
 }
 
-static const char *state_of_host(const struct uplink *u)
+static const char *state_of_host(const struct server_conn *u)
 {
-    return is_responding(u) ? "up" : upstream_session(u) ? "silent" : "away";
+    return is_responding(u) ? "up" : server_conn_session(u) ? "silent" : "away";
 }
 
-static uint64_t seconds_so(const struct uplink *u)
+static uint64_t seconds_so(const struct server_conn *u)
 {
     return (env_now_ns(u->tunnel->env) - u->since_ns) / NS_PER_S;
 }
 
-static uint64_t reconnects(const struct uplink *u)
+static uint64_t reconnects(const struct server_conn *u)
 {
     return u->logins - (u->logins > 0);
 }
@@ -37,7 +37,7 @@ static const char *state_of_forward(const struct forward *f)
 {
     if (f->listens)
         return "listening";
-    return !f->is->remote || (f->uplink->is_up && *f->failure) ? "refused" : "waiting";
+    return !f->is->remote || (f->server->is_up && *f->failure) ? "refused" : "waiting";
 }
 
 static const char *target_of(const struct forward *f, char text[ADDRESS_TEXT_MAX])
@@ -49,7 +49,7 @@ bool report_is_healthy(const struct tunnel *t)
 {
     bool well = true;
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        well &= is_responding(&t->uplinks[i]);
+        well &= is_responding(&t->servers[i]);
     list_each (item, &t->forwards)
         well &= CONTAINER_OF(item, struct forward, item)->listens;
     return well;
@@ -68,12 +68,12 @@ static void failure_as_text(const char *failure, struct buf *out)
     }
 }
 
-static void host_as_text(const struct uplink *u, struct buf *out)
+static void host_as_text(const struct server_conn *u, struct buf *out)
 {
     uint64_t s = seconds_so(u);
     buf_printf(out, "  %s (%s@%s port %u): %s", u->host->alias, u->host->user, u->host->hostname,
                u->host->port, state_of_host(u));
-    if (is_responding(u) || !upstream_session(u))
+    if (is_responding(u) || !server_conn_session(u))
         buf_printf(out, " for %" PRIu64 ":%02" PRIu64 ":%02" PRIu64, s / 3600, s / 60 % 60, s % 60);
     if (answers(u))
         buf_printf(out, ", round trip %.1f ms", (double)u->round_trip_ns / NS_PER_MS);
@@ -88,7 +88,7 @@ static void forward_as_text(const struct forward *f, struct buf *out)
     size_t open = forward_conns_count(f, bytes);
     buf_printf(out, "  forward %s", address_format(&f->listen, text));
     if (f->is->remote)
-        buf_printf(out, " on %s", f->uplink->host->alias);
+        buf_printf(out, " on %s", f->server->host->alias);
     buf_printf(out,
                " -> %s: %s, connections %" PRIu64 " (%zu open), %" PRIu64
                " bytes to the target, %" PRIu64 " from it\n",
@@ -100,7 +100,7 @@ void report_as_text(const struct tunnel *t, struct buf *out)
 {
     buf_printf(out, "tunnel, process %d\n", getpid());
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        host_as_text(&t->uplinks[i], out);
+        host_as_text(&t->servers[i], out);
     list_each (item, &t->forwards)
         forward_as_text(CONTAINER_OF(item, struct forward, item), out);
 }
@@ -115,7 +115,7 @@ static void member(const char *name, const char *text, struct json_writer *out)
         json_put_raw(out, name, "null");
 }
 
-static void host_as_json(const struct uplink *u, struct json_writer *out)
+static void host_as_json(const struct server_conn *u, struct json_writer *out)
 {
     json_begin_object(out, NULL);
     member("host", u->host->alias, out);
@@ -139,7 +139,7 @@ static void forward_as_json(const struct forward *f, struct json_writer *out)
     size_t open = forward_conns_count(f, bytes);
     json_begin_object(out, NULL);
     member("listen", address_format(&f->listen, text), out);
-    member("on", f->is->remote ? f->uplink->host->alias : NULL, out);
+    member("on", f->is->remote ? f->server->host->alias : NULL, out);
     member("target", target_of(f, text), out);
     member("state", state_of_forward(f), out);
     member("last_failure", f->failure, out);
@@ -154,7 +154,7 @@ void report_as_json(const struct tunnel *t, struct buf *out)
     json_put(&w, "pid", I64(getpid()));
     json_begin_array(&w, "hosts");
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        host_as_json(&t->uplinks[i], &w);
+        host_as_json(&t->servers[i], &w);
     json_end_array(&w);
     json_begin_array(&w, "forwards");
     list_each (item, &t->forwards)

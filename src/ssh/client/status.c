@@ -72,7 +72,7 @@ static bool talk_pending(const struct layer *l)
 
 static void on_probed(void *arg, enum rc rc, struct slice body)
 {
-    struct uplink *u = arg;
+    struct server_conn *u = arg;
     (void)rc;
     (void)body;
     u->round_trip_ns = env_now_ns(u->tunnel->env) - u->probed_ns;
@@ -83,15 +83,15 @@ static void on_probed(void *arg, enum rc rc, struct slice body)
 static bool probe(struct tunnel *t)
 {
     bool all = true;
-    for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
-        if (!upstream_session(u) || u->round_trip_ns > 0)
+    for (struct server_conn *u = t->servers; u < t->servers + t->opt.n_hosts; u++) {
+        if (!server_conn_session(u) || u->round_trip_ns > 0)
             continue;
         all = false;
         if (u->probed_ns > 0)
             continue;
         u->probed_ns = env_now_ns(t->env);
-        ssh_request_send(upstream_session(u), &(struct ssh_request){SSH_REQUEST_PROBE}, on_probed,
-                         u);
+        ssh_request_send(server_conn_session(u), &(struct ssh_request){SSH_REQUEST_PROBE},
+                         on_probed, u);
     }
     return all;
 }
@@ -116,10 +116,10 @@ static enum rc take_question(struct layer *l, struct slice in)
         return RC_OK;
     buf_append(&k->heard, in.p, 1);
     for (size_t i = 0; i < k->tunnel->opt.n_hosts; i++) {
-        struct uplink *u = &k->tunnel->uplinks[i];
+        struct server_conn *u = &k->tunnel->servers[i];
         u->round_trip_ns = 0;
         u->asked_at_byte =
-            upstream_session(u) ? ssh_session_facts(upstream_session(u))->bytes_in : 0;
+            server_conn_session(u) ? ssh_session_facts(server_conn_session(u))->bytes_in : 0;
     }
     k->until_ns = env_now_ns(k->tunnel->env) + (uint64_t)TUNNEL_PROBE_MS * NS_PER_MS;
     on_poll(&k->look);

@@ -24,7 +24,7 @@ static void notify(const struct tunnel *t, const char *state)
 
 static void on_login(void *arg)
 {
-    struct uplink *u = arg;
+    struct server_conn *u = arg;
     uint64_t now_ns = env_now_ns(u->tunnel->env);
     if (u->failure)
         tunnel_log(u->tunnel, SSHCONF_LOG_INFO, "%s to %s after %.1f s.",
@@ -44,7 +44,7 @@ static bool is_refusal(enum rc rc)
     return rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_UNSUPPORTED || rc == RC_INVALID;
 }
 
-static bool tries_again(const struct uplink *u, enum rc rc)
+static bool tries_again(const struct server_conn *u, enum rc rc)
 {
     const struct tunnel_options *opt = &u->tunnel->opt;
     if (u->logins > 0)
@@ -52,7 +52,7 @@ static bool tries_again(const struct uplink *u, enum rc rc)
     return !is_refusal(rc) && u->failures != opt->first_attempts;
 }
 
-static void try_later(struct uplink *u, enum rc rc)
+static void try_later(struct server_conn *u, enum rc rc)
 {
     struct tunnel *t = u->tunnel;
     bool is_near = env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_EARLY_S * NS_PER_S;
@@ -67,7 +67,7 @@ static void try_later(struct uplink *u, enum rc rc)
 
 static void on_closed(void *arg, enum rc rc, const char *why)
 {
-    struct uplink *u = arg;
+    struct server_conn *u = arg;
     struct tunnel *t = u->tunnel;
     bool is_news = u->failures++ == 0 || strcmp(u->failure, why) != 0;
     if (u->is_up) {
@@ -97,7 +97,7 @@ static void connect_now(struct timer *retry)
                                                .closed = on_closed,
                                                .channel = forwards_on_channel,
                                                .notice = forwards_on_notice};
-    struct uplink *u = CONTAINER_OF(retry, struct uplink, retry);
+    struct server_conn *u = CONTAINER_OF(retry, struct server_conn, retry);
     const struct tunnel *t = u->tunnel;
     if (!t->is_over)
         u->link = link_open(&(struct link_options){
@@ -105,7 +105,7 @@ static void connect_now(struct timer *retry)
 }
 
 /* A command may count on the forwards, so it starts when they are answered. */
-static void begin(struct uplink *u)
+static void begin(struct server_conn *u)
 {
     struct tunnel *t = u->tunnel;
     u->has_begun = true;
@@ -127,11 +127,12 @@ static void on_changed(struct timer *soon)
     struct tunnel *t = CONTAINER_OF(soon, struct tunnel, soon);
     bool has_hope = false;
     bool has_channels = false;
-    for (struct uplink *u = t->uplinks; u < t->uplinks + t->opt.n_hosts; u++) {
-        if (upstream_session(u) && u->asked == 0 && !u->has_begun)
+    for (struct server_conn *u = t->servers; u < t->servers + t->opt.n_hosts; u++) {
+        if (server_conn_session(u) && u->asked == 0 && !u->has_begun)
             begin(u);
         has_hope |= u->link || timer_active(&u->retry);
-        has_channels |= upstream_session(u) && ssh_session_facts(upstream_session(u))->channels > 0;
+        has_channels |=
+            server_conn_session(u) && ssh_session_facts(server_conn_session(u))->channels > 0;
     }
     /* As with ssh, connections that have come while the command ran are seen to their end. */
     bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_conns == 0));
@@ -172,13 +173,13 @@ static void start_watchdog(struct tunnel *t)
 static void start(struct tunnel *t)
 {
     struct err err = {0};
-    t->uplinks = mem_calloc(t->opt.n_hosts, sizeof(*t->uplinks));
+    t->servers = mem_calloc(t->opt.n_hosts, sizeof(*t->servers));
     for (size_t i = 0; i < t->opt.n_hosts; i++) {
-        struct uplink *u = &t->uplinks[i];
-        *u = (struct uplink){.tunnel = t,
-                             .host = t->opt.hosts[i],
-                             .retry.fire = connect_now,
-                             .since_ns = env_now_ns(t->env)};
+        struct server_conn *u = &t->servers[i];
+        *u = (struct server_conn){.tunnel = t,
+                                  .host = t->opt.hosts[i],
+                                  .retry.fire = connect_now,
+                                  .since_ns = env_now_ns(t->env)};
         forwards_open(u);
         env_after(t->env, &u->retry, 0);
     }
@@ -205,7 +206,7 @@ static bool has_hung_up(void *arg)
 {
     const struct tunnel *t = arg;
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        if (t->uplinks[i].link)
+        if (t->servers[i].link)
             return false;
     return t->n_conns == 0;
 }
@@ -217,8 +218,8 @@ static void stop(struct tunnel *t)
     if (t->control)
         io_listener_close(t->control);
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        if (t->uplinks[i].link)
-            link_close(t->uplinks[i].link);
+        if (t->servers[i].link)
+            link_close(t->servers[i].link);
     forward_conns_resume(t);
     if (!has_hung_up(t))
         io_loop_run_until(t->loop, IO_DRAIN_MS, has_hung_up, t);
@@ -226,8 +227,8 @@ static void stop(struct tunnel *t)
     list_each (item, &t->forwards)
         free(CONTAINER_OF(item, struct forward, item));
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        free(t->uplinks[i].failure);
-    free(t->uplinks);
+        free(t->servers[i].failure);
+    free(t->servers);
     keyring_free(t->keyring);
 }
 
