@@ -14,12 +14,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static void print(struct buf *text, FILE *to)
-{
-    fwrite(text->p, 1, text->n, to);
-    buf_fini(text);
-}
-
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...)
 {
     va_list args;
@@ -43,7 +37,7 @@ static int apply_environment(struct ctl *ctl)
     struct buf warnings = {0};
     struct err err = {0};
     enum rc rc = environment_apply(&ctl_program, ctl->flags, environ, &warnings, &err);
-    print(&warnings, stderr);
+    cli_print(&warnings, stderr);
     return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
 }
 
@@ -66,7 +60,7 @@ static void print_settings(const struct ctl *ctl)
         for (size_t j = 0; j < v->list_n; j++)
             buf_printf(&line, "%s%s%s", j ? "," : "[", v->list[j], j + 1 == v->list_n ? "]" : "");
         buf_append_u8(&line, '\n');
-        print(&line, stderr);
+        cli_print(&line, stderr);
     }
 }
 

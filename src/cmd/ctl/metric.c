@@ -11,18 +11,15 @@ enum rc metric_find(struct slice page, const char *name, double *value)
 {
     struct slice want = slice_str(name);
     while (page.n > 0) {
-        const uint8_t *end = memchr(page.p, '\n', page.n);
-        size_t n = end ? (size_t)(end - page.p) : page.n;
-        struct slice line = slice_of(page.p, n);
-        if (slice_has_prefix(line, want) && n > want.n && line.p[want.n] == ' ') {
+        struct slice line = slice_take_until(&page, '\n');
+        if (slice_has_prefix(line, want) && line.n > want.n && line.p[want.n] == ' ') {
             char number[64] = {0};
-            size_t len = n - want.n - 1;
+            size_t len = line.n - want.n - 1;
             memcpy(number, line.p + want.n + 1, len < sizeof(number) ? len : sizeof(number) - 1);
             char *stop;
             *value = strtod(number, &stop);
             return stop != number ? RC_OK : RC_MALFORMED;
         }
-        page = slice_skip(page, end ? n + 1 : n);
     }
     return RC_NOT_FOUND;
 }
@@ -47,17 +44,15 @@ void metric_histogram_find(struct slice page, const char *name, struct metric_hi
     *out = (struct metric_histogram){0};
     buf_printf(&want, "%s_bucket{", name);
     while (page.n > 0) {
-        const uint8_t *end = memchr(page.p, '\n', page.n);
-        size_t n = end ? (size_t)(end - page.p) : page.n;
+        struct slice text = slice_take_until(&page, '\n');
         char line[256] = {0};
-        if (n < sizeof(line) && slice_has_prefix(slice_of(page.p, n), buf_slice(&want))) {
-            memcpy(line, page.p, n);
+        if (text.n < sizeof(line) && slice_has_prefix(text, buf_slice(&want))) {
+            memcpy(line, text.p, text.n);
             const char *bound = strstr(line, "le=\"");
             const char *value = strrchr(line, ' ');
             if (bound && value)
                 add_bucket(out, strtod(bound + 4, NULL), strtod(value, NULL));
         }
-        page = slice_skip(page, end ? n + 1 : n);
     }
     buf_fini(&want);
 }

@@ -96,15 +96,6 @@ static size_t quoted_len(struct slice s)
     return 0;
 }
 
-static char *copy_word(struct arena *arena, struct slice s)
-{
-    char *text = arena_alloc(arena, s.n + 1);
-    if (s.n > 0)
-        memcpy(text, s.p, s.n);
-    text[s.n] = 0;
-    return text;
-}
-
 /* Does the word end where it seems to? */
 static void note_odd(struct slice word, bool quoted, struct slice behind, struct words *out)
 {
@@ -143,7 +134,7 @@ enum rc words_split(struct slice line, struct arena *arena, struct words *out, s
         note_odd(inner, quoted, slice_skip(line, n), out);
         line = slice_skip(line, n);
         if (fine && out->n < WORDS_MAX)
-            out->v[out->n++] = copy_word(arena, buf_slice(&text));
+            out->v[out->n++] = arena_string(arena, buf_slice(&text));
         else if (fine)
             fine = err_set(err, RC_LIMIT, "more than %d words in a line", WORDS_MAX) == RC_OK;
         else
@@ -226,7 +217,7 @@ static bool set_target(struct comparison *c, struct arena *arena, struct pb_comp
     /* Lease IDs are hexadecimal wherever people write them. */
     int base = out->target == PB_COMPARE_TARGET_LEASE ? 16 : 10;
     int64_t v = 0;
-    if (go_int_parse(copy_word(arena, buf_slice(&c->value)), base, &v, NULL) != RC_OK)
+    if (go_int_parse(arena_string(arena, buf_slice(&c->value)), base, &v, NULL) != RC_OK)
         return false;
     int64_t *const at[] = {
         [PB_COMPARE_TARGET_VERSION] = &out->version,

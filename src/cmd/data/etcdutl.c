@@ -29,13 +29,6 @@ static int fail(const struct err *err, enum rc rc)
     return cli_fail(EXIT_ERROR, "%s", err->text[0] ? err->text : rc_text(rc));
 }
 
-static int print(struct buf *text)
-{
-    fwrite(text->p, 1, text->n, stdout);
-    buf_fini(text);
-    return 0;
-}
-
 static void open_log(struct logger *l)
 {
     enum rc rc = logger_open(l, &(struct logger_options){.level = LOG_INFO}, NULL);
@@ -65,7 +58,7 @@ static void print_box(enum format format, struct text_table *b)
         table_draw(b, &out);
     else
         table_lines(b, &out);
-    print(&out);
+    cli_print(&out, stdout);
     table_fini(b);
 }
 
@@ -306,7 +299,8 @@ static int run_completion(struct cli *cli)
 {
     struct buf out = {0};
     complete_script(cli->args.v[0], &out);
-    return print(&out);
+    cli_print(&out, stdout);
+    return 0;
 }
 
 static const struct flag hashkv_flags[] = {

@@ -21,13 +21,6 @@ static int fail(const struct err *err, enum rc rc)
     return cli_fail(1, "%s", err->text[0] ? err->text : rc_text(rc));
 }
 
-static int print(struct buf *text)
-{
-    fwrite(text->p, 1, text->n, stdout);
-    buf_fini(text);
-    return 0;
-}
-
 /* Print a message, and return false, when the option says neither. */
 static bool read_format(const struct cli *cli, bool *json, int *status)
 {
@@ -143,7 +136,7 @@ int moat_recover_report(struct cli *cli)
     else if (rc == RC_OK)
         describe(&r, &out);
     arena_fini(&arena);
-    print(&out);
+    cli_print(&out, stdout);
     return rc == RC_OK ? 0 : fail(&err, rc);
 }
 
@@ -278,7 +271,9 @@ int moat_recover_compare(struct cli *cli)
             append_table(r, &out);
             append_verdict(r, &out);
         }
-        status = rc == RC_OK ? print(&out) : fail(&err, rc);
+        if (rc == RC_OK)
+            cli_print(&out, stdout);
+        status = rc == RC_OK ? 0 : fail(&err, rc);
     }
     arena_fini(&r->arena);
     free(r);
@@ -321,8 +316,7 @@ static bool confirm_takeover(const struct reports *r)
                               "contacts this member, and changes that only it has are lost.\n");
     }
     buf_append_str(&text, "Continue (yes/no)? ");
-    fwrite(text.p, 1, text.n, stderr);
-    buf_fini(&text);
+    cli_print(&text, stderr);
     return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
 }
 
@@ -377,7 +371,8 @@ static int take_over(const struct cli *cli, struct reports *r)
     if (rc != RC_OK)
         return fail(&err, rc);
     print_next_steps(own, &out);
-    return print(&out);
+    cli_print(&out, stdout);
+    return 0;
 }
 
 int moat_recover_take(struct cli *cli)

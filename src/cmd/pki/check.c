@@ -34,7 +34,7 @@ static void print_faults(const struct pki *p, const struct pki_list *faults)
                    "%s\n",
                    faults->n ? "" : "nothing is wrong\n", r->path, r->lines, r->hash);
     }
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 int moat_pki_verify(struct cli *cli)
@@ -201,7 +201,7 @@ static void print_findings(const struct pki *p, const struct rule_report *report
         doctor_print(report, &out);
     else
         buf_append_str(&out, "nothing is wrong\n");
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 int moat_pki_lint(struct cli *cli)

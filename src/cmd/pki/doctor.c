@@ -41,8 +41,7 @@ int moat_doctor_print(const struct cli *cli, const struct rule_report *r)
         doctor_print(r, &out);
     else
         buf_append_str(&out, "nothing is wrong\n");
-    fwrite(out.p, 1, out.n, stdout);
-    buf_fini(&out);
+    cli_print(&out, stdout);
     return r->n > 0;
 }
 

@@ -33,7 +33,7 @@ static void print_issued(const struct pki *p, const char *name, bool made)
                           : "Use cert.pem and key.pem, with servers.pem as a client's CA file or "
                             "ca.pem as a server's.");
     }
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 static int refuse_without_profile(struct pki *p)
@@ -153,7 +153,7 @@ static void print_renewed(const struct pki *p, struct buf *out)
         printf("{\"crl\":%s,\"renewed\":[%.*s]}\n", any ? "true" : "false", (int)out->n,
                (const char *)out->p);
     else
-        pki_print(out);
+        cli_print(out, stdout);
 }
 
 int moat_pki_renew(struct cli *cli)

@@ -127,12 +127,6 @@ bool pki_list_is_new(const struct pki *p, enum ca_role role)
     return count_lists(p, role) > p->lists[role];
 }
 
-void pki_print(struct buf *text)
-{
-    fwrite(text->p, 1, text->n, stdout);
-    buf_fini(text);
-}
-
 void pki_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[EVENT_TIME_LEN + 1];
@@ -145,8 +139,7 @@ void pki_time(struct json_writer *w, const char *name, int64_t at_s)
 /* The first line of a file, or what was typed. */
 static enum rc take_line(struct pki *p, struct slice line, struct buf *out)
 {
-    const uint8_t *end = line.n > 0 ? memchr(line.p, '\n', line.n) : NULL;
-    line.n = end ? (size_t)(end - line.p) : line.n;
+    line = slice_before(line, '\n');
     line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
     if (line.n == 0 || line.n >= PASSPHRASE_MAX || memchr(line.p, 0, line.n))
         return err_set(&p->err, RC_INVALID, "the passphrase must be 1 to %d bytes long",
@@ -212,7 +205,7 @@ static void print_created(const struct pki *p, bool made)
         pki_time(&w, "until", ca->until_s);
         json_put(&w, "made", BOOL(made));
         json_end_line(&w);
-        pki_print(&out);
+        cli_print(&out, stdout);
         return;
     }
     event_time(ca->until_s, until);
@@ -226,7 +219,7 @@ static void print_created(const struct pki *p, bool made)
     bool usual = !flag_changed(&p->cli->flags, "dir");
     buf_printf(&out, "\nNext: moat pki issue NAME --profile PROFILE --host HOST%s%s\n",
                usual ? "" : " --dir ", usual ? "" : p->dir);
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 static enum rc create(struct pki *p, struct create_options *opt)

@@ -48,8 +48,6 @@ bool pki_list_is_new(const struct pki *p, enum ca_role role);
 
 /* ---- Output ---- */
 
-void pki_print(struct buf *text); /* prints the buffer and frees it */
-
 /* Append a member whose value is the time at_s, in the format of RFC 3339. */
 void pki_time(struct json_writer *w, const char *name, int64_t at_s);
 

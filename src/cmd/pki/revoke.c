@@ -42,7 +42,7 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
         json_end_array(&w);
         json_end_line(&w);
     }
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 int moat_pki_revoke(struct cli *cli)

@@ -130,14 +130,6 @@ static void print_state(const struct pki *p, struct rotation_check *w, const cha
                BOOL(ready));
 }
 
-static bool list_has(const struct pki_list *list, const char *text)
-{
-    for (size_t i = 0; i < list->n; i++)
-        if (strcmp(list->v[i].text, text) == 0)
-            return true;
-    return false;
-}
-
 /* The directory knows all members: name those that have not been heard. Until the next CA signs,
  * those that speak without TLS where it is to be trusted cannot be. */
 static void report_missing_members(const struct pki *p, struct rotation_check *w, size_t urls)
@@ -150,7 +142,7 @@ static void report_missing_members(const struct pki *p, struct rotation_check *w
             ca_issuer_of(&p->a, is)->role != CA_ROLE_MEMBERS)
             continue;
         members++;
-        if (!list_has(&w->ready, is->name))
+        if (!pki_list_contains(&w->ready, is->name))
             pki_list_add(&missing, 0, slice_str(is->name));
     }
     /* Peer URLs often are plain. They excuse nobody until two URLs are named for each member. */
@@ -261,7 +253,7 @@ static void print(const struct pki *p, struct rotation_check *w)
         buf_append_slice(&out, buf_slice(&w->out));
         print_next(p, w, &out);
     }
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 int moat_pki_rotate(struct cli *cli)

@@ -112,7 +112,7 @@ static void list_for_people(const struct pki *p, bool all)
     add_rows(p, &p->a.ssh, all, &box);
     table_columns(&box, &out);
     table_fini(&box);
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 static void list_for_scripts(const struct pki *p, bool all)
@@ -138,7 +138,7 @@ static void list_for_scripts(const struct pki *p, bool all)
             pki_ssh_json(p, &p->a.ssh.v[i], NULL, json_next(&w, NULL));
     json_end_array(&w);
     json_end_line(&w);
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 int moat_pki_list(struct cli *cli)
@@ -182,7 +182,7 @@ static void print_all_of(const struct pki *p, const struct issued *i)
                t.usages & TO(PKI_CLIENT_AUTH) ? "client" : "");
     buf_printf(&out, "from     %s\nuntil    %s\nserial   %s\nca       %s\nfiles    %s/issued/%s\n",
                from, until, i->serial, i->ca, p->dir, i->name);
-    pki_print(&out);
+    cli_print(&out, stdout);
     pki_template_fini(&t);
 }
 
@@ -208,7 +208,7 @@ static void print_ca(const struct pki *p, const struct ca *ca)
         buf_printf(&out, "crl      number %" PRIu64 ", until %s\nfiles    %s/ca/%s\n",
                    ca->crl_number, until, p->dir, ca->id);
     }
-    pki_print(&out);
+    cli_print(&out, stdout);
     pki_template_fini(&t);
 }
 
@@ -221,7 +221,7 @@ static void print_issued(const struct pki *p, const struct issued *i)
     }
     pki_issued_json(p, i, &out);
     buf_append_u8(&out, '\n');
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 static void print_ssh_ca(const struct pki *p, enum ssh_cert_kind kind)
@@ -236,7 +236,7 @@ static void print_ssh_ca(const struct pki *p, enum ssh_cert_kind kind)
     } else {
         buf_printf(&out, "ca       %s\nkey      %s\nfiles    %s/ca/%s\n", id, line, p->dir, id);
     }
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 /* A certificate for SSH, or one of the CAs for that. False: there is neither. */
@@ -257,7 +257,7 @@ static bool print_ssh(const struct pki *p, const char *name)
     else
         pki_ssh_text(p, is, &out);
     buf_append_u8(&out, '\n');
-    pki_print(&out);
+    cli_print(&out, stdout);
     return true;
 }
 

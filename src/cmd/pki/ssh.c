@@ -100,7 +100,7 @@ static void print_lines(const struct pki *p, bool made)
     }
     buf_fini(&known);
     buf_fini(&user);
-    pki_print(&out);
+    cli_print(&out, stdout);
 }
 
 int moat_pki_ssh_init(struct cli *cli)
@@ -166,7 +166,7 @@ static enum rc write_certificate(struct pki *p, const struct issued *is, const c
                 : "ssh finds the certificate next to the key; otherwise set: CertificateFile ",
             to);
     }
-    pki_print(&out);
+    cli_print(&out, stdout);
     return RC_OK;
 }
 
@@ -278,6 +278,6 @@ int moat_pki_ssh_revoke(struct cli *cli)
                    "%s/ssh/revoked_keys was updated: copy it to all servers (RevokedKeys) and, if "
                    "a host was revoked, to its clients (RevokedHostKeys)\n",
                    cli->args.v[0], count, p.dir);
-    pki_print(&out);
+    cli_print(&out, stdout);
     return pki_end(&p, rc);
 }

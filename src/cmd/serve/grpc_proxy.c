@@ -201,9 +201,7 @@ static enum rc read_listeners(const struct flag_values *flags, struct listen_fla
 /* A flag's value without the blanks and quotation marks around it. */
 static char *trimmed(const struct flag_values *flags, const char *name, struct arena *arena)
 {
-    struct slice text = text_trim(slice_str(flag_string(flags, name)));
-    char *copy = arena_zalloc(arena, text.n + 1);
-    return text.n > 0 ? memcpy(copy, text.p, text.n) : copy;
+    return arena_string(arena, text_trim(slice_str(flag_string(flags, name))));
 }
 
 static void read_suites(const struct flag_values *flags, struct conf_strings *out)

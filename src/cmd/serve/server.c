@@ -11,20 +11,13 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static void print(struct buf *text, FILE *to)
-{
-    if (text->n > 0)
-        fwrite(text->p, 1, text->n, to);
-    buf_fini(text);
-}
-
 static int fail(enum rc rc, const struct err *err)
 {
     struct buf usage = {0};
     fprintf(stderr, "moat: %s\n", err->text[0] ? err->text : rc_text(rc));
     if (rc == RC_MALFORMED)
         conf_usage(&usage);
-    print(&usage, stderr);
+    cli_print(&usage, stderr);
     return conf_exit_status(rc);
 }
 
@@ -90,7 +83,7 @@ static int serve(struct cli *cli, bool proxy)
             conf_help_proxy(&text);
         else
             conf_help(&text);
-        print(&text, stdout);
+        cli_print(&text, stdout);
         return 0;
     }
     if (!called)
@@ -103,7 +96,7 @@ static int serve(struct cli *cli, bool proxy)
         fprintf(stderr, "moat: %s\n", sentence);
         if (rc == RC_FOREIGN && !proxy)
             convert_advise(&conf, &text);
-        print(&text, stderr);
+        cli_print(&text, stderr);
     }
     conf_fini(&conf);
     return rc != RC_OK;

@@ -272,7 +272,7 @@ static enum rc take_arguments(struct examination *e, const struct cli *cli, stru
     for (size_t i = 0; i < cli->args.n; i++) {
         const char *word = cli->args.v[i];
         if (e->command)
-            e->command[n++] = sshconf_strdup(&e->arena, slice_str(word));
+            e->command[n++] = arena_string(&e->arena, slice_str(word));
         else if (strcmp(word, "ssh") == 0)
             e->command = arena_zalloc(&e->arena, cli->args.n * sizeof(char *));
         else if (take_file(e, word, err) != RC_OK)
@@ -308,7 +308,7 @@ static void take_usual_files(struct examination *e, const char *home)
         AUTO(mem_free_at)
         char *path = *usual == '/' ? mem_strdup(usual) : mem_printf("%s/%s", home, usual);
         if (access(path, F_OK) == 0)
-            e->paths[kind] = sshconf_strdup(&e->arena, slice_str(path));
+            e->paths[kind] = arena_string(&e->arena, slice_str(path));
     }
 }
 

@@ -40,7 +40,7 @@ static void line_fini(struct line *l)
 static const char *joined(struct line *l, const char *a, const char *between, const char *b)
 {
     AUTO(mem_free_at) char *text = mem_printf("%s%s%s", a, between, b);
-    return (const char *)arena_copy(&l->opt.arena, slice_of(text, strlen(text) + 1)).p;
+    return arena_string(&l->opt.arena, slice_str(text));
 }
 
 static void append_pointer(struct buf *list, const char *text)
@@ -134,12 +134,6 @@ static int parse(const struct cli *cli, struct line *l)
     return 0;
 }
 
-static int print(const struct buf *text)
-{
-    fwrite(text->p, 1, text->n, stdout);
-    return 0;
-}
-
 struct hub_options hub_options_of(const struct cli *cli)
 {
     struct hub_options opt = {.args.file = flag_given(&cli->flags, "config"),
@@ -162,8 +156,10 @@ int moat_hub(struct cli *cli)
         help_print(cli->program, cli->name, cli->command, &text);
     else if (l.version)
         buf_append_str(&text, "moat " MOAT_VERSION "\n");
-    if (text.n > 0)
-        return print(&text);
+    if (text.n > 0) {
+        cli_print(&text, stdout);
+        return 0;
+    }
     if (l.test || l.print)
         return hub_test(&l.opt, l.print, l.connection);
     bool placed = l.opt.state_dir || l.opt.control;
@@ -191,7 +187,8 @@ static int admin_request(const struct cli *cli, const char *verb, const char *na
     struct err err = {0};
     if (hub_admin_request(opt.control, verb, name, &answer, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
-    return print(&answer);
+    cli_print(&answer, stdout);
+    return 0;
 }
 
 int moat_hub_release(struct cli *cli)

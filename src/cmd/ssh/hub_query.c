@@ -80,7 +80,7 @@ static void take_settings(const struct flag_value *given, struct hub_options *op
         const char *part = given->list[i];
         if (n > 0 && !strpbrk(part, "= ")) {
             AUTO(mem_free_at) char *whole = mem_printf("%s,%s", settings[--n], part);
-            part = (const char *)arena_copy(&opt->arena, slice_of(whole, strlen(whole) + 1)).p;
+            part = arena_string(&opt->arena, slice_str(whole));
         }
         settings[n++] = part;
     }
@@ -176,12 +176,6 @@ static enum rc load(const struct cli *cli, struct slice certificate, struct inqu
         add_held(q);
     permit_survey_predict(&q->survey);
     return RC_OK;
-}
-
-static void print(const struct buf *text)
-{
-    if (text->n > 0)
-        fwrite(text->p, 1, text->n, stdout);
 }
 
 /* ---- check ---- */
@@ -440,7 +434,7 @@ int moat_hub_explain(struct cli *cli)
     buf_append_slice(&out, buf_slice(&allowed));
     buf_append_slice(&out, buf_slice(&refused));
     add_shut_out(&q.survey, (void *)shut_out.p, shut_out.n / sizeof(void *), &out);
-    print(&out);
+    cli_print(&out, stdout);
     return allowed.n > 0 ? YES : NO;
 }
 
@@ -480,7 +474,7 @@ int moat_hub_who_can(struct cli *cli)
         return cli_fail(TROUBLE, "%s", q.err.text);
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
         add_line(&q.survey, k, &target, &out);
-    print(&out);
+    cli_print(&out, stdout);
     if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.targets))
         fputs("This address is the name of a hub endpoint. For keys that reach a real service at "
               "the same address through a wildcard or PermitOpen, see \"moat hub graph\".\n",
@@ -502,6 +496,6 @@ int moat_hub_graph(struct cli *cli)
         permit_graph_svg(&q.survey, &out);
     else
         permit_graph_text(&q.survey, &out);
-    print(&out);
+    cli_print(&out, stdout);
     return YES;
 }

@@ -41,14 +41,6 @@ PRINTF(1, 2) static int say(const char *fmt, ...)
     return TUNNEL_FAILED;
 }
 
-static int print(struct buf *text)
-{
-    if (text->n > 0)
-        fwrite(text->p, 1, text->n, stdout);
-    buf_fini(text);
-    return 0;
-}
-
 /* ---- The command line ---- */
 
 static const struct command *tunnel_command(void)
@@ -334,7 +326,8 @@ static int run(struct call *c)
         print_notes(c, c->opt.hosts[i]);
     if (c->switches.print) {
         sshconf_host_print(c->opt.hosts[0], &text);
-        return print(&text);
+        cli_print(&text, stdout);
+        return 0;
     }
     c->opt.ready = on_ready;
     c->opt.arg = c;
@@ -347,7 +340,8 @@ static int show_help(void)
 {
     struct buf text = {0};
     help_print(&moat_program, "moat", tunnel_command(), &text);
-    return print(&text);
+    cli_print(&text, stdout);
+    return 0;
 }
 
 static int show_algorithms(const char *kind)
@@ -377,7 +371,7 @@ static int show_status(const struct call *c)
     if (!json && strcmp(form, "simple") != 0)
         return cli_fail(2, "--write-out must be simple or json");
     enum rc rc = tunnel_status(flag_given(&c->flags, "control"), json, &text, &well, &err);
-    print(&text);
+    cli_print(&text, stdout);
     return rc == RC_OK ? !well && flag_bool(&c->flags, "check") : cli_fail(1, "%s", err.text);
 }
 

@@ -8,12 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void print(struct buf *text, FILE *to)
-{
-    fwrite(text->p, 1, text->n, to);
-    buf_fini(text);
-}
-
 /* Escape invisible characters, except line feeds and tabs. */
 static void append_shown(struct buf *out, const char *text)
 {
@@ -30,14 +24,6 @@ static void append_shown(struct buf *out, const char *text)
     }
 }
 
-static char *format(const char *fmt, va_list args) PRINTF(1, 0);
-static char *format(const char *fmt, va_list args)
-{
-    char *text = NULL;
-    must(vasprintf(&text, fmt, args) >= 0);
-    return text;
-}
-
 static void print_error_line(const char *before, const char *text)
 {
     struct buf line = {0};
@@ -45,12 +31,12 @@ static void print_error_line(const char *before, const char *text)
     append_shown(&line, text);
     buf_append_u8(&line, '\n');
     fflush(stdout);
-    print(&line, stderr);
+    cli_print(&line, stderr);
 }
 
 void cli_print_escaped(const char *before, const char *fmt, va_list args)
 {
-    AUTO(mem_free_at) char *text = format(fmt, args);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     print_error_line(before, text);
 }
 
@@ -68,7 +54,7 @@ static int report_usage_error(const struct cli *cli, const char *why, struct buf
 {
     const char *before = cli->program->etcds ? "Error: " : "moat: ";
     print_error_line(before, why);
-    print(help, stderr);
+    cli_print(help, stderr);
     if (cli->program->says_twice)
         print_error_line(before, why);
     return cli->program->etcds ? 1 : 2;
@@ -85,7 +71,7 @@ int cli_usage_error(const struct cli *cli, const char *fmt, ...)
     struct buf help = {0};
     va_list args;
     va_start(args, fmt);
-    AUTO(mem_free_at) char *why = format(fmt, args);
+    AUTO(mem_free_at) char *why = mem_vprintf(fmt, args);
     va_end(args);
     if (cli->program->etcds || !cli->command) {
         help_usage(cli->program, cli->name, cli->command, &help);
@@ -121,7 +107,7 @@ static void show_help(const struct cli *cli, const struct command *about)
 {
     struct buf text = {0};
     help_print(cli->program, cli->name, about, &text);
-    print(&text, stdout);
+    cli_print(&text, stdout);
 }
 
 /* Is any word after c a mistake? etcdctl prints the help instead, and exits with status 0. */
@@ -148,7 +134,7 @@ int cli_help(struct cli *cli)
     struct buf usage = {0};
     help_usage(cli->program, cli->name, NULL, &usage);
     fprintf(stderr, "Unknown help topic [`%s`]\n", word);
-    print(&usage, stderr);
+    cli_print(&usage, stderr);
     return 0;
 }
 
@@ -234,4 +220,11 @@ int cli_close(struct cli *cli, int status)
     perror("moat: standard output");
     clearerr(stdout); /* a program that has run this one need not say so again */
     return status == 0 ? 1 : status;
+}
+
+void cli_print(struct buf *text, FILE *to)
+{
+    if (text->n > 0)
+        fwrite(text->p, 1, text->n, to);
+    buf_fini(text);
 }

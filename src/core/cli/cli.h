@@ -5,9 +5,11 @@
 #ifndef MOAT_CORE_CLI_CLI_H
 #define MOAT_CORE_CLI_CLI_H
 
+#include "core/base/buf.h"
 #include "core/cli/command.h"
 
 #include <stdarg.h>
+#include <stdio.h>
 
 struct cli {
     const struct program *program;
@@ -47,5 +49,8 @@ int cli_fail(int status, const char *fmt, ...) PRINTF(2, 3);
 /* Write a line to standard error in a single write. Control characters are escaped, so that text
  * from users or servers cannot control the terminal or hide the rest of the line. */
 void cli_print_escaped(const char *before, const char *fmt, va_list args) PRINTF(2, 0);
+
+/* Write the buffer to the stream, and free the buffer. */
+void cli_print(struct buf *text, FILE *to);
 
 #endif

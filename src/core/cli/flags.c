@@ -209,9 +209,7 @@ static enum rc parse_letters(struct parser *p, char *word)
 /* Refuse a long dash: `del a –prefix` would delete a range that nobody means. */
 static enum rc check_word(const struct parser *p, const char *word)
 {
-    struct slice name = text_behind_long_dash(slice_str(word));
-    const uint8_t *equals = name.n ? memchr(name.p, '=', name.n) : NULL;
-    name.n = equals ? (size_t)(equals - name.p) : name.n;
+    struct slice name = slice_before(text_behind_long_dash(slice_str(word)), '=');
     if (name.n == 0 || !flag_find(p->values, name))
         return RC_OK;
     return err_set(

@@ -54,11 +54,6 @@ static bool has(struct slice s, struct slice word)
     return find_substring(s, word).n > 0;
 }
 
-static bool has_suffix(struct slice s, struct slice suffix)
-{
-    return s.n >= suffix.n && slice_eq(slice_skip(s, s.n - suffix.n), suffix);
-}
-
 /* The length of the blank at the start of s. Text copied from a web page has no-break spaces and
  * zero-width spaces. */
 static size_t blank_length(struct slice s)
@@ -121,10 +116,11 @@ static bool resembles_marker(struct slice line, struct slice word)
 {
     struct slice from = find_substring(line, word);
     struct slice before = slice_of(line.p, line.n - from.n);
-    if (has_suffix(before, SLICE_LIT(" ")))
+    if (slice_has_suffix(before, SLICE_LIT(" ")))
         before.n--;
-    return (has_suffix(before, SLICE_LIT("-")) || has_suffix(before, SLICE_LIT("\xe2\x80\x93")) ||
-            has_suffix(before, SLICE_LIT("\xe2\x80\x94"))) &&
+    return (slice_has_suffix(before, SLICE_LIT("-")) ||
+            slice_has_suffix(before, SLICE_LIT("\xe2\x80\x93")) ||
+            slice_has_suffix(before, SLICE_LIT("\xe2\x80\x94"))) &&
            (has(from, SLICE_LIT("CERTIFICATE")) || has(from, SLICE_LIT(" KEY")) ||
             has(from, SLICE_LIT("CRL")));
 }
@@ -270,7 +266,7 @@ void pem_text_fini(struct pem_text *t)
 
 bool pem_text_label_ends(const struct pem_text_block *b, const char *suffix)
 {
-    return has_suffix(b->label, slice_str(suffix));
+    return slice_has_suffix(b->label, slice_str(suffix));
 }
 
 /* ---- Decoding ---- */

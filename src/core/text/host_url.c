@@ -35,10 +35,8 @@ static enum rc parse_address(struct slice text, struct address *out, struct err 
 
 enum rc host_url_parse(const char *text, struct arena *arena, struct host_url *out, struct err *err)
 {
-    struct slice rest = text_trim(slice_str(text));
-    const uint8_t *mark = memchr(rest.p, '?', rest.n);
-    struct slice query = slice_skip(rest, mark ? (size_t)(mark - rest.p) + 1 : rest.n);
-    rest.n -= mark ? query.n + 1 : 0;
+    struct slice query = text_trim(slice_str(text));
+    struct slice rest = slice_take_until(&query, '?');
     struct slice scheme = url_take_scheme(&rest);
     char *lower = arena_zalloc(arena, scheme.n + 1);
     for (size_t i = 0; i < scheme.n; i++)

@@ -113,7 +113,7 @@ enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct e
 /* A zero in a name once fooled who compared it as a C string: it says nothing then. */
 static enum rc take(struct pki_list *list, unsigned kind, struct slice text, struct err *err)
 {
-    if (text.n > 0 && memchr(text.p, 0, text.n))
+    if (slice_has_byte(text, 0))
         return err_set(err, RC_MALFORMED,
                        "a name in the certificate or request contains a NUL byte");
     pki_list_add(list, kind, text);

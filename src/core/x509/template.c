@@ -29,6 +29,14 @@ const char *pki_list_find(const struct pki_list *list, unsigned kind)
     return NULL;
 }
 
+bool pki_list_contains(const struct pki_list *list, const char *text)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (strcmp(list->v[i].text, text) == 0)
+            return true;
+    return false;
+}
+
 /* RFC 5322 3.4.1, without quoted names: one @, and nothing on its sides that would need quotes. */
 static bool is_email(const char *text)
 {

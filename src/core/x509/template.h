@@ -105,6 +105,7 @@ void pki_list_add(struct pki_list *list, unsigned kind, struct slice text);
 void pki_list_fini(struct pki_list *list);
 /* Return the first string of this kind, or NULL. */
 const char *pki_list_find(const struct pki_list *list, unsigned kind);
+bool pki_list_contains(const struct pki_list *list, const char *text);
 
 /* Add a subject alternative name. Its type is detected from the text: IP address, email address,
  * URI, or otherwise DNS name. */

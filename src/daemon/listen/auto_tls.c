@@ -65,11 +65,6 @@ static bool lasts(const struct pki_template *t, const struct signer *by, int64_t
            (now_s < pki_member_due_s(t) || t->life.to_s == by->life.to_s);
 }
 
-static bool ends_with(struct slice text, struct slice end)
-{
-    return text.n >= end.n && slice_eq(slice_skip(text, text.n - end.n), end);
-}
-
 /* Read the certificate, and see that the key is its own. */
 static bool read_pair(const struct auto_tls *s, struct buf *pem, struct pki_template *t)
 {
@@ -186,8 +181,8 @@ enum rc auto_tls_renew(struct auto_tls *s, struct env *env, const struct auto_tl
     s->issuer_life = by.life;
     bool there = read_pair(s, &pem, &t);
     s->usable = there && now_s < t.life.to_s && t.ca == !opt->issuer;
-    if (rc == RC_OK &&
-        !(there && ends_with(buf_slice(&pem), buf_slice(&by.pem)) && lasts(&t, &by, now_s))) {
+    if (rc == RC_OK && !(there && slice_has_suffix(buf_slice(&pem), buf_slice(&by.pem)) &&
+                         lasts(&t, &by, now_s))) {
         rc = os_disk_make_path(env->disk, place, err);
         if (rc == RC_OK)
             rc = make(s, opt, &by, buf_slice(&pem), now_s, err);

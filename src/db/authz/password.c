@@ -30,11 +30,6 @@ static bool crypt_into(struct slice password, const char *setting, char out[PASS
     return ok;
 }
 
-static bool has_zero(struct slice s)
-{
-    return s.n > 0 && memchr(s.p, 0, s.n);
-}
-
 enum rc password_hash(struct slice password, unsigned cost, const uint8_t salt[PASSWORD_SALT_LEN],
                       char out[PASSWORD_HASH_LEN + 1])
 {
@@ -43,7 +38,7 @@ enum rc password_hash(struct slice password, unsigned cost, const uint8_t salt[P
     must(cost >= PASSWORD_COST_MIN && cost <= PASSWORD_COST_MAX);
     if (password.n > PASSWORD_BYTES_MAX)
         return RC_LIMIT;
-    if (has_zero(password))
+    if (slice_has_byte(password, '\0'))
         return RC_INVALID;
     const char *made = crypt_gensalt_rn(SETTING_PREFIX, cost, (const char *)salt, PASSWORD_SALT_LEN,
                                         setting, sizeof(setting));
@@ -59,11 +54,12 @@ bool password_matches(struct slice password, struct slice hash)
 {
     char setting[PASSWORD_HASH_LEN + 1];
     char found[PASSWORD_HASH_LEN + 1];
-    if (hash.n != PASSWORD_HASH_LEN || !slice_has_prefix(hash, SLICE_LIT("$2")) || has_zero(hash))
+    if (hash.n != PASSWORD_HASH_LEN || !slice_has_prefix(hash, SLICE_LIT("$2")) ||
+        slice_has_byte(hash, '\0'))
         return false;
     struct slice seen = {password.p,
                          password.n < PASSWORD_BYTES_MAX ? password.n : PASSWORD_BYTES_MAX};
-    if (has_zero(seen))
+    if (slice_has_byte(seen, '\0'))
         return false;
     memcpy(setting, hash.p, PASSWORD_HASH_LEN);
     setting[PASSWORD_HASH_LEN] = '\0';

@@ -27,11 +27,7 @@ static int compare_ends(struct slice a, struct slice b)
 /* The first key after this one: itself and a zero byte. */
 static struct slice successor(struct arena *a, struct slice key)
 {
-    uint8_t *p = arena_alloc(a, key.n + 1);
-    if (key.n > 0)
-        memcpy(p, key.p, key.n);
-    p[key.n] = 0;
-    return slice_of(p, key.n + 1);
+    return slice_of(arena_string(a, key), key.n + 1);
 }
 
 void range_set_add(struct range_set *s, struct slice key, struct slice range_end)

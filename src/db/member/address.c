@@ -1,14 +1,10 @@
 #include "db/member/address.h"
 
 #include "core/base/buf.h"
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 
 #include <stdlib.h>
-
-static int by_text(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
 
 char *address_join(const struct slice *urls, size_t n)
 {
@@ -16,7 +12,7 @@ char *address_join(const struct slice *urls, size_t n)
     struct slice *sorted = mem_calloc(n, sizeof(*sorted));
     for (size_t i = 0; i < n; i++)
         sorted[i] = urls[i];
-    qsort(sorted, n, sizeof(*sorted), by_text);
+    qsort(sorted, n, sizeof(*sorted), compare_slices);
     for (size_t i = 0; i < n; i++)
         buf_printf(&out, "%s%.*s", i ? "," : "", (int)sorted[i].n, (const char *)sorted[i].p);
     buf_append_u8(&out, 0);

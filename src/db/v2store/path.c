@@ -35,8 +35,7 @@ struct slice v2_path_clean(struct slice path, struct buf *scratch)
 struct slice v2_path_take(struct slice *path)
 {
     struct slice rest = slice_skip(*path, path->p[0] == '/');
-    const uint8_t *end = memchr(rest.p, '/', rest.n);
-    struct slice name = {rest.p, end ? (size_t)(end - rest.p) : rest.n};
+    struct slice name = slice_before(rest, '/');
     *path = slice_skip(rest, name.n);
     return name;
 }

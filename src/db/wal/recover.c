@@ -1,5 +1,6 @@
 #include "db/wal/recover.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/wal/access.h"
@@ -52,13 +53,6 @@ static void list_name(void *arg, const char *name)
     l->seqs[l->n++] = seq;
 }
 
-static int by_seq(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static enum rc list_dir(struct segments *s, struct listing *l, struct err *err)
 {
     enum rc rc = disk_list(s->env->disk, s->dir, list_name, l, err);
@@ -74,7 +68,7 @@ static enum rc list_dir(struct segments *s, struct listing *l, struct err *err)
         return err_set(err, RC_LIMIT, "%s contains more than %d WAL segments", s->dir,
                        SEGMENTS_MAX);
     if (l->n > 0)
-        qsort(l->seqs, l->n, sizeof(*l->seqs), by_seq);
+        qsort(l->seqs, l->n, sizeof(*l->seqs), compare_u64);
     return RC_OK;
 }
 

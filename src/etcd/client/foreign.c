@@ -16,8 +16,7 @@ bool foreign_is_grpc(unsigned http, struct slice content_type)
 
 static bool begins(struct slice s, const char *word)
 {
-    size_t n = strlen(word);
-    return s.n >= n && strncasecmp((const char *)s.p, word, n) == 0;
+    return slice_has_prefix_fold(s, slice_str(word));
 }
 
 /* The text after the next of these bytes; empty if there is none. */

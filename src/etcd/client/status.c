@@ -64,7 +64,7 @@ bool client_status_is_stale(struct slice text)
     static const enum etcd_error stale[] = {ETCD_INVALID_AUTH_TOKEN, ETCD_AUTH_OLD_REVISION};
     for (size_t i = 0; i < ARRAY_LEN(stale); i++) {
         struct slice end = slice_str(etcd_error_text(stale[i]));
-        if (text.n >= end.n && slice_eq(slice_skip(text, text.n - end.n), end))
+        if (slice_has_suffix(text, end))
             return true;
     }
     return false;

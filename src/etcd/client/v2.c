@@ -508,9 +508,7 @@ void client_v2_clean_path(struct slice path, struct buf *out)
 {
     size_t root = out->n;
     for (struct slice rest = path; rest.n > 0;) {
-        const uint8_t *slash = memchr(rest.p, '/', rest.n);
-        struct slice name = slice_of(rest.p, slash ? (size_t)(slash - rest.p) : rest.n);
-        rest = slice_skip(rest, name.n + (slash != NULL));
+        struct slice name = slice_take_until(&rest, '/');
         if (slice_eq(name, SLICE_LIT(".."))) {
             while (out->n > root && out->p[--out->n] != '/')
                 ;

@@ -39,10 +39,7 @@ struct slice client_v2_json_text(struct client_v2_json *j)
     struct slice text = begins(j, "\"") ? json_string(&j->lex, &j->scratch) : SLICE_LIT("");
     if (text.n == 0)
         return SLICE_LIT("");
-    uint8_t *copy = arena_alloc(j->arena, text.n + 1);
-    memcpy(copy, text.p, text.n);
-    copy[text.n] = 0;
-    return slice_of(copy, text.n);
+    return slice_of(arena_string(j->arena, text), text.n);
 }
 
 struct client_v2_texts client_v2_json_texts(struct client_v2_json *j)

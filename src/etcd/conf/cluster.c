@@ -52,10 +52,8 @@ static struct conf_member *find_member(struct members *all, struct slice name)
 /* NAME=URL, added to the URLs that the name has. */
 static enum rc add_member(struct members *all, struct slice pair, struct err *err)
 {
-    const uint8_t *equals = memchr(pair.p, '=', pair.n);
-    size_t name_n = equals ? (size_t)(equals - pair.p) : pair.n;
-    struct slice name = text_trim(slice_of(pair.p, name_n));
-    struct slice url = equals ? slice_skip(pair, name_n + 1) : slice_of(pair.p, 0);
+    struct slice url = pair;
+    struct slice name = text_trim(slice_take_until(&url, '='));
     struct conf_urls one = {0};
     struct err why = {0};
     if (conf_urls_parse(url, &one, &why) != RC_OK)
@@ -77,15 +75,12 @@ enum rc conf_members_parse(struct slice text, struct conf_member **out, size_t *
 {
     struct members all = {0};
     while (text.n > 0) {
-        const uint8_t *comma = memchr(text.p, ',', text.n);
-        size_t length = comma ? (size_t)(comma - text.p) : text.n;
-        struct slice pair = text_trim(slice_of(text.p, length));
+        struct slice pair = text_trim(slice_take_until(&text, ','));
         enum rc rc = pair.n ? add_member(&all, pair, err) : RC_OK;
         if (rc != RC_OK) {
             conf_members_free(all.v, all.n);
             return rc;
         }
-        text = slice_skip(text, length + (comma != NULL));
     }
     *out = all.v;
     *n = all.n;

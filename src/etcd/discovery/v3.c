@@ -91,7 +91,7 @@ static enum rc read_registrants(struct registry *r, struct registrants *out, str
     for (size_t i = 0; i < all.kvs_n; i++) {
         const struct pb_key_value *kv = &all.kvs[i];
         /* etcd's members pass over what has no name, and all must count alike. */
-        if (kv->key.n > v->members.n && kv->value.n > 0 && memchr(kv->value.p, '=', kv->value.n))
+        if (kv->key.n > v->members.n && slice_has_byte(kv->value, '='))
             out->v[out->n++] = (struct registrant){slice_skip(kv->key, v->members.n), kv->value,
                                                    (uint64_t)kv->create_revision};
     }

@@ -6,21 +6,6 @@
 
 #define BOUNDARY_MAX 70u /* bytes: RFC 2046 5.1.1 */
 
-/* The text before the first c; *rest is what follows it. Without a c: all of it, and *rest is
- * empty. */
-static struct slice cut(struct slice s, uint8_t c, struct slice *rest)
-{
-    const uint8_t *at = s.n ? memchr(s.p, c, s.n) : NULL;
-    size_t n = at ? (size_t)(at - s.p) : s.n;
-    *rest = slice_skip(s, at ? n + 1 : n);
-    return slice_of(s.p, n);
-}
-
-static bool has(struct slice s, uint8_t c)
-{
-    return s.n > 0 && memchr(s.p, c, s.n);
-}
-
 static void note(struct form *f, const char *error, const char *explain)
 {
     if (f->error)
@@ -57,7 +42,7 @@ static void note_escape(struct form *f, struct slice rest, struct arena *arena)
 static bool unescape(struct form *f, struct slice in, struct arena *arena, struct slice *out)
 {
     *out = in;
-    if (!has(in, '%') && !has(in, '+'))
+    if (!slice_has_byte(in, '%') && !slice_has_byte(in, '+'))
         return true;
     const uint8_t *invalid;
     *out = percent_decode(in, PERCENT_PLUS_IS_SPACE, arena_alloc(arena, in.n), &invalid);
@@ -92,15 +77,16 @@ void form_parse(struct form *f, struct slice text, struct arena *arena)
     bool first = !f->error;
     if (text.n == 0 || !make_room(f, text, SLICE_LIT("&"), arena))
         return;
-    bool plain = !has(text, '%') && !has(text, '+') && !has(text, ';'); /* as most are */
+    bool plain = !slice_has_byte(text, '%') && !slice_has_byte(text, '+') &&
+                 !slice_has_byte(text, ';'); /* as most are */
     while (text.n > 0) {
-        struct slice value;
-        struct slice pair = cut(text, '&', &text);
-        struct slice name = cut(pair, '=', &value);
+        struct slice pair = slice_take_until(&text, '&');
+        struct slice value = pair;
+        struct slice name = slice_take_until(&value, '=');
         struct form_pair *next = &f->v[f->n];
         if (pair.n > 0 && plain) {
             f->v[f->n++] = (struct form_pair){name, value};
-        } else if (has(pair, ';')) {
+        } else if (slice_has_byte(pair, ';')) {
             if (first) /* Go names this rather than an escape of the same text */
                 f->error = NULL;
             note(f, "invalid semicolon separator in query",
@@ -135,12 +121,12 @@ static bool read_part(struct slice part, struct form_pair *out)
         return false;
     while (take_until(&part, end, &line)) {
         struct media_type disposition;
-        struct slice value;
+        struct slice value = line;
         if (line.n == 0) {
             out->value = part;
             return out->name.p != NULL;
         }
-        if (slice_eq_fold(cut(line, ':', &value), SLICE_LIT("content-disposition")) &&
+        if (slice_eq_fold(slice_take_until(&value, ':'), SLICE_LIT("content-disposition")) &&
             !media_type_parse(value, &disposition))
             out->name = media_type_parameter(&disposition, "name");
     }

@@ -25,12 +25,6 @@ static struct slice path_behind_version(const struct rpc_server *s, struct slice
     return (struct slice){0};
 }
 
-static struct slice without_query(struct slice path)
-{
-    const uint8_t *mark = memchr(path.p, '?', path.n);
-    return mark ? slice_of(path.p, (size_t)(mark - path.p)) : path;
-}
-
 bool gateway_owns(const struct rpc_server *s, const struct http_request *request)
 {
     return path_behind_version(s, request->path).p != NULL;
@@ -343,7 +337,7 @@ struct exchange *gateway_begin(struct rpc_server *s, struct http_stream *stream,
                                const struct http_request *request)
 {
     static const struct exchange_ops ops = {on_data, on_end, on_close};
-    struct slice path = path_behind_version(s, without_query(request->path));
+    struct slice path = path_behind_version(s, slice_before(request->path, '?'));
     const struct rpc_method *method = method_at(s, path);
     uint64_t timeout_ns = NO_TIMEOUT;
     bool socket = http_websocket_requested(request);

@@ -70,10 +70,8 @@ bool gzip_is_accepted(struct slice accept_encoding)
     struct slice weight = SLICE_LIT(";q=");
     while (accept_encoding.n > 0) {
         uint8_t bytes[16];
-        const uint8_t *comma = memchr(accept_encoding.p, ',', accept_encoding.n);
-        size_t n = comma ? (size_t)(comma - accept_encoding.p) : accept_encoding.n;
-        struct slice item = without_spaces(slice_of(accept_encoding.p, n), bytes, sizeof(bytes));
-        accept_encoding = slice_skip(accept_encoding, comma ? n + 1 : n);
+        struct slice item =
+            without_spaces(slice_take_until(&accept_encoding, ','), bytes, sizeof(bytes));
         if (!slice_has_prefix_fold(item, gzip))
             continue;
         item = slice_skip(item, gzip.n);

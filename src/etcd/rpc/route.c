@@ -232,8 +232,7 @@ bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
 
 bool route_unescape(struct slice path, struct buf *out)
 {
-    const uint8_t *mark = memchr(path.p, '?', path.n);
-    size_t end = mark ? (size_t)(mark - path.p) : path.n;
+    size_t end = slice_before(path, '?').n;
     for (size_t i = 0; i < end; i++) {
         if (path.p[i] != '%') {
             buf_append_u8(out, path.p[i]);

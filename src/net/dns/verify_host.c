@@ -128,7 +128,7 @@ static bool covers(const char *name, struct slice own)
     struct slice end = slice_str(name + 1);
     if (!is_wildcard(name))
         return slice_eq(slice_str(name), own);
-    return own.n > end.n && slice_eq(slice_skip(own, own.n - end.n), end);
+    return own.n > end.n && slice_has_suffix(own, end);
 }
 
 static bool has_name(struct named *n)

@@ -109,8 +109,7 @@ static bool equal_fold(struct slice s, const char *lit)
 
 static bool prefix_fold(struct slice s, const char *lit)
 {
-    size_t n = strlen(lit);
-    return s.n >= n && strncasecmp((const char *)s.p, lit, n) == 0;
+    return slice_has_prefix_fold(s, slice_str(lit));
 }
 
 /* RFC 9112 3.2: origin-form, absolute-form, or * for OPTIONS. */

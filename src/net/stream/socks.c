@@ -51,7 +51,7 @@ static enum rc negotiate_method(struct socks *s, struct rd *r, struct buf *out)
     struct slice methods = rd_bytes(r, rd_u8(r));
     if (r->failed)
         return RC_AGAIN;
-    s->greeted = methods.n > 0 && memchr(methods.p, NO_PASSWORD, methods.n);
+    s->greeted = slice_has_byte(methods, NO_PASSWORD);
     s->n = 0;
     buf_append(out, (uint8_t[]){5, s->greeted ? NO_PASSWORD : NO_METHOD}, 2);
     return s->greeted ? RC_AGAIN : RC_UNSUPPORTED;

@@ -13,10 +13,9 @@
 
 char *ca_path(const struct ca_dir *a, const char *fmt, ...)
 {
-    AUTO(mem_free_at) char *rest = NULL;
     va_list args;
     va_start(args, fmt);
-    must(vasprintf(&rest, fmt, args) >= 0);
+    AUTO(mem_free_at) char *rest = mem_vprintf(fmt, args);
     va_end(args);
     return mem_printf("%s/%s", a->dir, rest);
 }

@@ -74,29 +74,19 @@ void event_write(const struct event *e, struct buf *out)
     json_end(&w);
 }
 
-/* The text with a zero behind it, in the arena. */
-static const char *copy_string(struct arena *arena, struct slice text)
-{
-    char *copy = arena_alloc(arena, text.n + 1);
-    if (text.n > 0)
-        memcpy(copy, text.p, text.n);
-    copy[text.n] = '\0';
-    return copy;
-}
-
 static void read_field(const struct field *f, struct json_lex *l, struct arena *arena,
                        struct buf *scratch, struct event *out)
 {
     char *at = (char *)out + f->at;
     struct tm tm = {0};
     if (f->kind == FIELD_NUMBER) {
-        const char *digits = copy_string(arena, json_number(l));
+        const char *digits = arena_string(arena, json_number(l));
         uint64_t number = strtoull(digits, NULL, 10);
         memcpy(at, &number, sizeof(number));
         return;
     }
     size_t pos = l->at;
-    const char *text = copy_string(arena, json_string(l, scratch));
+    const char *text = arena_string(arena, json_string(l, scratch));
     if (f->kind == FIELD_TEXT) {
         memcpy(at, &text, sizeof(text));
         return;

@@ -22,10 +22,9 @@ struct search {
 PRINTF(2, 3)
 static void fault(struct pki_list *faults, const char *fmt, ...)
 {
-    AUTO(mem_free_at) char *text = NULL;
     va_list args;
     va_start(args, fmt);
-    must(vasprintf(&text, fmt, args) >= 0);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     va_end(args);
     pki_list_add(faults, 0, slice_str(text));
 }

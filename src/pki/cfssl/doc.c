@@ -21,8 +21,7 @@ static size_t comment_len(struct slice s)
     }
     if (s.p[0] != '#' && (s.n < 2 || s.p[0] != '/' || s.p[1] != '/'))
         return 0;
-    const uint8_t *end = memchr(s.p, '\n', s.n);
-    return end ? (size_t)(end - s.p) : s.n;
+    return slice_before(s, '\n').n;
 }
 
 /* Write blanks over comments, over a comma before a closing bracket, and over the byte-order mark:
@@ -59,14 +58,6 @@ struct reader {
     struct buf scratch;
 };
 
-static const char *copy_string(struct reader *r, struct slice text)
-{
-    char *copy = arena_zalloc(&r->t->arena, text.n + 1);
-    if (text.n > 0)
-        memcpy(copy, text.p, text.n);
-    return copy;
-}
-
 static struct node *read_node(struct reader *r, unsigned depth)
 {
     struct node *n = arena_zalloc(&r->t->arena, sizeof(*n));
@@ -91,15 +82,15 @@ static struct node *read_node(struct reader *r, unsigned depth)
     } else if (c == '"') {
         n->kind = NODE_STRING;
         struct slice text = json_string(&r->lex, &r->scratch);
-        if (text.n > 0 && memchr(text.p, 0, text.n))
+        if (slice_has_byte(text, 0))
             json_fail(&r->lex, RC_UNSUPPORTED, n->at, "a string contains a NUL byte");
-        n->text = copy_string(r, text);
+        n->text = arena_string(&r->t->arena, text);
     } else if (json_take_word(&r->lex, "true") || json_take_word(&r->lex, "false")) {
         n->kind = NODE_BOOL;
         n->truth = c == 't';
     } else if (!json_take_word(&r->lex, "null")) {
         n->kind = NODE_NUMBER;
-        n->text = copy_string(r, json_number(&r->lex));
+        n->text = arena_string(&r->t->arena, json_number(&r->lex));
     }
     return n;
 }
@@ -171,13 +162,9 @@ static char *format_with_position(const struct doc *t, const struct node *n, con
 {
     size_t line;
     size_t column;
-    char *text = NULL;
     json_position(buf_slice(&t->bytes), n->at, &line, &column);
-    if (vasprintf(&text, fmt, args) < 0)
-        text = NULL;
-    char *all = mem_printf("%s:%zu:%zu: %s", shown(t), line, column, text ? text : "");
-    free(text);
-    return all;
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
+    return mem_printf("%s:%zu:%zu: %s", shown(t), line, column, text);
 }
 
 void doc_help(struct cfssl *c, const struct doc *t, const struct node *n, const char *fmt, ...)

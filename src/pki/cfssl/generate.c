@@ -227,20 +227,12 @@ enum rc cfssl_genkey(struct cfssl *c)
     return rc;
 }
 
-static bool has_host(const struct pki_list *names, const char *host)
-{
-    for (size_t i = 0; i < names->n; i++)
-        if (strcmp(names->v[i].text, host) == 0)
-            return true;
-    return false;
-}
-
 static void add_hosts(const struct cfssl *c, struct pki_list *names, const char *hosts)
 {
     struct pki_list more = {0};
     request_set_hosts(c, &more, hosts);
     for (size_t i = 0; i < more.n; i++)
-        if (!has_host(names, more.v[i].text))
+        if (!pki_list_contains(names, more.v[i].text))
             pki_list_add(names, more.v[i].kind, slice_str(more.v[i].text));
     pki_list_fini(&more);
     request_sort_hosts(names);

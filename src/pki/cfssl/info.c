@@ -231,10 +231,7 @@ enum rc cfssl_info(struct cfssl *c)
 /* The next line of a text, without blanks around it. */
 static struct slice take_line(struct slice *rest)
 {
-    const uint8_t *end = memchr(rest->p, '\n', rest->n);
-    struct slice line = slice_of(rest->p, end ? (size_t)(end - rest->p) : rest->n);
-    *rest = slice_skip(*rest, line.n + (end != NULL));
-    return text_trim(line);
+    return text_trim(slice_take_until(rest, '\n'));
 }
 
 enum digits { DIGITS_OTHER, DIGITS_DECIMAL, DIGITS_HEX };

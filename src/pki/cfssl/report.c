@@ -26,11 +26,10 @@ void cfssl_log(const struct cfssl *c, enum cfssl_level level, const char *fmt, .
     struct tm local;
     time_t now = c->now_s;
     va_list args;
-    AUTO(mem_free_at) char *text = NULL;
     if (level < c->level)
         return;
     va_start(args, fmt);
-    must(vasprintf(&text, fmt, args) >= 0);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     va_end(args);
     AUTO(mem_free_at) char *shown = escape_text(text);
     localtime_r(&now, &local);
@@ -46,12 +45,9 @@ enum rc cfssl_fail(struct cfssl *c, enum cfssl_code code, const char *fmt, ...)
         return RC_INVALID;
     c->code = code;
     va_start(args, fmt);
-    char *text = NULL;
-    if (vasprintf(&text, fmt, args) >= 0)
-        (void)err_set(&c->text, RC_INVALID, "%s", text);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     va_end(args);
-    free(text);
-    return RC_INVALID;
+    return err_set(&c->text, RC_INVALID, "%s", text);
 }
 
 int cfssl_report(const struct cfssl *c)

@@ -10,7 +10,7 @@
 
 enum rc passphrase_from_text(struct slice text, struct buf *out, struct err *err)
 {
-    if (text.n >= PASSPHRASE_MAX || (text.n > 0 && memchr(text.p, 0, text.n)))
+    if (text.n >= PASSPHRASE_MAX || slice_has_byte(text, 0))
         return err_set(err, RC_INVALID,
                        "A passphrase must be at most %d bytes long and must not contain NUL bytes.",
                        PASSPHRASE_MAX - 1);

@@ -16,13 +16,9 @@ static bool is_among(struct slice name, const struct slice *v, size_t n)
 
 static bool list_has(struct slice list, struct slice token)
 {
-    while (list.n > 0) {
-        const uint8_t *comma = memchr(list.p, ',', list.n);
-        size_t n = comma ? (size_t)(comma - list.p) : list.n;
-        if (slice_eq_fold(text_trim_blanks(slice_of(list.p, n)), token))
+    while (list.n > 0)
+        if (slice_eq_fold(text_trim_blanks(slice_take_until(&list, ',')), token))
             return true;
-        list = slice_skip(list, n + (comma != NULL));
-    }
     return false;
 }
 

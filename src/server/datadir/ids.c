@@ -1,5 +1,6 @@
 #include "server/datadir/ids.h"
 
+#include "core/base/compare.h"
 #include "core/base/wr.h"
 #include "core/crypto/digest.h"
 
@@ -20,13 +21,6 @@ uint64_t ids_member(const char *const *sorted_peer_urls, size_t n, const char *t
         buf_append_str(&b, sorted_peer_urls[i]);
     buf_append_str(&b, token);
     return first_8_of_sha1(&b);
-}
-
-static int compare_u64(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
 }
 
 uint64_t ids_cluster(uint64_t *v, size_t n)

@@ -42,14 +42,6 @@ static enum rc replace_urls(struct conf_urls *urls, const struct buf *list, stru
     return conf_urls_parse(buf_slice(list), urls, err);
 }
 
-static bool has_host(const struct pki_list *hosts, const char *host)
-{
-    for (size_t i = 0; i < hosts->n; i++)
-        if (strcmp(hosts->v[i].text, host) == 0)
-            return true;
-    return false;
-}
-
 /* Every member's certificate covers the domain of --discovery-srv, so it names none of them. */
 static bool is_srv_domain(const struct conf *conf, const char *host)
 {
@@ -65,7 +57,7 @@ static enum rc default_urls(struct conf *conf, const struct pki_list *hosts, str
     AUTO(buf_fini) struct buf listen = {0};
     /* The default is not opened to the network while it is usable on loopback. */
     for (size_t i = 0; i < ARRAY_LEN(loopback); i++) {
-        if (has_host(hosts, loopback[i])) {
+        if (pki_list_contains(hosts, loopback[i])) {
             append_url(&advertise, loopback[i]);
             append_url(&listen, loopback[i]);
             break;

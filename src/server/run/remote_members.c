@@ -13,14 +13,6 @@
 
 /* ---- Parsing ---- */
 
-static struct slice keep(struct arena *a, struct slice s)
-{
-    uint8_t *p = arena_alloc(a, s.n + 1);
-    if (s.n > 0)
-        memcpy(p, s.p, s.n);
-    return slice_of(p, s.n);
-}
-
 static struct slice *read_urls(struct json_lex *l, struct arena *a, size_t *n)
 {
     struct slice *urls = arena_alloc(a, CONF_URLS_MAX * sizeof(*urls));
@@ -31,7 +23,7 @@ static struct slice *read_urls(struct json_lex *l, struct arena *a, size_t *n)
     while (json_more(l, ']', &first)) {
         struct slice url = json_string(l, &scratch);
         if (*n < CONF_URLS_MAX && l->failed == RC_OK)
-            urls[(*n)++] = keep(a, url);
+            urls[(*n)++] = arena_copy(a, url);
     }
     buf_fini(&scratch);
     return urls;
@@ -54,7 +46,7 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
                 !json_number_whole(id, &negative, &m->id))
                 json_fail_syntax(l, l->at, "a member ID is not a number");
         } else if (slice_eq(key, SLICE_LIT("name"))) {
-            m->name = keep(a, json_string(l, &scratch));
+            m->name = arena_copy(a, json_string(l, &scratch));
         } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {
             m->peer_urls = read_urls(l, a, &m->peer_urls_n);
         } else if (slice_eq(key, SLICE_LIT("clientURLs"))) {

@@ -1,5 +1,6 @@
 #include "server/v2/record.h"
 
+#include "core/base/compare.h"
 #include "core/base/secret.h"
 #include "core/text/json_write.h"
 
@@ -220,14 +221,9 @@ void v2_user_attach_root(struct v2_user *u, struct arena *arena)
     u->roles.v[u->roles.n++] = root;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 void v2_names_sort(struct v2_names *names)
 {
-    qsort(names->v, names->n, sizeof(*names->v), compare_names);
+    qsort(names->v, names->n, sizeof(*names->v), compare_slices);
 }
 
 /* Sort them, and keep each once. */

@@ -151,10 +151,8 @@ static bool is_of_another_page(const struct http_request *head)
 static bool came_by_https(const struct rpc_http_request *http)
 {
     struct slice said = http_request_header(http->head, "x-forwarded-proto");
-    const uint8_t *comma = said.n > 0 ? memchr(said.p, ',', said.n) : NULL;
-    if (comma)
-        said.n = (size_t)(comma - said.p);
-    return http->peer->tls || slice_eq_fold(text_trim_blanks(said), SLICE_LIT("https"));
+    return http->peer->tls ||
+           slice_eq_fold(text_trim_blanks(slice_before(said, ',')), SLICE_LIT("https"));
 }
 
 /* The answer is pasted into command lines: so nothing but a host and a port is repeated. */

@@ -1,6 +1,7 @@
 /* The Cluster service: lists, adds, updates, promotes and removes members by etcd's rules. */
 #include "server/v3/cluster.h"
 
+#include "core/base/compare.h"
 #include "core/base/wr.h"
 #include "core/crypto/digest.h"
 #include "core/env/metrics.h"
@@ -189,13 +190,6 @@ static bool fits(const struct slice *urls, size_t n, struct cluster_refusal *why
            refused(why, ETCD_MEMBER_BAD_URLS, "there are too many peer URLs, or they are too long");
 }
 
-static int compare_urls(const void *a, const void *b)
-{
-    const struct slice *x = a;
-    const struct slice *y = b;
-    return slice_cmp(*x, *y);
-}
-
 bool cluster_read_urls(struct slice *urls, size_t n, struct arena *arena,
                        struct cluster_refusal *why)
 {
@@ -207,7 +201,7 @@ bool cluster_read_urls(struct slice *urls, size_t n, struct arena *arena,
         good = urls[i].p;
     }
     if (good)
-        qsort(urls, n, sizeof(*urls), compare_urls);
+        qsort(urls, n, sizeof(*urls), compare_slices);
     return good || refused(why, ETCD_MEMBER_BAD_URLS, NULL);
 }
 

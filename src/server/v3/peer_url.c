@@ -37,8 +37,7 @@ static bool is_port(struct slice s)
 static bool is_bracketed(struct slice s)
 {
     size_t colons = 0;
-    const uint8_t *percent = memchr(s.p, '%', s.n);
-    struct slice address = slice_of(s.p, percent ? (size_t)(percent - s.p) : s.n);
+    struct slice address = slice_before(s, '%');
     for (size_t i = 0; i < address.n; i++) {
         uint8_t c = address.p[i] | 0x20;
         colons += c == ':';

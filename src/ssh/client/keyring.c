@@ -196,11 +196,6 @@ static void identify(struct keyring_offer *o, struct identity *id, struct slice 
         err_set(&id->flaw, RC_INVALID, "the key type is not in PubkeyAcceptedAlgorithms");
 }
 
-static const char *offer_strdup(struct keyring_offer *o, const char *text)
-{
-    return (const char *)arena_copy(&o->arena, slice_of(text, strlen(text) + 1)).p;
-}
-
 /* A new one at the end; or the one that is this already, since a server allows few tries. */
 static struct identity *add(struct keyring_offer *o, const char *name, struct slice blob)
 {
@@ -209,7 +204,7 @@ static struct identity *add(struct keyring_offer *o, const char *name, struct sl
         if (blob.n > 0 && slice_eq((*at)->blob, blob) && (*at)->flaw.rc == RC_OK)
             return *at;
     *at = arena_zalloc(&o->arena, sizeof(**at));
-    (*at)->name = offer_strdup(o, name);
+    (*at)->name = arena_string(&o->arena, slice_str(name));
     if (blob.n > 0)
         identify(o, *at, blob);
     return *at;
@@ -262,7 +257,7 @@ static void add_file(struct keyring_offer *o, const char *path)
         return;
     struct identity *id = add(o, path, buf_slice(&blob));
     if (usable && !id->path)
-        id->path = offer_strdup(o, path);
+        id->path = arena_string(&o->arena, slice_str(path));
     if (!id->path && in_agent(o, &id->key).n == 0) {
         id->flaw = err;
         user_notify(&o->user, !o->host->default_identities,
@@ -280,7 +275,8 @@ static void add_named(struct keyring_offer *o, const char *path)
     const char *suffix = strrchr(path, '-');
     if (suffix && strcmp(suffix, "-cert.pub") == 0) {
         AUTO(mem_free_at) char *key = mem_printf("%.*s", (int)(suffix - path), path);
-        add_certificate(o, path, access(key, F_OK) == 0 ? offer_strdup(o, key) : NULL);
+        add_certificate(o, path,
+                        access(key, F_OK) == 0 ? arena_string(&o->arena, slice_str(key)) : NULL);
     } else {
         add_file(o, path);
     }

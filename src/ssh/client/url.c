@@ -42,7 +42,7 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
     if (*key && hostkey_pin_check(key, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s: %s", apart ? "--ssh-hostkey" : "--ssh-url", why.text);
     *out = parts;
-    *hostkey = *key ? (const char *)arena_copy(arena, slice_of(key, strlen(key) + 1)).p : NULL;
+    *hostkey = *key ? arena_string(arena, slice_str(key)) : NULL;
     return RC_OK;
 }
 
@@ -137,6 +137,6 @@ enum rc tunnel_seed_url(const char *text, struct arena *arena, const char **out,
     char *url = seed.addr.is_path ? mem_strdup(text)
                                   : mem_printf("%s%s", strstr(text, "://") ? scheme : "",
                                                address_format(&seed.addr, addr));
-    *out = (const char *)arena_copy(arena, slice_of(url, strlen(url) + 1)).p;
+    *out = arena_string(arena, slice_str(url));
     return RC_OK;
 }

@@ -16,12 +16,10 @@
 
 void user_notify(const struct user *u, bool show, const char *fmt, ...)
 {
-    AUTO(mem_free_at) char *text = NULL;
     va_list args;
     va_start(args, fmt);
-    int n = vasprintf(&text, fmt, args);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     va_end(args);
-    must(n >= 0);
     for (char *rest = text; u->notice && rest && *rest;)
         u->notice(u->arg, strsep(&rest, "\n"), show);
 }

@@ -96,7 +96,7 @@ static enum rc set_once(struct parser *p, const char *name, const char *value, c
 static const char *up_to_empty_entry(struct parser *p, const char *list)
 {
     const char *gap = *list == ',' ? list : strstr(list, ",,");
-    return gap ? sshconf_strdup(p->arena, slice_of(list, (size_t)(gap - list))) : list;
+    return gap ? arena_string(p->arena, slice_of(list, (size_t)(gap - list))) : list;
 }
 
 static enum rc set_expiry(struct parser *p, const char *value)
@@ -278,7 +278,7 @@ enum rc sshconf_authorized_key(struct slice line, struct sshconf_at at, bool str
 {
     AUTO(buf_fini) struct buf blob = {0};
     struct parser p = parser_of(at, strict, arena);
-    char *rest = sshconf_strdup(arena, line);
+    char *rest = arena_string(arena, line);
     char *options = begins_with_type(rest) ? NULL : take_field(&rest, BLANKS);
     if (!begins_with_type(rest) || text_hidden(slice_of(rest, strcspn(rest, BLANKS))))
         return explain_no_key(line, err);
@@ -297,7 +297,7 @@ enum rc sshconf_authorized_principal(struct slice line, struct sshconf_at at, bo
                                      struct err *err)
 {
     struct parser p = parser_of(at, strict, arena);
-    char *rest = sshconf_strdup(arena, line);
+    char *rest = arena_string(arena, line);
     rest[strcspn(rest, "#")] = '\0';
     for (size_t n = strlen(rest); n > 0 && strchr(BLANKS, rest[n - 1]); n--)
         rest[n - 1] = '\0';

@@ -130,7 +130,7 @@ static void *grown(void *array, size_t n, size_t size, struct arena *arena)
 void sshconf_texts_add(struct sshconf_texts *t, struct arena *arena, const char *text)
 {
     t->at = grown(t->at, t->n, sizeof(*t->at), arena);
-    t->at[t->n++] = (const char *)arena_copy(arena, slice_of(text, strlen(text) + 1)).p;
+    t->at[t->n++] = arena_string(arena, slice_str(text));
 }
 
 static enum rc too_many(struct err *err)

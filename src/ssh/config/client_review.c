@@ -176,6 +176,6 @@ void sshconf_review_known_hosts(struct sshconf_lines lines, struct sshconf_notes
         else if (h->flaw)
             sshconf_note(notes, SSHCONF_WARNING, h->at, "the line is skipped: %s", h->flaw);
         for (struct slice name, names = h->names; ssh_names_next(&names, &name);)
-            review_name(sshconf_strdup(&all.arena, name), h->at, notes);
+            review_name(arena_string(&all.arena, name), h->at, notes);
     }
 }

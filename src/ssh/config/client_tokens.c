@@ -16,13 +16,11 @@
 
 char *client_draft_printf(const struct client_draft *d, const char *fmt, ...)
 {
-    AUTO(mem_free_at) char *text = NULL;
     va_list args;
     va_start(args, fmt);
-    int n = vasprintf(&text, fmt, args);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     va_end(args);
-    must(n >= 0);
-    return memcpy(arena_alloc(d->arena, (size_t)n + 1), text, (size_t)n + 1);
+    return arena_string(d->arena, slice_str(text));
 }
 
 char *client_draft_lower(const struct client_draft *d, const char *text)

@@ -25,10 +25,9 @@ void sshconf_note(struct sshconf_notes *notes, enum sshconf_severity severity, s
         if (sshconf_at_eq((*end)->at, at) && strcmp((*end)->text, text) == 0)
             return;
     if (at.file)
-        at.file = sshconf_strdup(&notes->arena, slice_str(at.file));
+        at.file = arena_string(&notes->arena, slice_str(at.file));
     *end = arena_alloc(&notes->arena, sizeof(**end));
-    **end =
-        (struct sshconf_note){NULL, severity, at, sshconf_strdup(&notes->arena, slice_str(text))};
+    **end = (struct sshconf_note){NULL, severity, at, arena_string(&notes->arena, slice_str(text))};
     notes->n[severity]++;
 }
 

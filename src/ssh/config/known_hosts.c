@@ -225,10 +225,8 @@ void known_hosts_collect(struct known_hosts *k, const char *name, const char *fi
                          struct slice text)
 {
     for (struct sshconf_at at = {file, 1}; text.n > 0; at.line++) {
-        const uint8_t *end = memchr(text.p, '\n', text.n);
-        struct slice line = slice_of(text.p, end ? (size_t)(end - text.p) : text.n);
+        struct slice line = slice_take_until(&text, '\n');
         struct known_host h = {.at = at};
-        text = slice_skip(text, line.n + (end != NULL));
         /* As in ssh, a zero byte ends the text of a line. In UTF-16 that text is one letter. */
         struct slice head = slice_of(line.p, strnlen((const char *)line.p, line.n));
         struct slice tail = slice_skip(line, head.n);
@@ -376,8 +374,8 @@ static struct slice cut_name(struct slice rest, const struct known_host *h, cons
         return rest;
     while (out->n > 0 && out->p[out->n - 1] != '\n')
         out->n--;
-    const uint8_t *end = memchr(rest.p, '\n', rest.n);
-    return slice_skip(rest, end ? (size_t)(end - rest.p) + 1 : rest.n);
+    slice_take_until(&rest, '\n');
+    return rest;
 }
 
 enum rc known_hosts_remove(const char *path, const char *name, const struct ssh_key *key,

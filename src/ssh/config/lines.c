@@ -86,11 +86,8 @@ static struct slice usable_part(const struct sshconf_lines *l, struct slice line
 bool sshconf_lines_next(struct sshconf_lines *l, struct slice *line)
 {
     while (l->rest.n > 0) {
-        const uint8_t *end = memchr(l->rest.p, '\n', l->rest.n);
-        size_t n = end ? (size_t)(end - l->rest.p) : l->rest.n;
         l->at.line++;
-        *line = usable_part(l, slice_of(l->rest.p, n));
-        l->rest = slice_skip(l->rest, n + (end != NULL));
+        *line = usable_part(l, slice_take_until(&l->rest, '\n'));
         if (line->n > 0 && line->p[0] != '#')
             return true;
     }
@@ -98,11 +95,6 @@ bool sshconf_lines_next(struct sshconf_lines *l, struct slice *line)
 }
 
 /* ---- Settings ---- */
-
-static char *copy(struct arena *arena, struct slice s)
-{
-    return memcpy(arena_zalloc(arena, s.n + 1), s.p, s.n);
-}
 
 /* Take the quotes and escapes off a word, in its place; returns where the next one may begin. NULL:
  * a quote is open. */
@@ -137,7 +129,7 @@ enum rc sshconf_setting_parse(struct slice line, struct arena *arena, struct ssh
     line = text_trim_blanks(line);
     if (line.n == 0)
         return err_set(err, RC_INVALID, "the line has no keyword");
-    char *keyword = copy(arena, line);
+    char *keyword = arena_string(arena, line);
     char *end = keyword + strcspn(keyword, BLANKS "=");
     char *rest = end + strspn(end, BLANKS);
     if (*rest == '=')
@@ -152,7 +144,7 @@ enum rc sshconf_setting_parse(struct slice line, struct arena *arena, struct ssh
     struct sshconf_setting s = {keyword, rest,
                                 arena_zalloc(arena, (line.n / 2 + 2) * sizeof(char *))};
     enum rc rc = check_visible(keyword, err);
-    for (char *word = copy(arena, slice_str(rest)); rc == RC_OK && *word && *word != '#';) {
+    for (char *word = arena_string(arena, slice_str(rest)); rc == RC_OK && *word && *word != '#';) {
         s.words[s.n] = word;
         word = unquote(word);
         if (!word)

@@ -50,7 +50,7 @@ static enum rc parse_port(enum sshconf_permit_use use, struct arena *arena,
     if (!port || (strcmp(port, "*") != 0 && !sshconf_tcp_port(port, &p->port)))
         return bad_port(p->text, err);
     p->kind = SSHCONF_PERMIT_PORT;
-    p->name = sshconf_strdup(arena, host);
+    p->name = arena_string(arena, host);
     p->literal = p->port != SSHCONF_PORT_ANY;
     return RC_OK;
 }
@@ -65,7 +65,7 @@ enum rc sshconf_permits_add(struct sshconf_permits *list, enum sshconf_permit_us
     if (hidden || strlen(text) >= ADDRESS_NAME_MAX)
         return err_set(err, RC_INVALID, "invalid permission hostname: \"%.60s\" contains %s", text,
                        hidden ? hidden : "too many characters");
-    struct sshconf_permit p = {.text = sshconf_strdup(arena, slice_str(text)), .name = ""};
+    struct sshconf_permit p = {.text = arena_string(arena, slice_str(text)), .name = ""};
     bool marked = slice_has_prefix(slice_str(text), SLICE_LIT(UNIX));
     bool is_path = marked || use == SSHCONF_FOR_PATHS;
     const char *rest = p.text + (marked ? strlen(UNIX) : 0);

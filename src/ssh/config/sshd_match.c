@@ -164,7 +164,7 @@ static bool describe(struct sshconf_connection *c, const char *name, const char 
 enum rc sshconf_connection_parse(const char *text, struct arena *arena,
                                  struct sshconf_connection *c, struct err *err)
 {
-    for (char *rest = sshconf_strdup(arena, slice_str(text)); rest && *rest;) {
+    for (char *rest = arena_string(arena, slice_str(text)); rest && *rest;) {
         char *value = strsep(&rest, ",");
         const char *name = strsep(&value, "=");
         if (!value || !describe(c, name, value))

@@ -90,7 +90,7 @@ static enum rc expand_tilde(struct reader *r, const struct sshd_line *line, cons
     if (path.n == 0 || path.p[path.n - 1] != '/')
         buf_append_u8(&path, '/');
     buf_append_str(&path, rest + strspn(rest, "/"));
-    *word = sshconf_strdup(&r->s->arena, buf_slice(&path));
+    *word = arena_string(&r->s->arena, buf_slice(&path));
     if (!*user && (k->type == &sshd_own_path || k->type == &sshd_own_paths))
         sshconf_note(
             &r->s->server.notes, SSHCONF_WARNING, line->at,
@@ -245,7 +245,7 @@ static enum rc read_file(struct reader *r, const char *path, struct err *why)
 {
     AUTO(buf_fini) struct buf text = {0};
     struct sshconf_lines lines;
-    const char *name = sshconf_strdup(&r->s->arena, slice_str(path));
+    const char *name = arena_string(&r->s->arena, slice_str(path));
     enum rc rc = sshconf_files_read(r->files, path, NULL, &text, why);
     if (rc == RC_OK)
         rc = sshconf_lines_init(&lines, name, buf_slice(&text), why);
@@ -274,7 +274,7 @@ static enum rc take_switches(struct reader *r, const char *keyword, const char *
     for (size_t i = 0; i < n; i++) {
         struct err why = {0};
         const char **word = arena_alloc(&r->s->arena, sizeof(*word));
-        *word = sshconf_strdup(&r->s->arena, slice_str(values[i]));
+        *word = arena_string(&r->s->arena, slice_str(values[i]));
         struct sshconf_setting setting = {keyword, *word, word, 1};
         if (take_keyword(r, sshd_keyword_find(keyword), &setting, COMMAND_LINE, &why) != RC_OK)
             return fail(r, COMMAND_LINE, &why);

@@ -174,7 +174,7 @@ static bool parse_algorithms(struct sshd_line *line)
     AUTO(mem_free_at) char *left = ssh_algorithms_select(purpose, first(line));
     AUTO(mem_free_at) char *all = ssh_algorithms_select(purpose, NULL);
     if (*left || line->of->for_sshd || purpose == SSH_FOR_MAC) /* most ciphers need no MAC */
-        return set_string(line, sshconf_strdup(&line->of->arena, slice_str(left)));
+        return set_string(line, arena_string(&line->of->arena, slice_str(left)));
     (void)err_set(line->cause, RC_INVALID,
                   "the list selects no supported algorithm; the hub supports: %s", all);
     return false;
@@ -293,7 +293,7 @@ bool sshd_address_parse(const char *word, struct arena *arena, struct sshconf_li
     bool bare_ipv6 = *word != '[' && strchr(word, ':') != strrchr(word, ':');
     if (strchr(word, '/') || (!bare_ipv6 && !sshconf_host_split(word, &host, &port)))
         return false;
-    out->host = sshconf_strdup(arena, host);
+    out->host = arena_string(arena, host);
     return host.n > 0 && (!port || sshconf_tcp_port(port, &out->port));
 }
 

@@ -9,12 +9,6 @@
 
 #define DIGITS "0123456789"
 
-char *sshconf_strdup(struct arena *arena, struct slice word)
-{
-    char *copy = arena_zalloc(arena, word.n + 1);
-    return word.n > 0 ? memcpy(copy, word.p, word.n) : copy;
-}
-
 void *sshconf_grow(struct arena *arena, const void *items, size_t n, size_t size)
 {
     if (n == 0)

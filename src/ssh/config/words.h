@@ -4,8 +4,6 @@
 
 #include "core/base/arena.h"
 
-/* Copy a word into the arena as a NUL-terminated string. */
-char *sshconf_strdup(struct arena *arena, struct slice word);
 /* Return an array with the same n items and room for one more. `items` must come from an earlier
  * call of this function, unless n is 0. */
 MUST_USE void *sshconf_grow(struct arena *arena, const void *items, size_t n, size_t size);

@@ -12,9 +12,9 @@
 
 static const char *options_keep(struct hub_options *opt, char *text)
 {
-    struct slice copy = arena_copy(&opt->arena, slice_of(text, strlen(text) + 1));
+    const char *copy = arena_string(&opt->arena, slice_str(text));
     free(text);
-    return (const char *)copy.p;
+    return copy;
 }
 
 static uint32_t hash_of(uint32_t before, const char *text)

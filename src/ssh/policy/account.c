@@ -36,7 +36,7 @@ static enum rc find_groups(struct permit_account *a, char *room, struct err *err
         if (errnum != 0 && rc_of_errno(errnum) != RC_NOT_FOUND) /* it may be one of DenyGroups */
             return err_set(err, rc_of_errno(errnum), "cannot look up group %u of %s: %s", gids[i],
                            a->name, strerrordesc_np(errnum));
-        names[i] = sshconf_strdup(&a->arena, slice_str(found ? found->gr_name : ""));
+        names[i] = arena_string(&a->arena, slice_str(found ? found->gr_name : ""));
     }
     return RC_OK;
 }
@@ -64,9 +64,9 @@ enum rc permit_account_find(const char *name, struct permit_account *out, struct
         return name ? err_set(err, RC_NOT_FOUND, "there is no account %s", name)
                     : err_set(err, RC_NOT_FOUND, "no account has the uid %u", geteuid());
     struct permit_account a = {.uid = entry.pw_uid, .gid = entry.pw_gid};
-    a.name = sshconf_strdup(&a.arena, slice_str(entry.pw_name));
-    a.home = sshconf_strdup(&a.arena, slice_str(entry.pw_dir));
-    a.shell = sshconf_strdup(&a.arena, slice_str(entry.pw_shell));
+    a.name = arena_string(&a.arena, slice_str(entry.pw_name));
+    a.home = arena_string(&a.arena, slice_str(entry.pw_dir));
+    a.shell = arena_string(&a.arena, slice_str(entry.pw_shell));
     a.expiry_s = find_expiry_s(a.name, room);
     enum rc rc = find_groups(&a, room, err);
     if (rc == RC_OK)
@@ -133,9 +133,9 @@ enum rc permit_account_decode(struct slice bytes, struct permit_account *out)
 {
     struct rd r = {.in = bytes};
     struct permit_account a = {0};
-    a.name = sshconf_strdup(&a.arena, ssh_rd_string(&r));
-    a.home = sshconf_strdup(&a.arena, ssh_rd_string(&r));
-    a.shell = sshconf_strdup(&a.arena, ssh_rd_string(&r));
+    a.name = arena_string(&a.arena, ssh_rd_string(&r));
+    a.home = arena_string(&a.arena, ssh_rd_string(&r));
+    a.shell = arena_string(&a.arena, ssh_rd_string(&r));
     a.uid = rd_u32_big(&r);
     a.gid = rd_u32_big(&r);
     a.expiry_s = rd_u64_big(&r);
@@ -143,7 +143,7 @@ enum rc permit_account_decode(struct slice bytes, struct permit_account *out)
         gid_t *gids = sshconf_grow(&a.arena, a.gids, a.n_groups, sizeof(*gids));
         const char **names = sshconf_grow(&a.arena, a.groups, a.n_groups, sizeof(*names));
         gids[a.n_groups] = rd_u32_big(&r);
-        names[a.n_groups] = sshconf_strdup(&a.arena, ssh_rd_string(&r));
+        names[a.n_groups] = arena_string(&a.arena, ssh_rd_string(&r));
         a.gids = gids;
         a.groups = names;
     }
@@ -200,7 +200,7 @@ static void list_file(const struct listing *l, enum permit_role role, const char
     struct permit_file *f = arena_zalloc(l->arena, sizeof(*f));
     f->role = role;
     f->setting = setting;
-    f->path = sshconf_strdup(l->arena, slice_str(path));
+    f->path = arena_string(l->arena, slice_str(path));
     if (sshconf_files_read(l->files, path, l->owner, &text, &f->failure) == RC_OK)
         f->text = arena_copy(l->arena, buf_slice(&text));
     struct permit_file **end = l->list;

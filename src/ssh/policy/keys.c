@@ -1,5 +1,6 @@
 #include "ssh/policy/keys.h"
 
+#include "core/base/compare.h"
 #include "core/base/fnv.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
@@ -20,7 +21,7 @@ enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file 
                           const struct permit_line *line, struct arena *arena,
                           struct sshconf_authorized *out, struct err *err)
 {
-    struct sshconf_at at = {sshconf_strdup(arena, slice_str(f->path)), line->number};
+    struct sshconf_at at = {arena_string(arena, slice_str(f->path)), line->number};
     if (f->role == PERMIT_PRINCIPALS)
         return sshconf_authorized_principal(line->text, at, k->server->strict, arena, out, err);
     enum rc rc = sshconf_authorized_key(line->text, at, k->server->strict, arena, out, err);
@@ -72,13 +73,6 @@ bool permit_file_revokes(const struct permit_file *f, struct slice blob, const c
 static uint64_t hash_of(const struct address *name)
 {
     return fnv_add(fnv_hash(FNV_SEED, slice_str(name->name)), name->port);
-}
-
-static int compare_hashes(const void *x, const void *y)
-{
-    uint64_t a = *(const uint64_t *)x;
-    uint64_t b = *(const uint64_t *)y;
-    return (a > b) - (a < b);
 }
 
 static void add_expected(struct permit_keys *k, const struct sshconf_key_options *o)
@@ -237,7 +231,7 @@ struct permit_keys *permit_keys_new(const struct sshconf_server *server,
     for (struct permit_file *f = k->files; f; f = f->next)
         parse_file(k, f, &rules);
     if (k->n_expected > 0)
-        qsort(k->expected, k->n_expected, sizeof(*k->expected), compare_hashes);
+        qsort(k->expected, k->n_expected, sizeof(*k->expected), compare_u64);
     return k;
 }
 
@@ -311,7 +305,7 @@ bool permit_keys_expect(const struct permit_keys *k, const struct address *name)
 {
     uint64_t hash = hash_of(name);
     return k->n_expected > 0 &&
-           bsearch(&hash, k->expected, k->n_expected, sizeof(hash), compare_hashes);
+           bsearch(&hash, k->expected, k->n_expected, sizeof(hash), compare_u64);
 }
 
 struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules)

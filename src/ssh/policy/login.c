@@ -38,7 +38,7 @@ PRINTF(3, 4) static bool refuse(struct trial *t, struct sshconf_at at, const cha
 
 static const char *trial_strdup(struct trial *t, struct slice text)
 {
-    return sshconf_strdup(&t->login.arena, text);
+    return arena_string(&t->login.arena, text);
 }
 
 static const char *keep_shown(struct trial *t, struct slice text)

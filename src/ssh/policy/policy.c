@@ -36,11 +36,6 @@ static PRINTF(3, 4) void fail(struct reader *r, yaml_mark_t at, const char *fmt,
     r->failed = true;
 }
 
-static const char *reader_strdup(struct reader *r, const char *text, size_t n)
-{
-    return memcpy(arena_zalloc(&r->policy.arena, n + 1), text, n);
-}
-
 /* ---- YAML's nodes ---- */
 
 static const yaml_node_t *node_at(const struct reader *r, int index)
@@ -124,7 +119,7 @@ static const char *take_account(struct reader *r, const char **text)
     if (n == 0 || account[n] != '/')
         return NULL;
     *text += n + 1;
-    return reader_strdup(r, account, n);
+    return arena_string(&r->policy.arena, slice_of(account, n));
 }
 
 static bool parse_rule_address(const char *text, struct address *out)
@@ -157,7 +152,7 @@ static void read_endpoint(struct reader *r, enum permit_section section, const y
     else if (after_prefix("ACCOUNT/", whole))
         fail(r, node->start_mark,
              "replace ACCOUNT with the account that the endpoint's owner logs in to");
-    rule->host = reader_strdup(r, host, strlen(host));
+    rule->host = arena_string(&r->policy.arena, slice_str(host));
     address_normalize(&rule->addr);
     if (rule->addr.is_path || address_host_is_localhost(host) ||
         (section == PERMIT_GRANTS && !rule->account))
@@ -179,12 +174,12 @@ static void read_to(struct reader *r, const yaml_node_t *node, struct permit_rul
     if (strcmp(whole, "any") == 0 || strcmp(whole, "*") == 0)
         return;
     if (account && *account && !strpbrk(account, "/:, ")) {
-        rule->to_account = reader_strdup(r, account, strlen(account));
+        rule->to_account = arena_string(&r->policy.arena, slice_str(account));
         return;
     }
     rule->to_account = take_account(r, &key);
     key += after_prefix("key:", key) ? strlen("key:") : 0;
-    rule->to_key = reader_strdup(r, key, strlen(key));
+    rule->to_key = arena_string(&r->policy.arena, slice_str(key));
     if (!permit_is_fingerprint(slice_str(key)))
         fail(r, node->start_mark,
              "\"%s\" is not an account or a key; expected 'account:NAME', 'key:SHA256:...' (as "
@@ -243,7 +238,7 @@ static struct permit_rule *add(struct reader *r, enum permit_section section, ya
         buf_printf(&text, " to %s", scalar(r, to));
     }
     rule->at = (struct sshconf_at){r->path, (unsigned)at.line + 1};
-    rule->text = reader_strdup(r, (const char *)text.p, text.n);
+    rule->text = arena_string(&r->policy.arena, buf_slice(&text));
     *r->tail = rule;
     r->tail = &rule->next;
     return rule;
@@ -367,7 +362,7 @@ enum rc permit_policy_parse(const char *path, struct slice text, struct permit_p
                             struct err *err)
 {
     struct reader r = {.err = err};
-    r.path = reader_strdup(&r, path, strlen(path));
+    r.path = arena_string(&r.policy.arena, slice_str(path));
     check_shape(&r, text);
     if (!r.failed)
         load(&r, text);

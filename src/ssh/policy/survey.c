@@ -6,11 +6,6 @@
 
 #include <stdio.h>
 
-static const char *survey_strdup(struct permit_survey *s, const char *text)
-{
-    return (const char *)arena_copy(&s->arena, slice_of(text, strlen(text) + 1)).p;
-}
-
 static const struct permit_endpoint *next_endpoint(void *arg, const struct address *name,
                                                    const struct permit_endpoint *after)
 {
@@ -48,9 +43,9 @@ static void add_key(void *arg, struct permit_login *login, const struct permit_r
     key->login = *login;
     key->name = login->comment && *login->comment ? login->comment : key->login.fingerprint;
     if (refusal) {
-        key->refusal = survey_strdup(s, refusal->why.text);
+        key->refusal = arena_string(&s->arena, slice_str(refusal->why.text));
         key->refused_at = refusal->at.file ? refusal->at : login->at;
-        key->refused_at.file = survey_strdup(s, key->refused_at.file);
+        key->refused_at.file = arena_string(&s->arena, slice_str(key->refused_at.file));
     }
     *login = (struct permit_login){0};
 }
@@ -65,9 +60,9 @@ static void add_offered(struct permit_survey *s, const struct permit_keys *keys,
     if (rc == RC_NOT_FOUND)
         return;
     if (rc != RC_OK) {
-        login = (struct permit_login){survey_strdup(s, account), .fingerprint = "-",
-                                      .ca_fingerprint = "-", .comment = "certificate",
-                                      .at = {"certificate"}};
+        login = (struct permit_login){arena_string(&s->arena, slice_str(account)),
+                                      .fingerprint = "-", .ca_fingerprint = "-",
+                                      .comment = "certificate", .at = {"certificate"}};
         if (ssh_key_within(attempt->key.blob, &key, NULL) == RC_OK)
             ssh_key_fingerprint(&key, login.fingerprint);
     }
@@ -108,10 +103,10 @@ static struct permit_survey_target *add_target(struct permit_survey *s, struct p
         snprintf(e.name.name, sizeof(e.name.name), "/*");
     for (char *wild = e.name.name; (wild = strpbrk(wild, "*?"));)
         *wild = '%';
-    e.account = e.account ? survey_strdup(s, e.account) : NULL;
-    e.owner = survey_strdup(s, e.owner);
+    e.account = e.account ? arena_string(&s->arena, slice_str(e.account)) : NULL;
+    e.owner = arena_string(&s->arena, slice_str(e.owner));
     *end = arena_alloc(&s->arena, sizeof(**end));
-    **end = (struct permit_survey_target){e, .label = survey_strdup(s, label)};
+    **end = (struct permit_survey_target){e, .label = arena_string(&s->arena, slice_str(label))};
     return *end;
 }
 

@@ -38,7 +38,7 @@ static const struct first_line *first_line_of(struct walk *w, const struct trial
     if (permit_login_authorize(t->keys, t->attempt, &login, NULL) == RC_OK &&
         (!login.options.from || t->attempt->address))
         first->at =
-            (struct sshconf_at){sshconf_strdup(&w->arena, slice_str(login.at.file)), login.at.line};
+            (struct sshconf_at){arena_string(&w->arena, slice_str(login.at.file)), login.at.line};
     return first;
 }
 

@@ -161,11 +161,6 @@ enum rc ssh_key_claimed(struct slice blob, struct ssh_key *out, struct err *err)
 
 /* ---- Judging ---- */
 
-static bool has_zero(struct slice text)
-{
-    return text.n > 0 && memchr(text.p, '\0', text.n);
-}
-
 /* flags: the names of options without data. once: of those that must not be repeated. */
 static enum rc check_options(struct slice list, struct slice flags, struct slice once,
                              struct err *err)
@@ -173,7 +168,7 @@ static enum rc check_options(struct slice list, struct slice flags, struct slice
     for (struct rd r = {.in = list}; r.in.n > 0 && !r.failed;) {
         struct slice name = ssh_rd_string(&r);
         struct slice data = ssh_rd_string(&r);
-        if (has_zero(name))
+        if (slice_has_byte(name, '\0'))
             return err_set(err, RC_MALFORMED, "a certificate option name contains a NUL byte");
         if (data.n > 0 && ssh_patterns_match(flags, name, false) == SSH_MATCH_YES)
             return err_set(err, RC_MALFORMED, "option \"%.*s\" corrupt (extra data)", (int)name.n,
@@ -190,10 +185,10 @@ static enum rc check_options(struct slice list, struct slice flags, struct slice
 
 enum rc ssh_cert_check_form(const struct ssh_cert *cert, struct err *err)
 {
-    bool zero = has_zero(cert->id);
+    bool zero = slice_has_byte(cert->id, '\0');
     unsigned principals = 0;
     for (struct rd r = {.in = cert->principals}; r.in.n > 0 && !r.failed; principals++)
-        zero = has_zero(ssh_rd_string(&r)) || zero;
+        zero = slice_has_byte(ssh_rd_string(&r), '\0') || zero;
     if (zero)
         return err_set(err, RC_MALFORMED,
                        "the certificate's key ID or a principal contains a NUL byte");

@@ -171,9 +171,7 @@ static enum rc take_banner(struct ssh_session *s, struct rd *r)
 {
     char shown[SSH_TEXT_MAX];
     for (struct slice text = ssh_rd_string(r); text.n > 0 && s->ops->notice;) {
-        const uint8_t *end = memchr(text.p, '\n', text.n);
-        struct slice line = {text.p, end ? (size_t)(end - text.p) : text.n};
-        text = slice_skip(text, line.n + (end != NULL));
+        struct slice line = slice_take_until(&text, '\n');
         line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
         s->ops->notice(s->arg, ssh_escape_text(line, shown), true);
     }

@@ -262,9 +262,7 @@ enum rc ssh_line_read(struct slice text, struct buf *blob, struct err *err)
                        "the file contains a private key; specify the matching public key file, "
                        "whose name ends in .pub");
     while (text.n > 0) {
-        const uint8_t *end = memchr(text.p, '\n', text.n);
-        struct slice line = {text.p, end ? (size_t)(end - text.p) : text.n};
-        text = slice_skip(text, line.n + (end != NULL));
+        struct slice line = slice_take_until(&text, '\n');
         if (read_line(line, blob))
             return RC_OK;
     }

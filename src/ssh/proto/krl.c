@@ -229,18 +229,16 @@ static bool search_line(struct search *s, struct slice line)
 static enum rc search_lines(struct search *s, struct slice text, struct err *err)
 {
     for (unsigned number = 1; text.n > 0; number++) {
-        const uint8_t *end = memchr(text.p, '\n', text.n);
-        size_t n = end ? (size_t)(end - text.p) : text.n;
-        struct slice line = text_trim_blanks(slice_of(text.p, n));
+        struct slice raw = slice_take_until(&text, '\n');
+        struct slice line = text_trim_blanks(raw);
         /* A crash leaves zeros; and behind a carriage return alone a key would be overlooked. */
-        if (memchr(text.p, '\0', n) || memchr(line.p, '\r', line.n))
+        if (slice_has_byte(raw, '\0') || slice_has_byte(line, '\r'))
             return err_set(err, RC_MALFORMED,
                            "line %u is not plain text; save the file as UTF-8 with LF line endings",
                            number);
         if (line.n > 0 && line.p[0] != '#' && !search_line(s, line))
             return err_set(err, RC_MALFORMED,
                            "line %u is not a public key in the format of a .pub file", number);
-        text = slice_skip(text, n + (end != NULL));
     }
     return RC_OK;
 }

@@ -11,9 +11,7 @@ bool ssh_names_next(struct slice *list, struct slice *name)
 {
     if (list->n == 0)
         return false;
-    const uint8_t *comma = memchr(list->p, ',', list->n);
-    *name = slice_of(list->p, comma ? (size_t)(comma - list->p) : list->n);
-    *list = slice_skip(*list, name->n + (comma != NULL));
+    *name = slice_take_until(list, ',');
     return true;
 }
 

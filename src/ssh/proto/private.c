@@ -169,9 +169,7 @@ static void tidy(struct slice text, struct buf *out)
     uint8_t line_end = find_text(text, "\n") ? '\n' : '\r';
     buf_reserve(out, text.n + 1);
     while (text.n > 0) {
-        const uint8_t *end = memchr(text.p, line_end, text.n);
-        struct slice line = {text.p, end ? (size_t)(end - text.p) : text.n};
-        text = slice_skip(text, line.n + (end != NULL));
+        struct slice line = slice_take_until(&text, line_end);
         buf_append_slice(out, text_trim_blanks(line));
         buf_append_u8(out, '\n');
     }

@@ -1,0 +1,19 @@
+/* compare - comparison functions for qsort and bsearch. */
+#ifndef MOAT_CORE_BASE_COMPARE_H
+#define MOAT_CORE_BASE_COMPARE_H
+
+#include "core/base/slice.h"
+
+static inline int compare_u64(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a;
+    uint64_t y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+static inline int compare_slices(const void *a, const void *b)
+{
+    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+#endif
