@@ -119,20 +119,6 @@ void codec_event(int64_t deleted, struct slice kv, struct slice prev_kv, struct 
  * Responses.
  */
 
-void codec_put_response(const struct pb_put_response *msg, struct buf *out)
-{
-    size_t kv_len = msg->prev_kv ? codec_key_value_len(msg->prev_kv) : 0;
-    size_t n = msg->header ? codec_header_len(msg->header) : 0;
-    n += msg->prev_kv ? codec_range_prefix_len(kv_len) + kv_len : 0;
-    uint8_t *p = buf_extend(out, n);
-    if (msg->header)
-        p = header_store(p, msg->header);
-    if (msg->prev_kv) { /* field 2, as kvs in a RangeResponse */
-        p = codec_range_prefix_store(p, kv_len);
-        codec_key_value_store(p, msg->prev_kv);
-    }
-}
-
 size_t codec_range_prefix_len(size_t kv_len)
 {
     return 1 + varint_len(kv_len);

@@ -12,8 +12,6 @@
 void codec_header(const struct pb_response_header *h, struct buf *out);
 size_t codec_header_len(const struct pb_response_header *h); /* tag and length included */
 
-void codec_put_response(const struct pb_put_response *msg, struct buf *out);
-
 /* Encode a mvccpb.KeyValue as it is stored: fields in order of number, zero values omitted. */
 size_t codec_key_value_len(const struct pb_key_value *kv);
 void codec_key_value(const struct pb_key_value *kv, struct buf *out);

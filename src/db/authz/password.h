@@ -11,12 +11,11 @@
 #include "core/base/rc.h"
 #include "core/base/slice.h"
 
-#define PASSWORD_BYTES_MAX    72 /* bcrypt ignores any further bytes */
-#define PASSWORD_SALT_LEN     16
-#define PASSWORD_HASH_LEN     60
-#define PASSWORD_COST_MIN     4
-#define PASSWORD_COST_MAX     31
-#define PASSWORD_COST_DEFAULT 10
+#define PASSWORD_BYTES_MAX 72 /* bcrypt ignores any further bytes */
+#define PASSWORD_SALT_LEN  16
+#define PASSWORD_HASH_LEN  60
+#define PASSWORD_COST_MIN  4
+#define PASSWORD_COST_MAX  31
 
 /* Hash a password. The caller provides random bytes as the salt. Returns RC_LIMIT if the password
  * is longer than PASSWORD_BYTES_MAX, and RC_INVALID if it contains a zero byte. */

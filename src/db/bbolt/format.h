@@ -23,7 +23,6 @@
 #define BBOLT_BRANCH_HEAD 16u /* pos u32, key length u32, page u64 */
 /* Size of a bucket's header in its parent: root page u64, sequence u64. */
 #define BBOLT_BUCKET_BYTES 16u
-#define BBOLT_NO_FREELIST  UINT64_MAX
 #define BBOLT_ELEMENTS_MAX UINT16_MAX
 
 enum bbolt_page_flag {

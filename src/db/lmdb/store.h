@@ -27,11 +27,6 @@ struct log;
  * entries that are already committed, for the NOSPACE alarm and for a compaction. */
 #define STORE_ROOM_BYTES (64u << 20)
 
-/* Recommended maximum size of one commit. Larger commits work, but LMDB 0.9.24 leaks memory when a
- * transaction dirties more than 128k pages (ITS#9155). */
-#define STORE_BATCH_OPS_MAX   20000
-#define STORE_BATCH_BYTES_MAX (64u << 20)
-
 /* Maximum number of open views, including that of the event loop. */
 #define STORE_VIEWS_MAX 510
 

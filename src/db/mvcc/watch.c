@@ -165,10 +165,8 @@ void watcher_deliver(struct watcher *w, int64_t revision, struct blob *encoded)
 void watch_stats(const struct kv *kv, struct watch_stats *out)
 {
     const struct watches *all = &kv->watches;
-    *out = (struct watch_stats){.watchers = all->watcher_n,
-                                .slow = all->slow_n,
-                                .intervals = all->watchers.n,
-                                .events = all->given};
+    *out =
+        (struct watch_stats){.watchers = all->watcher_n, .slow = all->slow_n, .events = all->given};
 }
 
 /* ---- A transaction has ended ---- */

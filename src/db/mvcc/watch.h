@@ -115,8 +115,7 @@ static inline bool watcher_is_synced(const struct watcher *w)
 
 struct watch_stats {
     size_t watchers;
-    size_t slow; /* watchers that are unsynced or paused */
-    size_t intervals;
+    size_t slow;     /* watchers that are unsynced or paused */
     uint64_t events; /* batches of events delivered so far */
 };
 void watch_stats(const struct kv *kv, struct watch_stats *out);

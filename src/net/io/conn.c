@@ -140,12 +140,7 @@ static void on_timer(struct timer *t)
         conn_close(c, RC_OK);
         return;
     }
-    if (c->unsent.n == 0) {
-        if (c->pace)
-            mark_dirty(c);
-        return;
-    }
-    if (c->stall_ns == 0)
+    if (c->unsent.n == 0 || c->stall_ns == 0)
         return;
     /* Sending only records the time; the timer checks how long ago that was. */
     uint64_t waited_ns = env_now_ns(&c->loop->env) - c->progress_ns;
@@ -207,26 +202,10 @@ static void wait_to_send(struct io_conn *c)
     update_interest(c);
 }
 
-/* Has a paced connection sent all that it may? Then the timer comes back to it. */
-static bool is_ahead(struct io_conn *c)
-{
-    const uint64_t late_ns = (uint64_t)IO_PACE_LATE_MS * NS_PER_MS;
-    uint64_t now = env_now_ns(&c->loop->env);
-    if (c->even_ns > now) {
-        set_timer(c, c->even_ns - now);
-        return true;
-    }
-    if (now - c->even_ns > late_ns)
-        c->even_ns = now - late_ns;
-    return false;
-}
-
 /* Send what emit gave. */
 static void send_out(struct io_conn *c, struct gather *out)
 {
     size_t sent = 0;
-    if (c->pace)
-        c->even_ns += gather_len(out) * NS_PER_S / c->pace;
     enum rc rc = count_sent(c, gather_send(out, c->fd), &sent);
     if (rc != RC_OK) {
         conn_break(c, rc);
@@ -255,11 +234,9 @@ void conn_flush(struct io_conn *c)
     /* Finish may mark a connection that waits; on_writable marks it again. */
     if (c->unsent.n > 0)
         return;
-    if (c->pace && is_ahead(c))
-        return;
     struct gather *out = &c->loop->out;
     if (!c->emit_failed) {
-        enum rc rc = c->layer->ops->emit(c->layer, &out->own, c->pace ? IO_EMIT_MIN : c->emit_max);
+        enum rc rc = c->layer->ops->emit(c->layer, &out->own, c->emit_max);
         c->emit_failed = rc != RC_OK;
         if (rc != RC_OK)
             conn_finish(c, rc);
@@ -301,7 +278,6 @@ static ssize_t receive(struct io_conn *c)
     if (n <= 0)
         return n;
     c->last_read = (size_t)n;
-    c->loop->stats.recv_bytes += (uint64_t)n;
     conn_limit_mark_active(&c->silent);
     return n;
 }
@@ -588,13 +564,4 @@ struct io_conn *io_conn_of(struct layer_below *b)
 struct slice io_conn_peer(const struct io_conn *c)
 {
     return slice_str(c->peer);
-}
-
-void io_conn_pace(struct io_conn *c, uint64_t bytes_per_s)
-{
-    c->pace = bytes_per_s;
-    c->even_ns = env_now_ns(&c->loop->env);
-    /* A pause of the old pace is over. */
-    if (c->layer)
-        below_wake(&c->below);
 }

@@ -6,9 +6,6 @@
  * not called until they are sent. An idle connection therefore has no buffer, and a slow reader
  * holds at most the output of one emit.
  *
- * io_conn_pace limits the send rate by delaying the next emit, so data waits at its source and not
- * in a queue.
- *
  * The layer's close is called once, never from within feed or emit:
  * - After finish or an error from feed, the remaining output is emitted, and close gets RC_OK or
  * feed's error. The socket is then half-closed and input is discarded for a moment, because an
@@ -33,8 +30,6 @@
 #define IO_EMIT_MAX       (256u << 10) /* bytes requested from one emit */
 #define IO_EMIT_MIN       (16u << 10)  /* bytes requested from one emit if the peer reads slowly */
 #define IO_LINGER_MS      1000u /* how long input is discarded after closing the sending half */
-/* Unused sending time that a rate-limited connection may make up for later. */
-#define IO_PACE_LATE_MS 50u
 
 /* A connection is closed if the peer accepts no data for this long. */
 #define IO_WRITE_STALL_MS_MAX 60000u
@@ -60,8 +55,6 @@ int io_conn_fd(const struct io_conn *c); /* for socket options */
 
 struct layer_below *io_conn_below(struct io_conn *c);
 struct slice io_conn_peer(const struct io_conn *c);
-/* Limit the send rate to bytes_per_s, in pieces of IO_EMIT_MIN. 0 means no limit. */
-void io_conn_pace(struct io_conn *c, uint64_t bytes_per_s);
 
 /* The inverse of io_conn_below. The layer must be directly above a socket. */
 struct io_conn *io_conn_of(struct layer_below *b);

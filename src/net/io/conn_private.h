@@ -54,14 +54,12 @@ struct io_conn {
     /* A deferred event. event_status and event_mask hold libuv's arguments for it. */
     struct share_event event;
     int event_status, event_mask;
-    struct timer timer; /* for the write timeout, the rate limit, or the end of lingering */
+    struct timer timer; /* for the write timeout or the end of lingering */
     uint64_t progress_ns;
     uint64_t stall_ns; /* write timeout; 0 means none */
     struct buf unsent; /* bytes that the kernel did not accept; emit waits for them */
     size_t unsent_at;  /* bytes of `unsent` that have been sent */
     size_t emit_max;
-    uint64_t pace;              /* rate limit in bytes per second; 0 means none */
-    uint64_t even_ns;           /* when the rate limit allows sending again */
     struct io_conn *twin;       /* destination for net/io/splice_kernel.h, or NULL */
     const struct io_pipe *pipe; /* the pipe used to splice to `twin` */
     size_t last_read;           /* size of the last read, in bytes */

@@ -34,8 +34,7 @@ struct io_stats {
     uint64_t accepted;
     uint64_t refused; /* closed at accept: by a limit, for lack of descriptors, or by on_accept */
     uint64_t recvs;   /* system calls */
-    uint64_t recv_bytes;
-    uint64_t sends; /* system calls */
+    uint64_t sends;   /* system calls */
     uint64_t send_bytes;
     uint64_t connections; /* currently open */
 };

@@ -83,12 +83,6 @@ void identity_set_address(struct identity *id, const char *address)
     }
 }
 
-void identity_set_member(struct identity *id, const struct pb_member *m)
-{
-    AUTO(mem_free_at) char *address = address_join(m->peer_urls, m->peer_urls_n);
-    identity_set_address(id, address);
-}
-
 void identity_fini(struct identity *id)
 {
     free(id->peer_urls);

@@ -32,9 +32,8 @@ MUST_USE enum rc identity_of_log(struct identity *id, struct env *env, const str
  * a restore leaves the identity to be set at the first start. */
 bool identity_is_chosen(const struct conf *conf);
 
-/* Set the peer URLs from stored data: from a Raft address, or from a stored member. */
+/* Set the peer URLs from a stored Raft address. */
 void identity_set_address(struct identity *id, const char *address);
-void identity_set_member(struct identity *id, const struct pb_member *m);
 
 /* Log a warning for each given flag that contradicts the stored identity. members is the size of
  * the cluster, or 0 if it is not known yet. first is the member's address in the Raft

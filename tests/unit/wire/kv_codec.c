@@ -20,26 +20,6 @@ static void assert_encoded(const struct wire_message *m, const void *msg, const 
     buf_fini(&want);
 }
 
-static void test_put_response(void **state)
-{
-    (void)state;
-    struct rng rng;
-    rng_seed(&rng, 2);
-    for (int i = 0; i < ROUNDS; i++) {
-        struct arena a = {0};
-        struct pb_put_response msg = {0};
-        message_random(&wire_put_response, &rng, 0, &a, &msg);
-        struct buf got = {0};
-        codec_put_response(&msg, &got);
-        if (got.n > 0)
-            assert_encoded(&wire_put_response, &msg, &got);
-        else
-            assert_int_equal(wire_encoded_len(&wire_put_response, &msg), 0);
-        buf_fini(&got);
-        arena_fini(&a);
-    }
-}
-
 static void test_key_value(void **state)
 {
     (void)state;
@@ -209,7 +189,6 @@ static void test_failure_leaves_out(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_put_response),
         cmocka_unit_test(test_key_value),
         cmocka_unit_test(test_stored_form),
         cmocka_unit_test(test_range_response_in_pieces),

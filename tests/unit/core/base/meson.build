@@ -4,6 +4,7 @@ foreach name : [
   'base64',
   'blob',
   'buf',
+  'compare',
   'crc32c',
   'err',
   'fair',

@@ -382,63 +382,6 @@ static void lets_a_slow_reader_go_on(void **state)
     close(fd);
 }
 
-#define SLOW       16u /* bytes a second: what the test itself takes does not count */
-#define A_PIECE_NS ((uint64_t)IO_EMIT_MIN / SLOW * NS_PER_S)
-
-static void wake_for(struct rig *r, struct stack *s, uint64_t bytes)
-{
-    s->endless = bytes;
-    s->layer.below->wake(s->layer.below);
-    rig_turns(r, 5);
-}
-
-static void a_paced_connection_sends_a_piece_at_a_time(void **state)
-{
-    struct rig *r = *state;
-    rig_listen(r, IO_ADDRESS_TCP, IO_LIMITS_DEFAULT);
-    skew_clock(r);
-    int fd;
-    struct stack *s = rig_pair(r, &fd);
-    io_conn_pace(s->conn, SLOW);
-    wake_for(r, s, 1u << 20);
-    for (unsigned pieces = 1; pieces <= 4; pieces++) {
-        assert_int_equal(s->emitted, pieces * IO_EMIT_MIN);
-        pass(r, A_PIECE_NS / 2);
-        rig_turns(r, 5);
-        assert_int_equal(s->emitted, pieces * IO_EMIT_MIN);
-        pass(r, A_PIECE_NS / 2);
-        rig_turns(r, 5);
-    }
-    pass(r, 100 * A_PIECE_NS); /* long idle, it has no more than its next piece */
-    rig_turns(r, 5);
-    assert_int_equal(s->emitted, 6 * IO_EMIT_MIN);
-    io_conn_pace(s->conn, 0);
-    hear(r, fd, NULL, 1u << 20);
-    close(fd);
-}
-
-/* The end of a pause finds bytes that the peer does not take, which it may do for ever. */
-static void a_paced_connection_waits_for_a_slow_reader(void **state)
-{
-    struct rig *r = *state;
-    rig_listen(r, IO_ADDRESS_UNIX, (struct io_limits){0});
-    skew_clock(r);
-    int fd;
-    struct stack *s = rig_pair(r, &fd);
-    io_conn_pace(s->conn, SLOW);
-    wake_for(r, s, 3 * IO_EMIT_MIN);
-    shrink(s, fd);
-    io_conn_pace(s->conn, SLOW);
-    rig_turns(r, 5);
-    assert_int_equal(s->emitted, 2 * IO_EMIT_MIN);
-    assert_true(s->conn->unsent.n > 0);
-    pass(r, A_PIECE_NS);
-    rig_turns(r, 5);
-    assert_int_equal(r->closed, 0);
-    hear(r, fd, NULL, 3 * IO_EMIT_MIN);
-    close(fd);
-}
-
 static void pauses_and_goes_on(void **state)
 {
     struct rig *r = *state;
@@ -681,8 +624,6 @@ int main(void)
         T(hears_what_came_before_a_reset),
         T(cuts_off_a_peer_that_takes_nothing),
         T(lets_a_slow_reader_go_on),
-        T(a_paced_connection_sends_a_piece_at_a_time),
-        T(a_paced_connection_waits_for_a_slow_reader),
         T(pauses_and_goes_on),
         T(a_paused_connection_loses_nothing_at_its_end),
         T(a_paused_connection_learns_of_a_reset),

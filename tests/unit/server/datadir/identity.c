@@ -96,14 +96,13 @@ static void a_member_that_moved_keeps_its_ids(void **state)
 {
     (void)state;
     struct heard h = {.log = {.level = LOG_INFO, .write = hear}};
-    struct slice urls[] = {SLICE_LIT("http://z:1"), SLICE_LIT("http://y:1")};
     struct conf conf;
     struct identity id;
     load(&conf, "http://a:1", "", "T");
     identity_of_flags(&conf, &id);
     conf_fini(&conf);
     uint64_t before = id.member_id;
-    identity_set_member(&id, &(struct pb_member){.peer_urls = urls, .peer_urls_n = 2});
+    identity_set_address(&id, "http://y:1,http://z:1");
     assert_string_equal(id.address, "http://y:1,http://z:1");
     assert_true(id.member_id == before);
     load(&conf, "http://z:1,http://y:1", "", "T");
