@@ -34,11 +34,8 @@ struct client_conn {
     bool closing; /* … which is over; its layers are still closing */
 };
 
-enum call_kind {
-    CALL_GRPC,
-    CALL_FOREIGN, /* a gRPC call whose response is not gRPC */
-    CALL_PAGE     /* a plain HTTP GET (client_call_get) */
-};
+/* CALL_FOREIGN is a gRPC call whose response is not gRPC. CALL_PAGE is a plain HTTP GET. */
+enum call_kind { CALL_GRPC, CALL_FOREIGN, CALL_PAGE };
 
 struct client_call {
     struct list item;
