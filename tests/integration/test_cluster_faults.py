@@ -234,12 +234,13 @@ SLOW_DISK = """
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* All files are, unless $ONLY names one. */
+/* All files are, unless $TROUBLE_FILE names one. */
 static int is_meant(int fd)
 {
     char link[64], path[4096] = "";
     sprintf(link, "/proc/self/fd/%d", fd);
-    return !getenv("ONLY") || (readlink(link, path, sizeof(path) - 1) > 0 && !strcmp(path, getenv("ONLY")));
+    const char *only = getenv("TROUBLE_FILE");
+    return !only || (readlink(link, path, sizeof(path) - 1) > 0 && !strcmp(path, only));
 }
 
 /* While there is a file $TROUBLE, syncs wait; or fail, if something is in it. */
@@ -314,7 +315,7 @@ def database_hangs(scratch):
     cluster = Cluster(scratch)
     disk = Disk(scratch, cluster)
     for member in cluster.members:
-        member.environment["ONLY"] = os.path.realpath(member.data + "/moat/db")
+        member.environment["TROUBLE_FILE"] = os.path.realpath(member.data + "/moat/db")
     leader, other = cluster.start().leader(), cluster.client(cluster.follower())
     disk.hangs(leader)
     for _ in range(UNSTORED_MB + 2):
