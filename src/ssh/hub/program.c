@@ -151,7 +151,7 @@ void program_open(struct client_conn *cc, struct ssh_channel *c)
                                          layer_ended};
     static const struct ssh_program_ops requests = {.request = on_request};
     static const char too_many[] =
-        "open failed: too many sessions; use ssh -N, or raise MaxSessions";
+        "open failed: no more sessions; use ssh -N, or raise MaxSessions";
     uint32_t n = 0;
     list_each (item, &cc->programs)
         n++;
