@@ -12,6 +12,8 @@ from cluster import Cluster
 from etcd import Ctl
 from harness import MOAT, check, has, plain_environment, run, same, terminal_or_leave_out, test, wait_for
 
+NO_QUORUM = "no quorum: a quorum needs 2 of 3 voting members"
+
 
 def ctl(endpoints, *words, program=(MOAT, "ctl"), **variables):
     command = [*program, "--endpoints", endpoints, *words]
@@ -49,7 +51,7 @@ def explained_in_time(scratch):
         status, _, said = ctl(left.url, "--command-timeout", "1s", *words)
         same(status, 1)
         check(said.splitlines()[0].endswith(": context deadline exceeded"), said)
-        return "no quorum: 2 of 3 voting members" in said and f"{gone.name}, {gone.peer_url}" in said
+        return NO_QUORUM in said and f"{gone.name}, {gone.peer_url}" in said
 
     for words in (["put", "a", "b"], ["get", "a"], ["member", "list"], ["endpoint", "health"]):
         wait_for(lambda w=words: explained(*w), 30, f"an explanation of {words}")
@@ -68,7 +70,7 @@ def explained_in_time(scratch):
 def top_without_leader(scratch):
     first = Cluster(scratch).members[0]
     first.start()
-    for member, count, others in ((first, "no quorum: 2 of 3", []),
+    for member, count, others in ((first, NO_QUORUM, []),
                                   (without_quorum(scratch)[0], "1 of 3 answer", ["no answer"] * 2)):
         status, out, said = ctl(member.url, "top", "--cluster")
         same(status, 1)

@@ -99,12 +99,13 @@ def secured(scratch):
     # etcdctl believes a record that names the server of another domain.
     status, _, err = run([MOAT, "ctl", *words[:2], *trust, "-d", "forged.test", "get", "a"])
     same(status, 1)
-    has(err.decode(), "the server's certificate is not for forged.test")
+    has(err.decode(), "the server's certificate is not valid for forged.test")
     # With etcd's rule a CA file is enough, but the CAs of the system are not.
     has(err.decode(), "--discovery-srv-require-domain=false")
     loose = [MOAT, "ctl", "-d", "forged.test", "--discovery-srv-require-domain=false", "get", "a"]
     same(run([*loose, *trust])[:2], (0, b"a\n1\n"))
     system = {"SSL_CERT_FILE": made.file("ca.pem")}
-    has(run([*loose, "--command-timeout=1s"], env=system)[2].decode(), "is not for forged.test")
+    err = run([*loose, "--command-timeout=1s"], env=system)[2]
+    has(err.decode(), "is not valid for forged.test")
     # Without a secure one they turn to --endpoints, and want TLS there.
     same(both(names, *words, "--command-timeout=1s", "-d", "plain.test", "get", "a")[0], 1)

@@ -107,10 +107,10 @@ def domain_rule(scratch):
         member.flags += [flag.replace("--", "--peer-", 1) for flag in made.pair(member.name)]
         member.start()
     first = cluster.members[0]
-    says(first, "the server's certificate is not for one.test")
+    says(first, "the server's certificate is not valid for one.test")
     first.stop()
     os.truncate(first.log_path, 0)
-    says(first.spawn(), "the server's certificate is not for one.test")  # at later starts, too
+    says(first.spawn(), "the server's certificate is not valid for one.test")  # also after a restart
     has(first.log(), "--discovery-srv-require-domain=false")
     for member in cluster.members:
         member.stop()

@@ -147,6 +147,6 @@ def explanations(scratch):
     hub = lab.hub("AuthorizedKeysFile ~/keys .ssh/authorized_keys", "Match Address fe80::/10", "Banner none",
                   "Match Address 127.0.0.2", "MaxAuthTries 0")
     same([gets_in(lab), gets_in(lab, "-b 127.0.0.2")], [True, False])
-    hub.logs("sshd_config:3: warning: AuthorizedKeysFile means /home/root/keys for all accounts",
+    hub.logs("sshd_config:3: warning: AuthorizedKeysFile expands to /home/root/keys for all accounts",
              "sshd_config:4: warning: a link-local address without a zone never matches",
              "sshd_config:7: User tun from 127.0.0.2 not allowed because of MaxAuthTries 0")

@@ -136,7 +136,8 @@ def _(scratch):
 def _(scratch):
     data = ["--data-dir", scratch.sub("data")]
     has(imported(Nobody(), *data, status=1), "connection refused")
-    has(imported(start_etcd(scratch, "v3", "--enable-v2=false"), *data, status=1), "--enable-v2?")
+    has(imported(start_etcd(scratch, "v3", "--enable-v2=false"), *data, status=1),
+        "check that the server runs with --enable-v2")
     has(imported(Nobody(), *data, "--initial-cluster-state=existing", status=1), "--to URL")
     check(not os.path.exists(data[1]))
 

@@ -48,7 +48,8 @@ def hosts(scratch):
         has(said, cause)
         check("port" not in said, said)
     has(ca.refused("issue", "a", "--profile", "server", "--host", "a:2379"), "without a port")
-    has(ca.refused("issue", "a", "--profile", "server", "--host", "a,", "b", status=2), 'unexpected argument "b"')
+    has(ca.refused("issue", "a", "--profile", "server", "--host", "a,", "b", status=2),
+        'too many arguments: "b" is not expected')
     has(Pki(scratch, "other").refused("init", "--permit", "a.example, b.example"), "space")
 
 

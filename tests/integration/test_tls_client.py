@@ -54,7 +54,7 @@ def secured(scratch):
     for words, why in (
         ([*at, "get", "a"], "the server's certificate is not trusted"),
         ([*at, "get", "a"], "(run `moat doctor tls` for details)"),
-        (["--endpoints", strict.url, *trust, "get", "b"], "bad certificate (moat doctor tls"),
+        (["--endpoints", strict.url, *trust, "get", "b"], "bad certificate (run `moat doctor tls`"),
         (["--endpoints", open_to_all.peer_url.replace("http", "https"), *trust, "get", "a"], "TLS"),
     ):
         status, out, err = ctl("--command-timeout=5s", *words)

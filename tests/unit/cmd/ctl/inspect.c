@@ -52,7 +52,7 @@ static void du_adds_up(void **state)
          "\\x2f\\x61\\x2f\\x6c\\x61\\x72\\x67\\x65\\x2f │\n"
          "│  1.0 kB │   0.0% │    2 │         5 │     3 │                   (smaller prefixes) │\n"
          "│    40 B │   0.0% │    1 │         1 │     0 │                (keys directly below) │\n"
-         "│ 1000 kB │  25.0% │    1 │         2 │     1 │                (not split: too many "
+         "│ 1000 kB │  25.0% │    1 │         2 │     1 │       (not split: too many "
          "prefixes) │\n"
          "│  4.0 MB │ 100.0% │    5 │        20 │    15 │                         \\x2f\\x61\\x2f "
          "│\n"

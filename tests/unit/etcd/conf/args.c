@@ -101,7 +101,7 @@ static void test_lines_that_cannot_be_read(void **state)
     assert_int_equal(conf_exit_status(RC_MALFORMED), 2);
 }
 
-#define COMMAND " is not a valid flag: it is a command, and stands before its flags"
+#define COMMAND " is not a valid flag: it is a command, and must come before the flags"
 
 static void test_words_that_are_no_flags(void **state)
 {

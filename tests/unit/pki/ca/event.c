@@ -69,7 +69,7 @@ static void what_is_not_understood_is_said(void **state)
          "\"fly\" was recorded by a newer version of moat"},
         {"{\"did\":\"crl\"}", RC_MALFORMED, "its CA"},
         {"{\"ca\":\"tls-1\"}", RC_MALFORMED, "lacks its action"},
-        {"{\"did\":\"crl\",\"ca\":\"a\"}", RC_MALFORMED, "when"},
+        {"{\"did\":\"crl\",\"ca\":\"a\"}", RC_MALFORMED, "its time"},
         {"{\"did\":\"crl\",\"ca\":\"a\",\"at\":\"noon\"}", RC_MALFORMED,
          "\"noon\" is not a valid time"},
         {"{\"did\":\"crl\",\"ca\":1}", RC_MALFORMED, ""},

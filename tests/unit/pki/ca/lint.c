@@ -24,7 +24,7 @@ static void each_rule_finds_what_breaks_it(void **state)
         {TO(PKI_CLIENT_AUTH), true, true, 365, "lint-ca", "of ann is a CA certificate"},
         {TO(PKI_DIGITAL_SIGNATURE), true, false, 365, "lint-usage", "is valid for every purpose"},
         {TO(PKI_ANY_USAGE) | TO(PKI_CLIENT_AUTH), true, false, 365, "lint-usage", "every purpose"},
-        {TO(PKI_CLIENT_AUTH), true, false, 826, "lint-life", "lives 826 days"},
+        {TO(PKI_CLIENT_AUTH), true, false, 826, "lint-life", "is valid for 826 days"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

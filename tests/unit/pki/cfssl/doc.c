@@ -49,7 +49,7 @@ static void what_is_no_json_is_named_with_its_place(void **state)
         {SLICE_INIT("{\"a\": \"b"), "unexpected end of JSON input", "quotation mark is missing"},
         {SLICE_INIT("{'a': 1}"), "invalid value", "a.json:1:2: "},
         {SLICE_INIT("{} {}"), "unexpected token", "a.json:1:4: "},
-        {SLICE_INIT("{\"a\": \"b\\u0000c\"}"), "zero", "a.json:1:7: "},
+        {SLICE_INIT("{\"a\": \"b\\u0000c\"}"), "NUL byte", "a.json:1:7: "},
         {SLICE_INIT("{\0\"\0a\0"), "UTF-16", "a.json:1:2: "},
     };
     struct lab lab;
