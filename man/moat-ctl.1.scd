@@ -38,7 +38,8 @@ requires *options trust-ad* in /etc/resolv.conf.
 # SSH
 
 With *--ssh-url*, all connections go through one SSH session, without a local port. Endpoints are then
-addresses as seen from the SSH host. The default user is root, the default port is 22,
+addresses as seen from the SSH host, and TLS runs inside the session.
+The default user is root, the default port is 22,
 and ssh\_config is not read. A lost session
 is reconnected.
 
@@ -217,12 +218,14 @@ the *endpoint* commands query every member.
 
 *du* [prefix]
 	Prints a moat server's storage use by key prefix.
+	With authentication, it requires read permission on the whole prefix.
 
 	- *--delimiter*: single byte that separates the segments of a key
 	- *--limit*: maximum number of prefixes, 0 for all (default: 20 with -w simple or table, else all)
 
 *top* [--watch [seconds]]
 	Prints a moat server's busiest prefixes, slow watchers and largest leases.
+	With authentication, it requires the root role.
 
 	- *--cluster*: show the status of all members instead, like `member top`
 	- *--limit*: maximum number of lines in each list (at most 100)

@@ -17,7 +17,7 @@ moat-etcdutl - work on snapshots and stopped members
 	Create a data directory from a snapshot. The options are etcdutl's; *--help* lists them.
 
 *hashkv* _FILE_ [*--rev* _N_]
-	Print the hash of the key history.
+	Print the hash of the key history in a snapshot, or in a stopped member's moat/db.
 
 *defrag* *--data-dir* _DIR_
 	Shrink a stopped member's database.

@@ -101,8 +101,9 @@ rejected.
 
 If *--cert* has no common name, clients must log in with a password.
 
-If *--cert* has a common name, the members must be moat servers with *--client-cert-auth* that list this name in
-*--trusted-proxy*. Each call then runs as the user in the client's own certificate. The proxy checks
+If *--cert* has a common name, a cluster would run every call without a token as that user. The members
+must therefore be moat servers with *--client-cert-auth* that list this name in
+*--trusted-proxy*. Each call without a token then runs as the user in the client's own certificate. The proxy checks
 this at */version*, so the members must not use *--listen-client-http-urls*.
 
 If the first member that responds does not trust the proxy, the proxy exits with "cert has non empty

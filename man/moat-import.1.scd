@@ -12,6 +12,7 @@ moat-import - create a data directory from etcd's data
 
 *moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from
 moat. It also accepts the flags of *moat-server*(8); start the server with the same flags afterwards.
+A damaged snapshot is rejected. Except with *--v2*, so is a directory that already contains moat's data.
 
 # OPTIONS
 

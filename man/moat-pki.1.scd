@@ -63,7 +63,8 @@ other.
 	is given, keys are unchanged and need not be present.
 
 *pki revoke* _NAME_ | *--serial* _HEX_
-	Revoke every certificate issued to _NAME_, or one certificate by serial number. Then copy crl.pem
+	Revoke every certificate issued to _NAME_, or one certificate by serial number, even if the same
+	CA issued it elsewhere. Then copy crl.pem
 	to each server's *--client-crl-file* and *--peer-crl-file*. moat reloads it within 10 seconds.
 	etcd 3.7 needs crl.der instead.
 
@@ -110,7 +111,7 @@ profile *member*, have mode 0700, and belong to the server's user.
 These files include an _issuer_: an intermediate CA, valid for 10 years, that is limited to the
 member's hosts and their subdomains. The server uses it to sign 30-day certificates, and replaces them
 after 20 days without a restart. You still distribute renewed issuers, crl.pem and members-crl.pem.
-An expired CRL causes a warning but stays in force.
+A member that was off for longer than 30 days creates new certificates at startup.
 
 *--pki* implies *--client-cert-auth*. To identify users by password only, set
 *--client-cert-auth=false*.
@@ -119,9 +120,8 @@ By default, a server with *--pki* advertises port 2379 on the issuer's hosts, ex
 It listens on those that are local addresses, or on 0.0.0.0 if none is. If the hosts include a
 loopback name or address, it serves only that host.
 
-A stolen issuer key can impersonate a server on the member's hosts, but not a client. After *pki revoke*,
-other members reject the issuer and all its certificates. Clients such as etcdctl do not read CRLs and
-accept them until the issuer expires, so consider a shorter *life* for the profile *member*.
+Clients accept a revoked issuer until it expires (see SECURITY.md), so consider a shorter *life* for the
+profile *member*.
 
 # SSH
 
@@ -174,8 +174,15 @@ crl.pem, crl.der
 ca/
 	The CAs' keys and certificates: tls-1, members-1, ssh-host-1 and ssh-user-1.
 
+ssh/
+	known_hosts for SSH clients; user_ca.pub and revoked_keys for SSH servers.
+
 issued/_NAME_/
 	The files to copy to _NAME_'s machine, including cert.pem, key.pem, ca.pem and servers.pem.
+
+# EXIT STATUS
+
+*verify* and *lint* exit with 1 if they find a problem.
 
 # EXAMPLES
 

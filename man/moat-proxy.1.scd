@@ -12,7 +12,8 @@ moat-proxy - proxy etcd's v2 HTTP API
 # DESCRIPTION
 
 The proxy reads the member list from the peer URLs of a moat cluster, or of etcd up to 3.5. It
-forwards HTTP requests to one member while that member is healthy, adding *X-Forwarded-For* and *Via*.
+forwards HTTP requests to one member while that member is healthy, so that a client reads its own writes.
+It adds *X-Forwarded-For* and *Via*.
 
 If the member fails, GET and HEAD requests are retried on the next one. A write that may have reached
 a member is never retried: the client gets status 502, and the write may have been applied. Status 503
@@ -51,9 +52,8 @@ use *--peer-cert-file* and *--peer-trusted-ca-file*. Connections to the members'
 Changed files are reloaded. With *--auto-tls* or *--peer-auto-tls* and no CA, members are not
 verified, and the proxy logs *proxy.unverified*.
 
-If a member with *--client-cert-auth* lists the proxy's user in *--trusted-proxy*, each client has the
-permissions of its own certificate. Otherwise, clients without a password get the proxy's permissions,
-and the proxy logs *proxy.not_trusted*.
+The proxy logs *proxy.not_trusted* if a member with *--client-cert-auth* does not list the proxy's user in
+*--trusted-proxy*. Clients without a password then get the proxy's permissions; see SECURITY.md.
 
 # FILES
 

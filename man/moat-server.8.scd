@@ -503,8 +503,8 @@ _DATA-DIR_/moat/db
 	The database, in LMDB format. The lock file db-lock next to it needs no backup.
 
 _DATA-DIR_/moat/wal/
-	The write-ahead log (WAL), in segments of up to 64 MiB. The server does not start with only the
-	database or only the WAL.
+	The write-ahead log (WAL), in segments of up to 64 MiB. The server does not start if the WAL
+	is lost. It rebuilds a lost database only if the WAL was never trimmed.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 	The same files, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
@@ -542,7 +542,8 @@ Peer URLs serve */members* and */version*.
 	The etcd and moat versions, and the Raft status.
 
 */v3/*, */v3beta/*
-	etcd's JSON gateway. Pass a token in the _Authorization_ header. Each path also accepts
+	etcd's JSON gateway, with 64-bit integers as strings and bytes in base64.
+	Pass a token in the _Authorization_ header. Each path also accepts
 	WebSocket connections, with the token in the subprotocol: _Bearer, TOKEN_.
 
 # EXIT STATUS

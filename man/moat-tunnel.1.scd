@@ -7,6 +7,7 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 # SYNOPSIS
 
 *moat tunnel* [_OPTION_ ...] [_USER_@]_HOST_ [_COMMAND_]++
+*moat tunnel* [_OPTION_ ...] *ssh://*[_USER_@]_HOST_[:_PORT_] [_COMMAND_]++
 *moat tunnel* *--ssh-url* _URL_ *--seeds* _URL_,...++
 *moat tunnel status* [*--check*]
 
@@ -33,7 +34,8 @@ loopback names are never substituted.
 	Run a local SOCKS 4, 4a and 5 proxy. The server resolves names.
 
 *-R* [_ADDRESS_:]_PORT_
-	Run a SOCKS proxy on the server that connects from this machine, by default to any address.
+	Run a SOCKS proxy on the server that connects from this machine, to any address unless
+	*PermitRemoteOpen* or the next option restricts it.
 
 *--permit-remote-open* _TARGET_,...
 	Limit every *-R* to these targets: _HOST_:_PORT_ (either may be \*), *unix:*_PATTERN_, *any* or
@@ -48,8 +50,7 @@ loopback names are never substituted.
 	the server supplies that address.
 
 *--ssh-try-loopback-names*=false
-	OpenSSH's *permitopen* distinguishes localhost, 127.0.0.1 and ::1. If one name is denied, moat normally
-	uses another. With this option, moat only reports which name would work.
+	Disable the fallback to another loopback name when the server denies one; see SSH in *moat-ctl*(1).
 
 A Unix socket path, which must contain a slash, can replace any address and port. A local socket has mode
 0600 (see *StreamLocalBindMask*) and replaces a stale socket, or any socket with *StreamLocalBindUnlink*. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
@@ -80,7 +81,8 @@ its forward requests.
 
 # TIMEOUTS
 
-A host that is silent for 12 seconds is considered lost. Acknowledged data counts as activity, so slow
+A host that is silent for 12 seconds is considered lost (*ServerAliveInterval* and *ServerAliveCountMax*
+are both 3). Acknowledged data counts as activity, so slow
 links do not time out. While TCP still responds, two longer limits apply:
 
 - 15 minutes, if a key exchange is queued behind an upload.
