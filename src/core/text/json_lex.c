@@ -144,6 +144,12 @@ bool json_take(struct json_lex *l, uint8_t c)
     return true;
 }
 
+void json_expect(struct json_lex *l, uint8_t c)
+{
+    if (!json_take(l, c))
+        json_fail_unexpected(l, l->at);
+}
+
 bool json_take_word(struct json_lex *l, const char *word)
 {
     struct slice want = slice_str(word);

@@ -41,6 +41,8 @@ void json_fail_unexpected(struct json_lex *l, size_t pos);
 uint8_t json_peek(struct json_lex *l);
 /* Consume c if it comes next. */
 bool json_take(struct json_lex *l, uint8_t c);
+/* Consume c, and fail if something else comes next. */
+void json_expect(struct json_lex *l, uint8_t c);
 /* Consume `word` (null, true or false) if it comes next. */
 bool json_take_word(struct json_lex *l, const char *word);
 /* Read a string, which must come next. The result is valid UTF-8. It points into the text, or into

@@ -10,4 +10,5 @@ lib = static_library(folder.underscorify(), files(
   'url.c',
   'url_split.c',
   'utf8.c',
+  'yaml.c',
 ), kwargs: folder_options)

@@ -1,10 +1,10 @@
 #include "etcd/conf/rotation.h"
 
 #include "core/base/value.h"
+#include "core/text/yaml.h"
 #include "etcd/conf/source.h"
 
 #include <strings.h>
-#include <yaml.h>
 
 #define MEGABYTES_DEFAULT 100 /* what 0 stands for */
 #define MEGABYTES_MAX     (1 << 20)
@@ -25,14 +25,14 @@ static const struct member *find_field(const struct member *members, size_t n, c
     return NULL;
 }
 
-static enum rc set(const struct member *m, const yaml_node_t *value, struct err *err)
+static enum rc set(const struct member *m, const struct yml_node *value, struct err *err)
 {
     struct err why = {0};
     enum rc rc = RC_INVALID;
-    if (value->type != YAML_SCALAR_NODE)
+    if (value->kind != YML_SCALAR)
         return err_set(err, rc, FLAG "%s is a list or an object, and must be a single value",
                        m->name);
-    struct slice text = slice_of(value->data.scalar.value, value->data.scalar.length);
+    struct slice text = value->text;
     if (slice_eq(text, SLICE_LIT("null")))
         return RC_OK;
     rc = m->number ? value_int(text, VALUE_ONES, m->number, &why) : value_bool(text, m->flag, &why);
@@ -42,7 +42,7 @@ static enum rc set(const struct member *m, const yaml_node_t *value, struct err 
                    (const char *)text.p, why.text);
 }
 
-static enum rc read_document(yaml_document_t *doc, struct conf_rotation *out,
+static enum rc read_document(const struct yml_node *root, struct conf_rotation *out,
                              struct conf_notes *notes, struct err *err)
 {
     int64_t max_mb = 0;
@@ -53,15 +53,12 @@ static enum rc read_document(yaml_document_t *doc, struct conf_rotation *out,
                                      {"maxbackups", &backups, NULL},
                                      {"localtime", NULL, &out->local_time},
                                      {"compress", NULL, &out->compress}};
-    const yaml_node_t *root = yaml_document_get_root_node(doc);
-    if (!root || root->type != YAML_MAPPING_NODE)
+    if (!root || root->kind != YML_MAPPING)
         return err_set(err, RC_INVALID,
                        "improperly formatted log rotation config: expected a JSON object");
-    for (const yaml_node_pair_t *pair = root->data.mapping.pairs.start;
-         pair < root->data.mapping.pairs.top; pair++) {
-        const yaml_node_t *key = yaml_document_get_node(doc, pair->key);
-        const char *name =
-            key->type == YAML_SCALAR_NODE ? (const char *)key->data.scalar.value : "{";
+    for (size_t i = 0; i < root->n; i++) {
+        const struct yml_node *key = root->keys[i];
+        const char *name = key->kind == YML_SCALAR ? (const char *)key->text.p : "{";
         const struct member *m = find_field(members, ARRAY_LEN(members), name);
         if (strpbrk(name, "{\""))
             return err_set(err, RC_INVALID,
@@ -72,7 +69,7 @@ static enum rc read_document(yaml_document_t *doc, struct conf_rotation *out,
                       FLAG "unknown key %s is ignored (valid keys are maxsize, maxage, maxbackups, "
                            "localtime and compress)",
                       name);
-        enum rc rc = m ? set(m, yaml_document_get_node(doc, pair->value), err) : RC_OK;
+        enum rc rc = m ? set(m, root->values[i], err) : RC_OK;
         if (rc != RC_OK)
             return rc;
     }
@@ -93,20 +90,13 @@ enum rc conf_rotation_parse(const char *text, struct conf_rotation *out, struct 
                             struct err *err)
 {
     struct conf_rotation parsed = {0};
-    yaml_document_t doc;
-    yaml_parser_t parser;
-    if (!yaml_parser_initialize(&parser))
-        return err_set(err, RC_LIMIT, "out of memory");
-    yaml_parser_set_input_string(&parser, (const unsigned char *)text, strlen(text));
-    if (!yaml_parser_load(&parser, &doc)) {
-        enum rc rc = err_set(err, RC_INVALID, "improperly formatted log rotation config: %s",
-                             parser.problem ? parser.problem : "invalid JSON");
-        yaml_parser_delete(&parser);
-        return rc;
-    }
-    enum rc rc = read_document(&doc, &parsed, notes, err);
-    yaml_document_delete(&doc);
-    yaml_parser_delete(&parser);
+    AUTO(yml_fini) struct yml_reader yaml;
+    const struct yml_node *root = NULL;
+    yml_init(&yaml, slice_str(text));
+    if (!yml_read(&yaml, &root))
+        return err_set(err, RC_INVALID, "improperly formatted log rotation config: %s",
+                       yaml.error.problem);
+    enum rc rc = read_document(root, &parsed, notes, err);
     if (rc == RC_OK)
         *out = parsed;
     return rc;

@@ -5,8 +5,8 @@
  * keys are ignored. moat logs a message in cases where etcd is silent. It also accepts some input
  * that etcd rejects: quoted numbers, durations as text, a single string in place of a list, and a
  * list or mapping in place of a comma-separated string. */
+#include "core/text/yaml.h"
 #include "core/base/mem.h"
-#include "core/base/must.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
 #include "etcd/conf/source.h"
@@ -17,37 +17,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <yaml.h>
 
 #define NESTING_MAX  8 /* etcd's deepest key has four levels; the rest is for merged mappings */
 #define NS_MEANT_MIN 1000000 /* a bare number below was hardly meant to count nanoseconds */
 
 struct reader {
     const char *path;
-    yaml_document_t doc;
     struct conf_values *values;
-    size_t keys;                             /* visited */
-    const yaml_node_t *mapping;              /* being read */
-    const yaml_node_t *from[CONF_FLAGS_MAX]; /* the mapping that set a row's value */
-    bool known;                              /* a key was */
+    size_t keys;                                 /* visited */
+    const struct yml_node *mapping;              /* being read */
+    const struct yml_node *from[CONF_FLAGS_MAX]; /* the mapping that set a row's value */
+    bool known;                                  /* a key was */
     struct err *err;
 };
-
-/* Where in the file a sentence points. Columns are left out: editors jump to lines. */
-static unsigned line_of(const yaml_node_t *node)
-{
-    return (unsigned)node->start_mark.line + 1;
-}
-
-static struct slice scalar(const yaml_node_t *node)
-{
-    return slice_of(node->data.scalar.value, node->data.scalar.length);
-}
-
-static bool is_plain(const yaml_node_t *node)
-{
-    return node->type == YAML_SCALAR_NODE && node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
-}
 
 static bool is_one_of(struct slice text, const char *const *words)
 {
@@ -58,64 +40,56 @@ static bool is_one_of(struct slice text, const char *const *words)
     return false;
 }
 
-static bool is_null(const yaml_node_t *node)
+static bool is_null(const struct yml_node *node)
 {
     static const char *const nulls[] = {"", "~", "null", "Null", "NULL", NULL};
-    return is_plain(node) && is_one_of(scalar(node), nulls);
+    return node->plain && is_one_of(node->text, nulls);
 }
 
 /* Append one scalar's text. A text with a zero byte in it is no value of ours. */
-static enum rc append_scalar(struct reader *r, const char *path, const yaml_node_t *node,
+static enum rc append_scalar(struct reader *r, const char *path, const struct yml_node *node,
                              struct buf *out)
 {
-    if (node->type != YAML_SCALAR_NODE)
+    if (node->kind != YML_SCALAR)
         return err_set(r->err, RC_INVALID,
                        "%s:%u: key %s: expected a single value, found a list or mapping", r->path,
-                       line_of(node), path);
-    if (memchr(scalar(node).p, '\0', scalar(node).n))
+                       node->at.line, path);
+    if (memchr(node->text.p, '\0', node->text.n))
         return err_set(r->err, RC_INVALID, "%s:%u: key %s: the value contains a NUL byte", r->path,
-                       line_of(node), path);
-    buf_append_slice(out, scalar(node));
+                       node->at.line, path);
+    buf_append_slice(out, node->text);
     return RC_OK;
 }
 
 /* Items by commas, and pairs as NAME=VALUE, as flags have them. */
-static enum rc append_items(struct reader *r, const char *path, const yaml_node_t *node,
+static enum rc append_items(struct reader *r, const char *path, const struct yml_node *node,
                             struct buf *out)
 {
     enum rc rc = RC_OK;
-    if (node->type == YAML_SEQUENCE_NODE) {
-        const yaml_node_item_t *item = node->data.sequence.items.start;
-        for (; rc == RC_OK && item < node->data.sequence.items.top; item++) {
-            if (out->n)
-                buf_append_u8(out, ',');
-            rc = append_scalar(r, path, yaml_document_get_node(&r->doc, *item), out);
-        }
-        return rc;
-    }
-    const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
-    for (; rc == RC_OK && pair < node->data.mapping.pairs.top; pair++) {
+    for (size_t i = 0; rc == RC_OK && i < node->n; i++) {
         if (out->n)
             buf_append_u8(out, ',');
-        rc = append_scalar(r, path, yaml_document_get_node(&r->doc, pair->key), out);
-        buf_append_u8(out, '=');
+        if (node->kind == YML_MAPPING) {
+            rc = append_scalar(r, path, node->keys[i], out);
+            buf_append_u8(out, '=');
+        }
         if (rc == RC_OK)
-            rc = append_scalar(r, path, yaml_document_get_node(&r->doc, pair->value), out);
+            rc = append_scalar(r, path, node->values[i], out);
     }
     return rc;
 }
 
 /* Whether the flag takes values by commas, or pairs, and the node has them in YAML's own way. */
-static bool has_items(const struct conf_flag *flag, const yaml_node_t *node)
+static bool has_items(const struct conf_flag *flag, const struct yml_node *node)
 {
     bool pairs = flag->type == CONF_GATES || flag->type == CONF_MEMBERS;
     bool list = pairs || flag->type == CONF_STRINGS || flag->type == CONF_URLS;
-    return node->type == YAML_SEQUENCE_NODE ? list : node->type == YAML_MAPPING_NODE && pairs;
+    return node->kind == YML_SEQUENCE ? list : node->kind == YML_MAPPING && pairs;
 }
 
 /* Convert a YAML value to the text that the flag would have. */
 static enum rc node_text(struct reader *r, const struct conf_flag *flag, const char *path,
-                         yaml_node_t *node, struct buf *out)
+                         const struct yml_node *node, struct buf *out)
 {
     uint64_t ns = 0;
     if (has_items(flag, node))
@@ -128,7 +102,7 @@ static enum rc node_text(struct reader *r, const struct conf_flag *flag, const c
             conf_note(
                 &r->values->notes, LOG_WARN,
                 "%s:%u: key %s: %llu without a unit means nanoseconds; add a unit, such as %llus",
-                r->path, line_of(node), path, (unsigned long long)ns, (unsigned long long)ns);
+                r->path, node->at.line, path, (unsigned long long)ns, (unsigned long long)ns);
         buf_clear(out);
         buf_printf(out, "%lluns", (unsigned long long)ns);
     }
@@ -138,17 +112,17 @@ static enum rc node_text(struct reader *r, const struct conf_flag *flag, const c
 /* YAML joins indented lines to the value above them, and so a path to the next key that lacks its
  * colon. */
 static enum rc check_lines(struct reader *r, const struct conf_flag *flag, const char *path,
-                           const yaml_node_t *node)
+                           const struct yml_node *node)
 {
-    if (!flag->locates_data || !is_plain(node) || node->end_mark.line == node->start_mark.line)
+    if (!flag->locates_data || !node->plain || node->end_line == node->at.line)
         return RC_OK;
     return err_set(r->err, RC_INVALID,
                    "%s:%u: key %s: line %u is indented, so it becomes part of this value", r->path,
-                   line_of(node), path, line_of(node) + 1);
+                   node->at.line, path, node->at.line + 1);
 }
 
 static enum rc set_value(struct reader *r, const struct conf_flag *flag, const char *path,
-                         yaml_node_t *node)
+                         const struct yml_node *node)
 {
     struct buf text = {0};
     struct err why = {0};
@@ -160,22 +134,22 @@ static enum rc set_value(struct reader *r, const struct conf_flag *flag, const c
     AUTO(mem_free_at) char *s = conf_value_trim(flag, (const char *)text.p);
     if (rc == RC_OK && conf_value_check(flag, s, &why) != RC_OK)
         rc = err_set(r->err, RC_INVALID, "%s:%u: invalid value %s for key %s: %s", r->path,
-                     line_of(node), text_quote(slice_str(s), quoted), path, why.text);
+                     node->at.line, text_quote(slice_str(s), quoted), path, why.text);
     if (rc == RC_OK) {
-        const yaml_node_t **from = &r->from[flag - conf_flags];
+        const struct yml_node **from = &r->from[flag - conf_flags];
         if (*from == r->mapping)
             conf_note(&r->values->notes, LOG_WARN,
                       "%s:%u: key %s overrides an earlier line that sets the same option", r->path,
-                      line_of(node), path);
+                      node->at.line, path);
         *from = r->mapping;
         conf_values_set(r->values, flag, CONF_FROM_FILE, s,
-                        mem_printf("%s:%u: key %s", r->path, line_of(node), path));
+                        mem_printf("%s:%u: key %s", r->path, node->at.line, path));
     }
     buf_fini(&text);
     return rc;
 }
 
-static enum rc read_mapping(struct reader *r, const char *prefix, yaml_node_t *node,
+static enum rc read_mapping(struct reader *r, const char *prefix, const struct yml_node *node,
                             unsigned depth);
 
 /* The known flag that an unknown path may mean: misspelled, or in the wrong section. */
@@ -188,76 +162,72 @@ static const struct conf_flag *near_path(const char *path)
     return near && *conf_yaml_path(near) ? near : NULL;
 }
 
-static void note_unknown(struct reader *r, const char *path, const yaml_node_t *key,
-                         const yaml_node_t *value)
+static void note_unknown(struct reader *r, const char *path, const struct yml_node *key,
+                         const struct yml_node *value)
 {
     const struct conf_flag *near = near_path(path);
     const char *meant = near ? conf_yaml_path(near) : NULL;
     conf_note(&r->values->notes, LOG_WARN, "%s:%u: unknown key %s is ignored%s%s%s", r->path,
-              line_of(key), path, near ? " (the nearest is " : "", near ? meant : "",
+              key->at.line, path, near ? " (the nearest is " : "", near ? meant : "",
               near ? ")" : "");
     if (near && !is_null(value))
         conf_values_note_misspelled(r->values, near,
                                     mem_printf("%s:%u: unknown key %s: did you mean %s?", r->path,
-                                               line_of(key), path, meant));
+                                               key->at.line, path, meant));
 }
 
 /* The whole configuration may be one level too deep, below an unknown key. */
-static void look_below(struct reader *r, const char *path, const yaml_node_t *node)
+static void look_below(struct reader *r, const char *path, const struct yml_node *node)
 {
-    if (node->type != YAML_MAPPING_NODE)
+    if (node->kind != YML_MAPPING)
         return;
-    for (const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
-         pair < node->data.mapping.pairs.top && ++r->keys <= CONF_FILE_KEYS_MAX; pair++) {
-        const yaml_node_t *key = yaml_document_get_node(&r->doc, pair->key);
-        const struct conf_flag *flag =
-            key->type == YAML_SCALAR_NODE ? conf_flag_find(scalar(key)) : NULL;
+    for (size_t i = 0; i < node->n && ++r->keys <= CONF_FILE_KEYS_MAX; i++) {
+        const struct yml_node *key = node->keys[i];
+        const struct conf_flag *flag = key->kind == YML_SCALAR ? conf_flag_find(key->text) : NULL;
         if (flag && flag->type == CONF_PATH && *conf_yaml_path(flag))
             conf_values_note_misspelled(r->values, flag,
                                         mem_printf("%s:%u: unknown key %s.%s: did you mean %s?",
-                                                   r->path, line_of(key), path, flag->name,
+                                                   r->path, key->at.line, path, flag->name,
                                                    conf_yaml_path(flag)));
     }
 }
 
-static enum rc check_key(struct reader *r, const yaml_node_t *key)
+static enum rc check_key(struct reader *r, const struct yml_node *key)
 {
     struct err why = {0};
     char quoted[TEXT_QUOTED_MAX];
-    if (key->type != YAML_SCALAR_NODE)
+    if (key->kind != YML_SCALAR)
         return err_set(r->err, RC_INVALID, "%s:%u: a key must be a single word", r->path,
-                       line_of(key));
-    if (text_check(scalar(key), &why) != RC_OK)
-        return err_set(r->err, RC_INVALID, "%s:%u: key %s: %s", r->path, line_of(key),
-                       text_quote(scalar(key), quoted), why.text);
+                       key->at.line);
+    if (text_check(key->text, &why) != RC_OK)
+        return err_set(r->err, RC_INVALID, "%s:%u: key %s: %s", r->path, key->at.line,
+                       text_quote(key->text, quoted), why.text);
     return RC_OK;
 }
 
 /* null keeps the default. But for the data's place it may come from a template without a value, and
  * ~ was meant as the home directory. */
 static enum rc read_null(struct reader *r, const struct conf_flag *flag, const char *path,
-                         yaml_node_t *node)
+                         const struct yml_node *node)
 {
     if (flag->type != CONF_PATH || conf_values_at(r->values, flag)->text)
         return RC_OK;
-    if (slice_eq(scalar(node), SLICE_LIT("~")))
+    if (slice_eq(node->text, SLICE_LIT("~")))
         return set_value(r, flag, path, node);
     conf_values_set(r->values, flag, CONF_FROM_FILE, "",
-                    mem_printf("%s:%u: key %s", r->path, line_of(node), path));
+                    mem_printf("%s:%u: key %s", r->path, node->at.line, path));
     return RC_OK;
 }
 
-static enum rc read_pair(struct reader *r, const char *prefix, const yaml_node_pair_t *pair,
-                         unsigned depth)
+static enum rc read_pair(struct reader *r, const char *prefix, const struct yml_node *key,
+                         const struct yml_node *value, unsigned depth)
 {
-    yaml_node_t *key = yaml_document_get_node(&r->doc, pair->key);
-    yaml_node_t *value = yaml_document_get_node(&r->doc, pair->value);
     enum rc rc = check_key(r, key);
     if (rc != RC_OK)
         return rc;
     AUTO(mem_free_at)
-    char *path = mem_printf("%s%s%.*s", prefix, *prefix ? "." : "", (int)scalar(key).n,
-                            (const char *)scalar(key).p);
+    char *path = mem_printf("%s%s%.*s", prefix, *prefix ? "." : "", (int)key->text.n,
+                            (const char *)key->text.p);
     const struct conf_flag *flag = conf_flag_find_yaml(path);
     r->known = r->known || flag || conf_yaml_is_section(path);
     if (flag && is_null(value))
@@ -271,48 +241,47 @@ static enum rc read_pair(struct reader *r, const char *prefix, const yaml_node_p
     return RC_OK;
 }
 
-static bool is_merge(struct reader *r, const yaml_node_pair_t *pair)
+static bool is_merge(const struct yml_node *key)
 {
-    const yaml_node_t *key = yaml_document_get_node(&r->doc, pair->key);
-    return is_plain(key) && slice_eq(scalar(key), SLICE_LIT("<<"));
+    return key->plain && slice_eq(key->text, SLICE_LIT("<<"));
 }
 
 /* YAML merge key: the keys of another mapping, or of several, below our own. */
-static enum rc read_merged(struct reader *r, const char *prefix, yaml_node_t *node, unsigned depth)
+static enum rc read_merged(struct reader *r, const char *prefix, const struct yml_node *node,
+                           unsigned depth)
 {
-    if (node->type != YAML_SEQUENCE_NODE)
+    if (node->kind != YML_SEQUENCE)
         return read_mapping(r, prefix, node, depth + 1);
     /* The first of several wins, so it is read last. */
-    for (const yaml_node_item_t *item = node->data.sequence.items.top;
-         item > node->data.sequence.items.start; item--) {
-        enum rc rc = read_mapping(r, prefix, yaml_document_get_node(&r->doc, item[-1]), depth + 1);
+    for (size_t i = node->n; i > 0; i--) {
+        enum rc rc = read_mapping(r, prefix, node->values[i - 1], depth + 1);
         if (rc != RC_OK)
             return rc;
     }
     return RC_OK;
 }
 
-static enum rc read_mapping(struct reader *r, const char *prefix, yaml_node_t *node, unsigned depth)
+static enum rc read_mapping(struct reader *r, const char *prefix, const struct yml_node *node,
+                            unsigned depth)
 {
-    if (node->type != YAML_MAPPING_NODE)
+    if (node->kind != YML_MAPPING)
         return err_set(r->err, RC_INVALID, "%s:%u: %s must be a mapping (lines of key: value)",
-                       r->path, line_of(node), *prefix ? prefix : "the file");
+                       r->path, node->at.line, *prefix ? prefix : "the file");
     if (depth > NESTING_MAX)
-        return err_set(r->err, RC_LIMIT, "%s:%u: nested too deeply", r->path, line_of(node));
+        return err_set(r->err, RC_LIMIT, "%s:%u: nested too deeply", r->path, node->at.line);
     for (int merges = 1; merges >= 0; merges--) {
-        const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
-        for (; pair < node->data.mapping.pairs.top; pair++) {
+        for (size_t i = 0; i < node->n; i++) {
             enum rc rc = RC_OK;
-            if (is_merge(r, pair) != merges)
+            if (is_merge(node->keys[i]) != merges)
                 continue;
             if (++r->keys > CONF_FILE_KEYS_MAX)
                 return err_set(r->err, RC_LIMIT, "%s: more than %d keys", r->path,
                                CONF_FILE_KEYS_MAX);
             r->mapping = node;
             if (merges)
-                rc = read_merged(r, prefix, yaml_document_get_node(&r->doc, pair->value), depth);
+                rc = read_merged(r, prefix, node->values[i], depth);
             else
-                rc = read_pair(r, prefix, pair, depth);
+                rc = read_pair(r, prefix, node->keys[i], node->values[i], depth);
             if (rc != RC_OK)
                 return rc;
         }
@@ -320,10 +289,11 @@ static enum rc read_mapping(struct reader *r, const char *prefix, yaml_node_t *n
     return RC_OK;
 }
 
+/* The text of a line, counted from 1. */
 static struct slice line_at(struct slice bytes, size_t line)
 {
     const uint8_t *end;
-    for (; line > 0 && bytes.n > 0 && (end = memchr(bytes.p, '\n', bytes.n)); line--)
+    for (; line > 1 && bytes.n > 0 && (end = memchr(bytes.p, '\n', bytes.n)); line--)
         bytes = slice_skip(bytes, (size_t)(end - bytes.p) + 1);
     end = bytes.n > 0 ? memchr(bytes.p, '\n', bytes.n) : NULL;
     bytes.n = end ? (size_t)(end - bytes.p) : bytes.n;
@@ -341,92 +311,79 @@ static bool lacks_key(struct slice line)
 }
 
 /* Find the wrong line, which may be above the one that libyaml reports, and the reason. */
-static const char *find_blame(struct slice bytes, const yaml_parser_t *parser, size_t *line)
+static const char *find_blame(struct slice bytes, const struct yml_error *e, size_t *line)
 {
-    const char *context = parser->context ? parser->context : "";
-    const char *problem = parser->problem ? parser->problem : "not YAML";
-    *line = parser->problem_mark.line;
-    if (strstr(context, "simple key")) {
-        *line = parser->context_mark.line;
-    } else if (strstr(problem, "mapping values") && *line > 0 &&
+    *line = e->at.line;
+    if (strstr(e->context, "simple key")) {
+        *line = e->context_line;
+    } else if (strstr(e->problem, "mapping values") && *line > 1 &&
                lacks_key(line_at(bytes, *line - 1))) {
         --*line;
         return "could not find expected ':'";
-    } else if (strstr(context, "quoted") && strstr(problem, "end of stream")) {
-        *line = parser->context_mark.line;
+    } else if (strstr(e->context, "quoted") && strstr(e->problem, "end of stream")) {
+        *line = e->context_line;
         return "the quotation mark is not closed";
     }
-    return problem;
+    return e->problem;
 }
 
 /* What libyaml says, with what is wrong in the line where nobody sees it. */
-static enum rc refuse_syntax(const char *path, struct slice bytes, const yaml_parser_t *parser,
+static enum rc refuse_syntax(const char *path, struct slice bytes, const struct yml_error *e,
                              struct err *err)
 {
-    size_t line = 0;
-    if (parser->error == YAML_READER_ERROR) { /* it has no mark then */
-        for (size_t i = 0; i < parser->problem_offset && i < bytes.n; i++)
+    size_t line = 1;
+    if (e->kind == YML_ENCODING) {
+        for (size_t i = 0; i < e->offset && i < bytes.n; i++)
             line += bytes.p[i] == '\n';
-        return err_set(err, RC_INVALID, "%s:%zu: %s: save the file as UTF-8", path, line + 1,
-                       parser->problem);
+        return err_set(err, RC_INVALID, "%s:%zu: %s: save the file as UTF-8", path, line,
+                       e->problem);
     }
-    const char *problem = find_blame(bytes, parser, &line);
+    const char *problem = find_blame(bytes, e, &line);
     struct slice text = line_at(bytes, line);
     const char *hidden = text_hidden(text);
     if (hidden)
         return err_set(err, RC_INVALID, "%s:%zu: %s (the line contains %s: use plain spaces)", path,
-                       line + 1, problem, hidden);
-    struct slice rest = slice_skip(text, parser->problem_mark.column);
-    if (strstr(problem, "cannot start any token") && rest.n > 0)
+                       line, problem, hidden);
+    if (strstr(problem, "cannot start any token") && e->at.column <= text.n)
         return err_set(err, RC_INVALID, "%s:%zu: %s (a value that begins with %c must be quoted)",
-                       path, line + 1, problem, rest.p[0]);
-    return err_set(err, RC_INVALID, "%s:%zu: %s", path, line + 1, problem);
+                       path, line, problem, text.p[e->at.column - 1]);
+    return err_set(err, RC_INVALID, "%s:%zu: %s", path, line, problem);
 }
 
 /* etcd reads only the first document. Warn about others, whose settings would be ignored
  * silently. */
-static enum rc check_end(struct reader *r, struct slice bytes, yaml_parser_t *parser)
+static enum rc check_end(struct reader *r, struct slice bytes, struct yml_reader *yaml)
 {
-    yaml_document_t next;
-    enum rc rc = RC_OK;
-    if (!yaml_parser_load(parser, &next))
-        return refuse_syntax(r->path, bytes, parser, r->err);
-    const yaml_node_t *root = yaml_document_get_root_node(&next);
+    const struct yml_node *root = NULL;
+    if (!yml_read(yaml, &root))
+        return refuse_syntax(r->path, bytes, &yaml->error, r->err);
     if (root && !is_null(root))
-        rc = err_set(r->err, RC_INVALID,
-                     "%s:%u: a second YAML document begins here, but only the first would be read: "
-                     "remove the --- line before it",
-                     r->path, line_of(root));
-    yaml_document_delete(&next);
-    return rc;
+        return err_set(
+            r->err, RC_INVALID,
+            "%s:%u: a second YAML document begins here, but only the first would be read: "
+            "remove the --- line before it",
+            r->path, root->at.line);
+    return RC_OK;
 }
 
 enum rc conf_read_yaml(const char *path, struct slice bytes, struct conf_values *values,
                        struct err *err)
 {
     struct reader r = {.path = path, .values = values, .err = err};
-    yaml_parser_t parser;
-    /* Only for want of memory: core/base/mem.h. */
-    if (!yaml_parser_initialize(&parser))
-        abort();
-    yaml_parser_set_input_string(&parser, bytes.p, bytes.n);
-    if (!yaml_parser_load(&parser, &r.doc)) {
-        enum rc rc = refuse_syntax(path, bytes, &parser, err);
-        yaml_parser_delete(&parser);
-        return rc;
-    }
+    AUTO(yml_fini) struct yml_reader yaml;
+    const struct yml_node *root = NULL;
     enum rc rc = RC_OK;
-    yaml_node_t *root = yaml_document_get_root_node(&r.doc);
+    yml_init(&yaml, bytes);
+    if (!yml_read(&yaml, &root))
+        return refuse_syntax(path, bytes, &yaml.error, err);
     if (root && !is_null(root))
         rc = read_mapping(&r, "", root, 0);
     if (rc == RC_OK && root)
-        rc = check_end(&r, bytes, &parser);
+        rc = check_end(&r, bytes, &yaml);
     if (rc == RC_OK && r.keys > 0 && !r.known && !values->unclear)
         values->unclear = mem_printf("%s contains no known key", path);
     if (rc == RC_OK)
         rc = conf_values_check_misspelled(values, err);
-    yaml_document_delete(&r.doc);
-    yaml_parser_delete(&parser);
     return rc;
 }
 

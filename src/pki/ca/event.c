@@ -134,8 +134,7 @@ enum rc event_read(struct slice json, struct arena *arena, struct event *out, st
     struct json_lex l = {.all = json};
     struct event e = {.kind = EVENT_KINDS};
     bool first = true;
-    if (!json_take(&l, '{'))
-        json_fail_unexpected(&l, l.at);
+    json_expect(&l, '{');
     while (json_more(&l, '}', &first))
         read_member(&l, arena, &e);
     if (l.failed == RC_OK && (e.kind == EVENT_KINDS || !e.ca || !e.at_s))

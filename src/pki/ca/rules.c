@@ -1,13 +1,12 @@
 #include "pki/ca/rules.h"
 
 #include "core/base/mem.h"
-#include "core/base/must.h"
 #include "core/base/value.h"
+#include "core/text/yaml.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <yaml.h>
 
 #define NS_PER_S 1000000000
 #define LIFE_MIN 3600                 /* seconds */
@@ -32,13 +31,13 @@ const char rules_initial[] =
 
 struct reader {
     const char *path;
-    yaml_document_t doc;
     struct rules *out;
     struct err *err;
 };
 
 /* Takes a member of a mapping. */
-typedef enum rc take_member(struct reader *r, const char *key, yaml_node_t *value, void *arg);
+typedef enum rc take_member(struct reader *r, const char *key, const struct yml_node *value,
+                            void *arg);
 
 /* ---- Keys ---- */
 
@@ -71,43 +70,41 @@ enum rc rules_key_parse(const char *text, struct rules_key *out, struct err *err
 /* ---- The file ---- */
 
 PRINTF(3, 4)
-static enum rc fail(const struct reader *r, const yaml_node_t *at, const char *fmt, ...)
+static enum rc fail(const struct reader *r, const struct yml_node *at, const char *fmt, ...)
 {
     char why[ERR_TEXT_MAX];
     va_list args;
     va_start(args, fmt);
     vsnprintf(why, sizeof(why), fmt, args);
     va_end(args);
-    return err_set(r->err, RC_INVALID, "%s:%zu: %s", r->path, at->start_mark.line + 1, why);
+    return err_set(r->err, RC_INVALID, "%s:%u: %s", r->path, at->at.line, why);
 }
 
-/* libyaml ends each value with a zero. */
-static enum rc read_text(const struct reader *r, const char *key, const yaml_node_t *node,
+static enum rc read_text(const struct reader *r, const char *key, const struct yml_node *node,
                          const char **out)
 {
-    if (node->type != YAML_SCALAR_NODE)
+    if (node->kind != YML_SCALAR)
         return fail(r, node, "%s must be a single value", key);
-    *out = (const char *)node->data.scalar.value;
+    *out = (const char *)node->text.p;
     return RC_OK;
 }
 
-static enum rc each(struct reader *r, const char *what, const yaml_node_t *node, take_member *take,
-                    void *arg)
+static enum rc each(struct reader *r, const char *what, const struct yml_node *node,
+                    take_member *take, void *arg)
 {
     enum rc rc = RC_OK;
-    if (node->type != YAML_MAPPING_NODE)
+    if (node->kind != YML_MAPPING)
         return fail(r, node, "%s must be a mapping, with lines such as \"name: value\"", what);
-    const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
-    for (; rc == RC_OK && pair < node->data.mapping.pairs.top; pair++) {
+    for (size_t i = 0; rc == RC_OK && i < node->n; i++) {
         const char *key = "";
-        rc = read_text(r, "a name", yaml_document_get_node(&r->doc, pair->key), &key);
+        rc = read_text(r, "a name", node->keys[i], &key);
         if (rc == RC_OK)
-            rc = take(r, key, yaml_document_get_node(&r->doc, pair->value), arg);
+            rc = take(r, key, node->values[i], arg);
     }
     return rc;
 }
 
-static enum rc read_life(const struct reader *r, const char *key, const yaml_node_t *node,
+static enum rc read_life(const struct reader *r, const char *key, const struct yml_node *node,
                          int64_t *out_s)
 {
     const char *text = "";
@@ -128,13 +125,12 @@ static enum rc read_life(const struct reader *r, const char *key, const yaml_nod
     return RC_OK;
 }
 
-static enum rc read_uses(struct reader *r, const yaml_node_t *node, uint32_t *out)
+static enum rc read_uses(const struct reader *r, const struct yml_node *node, uint32_t *out)
 {
-    const yaml_node_item_t *item = node->data.sequence.items.start;
-    if (node->type != YAML_SEQUENCE_NODE || item == node->data.sequence.items.top)
+    if (node->kind != YML_SEQUENCE || node->n == 0)
         return fail(r, node, "use: expected [server], [client] or [server, client]");
-    for (; item < node->data.sequence.items.top; item++) {
-        const yaml_node_t *use = yaml_document_get_node(&r->doc, *item);
+    for (size_t i = 0; i < node->n; i++) {
+        const struct yml_node *use = node->values[i];
         const char *word = "";
         (void)!read_text(r, "use", use, &word);
         if (strcmp(word, "server") == 0)
@@ -147,7 +143,8 @@ static enum rc read_uses(struct reader *r, const yaml_node_t *node, uint32_t *ou
     return RC_OK;
 }
 
-static enum rc take_of_profile(struct reader *r, const char *key, yaml_node_t *value, void *arg)
+static enum rc take_of_profile(struct reader *r, const char *key, const struct yml_node *value,
+                               void *arg)
 {
     struct rules_profile *p = arg;
     const char *text = "";
@@ -168,7 +165,8 @@ static enum rc take_of_profile(struct reader *r, const char *key, yaml_node_t *v
     return rc;
 }
 
-static enum rc take_profile(struct reader *r, const char *key, yaml_node_t *value, void *arg)
+static enum rc take_profile(struct reader *r, const char *key, const struct yml_node *value,
+                            void *arg)
 {
     struct rules *out = r->out;
     const struct rules_profile *before = NULL;
@@ -190,7 +188,7 @@ static enum rc take_profile(struct reader *r, const char *key, yaml_node_t *valu
     return rc;
 }
 
-static enum rc take_top(struct reader *r, const char *key, yaml_node_t *value, void *arg)
+static enum rc take_top(struct reader *r, const char *key, const struct yml_node *value, void *arg)
 {
     const char *text = "";
     struct err why = {0};
@@ -209,25 +207,17 @@ static enum rc take_top(struct reader *r, const char *key, yaml_node_t *value, v
 
 enum rc rules_parse(const char *path, struct slice text, struct rules *out, struct err *err)
 {
-    yaml_parser_t parser;
+    AUTO(yml_fini) struct yml_reader yaml;
+    const struct yml_node *root = NULL;
     struct reader r = {.path = path, .out = out, .err = err};
-    int ok = yaml_parser_initialize(&parser);
-    must(ok == 1);
-    yaml_parser_set_input_string(&parser, text.p, text.n);
+    yml_init(&yaml, text);
     out->key = (struct rules_key){PKI_ECDSA, 256};
     out->crl_life_s = 90 * 86400L;
-    if (yaml_parser_load(&parser, &r.doc) != 1) {
-        enum rc rc = err_set(err, RC_MALFORMED, "%s:%zu: %s", path, parser.problem_mark.line + 1,
-                             parser.problem ? parser.problem : "invalid YAML");
-        yaml_parser_delete(&parser);
-        return rc;
-    }
-    yaml_parser_delete(&parser);
-    const yaml_node_t *root = yaml_document_get_root_node(&r.doc);
-    enum rc rc = root ? each(&r, "the file", root, take_top, NULL)
-                      : err_set(err, RC_INVALID, "%s: the file is empty", path);
-    yaml_document_delete(&r.doc);
-    return rc;
+    if (!yml_read(&yaml, &root))
+        return err_set(err, RC_MALFORMED, "%s:%u: %s", path, yaml.error.at.line,
+                       yaml.error.problem);
+    return root ? each(&r, "the file", root, take_top, NULL)
+                : err_set(err, RC_INVALID, "%s: the file is empty", path);
 }
 
 void rules_fini(struct rules *p)

@@ -85,12 +85,6 @@ void member_urls_fini(struct member_urls *r)
     r->incomplete = false;
 }
 
-static void expect(struct json_lex *l, uint8_t c)
-{
-    if (!json_take(l, c))
-        json_fail_unexpected(l, l->at);
-}
-
 /* strict: what is no URL is an error; else it is left out, and the other members still count. */
 static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
 {
@@ -99,7 +93,7 @@ static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
     bool first = true;
     if (json_take_word(l, "null"))
         return;
-    expect(l, '[');
+    json_expect(l, '[');
     while (json_more(l, ']', &first)) {
         size_t at = l->at;
         struct slice url = json_string(l, &scratch);
@@ -114,7 +108,7 @@ static void read_member(struct json_lex *l, struct member_urls *out)
     AUTO(url_set_fini) struct url_set clients = {0};
     bool first = true;
     bool learner = false;
-    expect(l, '{');
+    json_expect(l, '{');
     while (json_more(l, '}', &first)) {
         struct slice name = json_name(l, &scratch);
         if (slice_eq_fold(name, SLICE_LIT("peerURLs")))
@@ -147,7 +141,7 @@ enum rc member_urls_read_members(struct slice text, struct member_urls *out, str
 {
     struct json_lex l = {.all = text};
     bool first = true;
-    expect(&l, '[');
+    json_expect(&l, '[');
     while (json_more(&l, ']', &first))
         read_member(&l, out);
     enum rc rc = check_end(&l, &out->peers, err);
@@ -162,7 +156,7 @@ enum rc member_urls_read_file(struct slice text, struct url_set *out, struct err
     bool marked = slice_has_prefix(text, SLICE_LIT(JSON_MARK));
     struct json_lex l = {.all = slice_skip(text, marked ? sizeof(JSON_MARK) - 1 : 0)};
     bool first = true;
-    expect(&l, '{');
+    json_expect(&l, '{');
     while (json_more(&l, '}', &first)) {
         if (slice_eq_fold(json_name(&l, &scratch), SLICE_LIT("PeerURLs")))
             read_urls(&l, true, out);

@@ -18,8 +18,7 @@ static struct slice *read_urls(struct json_lex *l, struct arena *a, size_t *n)
     struct slice *urls = arena_alloc(a, CONF_URLS_MAX * sizeof(*urls));
     struct buf scratch = {0};
     bool first = true;
-    if (!json_take(l, '['))
-        json_fail_unexpected(l, l->at);
+    json_expect(l, '[');
     while (json_more(l, ']', &first)) {
         struct slice url = json_string(l, &scratch);
         if (*n < CONF_URLS_MAX && l->failed == RC_OK)
@@ -36,8 +35,7 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
     struct buf scratch = {0};
     bool first = true;
     bool negative;
-    if (!json_take(l, '{'))
-        json_fail_unexpected(l, l->at);
+    json_expect(l, '{');
     while (json_more(l, '}', &first)) {
         struct slice key = json_name(l, &name);
         if (slice_eq_fold(key, SLICE_LIT("id"))) {

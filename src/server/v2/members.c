@@ -136,8 +136,7 @@ static bool read_json(struct v2_call *call, struct v2_names *urls)
     struct json_lex l = v2_record_lex(call->http->body);
     if (l.failed != RC_OK)
         return refuse(call, 413, "Request Entity Too Large");
-    if (!json_take(&l, '{'))
-        json_fail_unexpected(&l, l.at);
+    json_expect(&l, '{');
     for (bool first = true; json_more(&l, '}', &first);) {
         if (slice_eq_fold(json_name(&l, &scratch), SLICE_LIT("peerURLs")))
             v2_names_parse(&l, &call->arena, urls);

@@ -1,7 +1,7 @@
 #include "ssh/policy/policy.h"
 
-#include "core/base/must.h"
 #include "core/base/text.h"
+#include "core/text/yaml.h"
 #include "ssh/policy/reach.h"
 #include "ssh/proto/pattern.h"
 
@@ -9,7 +9,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <yaml.h>
 
 static const char *const sections[] = {"grants",  "owners", "publish", "pool",
                                        "reserve", "limits", NULL};
@@ -17,7 +16,6 @@ static const char *const sections[] = {"grants",  "owners", "publish", "pool",
 /* The first failure sticks, and all that follows does nothing. */
 struct reader {
     const char *path;
-    yaml_document_t document;
     struct permit_policy policy;
     const struct permit_rule **tail;
     size_t count;
@@ -25,82 +23,74 @@ struct reader {
     struct err *err;
 };
 
-static PRINTF(3, 4) void fail(struct reader *r, yaml_mark_t at, const char *fmt, ...)
+static PRINTF(3, 4) void fail(struct reader *r, struct yml_position at, const char *fmt, ...)
 {
     char why[ERR_TEXT_MAX];
     va_list args;
     va_start(args, fmt);
     vsnprintf(why, sizeof(why), fmt, args);
     va_end(args);
-    err_set(r->err, RC_INVALID, "%s:%zu:%zu: %s", r->path, at.line + 1, at.column + 1, why);
+    err_set(r->err, RC_INVALID, "%s:%u:%u: %s", r->path, at.line, at.column, why);
     r->failed = true;
 }
 
 /* ---- YAML's nodes ---- */
 
-static const yaml_node_t *node_at(const struct reader *r, int index)
+static bool is_null(const struct yml_node *node)
 {
-    return &r->document.nodes.start[index - 1];
+    return node->kind == YML_SCALAR && node->text.n == 0;
 }
 
-static bool is_null(const yaml_node_t *node)
-{
-    return node->type == YAML_SCALAR_NODE && node->data.scalar.length == 0;
-}
-
-static const char *scalar(struct reader *r, const yaml_node_t *node)
+static const char *scalar(struct reader *r, const struct yml_node *node)
 {
     struct err why = {0};
-    if (node->type != YAML_SCALAR_NODE || is_null(node))
-        fail(r, node->start_mark, "expected a single string; put the value in 'quotes'");
-    else if (node->data.scalar.length >= ADDRESS_NAME_MAX)
-        fail(r, node->start_mark, "the value is longer than %d bytes", ADDRESS_NAME_MAX - 1);
-    else if (memchr(node->data.scalar.value, 0, node->data.scalar.length))
-        fail(r, node->start_mark, "the value contains a NUL byte; remove it");
-    else if (text_check(slice_of(node->data.scalar.value, node->data.scalar.length), &why) != RC_OK)
-        fail(r, node->start_mark, "%s", why.text);
+    if (node->kind != YML_SCALAR || is_null(node))
+        fail(r, node->at, "expected a single string; put the value in 'quotes'");
+    else if (node->text.n >= ADDRESS_NAME_MAX)
+        fail(r, node->at, "the value is longer than %d bytes", ADDRESS_NAME_MAX - 1);
+    else if (memchr(node->text.p, 0, node->text.n))
+        fail(r, node->at, "the value contains a NUL byte; remove it");
+    else if (text_check(node->text, &why) != RC_OK)
+        fail(r, node->at, "%s", why.text);
     else
-        return (const char *)node->data.scalar.value;
+        return (const char *)node->text.p;
     return "";
 }
 
 /* One thing is as good as a list of it. NULL: there are no more. */
-static const yaml_node_t *item(const struct reader *r, const yaml_node_t *list, size_t i)
+static const struct yml_node *item(const struct reader *r, const struct yml_node *list, size_t i)
 {
     if (r->failed || !list || is_null(list))
         return NULL;
-    if (list->type != YAML_SEQUENCE_NODE)
+    if (list->kind != YML_SEQUENCE)
         return i == 0 ? list : NULL;
-    const yaml_node_item_t *at = list->data.sequence.items.start + i;
-    return at < list->data.sequence.items.top ? node_at(r, *at) : NULL;
+    return i < list->n ? list->values[i] : NULL;
 }
 
 /* Sort a mapping's values by these names, the last of which is NULL. */
-static void take_fields(struct reader *r, const yaml_node_t *map, const char *const *names,
-                        const yaml_node_t **values)
+static void take_fields(struct reader *r, const struct yml_node *map, const char *const *names,
+                        const struct yml_node **values)
 {
     AUTO(buf_fini) struct buf known = {0};
     for (size_t i = 0; names[i]; i++)
         buf_printf(&known, "%s\"%s:\"", i ? ", " : "", names[i]);
     buf_append_u8(&known, 0);
-    if (map->type != YAML_MAPPING_NODE) {
-        fail(r, map->start_mark, "expected a mapping with the keys %s", (const char *)known.p);
+    if (map->kind != YML_MAPPING) {
+        fail(r, map->at, "expected a mapping with the keys %s", (const char *)known.p);
         return;
     }
-    for (const yaml_node_pair_t *pair = map->data.mapping.pairs.start;
-         pair < map->data.mapping.pairs.top && !r->failed; pair++) {
-        const yaml_node_t *key = node_at(r, pair->key);
+    for (size_t k = 0; k < map->n && !r->failed; k++) {
+        const struct yml_node *key = map->keys[k];
         const char *name = scalar(r, key);
         size_t i = 0;
         while (names[i] && strcmp(names[i], name) != 0)
             i++;
         if (!names[i])
-            fail(r, key->start_mark, "unknown key \"%s\"; expected one of %s", name,
-                 (const char *)known.p);
+            fail(r, key->at, "unknown key \"%s\"; expected one of %s", name, (const char *)known.p);
         else if (values[i])
-            fail(r, key->start_mark, "duplicate key \"%s\"; merge the two entries", name);
+            fail(r, key->at, "duplicate key \"%s\"; merge the two entries", name);
         else
-            values[i] = node_at(r, pair->value);
+            values[i] = map->values[k];
     }
 }
 
@@ -137,21 +127,20 @@ static bool parse_rule_address(const char *text, struct address *out)
     return every_port || out->port > 0;
 }
 
-static void read_endpoint(struct reader *r, enum permit_section section, const yaml_node_t *node,
-                          struct permit_rule *rule)
+static void read_endpoint(struct reader *r, enum permit_section section,
+                          const struct yml_node *node, struct permit_rule *rule)
 {
     const char *whole = scalar(r, node);
     const char *text = whole;
     char *host = rule->addr.name;
     rule->account = take_account(r, &text);
     if (!parse_rule_address(text, &rule->addr))
-        fail(r, node->start_mark,
+        fail(r, node->at,
              "\"%s\" is not an endpoint; expected 'ACCOUNT/localhost:PORT' (PORT is 1 to 65535, or "
              "*) or 'ACCOUNT/unix:/PATH' (an absolute path without ..)",
              whole);
     else if (after_prefix("ACCOUNT/", whole))
-        fail(r, node->start_mark,
-             "replace ACCOUNT with the account that the endpoint's owner logs in to");
+        fail(r, node->at, "replace ACCOUNT with the account that the endpoint's owner logs in to");
     rule->host = arena_string(&r->policy.arena, slice_str(host));
     address_normalize(&rule->addr);
     if (rule->addr.is_path || address_host_is_localhost(host) ||
@@ -160,13 +149,13 @@ static void read_endpoint(struct reader *r, enum permit_section section, const y
     if (strcmp(host, "*") == 0 || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
         snprintf(host, ADDRESS_NAME_MAX, "localhost");
     else
-        fail(r, node->start_mark,
-             "an endpoint's host must be localhost; replace \"%s\" with localhost%s", host,
+        fail(r, node->at, "an endpoint's host must be localhost; replace \"%s\" with localhost%s",
+             host,
              section == PERMIT_GRANTS ? ", or omit the account to grant access to another host"
                                       : "");
 }
 
-static void read_to(struct reader *r, const yaml_node_t *node, struct permit_rule *rule)
+static void read_to(struct reader *r, const struct yml_node *node, struct permit_rule *rule)
 {
     const char *whole = scalar(r, node);
     const char *account = after_prefix("account:", whole);
@@ -181,24 +170,24 @@ static void read_to(struct reader *r, const yaml_node_t *node, struct permit_rul
     key += after_prefix("key:", key) ? strlen("key:") : 0;
     rule->to_key = arena_string(&r->policy.arena, slice_str(key));
     if (!permit_is_fingerprint(slice_str(key)))
-        fail(r, node->start_mark,
+        fail(r, node->at,
              "\"%s\" is not an account or a key; expected 'account:NAME', 'key:SHA256:...' (as "
              "printed by ssh-keygen -l) or 'any'",
              whole);
 }
 
-static uint32_t read_count(struct reader *r, const yaml_node_t *node)
+static uint32_t read_count(struct reader *r, const struct yml_node *node)
 {
     if (!node)
         return 0;
     const char *text = scalar(r, node);
     unsigned long long n = strtoull(text, NULL, 10);
     if (text[strspn(text, "0123456789")] || n == 0 || n > UINT32_MAX)
-        fail(r, node->start_mark, "\"%s\" is not a valid limit; expected a positive number", text);
+        fail(r, node->at, "\"%s\" is not a valid limit; expected a positive number", text);
     return (uint32_t)n;
 }
 
-static uint64_t read_bytes(struct reader *r, const yaml_node_t *node, bool a_second)
+static uint64_t read_bytes(struct reader *r, const struct yml_node *node, bool a_second)
 {
     if (!node)
         return 0;
@@ -211,7 +200,7 @@ static uint64_t read_bytes(struct reader *r, const yaml_node_t *node, bool a_sec
         unit += unit[1] == 'i' ? 2 : 1;
     unit += *unit == 'B';
     if (n == 0 || n > UINT32_MAX || (*unit && (!a_second || strcmp(unit, "/s") != 0)))
-        fail(r, node->start_mark, "\"%s\" is not a valid %s, such as 512K or 10M", text,
+        fail(r, node->at, "\"%s\" is not a valid %s, such as 512K or 10M", text,
              a_second ? "bandwidth; expected bytes per second"
                       : "size; expected a number of bytes");
     return n << 10 * power;
@@ -220,8 +209,9 @@ static uint64_t read_bytes(struct reader *r, const yaml_node_t *node, bool a_sec
 /* ---- Rules ---- */
 
 /* endpoint and to are NULL in sections that have none. */
-static struct permit_rule *add(struct reader *r, enum permit_section section, yaml_mark_t at,
-                               const yaml_node_t *endpoint, const yaml_node_t *to)
+static struct permit_rule *add(struct reader *r, enum permit_section section,
+                               struct yml_position at, const struct yml_node *endpoint,
+                               const struct yml_node *to)
 {
     struct permit_rule *rule = arena_zalloc(&r->policy.arena, sizeof(*rule));
     AUTO(buf_fini) struct buf text = {0};
@@ -237,34 +227,34 @@ static struct permit_rule *add(struct reader *r, enum permit_section section, ya
         read_to(r, to, rule);
         buf_printf(&text, " to %s", scalar(r, to));
     }
-    rule->at = (struct sshconf_at){r->path, (unsigned)at.line + 1};
+    rule->at = (struct sshconf_at){r->path, at.line};
     rule->text = arena_string(&r->policy.arena, buf_slice(&text));
     *r->tail = rule;
     r->tail = &rule->next;
     return rule;
 }
 
-static void read_grant(struct reader *r, enum permit_section section, const yaml_node_t *node)
+static void read_grant(struct reader *r, enum permit_section section, const struct yml_node *node)
 {
     static const char *const names[] = {"endpoint", "to", NULL};
-    const yaml_node_t *fields[ARRAY_LEN(names)] = {0};
+    const struct yml_node *fields[ARRAY_LEN(names)] = {0};
     take_fields(r, node, names, fields);
     for (size_t i = 0; names[i]; i++)
         if (!item(r, fields[i], 0))
-            fail(r, node->start_mark,
+            fail(r, node->at,
                  "\"%s\" is missing; expected {endpoint: 'ACCOUNT/localhost:PORT', to: "
                  "'account:NAME'}",
                  names[i]);
     for (size_t i = 0; item(r, fields[0], i); i++)
         for (size_t j = 0; item(r, fields[1], j); j++)
-            add(r, section, node->start_mark, item(r, fields[0], i), item(r, fields[1], j));
+            add(r, section, node->at, item(r, fields[0], i), item(r, fields[1], j));
 }
 
-static void read_limits(struct reader *r, const yaml_node_t *node)
+static void read_limits(struct reader *r, const struct yml_node *node)
 {
     static const char *const names[] = {"to",       "bandwidth", "channels", "endpoints",
                                         "sessions", "memory",    NULL};
-    const yaml_node_t *fields[ARRAY_LEN(names)] = {0};
+    const struct yml_node *fields[ARRAY_LEN(names)] = {0};
     struct permit_limits limits;
     take_fields(r, node, names, fields);
     limits.bandwidth = read_bytes(r, fields[1], true);
@@ -273,19 +263,19 @@ static void read_limits(struct reader *r, const yaml_node_t *node)
     limits.sessions = read_count(r, fields[4]);
     limits.memory = read_bytes(r, fields[5], false);
     if (!fields[0])
-        add(r, PERMIT_LIMITS, node->start_mark, NULL, NULL)->limits = limits;
+        add(r, PERMIT_LIMITS, node->at, NULL, NULL)->limits = limits;
     else if (!item(r, fields[0], 0))
-        fail(r, fields[0]->start_mark, "\"to\" is empty; omit it to apply the limit to every key");
+        fail(r, fields[0]->at, "\"to\" is empty; omit it to apply the limit to every key");
     for (size_t i = 0; item(r, fields[0], i); i++)
-        add(r, PERMIT_LIMITS, node->start_mark, NULL, item(r, fields[0], i))->limits = limits;
+        add(r, PERMIT_LIMITS, node->at, NULL, item(r, fields[0], i))->limits = limits;
 }
 
-static void read_sections(struct reader *r, const yaml_node_t *root)
+static void read_sections(struct reader *r, const struct yml_node *root)
 {
-    const yaml_node_t *lists[ARRAY_LEN(sections)] = {0};
+    const struct yml_node *lists[ARRAY_LEN(sections)] = {0};
     take_fields(r, root, sections, lists);
     for (enum permit_section s = 0; s < PERMIT_SECTION_COUNT; s++) {
-        const yaml_node_t *node;
+        const struct yml_node *node;
         r->tail = &r->policy.rules[s];
         for (size_t i = 0; (node = item(r, lists[s], i)); i++) {
             if (s == PERMIT_GRANTS || s == PERMIT_OWNERS)
@@ -293,61 +283,33 @@ static void read_sections(struct reader *r, const yaml_node_t *root)
             else if (s == PERMIT_LIMITS)
                 read_limits(r, node);
             else
-                add(r, s, node->start_mark, node, NULL);
+                add(r, s, node->at, node, NULL);
         }
     }
 }
 
 /* ---- The file ---- */
 
-static void begin(yaml_parser_t *parser, struct slice text)
+static void fail_syntax(struct reader *r, const struct yml_error *e)
 {
-    int ready = yaml_parser_initialize(parser);
-    must(ready);
-    yaml_parser_set_input_string(parser, text.n ? text.p : (const uint8_t *)"", text.n);
-}
-
-static void fail_syntax(struct reader *r, const yaml_parser_t *parser)
-{
-    fail(r, parser->problem_mark,
-         "invalid YAML (%s); indent with spaces, and put endpoints in 'quotes'",
-         parser->problem ? parser->problem : "out of memory");
-}
-
-/* libyaml's loader has no limit on depth, and would pass over a second document in silence. */
-static void check_shape(struct reader *r, struct slice text)
-{
-    AUTO(yaml_parser_delete) yaml_parser_t parser;
-    int depth = 0;
-    int documents = 0;
-    begin(&parser, text);
-    for (yaml_event_type_t type = YAML_NO_EVENT; !r->failed && type != YAML_STREAM_END_EVENT;) {
-        AUTO(yaml_event_delete) yaml_event_t event = {0};
-        if (!yaml_parser_parse(&parser, &event))
-            fail_syntax(r, &parser);
-        type = event.type;
-        depth += type == YAML_SEQUENCE_START_EVENT || type == YAML_MAPPING_START_EVENT;
-        depth -= type == YAML_SEQUENCE_END_EVENT || type == YAML_MAPPING_END_EVENT;
-        if (depth > PERMIT_POLICY_DEPTH_MAX)
-            fail(r, event.start_mark,
-                 "the YAML is nested too deeply; check for an unclosed bracket");
-        if (type == YAML_DOCUMENT_START_EVENT && ++documents > 1)
-            fail(r, event.start_mark, "the policy must be a single YAML document; remove the ---");
-    }
+    if (e->kind == YML_TOO_DEEP)
+        fail(r, e->at, "the YAML is nested too deeply; check for an unclosed bracket");
+    else if (e->kind == YML_SECOND_DOCUMENT)
+        fail(r, e->at, "the policy must be a single YAML document; remove the ---");
+    else
+        fail(r, e->at, "invalid YAML (%s); indent with spaces, and put endpoints in 'quotes'",
+             e->problem);
 }
 
 static void load(struct reader *r, struct slice text)
 {
-    AUTO(yaml_parser_delete) yaml_parser_t parser;
-    begin(&parser, text);
-    if (!yaml_parser_load(&parser, &r->document)) {
-        fail_syntax(r, &parser);
-        return;
-    }
-    const yaml_node_t *root = yaml_document_get_root_node(&r->document);
-    if (root && !is_null(root))
+    AUTO(yml_fini) struct yml_reader yaml;
+    const struct yml_node *root = NULL;
+    yml_init(&yaml, text);
+    if (!yml_check(text, PERMIT_POLICY_DEPTH_MAX, &yaml.error) || !yml_read(&yaml, &root))
+        fail_syntax(r, &yaml.error);
+    else if (root && !is_null(root))
         read_sections(r, root);
-    yaml_document_delete(&r->document);
 }
 
 enum rc permit_policy_read(struct sshconf_files *files, const char *path, struct permit_policy *out,
@@ -363,9 +325,7 @@ enum rc permit_policy_parse(const char *path, struct slice text, struct permit_p
 {
     struct reader r = {.err = err};
     r.path = arena_string(&r.policy.arena, slice_str(path));
-    check_shape(&r, text);
-    if (!r.failed)
-        load(&r, text);
+    load(&r, text);
     if (r.failed) {
         permit_policy_fini(&r.policy);
         return RC_INVALID;

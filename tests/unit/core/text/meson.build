@@ -9,6 +9,7 @@ foreach name : [
   'url',
   'url_split',
   'utf8',
+  'yaml',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

@@ -1,0 +1,77 @@
+/* Documents become trees with positions, and each kind of error is reported with its position. */
+#include "core/text/yaml.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static void test_nodes_have_kinds_texts_and_positions(void **state)
+{
+    (void)state;
+    AUTO(yml_fini) struct yml_reader r;
+    const struct yml_node *root = NULL;
+    yml_init(&r, SLICE_LIT("a: one\n  two\nb: [\"x\\0y\", {}]\n"));
+    assert_true(yml_read(&r, &root));
+    assert_true(root->kind == YML_MAPPING && root->n == 2 && root->text.n == 0);
+    assert_string_equal((const char *)root->keys[1]->text.p, "b");
+    const struct yml_node *a = root->values[0];
+    assert_string_equal((const char *)a->text.p, "one two");
+    assert_true(a->kind == YML_SCALAR && a->plain && a->n == 0);
+    assert_true(a->at.line == 1 && a->at.column == 4 && a->end_line == 2);
+    const struct yml_node *b = root->values[1];
+    assert_true(b->kind == YML_SEQUENCE && b->n == 2 && b->at.line == 3);
+    assert_true(!b->values[0]->plain && slice_eq(b->values[0]->text, SLICE_LIT("x\0y")));
+    assert_true(b->values[1]->kind == YML_MAPPING && b->values[1]->n == 0);
+}
+
+static void test_an_alias_is_the_node_of_its_anchor(void **state)
+{
+    (void)state;
+    AUTO(yml_fini) struct yml_reader r;
+    const struct yml_node *root = NULL;
+    yml_init(&r, SLICE_LIT("&all [*all]"));
+    assert_true(yml_read(&r, &root));
+    assert_ptr_equal(root->values[0], root);
+}
+
+static void test_documents_are_read_one_at_a_time(void **state)
+{
+    (void)state;
+    AUTO(yml_fini) struct yml_reader r;
+    AUTO(yml_fini) struct yml_reader empty;
+    const struct yml_node *root = NULL;
+    yml_init(&r, SLICE_LIT("a\n---\nb: 'open\n\n"));
+    assert_true(yml_read(&r, &root));
+    assert_false(yml_read(&r, &root));
+    assert_string_equal((const char *)root->text.p, "a");
+    assert_true(r.error.kind == YML_SYNTAX && r.error.context_line == 3 && r.error.at.line == 5);
+    assert_non_null(strstr(r.error.context, "quoted"));
+    yml_init(&empty, (struct slice){0});
+    assert_true(yml_read(&empty, &root));
+    assert_null(root);
+}
+
+static void test_the_check_reports_the_first_error(void **state)
+{
+    (void)state;
+    struct yml_error e;
+    assert_true(yml_check(SLICE_LIT("---\na: [b]\nc: [d]\n"), 2, &e));
+    assert_false(yml_check(SLICE_LIT("a: [[b]]\n---\n"), 2, &e));
+    assert_true(e.kind == YML_TOO_DEEP && e.at.line == 1 && e.at.column == 5);
+    assert_false(yml_check(SLICE_LIT("a\n---\n[[[b]]]\n"), 2, &e));
+    assert_true(e.kind == YML_SECOND_DOCUMENT && e.at.line == 2);
+    assert_false(yml_check(SLICE_LIT("a: \xff\n"), 2, &e));
+    assert_true(e.kind == YML_ENCODING && e.offset == 3);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_nodes_have_kinds_texts_and_positions),
+        cmocka_unit_test(test_an_alias_is_the_node_of_its_anchor),
+        cmocka_unit_test(test_documents_are_read_one_at_a_time),
+        cmocka_unit_test(test_the_check_reports_the_first_error),
+    };
+    return cmocka_run_group_tests_name("yaml", tests, NULL, NULL);
+}
