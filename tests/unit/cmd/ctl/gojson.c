@@ -19,13 +19,13 @@ static void bytes_are_base64(void **state)
 {
     (void)state;
     struct buf out = {0};
-    gojson_bytes(SLICE_LIT(""), &out);
+    json_base64(&out, SLICE_LIT(""));
     is(&out, "\"\"");
-    gojson_bytes(SLICE_LIT("f"), &out);
+    json_base64(&out, SLICE_LIT("f"));
     is(&out, "\"Zg==\"");
-    gojson_bytes(SLICE_LIT("fo"), &out);
+    json_base64(&out, SLICE_LIT("fo"));
     is(&out, "\"Zm8=\"");
-    gojson_bytes(SLICE_LIT("foob\xff\xfe"), &out);
+    json_base64(&out, SLICE_LIT("foob\xff\xfe"));
     is(&out, "\"Zm9vYv/+\"");
 }
 
