@@ -44,8 +44,8 @@ static struct yml_node convert(const yaml_node_t *from, const struct yml_node *a
                           .text = SLICE_LIT("")};
     if (from->type == YAML_SCALAR_NODE) {
         to.plain = from->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
-        to.text = arena_copy(a, slice_of(from->data.scalar.value, from->data.scalar.length + 1));
-        to.text.n--;
+        struct slice text = slice_of(from->data.scalar.value, from->data.scalar.length);
+        to.text = slice_of(arena_string(a, text), text.n);
     } else if (from->type == YAML_SEQUENCE_NODE) {
         const yaml_node_item_t *items = from->data.sequence.items.start;
         to.kind = YML_SEQUENCE;
