@@ -105,12 +105,12 @@ static enum rc https_response(struct proxy_connect *e, struct rd *r)
     struct slice line = slice_of(rd_bytes(r, n).p, 0);
     while (line.p[line.n] != '\r' && line.p[line.n] != '\n')
         line.n++;
-    size_t status = strlen("HTTP/1.1 ");
-    if (!slice_has_prefix(line, SLICE_LIT("HTTP/1.")) || line.n < status + 3)
+    struct slice status = status_of(line);
+    if (status.n < 3)
         return err_set(&e->err, RC_CLOSED, "the proxy's response is not HTTP");
-    if (line.p[status] != '2')
-        return err_set(&e->err, RC_CLOSED, "the proxy rejected the request: %.*s",
-                       (int)(line.n - status), head + status);
+    if (status.p[0] != '2')
+        return err_set(&e->err, RC_CLOSED, "the proxy rejected the request: %.*s", (int)status.n,
+                       (const char *)status.p);
     e->expect = NULL;
     return RC_OK;
 }

@@ -97,12 +97,22 @@ static void test_bad_responses_fail(void **state)
     }
 }
 
+static void test_control_characters_of_a_status_line_are_not_shown(void **state)
+{
+    const struct slice response = SLICE_LIT("HTTP/1.1 403 No\033[2J\a\r\n\r\n");
+    (void)state;
+    expect(false, response, "failed: 403 No");
+    expect(true, response, "failed: the proxy rejected the request: 403 No");
+    expect(true, SLICE_LIT("HTTP/1.1 \033[2J\r\n\r\n"), "failed: the proxy's response is not HTTP");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bytes_after_the_response_are_forwarded),
         cmocka_unit_test(test_only_ssh_connections_skip_an_interim_response),
         cmocka_unit_test(test_bad_responses_fail),
+        cmocka_unit_test(test_control_characters_of_a_status_line_are_not_shown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
