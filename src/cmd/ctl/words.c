@@ -1,10 +1,9 @@
 #include "cmd/ctl/words.h"
 
 #include "core/base/text.h"
+#include "core/base/value.h"
 #include "core/text/gotext.h"
 #include "core/text/utf8.h"
-
-#include <stdlib.h>
 
 static bool is_space(uint8_t c)
 {
@@ -23,18 +22,14 @@ struct slice words_trim(struct slice s)
 /* Quotes */
 
 /* The number of n digits at the front; false when they are not all there. */
-static bool take_digits(struct slice *s, size_t n, int base, uint32_t *v)
+static bool take_digits(struct slice *s, size_t n, unsigned base, uint32_t *v)
 {
-    char digits[9];
-    char *end;
-    if (s->n < n)
+    uint64_t number;
+    if (s->n < n || value_digits(slice_of(s->p, n), base, UINT32_MAX, &number) != RC_OK)
         return false;
-    memcpy(digits, s->p, n);
-    digits[n] = 0;
-    *v = (uint32_t)strtoul(digits, &end, base);
-    bool all = end == digits + n && digits[0] != '+' && digits[0] != '-' && digits[0] != ' ';
+    *v = (uint32_t)number;
     *s = slice_skip(*s, n);
-    return all;
+    return true;
 }
 
 /* What stands behind a backslash. */

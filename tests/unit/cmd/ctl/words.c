@@ -52,8 +52,9 @@ static void an_open_quote_is_left_out(void **state)
 static void a_wrong_escape_is_refused(void **state)
 {
     (void)state;
-    static const char *const lines[] = {"\"\\q\"",         "\"\\x1\"",    "\"\\u12\"", "\"\\400\"",
-                                        "\"\\U00110000\"", "\"\\ud800\"", "\"\\'\"",   "\"\\08\""};
+    static const char *const lines[] = {
+        "\"\\q\"", "\"\\x1\"", "\"\\u12\"",   "\"\\400\"",       "\"\\U00110000\"", "\"\\ud800\"",
+        "\"\\'\"", "\"\\08\"", "\"\\u0x41\"", "\"\\U0X000041\"", "\"\\x\t1\""};
     for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
         struct lab l = {0};
         assert_int_equal(words_split(slice_str(lines[i]), &l.arena, &l.words, &l.err), RC_INVALID);
