@@ -14,9 +14,9 @@ RESERVE_BYTES = 84 << 20  # 64 MiB, a quarter more, and what a batch may need
 SAID = re.compile(rb"NOSPACE|\nmoat_no_space 1\n")
 
 
-def fill(client, value):
-    """Put until that is refused; return what was acknowledged."""
-    acknowledged = {}
+def fill(client, value, earlier=()):
+    """Put until that is refused; return what was acknowledged, including the earlier puts."""
+    acknowledged = dict(earlier)
     count = min(100, max(1, TXN_BYTES // len(value)))
     end = time.monotonic() + FULL_S_MAX
     while time.monotonic() < end:
@@ -60,6 +60,21 @@ def told(server):
     return [who for who, text in texts.items() if SAID.search(text)]
 
 
+def fill_until_full(server, client, value):
+    """Fill the disk until it stays full, and check that every source reports it.
+
+    The database and the WAL compete for the last blocks, so the server can find room again
+    just after it has rejected a write."""
+    acknowledged = {}
+    while True:
+        recoveries = server.log().count("server.room_again")
+        acknowledged = fill(client, value, acknowledged)
+        reporting = told(server)
+        if len(reporting) == 4 or server.log().count("server.room_again") == recoveries:
+            same(len(reporting), 4, f"only these say that it is full: {reporting}")
+            return acknowledged
+
+
 def way_out(scratch, root, value):
     """Fill it, start anew on the full disk, make room, and go on."""
     server = scratch.server(data=root + "/data")
@@ -68,8 +83,7 @@ def way_out(scratch, root, value):
         server.start()
         with server.client() as c:
             check(can_put(c), "a put, at first")
-            acknowledged = fill(c, value)
-            same(len(told(server)), 4, f"only these say that it is full: {told(server)}")
+            acknowledged = fill_until_full(server, c, value)
         taken.append(f"{len(acknowledged) * len(value) / 1e6:.0f}")
         end()
         server.start()
