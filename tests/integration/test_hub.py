@@ -111,7 +111,7 @@ def owned(scratch):
     has(lab.refused("bob", "8001:localhost:81"), "remote port forwarding failed for listen port 8001",
         "moat hub release tun/localhost:8001")
     ann.kill()
-    lab.shows("owner not connected")
+    lab.shows("owner away")
     has(lab.through("ann", "localhost:8001"), "connect failed", "Connection refused")
     hub.kill()
     hub = lab.open()
@@ -162,7 +162,7 @@ def ports(scratch):
     for host in ("localhost", "server", "127.0.0.2", "0", "[::]", "[::ffff:127.0.0.1]", "192.0.2.1"):
         has(lab.through("bob", f"{host}:2222"), ":2222: Connection refused")
     ann.kill()
-    lab.shows("owner not connected")
+    lab.shows("owner away")
     same(ask(2222), b"")
     stop(hub)
     lab.open("GatewayPorts no").logs("endpoints restored: 1")

@@ -96,7 +96,7 @@ static void serve_status(const struct hub *hub, struct buf *out)
         buf_printf(out, "endpoint %s/%s %s %s, %s", e->is.account,
                    address_format(&e->is.name, addr), e->is.owner,
                    e->is.published ? "published" : "virtual",
-                   list_empty(&e->claims) ? "owner not connected" : "served by session");
+                   list_empty(&e->claims) ? "owner away" : "served by session");
         list_each (claim, &e->claims)
             buf_printf(out, " %" PRIu64,
                        CONTAINER_OF(claim, struct claim, in_endpoint)->client_conn->number);
