@@ -49,7 +49,7 @@ struct meta {
 };
 
 /* Read [at, at + n); RC_CORRUPT when the file ends before. */
-static enum rc read_all(int fd, void *p, size_t n, uint64_t at)
+enum rc dbfile_read(int fd, void *p, size_t n, uint64_t at)
 {
     uint8_t *to = p;
     while (n > 0) {
@@ -144,7 +144,7 @@ static enum rc walk_list(struct walk *w, uint64_t at, uint64_t n)
     uint64_t count;
     if (n < sizeof(count))
         return RC_CORRUPT;
-    enum rc rc = read_all(w->fd, &count, sizeof(count), at);
+    enum rc rc = dbfile_read(w->fd, &count, sizeof(count), at);
     if (rc != RC_OK)
         return rc;
     if (count > n / sizeof(uint64_t) - 1 || count > w->last)
@@ -152,7 +152,7 @@ static enum rc walk_list(struct walk *w, uint64_t at, uint64_t n)
     uint64_t ids[CHUNK_IDS];
     for (at += sizeof(count); count > 0; at += sizeof(ids)) {
         size_t some = count < CHUNK_IDS ? (size_t)count : CHUNK_IDS;
-        rc = read_all(w->fd, ids, some * sizeof(ids[0]), at);
+        rc = dbfile_read(w->fd, ids, some * sizeof(ids[0]), at);
         if (rc != RC_OK)
             return rc;
         for (size_t i = 0; i < some; i++)
@@ -219,7 +219,7 @@ static enum rc walk_page(struct walk *w, uint64_t number, unsigned depth)
         return RC_CORRUPT;
     w->left--;
     uint8_t *page = mem_alloc(w->page_bytes);
-    enum rc rc = read_all(w->fd, page, w->page_bytes, number * w->page_bytes);
+    enum rc rc = dbfile_read(w->fd, page, w->page_bytes, number * w->page_bytes);
     if (rc == RC_OK)
         rc = walk_nodes(w, number, page, depth);
     free(page);
@@ -271,7 +271,7 @@ static enum rc check_metas(int fd, const char *path, struct meta *newest, struct
     struct meta m[2] = {{0}};
     uint64_t at = 0;
     for (uint64_t i = 0; i < 2; i++) {
-        enum rc rc = read_all(fd, bytes, sizeof(bytes), at);
+        enum rc rc = dbfile_read(fd, bytes, sizeof(bytes), at);
         if (rc == RC_CORRUPT)
             return err_set(
                 err, rc,
@@ -305,7 +305,8 @@ static enum rc check_metas(int fd, const char *path, struct meta *newest, struct
 bool dbfile_is_ours(int fd)
 {
     uint8_t magic[4];
-    return read_all(fd, magic, sizeof(magic), PAGE_HEAD) == RC_OK && load_u32(magic) == LMDB_MAGIC;
+    return dbfile_read(fd, magic, sizeof(magic), PAGE_HEAD) == RC_OK &&
+           load_u32(magic) == LMDB_MAGIC;
 }
 
 enum rc dbfile_check(int fd, const char *path, struct dbfile *out, struct err *err)

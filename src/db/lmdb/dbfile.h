@@ -10,6 +10,7 @@
 #include "core/base/err.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* LMDB's maximum page size, even on machines with larger pages. */
@@ -27,5 +28,8 @@ bool dbfile_is_ours(int fd);
 /* Validate the open file, whose contents are untrusted. path is used only in error messages. Fails
  * with RC_FOREIGN, RC_VERSION, RC_CORRUPT, RC_UNSUPPORTED or the error of a failed read. */
 MUST_USE enum rc dbfile_check(int fd, const char *path, struct dbfile *out, struct err *err);
+
+/* Read exactly n bytes at offset `at`. Returns RC_CORRUPT if the file is too short. */
+MUST_USE enum rc dbfile_read(int fd, void *p, size_t n, uint64_t at);
 
 #endif

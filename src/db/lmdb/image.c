@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
+#include "db/lmdb/dbfile.h"
 #include "db/lmdb/impl.h"
 
 #include <errno.h>
@@ -28,19 +29,6 @@ static bool lacks_room(const struct store *s)
     return atomic_load(&s->room_tight) || atomic_load(&s->ended);
 }
 
-static enum rc read_file(const struct store *s, uint64_t at, size_t n, uint8_t *out)
-{
-    for (size_t done = 0; done < n;) {
-        ssize_t got = pread(s->fd, out + done, n - done, (off_t)(at + done));
-        if (got == 0)
-            return RC_CORRUPT;
-        if (got < 0 && errno != EINTR)
-            return rc_of_errno(errno);
-        done += got > 0 ? (size_t)got : 0;
-    }
-    return RC_OK;
-}
-
 /* A view does not protect its header page. RC_AGAIN: another commit came in between. */
 static enum rc hold_commit(struct image *image)
 {
@@ -51,7 +39,7 @@ static enum rc hold_commit(struct image *image)
     if (!image->view)
         return RC_LIMIT;
     uint64_t txn = mdb_txn_id(image->view->txn);
-    enum rc rc = read_file(s, txn % HEADERS * s->page_bytes, s->page_bytes, image->headers);
+    enum rc rc = dbfile_read(s->fd, image->headers, s->page_bytes, txn % HEADERS * s->page_bytes);
     if (rc == RC_OK)
         rc = store_rc(mdb_env_info(s->env, &info));
     return rc == RC_OK && info.me_last_txnid != txn ? RC_AGAIN : rc;
@@ -135,7 +123,7 @@ enum rc image_read(struct image *image, uint64_t at, size_t n, uint8_t *out)
         else if (kind == PAGE_FREE)
             memset(out, 0, run);
         else
-            rc = read_file(image->store, at, run, out);
+            rc = dbfile_read(image->store->fd, out, run, at);
         at += run;
         out += run;
         n -= run;

@@ -1,7 +1,5 @@
 #include "etcd/client/foreign.h"
 
-#include <strings.h>
-
 #define PAGE_SHOWN 160 /* bytes of a page that are told */
 
 /* PROTOCOL-HTTP2, Responses: application/grpc, with something behind it or not. */
