@@ -158,7 +158,7 @@ static void print_json(const struct answers *all, const char *name, const struct
         gojson_message(m, reply, false, json_next(&w, name));
         json_end(&w);
     }
-    json_end_array_or_null(&w);
+    json_end_or_null(&w);
     buf_append_u8(&out, '\n');
     print_buf(&out);
 }
@@ -427,7 +427,7 @@ static void health_json(const struct answers *all)
             json_put(&w, "error", BYTES(a->error));
         json_end(&w);
     }
-    json_end_array_or_null(&w);
+    json_end_or_null(&w);
     buf_append_u8(&out, '\n');
     print_buf(&out);
 }

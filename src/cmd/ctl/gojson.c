@@ -103,7 +103,7 @@ static void put_field(struct json_writer *w, const struct wire_field *f, const u
     json_begin_array(w, f->name);
     for (size_t i = 0; i < load_count(msg + f->beside); i++)
         write_value(f, load_pointer(at) + i * element_size(f), hex_ids, json_next(w, NULL));
-    json_end_array(w);
+    json_end(w);
 }
 
 /* IDs of clusters and members, where --hex shows them as text. */
@@ -127,14 +127,11 @@ static void put_fields(struct json_writer *w, const struct wire_message *m, cons
 
 void gojson_message(const struct wire_message *m, const void *msg, bool hex_ids, struct buf *out)
 {
-    bool wrapped = m == &wire_response_op; /* Go's struct has the oneof in a field of its own */
     struct json_writer w = json_begin(out, JSON_GO);
-    if (wrapped)
+    if (m == &wire_response_op) /* Go's struct has the oneof in a field of its own */
         json_begin_object(&w, "Response");
     put_fields(&w, m, msg, hex_ids);
-    if (wrapped)
-        json_end(&w);
-    json_end(&w);
+    json_finish(&w);
 }
 
 void gojson_put_header(struct json_writer *w, const struct pb_response_header *h)

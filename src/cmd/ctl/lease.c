@@ -44,7 +44,7 @@ static void grant_json(const void *reply, struct buf *out)
     struct json_writer w = json_begin(out, JSON_GO);
     gojson_put_header(&w, r->header);
     json_put(&w, "ID", I64(r->id), "TTL", I64(r->ttl), "Error", BYTES(r->error));
-    json_end(&w);
+    json_finish(&w);
 }
 
 static const struct print_form form_grant = {&wire_lease_grant_response, grant_simple, grant_fields,
@@ -141,8 +141,8 @@ static void ttl_json(const void *reply, struct buf *out)
     json_begin_array(&w, "keys");
     for (size_t i = 0; i < r->keys_n; i++)
         json_base64(json_next(&w, NULL), r->keys[i]);
-    json_end_array_or_null(&w);
-    json_end(&w);
+    json_end_or_null(&w);
+    json_finish(&w);
 }
 
 static const struct print_form form_ttl = {&wire_lease_time_to_live_response, ttl_simple,
@@ -192,8 +192,7 @@ static void list_json(const void *reply, struct buf *out)
     json_begin_array(&w, "leases");
     for (size_t i = 0; i < r->leases_n; i++)
         json_put_object(&w, NULL, "id", I64(r->leases[i].id));
-    json_end_array(&w);
-    json_end(&w);
+    json_finish(&w);
 }
 
 static const struct print_form form_list = {&wire_lease_leases_response, list_simple, list_fields,
@@ -234,7 +233,7 @@ static void keep_alive_json(const void *reply, struct buf *out)
     struct json_writer w = json_begin(out, JSON_GO);
     gojson_put_header(&w, r->header);
     json_put(&w, "ID", I64(r->id), "TTL", I64(r->ttl));
-    json_end(&w);
+    json_finish(&w);
 }
 
 static const struct print_form form_keep_alive = {&wire_lease_keep_alive_response,

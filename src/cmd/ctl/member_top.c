@@ -360,8 +360,7 @@ static void append_json(const struct cluster_view *r, struct buf *out)
         json_end(&w);
         buf_fini(&alarms);
     }
-    json_end_array(&w);
-    buf_append_u8(out, '\n');
+    json_finish_line(&w);
 }
 
 static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)

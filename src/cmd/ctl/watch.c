@@ -69,10 +69,10 @@ static void watch_json(const void *reply, struct buf *out)
     json_begin_array(&w, "Events");
     for (size_t i = 0; i < r->events_n; i++)
         gojson_message(&wire_event, &r->events[i], false, json_next(&w, NULL));
-    json_end_array_or_null(&w);
+    json_end_or_null(&w);
     json_put(&w, "CompactRevision", I64(r->compact_revision), "Canceled", BOOL(r->canceled),
              "Created", BOOL(r->created), "CancelReason", BYTES(r->cancel_reason));
-    json_end(&w);
+    json_finish(&w);
 }
 
 static const struct print_form form_watch = {&wire_watch_response, watch_simple, watch_fields,

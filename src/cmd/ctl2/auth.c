@@ -168,7 +168,7 @@ static struct ask put_password(struct slice user, struct slice password)
     if (password.n > 0)
         json_put(&w, "password", BYTES(password));
     json_put_raw(&w, "roles", "null");
-    json_end(&w);
+    json_finish(&w);
     return ask;
 }
 
@@ -240,8 +240,7 @@ static int change_roles(struct ctl2 *c, const char *verb)
     json_begin_array(&w, verb);
     for (size_t i = 0; i < given->list_n; i++)
         json_put_value(&w, NULL, STR(given->list[i]));
-    json_end_array(&w);
-    json_end(&w);
+    json_finish(&w);
     return call_and_report(c, &ask, "updated");
 }
 
@@ -307,7 +306,7 @@ int ctl2_role_add(struct ctl2 *c)
     struct ask ask = {&roles, "PUT", slice_str(c->args[0])};
     struct json_writer w = begin_body(&ask);
     json_put_raw(&w, "permissions", NO_RIGHTS);
-    json_end(&w);
+    json_finish(&w);
     return call_and_report(c, &ask, "created");
 }
 
@@ -366,7 +365,7 @@ static void put_path(struct json_writer *w, const char *name, const char *path)
     json_begin_array(w, name);
     if (path)
         json_put_value(w, NULL, STR(path));
-    json_end_array_or_null(w);
+    json_end_or_null(w);
 }
 
 static int change_right(struct ctl2 *c, const char *verb, const char *done)
@@ -390,9 +389,7 @@ static int change_right(struct ctl2 *c, const char *verb, const char *done)
     json_begin_object(&w, "kv");
     put_path(&w, "read", read ? path : NULL);
     put_path(&w, "write", write ? path : NULL);
-    json_end(&w);
-    json_end(&w);
-    json_end(&w);
+    json_finish(&w);
     if (call_role(c, &ask, &after) != RC_OK)
         return ctl2_failed(c, "");
     if (before.read.n == after.read.n && before.write.n == after.write.n)

@@ -110,13 +110,13 @@ static void append_node(const struct client_v2_node *n, struct buf *out)
     json_begin_array(&w, "nodes");
     for (size_t i = 0; i < n->nodes_n; i++)
         append_node(&n->nodes[i], json_next(&w, NULL));
-    json_end_array_or_null(&w);
+    json_end_or_null(&w);
     json_put(&w, "createdIndex", U64(n->created_index), "modifiedIndex", U64(n->modified_index));
     if (n->expiration.n > 0)
         json_put(&w, "expiration", BYTES(n->expiration));
     if (n->ttl_s > 0)
         json_put(&w, "ttl", U64(n->ttl_s));
-    json_end(&w);
+    json_finish(&w);
 }
 
 static void print_json(const struct client_v2_event *e)
@@ -126,7 +126,7 @@ static void print_json(const struct client_v2_event *e)
     json_put(&w, "action", BYTES(e->action));
     append_node(e->node, json_next(&w, "node"));
     append_node(e->prev_node, json_next(&w, "prevNode"));
-    json_end(&w);
+    json_finish(&w);
     ctl2_print_line(buf_slice(&out));
 }
 

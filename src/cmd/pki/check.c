@@ -24,8 +24,7 @@ static void print_faults(const struct pki *p, const struct pki_list *faults)
         json_begin_array(&w, "faults");
         for (size_t i = 0; i < faults->n; i++)
             json_put_value(&w, NULL, STR(faults->v[i].text));
-        json_end_array(&w);
-        json_end_line(&w);
+        json_finish_line(&w);
     } else {
         for (size_t i = 0; i < faults->n; i++)
             buf_printf(&out, "%s\n", faults->v[i].text);

@@ -204,7 +204,7 @@ static void print_created(const struct pki *p, bool made)
         json_put(&w, "dir", STR(p->dir), "ca", STR(ca->id));
         pki_time(&w, "until", ca->until_s);
         json_put(&w, "made", BOOL(made));
-        json_end_line(&w);
+        json_finish_line(&w);
         cli_print(&out, stdout);
         return;
     }

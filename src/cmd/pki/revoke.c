@@ -38,10 +38,8 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
                            : "servers (--client-crl-file, --peer-crl-file, --pki)");
         }
     }
-    if (p->json) {
-        json_end_array(&w);
-        json_end_line(&w);
-    }
+    if (p->json)
+        json_finish_line(&w);
     cli_print(&out, stdout);
 }
 

@@ -248,7 +248,7 @@ static void print(const struct pki *p, struct rotation_check *w)
             json_put(&json, "old", STR(w->r.old->id));
         json_put(&json, "left", U64(w->r.left));
         json_put_raw(&json, "servers", "[%.*s]", (int)w->out.n, (const char *)w->out.p);
-        json_end_line(&json);
+        json_finish_line(&json);
     } else {
         buf_append_slice(&out, buf_slice(&w->out));
         print_next(p, w, &out);

@@ -60,8 +60,7 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
     json_begin_array(&w, "hosts");
     for (size_t k = 0; k < t.names.n; k++)
         json_put_value(&w, NULL, STR(t.names.v[k].text));
-    json_end_array(&w);
-    json_end(&w);
+    json_finish(&w);
     pki_template_fini(&t);
 }
 
@@ -126,18 +125,17 @@ static void list_for_scripts(const struct pki *p, bool all)
         pki_time(&w, "until", p->a.cas[i].until_s);
         json_end(&w);
     }
-    json_end_array(&w);
+    json_end(&w);
     json_begin_array(&w, "issued");
     for (size_t i = 0; i < p->a.issued.n; i++)
         if (all || (p->a.issued.v[i].name && !p->a.issued.v[i].replaced))
             pki_issued_json(p, &p->a.issued.v[i], json_next(&w, NULL));
-    json_end_array(&w);
+    json_end(&w);
     json_begin_array(&w, "ssh");
     for (size_t i = 0; i < p->a.ssh.n; i++)
         if (p->a.ssh.v[i].name && (all || !p->a.ssh.v[i].replaced))
             pki_ssh_json(p, &p->a.ssh.v[i], NULL, json_next(&w, NULL));
-    json_end_array(&w);
-    json_end_line(&w);
+    json_finish_line(&w);
     cli_print(&out, stdout);
 }
 
@@ -197,7 +195,7 @@ static void print_ca(const struct pki *p, const struct ca *ca)
         pki_time(&w, "until", ca->until_s);
         pki_time(&w, "crl-until", ca->crl_until_s);
         json_put(&w, "crl-number", U64(ca->crl_number));
-        json_end_line(&w);
+        json_finish_line(&w);
     } else {
         char until[EVENT_TIME_LEN + 1];
         event_time(ca->until_s, until);

@@ -46,11 +46,11 @@ void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file,
             append_entry(&lists[k], k > 0, &entry);
             json_put_value(&w, NULL, BYTES(buf_slice(&entry)));
         }
-        json_end_array(&w);
+        json_end(&w);
     }
     if (file)
         json_put(&w, "file", STR(file));
-    json_end(&w);
+    json_finish(&w);
 }
 
 void pki_ssh_text(const struct pki *p, const struct issued *i, struct buf *out)

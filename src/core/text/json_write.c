@@ -121,64 +121,63 @@ static void new_line(const struct json_writer *w)
     buf_printf(w->out, "\n%*s", 2 * (int)w->depth, "");
 }
 
-static void begin(struct json_writer *w, const char *name, uint8_t bracket)
+static void begin(struct json_writer *w, const char *name, bool is_array)
 {
-    buf_append_u8(json_next(w, name), bracket);
+    must(w->depth < 64);
+    buf_append_u8(json_next(w, name), is_array ? '[' : '{');
+    w->arrays = w->arrays << 1 | is_array;
     w->depth++;
     w->comma = false;
-}
-
-static void end(struct json_writer *w, uint8_t bracket)
-{
-    must(w->depth > 0);
-    w->depth--;
-    if (w->indent && w->comma)
-        new_line(w);
-    buf_append_u8(w->out, bracket);
-    w->comma = true;
 }
 
 struct json_writer json_begin(struct buf *out, enum json_dialect dialect)
 {
     struct json_writer w = {out, dialect};
-    begin(&w, NULL, '{');
+    begin(&w, NULL, false);
     return w;
 }
 
 void json_begin_object(struct json_writer *w, const char *name)
 {
-    begin(w, name, '{');
-}
-
-void json_end(struct json_writer *w)
-{
-    end(w, '}');
-}
-
-void json_end_line(struct json_writer *w)
-{
-    end(w, '}');
-    buf_append_u8(w->out, '\n');
+    begin(w, name, false);
 }
 
 void json_begin_array(struct json_writer *w, const char *name)
 {
-    begin(w, name, '[');
+    begin(w, name, true);
 }
 
-void json_end_array(struct json_writer *w)
+void json_end(struct json_writer *w)
 {
-    end(w, ']');
+    must(w->depth > 0);
+    w->depth--;
+    if (w->indent && w->comma)
+        new_line(w);
+    buf_append_u8(w->out, w->arrays & 1 ? ']' : '}');
+    w->arrays >>= 1;
+    w->comma = true;
 }
 
-void json_end_array_or_null(struct json_writer *w)
+void json_end_or_null(struct json_writer *w)
 {
     bool empty = !w->comma;
-    end(w, ']');
+    json_end(w);
     if (empty) {
         w->out->n -= strlen("[]");
         buf_append_str(w->out, "null");
     }
+}
+
+void json_finish(struct json_writer *w)
+{
+    while (w->depth > 0)
+        json_end(w);
+}
+
+void json_finish_line(struct json_writer *w)
+{
+    json_finish(w);
+    buf_append_u8(w->out, '\n');
 }
 
 /* ---- Members and elements ---- */
@@ -218,7 +217,7 @@ void json_put_strings(struct json_writer *w, const char *name, const struct slic
     json_begin_array(w, name);
     for (size_t i = 0; i < n; i++)
         json_put_value(w, NULL, BYTES(v[i]));
-    json_end_array(w);
+    json_end(w);
 }
 
 void json_put_pairs(struct json_writer *w, const struct log_pair *pairs)

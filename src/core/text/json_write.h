@@ -6,10 +6,10 @@
  *     struct json_writer w = json_begin(out, JSON_GO);
  *     json_put(&w, "name", STR(name), "ttl", I64(ttl));
  *     json_put_strings(&w, "urls", urls, urls_n);
- *     json_end(&w);
+ *     json_finish(&w);
  *
  * Names are not escaped, so they must not come from input. A name of NULL means an array element or
- * the top-level value. The writer does not check that each object and array is ended. */
+ * the top-level value. */
 #ifndef MOAT_CORE_TEXT_JSON_WRITE_H
 #define MOAT_CORE_TEXT_JSON_WRITE_H
 
@@ -37,9 +37,10 @@ enum json_dialect {
 struct json_writer {
     struct buf *out;
     enum json_dialect dialect;
-    bool indent;    /* one value per line, indented by two spaces, as Go's MarshalIndent */
-    bool comma;     /* the open object or array already has a value */
-    unsigned depth; /* number of open objects and arrays */
+    bool indent;     /* one value per line, indented by two spaces, as Go's MarshalIndent */
+    bool comma;      /* the open object or array already has a value */
+    unsigned depth;  /* number of open objects and arrays, at most 64 */
+    uint64_t arrays; /* one bit for each of them, the innermost lowest: set for an array */
 };
 
 /* ---- Single values, without a writer ---- */
@@ -53,13 +54,11 @@ void json_base64(struct buf *out, struct slice bytes); /* with its quotes */
 
 struct json_writer json_begin(struct buf *out, enum json_dialect dialect); /* a top-level object */
 void json_begin_object(struct json_writer *w, const char *name);
-void json_end(struct json_writer *w);      /* end the open object */
-void json_end_line(struct json_writer *w); /* end the open object, and append a newline */
-
 void json_begin_array(struct json_writer *w, const char *name);
-void json_end_array(struct json_writer *w);
-/* An array without elements becomes null, as Go writes a nil slice. */
-void json_end_array_or_null(struct json_writer *w);
+void json_end(struct json_writer *w);         /* end the innermost open object or array */
+void json_end_or_null(struct json_writer *w); /* the same, but write null if it is empty */
+void json_finish(struct json_writer *w);      /* end all open objects and arrays */
+void json_finish_line(struct json_writer *w); /* the same, and append a newline */
 
 /* ---- Members and elements ---- */
 

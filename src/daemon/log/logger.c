@@ -76,7 +76,7 @@ static void format_json(struct logger *l, enum log_level level, const char *even
         append_duration(w.out, pairs->value.u);
         buf_append_u8(w.out, '"');
     }
-    json_end_line(&w);
+    json_finish_line(&w);
 }
 
 static void format_text(struct buf *b, enum log_level level, const char *event,

@@ -13,5 +13,5 @@ void member_json(struct buf *out, const struct pb_member *m)
         json_put(&w, "name", BYTES(m->name));
     if (m->client_urls_n > 0)
         json_put_strings(&w, "clientURLs", m->client_urls, m->client_urls_n);
-    json_end(&w);
+    json_finish(&w);
 }

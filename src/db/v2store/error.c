@@ -33,5 +33,5 @@ void v2_error_json(struct buf *out, enum v2_code code, struct slice cause, uint6
     if (cause.n > 0)
         json_put(&w, "cause", BYTES(cause));
     json_put(&w, "index", U64(index));
-    json_end_line(&w);
+    json_finish_line(&w);
 }

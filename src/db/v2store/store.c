@@ -192,5 +192,5 @@ void v2_stats_json(const struct v2_store *s, struct buf *json)
         json_put(&w, names[i], U64(s->counts[i]));
     json_put(&w, "expireCount", U64(s->counts[COUNT_EXPIRE]), "watchers",
              U64(s->counts[COUNT_WATCHERS]));
-    json_end(&w);
+    json_finish(&w);
 }

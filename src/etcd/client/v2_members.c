@@ -44,7 +44,7 @@ static enum rc members_request(const struct client_v2_members_call *a, const cha
     if (peer_urls) {
         struct json_writer w = json_begin(&body, JSON_PROTO);
         json_put_strings(&w, "peerURLs", peer_urls->v, peer_urls->n);
-        json_end(&w);
+        json_finish(&w);
     }
     const struct client_v2_request request = {.method = method,
                                               .target = buf_slice(&target),

@@ -76,7 +76,7 @@ static void append_error(struct buf *out, enum grpc_code code, const char *text,
     json_put(&w, "error", STR(text), "message", STR(text), "code", U64(code));
     if (explain)
         json_put(&w, "explain", STR(explain));
-    json_end(&w);
+    json_finish(&w);
 }
 
 /* In a stream, clients of 3.4 read grpc_code and its kin, those of 3.7 code. */
@@ -90,8 +90,7 @@ static void append_stream_error(struct buf *out, enum grpc_code code, const char
              "http_status", STR(http_reason(status)), "code", U64(code));
     if (explain)
         json_put(&w, "explain", STR(explain));
-    json_end(&w);
-    json_end_line(&w);
+    json_finish_line(&w);
 }
 
 void gateway_refuse_request(const struct rpc_server *s, struct http_stream *stream,

@@ -71,7 +71,7 @@ void event_write(const struct event *e, struct buf *out)
     json_put(&w, "did", STR(kinds[e->kind]));
     for (size_t i = 0; i < ARRAY_LEN(fields); i++)
         write_field(&fields[i], e, &w);
-    json_end(&w);
+    json_finish(&w);
 }
 
 static void read_field(const struct field *f, struct json_lex *l, struct arena *arena,

@@ -36,8 +36,7 @@ struct reader {
 };
 
 /* Takes a member of a mapping. */
-typedef enum rc take_member(struct reader *r, const char *key, const struct yml_node *value,
-                            void *arg);
+typedef enum rc take_member(struct reader *r, const char *key, const struct yml_node *value);
 
 /* ---- Keys ---- */
 
@@ -90,7 +89,7 @@ static enum rc read_text(const struct reader *r, const char *key, const struct y
 }
 
 static enum rc each(struct reader *r, const char *what, const struct yml_node *node,
-                    take_member *take, void *arg)
+                    take_member *take)
 {
     enum rc rc = RC_OK;
     if (node->kind != YML_MAPPING)
@@ -99,7 +98,7 @@ static enum rc each(struct reader *r, const char *what, const struct yml_node *n
         const char *key = "";
         rc = read_text(r, "a name", node->keys[i], &key);
         if (rc == RC_OK)
-            rc = take(r, key, node->values[i], arg);
+            rc = take(r, key, node->values[i]);
     }
     return rc;
 }
@@ -143,10 +142,9 @@ static enum rc read_uses(const struct reader *r, const struct yml_node *node, ui
     return RC_OK;
 }
 
-static enum rc take_of_profile(struct reader *r, const char *key, const struct yml_node *value,
-                               void *arg)
+static enum rc take_of_profile(struct reader *r, const char *key, const struct yml_node *value)
 {
-    struct rules_profile *p = arg;
+    struct rules_profile *p = &r->out->v[r->out->n - 1];
     const char *text = "";
     bool issuer = strcmp(key, "issuer") == 0;
     bool yes = true;
@@ -165,18 +163,16 @@ static enum rc take_of_profile(struct reader *r, const char *key, const struct y
     return rc;
 }
 
-static enum rc take_profile(struct reader *r, const char *key, const struct yml_node *value,
-                            void *arg)
+static enum rc take_profile(struct reader *r, const char *key, const struct yml_node *value)
 {
     struct rules *out = r->out;
     const struct rules_profile *before = NULL;
-    (void)arg;
     if (rules_find(out, key, &before, NULL) == RC_OK)
         return fail(r, value, "the profile %s is defined twice", key);
     out->v = mem_realloc(out->v, (out->n + 1) * sizeof(*out->v));
     struct rules_profile *p = &out->v[out->n++];
     *p = (struct rules_profile){.name = mem_strdup(key)};
-    enum rc rc = each(r, "a profile", value, take_of_profile, p);
+    enum rc rc = each(r, "a profile", value, take_of_profile);
     if (rc == RC_OK && (p->usages == 0 || p->life_s == 0))
         return fail(r, value, "the profile %s lacks the setting \"%s\"", key,
                     p->usages ? "life" : "use");
@@ -188,13 +184,12 @@ static enum rc take_profile(struct reader *r, const char *key, const struct yml_
     return rc;
 }
 
-static enum rc take_top(struct reader *r, const char *key, const struct yml_node *value, void *arg)
+static enum rc take_top(struct reader *r, const char *key, const struct yml_node *value)
 {
     const char *text = "";
     struct err why = {0};
-    (void)arg;
     if (strcmp(key, "profiles") == 0)
-        return each(r, "profiles", value, take_profile, NULL);
+        return each(r, "profiles", value, take_profile);
     if (strcmp(key, "crl") == 0)
         return read_life(r, key, value, &r->out->crl_life_s);
     if (strcmp(key, "key") != 0)
@@ -216,7 +211,7 @@ enum rc rules_parse(const char *path, struct slice text, struct rules *out, stru
     if (!yml_read(&yaml, &root))
         return err_set(err, RC_MALFORMED, "%s:%u: %s", path, yaml.error.at.line,
                        yaml.error.problem);
-    return root ? each(&r, "the file", root, take_top, NULL)
+    return root ? each(&r, "the file", root, take_top)
                 : err_set(err, RC_INVALID, "%s: the file is empty", path);
 }
 

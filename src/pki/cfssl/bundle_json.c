@@ -37,7 +37,7 @@ static void add_list(struct json_writer *w, const char *name, const struct pki_l
     for (size_t i = 0; i < list->n; i++)
         if (list->v[i].kind == kind)
             json_put_value(w, NULL, STR(list->v[i].text));
-    json_end_array_or_null(w);
+    json_end_or_null(w);
 }
 
 static struct slice without_last_newline(const struct buf *pem)
@@ -200,6 +200,6 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     secret_buf_reserve(out, rest.n + (b->key ? 2 * (size_t)pki_key_bits(b->key) + 1024 : 0));
     add_key(&w, b);
     buf_append_slice(out, buf_slice(&rest));
-    json_end(&w);
+    json_finish(&w);
     pki_list_fini(&issuer);
 }

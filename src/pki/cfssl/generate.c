@@ -31,7 +31,7 @@ static enum rc finish(const struct cfssl *c, struct made *m, enum rc rc)
     add_part(&w, "cert", buf_slice(&m->cert));
     add_part(&w, "csr", buf_slice(&m->csr));
     add_part(&w, "key", buf_slice(&m->key_pem));
-    json_end_line(&w);
+    json_finish_line(&w);
     if (rc == RC_OK)
         fwrite(out.p, 1, out.n, stdout);
     if (rc == RC_OK && isatty(STDOUT_FILENO))

@@ -209,7 +209,7 @@ static enum rc auth_sign(struct handlers *d, struct cfssl *c, const struct doc *
     if (rc == RC_OK && a->wants_bundle && d->bundles)
         rc = bundler_answer(c, &d->bundler, buf_slice(&cert), json_next(&w, "bundle"));
     json_put(&w, "certificate", BYTES(buf_slice(&cert)));
-    json_end(&w);
+    json_finish(&w);
     buf_fini(&token);
     buf_fini(&request);
     buf_fini(&cert);

@@ -34,7 +34,7 @@ static void list(struct json_writer *w, const char *name, const struct pki_list 
         json_put_value(w, NULL, STR(value ? value : ""));
     }
     if (n > 0)
-        json_end_array(w);
+        json_end(w);
     else if (always)
         json_put_raw(w, name, "null");
 }
@@ -200,7 +200,7 @@ enum rc cfssl_certinfo(struct cfssl *c)
     struct json_writer w = {&out, JSON_GO, .indent = true};
     json_begin_object(&w, NULL);
     enum rc rc = cert ? print_cert(c, cert, &w) : print_csr(c, csr, &w);
-    json_end_line(&w);
+    json_finish_line(&w);
     if (rc == RC_OK)
         fwrite(out.p, 1, out.n, stdout);
     buf_fini(&out);

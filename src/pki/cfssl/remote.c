@@ -123,7 +123,7 @@ static void add_subject(struct json_writer *w, const struct pki_list *subject)
     for (size_t i = 0; i < subject->n; i++)
         if (names[subject->v[i].kind])
             json_put_object(w, NULL, names[subject->v[i].kind], STR(subject->v[i].text));
-    json_end_array(w);
+    json_end(w);
     json_end(w);
 }
 
@@ -143,9 +143,9 @@ static void write_request(const struct cfssl *c, const struct remote *r,
         json_begin_array(&w, "hosts");
         for (size_t i = 0; i < asked->names.n; i++)
             json_put_value(&w, NULL, STR(asked->names.v[i].text));
-        json_end_array(&w);
+        json_end(&w);
     }
-    json_end(&w);
+    json_finish(&w);
 }
 
 /* Wrap a request together with what proves it. */
@@ -157,7 +157,7 @@ static void authenticate_request(const struct remote *r, struct buf *request)
     struct json_writer w = json_begin(&out, JSON_GO);
     json_base64(json_next(&w, "token"), slice_of(token, sizeof(token)));
     json_base64(json_next(&w, "request"), buf_slice(request));
-    json_end(&w);
+    json_finish(&w);
     buf_fini(request);
     *request = out;
 }
@@ -207,9 +207,9 @@ enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile
         json_begin_array(&w, "usages");
         for (const struct node *n = usages ? usages->first : NULL; n; n = n->next)
             json_put_value(&w, NULL, STR(n->text ? n->text : ""));
-        json_end_array(&w);
-        json_put(&w, "expiry", STR(life));
         json_end(&w);
+        json_put(&w, "expiry", STR(life));
+        json_finish(&w);
     }
     doc_fini(&t);
     buf_fini(&request);

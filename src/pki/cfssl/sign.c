@@ -321,9 +321,9 @@ void signer_info(const struct cfssl *c, const struct signer *s, const char *prof
         json_put_value(&w, NULL, STR(n->text));
     if (!p->json)
         buf_append_str(out, "\"signing\",\"key encipherment\",\"server auth\",\"client auth\"");
-    json_end_array(&w);
-    json_put(&w, "expiry", STR(life ? life->text : p->json ? "" : "8760h"));
     json_end(&w);
+    json_put(&w, "expiry", STR(life ? life->text : p->json ? "" : "8760h"));
+    json_finish(&w);
     buf_fini(&pem);
 }
 

@@ -44,6 +44,5 @@ void doctor_print_json(const struct rule_report *r, struct buf *out)
                         STR(f->where), "cause", STR(f->cause), "rule", STR(f->rule->rule), "fix",
                         STR(f->fix));
     }
-    json_end_array(&w);
-    json_end_line(&w);
+    json_finish_line(&w);
 }

@@ -175,6 +175,5 @@ void member_urls_write_file(const struct url_set *peers, struct buf *out)
     json_begin_array(&w, "PeerURLs");
     for (size_t i = 0; i < peers->n; i++)
         json_put_value(&w, NULL, STR(peers->v[i]));
-    json_end_array(&w);
-    json_end(&w);
+    json_finish(&w);
 }

@@ -79,8 +79,7 @@ static void write_config(struct proxy *p, bool get, struct answer *a)
     struct json_writer w = json_begin(&a->body, JSON_PROTO);
     json_begin_array(&w, "endpoints");
     (void)list_endpoints(p, &w);
-    json_end_array(&w);
-    json_end_line(&w);
+    json_finish_line(&w);
 }
 
 static void write_metrics(struct proxy *p, struct answer *a)

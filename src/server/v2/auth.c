@@ -124,9 +124,7 @@ static const struct slice *append_user(struct listing *l, const struct v2_user *
         else if (!missing)
             missing = &u->roles.v[i];
     }
-    if (n > 0)
-        json_end_array(&w);
-    json_end(&w);
+    json_finish(&w);
     return missing;
 }
 
@@ -148,8 +146,8 @@ static void list_users(struct v2_call *call)
     l.json = json_begin(&l.body, JSON_V2);
     json_begin_array(&l.json, "users");
     v2_each(store_of(call), V2_ADMIN, SLICE_LIT(V2_ACCOUNTS_USERS), list_user, &l);
-    json_end_array_or_null(&l.json);
-    json_end(&l.json);
+    json_end_or_null(&l.json);
+    json_finish(&l.json);
     answer_listing(&l);
 }
 
@@ -182,8 +180,7 @@ static void list_roles(struct v2_call *call)
     json_begin_array(&l.json, "roles");
     v2_each(store_of(call), V2_ADMIN, SLICE_LIT(V2_ACCOUNTS_ROLES), list_role, &l);
     append_root_role(&l);
-    json_end_array(&l.json);
-    json_end(&l.json);
+    json_finish(&l.json);
     answer_listing(&l);
 }
 

@@ -99,7 +99,7 @@ void v2_call_refuse(struct v2_call *call, unsigned status, const char *message, 
     json_put(&w, "message", STR(message));
     if (explain)
         json_put(&w, "explain", STR(explain));
-    json_end(&w);
+    json_finish(&w);
     v2_call_answer(call, &reply);
 }
 

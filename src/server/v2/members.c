@@ -56,7 +56,7 @@ static void append_member(struct buf *out, const struct pb_member *m, bool full)
     json_put(&w, "id", HEX64(m->id), "name", BYTES(full ? m->name : SLICE_LIT("")));
     json_put_strings(&w, "peerURLs", m->peer_urls, full ? m->peer_urls_n : 0);
     json_put_strings(&w, "clientURLs", m->client_urls, m->client_urls_n);
-    json_end(&w);
+    json_finish(&w);
 }
 
 static void list_members(struct v2_call *call)
@@ -69,8 +69,7 @@ static void list_members(struct v2_call *call)
     json_begin_array(&w, "members");
     for (size_t i = 0; i < n; i++)
         append_member(json_next(&w, NULL), &members[i], full);
-    json_end_array(&w);
-    json_end_line(&w);
+    json_finish_line(&w);
     v2_call_answer(call, &reply);
 }
 

@@ -171,7 +171,7 @@ void v2_user_json(struct buf *out, const struct v2_user *u)
     if (u->password.n > 0)
         json_put(&w, "password", BYTES(u->password));
     put_names(&w, "roles", &u->roles);
-    json_end(&w);
+    json_finish(&w);
 }
 
 static void put_permissions(struct json_writer *w, const char *member,
@@ -194,7 +194,7 @@ void v2_role_json(struct buf *out, const struct v2_role *r)
         put_permissions(&w, "grant", &r->grant);
     if (r->revoke.given)
         put_permissions(&w, "revoke", &r->revoke);
-    json_end(&w);
+    json_finish(&w);
 }
 
 /* ---- Changes ---- */

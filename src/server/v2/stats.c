@@ -50,7 +50,7 @@ void v2_stats_self(struct v2_call *call)
     json_end(&w);
     put_flow(&w, false, &consensus_traffic(a->consensus)->received, now_ns);
     put_flow(&w, true, &consensus_traffic(a->consensus)->sent, now_ns);
-    json_end(&w);
+    json_finish(&w);
     v2_call_answer(call, &reply);
 }
 
@@ -92,8 +92,7 @@ void v2_stats_leader(struct v2_call *call)
             traffic_follower(consensus_traffic(a->consensus), members[i].id);
         put_follower(&w, &f);
     }
-    json_end(&w);
-    json_end(&w);
+    json_finish(&w);
     v2_call_answer(call, &reply);
 }
 

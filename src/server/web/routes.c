@@ -30,7 +30,7 @@ static void serve_version(void *arg, struct rpc_http_request *req)
              STR(MOAT_VERSION), "moat_cluster", HEX64(a->opt.cluster_id));
     if (rpc_http_trusts(req))
         buf_append_str(json_next(&w, NULL), ON_BEHALF_TRUSTED);
-    json_end(&w);
+    json_finish(&w);
     rpc_http_answer(req, &out);
 }
 
@@ -64,8 +64,7 @@ static void serve_members(void *arg, struct rpc_http_request *req)
     json_begin_array(&w, NULL);
     for (size_t i = 0; i < n; i++)
         member_json(json_next(&w, NULL), &members[i]);
-    json_end_array(&w);
-    buf_append_u8(&out.body, '\n');
+    json_finish_line(&w);
     arena_fini(&arena);
     rpc_http_answer(req, &out);
 }

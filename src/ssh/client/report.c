@@ -155,10 +155,9 @@ void report_as_json(const struct tunnel *t, struct buf *out)
     json_begin_array(&w, "hosts");
     for (size_t i = 0; i < t->opt.n_hosts; i++)
         host_as_json(&t->servers[i], &w);
-    json_end_array(&w);
+    json_end(&w);
     json_begin_array(&w, "forwards");
     list_each (item, &t->forwards)
         forward_as_json(CONTAINER_OF(item, struct forward, item), &w);
-    json_end_array(&w);
-    json_end(&w);
+    json_finish(&w);
 }

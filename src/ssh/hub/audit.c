@@ -202,7 +202,7 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
         add_text(&w, "follows", a->hash);
         a->hash[0] = '\0';
     }
-    json_end(&w);
+    json_finish(&w);
     chain_log_format_line(a->hash, buf_slice(&json), &a->rest);
     if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0) /* else this line will be given up, above */
         a->omitted = a->lost = a->torn_bytes = 0;

@@ -87,15 +87,15 @@ static void write_nested(struct json_writer *w)
     json_begin_object(w, NULL);
     json_put_strings(w, "empty", NULL, 0);
     json_begin_array(w, "nil");
-    json_end_array_or_null(w);
+    json_end_or_null(w);
     json_begin_array(w, "list");
     json_put_object(w, NULL, "a", U64(1));
     json_begin_object(w, NULL);
     json_end(w);
     json_base64(json_next(w, NULL), SLICE_LIT("ab"));
-    json_end_array_or_null(w);
+    json_end_or_null(w);
     json_put_raw(w, "raw", "%.1f", 1.5);
-    json_end_line(w);
+    json_finish_line(w);
 }
 
 static void test_commas_separate_members_and_elements(void **state)
