@@ -1,6 +1,5 @@
 #include "wire/json_encode.h"
 
-#include "core/base/wr.h"
 #include "core/text/json_write.h"
 #include "wire/scan.h"
 #include "wire/table.h"

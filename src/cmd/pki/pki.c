@@ -10,7 +10,6 @@
 #include "pki/ca/names.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define LIFE_MIN_S     3600          /* of a CA, as of what it issues */

@@ -1,6 +1,5 @@
 #include "core/text/gotext.h"
 
-#include "core/base/must.h"
 #include "core/base/value.h"
 #include "core/text/utf8.h"
 

@@ -283,11 +283,7 @@ bool json_more(struct json_lex *l, uint8_t end, bool *first)
 {
     if (json_take(l, end))
         return false;
-    if (!*first && !json_take(l, ',')) {
-        json_fail_unexpected(l, l->at);
-        return false;
-    }
-    if (!*first && json_peek(l) == end) { /* a comma, and nothing behind it */
+    if (!*first && (!json_take(l, ',') || json_peek(l) == end)) { /* a missing or trailing comma */
         json_fail_unexpected(l, l->at);
         return false;
     }
@@ -295,6 +291,15 @@ bool json_more(struct json_lex *l, uint8_t end, bool *first)
     if (json_peek(l) == 0)
         json_fail_unexpected(l, l->at);
     return l->failed == RC_OK;
+}
+
+bool json_each(struct json_lex *l, const char *brackets, bool *first)
+{
+    if (*first && json_take_word(l, "null"))
+        return false;
+    if (*first)
+        json_expect(l, (uint8_t)brackets[0]);
+    return json_more(l, (uint8_t)brackets[1], first);
 }
 
 /* ---- Numbers ---- */

@@ -1,18 +1,8 @@
 #include "etcd/client/v2_json.h"
 
-/* Step into an object or an array before its first part, and on to the next. */
-static bool more(struct client_v2_json *j, const char brackets[2], bool *first)
-{
-    if (*first && json_take_word(&j->lex, "null"))
-        return false;
-    if (*first && !json_take(&j->lex, (uint8_t)brackets[0]))
-        json_fail_syntax(&j->lex, j->lex.at, "expected %c", brackets[0]);
-    return j->lex.failed == RC_OK && json_more(&j->lex, (uint8_t)brackets[1], first);
-}
-
 bool client_v2_json_member(struct client_v2_json *j, bool *first, struct slice *name)
 {
-    if (!more(j, "{}", first))
+    if (!json_each(&j->lex, "{}", first))
         return false;
     *name = json_name(&j->lex, &j->scratch);
     return j->lex.failed == RC_OK;
@@ -20,7 +10,7 @@ bool client_v2_json_member(struct client_v2_json *j, bool *first, struct slice *
 
 bool client_v2_json_element(struct client_v2_json *j, bool *first)
 {
-    return more(j, "[]", first);
+    return json_each(&j->lex, "[]", first);
 }
 
 /* Is the next value worth reading? It must begin with one of these bytes, or be null. */

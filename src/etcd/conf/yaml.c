@@ -14,9 +14,7 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #define NESTING_MAX  8 /* etcd's deepest key has four levels; the rest is for merged mappings */
 #define NS_MEANT_MIN 1000000 /* a bare number below was hardly meant to count nanoseconds */

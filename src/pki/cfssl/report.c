@@ -1,7 +1,6 @@
 #include "pki/cfssl/inner.h"
 
 #include "core/base/mem.h"
-#include "core/base/must.h"
 #include "core/base/text.h"
 #include "core/text/json_write.h"
 

@@ -90,11 +90,7 @@ static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
 {
     AUTO(buf_fini) struct buf scratch = {0};
     char quoted[TEXT_QUOTED_MAX];
-    bool first = true;
-    if (json_take_word(l, "null"))
-        return;
-    json_expect(l, '[');
-    while (json_more(l, ']', &first)) {
+    for (bool first = true; json_each(l, "[]", &first);) {
         size_t at = l->at;
         struct slice url = json_string(l, &scratch);
         if (l->failed == RC_OK && !url_set_add(out, url) && strict)

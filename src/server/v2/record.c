@@ -36,21 +36,11 @@ static void make_room(struct v2_names *names, size_t more, struct arena *arena)
     names->given = true;
 }
 
-/* Step into an object or a list. False: it is null, or something else. */
-static bool enter(struct json_lex *l, uint8_t bracket)
-{
-    if (json_take(l, bracket))
-        return true;
-    if (!json_take_word(l, "null"))
-        json_fail_unexpected(l, l->at);
-    return false;
-}
-
 void v2_names_parse(struct json_lex *l, struct arena *arena, struct v2_names *out)
 {
     size_t room = 0;
-    *out = (struct v2_names){.given = enter(l, '[')};
-    for (bool first = true; out->given && json_more(l, ']', &first);) {
+    *out = (struct v2_names){.given = json_peek(l) == '['};
+    for (bool first = true; json_each(l, "[]", &first);) {
         if (out->n == V2_RECORD_NAMES_MAX) {
             json_fail(l, RC_LIMIT, l->at, "a list has more than %u names", V2_RECORD_NAMES_MAX);
             return;
@@ -66,7 +56,7 @@ void v2_names_parse(struct json_lex *l, struct arena *arena, struct v2_names *ou
 
 static bool next_member(struct reader *r, bool *first)
 {
-    if ((*first && !enter(&r->lex, '{')) || !json_more(&r->lex, '}', first))
+    if (!json_each(&r->lex, "{}", first))
         return false;
     r->member = json_name(&r->lex, &r->scratch);
     return true;
