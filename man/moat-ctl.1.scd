@@ -240,10 +240,10 @@ the *endpoint* commands query every member.
 	raising it requires the root role.
 
 *downgrade validate* <TARGET\_VERSION>
-	Checks whether the cluster can be downgraded to a version.
+	Checks whether the cluster can report an older etcd version.
 
 *downgrade enable* <TARGET\_VERSION>
-	Starts a downgrade of the cluster to a version.
+	Makes the cluster report an older etcd version.
 
 *downgrade cancel*
 	Cancels the downgrade that is in progress.

@@ -42,7 +42,7 @@ a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
 Find out why a server rejects a client certificate:
 
 ```
-moat doctor tls --endpoint https://etcd-1:2379 --cacert ca.pem \\
+moat doctor tls --endpoint https://etcd-1:2379 --cacert servers.pem \\
     --cert client.pem --key client.key
 ```
 

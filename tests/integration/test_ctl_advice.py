@@ -71,7 +71,7 @@ def top_without_leader(scratch):
     first = Cluster(scratch).members[0]
     first.start()
     for member, count, others in ((first, NO_QUORUM, []),
-                                  (without_quorum(scratch)[0], "1 of 3 answer", ["no answer"] * 2)):
+                                  (without_quorum(scratch)[0], "1 of 3 reachable", ["no answer"] * 2)):
         status, out, said = ctl(member.url, "top", "--cluster")
         same(status, 1)
         has(out, ": no leader\n")
@@ -90,7 +90,7 @@ def top_fits(scratch):
     command = f"stty cols 80 rows 24; {MOAT} ctl --endpoints {cluster.endpoints} member top --once"
     shown = run(["script", "-qec", command, "/dev/null"])[1].decode()
     check(max(len(line) for line in shown.splitlines()) <= 80, shown)
-    has(shown, f": leader {leader.name}", "3 of 3 answer", "WRITES/S", "ALARMS")
+    has(shown, f": leader {leader.name}", "3 of 3 reachable", "WRITES/S", "ALARMS")
     for member in cluster.members:
         has(shown, f"{cluster.member_id(member):x}", member.url)
 

@@ -24,7 +24,7 @@ def single(scratch):
     found = report(server)
     same((found["level"], found["release"], found.get("waiting")), (4, "0.3", None))
     same([(member["name"], member["supported_level"]) for member in found["members"]], [("one", 4)])
-    has(ctl(server, "level", "raise", "4"), "Cluster level 4: moat 0.3 and later can run this cluster.")
+    has(ctl(server, "level", "raise", "4"), "Feature level 4: moat 0.3 and later can run this cluster.")
     has(ctl(server, "level", "raise", "3", status=1), "cannot be lowered")
     has(ctl(server, "level", "raise", "5", status=1), "supports only level 4")
     for words in (["raise"], ["raise", "four"], ["lower", "3"]):
@@ -42,7 +42,7 @@ def late_founder(scratch):
     cluster = Cluster(scratch)
     first, second, late = cluster.members[0], cluster.members[1], cluster.members[2]
     cluster.start_member(first, second)
-    has(ctl(first, "level"), "Cluster level 3", "(not started)  not connected")
+    has(ctl(first, "level"), "Feature level 3", "(not started)  not connected")
     has(ctl(first, "level", "raise", "4", status=1), "is not connected")
     for member in (first, second):
         member.stop()

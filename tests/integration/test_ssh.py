@@ -76,7 +76,7 @@ def read(scratch):
         has(keygen("-Q", "-f", ca.file("ssh/revoked_keys"), key + "-cert.pub"), ": ok")
     same(sorted(one["name"] for one in ca.json("list")["ssh"]), ["ecdsa", "ed25519", "rsa"])
     has(ca.json("inspect", "ssh-host-1")["key"], ca.json("ssh", "init")["known_hosts"].split()[3])
-    has(ca("ssh", "revoke", "rsa"), "rsa: 1 revoked")
+    has(ca("ssh", "revoke", "rsa"), "rsa: 1 certificate(s) revoked")
     has(ca("ssh", "revoke", "rsa"), "no certificates left to revoke")
     revoked = ["-Q", "-f", ca.file("ssh/revoked_keys")]
     has(keygen(*revoked, scratch.sub("rsa-cert.pub"), status=1), "REVOKED")
@@ -106,7 +106,7 @@ def sealed(scratch):
         line = ca("ssh", "user", "ann", "--key", "-", "--principal", "root", *word, stdin=f)
     has(line, "ssh-ed25519-cert-v01@openssh.com AAAA", " ann\n")
     check(not os.path.exists(key + "-cert.pub"))
-    has(ca("ssh", "revoke", "ann"), "ann: 1 revoked")
+    has(ca("ssh", "revoke", "ann"), "ann: 1 certificate(s) revoked")
     terminal_or_leave_out()
     user = ["ssh", "user", "bob", "--principal", "root", "--key", key + ".pub"]
     same(at_terminal(ca, user, [(b"Passphrase of the CA's key: ", b"sesame")]), 1)

@@ -107,7 +107,7 @@ def raised(scratch):
     install(cluster, second, MOAT)
     wait_until_connected(first)
     shown = ctl(MOAT, "--endpoints", first.url, "level")
-    has(shown, "Cluster level 3: moat 0.2 and later", "m3  supports level 3", "level 4: login tokens")
+    has(shown, "Feature level 3: moat 0.2 and later", "m3  supports level 3", "level 4: login tokens")
     has(refused_raise(first), "member m3 (", "supports only level 3")
     third.stop()
     wait_for(lambda: "m3  not connected" in ctl(MOAT, "--endpoints", first.url, "level"), 30, "m3 to be gone")
@@ -117,7 +117,7 @@ def raised(scratch):
     for member in cluster.members:
         wait_until_connected(member)
     has(ctl(MOAT, "--endpoints", first.url, "level"), "moat ctl level raise 4")
-    has(ctl(MOAT, "--endpoints", cluster.follower().url, "level", "raise", "4"), "Cluster level 4: moat 0.3")
+    has(ctl(MOAT, "--endpoints", cluster.follower().url, "level", "raise", "4"), "Feature level 4: moat 0.3")
     same([level(member) for member in cluster.members], [4] * 3)
 
     third.stop()

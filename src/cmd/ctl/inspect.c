@@ -211,11 +211,11 @@ int cmd_du(struct ctl *ctl)
 
 static void hottest(const struct ctl *ctl, const struct pb_top_response *r, struct buf *out)
 {
-    static const char *const head[] = {"changes", "a_second", "prefix"};
+    static const char *const head[] = {"changes", "per_second", "prefix"};
     double seconds = r->window_ms > 0 ? (double)r->window_ms / 1000 : 1;
     struct text_table b;
     if (r->prefixes_n == 0) {
-        buf_append_str(out, "changes: none lately\n");
+        buf_append_str(out, "no recent changes\n");
         return;
     }
     buf_printf(out, "changes within %.1f s\n", seconds);

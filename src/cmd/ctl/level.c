@@ -23,7 +23,7 @@ static void print_level(const struct ctl *ctl, const void *reply)
     const struct pb_level_response *r = reply;
     uint64_t common = UINT64_MAX;
     (void)ctl;
-    printf("Cluster level %" PRIu64 ": moat %.*s and later can run this cluster.\n", r->level,
+    printf("Feature level %" PRIu64 ": moat %.*s and later can run this cluster.\n", r->level,
            (int)r->release.n, (const char *)r->release.p);
     for (size_t i = 0; i < r->members_n; i++) {
         print_member(&r->members[i]);

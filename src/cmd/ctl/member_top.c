@@ -284,8 +284,8 @@ static void append_heading(const struct cluster_view *r, struct buf *out)
     buf_append_u8(out, '\n');
     append_shown(r->unlisted, out);
     if (r->unlisted.n == 0)
-        buf_printf(out, "voting members: %zu of %zu answer, a quorum is %zu", answering, voters,
-                   voters / 2 + 1);
+        buf_printf(out, "voting members: %zu of %zu reachable, %zu needed for a quorum", answering,
+                   voters, voters / 2 + 1);
     buf_append_str(out, "\n\n");
 }
 

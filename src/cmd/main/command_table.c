@@ -138,8 +138,8 @@ static const struct flag pki_renew_flags[] = {
 
 static const char about_pki_revoke[] =
     "Revokes all certificates issued for a name, and writes a new certificate revocation list\n"
-    "(CRL): crl.pem for servers (--client-crl-file, --peer-crl-file), or members-crl.pem for\n"
-    "members (--pki).";
+    "(CRL): members-crl.pem for a member's issuer, otherwise crl.pem. Copy it to all servers\n"
+    "(--client-crl-file, --peer-crl-file, or the --pki directory).";
 
 static const struct flag pki_revoke_flags[] = {
     {"serial", FLAG_STRING, NULL,
@@ -470,7 +470,7 @@ static const struct cmd commands[] = {
     {"pki init", NULL, "create a CA, or import an existing one", .is.text = about_pki_init,
      COMMAND_FLAGS(pki_init_flags), .run = moat_pki_init},
     {"pki inspect", "<name>", "show the details of a certificate", .run = moat_pki_inspect},
-    {"pki issue", "<name> --profile PROFILE --host HOST", "issue a certificate",
+    {"pki issue", "<name> --profile PROFILE [--host HOST]", "issue a certificate",
      .is.text = about_pki_issue, COMMAND_FLAGS(pki_issue_flags), .run = moat_pki_issue},
     {"pki lint", "[name | file]", "check certificates for weak settings and compatibility problems",
      .run = moat_pki_lint},
@@ -512,7 +512,7 @@ static const struct cmd commands[] = {
     {"server", NULL,
      "run a server (accepts etcd's flags, ETCD_* variables and config files; see --help)",
      .is.reads = READS_NOTHING, .run = moat_server},
-    {"tunnel", "[switches] [USER@]HOST [command]",
+    {"tunnel", "[options] [USER@]HOST [command]",
      "forward ports over SSH, like ssh, and reconnect automatically", .is.text = about_tunnel,
      COMMAND_FLAGS(tunnel_flags), .is.reads = READS_NOTHING, .run = moat_tunnel},
     {"verify", "--against URL", "compare the keys of two moat or etcd servers",

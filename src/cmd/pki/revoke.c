@@ -17,8 +17,10 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
         json_begin_array(&w, "lists");
     }
     if (!p->json && what)
-        buf_printf(&out, count ? "%s: %zu revoked\n" : "%s: no certificates left to revoke\n", what,
-                   count);
+        buf_printf(&out,
+                   count ? "%s: %zu certificate(s) revoked\n"
+                         : "%s: no certificates left to revoke\n",
+                   what, count);
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
         const struct ca *ca = ca_signer(&p->a, r);
         AUTO(mem_free_at) char *path = ca_path(&p->a, "%s", ca_names[r].revoked);

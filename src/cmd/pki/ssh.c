@@ -274,7 +274,7 @@ int moat_pki_ssh_revoke(struct cli *cli)
         buf_printf(&out, "%s: no certificates left to revoke\n", cli->args.v[0]);
     else if (rc == RC_OK)
         buf_printf(&out,
-                   "%s: %zu revoked\n"
+                   "%s: %zu certificate(s) revoked\n"
                    "%s/ssh/revoked_keys was updated: copy it to all servers (RevokedKeys) and, if "
                    "a host was revoked, to its clients (RevokedHostKeys)\n",
                    cli->args.v[0], count, p.dir);

@@ -460,8 +460,8 @@ static const struct diag_rule cert_rules[] = {
      "the certificate of the issuer {got} is missing: it is neither in the chain of {who} nor in "
      "{want}",
      "a certificate chain must include every issuer up to a trusted CA (RFC 8446 4.4.2)",
-     "append the certificate of {got} to the file of {who}; if it is the root CA, pass it as "
-     "--cacert instead",
+     "if {got} is a root CA, pass a CA file that contains it as --cacert; otherwise append "
+     "its certificate to the certificate file of {who}",
      PART_OWN, .last = true},
     {"path-refused", is_refused,
      "a CA in the chain of {who} is not allowed to issue that certificate: {got}",

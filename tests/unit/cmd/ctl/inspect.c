@@ -126,9 +126,9 @@ static void top_shows_three_lists(void **state)
         {{"top"},
          0,
          "changes within 10.0 s\n"
-         "CHANGES  A SECOND  PREFIX\n"
-         "   2000     200.0  /a/\n"
-         "      1       0.1  \"\"\n"
+         "CHANGES  PER SECOND  PREFIX\n"
+         "   2000       200.0  /a/\n"
+         "      1         0.1  \"\"\n"
          "\n"
          "slow watchers: 4 of 9\n"
          "BEHIND  AT REVISION          STATE  QUEUED       CLIENT  WATCH ID  KEYS\n"
