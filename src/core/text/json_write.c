@@ -17,15 +17,15 @@ static bool is_plain(uint8_t c)
 
 #define EACH(byte) (UINT64_MAX / 255 * (byte)) /* the byte, eight times */
 
-/* Adding sets the high bit of DEL. Subtracting sets the high bit of a byte that is below a space,
- * or that the xor has made zero. */
+/* DEL counts as plain here. Subtracting sets the high bit of a byte that is below a space, or that
+ * the xor has made zero. */
 static bool are_eight_plain(const uint8_t *p)
 {
     uint64_t v = load_u64(p);
     uint64_t quote_or_and = (v | EACH('"' ^ '&')) ^ EACH('&');
     uint64_t less_or_more = (v | EACH('<' ^ '>')) ^ EACH('>');
-    return !(((v + EACH(1)) | (v - EACH(' ')) | (quote_or_and - EACH(1)) |
-              (less_or_more - EACH(1)) | ((v ^ EACH('\\')) - EACH(1))) &
+    return !((v | (v - EACH(' ')) | (quote_or_and - EACH(1)) | (less_or_more - EACH(1)) |
+              ((v ^ EACH('\\')) - EACH(1))) &
              EACH(128));
 }
 
@@ -73,14 +73,15 @@ void json_quote(struct buf *out, enum json_dialect dialect, struct slice s)
     size_t max = dialect == JSON_LOG ? JSON_LOG_LINE_MAX : SIZE_MAX;
     buf_append_u8(out, '"');
     while (s.n > 0 && out->n < max) {
-        size_t end = s.n < max - out->n ? s.n : max - out->n;
         size_t n = 0;
-        while (n + 8 <= end && are_eight_plain(s.p + n))
+        while (dialect != JSON_LOG && n + 8 <= s.n && are_eight_plain(s.p + n))
             n += 8;
-        while (n < end && is_plain(s.p[n]))
+        if (n > 0 && n + 8 > s.n && are_eight_plain(s.p + s.n - 8)) /* the rest, with an overlap */
+            n = s.n;
+        while (n < s.n && is_plain(s.p[n]))
             n++;
         if (n > 0)
-            buf_append(out, s.p, n);
+            buf_append(out, s.p, n < max - out->n ? n : max - out->n);
         else
             n = append_special(out, dialect, s);
         s = slice_skip(s, n);

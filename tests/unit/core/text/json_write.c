@@ -39,19 +39,19 @@ static void test_each_dialect_has_its_own_escapes(void **state)
 static void test_a_byte_is_escaped_the_same_at_every_position(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 4 * 256 * 16; i++) {
-        enum json_dialect d = i / (256 * 16);
-        uint8_t c = (uint8_t)(i / 16);
-        int at = (int)(i % 16);
+    for (unsigned i = 0; i < 4 * 256 * 21; i++) {
+        enum json_dialect d = i / (256 * 21);
+        uint8_t c = (uint8_t)(i / 21);
+        int at = (int)(i % 21);
         AUTO(buf_fini) struct buf alone = {0};
         AUTO(buf_fini) struct buf wanted = {0};
         struct buf b = {0};
-        char text[] = "xxxxxxxxxxxxxxxx";
+        char text[] = "xxxxxxxxxxxxxxxxxxxxx";
         json_quote(&alone, d, slice_of(&c, 1));
         buf_printf(&wanted, "\"%.*s%.*s%.*s\"%c", at, text, (int)alone.n - 2,
-                   (const char *)alone.p + 1, 15 - at, text, 0);
+                   (const char *)alone.p + 1, 20 - at, text, 0);
         text[at] = (char)c;
-        json_quote(&b, d, slice_of(text, 16));
+        json_quote(&b, d, slice_of(text, 21));
         expect(&b, (const char *)wanted.p);
     }
 }
