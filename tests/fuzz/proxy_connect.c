@@ -1,9 +1,9 @@
 /* fuzz: ssh/client */
 /* A line as each kind of URL, and the rest as the answer of the proxy that it names: what comes of
  * that is the same whether it arrives at once or byte by byte. */
+#include "net/stream/proxy_connect.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
-#include "net/stream/proxy_connect.h"
 #include "ssh/client/url.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
