@@ -43,9 +43,7 @@ static void append_ascii(struct buf *out, enum json_dialect dialect, uint8_t c)
         [JSON_V2] = {['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't'},
         [JSON_LOG] = {['\n'] = 'n'},
     };
-    if (c == '"' || c == '\\')
-        buf_append(out, (const uint8_t[]){'\\', c}, 2);
-    else if (c < ' ' && letters[dialect][c])
+    if (c < ' ' && letters[dialect][c])
         buf_append(out, (const char[]){'\\', letters[dialect][c]}, 2);
     else if (c < ' ' || (c == 0x7f ? dialect == JSON_LOG : is_go(dialect)))
         buf_append(out, (const char[]){'\\', 'u', '0', '0', hex[c >> 4], hex[c & 15]}, 6);
@@ -53,7 +51,8 @@ static void append_ascii(struct buf *out, enum json_dialect dialect, uint8_t c)
         buf_append_u8(out, c);
 }
 
-/* Append the first character of s, which is not plain. Returns the number of bytes consumed. */
+/* Append the first character of s. The caller handles plain bytes, quotes and backslashes.
+ * Returns the number of bytes consumed. */
 static size_t append_special(struct buf *out, enum json_dialect dialect, struct slice s)
 {
     size_t n = dialect == JSON_LOG ? 1 : utf8_len(s);
@@ -80,10 +79,14 @@ void json_quote(struct buf *out, enum json_dialect dialect, struct slice s)
             n = s.n;
         while (n < s.n && is_plain(s.p[n]))
             n++;
-        if (n > 0)
+        if (n > 0) {
             buf_append(out, s.p, n < max - out->n ? n : max - out->n);
-        else
+        } else if (s.p[0] == '"' || s.p[0] == '\\') { /* frequent in values that are JSON */
+            memcpy(buf_extend(out, 2), (const uint8_t[]){'\\', s.p[0]}, 2);
+            n = 1;
+        } else {
             n = append_special(out, dialect, s);
+        }
         s = slice_skip(s, n);
     }
     buf_append_u8(out, '"');
