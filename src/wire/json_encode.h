@@ -18,7 +18,7 @@ struct json_encoder {
     uint32_t list;   /* number of the repeated field whose array is open, or 0 */
 };
 
-/* Appends the opening brace. */
+/* Initialize the encoder, and append the JSON object's opening brace to out. */
 void json_encoder_init(struct json_encoder *e, const struct wire_message *m, struct buf *out);
 void json_encoder_fini(struct json_encoder *e);
 /* Consume a piece of the message, and append the JSON for each field that is now complete. Returns

@@ -20,8 +20,9 @@
  * nested transactions if each is the only operation (--max-txn-ops). */
 #define WIRE_DEPTH_MAX 300
 
-/* The limit on the arena memory that wire_decode uses. Only a message that repeats a sub-message
- * many times, to have it merged, can reach it. A two-byte operation decodes to a 40-byte struct. */
+/* WIRE_MEMORY_BASE and WIRE_MEMORY_PER_BYTE limit the arena memory that wire_decode uses. The
+ * factor is large because a two-byte operation decodes to a 40-byte struct. Only a message that
+ * repeats the same sub-message field many times can reach the limit. */
 #define WIRE_MEMORY_BASE     4096 /* bytes */
 #define WIRE_MEMORY_PER_BYTE 64   /* additional bytes per byte of input */
 

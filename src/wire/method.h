@@ -22,7 +22,8 @@ struct wire_method {
     const struct wire_message *request;
     const struct wire_message *response;
     enum wire_guard guard;
-    /* The RAFT_REQUEST_ field of the log entry that holds the request unchanged, or 0. */
+    /* The type (RAFT_REQUEST_*) of the Raft entry that carries this method's request unchanged, or
+     * 0 if there is no such entry. */
     uint32_t entry;
     bool repeatable;                       /* the method only reads, so it is safe to retry */
     bool leader;                           /* only the leader can answer */

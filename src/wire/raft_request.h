@@ -45,7 +45,7 @@ enum raft_request_field {
     RAFT_REQUEST_DOWNGRADE_VERSION_TEST = 9900,
     /* Request types that only moat has. Their numbers are in a range that etcd does not use. */
     RAFT_REQUEST_LEASE_EXPIRE = 20000,    /* expires a batch of leases */
-    RAFT_REQUEST_LEASE_REMAINING = 20001, /* a lease checkpoint, relative to a log entry */
+    RAFT_REQUEST_LEASE_REMAINING = 20001, /* records leases' remaining TTL as of a log index */
     RAFT_REQUEST_MEMBER_ADD = 20002,      /* adds a learner or a voting member */
     RAFT_REQUEST_MEMBER_UPDATE = 20003,   /* changes a member's peer URLs */
     RAFT_REQUEST_MEMBER_REMOVE = 20004,

@@ -17,10 +17,11 @@ struct daemon_options {
     /* The etcd-style log to open. If this is NULL, the program keeps a log of its own and must set
      * on_signal. */
     const struct logger_options *log;
-    struct io_loop_options loop; /* its log is replaced by the etcd-style log, if there is one */
-    bool lock_memory;            /* keep the process's memory out of swap */
-    bool unmanaged; /* neither raise the open file limit nor notify the service manager */
-    void *arg;      /* passed to every callback */
+    /* event loop options; loop.log is replaced by the etcd-style log, if one is opened */
+    struct io_loop_options loop;
+    bool lock_memory; /* keep the process's memory out of swap */
+    bool unmanaged;   /* do not raise the open file limit or notify the service manager */
+    void *arg;        /* passed to every callback */
 
     /* Called before the event loop and its threads exist, so it may fork. */
     enum rc (*prepare)(void *arg, struct err *err);
@@ -52,8 +53,8 @@ struct daemon {
 /* Run the daemon until it stops. If daemon_stop is called during the start, the daemon never
  * reports that it is ready, and the run callback is skipped. */
 MUST_USE enum rc daemon_run(struct daemon *d, const struct daemon_options *opt, struct err *err);
-/* Start handling signals on the event loop. Until this call a signal kills the process, except
- * that a SIGHUP that would reopen the log is delayed. */
+/* Start handling signals on the event loop. Before this call, a signal kills the process. The
+ * exception is SIGHUP in a daemon without a terminal, which is delayed until this call. */
 MUST_USE enum rc daemon_catch_signals(struct daemon *d, struct err *err);
 /* Ask the daemon to stop: set d->stopping and interrupt the event loop. */
 void daemon_stop(struct daemon *d);

@@ -6,10 +6,12 @@
 #include "core/base/list.h"
 #include "core/env/layer.h"
 
-/* Create a placeholder layer and add it to queue. make creates the real layer, which must implement
- * the operation `ended`. make is called exactly once, at the latest when the connection closes. */
+/* Create a placeholder protocol layer for a connection and add it to queue. `make` creates the real
+ * protocol layer, which must implement the operation `ended`. `make` is called exactly once, at the
+ * latest when the connection closes. */
 struct layer *deferred_new(struct list *queue, struct layer *(*make)(void *arg), void *arg);
-/* Resume all connections in queue. Do not call this from a callback of one of their layers. */
+/* Resume all connections in queue. Do not call this from a callback of a protocol layer of one of
+ * those connections. */
 void deferred_release(struct list *queue);
 
 #endif

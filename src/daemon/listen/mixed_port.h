@@ -9,8 +9,9 @@
 #include "daemon/listen/tls_config.h"
 #include "net/io/conn.h"
 
-/* Create the first layer of the connection c. When the first byte arrives, this layer replaces
- * itself with a TLS layer, or for plaintext with the layer that serve returns. */
+/* Create the lowest protocol layer of the connection c. When the first byte arrives, this protocol
+ * layer replaces itself with a TLS layer or, for plaintext, with the protocol layer that `serve`
+ * returns. */
 struct layer *mixed_port_accept(struct tls_config *config, struct io_conn *c,
                                 const struct http_peer *peer, listen_serve_fn *serve, void *arg);
 

@@ -11,7 +11,7 @@
 #include "net/io/loop.h"
 #include "net/tls/layer.h"
 
-/* Creates the application layer, such as HTTP, for an accepted connection. */
+/* Creates the application protocol layer, such as HTTP, for an accepted connection. */
 typedef struct layer *listen_serve_fn(void *arg, const struct http_peer *peer);
 
 struct peer_san_options {
@@ -23,8 +23,8 @@ struct peer_san_options {
     void *arg;
 };
 
-/* Returns the layer to put on top of TLS, or NULL if the peer was rejected. A rejection is reported
- * to opt->errors. */
+/* Check the peer's address against its certificate. Returns the protocol layer to put on top of
+ * TLS, or NULL if the peer was rejected. A rejection is reported to opt->errors. */
 struct layer *peer_san_verify(const struct peer_san_options *opt);
 
 #endif

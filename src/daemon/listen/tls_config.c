@@ -79,7 +79,9 @@ static void warn_if_expiring(const struct tls_config *s, struct tls_config_file 
         if (steps[i] < f->days)
             log_warn(s->env->log, steps[i] ? "tls.expires_soon" : "tls.expired", "endpoint",
                      STR(s->errors.endpoint), "file", STR(f->end.file), "days", U64((uint64_t)days),
-                     "help", STR("renew the file; the server reloads it without a restart"));
+                     "help",
+                     STR("renew the certificate, CA or revocation list in this file; the server "
+                         "reloads the file without a restart"));
         f->days = steps[i];
         return;
     }

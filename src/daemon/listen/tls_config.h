@@ -12,16 +12,18 @@
 #include "net/http/http.h"
 #include "net/tls/tls.h"
 
-#define TLS_CONFIG_CHECK_S      10u /* seconds between checks for changed or expired files */
-#define TLS_CONFIG_OUTGOING_S   1u /* seconds between scans on a member that dials peers with TLS */
+#define TLS_CONFIG_CHECK_S 10u /* seconds between checks for changed or expired files */
+/* seconds between checks for changed TLS files on a member that connects to peers with TLS */
+#define TLS_CONFIG_OUTGOING_S   1u
 #define TLS_CONFIG_RENEW_H      12u /* hours between rotations of the session ticket keys */
 #define TLS_CONFIG_OUTGOING_MAX 2u  /* maximum number of calls to tls_config_watch */
 
 /* The strings and URL lists must outlive the tls_config. */
 struct tls_config_options {
     bool enabled; /* if false, no file is loaded, because no listener uses TLS */
-    /* Files, client rules, versions and cipher suites. cert and cacert must not be NULL. If cert is
-     * empty, a certificate is created as auto_tls specifies. */
+    /* The TLS files, the rules for client certificates, the TLS versions and the cipher suites.
+     * cert and cacert must not be NULL. If cert is empty, a certificate is created as auto_tls
+     * specifies. */
     struct tls_options tls;
     struct auto_tls_options auto_tls;
     bool peers;       /* the settings are for peer listeners, not client listeners */
@@ -47,7 +49,8 @@ struct tls_config {
     struct timer check;          /* fires every TLS_CONFIG_CHECK_S seconds */
     struct timer outgoing_check; /* fires every TLS_CONFIG_OUTGOING_S seconds */
     uint64_t renew_ns;           /* time of the next rotation of the session ticket keys */
-    bool upkeep_wanted; /* the next scan renews the generated certificate and ticket keys if due */
+    /* the next file check also renews the generated certificate and ticket keys if due */
+    bool upkeep_wanted;
     bool reload_wanted; /* the next scan reloads the files even if they have not changed */
     struct tls_rescan rescan;
     struct tls_config_scan { /* owned by the worker thread while a scan runs */

@@ -61,8 +61,8 @@ static const struct {
     [TLS_CAUSE_NAME_CONSTRAINTS] = {.client = "this certificate has a name that the name "
                                               "constraints of its CA do not permit: issue it "
                                               "without that name"},
-    [TLS_CAUSE_MALFORMED] = {.client = "issue a new certificate",
-                             .ca = "issue this CA's certificate again"},
+    [TLS_CAUSE_MALFORMED] = {.client = "this certificate is malformed: issue a new certificate",
+                             .ca = "this CA is malformed: issue this CA's certificate again"},
     [TLS_CAUSE_EXPIRED] =
         {.client = "renew the client's certificate, or correct this server's clock",
          .ca = "this CA has expired, not the client's certificate: renew the CA's certificate, or "
@@ -81,7 +81,7 @@ static const struct {
              "are not valid for clients: issue the CA again with clientAuth, or use another CA",
          .server = "this server's certificate and each CA in its chain must allow the extended key "
                    "usage serverAuth"},
-    [TLS_CAUSE_REVOKED] = {.client = "issue a new certificate",
+    [TLS_CAUSE_REVOKED] = {.client = "this certificate is revoked: issue a new certificate",
                            .ca =
                                "this CA is revoked: issue the client a certificate from another CA",
                            .server = "the client's revocation list contains this server's "
@@ -91,10 +91,9 @@ static const struct {
                                   "certificate, or connect to a name that it covers"},
     [TLS_CAUSE_NOT_ALLOWED] = {.client = "the common name or host names of the client's "
                                          "certificate are not in the allowed list"},
-    [TLS_CAUSE_CLOCK] = {.server =
-                             "the client reports an expired certificate, but this server's is "
-                             "valid: check both clocks, and whether the client's CA "
-                             "certificate has expired"},
+    [TLS_CAUSE_CLOCK] =
+        {.server = "the client reports an expired certificate, but this server's certificate is "
+                   "valid: check both clocks, and whether the client's CA certificate has expired"},
 };
 
 static const char *help_for(const struct tls_failure *f)

@@ -11,7 +11,8 @@
 #include "net/tls/failure.h"
 #include "net/tls/tls.h"
 
-#define TLS_ERRORS_LINES_MAX 50u /* log lines per second; further failures are only counted */
+/* maximum handshake failures logged per second; further ones are only counted */
+#define TLS_ERRORS_LINES_MAX 50u
 
 struct tls_errors {
     struct env *env;

@@ -16,7 +16,7 @@
 
 struct tls_rescan;
 
-/* The steps of one scan. Only one scan runs at a time. */
+/* The steps of one scan for changed TLS files. Only one scan runs at a time. */
 struct tls_rescan_ops {
     void (*prepare)(struct tls_rescan *r); /* runs on the event loop, before read */
     void (*read)(struct tls_rescan *r);    /* runs on a worker thread */
@@ -37,10 +37,10 @@ struct tls_rescan {
 };
 
 void tls_rescan_init(struct tls_rescan *r, struct env *env, const struct tls_rescan_ops *ops);
-/* Start a scan now, or as soon as the running scan finishes. */
+/* Start a scan for changed TLS files now, or as soon as the running scan finishes. */
 void tls_rescan_request(struct tls_rescan *r);
-/* Returns the first layer for a new connection. make creates the TLS layer, either immediately or
- * after the scan that the connection must wait for. */
+/* Return the lowest protocol layer for a new connection. `make` creates the TLS layer, either
+ * immediately or after the check for changed TLS files has finished. */
 struct layer *tls_rescan_admit(struct tls_rescan *r, struct layer *(*make)(void *arg), void *arg);
 /* Wait until all requested scans have finished. r may be zero-initialized. */
 void tls_rescan_drain(struct tls_rescan *r);

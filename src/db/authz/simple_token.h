@@ -15,9 +15,10 @@
 
 #define SIMPLE_TOKEN_LETTERS    16
 #define SIMPLE_TOKEN_DIGEST_LEN 32
-/* When the table is full, the least recently used token is evicted. */
+/* Maximum number of auth tokens. When the token table is full, the least recently used token is
+ * evicted. */
 #define SIMPLE_TOKENS_MAX 100000u
-/* Maximum number of times per TTL that a token's use is reported. */
+/* Maximum number of times per TTL that the use of one token is reported to the observer. */
 #define SIMPLE_TOKEN_REPORTS 10u
 
 struct simple_tokens;
@@ -42,7 +43,7 @@ struct simple_tokens *simple_tokens_new(struct env *env, uint64_t ttl_ns,
                                         const struct simple_token_observer *observer);
 void simple_tokens_free(struct simple_tokens *t);
 
-/* Convert random bytes to letters. */
+/* Convert random bytes to the random letters with which a token begins. */
 void simple_token_letters(const uint8_t random[SIMPLE_TOKEN_LETTERS],
                           char out[SIMPLE_TOKEN_LETTERS + 1]);
 /* Append the token "LETTERS.INDEX". */
@@ -50,10 +51,11 @@ void simple_token_text(struct slice letters, uint64_t index, struct buf *out);
 /* Return the log index in a token, or 0 if the text is not a well-formed token. */
 uint64_t simple_token_index(struct slice text);
 
-/* Append "sha256:HEX", the digest that a login entry can carry instead of the token's letters. */
+/* Append "sha256:HEX", the digest of a token's random letters. The Raft entry for a login can carry
+ * this digest, so that the token itself is not in the log. */
 void simple_token_conceal(struct slice letters, struct buf *out);
-/* Compute a token's digest from a login entry, which carries either the letters or "sha256:HEX".
- * Returns true if it carries the letters. */
+/* Compute a token's digest from the text in a login's Raft entry, which is either the token's
+ * random letters or "sha256:HEX". Returns true if the text is the letters. */
 bool simple_token_digest(struct slice carried, uint8_t out[SIMPLE_TOKEN_DIGEST_LEN]);
 
 /* Add a new token, whose TTL starts now. It replaces any token with the same index. */

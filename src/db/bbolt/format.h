@@ -9,18 +9,21 @@
 
 #include <stdint.h>
 
-#define BBOLT_MAGIC       0xed0cdaedu
-#define BBOLT_VERSION     2u
-#define BBOLT_PAGE_BYTES  4096u /* page size of the files that moat writes */
-#define BBOLT_PAGE_MIN    1024u
-#define BBOLT_PAGE_MAX    65536u
-#define BBOLT_DEPTH_MAX   32u    /* maximum tree depth, more than 2^63 keys need */
-#define BBOLT_KEY_MAX     32768u /* bbolt's MaxKeySize */
-#define BBOLT_VALUE_MAX   0x7ffffffdu
-#define BBOLT_PAGE_HEADER 16u /* id u64, flags u16, count u16, overflow u32 */
+#define BBOLT_MAGIC      0xed0cdaedu
+#define BBOLT_VERSION    2u
+#define BBOLT_PAGE_BYTES 4096u /* page size of the files that moat writes */
+#define BBOLT_PAGE_MIN   1024u
+#define BBOLT_PAGE_MAX   65536u
+#define BBOLT_DEPTH_MAX  32u    /* maximum tree depth; enough for 2^63 keys */
+#define BBOLT_KEY_MAX    32768u /* bbolt's MaxKeySize */
+#define BBOLT_VALUE_MAX  0x7ffffffdu
+/* Size of a page header: page ID u64, flags u16, element count u16, overflow page count u32. */
+#define BBOLT_PAGE_HEADER 16u
 #define BBOLT_META_BYTES  64u
-#define BBOLT_LEAF_HEAD   16u /* flags u32, pos u32, key length u32, value length u32 */
-#define BBOLT_BRANCH_HEAD 16u /* pos u32, key length u32, page u64 */
+/* Size of a leaf element's header: flags, key offset, key length and value length, each a u32. */
+#define BBOLT_LEAF_HEAD 16u
+/* Size of a branch element's header: key offset u32, key length u32, child page number u64. */
+#define BBOLT_BRANCH_HEAD 16u
 /* Size of a bucket's header in its parent: root page u64, sequence u64. */
 #define BBOLT_BUCKET_BYTES 16u
 #define BBOLT_ELEMENTS_MAX UINT16_MAX

@@ -22,8 +22,9 @@ struct bbolt_writer;
 
 /* Create a writer for the first pass, which only counts the rows. */
 struct bbolt_writer *bbolt_counter_new(void);
-/* Create a writer for the second pass, with the shape from the first. It appends whole pages to
- * *out, which the caller may empty between calls. */
+/* Create a writer for the second pass, which writes the file. `shape` is the file layout that the
+ * counting pass computed. The writer appends whole pages to *out, which the caller may empty
+ * between calls. */
 struct bbolt_writer *bbolt_writer_new(struct buf *out, const struct bbolt_shape *shape);
 void bbolt_writer_free(struct bbolt_writer *w);
 

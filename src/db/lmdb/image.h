@@ -13,8 +13,8 @@
 
 struct image;
 
-/* Open an image of the last commit of a storage from store_open. Close the image before the
- * storage. */
+/* Open an image (a read-only view of the file's bytes) of the last commit. `storage` must come from
+ * store_open. Close the image before closing the storage. */
 MUST_USE enum rc image_open(struct storage *storage, struct image **out, uint64_t *size);
 void image_close(struct image *image); /* accepts NULL */
 

@@ -14,8 +14,8 @@
 #include <threads.h>
 
 #define STORE_FORMAT 2u
-/* The format that a file gets with its first row in TABLE_V2, so that older versions, which would
- * ignore that table, reject the file. */
+/* The file format version that a database gets when the first row is written to TABLE_V2. Older
+ * versions of moat, which would ignore that table, then reject the file. */
 #define STORE_FORMAT_V2 3u
 /* The key of the TABLE_META row whose first u32 is the cluster's feature level. From format 4 on,
  * the file format equals that level. */
@@ -58,7 +58,7 @@ struct store {
     struct holes {
         uint8_t *marks; /* bitmap of free pages */
         uint64_t txn;   /* the commit that the bitmap describes */
-        uint64_t at;    /* the page to continue at */
+        uint64_t at;    /* the page at which hole punching continues */
     } holes;
 
     _Atomic(bool) dead; /* a write has failed, so no further writes are allowed */
@@ -112,7 +112,8 @@ enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops,
 bool batch_rewrites(const struct storage_op *ops, size_t n);
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n);
 
-/* Raise the file's format to `needed`, unless it is already higher (open.c). */
+/* Raise the database file's format version to `needed`, unless the version is already higher
+ * (open.c). */
 enum rc store_raise_format(struct store *s, MDB_txn *txn, uint32_t needed);
 
 /* Close the LMDB environment and everything that was opened with it (open.c). */
@@ -127,8 +128,8 @@ MUST_USE enum rc store_reopen(struct store *s, struct err *err);
 bool holes_punch(struct store *s);
 void holes_fini(struct holes *h);
 
-/* Set a bit in marks for each page that is free in txn and was freed by a commit before `kept`
- * (punch_holes.c). */
+/* Set a bit in the bitmap `marks` for each page that is free in txn and was freed by a commit with
+ * an ID below `kept` (punch_holes.c). */
 enum rc holes_mark(MDB_txn *txn, uint64_t kept, uint64_t pages, uint8_t *marks);
 bool holes_is_marked(const uint8_t *marks, uint64_t page);
 
@@ -138,7 +139,8 @@ enum rc store_count(struct store *s);
 /* Publish the available disk space for storage_stats (store.c). */
 void store_note_room(struct store *s);
 
-/* Update the state that depends on the view, after the view has advanced (store.c). */
+/* Update the store's fields that depend on the event loop's read transaction, after that
+ * transaction has advanced to a newer commit (store.c). */
 enum rc store_note_view(struct store *s);
 
 /* The LMDB implementation of the storage interface (store.c). */

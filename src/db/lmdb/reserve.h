@@ -18,8 +18,8 @@
 struct reserve {
     int fd;
     bool off;       /* the file system cannot preallocate, so there is no reserve */
-    bool tight;     /* the disk is full and the reserve is smaller than it should be */
-    bool low;       /* `tight` is set, and the free pages do not make up the shortfall */
+    bool tight;     /* the disk is too full to reserve the whole amount */
+    bool low;       /* `tight` is set, and free pages in the file do not cover the missing space */
     uint64_t end;   /* disk blocks are allocated up to this offset */
     uint64_t max;   /* maximum size of the file */
     uint64_t ahead; /* bytes to reserve in addition to what the next commit needs */
@@ -35,8 +35,8 @@ MUST_USE enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free,
  * space, or only the reserve if the last allocation failed. */
 uint64_t reserve_left(const struct reserve *r, uint64_t used);
 
-/* Release the reserve, so that a commit can allocate blocks elsewhere in the file. Returns false if
- * there was no reserve. */
+/* Return the reserved disk space to the file system, so that a commit can allocate blocks elsewhere
+ * in the file. Returns false if no space was reserved. */
 bool reserve_release(struct reserve *r);
 
 #endif

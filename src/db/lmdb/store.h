@@ -27,7 +27,7 @@ struct log;
  * entries that are already committed, for the NOSPACE alarm and for a compaction. */
 #define STORE_ROOM_BYTES (64u << 20)
 
-/* Maximum number of open views, including that of the event loop. */
+/* Maximum number of open views (LMDB read transactions), including the event loop's view. */
 #define STORE_VIEWS_MAX 510
 
 struct store_options {
@@ -39,12 +39,13 @@ struct store_options {
     uint64_t map_bytes;
     uint64_t quota_bytes; /* 0 if unknown; the map is then at least STORE_MAP_FLOOR */
     uint64_t room_bytes;  /* disk space to reserve; 0 means STORE_ROOM_BYTES */
-    /* The owner to record in a new file, or in a restored file that no server has used yet. Other
-     * files keep their owner. */
+    /* The cluster ID to record in a new database file, or in a restored file that no server has
+     * used yet. Any other file keeps the cluster ID that it has. */
     uint64_t cluster_id;
-    /* The member to record as the owner, like cluster_id. Tools pass 0 to record no owner. */
+    /* The member ID to record in the database file, under the same conditions as cluster_id.
+     * Offline tools pass 0 to record no member. */
     uint64_t member_id;
-    bool adopts;           /* take ownership of a file that belonged to another member */
+    bool adopts;           /* record these IDs even if the file belonged to another member */
     struct log *log;       /* may be NULL */
     struct faults *faults; /* may be NULL */
 };

@@ -4,11 +4,12 @@
 
 #include "db/lmdb/impl.h"
 
-/* The table that records the file's owner. It is outside the storage interface, so that no applied
- * log entry can change the owner. */
+/* The table that records the IDs of the cluster and member that the database file belongs to. The
+ * table is outside the storage interface, so that no applied log entry can change the IDs. */
 #define TABLE_OWN "file"
 
-/* For each table, the first file format in which it may have rows. 0 means every format. */
+/* For each table, the lowest file format version in which the table may have rows. 0 means every
+ * version. */
 extern const uint32_t store_table_formats[TABLE_COUNT];
 
 /* Open the tables of a file with the given format. A missing table is created if it belongs to a

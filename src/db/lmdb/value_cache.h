@@ -26,9 +26,9 @@ struct cached_value {
 
 /* A zeroed struct is an empty cache. Memory is allocated when the first value is added. */
 struct value_cache {
-    struct cached_value *of; /* two-way sets, with the newer value first in each */
+    struct cached_value *of; /* cache slots in pairs; the newer value of a pair is first */
     uint64_t epoch;
-    struct slice last_leaf; /* the page that the next append may replace */
+    struct slice last_leaf; /* the last leaf page, which the next append may replace */
 };
 
 void value_cache_fini(struct value_cache *p);

@@ -36,7 +36,7 @@ static const char *cause_of(enum divergence divergence, bool restored)
     if (divergence == DIVERGENCE_ORIGIN)
         return restored ? "this member was restored from a snapshot, and the other was not "
                           "restored from the same file"
-                        : "the other member was restored from a snapshot, and this one was not";
+                        : "the other member was restored from a snapshot, and this member was not";
     if (divergence == DIVERGENCE_FOUNDING)
         return "the cluster was created or restored twice with the same flags";
     return "their Raft logs differ because a member has lost data";

@@ -22,7 +22,7 @@ struct compactor_options {
     bool by_revision;
     int64_t retention; /* in revisions or nanoseconds; 0 disables the compactor */
     void *arg;
-    int64_t (*revision)(void *arg); /* returns the current revision */
+    int64_t (*revision)(void *arg); /* returns the current revision of the key space */
     /* Return the revision of the last compaction, or -1 if there was none. */
     int64_t (*compacted)(void *arg);
     bool (*leads)(void *arg);

@@ -9,15 +9,19 @@
 
 #include "db/member/member.h"
 
-#define CONFLICT_REPORT_MS 1000u /* interval between lineage reports to each member */
-/* Minimum interval between writes of the runs file when only a sighting's index has grown. */
+/* Interval at which this member sends its history report (lineage.h) to each other member. */
+#define CONFLICT_REPORT_MS 1000u
+/* Minimum interval between writes of the runs file (runs.h) when the only change is that another
+ * member was seen at a higher log index. */
 #define CONFLICT_SAVE_MS 10000u
-/* A member with a different history is considered gone after this long without a report. */
+/* A member whose Raft history differs from this member's is considered stopped when it has sent no
+ * history report (lineage.h) for this long. */
 #define CONFLICT_SILENT_MS 5000u
-/* Time that a member that has lost data gets to notify the others before it stops. */
+/* When a member learns that it has lost data, it keeps running for this long, to notify the other
+ * members, and then stops. */
 #define CONFLICT_STOP_MS 2000u
 
-/* The first peer protocol version that has lineage reports. */
+/* The first peer protocol version in which members exchange history reports (lineage.h). */
 #define MEMBER_PROTOCOL_LINEAGE 2u
 
 /* Return a message with the cause and the fix if a conflict prevents this member from serving
@@ -27,15 +31,18 @@ const char *member_conflict(const struct member *m);
  * shares its history. */
 const char *member_warning(const struct member *m);
 
-/* member_prove_history returns three random numbers that only members with this history know: the
- * first term mark, the newest term mark, and the mark of the first feature level raise. A missing
- * mark is 0. */
+/* member_prove_history returns three random numbers from the Raft log, which only members with the
+ * same history know: the number that the first leader logged, the number that the newest leader
+ * logged (term marks, db/state/history.h), and the number in the entry that first raised the
+ * cluster feature level. A missing number is 0. */
 #define MEMBER_PROOF_MARKS 3u
 void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS]);
-/* Return true if this member knows one of the marks from another member's member_prove_history. */
+/* Return true if this member's history contains one of the random numbers that another member got
+ * from member_prove_history. */
 bool member_shares_history(const struct member *m, const uint64_t marks[MEMBER_PROOF_MARKS]);
 
-/* Return true if the witness has durably recorded the other member's current run (runs.h). */
+/* Return true if member `witness` has recorded on disk that it has seen member `other` since
+ * `other` last started (runs.h). */
 bool member_has_seen(const struct member *witness, const struct member *other);
 
 /* ---- Private to this folder ---- */
@@ -46,13 +53,14 @@ struct conflict;
  * applied. */
 struct conflict *conflict_new(struct member *m, bool restored,
                               void (*stop)(struct member *m, enum rc rc, const char *sentence));
-/* Return true if term marks may be missing, so that the already applied log entries should be
- * scanned (unmarked.h). */
+/* Return true if some applied entries may lack term marks (the random number that each leader
+ * logs), so that the caller should scan the applied log entries (unmarked.h). */
 bool conflict_lacks_marks(const struct conflict *c, uint64_t applied_term);
 /* Start conflict detection after the log is applied. Fails if this member is known to have lost
  * data. */
 MUST_USE enum rc conflict_start(struct conflict *c, struct err *err);
-/* Save unsaved sightings. Call this at a clean shutdown. */
+/* Write to disk what this member has last seen of the other members (runs.h), if that is not saved
+ * yet. Call this at a clean shutdown. */
 void conflict_flush(struct conflict *c);
 /* To shut down, call conflict_halt, close the WAL, and then call conflict_free. Both accept
  * NULL. */

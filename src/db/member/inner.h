@@ -33,7 +33,7 @@ struct member {
     struct conflict *conflict;
     struct list observers;
 
-    struct waiting waiting; /* proposals that wait for capacity */
+    struct waiting waiting; /* proposals that wait until the log has room */
     struct list proposed;   /* proposals in the log, sorted by deadline */
     struct list late;       /* timed-out proposals that may still be applied */
     /* Applied proposals whose reply waits for the database: physical compactions and the first v2
@@ -48,7 +48,7 @@ struct member {
     struct {
         struct leader_rpc ask;
         struct buf proposals; /* proposals that a broken connection may have lost */
-        uint64_t index;       /* the leader's response; 0 until it arrives */
+        uint64_t index;       /* the applied index that the leader reported; 0 until then */
     } lost_check;
     struct list leader_rpcs; /* pending struct leader_rpc, oldest first */
     uint64_t deletes;        /* number of keys that proposals in the log will delete */
@@ -77,7 +77,8 @@ struct member {
         bool confirmed;          /* `read` has succeeded */
         bool all;                /* MEMBER_SERVES_ALL was reached */
         uint64_t leaderless_ns;  /* when a leader was last known, or the start time */
-        /* Deadline for waiting for a feature level raise; 0 if the member did not start alone. */
+        /* Time at which a new cluster's member stops waiting for the automatic feature level raise;
+         * 0 if the member was not the only voter at startup. */
         uint64_t founding_until_ns;
     } serving;
     struct {
@@ -86,8 +87,8 @@ struct member {
             struct member_support support;
         } peers[MEMBERS_MAX + 1];
         size_t peer_n;
-        unsigned logged;                 /* the highest feature level raise submitted to this log */
-        struct member_proposal proposal; /* the automatic raise in a new cluster */
+        unsigned logged; /* the highest feature level that an entry in this log raises to */
+        struct member_proposal proposal; /* proposes the feature level raise of a new cluster */
         bool proposing;
         uint64_t retry_ns;
     } level;
@@ -128,7 +129,8 @@ void propose_refused(struct member *m, struct member_proposal *p, enum etcd_erro
 /* Propose an entry that another member has forwarded. If it is rejected, done is called
  * immediately. */
 void propose_entry(struct member *m, struct member_proposal *p);
-/* Reply to the compactions whose revisions are now deleted. */
+/* Reply to the compaction requests whose compacted revisions have now been deleted from the
+ * database. */
 void propose_swept(struct member *m);
 void propose_waiting(struct member *m);
 void propose_time_out(struct member *m, uint64_t now);
@@ -162,8 +164,8 @@ void forward_resolve_term(struct member *m, uint64_t term);
 void forward_check_lost(struct member *m);
 /* Propose again the proposals that are known to be lost. Call this after each applied entry. */
 void forward_resend_lost(struct member *m);
-/* Return true if an unfinished proposal from another member arrived before the leader RPC with this
- * number. */
+/* Return true if a proposal that another member forwarded is still unfinished and arrived before
+ * the request to the leader (struct leader_rpc) that has this number. */
 bool forward_pending_before(const struct member *m, uint64_t number);
 /* Return this member's forwarded proposal that the entry contains, or NULL. */
 struct member_proposal *forward_find(struct member *m, const struct wal_entry *e);
@@ -171,9 +173,9 @@ MUST_USE enum rc forward_receive(struct member *m, uint64_t from, unsigned kind,
                                  struct err *err);
 
 /* leader_rpc.c */
-/* A reserved member ID for MEMBER_PROGRESS. It asks for the leader's applied index after every
- * forwarded proposal that arrived earlier has been applied or dropped. moat 0.2 responds with
- * RC_NOT_FOUND. */
+/* A reserved member ID for a MEMBER_PROGRESS request. With this ID, a follower asks the leader to
+ * finish (apply or drop) all forwarded proposals that have already arrived, and then to report its
+ * applied index. moat 0.2 responds with RC_NOT_FOUND. */
 #define MEMBER_FORWARDS_DONE 0
 void leader_rpc_step(struct member *m); /* send the requests that are not yet sent */
 /* Resend the requests to member `asked`, whose responses may have been lost. */
@@ -196,13 +198,15 @@ enum member_message {
 
 /* level.c */
 
-/* Record a feature level raise. Call this before an entry is added to the log. */
+/* If the entry raises the cluster feature level, remember the new level. Call this before any entry
+ * is added to the log. */
 void level_note_entry(struct member *m, struct slice entry);
 /* Return true if the current feature level allows the proposal. */
 bool level_allows(const struct member *m, const struct member_proposal *p);
 /* On the leader of a new cluster, propose the automatic feature level raise. */
 void level_step(struct member *m);
-/* Return true if a new cluster's automatic raise is due and its first proposal has not finished. */
+/* Return true if a new cluster is due to raise its feature level automatically, and the first
+ * proposal to do so has not finished. */
 bool level_awaits_first_raise(const struct member *m);
 
 /* read.c */

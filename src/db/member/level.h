@@ -15,7 +15,8 @@
 struct member_support {
     unsigned protocol; /* the negotiated peer protocol version */
     unsigned level;    /* the highest feature level that the member supports */
-    unsigned founding; /* the member's state_founding_level */
+    /* the feature level that the member supported at bootstrap (state_founding_level) */
+    unsigned founding;
 };
 
 /* Record the capabilities that a member announced in the peer handshake. Call this before

@@ -10,7 +10,8 @@
 #include "db/member/runs.h"
 #include "db/state/history.h"
 
-/* Number of initial entries that each founding member writes to its own log. */
+/* Number of Raft entries that each member writes to its own log when it bootstraps a new
+ * cluster. */
 #define LINEAGE_FOUNDING_ENTRIES 2u
 
 /* How the histories of two members differ. The values are sent to peers, so add new ones at the
@@ -24,8 +25,8 @@ enum divergence {
 };
 
 struct lineage {
-    /* The log contains only the initial entries that every founding member writes. Such a member
-     * has acknowledged nothing and is compatible with any history. */
+    /* The sender's log contains only the entries that every member writes at bootstrap. Such a
+     * member has acknowledged nothing and is compatible with any history. */
     bool unused;
     bool lost;       /* the sender knows that it has lost data */
     bool has_leader; /* the sender knows a leader, so its history has a quorum */
@@ -33,7 +34,7 @@ struct lineage {
     enum divergence divergence;
     uint64_t applied;
     uint64_t applied_term;
-    uint64_t raise;         /* state_level_mark, which all members of an upgraded cluster keep */
+    uint64_t raise;         /* random number of the first feature level raise (state_level_mark) */
     struct history history; /* includes the term marks of entries not yet applied */
     struct run_list runs;
     struct sighting seen; /* what the sender last recorded about the receiver */
@@ -42,8 +43,9 @@ struct lineage {
 void lineage_encode(const struct lineage *l, struct buf *out);
 MUST_USE enum rc lineage_decode(struct slice in, struct lineage *out);
 
-/* Return how the origins and term marks prove that two histories differ, or DIVERGENCE_NONE. The
- * order of the arguments does not matter. */
+/* Compare two members' history reports, by how each cluster was created and by the random numbers
+ * that its leaders logged (term marks). Returns how the histories differ, or DIVERGENCE_NONE if no
+ * difference can be proved. The order of the arguments does not matter. */
 enum divergence lineage_compare(const struct lineage *a, const struct lineage *b);
 
 #endif

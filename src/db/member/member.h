@@ -54,8 +54,8 @@ struct member_options {
     bool patient;     /* --initial-election-tick-advance=false */
     /* The highest feature level that this member supports; 0 means LEVEL_NEWEST. */
     unsigned level_max;
-    /* As a founding member, raise a new cluster to the highest feature level that all founding
-     * members support. */
+    /* If this member bootstraps a new cluster, raise the cluster to the highest feature level that
+     * all initial members support. */
     bool raises_new_cluster;
     struct member_observer *observer; /* sees all entries from startup on; may be NULL */
 
@@ -82,7 +82,8 @@ struct member_options {
     const char *name;
     const char *const *client_urls;
     size_t client_url_count;
-    /* See consensus_options. NULL creates a single-member cluster. */
+    /* The initial log contents of a new cluster (see consensus_options). NULL creates a
+     * single-member cluster. */
     const struct consensus_bootstrap *beginning;
     bool joins; /* see consensus_options */
     /* Called when the member can no longer write safely. All acknowledged writes are on disk. */
@@ -114,12 +115,15 @@ struct member_request {
     struct slice body; /* the encoded request message; borrowed for the call */
     /* The requesting user. NULL means that there is no user and no permission is needed. */
     const struct auth_who *who;
-    bool authorized;  /* another member has already checked the permission */
-    size_t new_bytes; /* bytes added (db/state/check.h); if 0, accepted even without space */
+    bool authorized; /* another member has already checked the permission */
+    /* bytes that the write adds (db/state/check.h); a write that adds 0 is accepted on a full
+     * disk */
+    size_t new_bytes;
     /* Estimated number of deleted keys. A delete also needs space and is rejected if there is too
      * little. */
     uint64_t deletes;
-    /* Requests with the same origin share one slot of the fair queue. */
+    /* Identifies the sender, usually a client connection. Waiting requests with the same origin
+     * share one place in the fair queue. */
     uint64_t origin;
 };
 
@@ -140,10 +144,11 @@ struct member_proposal {
     uint32_t field; /* a RAFT_REQUEST_* value */
     bool remote;    /* another member forwarded the proposal to this one */
     bool forwarded; /* the proposal may be in another member's log */
-    /* Only this member may propose it, as the leader; it is never forwarded. */
+    /* Only this member may add the proposal to the log, as the leader. The proposal is never
+     * forwarded. */
     bool stays;
-    /* If `stays` is set, the only term in which it may be proposed. If `forwarded` is set, the term
-     * in which it may be in a log. */
+    /* If `stays` is set, the only Raft term in which the proposal may enter the log. If `forwarded`
+     * is set, the term in which the proposal may have entered another member's log. */
     uint64_t term;
     bool late;                /* the proposal has timed out */
     struct state_reply reply; /* held while the reply waits for the database */
@@ -156,7 +161,7 @@ enum member_why {
     MEMBER_WHY_TOO_LARGE, /* exceeds --max-request-bytes */
     MEMBER_WHY_STOPPED,   /* the member can no longer write; see member_stopped */
     MEMBER_WHY_DISK_FULL,
-    MEMBER_WHY_DELETES, /* its deletes would use the space that a compaction needs */
+    MEMBER_WHY_DELETES, /* the request's deletes would use the disk space that a compaction needs */
     MEMBER_WHY_QUOTA,
     MEMBER_WHY_SLOW_DISK, /* the disk does not keep up with the writes */
     MEMBER_WHY_MANY_KEYS, /* a request that deletes very many keys is still running */
@@ -170,11 +175,12 @@ struct member_proposal_ops {
     /* Called when MEMBER_WAIT_MS_MAX has passed. The proposal is in the log and may still take
      * effect. May be NULL. */
     void (*late)(struct member_proposal *p, enum member_why why);
-    /* Called just before the entry is applied, to set the reply's room, skip_body and body. If
-     * applying takes several event loop iterations, it is called in each. May be NULL. */
+    /* Called just before the entry is applied, to set the reply's size limit (`room`) and its
+     * fields skip_body and body. If applying takes several event loop iterations, the callback is
+     * called in each. May be NULL. */
     void (*begin)(struct member_proposal *p, struct state_reply *reply);
-    /* Return true if no client waits for the proposal any more; it is then not proposed. May be
-     * NULL. */
+    /* Return true if no client waits for the proposal any more. Such a proposal is not added to the
+     * log. May be NULL. */
     bool (*gone)(struct member_proposal *p);
 };
 
@@ -276,7 +282,7 @@ struct member_observer {
     struct list link;
 };
 
-/* Add an observer. Its `led` callback is called immediately. */
+/* Add an observer. The observer's `led` callback is called immediately with the current leader. */
 void member_observe(struct member *m, struct member_observer *o);
 
 /* ---- Status ---- */

@@ -16,10 +16,12 @@
 #include "core/base/rd.h"
 #include "core/env/env.h"
 
-#define RUNS_FILE      "runs"
-#define RUNS_MAX       64u        /* number of this member's runs that are kept */
-#define RUNS_SEEN_MAX  64u        /* number of sightings of other members */
-#define RUN_IS_CURRENT UINT64_MAX /* last_index of the current run */
+#define RUNS_FILE "runs"
+#define RUNS_MAX  64u /* number of this member's most recent starts that are recorded */
+/* maximum number of other members whose last seen state is recorded */
+#define RUNS_SEEN_MAX 64u
+/* value of last_index for the run (process start) that is still in progress */
+#define RUN_IS_CURRENT UINT64_MAX
 
 struct run {
     uint64_t nonce;
@@ -27,21 +29,21 @@ struct run {
 };
 
 struct run_list {
-    uint64_t first; /* serial number of v[0]; a member's first run is 1 */
+    uint64_t first; /* serial number of v[0]; a member's first start is number 1 */
     size_t n;
     struct run v[RUNS_MAX];
 };
 
 struct sighting {
     uint64_t member;
-    uint64_t number; /* serial number of the run; 0 if the member was never seen */
+    uint64_t number; /* serial number of the member's start; 0 if the member was never seen */
     uint64_t nonce;
     uint64_t index;
 };
 
 struct runs_record {
     uint64_t member;
-    /* The member that proved that this member lost data, or 0. */
+    /* ID of the member whose records proved that this member has lost data, or 0. */
     uint64_t witness;
     struct run_list own;
     size_t seen_n;
@@ -52,7 +54,8 @@ struct runs {
     struct env *env;
     const char *dir;
     struct runs_record now; /* the caller changes this, then calls runs_save */
-    /* The record on disk. It lacks the current run until the first write has succeeded. */
+    /* The contents of the runs file on disk. They do not include this member's current start until
+     * the first write has succeeded. */
     struct runs_record durable;
     void (*on_saved)(struct runs *r, enum rc rc);
     /* The fields below are private. */
@@ -63,22 +66,23 @@ struct runs {
     bool again;
 };
 
-/* Read the runs file in dir and start a new run in memory. last_index is the last index of the log.
- * A file that belongs to another member is ignored. Fails with RC_CORRUPT, RC_VERSION or RC_IO. */
+/* Read the runs file in dir, which lists this member's earlier starts, and add the current start in
+ * memory. last_index is the last index of the log. A file that belongs to another member is
+ * ignored. Fails with RC_CORRUPT, RC_VERSION or RC_IO. */
 MUST_USE enum rc runs_open(struct runs *r, struct env *env, const char *dir, uint64_t member,
                            uint64_t last_index, struct err *err);
 /* Write r->now in the QUEUE_WAL worker, then call on_saved. Drain that queue before freeing r. */
 void runs_save(struct runs *r);
 
 struct sighting runs_sighting(const struct runs_record *record, uint64_t member);
-/* Replace the sighting of s.member, or remove it if s.number is 0. */
+/* Replace what was last seen of member s.member with s, or forget that member if s.number is 0. */
 void runs_note(struct runs_record *record, struct sighting s);
 
-/* Return true if the list of runs covers the sighting, or if the sighted run is too old to be in
- * the list. */
+/* Return true if a member's own list of its starts includes the start and log index at which
+ * another member saw it (`seen`), or if that start is too old to be in the list. */
 bool run_list_contains(const struct run_list *list, struct sighting seen);
 void run_list_encode(const struct run_list *list, struct buf *out);
-/* Decode a list of runs. Sets r->failed if the input is malformed. */
+/* Decode the list of a member's starts. Sets r->failed if the input is malformed. */
 void run_list_decode(struct rd *r, struct run_list *out);
 
 void runs_record_encode(const struct runs_record *record, struct buf *out);

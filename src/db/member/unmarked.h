@@ -9,20 +9,22 @@
 #include "db/member/lineage.h"
 #include "db/raft/consensus.h"
 
-struct unmarked {     /* {0} means that no entries are known */
+struct unmarked {     /* {0} means that nothing is known about any entry */
     uint64_t applied; /* index and term of the database */
     uint64_t applied_term;
-    uint64_t first; /* the entries from this index to `applied` have no mark */
-    /* The log contains the last applied entry, so its earlier entries are the ones that were
-     * applied. */
+    uint64_t first; /* the entries from this index to `applied` have no term mark */
+    /* The WAL contains the last applied entry, which proves that the WAL's earlier entries are the
+     * ones that were applied to the database. */
     bool proved;
 };
 
-/* Return true if the newest entries may have been applied by a release without term marks. */
+/* Return true if the newest entries may have been applied by moat 0.2, which does not record term
+ * marks (the random number that each leader logs). */
 bool unmarked_is_possible(const struct history *h, uint64_t applied_term);
 /* Record one log entry. Call this for the entries up to u->applied, in order. */
 void unmarked_load(struct unmarked *u, const struct wal_entry *e);
-/* Return true if the other member has applied a term mark within this member's unmarked range. */
+/* Return true if the other member has applied a term mark (a leader's random number) at an index
+ * where this member's log is known to have none. The two histories then differ. */
 bool unmarked_contradicts(const struct unmarked *u, const struct lineage *other);
 
 #endif

@@ -16,8 +16,10 @@
 #define WAITING_SMALL     (64u << 10)  /* an entry up to this size counts as small */
 /* A large entry may be proposed while fewer than this many bytes are in flight in the log. */
 #define WAITING_LOG_LARGE (8u << 20)
-#define WAITING_LOG_SMALL (16u << 20) /* the log limit for a small entry */
-/* The corresponding limits for applied bytes that are not yet in the database. */
+/* A small entry may be proposed while fewer than this many bytes are in flight in the log. */
+#define WAITING_LOG_SMALL (16u << 20)
+/* A large entry (WAITING_STORE_LARGE) or a small entry (WAITING_STORE_SMALL) may be proposed while
+ * fewer than this many applied bytes wait to be written to the database. */
 #define WAITING_STORE_LARGE (48u << 20)
 #define WAITING_STORE_SMALL STATE_UNFLUSHED_MAX
 /* Subtracted from both WAITING_STORE_* limits while the database is using its reserved space. */
@@ -34,7 +36,7 @@ struct waiting_limits {
 };
 extern const struct waiting_limits waiting_defaults;
 
-/* The number of bytes in flight. */
+/* The number of bytes that have been proposed but are not yet in the database. */
 struct waiting_load {
     size_t log;   /* bytes proposed but not yet applied */
     size_t store; /* bytes applied but not yet in the database */

@@ -27,9 +27,9 @@ struct kv_hash_value {
     int64_t revision;
 };
 
-/* A running hash over the rows of table `key`, in order. etcd includes a row at or below
- * `compacted` only if a read at `revision` still sees it. If no row meets that condition, etcd
- * includes every row. */
+/* A running hash over the rows of table `key`, in order. etcd includes a row whose revision is at
+ * or below `compacted` only if a read at `revision` still sees the row. If a read at `revision`
+ * sees no row at all, etcd includes every row. */
 struct row_hash {
     int64_t compacted;
     int64_t revision;

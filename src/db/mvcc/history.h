@@ -54,8 +54,8 @@ void history_fini(struct history *h);
 
 /* Append a put. rev must be greater than every revision in the history. */
 void history_put(struct history *h, struct revision rev, uint32_t size);
-/* Append a tombstone, which ends the current generation. If the key is already deleted, the
- * tombstone forms a generation of its own. */
+/* Append a tombstone, which ends the current generation (the revisions since the key was created).
+ * If the key is already deleted, the tombstone forms a generation of its own. */
 void history_tombstone(struct history *h, struct revision rev);
 /* Append a put that was read from storage, with the creation revision and version of its KeyValue.
  * Returns RC_CORRUPT and changes nothing if those contradict the existing records. */
@@ -78,8 +78,9 @@ size_t history_heap(const struct history *h);
 MUST_USE enum rc history_at(const struct history *h, int64_t at, struct index_hit *hit);
 
 bool history_may_drop(const struct history *h, struct revision rev, int64_t c);
-/* Remove rev, which must be the oldest remaining revision of its generation. Returns false if the
- * history does not contain rev. */
+/* Remove rev from the key's history. rev must be the oldest remaining revision of its generation
+ * (the revisions from the key's creation to its deletion). Returns false if the history does not
+ * contain rev. */
 bool history_drop(struct history *h, struct revision rev);
 
 /* Prefetch the memory that history_at reads. Call history_prefetch first, for the header of the

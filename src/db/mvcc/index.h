@@ -132,7 +132,8 @@ void index_set_visible(struct index *x, struct revision upto);
  * keys in `keys` and returns their number. Sets it->over at the end of the range. */
 unsigned index_tombstone_next(struct index_iter *it, struct index *x, struct revision rev,
                               struct slice *keys, unsigned max);
-/* Count the keys of the range as deleted from now on. All of them must already have tombstones. */
+/* Count the keys of the range as deleted from now on. Every key of the range must already have a
+ * tombstone. */
 void index_commit_deletes(struct index *x, const struct index_range *r);
 
 /* Return true if a compaction at revision c may drop revision rev of the key. Every revision at or

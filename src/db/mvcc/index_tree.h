@@ -53,10 +53,11 @@ struct tree {
     struct weight total;
     uint64_t keys;
     uint64_t heap_bytes;
-    /* Number of insertions and removals so far. Each one invalidates the positions found before
-     * it. */
+    /* Number of insertions and removals so far. Each insertion or removal invalidates the tree
+     * positions that were found earlier. */
     uint64_t changes;
-    /* The revision that queries and weights treat as current. Later tombstones may exist. */
+    /* The revision that queries and subtree totals treat as current. The tree may already contain
+     * later tombstones, which are hidden. */
     struct revision visible;
 };
 
@@ -85,15 +86,16 @@ void tree_remove(struct tree *t, const struct tree_path *p);
 void tree_update(struct tree *t, const struct tree_path *p, struct weight before,
                  size_t heap_before);
 
-/* Return the total weight of all entries before key. */
+/* Return the totals (keys, bytes and revisions) of all entries that sort before key. */
 struct weight tree_rank(const struct tree *t, struct slice key);
 /* Return the first entry whose key is >= key, or NULL. */
 const struct entry *tree_seek(const struct tree *t, struct slice key);
 /* Return the existing key that has `rank` existing keys before it, or NULL if there are too few. */
 const struct entry *tree_select(const struct tree *t, uint64_t rank);
 
-/* Update the weights after all keys in [from, to) have been deleted and their tombstones are
- * visible. A NULL bound means unbounded. The cost grows with the number of leaves, not of keys. */
+/* Update the subtree totals after all keys in [from, to) have been deleted and readers see their
+ * tombstones. A NULL bound means unbounded. The cost grows with the number of leaves, not of
+ * keys. */
 void tree_recount(struct tree *t, const struct slice *from, const struct slice *to);
 
 void tree_check(const struct tree *t);
@@ -106,14 +108,16 @@ static inline bool tree_hides_tombstone(const struct tree *t, const struct entry
            revision_cmp(history_newest(&e->history), t->visible) > 0;
 }
 
-/* Return the weight of an entry, including a tombstone that is not visible yet. */
+/* Return an entry's contribution to the totals of keys, bytes and revisions, taking into account a
+ * tombstone that readers cannot see yet. */
 static inline struct weight entry_weight(const struct entry *e)
 {
     return (struct weight){history_alive(&e->history), history_size(&e->history),
                            history_revisions(&e->history)};
 }
 
-/* Return the weight of an entry at the visible revision. */
+/* Return an entry's contribution to the totals of keys, bytes and revisions, at the revision that
+ * readers see. */
 struct weight tree_weigh(const struct tree *t, const struct entry *e);
 
 static inline struct entry *tree_path_entry(const struct tree_path *p)

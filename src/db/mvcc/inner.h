@@ -7,7 +7,8 @@
 #include "db/mvcc/interval_tree.h"
 #include "db/mvcc/kv.h"
 
-/* All listeners and watchers of a key space (db/mvcc/watch.h). */
+/* All watchers (client watches) and listeners (in-process change callbacks) of a key space
+ * (db/mvcc/watch.h). */
 struct watches {
     struct interval_tree listeners; /* each interval lists struct listener */
     struct list due;                /* listeners still to be called for the current change */
@@ -40,9 +41,11 @@ struct deletion {
     int64_t n;
     size_t bytes;      /* size of the tombstones in the write buffer */
     struct buf leased; /* array of pointers to the lease bindings of the deleted keys */
-    /* For a planned deletion, the number of puts between the previous deletion and this one. */
+    /* If the deletion is prepared before its transaction (kv_plan_delete), the number of puts that
+     * the transaction makes between the previous deletion and this one. */
     size_t puts;
-    struct buf bounds; /* For a planned deletion, the bytes that `range` points to. */
+    /* If the deletion is prepared in advance, the bytes that `range` points to. */
+    struct buf bounds;
 };
 
 /* The progress of the sweep, which deletes compacted revisions from storage. */
@@ -86,7 +89,7 @@ struct kv {
     struct list pins;  /* open ranges that have pinned their revision */
     struct list holds; /* list of struct kv_hold */
     struct {
-        int64_t target; /* revision of the compaction being swept, or 0 */
+        int64_t target; /* revision of the compaction whose rows are being deleted, or 0 */
         uint64_t begun_ns;
         uint8_t cursor[REVISION_TOMBSTONE_LEN]; /* the scan continues at this key */
         enum sweep_state state;
@@ -106,7 +109,8 @@ struct kv {
     size_t hash_n;
 };
 
-/* Return true if the compaction sweep must wait for a hold or a pinned range. */
+/* Return true if the deletion of compacted revisions must wait, because a reader (struct kv_hold)
+ * or an unfinished range response still needs them. */
 bool kv_sweep_is_pinned(const struct kv *kv);
 
 /* Keep the hash of a compaction for later HashKV requests (db/mvcc/hash.h). */
@@ -119,12 +123,12 @@ static inline int64_t kv_open_revision(const struct kv *kv)
     return kv->open && kv->sub > 0 ? kv->revision + 1 : kv->revision;
 }
 
-/* While deletions are planned, set the index's visible revision so that tombstones that have not
- * taken effect stay hidden. */
+/* While deletions are being prepared for a transaction, set the revision that the index treats as
+ * current, so that tombstones that have not taken effect stay hidden. */
 void kv_update_visible(struct kv *kv);
 void kv_drop_plan(struct kv *kv);
-/* Return the planned deletion that contains sub-revision `sub` of the transaction, or NULL. The
- * changes of a deletion are in key order. */
+/* Return the prepared deletion (kv_plan_delete) that contains sub-revision `sub` of the
+ * transaction, or NULL. The changes of a deletion are in key order. */
 const struct deletion *kv_deletion_of(const struct kv *kv, int64_t sub);
 
 /* Convert a key and a non-empty range_end to a range of the index. */

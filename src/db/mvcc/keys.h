@@ -46,9 +46,9 @@ unsigned keys_find(const struct keys *k, struct slice key, bool *found);
 void keys_put(struct keys *k, unsigned at, struct entry *e);
 struct entry *keys_take(struct keys *k, unsigned at);
 
-/* Redistribute the keys of left, *between and right so that left has `want` keys. If between is not
- * NULL, the next key becomes *between (NULL if no key remains). right gets the rest. *between may
- * be NULL on entry. */
+/* Redistribute the keys of two sibling nodes, and the separator key *between, so that `left` has
+ * `want` keys. If between is not NULL, the next key becomes *between (NULL if no key remains).
+ * `right` gets the remaining keys. *between may be NULL on entry. */
 void keys_share(struct keys *left, struct keys *right, struct entry **between, unsigned want);
 
 void keys_check(const struct keys *k);

@@ -22,7 +22,7 @@
 
 /* Maximum number of compacted revisions deleted in one storage batch. */
 #define KV_SWEEP_DELETES_MAX 1000u
-/* How long a compaction sweep may occupy the event loop at a time. */
+/* How long the deletion of compacted revisions may occupy the event loop at a time. */
 #define KV_SWEEP_SLICE_NS (NS_PER_MS)
 
 struct kv;
@@ -37,8 +37,9 @@ void kv_free(struct kv *kv);
  * lease ID (0 for none). */
 struct kv_lease_ops {
     void (*named)(void *arg, struct slice key, int64_t lease);
-    /* These replace `named` when a range is deleted. `find` returns the binding between a key and
-     * its lease, or NULL. `ended` receives those bindings when the deletion takes effect. */
+    /* When a range is deleted, `find` and `ended` are called instead of `named`. `find` returns the
+     * object that attaches a key to its lease, or NULL. `ended` receives those objects when the
+     * deletion takes effect. */
     void *(*find)(void *arg, struct slice key);
     void (*ended)(void *arg, void *const *bindings, size_t n);
 };
@@ -48,7 +49,7 @@ void kv_on_lease(struct kv *kv, const struct kv_lease_ops *ops, void *arg);
 struct kv_marks {
     int64_t revision;  /* the current revision */
     int64_t compacted; /* Reads below this revision are rejected. -1 means never compacted. */
-    int64_t swept;     /* revision of the last completed compaction sweep, or -1 */
+    int64_t swept;     /* revision of the last compaction whose rows are all deleted, or -1 */
 };
 /* Rebuild the index from storage. If verify is true, also check the CRC of every value. */
 MUST_USE enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify,
@@ -79,12 +80,13 @@ void kv_end(struct kv *kv);
  * Deleting many keys is slow, so most of the work can be done incrementally before the transaction
  * begins. Meanwhile, readers see the unchanged key space, and no change is allowed. */
 
-/* Plan a delete of the next transaction. The transaction must delete exactly what was planned, in
- * this order. `puts` is the number of its puts between the previous planned delete (or its
- * beginning) and this one. No put may be of a key that is deleted after it. */
+/* Announce a delete that the next transaction will make, so that it can be prepared in advance. The
+ * transaction must make exactly the announced deletes, in the same order. `puts` is the number of
+ * puts that the transaction makes between the previous announced delete (or its beginning) and this
+ * one. The transaction must not put a key and then delete it. */
 void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice range_end);
-/* Prepare the planned deletes for at most `keys` more keys, counting keys that are already deleted.
- * Returns true if all deletes are prepared or none is planned. */
+/* Continue to prepare the deletes announced with kv_plan_delete, for at most `keys` keys; keys that
+ * are already deleted count too. Returns true if all deletes are prepared or none was announced. */
 bool kv_prepare(struct kv *kv, size_t keys);
 /* Return true if deletes are planned and their transaction has not ended yet. */
 bool kv_is_planned(const struct kv *kv);
@@ -135,7 +137,7 @@ bool kv_tidy(struct kv *kv);
 size_t kv_unflushed_bytes(const struct kv *kv);
 /* Count the operations that wait for a flush, excluding the flush in progress. */
 size_t kv_unflushed_ops(const struct kv *kv);
-/* Return true if a compaction sweep or a hash request is waiting for the next flush. */
+/* Return true if a compaction or a hash request is waiting for the next flush. */
 bool kv_flush_urgent(const struct kv *kv);
 
 /* ---- Compaction ---- */
@@ -151,18 +153,20 @@ bool kv_sweep(struct kv *kv);
 /* Return true if the revisions compacted up to rev have been deleted from storage. */
 bool kv_swept(const struct kv *kv, int64_t rev);
 
-/* A hold prevents compaction from deleting rows until it is released. It is for readers that use
- * several views of storage one after another. It takes effect once the deletes already under way
- * have been committed (kv_hold_in_force). */
+/* A hold prevents compaction from deleting rows until the hold is released. Use it for a reader
+ * that opens several storage views one after another. A hold takes effect once the deletes already
+ * under way have been committed (kv_hold_in_force). */
 struct kv_hold {
     struct list link;
 };
 void kv_hold_sweep(struct kv *kv, struct kv_hold *h);
 void kv_hold_release(struct kv_hold *h);
 bool kv_hold_in_force(const struct kv *kv);
-/* Return true if a compaction sweep is waiting for a hold, a pinned range or a hash request. */
+/* Return true if the deletion of compacted revisions is waiting for a reader (struct kv_hold), an
+ * unfinished range response or a hash request. */
 bool kv_sweep_waits(const struct kv *kv);
-/* Return true if a compaction sweep has found damaged data. No sweep can finish after that. */
+/* Return true if damaged data was found while deleting compacted revisions. No compaction can
+ * finish after that. */
 bool kv_sweep_is_damaged(const struct kv *kv);
 
 struct kv_stats {

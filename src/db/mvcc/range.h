@@ -11,7 +11,8 @@
 #include "db/mvcc/kv.h"
 #include "db/mvcc/range_sort.h"
 
-/* Number of pairs that are looked up in advance, so that their cache misses overlap. */
+/* Number of key-value pairs that a range read looks up in advance, so that their CPU cache misses
+ * overlap. */
 #define RANGE_AHEAD 16
 
 struct range_next {
@@ -20,7 +21,7 @@ struct range_next {
     struct slice stored; /* the value with its CRC; valid until storage is refreshed */
 };
 
-/* Where the bytes of the pair being read come from. */
+/* The source of the bytes of the key-value pair that a range read is currently encoding. */
 enum range_source {
     RANGE_STORED,   /* the stored value, whose CRC has not been verified yet */
     RANGE_VERIFIED, /* the stored value, whose CRC has been verified */
@@ -32,7 +33,8 @@ struct kv_range {
     struct list pin;
     bool pinned;
     bool keys_only;
-    /* With keys_only, sorting by value keeps the lease in the answer, as in etcd. */
+    /* Include the lease ID in a keys_only response. etcd does so when the request sorts by
+     * value. */
     bool keep_lease;
     bool more;
     int64_t revision; /* the store's current revision, for the response header */
@@ -57,7 +59,8 @@ struct kv_range {
     unsigned ahead_end;                   /* number of valid elements in `ahead` */
 
     struct revision current; /* revision of the pair being read */
-    uint32_t current_size;   /* size of that pair in the response, including its field prefix */
+    /* size of the current pair in the response, including its tag and length */
+    uint32_t current_size;
     /* The stored value of the pair being read, if this call of kv_range_read has looked it up. */
     struct slice stored;
     enum range_source source;

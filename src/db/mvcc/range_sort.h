@@ -7,7 +7,8 @@
 
 #include "db/mvcc/index.h"
 
-/* Minimum number of surplus rows that are collected before an intermediate sort. */
+/* Minimum number of rows beyond the requested limit that are collected before the rows are sorted
+ * and the surplus is dropped. */
 #define RANGE_SORT_SPARE 1000
 
 struct range_row {

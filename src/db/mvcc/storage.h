@@ -16,7 +16,7 @@ enum table {
     /* The key space, keyed by revision as in etcd: 17 bytes, big-endian, plus 't' for a
      * tombstone. */
     TABLE_KEY,
-    TABLE_META, /* applied index and term, configuration, consistent revision, compaction marks */
+    TABLE_META, /* applied index and term, Raft configuration, current and compacted revisions */
     TABLE_LEASE,
     TABLE_AUTH_USER,
     TABLE_AUTH_ROLE,

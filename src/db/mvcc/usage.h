@@ -7,13 +7,14 @@
 
 #include "db/mvcc/kv.h"
 
-/* Maximum number of prefixes and keys examined. The rest is reported as `unsplit`. */
+/* Maximum number of prefixes and keys that one usage_find examines. The remaining keys are reported
+ * as one total, `unsplit`. */
 #define USAGE_STEPS_MAX 10000u
-/* The search stops once the prefixes found exceed this many bytes. The rest is reported as
- * `unsplit`. */
+/* usage_find stops once the prefixes that it has found exceed this many bytes. The remaining keys
+ * are reported as one total, `unsplit`. */
 #define USAGE_BYTES_MAX (1u << 20)
-/* Maximum number of levels that `descend` goes down. Each level copies the prefix, and a key may
- * consist only of delimiters. */
+/* Maximum number of path components by which the `descend` option extends the requested prefix. A
+ * limit is needed because each step copies the prefix, and a key may consist only of delimiters. */
 #define USAGE_DESCENTS_MAX 100u
 
 struct usage_group {
@@ -22,7 +23,8 @@ struct usage_group {
 };
 
 struct usage {
-    /* The prefix that was split. With `descend`, it may be longer than the requested one. */
+    /* The prefix whose keys were grouped. With `descend`, it may be longer than the requested
+     * prefix. */
     struct buf prefix;
     struct index_weight total;
     struct index_weight direct;  /* keys with no further delimiter after the prefix */
@@ -34,8 +36,8 @@ struct usage {
 struct usage_request {
     struct slice prefix;
     uint8_t delimiter;
-    /* If all keys under the prefix share a longer prefix, split the longer one, for example
-     * "/registry/" instead of "". */
+    /* If all keys under the prefix share a longer prefix, group the keys under the longer prefix,
+     * for example "/registry/" instead of "". */
     bool descend;
     size_t groups_max;
 };

@@ -29,7 +29,8 @@
 /* Maximum size in bytes of the events of one revision. */
 #define WATCH_REVISION_MAX (128u << 20)
 #define WATCH_LOOK_MAX     10000u /* Maximum number of watchers that watch_slowest examines. */
-/* A transaction with more changes is delivered in time slices, like past revisions. */
+/* If a transaction has more than this many changes, watchers receive them in time slices, like past
+ * revisions, instead of when the transaction ends. */
 #define WATCH_LIVE_CHANGES_MAX 256u
 
 /* ---- Listeners ---- */
@@ -74,8 +75,8 @@ struct watch_events {
 
 struct watcher;
 struct watcher_ops {
-    /* Return true if the owner can accept events now. Returning false pauses the watcher until
-     * watcher_resume. */
+    /* Return true if the watching client can accept events now. Returning false pauses the watcher
+     * until watcher_resume. */
     bool (*wants)(struct watcher *w);
     void (*events)(struct watcher *w, const struct watch_events *e);
     /* Called after the watcher was closed because its next events have been compacted. */

@@ -51,8 +51,8 @@ uint8_t *write_buffer_push(struct write_buffer *r, struct revision rev, bool tom
                            uint32_t value_len);
 void write_buffer_seal_last(struct write_buffer *r);
 
-/* Stage a tombstone for the key, `ahead` positions after the next free entry. Returns its size in
- * bytes. */
+/* Write a tombstone for the key into the buffer, `ahead` positions after the next free entry,
+ * without making it visible to readers yet. Returns the tombstone's size in bytes. */
 size_t write_buffer_stage_tombstone(struct write_buffer *r, size_t ahead, struct revision rev,
                                     struct slice key);
 /* Make the next n staged entries visible. `bytes` is their total size. */

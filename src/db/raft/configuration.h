@@ -12,8 +12,9 @@
 
 #include <raft.h>
 
-/* The limit of 64 members, plus one: a removed last voter stays in the configuration until its
- * successor is a voter (membership.c). */
+/* Maximum number of servers in a Raft configuration: the limit of 64 members, plus one. When the
+ * last voter is removed, it stays in the configuration until its successor is a voter
+ * (membership.c). */
 #define CONFIGURATION_SERVERS_MAX 65u
 
 /* Decode a configuration. Returns RC_MALFORMED if it is invalid. On success, the caller must close

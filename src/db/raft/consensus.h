@@ -75,7 +75,8 @@ struct consensus_options {
      * later term is committed. */
     void (*on_drop)(void *arg, void *ctx, struct buf *body, uint64_t term);
     /* Check that this member can apply a command that came from a peer or from the WAL at startup.
-     * The text in err must continue the prefix "entry 12 ". If NULL, every command is accepted. */
+     * The caller prints the text in err after words such as "entry 12 ", so the text must begin
+     * with a verb. If NULL, every command is accepted. */
     enum rc (*check)(void *arg, struct slice body, struct err *err);
     /* Return true if applying the command may remove a member. If NULL, no command removes
      * members. */
@@ -87,8 +88,9 @@ struct consensus_options {
      * lacks. The leader's snapshot reaches at least to index. The call is repeated until this
      * member has caught up. May be NULL. */
     void (*on_snapshot)(void *arg, uint64_t leader, uint64_t index);
-    /* Called when an entry with a term mark (see consensus_mark_of) is added to the log. Messages
-     * that the callee sends to a member are delivered before that entry. May be NULL. */
+    /* Called when a leader's first entry of a term, which carries a random number
+     * (consensus_mark_of), is added to the log. Messages that the callee sends to a member are
+     * delivered before that entry. May be NULL. */
     void (*on_mark)(void *arg);
     /* Called when a message proves that the sender's log is inconsistent. The message has been
      * dropped. May be NULL. */
@@ -104,7 +106,7 @@ struct consensus_snapshot {
     uint64_t conf_index;
     struct slice conf; /* the output of consensus_configuration; borrowed */
     /* The database has data although index is 0, because it was restored from a snapshot and has no
-     * log. It must be stored with an index before anything is proposed. */
+     * log. An applied index must be written to the database before anything is proposed. */
     bool restored;
     /* The database is a snapshot from the leader, so the local log may end before index. */
     bool installed;
@@ -135,11 +137,11 @@ void consensus_propose(struct consensus *q, struct buf *body, void *ctx);
 void consensus_flush(struct consensus *q);
 /* Return true if on_apply has started an entry but has not finished it. */
 bool consensus_is_applying(const struct consensus *q);
-/* Finish applying the unfinished entry now, and apply the entries that waited for it. */
+/* Finish applying the partly applied entry now, and then apply the committed entries after it. */
 void consensus_finish(struct consensus *q);
 
-/* Report that entries up to index are durable. The owner of the WAL calls this from the WAL's
- * on_durable callback. */
+/* Report that entries up to index are durable. The code that opened the WAL calls this from the
+ * WAL's on_durable callback. */
 void consensus_durable(struct consensus *q, uint64_t index);
 
 /* Set the list of members, as recorded in the state machine; n is at most
@@ -190,8 +192,8 @@ void consensus_read(struct consensus *q, struct read_waiter *w);
 /* Cancel a pending read. Its ready callback is not called. */
 void consensus_read_cancel(struct read_waiter *w);
 
-/* Trim the log up to index, but keep the last `trailing` of those entries. The database must hold
- * everything up to index durably, which is true of the commit before the latest one
+/* Remove log entries up to index, but keep the last `trailing` of those entries. All entries up to
+ * index must be durable in the database. The database's second-latest commit is always durable
  * (docs/internals/architecture.md, Storage). */
 void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing);
 
@@ -246,7 +248,8 @@ size_t consensus_pending_bytes(const struct consensus *q);
 /* Return the term mark in an entry, or 0 if it has none. A term mark is a random number that each
  * leader puts in the barrier entry that starts its term. */
 uint64_t consensus_mark_of(const struct wal_entry *e);
-/* Call visit for each entry from index `from` on that has a term mark and is not yet applied. */
+/* Call visit for each unapplied entry from index `from` on that carries a term mark (the random
+ * number that a leader logs at the start of its term). */
 void consensus_each_mark(const struct consensus *q, uint64_t from,
                          void (*visit)(void *arg, const struct wal_entry *e, uint64_t mark),
                          void *arg);

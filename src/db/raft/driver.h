@@ -59,7 +59,8 @@ struct consensus {
     uint64_t applied_term;
     uint64_t led_term;      /* the latest term known to have had a leader */
     uint64_t transfer_term; /* the latest term started by a leadership transfer */
-    /* The last index when this member became leader. Reads wait until it is committed. */
+    /* The last log index at the time when this member became leader. Linearizable reads wait until
+     * that index is committed. */
     uint64_t leader_since;
     struct proposal *proposals; /* proposals not yet passed to libraft */
     size_t proposal_n;
@@ -85,7 +86,7 @@ void driver_step(struct consensus *q, struct raft_event *event);
 
 /* Check that this member can apply an entry that came from a peer or from the WAL at startup. An
  * entry that cannot be applied would stop every member that has it in its log. The text in err
- * continues the prefix "entry 12 ". */
+ * begins with a verb, because the caller prints it after words such as "entry 12 ". */
 MUST_USE enum rc driver_check(const struct consensus *q, enum wal_entry_kind kind,
                               struct slice body, struct err *err);
 
@@ -103,7 +104,8 @@ void driver_commit_change(struct consensus *q, uint64_t index);
 /* Start the election that the leader requested with TimeoutNow, if the whole log is now durable. */
 void driver_take_lead(struct consensus *q);
 
-/* Repeat the requests of pending reads after a peer connection was opened or lost. */
+/* Send the ReadIndex requests of pending linearizable reads again, after a peer connection was
+ * opened or lost. */
 void driver_connection_changed(struct consensus *q);
 
 /* Apply the entries that are committed and locally durable (rule R3), then complete the reads that

@@ -25,7 +25,8 @@ struct append {
     uint64_t prev;
     uint64_t prev_term;
     uint64_t n;
-    /* Bytes of `plain` to send between the previous append and this one. */
+    /* Number of bytes of other messages (progress.plain) to send between the previous AppendEntries
+     * message and this one. */
     size_t after;
 };
 
@@ -58,7 +59,7 @@ struct progress {
     uint64_t sent_term;
     uint64_t sent_index;  /* entries up to this index are in flight or delivered */
     uint64_t sent_commit; /* the commit index last sent to the peer */
-    bool heartbeat_due;   /* send a heartbeat even though entries must wait */
+    bool heartbeat_due;   /* send a heartbeat even though no entries can be sent now */
     struct log_read log_read;
 };
 

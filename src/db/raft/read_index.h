@@ -22,7 +22,8 @@
 struct read_waiter {
     struct list link;
     void (*ready)(struct read_waiter *w, enum rc rc);
-    /* The read is for another member, so it completes as soon as the index is confirmed. */
+    /* The read was requested by another member, so it completes as soon as the read index is
+     * confirmed, without waiting for this member to apply it. */
     bool elsewhere;
     uint64_t index; /* the confirmed index, which must be applied before the read */
 };

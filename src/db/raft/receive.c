@@ -140,8 +140,8 @@ static enum rc check_leader(const struct consensus *q, const struct raft_message
     if (!consensus_is_leader(q) || term != raft_current_term(&q->raft))
         return RC_OK;
     return err_set(err, RC_CORRUPT,
-                   "member %llx also claims to be the leader in term %llu: a member has lost its "
-                   "stored Raft vote",
+                   "member %llx also claims to be the leader in term %llu; two leaders in one term "
+                   "mean that a member has lost its stored Raft vote",
                    (unsigned long long)m->server_id, (unsigned long long)term);
 }
 

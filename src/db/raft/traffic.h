@@ -5,7 +5,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* When the table is full, the follower least recently sent to is evicted. */
+/* Maximum number of followers with traffic statistics. When the table is full, the follower that
+ * has gone longest without a message is evicted. */
 #define TRAFFIC_FOLLOWERS_MAX 64u
 
 struct consensus;
@@ -13,7 +14,7 @@ struct consensus;
 /* Message counts for one direction. Initialize with {0}. */
 struct traffic_flow {
     uint64_t messages; /* total since startup */
-    uint64_t second;   /* the clock second of the last message */
+    uint64_t second;   /* time of the last message, in whole seconds */
     struct traffic_rate {
         uint64_t messages;
         uint64_t bytes;

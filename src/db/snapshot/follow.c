@@ -20,7 +20,8 @@ static enum rc commit(struct follow *f, struct err *err)
     enum rc rc = storage_commit(f->storage, f->batch.ops, f->batch.n);
     f->batch.n = 0;
     if (rc != RC_OK)
-        return err_set(err, rc, "cannot write the changes: %s", rc_text(rc));
+        return err_set(err, rc, "cannot write the imported changes to the database: %s",
+                       rc_text(rc));
     storage_refresh(f->storage);
     return RC_OK;
 }

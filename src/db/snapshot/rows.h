@@ -13,11 +13,12 @@
 #define SNAPSHOT_KEYS "key" /* the bucket that maps each revision to its KeyValue */
 /* The bucket for the rows of TABLE_V2, if there are any. etcd ignores it. */
 #define SNAPSHOT_V2 "moat_v2"
-/* Maximum number of users or roles, which are sorted by name in memory. */
+/* Maximum number of users, and of roles, in a snapshot. They are sorted by name in memory while the
+ * snapshot is written. */
 #define SNAPSHOT_USERS_MAX 1000000u
 
-/* This member's configuration at startup. If the member has a stored row, the peer URLs in that row
- * are newer. The struct does not own its strings. */
+/* This member's name and URLs as configured at startup. If the member is in the stored member list,
+ * the peer URLs in that list take precedence. The struct does not own its strings. */
 struct snapshot_member {
     uint64_t id;
     const char *name;

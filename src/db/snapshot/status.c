@@ -173,7 +173,7 @@ enum etcd_error snapshot_hash_kv(const struct bbolt *file, int64_t revision,
     if (e == ETCD_OK)
         *out = row_hash_end(&h.rows);
     if (h.rc != RC_OK)
-        err_set(err, h.rc, "cannot read the file's keys after revision %lld (%s)",
+        err_set(err, h.rc, "cannot read the snapshot file's keys after revision %lld (%s)",
                 (long long)h.last.main, rc_text(h.rc));
     index_free(h.index);
     return e;

@@ -13,8 +13,10 @@
 #include "core/base/buf.h"
 #include "db/snapshot/rows.h"
 
-#define SNAPSHOT_PIECE_BYTES (256u << 10) /* Bytes written in one step, plus at most one row. */
-#define SNAPSHOT_COUNT_ROWS  8192u        /* rows counted in one step */
+/* Bytes that one snapshot_stream_step writes. The step may exceed this by one row. */
+#define SNAPSHOT_PIECE_BYTES (256u << 10)
+/* Number of rows that one snapshot_stream_step counts while it computes the snapshot's size. */
+#define SNAPSHOT_COUNT_ROWS 8192u
 
 struct snapshot_stream;
 

@@ -11,7 +11,7 @@ struct auth {
     struct pending *pending;
     struct simple_tokens *tokens; /* NULL unless simple tokens are used */
     bool tokens_saved;            /* the database has the auth revision of the stored tokens */
-    struct buf tokens_used;       /* collected for tokens_take_used */
+    struct buf tokens_used;       /* recently used tokens, collected for tokens_take_used */
     struct auth_table users;
     struct auth_table roles;
     uint64_t revision;

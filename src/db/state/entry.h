@@ -10,8 +10,8 @@
 #include "core/base/err.h"
 #include "db/state/level.h"
 
-/* Check a command's body for a member that supports feature levels up to `level`. The text in err
- * continues the prefix "entry 12 ". */
+/* Check that a member that supports feature levels up to `level` can apply a command. The text in
+ * err begins with a verb, because the caller prints it after words such as "entry 12 ". */
 MUST_USE enum rc entry_check(struct slice body, unsigned level, struct err *err);
 
 /* Return the feature level that a kind of entry (RAFT_REQUEST_*) requires. */

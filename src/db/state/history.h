@@ -41,7 +41,8 @@ struct history {
     struct history_mark marks[HISTORY_MARKS_MAX]; /* sorted by index */
 };
 
-/* Add the newest mark. When the list is full, the second oldest mark is dropped. */
+/* Add the newest term mark (the random number that a leader logs at the start of its term). When
+ * the list is full, the second oldest term mark is dropped. */
 void history_add(struct history *h, struct history_mark mark);
 
 void history_encode(const struct history *h, struct buf *out);

@@ -45,19 +45,20 @@ struct state {
         struct job job;
         uint64_t ns;      /* duration of the last job */
         bool out;         /* the job is in progress */
-        bool retry;       /* it had no room: repeat the same batch */
-        bool refill;      /* shrink only until the reserved space is restored */
+        bool retry;       /* the disk was full, so the same batch must be written again */
+        bool refill;      /* release free pages only until the reserved disk space is restored */
         bool tight;       /* the database cannot get more space from the disk */
         bool low;         /* the database has nearly used up its reserved space */
         bool full;        /* on_storage has reported that the database is full */
         bool dirty;       /* something was applied since the last batch began */
-        bool broken;      /* storage failed for good */
+        bool broken;      /* the database has failed permanently */
         bool sync_wanted; /* fully sync the next batch, so that it survives a power loss */
         bool syncing;     /* the current batch is being fully synced */
         enum rc rc;       /* the job's result */
         enum shrink {
             SHRINK_IDLE,
-            /* Shrink after the compacted revisions have been deleted from the database. */
+            /* Release free pages after the compacted revisions have been deleted from the
+             * database. */
             SHRINK_WANTED,
             SHRINK_ON, /* release some free pages with each batch */
         } shrink;

@@ -12,28 +12,32 @@
 #include "core/base/map.h"
 #include "core/base/timers.h"
 
-/* etcd's limit, in seconds. In nanoseconds it is less than 2^63. */
+/* Maximum TTL of a lease in seconds, as in etcd. In nanoseconds this TTL is less than 2^63. */
 #define LEASE_TTL_MAX 9000000000
-#define LEASE_SIZES   65u /* Size classes by number of keys: 0, 1, 2 to 3, 4 to 7, and so on. */
-/* Maximum leases of one size class that leases_biggest examines. */
+/* Number of classes into which leases are grouped by their key count: 0, 1, 2 to 3, 4 to 7, and so
+ * on. */
+#define LEASE_SIZES 65u
+/* Maximum number of leases that leases_biggest examines in one group of leases with a similar key
+ * count. */
 #define LEASE_SCAN_MAX  10000u
 #define LEASES_TIDY_MAX 1000u /* maximum keys freed by one leases_tidy */
 #define LEASE_COST      64u   /* bytes that etcd's quota counts for a lease */
 
-/* The lessor's data for one lease. */
+/* The expiry state of one lease, which only the leader tracks (db/state/lessor.h). */
 struct lease_deadline {
     struct timer timer; /* fires at the deadline, or at an earlier checkpoint */
     uint64_t deadline_ns;
-    struct list renewals; /* struct lessor_renewal items that wait for an entry */
-    bool expiring;        /* an entry that revokes the lease was proposed */
-    bool checkpointing;   /* an entry that records the remaining TTL was proposed */
-    bool clearing;        /* an entry that clears the checkpoint was proposed */
-    bool over;            /* the lease is being revoked and can no longer be renewed */
+    /* renewals (struct lessor_renewal) that wait for a log entry to be applied */
+    struct list renewals;
+    bool expiring;      /* an entry that revokes the lease was proposed */
+    bool checkpointing; /* an entry that records the remaining TTL was proposed */
+    bool clearing;      /* an entry that clears the checkpoint was proposed */
+    bool over;          /* the lease is being revoked and can no longer be renewed */
 };
 
-/* A cache of the last user who was authorized for all keys of the lease. Without it, each put with
- * the lease would check every key, and one client with a lease of a million keys could block all
- * others. */
+/* Remembers the last user who was authorized for all keys of the lease. Without this cache, each
+ * put with the lease would check every key, and one client with a lease of a million keys could
+ * block all other clients. */
 struct lease_authorized {
     uint64_t user;    /* ID of the user's auth record; 0 if the cache is empty */
     uint64_t changes; /* auth.changes at the time of the check */

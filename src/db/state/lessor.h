@@ -23,10 +23,11 @@
 #define LESSOR_CHECKPOINT_MAX  1000u /* maximum leases in one checkpoint entry */
 #define LESSOR_CHECKPOINT_S    300u  /* seconds between two checkpoints of a lease */
 #define LESSOR_RETRY_MS        500u  /* delay before a failed proposal is repeated */
-/* A timer that fires this late shows that the process was stalled, so keep-alives may be waiting
- * unread. */
+/* If the lease timer fires this late, the process was stalled, so keep-alive requests may be
+ * waiting unread. */
 #define LESSOR_LATE_MS 500u
-/* After a stall, the time allowed for reading keep-alives before any lease expires. */
+/* After the process was stalled, no lease expires for this long, so that waiting keep-alive
+ * requests can be read. */
 #define LESSOR_GRACE_MS 100u
 
 struct lessor;
@@ -61,7 +62,7 @@ struct lessor {
         bool expires; /* true for an expiry entry, false for a checkpoint */
         struct buf ids;
         uint64_t as_of; /* leases granted after this index are not affected */
-    } batch;            /* one at a time; leases that become due wait for the next batch */
+    } batch;            /* the one expiry or checkpoint proposal in progress */
     struct list clears; /* pending proposals that clear a checkpoint (struct clear) */
     struct {
         uint64_t renewed; /* since startup */
@@ -79,8 +80,8 @@ struct lessor_renewal {
 };
 
 void lessor_init(struct lessor *l, struct env *env, struct leases *leases);
-/* Stop as lessor_follow does, and abandon the proposals in progress. The leases must still
- * exist. */
+/* Stop tracking lease deadlines, as lessor_follow does, and abandon the proposals in progress. Call
+ * this before the leases are freed. */
 void lessor_fini(struct lessor *l);
 
 /* Start tracking deadlines because this member has become the leader. Every lease gets its full

@@ -10,8 +10,8 @@
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define LEVEL_BASE   3u /* moat 0.2; the level of a cluster that was never raised */
-#define LEVEL_4      4u /* moat 0.3; adds token digests, token renewals and the history mark */
+#define LEVEL_BASE   3u /* moat 0.2; the feature level of a cluster until it is first raised */
+#define LEVEL_4      4u /* moat 0.3; adds token digests, token renewals and a random history ID */
 #define LEVEL_NEWEST LEVEL_4
 
 struct state;
@@ -32,8 +32,8 @@ const char *level_release(unsigned level);
 /* Return the feature level as of the last applied entry. */
 unsigned state_level(const struct state *s);
 
-/* The random mark and the index of the entry that first raised the feature level. Both are 0 if it
- * was never raised. */
+/* The random number in the entry that first raised the cluster feature level, and that entry's
+ * index. Both are 0 if the feature level was never raised. */
 struct level_mark {
     uint64_t mark;
     uint64_t index;

@@ -6,25 +6,28 @@
 #include "db/mvcc/kv.h"
 
 /* Keys in TABLE_META. A value that etcd also has in its meta or auth bucket uses etcd's key. */
-#define META_APPLIED       "applied" /* three u64: index, term, index of the configuration */
-#define META_CONF          "configuration"
-#define META_APPLIED_AT    "appliedAt"           /* u64: meta.applied_ns */
-#define META_REVISION      "revision"            /* i64, like the next two keys */
+#define META_APPLIED    "applied" /* three u64: index, term, index of the configuration */
+#define META_CONF       "configuration"
+#define META_APPLIED_AT "appliedAt" /* u64: meta.applied_ns */
+/* the current revision; this and the next two values are i64 */
+#define META_REVISION      "revision"
 #define META_COMPACTED     "scheduledCompactRev" /* -1 if never compacted */
 #define META_SWEPT         "finishedCompactRev"
 #define META_AUTH_ENABLED  "authEnabled"  /* u64, 0 or 1 */
 #define META_AUTH_REVISION "authRevision" /* u64 */
-/* Present (and empty) while an import from a server is in progress. */
+/* This key exists, with an empty value, while `moat import --from` is in progress. */
 #define META_FOLLOWING "following"
-/* Present (and empty) in a database that was received from the leader, until the next batch is
- * written. */
+/* This key exists, with an empty value, in a database that was received from the leader as a
+ * snapshot. The next batch deletes it. */
 #define META_INSTALLED "installed"
 /* u64: the ID of the old cluster during `moat recover take`. The WAL belongs to that cluster until
  * the command has finished. */
 #define META_RECOVERED "recovered"
-/* u32 feature level, then u64 mark and u64 index of the first raise. Absent until that raise. */
+/* Holds the cluster feature level (u32), followed by the random number (u64) and the index (u64) of
+ * the entry that first raised the level. The key is absent until the level is raised. */
 #define META_LEVEL "level"
-/* u32 state_founding_level, u64 ID of the member that it belongs to. */
+/* Holds the feature level that this member supported at bootstrap (u32, state_founding_level),
+ * followed by the member's ID (u64). */
 #define META_FOUNDING_LEVEL "foundingLevel"
 
 /* Key length of a stored user or role. The key is a big-endian number. */
@@ -34,7 +37,7 @@ struct meta {
     uint64_t applied_index; /* 0 for a new database */
     uint64_t applied_term;
     uint64_t conf_index;
-    /* Approximate wall clock time when that entry was applied; 0 if unknown. */
+    /* Approximate wall clock time when the entry at applied_index was applied; 0 if unknown. */
     uint64_t applied_ns;
     struct slice conf; /* after meta_load, borrowed from the database */
     struct kv_marks marks;

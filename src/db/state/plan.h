@@ -9,8 +9,8 @@
 #include "db/state/path.h"
 #include "db/state/state.h"
 
-/* The key-value pairs that a planned delete must return (prev_kv). A few are read in each event
- * loop iteration. */
+/* The previous key-value pairs that a large delete must return (prev_kv). A few pairs are read in
+ * each event loop iteration while the delete is prepared. */
 struct previous {
     bool wanted;
     bool reading;     /* more pairs remain to be read */
@@ -21,14 +21,14 @@ struct previous {
     enum rc rc;
 };
 
-/* Start planning the request's deletes if they are large. Returns true if planning has started and
- * the entry must wait for it. */
+/* If the request deletes very many keys, start preparing the deletion over several event loop
+ * iterations. Returns true if the preparation has started and the entry must wait for it. */
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body);
 bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r);
-/* Work on the plan for one event loop iteration. Returns true if the plan is ready or nothing is
- * planned. */
+/* Continue preparing a large deletion for one event loop iteration. Returns true if the preparation
+ * is complete or there is nothing to prepare. */
 bool plan_resume(struct state *s);
-/* Free the plan after it was carried out or abandoned. */
+/* Free the prepared deletion after it was carried out or abandoned. */
 void plan_fini(struct state *s);
 
 #endif

@@ -16,29 +16,34 @@
 #include "db/state/auth.h"
 #include "db/v2store/error.h"
 
-#define STATE_FLUSH_MS 100u /* maximum time that a change waits for its batch */
-/* A batch starts early when this many operations are pending (OpenLDAP ITS#9155). */
+/* maximum time before an applied change is written to the database */
+#define STATE_FLUSH_MS 100u
+/* A database write starts early when this many operations are pending (OpenLDAP ITS#9155). */
 #define STATE_FLUSH_OPS 20000u
-/* A batch starts early when this many bytes are pending. */
+/* A database write starts early when this many bytes are pending. */
 #define STATE_FLUSH_BYTES (16u << 20)
 /* Nothing is proposed while more than this many bytes are unflushed. */
 #define STATE_UNFLUSHED_MAX (64u << 20)
 #define STATE_RETRY_MS      1000u /* retry delay after the database ran out of space */
-#define STATE_SHRINK_MS     10u   /* maximum time per batch spent releasing free pages */
-/* The database keeps free pages up to this size plus half of the size in use. */
+/* maximum time spent releasing free pages after each database write */
+#define STATE_SHRINK_MS 10u
+/* Free pages are returned to the file system when they exceed this many bytes plus half of the
+ * database size in use. */
 #define STATE_FREE_BYTES (64u << 20)
-/* A nested transaction's response above this size counts against the response limit once for each
- * nesting level. */
+/* If the response of a nested transaction exceeds this size, its size is counted against the
+ * response size limit once for each level of nesting, because it is copied at each level. */
 #define STATE_COPY_FREE (64u << 10)
 /* Maximum size of the key-value pairs in the response to a transaction or delete. */
 #define STATE_REPLY_BYTES_MAX (128u << 20)
-/* Keys deleted per event loop iteration, which takes one or two milliseconds. */
+/* Number of keys that a large delete processes per event loop iteration. That many keys take one or
+ * two milliseconds. */
 #define STATE_KEYS_AT_ONCE 2000u
 /* A request may always delete this many keys, even if space is short. */
 #define STATE_DELETES_FREE     50000u
 #define STATE_TOMBSTONE_BYTES  96u        /* space taken by the tombstone of a 60-byte key */
 #define STATE_COMPACTION_BYTES (4u << 20) /* free space that a compaction needs */
-/* Bytes that etcd counts for each pair in addition to key and value. */
+/* Bytes that etcd counts against the quota for each key-value pair, in addition to the key and the
+ * value. */
 #define STATE_QUOTA_OVERHEAD 256u
 /* Size limit of the v2 event history during a NOSPACE alarm, so that deletes free space. */
 #define STATE_V2_HISTORY_TIGHT (64u << 10)
@@ -136,9 +141,9 @@ size_t state_unflushed_bytes(const struct state *s);
 /* Return true if so much data is unflushed that nothing should be proposed now. */
 bool state_congested(const struct state *s);
 bool state_swept(const struct state *s, int64_t revision);
-/* Return true if there is no v2 data or the database durably records that there is. Until then no
- * v2 write may be acknowledged, because a release without v2 support would open the database and
- * skip the v2 entries in the log. */
+/* Return true if there is no v2 data, or if the database file durably records that it contains v2
+ * data. While this returns false, no v2 write may be acknowledged, because a release without v2
+ * support would open the database and skip the v2 entries in the log. */
 bool state_v2_is_declared(const struct state *s);
 
 /* Do a slice of background work, such as deleting compacted revisions, and start a batch if one is
@@ -152,8 +157,8 @@ void state_request_sync(struct state *s);
  * on_flushed is called and state_is_shrinking returns false. */
 void state_shrink(struct state *s);
 bool state_is_shrinking(const struct state *s);
-/* Return true if the database is short of space. The WAL may share its disk and should then free
- * what it can. */
+/* Return true if the database is short of disk space. The WAL may be on the same disk, and should
+ * then free as much space as it can. */
 bool state_is_tight(const struct state *s);
 
 /* Flush all remaining changes and sync them, so that they survive a power loss. Blocks. Call this
@@ -163,7 +168,7 @@ MUST_USE enum rc state_sync(struct state *s);
 struct kv *state_kv(struct state *s);
 struct leases *state_leases(struct state *s);
 struct lessor *state_lessor(struct state *s);
-/* For reads and waits; see db/v2store/store.h and wait.h. */
+/* Return the v2 store, for reads and watches only; see db/v2store/store.h and wait.h. */
 struct v2_store *state_v2(struct state *s);
 uint64_t state_applied(const struct state *s);
 /* Return the index of the last entry in the database. */

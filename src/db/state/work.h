@@ -10,11 +10,13 @@
 
 #include "db/mvcc/kv.h"
 
-#define WORK_VISITS_MIN     1000000u /* number of keys that any transaction may read */
-#define WORK_VISITS_PER_KEY 8u       /* in a larger store, the reads allowed per stored key */
+/* number of keys that a transaction may read even in a small store */
+#define WORK_VISITS_MIN     1000000u
+#define WORK_VISITS_PER_KEY 8u /* additional key reads allowed per key in the store */
 
 bool work_is_within_limit(const struct kv *kv, const struct pb_txn_request *r);
-/* Return the largest number of existing keys that the deletes of one branch match. */
+/* Return the number of existing keys that the transaction would delete in whichever branch deletes
+ * more. */
 uint64_t work_deletions(const struct kv *kv, const struct pb_txn_request *r);
 uint64_t work_deletions_of(const struct kv *kv, const struct pb_delete_range_request *r);
 

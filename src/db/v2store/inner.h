@@ -20,8 +20,8 @@ struct node {
     struct map_node by_path; /* hash table node, keyed by v2_tree_hash */
     struct node *parent;     /* NULL for a root */
     struct list sibling;
-    struct list children;  /* the sorted children by name, then the unsorted ones by ID */
-    struct node *unsorted; /* the first unsorted child, or NULL */
+    struct list children;  /* first the children sorted by name, then the other children by ID */
+    struct node *unsorted; /* the first child that is not sorted by name yet, or NULL */
     struct node *treap;    /* root of the treap of sorted children */
     struct list unsaved;
     struct timer expiry;
@@ -40,7 +40,8 @@ struct node {
 
 /* The kinds of event. These numbers are stored on disk and must not change. */
 enum action {
-    /* A history entry that clients do not see: a TTL refresh, or a change in V2_ADMIN. */
+    /* An event that v2 clients do not see: a TTL refresh, or a change to users, roles or settings
+     * (V2_ADMIN). */
     ACTION_SILENT,
     ACTION_SET,
     ACTION_CREATE,
@@ -122,12 +123,12 @@ void v2_tree_fini(struct v2_store *s);
  * name only once. */
 uint64_t v2_tree_hash(const struct v2_store *s, uint64_t parent, struct slice name);
 struct node *v2_tree_child(const struct v2_store *s, const struct node *dir, struct slice name);
-/* Follow a clean path as far as it exists, and return the last node reached. *rest is the remainder
- * of the path. */
+/* Follow a normalized path (db/v2store/path.h) as far as it exists, and return the last node
+ * reached. *rest is the remainder of the path. */
 struct node *v2_tree_walk(const struct v2_store *s, enum v2_root root, struct slice path,
                           struct slice *rest);
-/* Return the node at a clean path. If there is none, return NULL and set etcd's error code and its
- * cause, which is a part of path. */
+/* Return the node at a normalized path (db/v2store/path.h). If there is none, return NULL and set
+ * etcd's error code and its cause, which is a part of path. */
 struct node *v2_tree_find(const struct v2_store *s, enum v2_root root, struct slice path,
                           enum v2_code *code, struct slice *cause);
 /* Append the node's path to out, and return the root that the node belongs to. */
@@ -179,15 +180,18 @@ static inline const struct event *v2_history_at(const struct v2_store *s, uint64
 
 /* Like v2_listing_new, but does not update the statistics. */
 struct v2_listing *v2_listing_make(struct v2_store *s, const struct v2_query *q);
-/* Let the listings in progress save what they need before node n, at `path` in V2_KEYS, changes.
- * `goes` is true if the node and its subtree are about to be removed. */
+/* Call this before node n, at `path` in V2_KEYS, changes, so that directory listings in progress
+ * can save the node's old JSON. `goes` is true if the node and its subtree are about to be
+ * removed. */
 void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, bool goes);
 
 /* ---- wait.c ---- */
 
-/* Mark for notification the waiters on any node that the event removes: top and its subtree. */
+/* Mark for notification the v2 watches on any node that the event removes: `top` and its
+ * subtree. */
 void v2_waiters_note_removal(struct v2_store *s, const struct event *e, const struct node *top);
-/* Notify the marked waiters, and the waiters on the event's path or on one of its parents. */
+/* Deliver the event to the v2 watches that v2_waiters_note_removal has marked, and to the watches
+ * on the event's path or on one of its parent directories. */
 void v2_waiters_notify(struct v2_store *s, const struct event *e);
 void v2_waiters_fini(struct v2_store *s);
 

@@ -8,9 +8,11 @@
 
 #include "db/v2store/store.h"
 
-/* Maximum number of listings in progress. Beyond it, the least recently read listing is aborted. */
+/* Maximum number of v2 directory listings being sent at the same time. Above this limit, the least
+ * recently read listing is aborted. */
 #define V2_LISTINGS_MAX 1024u
-/* Maximum size of the JSON saved for all listings. Beyond it, the largest listing is aborted. */
+/* Maximum total size of the old node contents (JSON) that are saved for directory listings in
+ * progress. Above this limit, the largest listing is aborted. */
 #define V2_LISTING_KEPT_BYTES_MAX (64u << 20)
 
 struct v2_listing;

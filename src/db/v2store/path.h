@@ -10,9 +10,9 @@ bool v2_path_is_clean(struct slice path);
 /* Clean a path as Go's path.Clean does; ".." stops at the root. The result is either path itself or
  * points into scratch, which is overwritten. */
 struct slice v2_path_clean(struct slice path, struct buf *scratch);
-/* Remove and return the first name of a clean, non-empty path. */
+/* Remove and return the first component of a normalized, non-empty path. */
 struct slice v2_path_take(struct slice *path);
-/* Return true if the clean path is below dir, at any depth. */
+/* Return true if the normalized path is below dir, at any depth. */
 bool v2_path_is_below(struct slice path, struct slice dir);
 
 #endif

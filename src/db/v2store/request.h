@@ -21,8 +21,8 @@
  * this file are stored on disk and must not change. */
 enum v2_root {
     V2_KEYS, /* the keys that /v2/keys serves */
-    /* Users, roles and settings. Waiters do not see this tree, and it can be written even when the
-     * database is out of space. */
+    /* Users, roles and settings. v2 watches do not see this tree, and it can be written even when
+     * the database is out of space. */
     V2_ADMIN,
     V2_ROOT_COUNT
 };

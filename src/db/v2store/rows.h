@@ -16,8 +16,9 @@ struct v2_sink {
 /* Pass each row that has changed since the last call to the sink, once. The cost depends only on
  * the number of those rows. */
 void v2_save(struct v2_store *s, const struct v2_sink *sink);
-/* Pass only the removals of freed nodes to the sink. This does part of the work of the next v2_save
- * early, and must go into the same transaction. */
+/* Pass to the sink only the deletions of rows whose nodes have been freed. This does part of the
+ * next v2_save early, so the deletions must be written in the same database transaction as that
+ * v2_save. */
 void v2_save_removals(struct v2_store *s, const struct v2_sink *sink);
 /* Estimate the size of the changes that v2_save would write. The history is not counted, because it
  * has its own limit. */

@@ -15,8 +15,8 @@
 #include "db/v2store/error.h"
 #include "db/v2store/request.h"
 
-/* The index of a new store. etcd has used this many indexes itself before its first client
- * connects. */
+/* The index of a new v2 store. etcd makes this many changes to its own v2 store before the first
+ * client connects. */
 #define V2_FIRST_INDEX    3u
 #define V2_HISTORY_EVENTS 1000u /* Number of past events kept for watches, as in etcd. */
 /* Maximum total size of the past events. The newest event is always kept. */
@@ -97,8 +97,8 @@ bool v2_next_expiration(const struct v2_store *s, int64_t *out_ns);
  * index is not in the history. */
 bool v2_digest(struct v2_store *s, uint64_t index, uint64_t *out);
 
-/* Number of write operations in the metrics. Each counts the writes since the store was loaded,
- * including rejected ones, under etcd's name for the operation. */
+/* Number of kinds of v2 write operation that the metrics report, under etcd's names. Each counter
+ * includes all writes since the store was loaded, even rejected ones. */
 #define V2_WRITE_KINDS 6
 struct v2_write_counts {
     struct {

@@ -1,11 +1,12 @@
-/* text - times in JSON, byte for byte as etcd 3.4 (Go's encoding/json) prints them. */
+/* text - formats times for v2 JSON responses, byte for byte as etcd 3.4 (Go's encoding/json)
+ * does. */
 #ifndef MOAT_DB_V2STORE_TEXT_H
 #define MOAT_DB_V2STORE_TEXT_H
 
 #include "core/base/buf.h"
 
-/* Nanoseconds since 1970 as RFC 3339 in UTC, with its quotes, and without zeros at the end of the
- * fraction. */
+/* Append a time, given in nanoseconds since 1970, as a quoted RFC 3339 string in UTC. Trailing
+ * zeros of the fractional seconds are omitted. */
 void v2_text_time(struct buf *out, int64_t ns);
 
 #endif

@@ -9,7 +9,7 @@
 #include "core/base/list.h"
 #include "db/v2store/store.h"
 
-#define V2_WAITER_BYTES_MAX (64u << 20) /* Memory limit for all waiters and their paths. */
+#define V2_WAITER_BYTES_MAX (64u << 20) /* Memory limit for all v2 watches and their paths. */
 
 struct v2_waiters;
 
@@ -43,8 +43,8 @@ void v2_wait(struct v2_store *s, struct v2_waiter *w, struct slice path, struct 
  * Returns false and ends the waiter if some missed events are no longer in the history, which
  * cannot happen directly after v2_wait. Does nothing if the waiter is not paused. */
 MUST_USE bool v2_wait_resume(struct v2_waiter *w);
-/* Cancel a waiter. Does nothing if it is not waiting, which includes every waiter of a freed
- * store. */
+/* Cancel a v2 watch. Does nothing if the watch is not active, for example because its store has
+ * been freed. */
 void v2_wait_cancel(struct v2_waiter *w);
 
 #endif

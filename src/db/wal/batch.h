@@ -1,4 +1,5 @@
-/* batch - the items that one sync makes durable, held in their on-disk encoding.
+/* batch - the WAL entries and hard state that one sync makes durable, held in their on-disk
+ * encoding.
  *
  * The event loop fills one batch while the QUEUE_WAL worker writes the other. To get an empty
  * batch, initialize it with {0} and call batch_begin. */

@@ -15,9 +15,9 @@ struct cursor {
     uint64_t at;  /* offset of the next record */
     uint64_t end; /* offset at which the records end */
 
-    bool begun;           /* batch and part are known */
+    bool begun;           /* the fields `batch` and `part` are valid */
     uint64_t batch;       /* expected batch number of the next record */
-    uint32_t part;        /* expected part number of the next record */
+    uint32_t part;        /* expected position of the next record within its batch */
     uint64_t record_at;   /* offset of the last record read */
     uint32_t record_len;  /* body length of the last record read */
     struct slice left;    /* the unread part of the last record's body */

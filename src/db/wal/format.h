@@ -44,7 +44,8 @@ struct wal_head {
     uint32_t body_crc;
 };
 
-/* Item kind of a hard state. Smaller kinds are values of enum wal_entry_kind. */
+/* The kind number of a WAL item that holds the Raft hard state (term and vote). Smaller numbers are
+ * values of enum wal_entry_kind. */
 #define WAL_ITEM_HARD_STATE 16u
 
 struct wal_item {

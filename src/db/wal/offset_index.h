@@ -28,15 +28,15 @@ struct offset_index {
 
 void offset_index_fini(struct offset_index *m);
 
-/* Report the position of an entry. Removes the positions of the entries that it overwrites, and
- * records the new position if one is due. */
+/* Add an entry's file position to the offset index. Positions of the entries that it overwrites are
+ * removed. The index is sparse, so the new position is stored only if it is needed. */
 void offset_index_add(struct offset_index *m, const struct wal_position *at);
 
 /* Remove the positions in segments before seq. */
 void offset_index_trim(struct offset_index *m, uint64_t seq);
 
-/* Return the last position at or before index, or NULL. *end receives the index at which the run of
- * entries from that position ends. */
+/* Return the last stored position at or before the log index, or NULL. *end receives the log index
+ * at which the consecutive entries that start at that position end. */
 const struct wal_position *offset_index_find(const struct offset_index *m, uint64_t index,
                                              uint64_t *end);
 

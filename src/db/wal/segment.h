@@ -14,7 +14,7 @@
 
 #include <threads.h>
 
-#define SPARES_MAX 2 /* spare files that are kept; further ones are deleted */
+#define SPARES_MAX 2 /* maximum number of unused segment files that are kept for reuse */
 
 struct segment {
     struct wal_header header;
@@ -56,7 +56,7 @@ struct segments {
     struct offset_index offset_index;
     uint64_t readable;   /* entries below this index are durable */
     uint64_t disk_bytes; /* total size of all files */
-    bool lean;           /* set by segments_set_lean */
+    bool lean;           /* disk space is short (segments_set_lean) */
 };
 
 void segments_init(struct segments *s, struct env *env, const char *dir, uint64_t segment_bytes);
@@ -73,7 +73,8 @@ struct segment *segments_last(const struct segments *s);
 /* Add an open segment as the newest one, and take ownership of it. */
 void segments_push(struct segments *s, struct segment *seg);
 
-/* Keep an open file as a spare. Returns false if there are enough spares. */
+/* Keep an open segment file for later reuse. Returns false if enough such spare files are already
+ * kept. */
 bool segments_adopt_spare(struct segments *s, size_t slot, struct file *f, uint64_t size);
 
 /* Set whether disk space is short. While it is, the WAL alternates between at most two full-size
@@ -82,9 +83,9 @@ void segments_set_lean(struct segments *s, bool lean);
 
 bool segments_has_spare(const struct segments *s);
 
-/* Ensure that a spare file exists. On RC_NO_SPACE, nothing has changed. While the newest segment is
- * a small one, two spares are kept if the disk has room, so that there are always two segments to
- * alternate between. */
+/* Ensure that a preallocated spare file exists for the next segment. On RC_NO_SPACE, nothing has
+ * changed. While the newest segment is smaller than full size, two spare files are kept if the disk
+ * has room, so that the WAL always has two full-size segments to alternate between. */
 MUST_USE enum rc segments_prepare(struct segments *s, struct err *err);
 
 /* Write and sync a batch, starting a new segment if necessary. On RC_NO_SPACE the batch was not

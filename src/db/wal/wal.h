@@ -24,7 +24,8 @@
 /* Size of the first segment. It is small because recovery reads the whole newest segment, so a new
  * log starts faster. */
 #define WAL_FIRST_BYTES (4u << 20)
-/* The minimum disk space for a WAL: the first segment and two that alternate. */
+/* The minimum disk space for a WAL: the small first segment, and two full-size segments that are
+ * reused in turn. */
 #define WAL_DISK_BYTES (WAL_FIRST_BYTES + 2ull * WAL_SEGMENT_BYTES)
 /* Maximum size of one entry. Larger ones are rejected with RC_LIMIT. */
 #define WAL_ENTRY_BYTES_MAX (64u << 20)
@@ -34,7 +35,7 @@ struct wal;
 enum wal_entry_kind {
     WAL_COMMAND = 1,
     WAL_BARRIER = 2,
-    /* These values match libraft's entry types. */
+    /* A Raft configuration change. The three values of this enum match libraft's entry types. */
     WAL_CHANGE = 3
 };
 
@@ -65,11 +66,13 @@ struct wal_options {
      * until on_room is called. The callee should call wal_trim with the highest possible index,
      * because trimmed segments are reused. */
     void (*on_tight)(void *arg);
-    /* Called on the event loop thread, at most once, when the WAL has failed permanently. Also
-     * called with RC_NO_SPACE, once until on_room, if on_tight has not freed space within a second.
-     * The rest of the segment is then reserved for entries that free space; when it is full,
-     * batches wait. The WAL retries every second and whenever wal_trim frees a segment. Entries
-     * that were reported durable are not affected. */
+    /* Called on the event loop thread, at most once, when the WAL has failed permanently.
+     *
+     * Also called with RC_NO_SPACE if the disk is full and on_tight has not freed space within a
+     * second; this is not repeated until on_room has been called. The rest of the current segment
+     * is then reserved for entries that free space, and writes wait when the segment is full. The
+     * WAL retries every second and whenever wal_trim frees a segment. Entries that were reported
+     * durable are not affected. */
     void (*on_error)(void *arg, enum rc rc, const char *sentence);
     void (*on_room)(void *arg);
 };
