@@ -52,10 +52,10 @@ struct client_options {
 
 struct client;
 
-/* Create the TLS settings for a client. Only the files, skip_verify and protocols (if set) of opt
- * are used; net/fetch/get.h needs the protocol "http/1.1". Each new connection rereads the files,
- * because certificates may be renewed during a long watch or lock. Returns NULL and sets err on
- * failure. */
+/* Create the TLS settings for a client. From opt, only the file names, `skip_verify` and
+ * `protocols` (if set) are used; net/fetch/get.h needs the protocol "http/1.1". Each new connection
+ * rereads the files, because certificates may be renewed during a long watch or lock. Returns NULL
+ * and sets err on failure. */
 struct tls *client_tls_new(const struct tls_options *opt, struct err *err);
 
 /* Create a client without connecting yet. The options are copied. */
@@ -71,9 +71,9 @@ void client_changed(struct client *c);
 MUST_USE enum rc client_login(struct client *c, struct client_status *status);
 /* Like client_login, but does not block. Returns RC_AGAIN until the login has finished. */
 MUST_USE enum rc client_login_next(struct client *c, struct client_status *status);
-/* Renew a token that the server rejected. `since` is the value of client_logins when the failed
- * call began. If a login has finished since then, its token is used, so one login serves all
- * calls. */
+/* Renew an auth token that the server rejected. `since` is the value of client_logins when the
+ * failed call began. If a login has finished since then, that login's token is used, so that
+ * concurrent calls do not each log in. */
 MUST_USE enum rc client_renew_next(struct client *c, unsigned since, struct client_status *status);
 unsigned client_logins(const struct client *c);
 

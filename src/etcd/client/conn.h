@@ -1,13 +1,14 @@
 /* conn - one HTTP/2 connection to a server, and the gRPC calls on it.
  *
  * The connection runs on the event loop of a server or of a blocking command (net/io/blocking.h).
- * After the `changed` callback, the owner polls the connection and its calls for their state.
+ * After the `changed` callback, the code that created the connection polls the state of the
+ * connection and its calls.
  *
  * A call is a stream of messages in both directions; a unary call has one message each way.
  * Received messages are buffered until client_call_next takes them. Only then is the flow control
  * window replenished, so a caller that does not read slows the server down. When the connection
  * closes, all its calls end with UNAVAILABLE. If the response is not gRPC, for example a proxy's
- * error page, the call's status describes it.
+ * error page, the call's status describes that response.
  *
  * If calls are open and nothing is received for keepalive_ms, a ping is sent. The connection is
  * closed if the ping is not answered within keepalive_timeout_ms (gRPC keepalive). */
@@ -38,11 +39,11 @@ struct client_conn_options {
     uint64_t keepalive_ms;
     uint64_t keepalive_timeout_ms;
     size_t recv_max; /* maximum size of a received message */
-    unsigned turn;   /* a value that client_call_turn returns */
+    unsigned turn;   /* number of the connection attempt, which client_call_turn returns */
     struct tls *tls; /* used if the endpoint has TLS */
     bool reload;     /* reread the TLS files before connecting */
-    /* Called when the state of the connection or of a call changes. NULL if the owner blocks on the
-     * event loop instead. */
+    /* Called when the state of the connection or of a call changes. NULL if the code that created
+     * the connection blocks on the event loop instead. */
     void (*changed)(void *arg);
     void *arg;
 };
@@ -76,8 +77,9 @@ struct client_call *client_call_new(struct client_conn *c, const char *path,
 struct client_call *client_call_get(struct client_conn *c, const char *path);
 /* Return the bytes that have been received but not read yet. */
 struct slice client_call_unread(const struct client_call *call);
-/* Register a callback that runs before `changed` whenever this call's state changes, so that an
- * owner of many calls need not poll them all. The callback must not use the connection. */
+/* Register a callback that runs before the connection's `changed` callback whenever this call's
+ * state changes, so that code with many calls need not poll them all. The callback must not use the
+ * connection. */
 void client_call_notify(struct client_call *call, void (*changed)(void *arg), void *arg);
 void client_call_send(struct client_call *call, struct slice message);
 /* Half-close the call: no more messages will be sent. */
@@ -89,7 +91,8 @@ MUST_USE enum rc client_call_next(struct client_call *call, struct buf *out);
 bool client_call_is_over(const struct client_call *call);
 /* Return true if a message has been received on the call. */
 bool client_call_is_served(const struct client_call *call);
-/* Return the `turn` option of the call's connection. */
+/* Return the number of the connection attempt (client_conn_options.turn) on which the call was
+ * made. */
 unsigned client_call_turn(const struct client_call *call);
 /* Return true if the server has certainly not processed the call, so that it is safe to retry (RFC
  * 9113 8.7). */

@@ -20,8 +20,8 @@ struct connector {
     struct client_call *health_check; /* health check in progress, or NULL */
     struct timer timer;               /* connect timeout, or the delay between rounds */
     struct backoff backoff;
-    size_t tried; /* endpoints tried in this round */
-    /* Identifies the current connection attempt. Failures of calls from an earlier turn are
+    size_t tried; /* endpoints tried in the current pass through the list */
+    /* Number of the current connection attempt. Failures of calls from an earlier attempt are
      * ignored. */
     unsigned turn;
     size_t failures; /* consecutive failures, across all endpoints */
@@ -48,10 +48,10 @@ void connector_expire(struct connector *k);
 
 /* Record that a call has succeeded on the current endpoint. */
 void connector_call_succeeded(struct connector *k);
-/* Record that a call made in `turn` failed with `status` and will be retried. Switches to the next
- * endpoint if the current one is unavailable. `served` is true if the server had responded on the
- * call before it failed. If several calls report the same failure, the endpoint is switched only
- * once. */
+/* Record that a call made on connection attempt number `turn` failed with `status` and will be
+ * retried. Switches to the next endpoint if the current one is unavailable. `served` is true if the
+ * server had responded on the call before the failure. If several calls report the same failure,
+ * the endpoint is switched only once. */
 void connector_call_failed(struct connector *k, unsigned turn, bool served,
                            const struct client_status *status);
 

@@ -1,4 +1,4 @@
-/* session - keeps a lease alive while its owner runs the event loop.
+/* session - keeps a lease alive while the caller runs the event loop.
  *
  * A keep-alive request is sent every third of the TTL, and a lost stream is reopened. The session
  * ends if there is no response for a whole TTL, or if the server reports that the lease no longer
@@ -8,7 +8,7 @@
 
 #include "etcd/client/client.h"
 
-#define CLIENT_SESSION_FIRST_S 5 /* TTL assumed until a response gives the real one */
+#define CLIENT_SESSION_FIRST_S 5 /* lease TTL to assume until a response gives the real TTL */
 
 struct client_session;
 

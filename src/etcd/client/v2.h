@@ -72,7 +72,7 @@ struct client_v2_answer { /* body points into the call, or into client_v2_do's a
 struct client_v2_failure {
     struct buf text;   /* the error message, NUL-terminated */
     struct buf detail; /* one line per endpoint, if all of them failed */
-    struct err last;   /* the last endpoint's error, or a message that `text` omits */
+    struct err last;   /* the last endpoint's error, or a detail that `text` omits */
     size_t tried;      /* number of endpoints tried */
     bool unreachable;  /* no endpoint accepted a connection, or the call timed out */
     bool unsure;       /* the write may have been executed despite the failure */

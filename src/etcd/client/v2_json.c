@@ -20,7 +20,7 @@ static bool begins(struct client_v2_json *j, const char *bytes)
         return false;
     uint8_t next = json_peek(&j->lex);
     if (!next || !strchr(bytes, next))
-        json_fail_syntax(&j->lex, j->lex.at, "the value has the wrong type");
+        json_fail_syntax(&j->lex, j->lex.at, "a JSON value in the response has the wrong type");
     return j->lex.failed == RC_OK;
 }
 

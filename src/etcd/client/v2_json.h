@@ -13,8 +13,8 @@ struct client_v2_json { /* initialize with {.lex.all = text, .arena = arena} */
     struct json_lex lex;
     struct arena *arena; /* holds the values that are read */
     struct buf scratch;
-    /* A response of the keys API, for which etcd's client has one error message for all invalid
-     * JSON. */
+    /* True if the text is a response of the keys API, for which etcd's client reports all invalid
+     * JSON with the same error message. */
     bool of_keys;
 };
 

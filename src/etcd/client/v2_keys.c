@@ -85,7 +85,8 @@ static void read_nodes(struct client_v2_json *j, unsigned depth, struct client_v
 {
     struct buf all = {0};
     if (depth > CLIENT_V2_DEPTH_MAX)
-        json_fail(&j->lex, RC_LIMIT, j->lex.at, "nodes are nested too deeply");
+        json_fail(&j->lex, RC_LIMIT, j->lex.at,
+                  "directories in the v2 response are nested too deeply");
     for (bool first = true; client_v2_json_element(j, &first);) {
         struct client_v2_node node;
         read_node(j, depth, &node);
@@ -182,7 +183,7 @@ enum rc client_v2_keys_read(const struct client_v2_answer *a, struct arena *aren
             client_v2_json_skip(&j);
     }
     if (!e.node)
-        json_fail_syntax(&j.lex, 0, "the response has no node");
+        json_fail_syntax(&j.lex, 0, "the v2 response has no \"node\" field");
     enum rc rc = client_v2_json_end(&j, f);
     if (rc == RC_OK)
         *out = e;

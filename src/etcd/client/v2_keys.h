@@ -69,13 +69,13 @@ MUST_USE enum rc client_v2_keys_next(struct client_v2_call *call, struct arena *
 MUST_USE enum rc client_v2_keys_read(const struct client_v2_answer *a, struct arena *arena,
                                      struct client_v2_event *out, struct client_v2_failure *f);
 
-struct client_v2_watch_options { /* client_v2_watch_new copies these */
+struct client_v2_watch_options { /* client_v2_watch_new copies these options */
     const char *prefix;          /* URL path of the keys API; NULL means "/v2/keys" */
     struct slice key;
     bool recursive;
     uint64_t after_index; /* report events after this index; 0 means from now on */
-    /* Receive events as a stream on one request instead of one request per event. This applies only
-     * without after_index, because etcd's stream stalls after an event from its history. */
+    /* Receive all events on one streaming request instead of sending one request per event. Ignored
+     * if after_index is set, because etcd's stream stalls after it has sent a past event. */
     bool stream;
 };
 

@@ -24,7 +24,7 @@ void conf_members_free(struct conf_member *members, size_t n);
 /* Set the initial members as if --initial-cluster had been given as `text`. */
 MUST_USE enum rc conf_set_cluster(struct conf *conf, const char *text, struct err *err);
 
-/* The remaining functions are parts of conf_resolve and conf_fini. */
+/* The remaining functions are helpers of conf_resolve and conf_fini. */
 MUST_USE enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf,
                                       struct err *err);
 void conf_resolve_cluster(struct conf_values *values, struct conf *conf);

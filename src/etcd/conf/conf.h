@@ -20,15 +20,16 @@
 #define CONF_QUOTA_NONE       (-1)        /* any negative quota means no limit */
 /* Upper limit of --max-request-bytes, so that a request and its envelope fit in one WAL segment. */
 #define CONF_REQUEST_BYTES_MAX (32 << 20)
-#define CONF_NOTES_MAX         64 /* further startup messages are only counted */
+/* Maximum number of startup messages that are kept; further messages are only counted. */
+#define CONF_NOTES_MAX 64
 
 enum conf_action { CONF_RUN, CONF_VERSION, CONF_HELP };
 enum conf_cluster_state { CONF_CLUSTER_NEW, CONF_CLUSTER_EXISTING };
 enum conf_compaction { CONF_COMPACT_PERIODIC, CONF_COMPACT_REVISION };
 enum conf_member_list { CONF_MEMBERS_FULL, CONF_MEMBERS_CLIENT_URLS, CONF_MEMBERS_NONE };
 enum conf_cert_user { CONF_USER_CN, CONF_USER_URI, CONF_USER_EMAIL, CONF_USER_DNS };
-/* How a peer's certificate is bound to its member. CONF_PEER_AUTO checks the certificate's hosts if
- * --pki is given, and nothing otherwise. */
+/* How a peer's certificate is matched to its member (--peer-identity). CONF_PEER_AUTO checks the
+ * certificate's hosts if --pki is given, and nothing otherwise. */
 enum conf_peer_identity { CONF_PEER_AUTO, CONF_PEER_OFF, CONF_PEER_TOFU, CONF_PEER_SAN };
 enum conf_log_format { CONF_LOG_JSON, CONF_LOG_CONSOLE };
 enum conf_metrics { CONF_METRICS_BASIC, CONF_METRICS_EXTENSIVE };
@@ -98,9 +99,11 @@ struct conf_tls {
     bool any_address; /* do not check a peer's address against its certificate */
     bool automatic;   /* generate a certificate and key if none are given */
     bool ask; /* Require a client certificate. If `ca` is not set, the system's CAs are trusted. */
-    /* If not empty, the certificate's common name must be one of these. */
+    /* Allowed common names. If the list is not empty, the certificate must have one of these
+     * names. */
     struct conf_strings names;
-    /* If not empty, the certificate must be valid for one of these hosts. */
+    /* Allowed host names. If the list is not empty, the certificate must be valid for one of these
+     * hosts. */
     struct conf_strings hostnames;
 };
 
@@ -173,7 +176,8 @@ struct conf {
     enum conf_cluster_state initial_cluster_state;
     struct conf_member *members; /* initial_cluster, parsed, sorted by name */
     size_t member_count;
-    /* Why initial_cluster is invalid. This matters only at the first start. */
+    /* The reason why initial_cluster is invalid. The error matters only at the member's first
+     * start. */
     struct err cluster_err;
     struct conf_discovery discovery; /* see etcd/conf/cluster.h */
     int64_t max_learners;
@@ -225,7 +229,7 @@ struct conf {
     uint64_t self_signed_years;
     enum conf_peer_identity peer_identity;
     char *pki; /* directory of the member's own certificate issuer, or "" */
-    /* No client URLs were given, and --pki provides the certificate for the default ones. */
+    /* No client URLs were given, and --pki provides the certificate for the default client URLs. */
     bool default_client_urls;
     bool implied_cert_auth; /* client_tls.ask is implied by --pki, not set by its own flag */
     bool allow_loose_keys;
@@ -249,9 +253,10 @@ struct conf {
     enum log_level log_level;
     enum conf_log_format log_format;
     enum conf_logger logger;
-    struct conf_strings log_outputs; /* "stderr", "stdout" or a file; "default" became "stderr" */
-    int64_t warning_apply_ns;        /* 0 or less logs every apply as slow */
-    int64_t warning_request_ns;      /* 0 or less logs every request as slow */
+    /* "stderr", "stdout" or a file; "default" is stored as "stderr" */
+    struct conf_strings log_outputs;
+    int64_t warning_apply_ns;   /* 0 or less logs every apply as slow */
+    int64_t warning_request_ns; /* 0 or less logs every request as slow */
     bool enable_log_rotation;
     char *log_rotation_json; /* the flag's text, which is parsed into log_rotation */
     struct conf_rotation log_rotation;
@@ -277,9 +282,10 @@ MUST_USE enum rc conf_load_proxy(int argc, char *const *argv, char *const *envp,
 MUST_USE enum rc conf_load_etcd(int argc, char *const *argv, char *const *envp, struct conf *out,
                                 enum conf_action *action, struct err *err);
 void conf_fini(struct conf *conf);
-/* Apply the defaults for a program started under the name etcd. Guides written when etcd served v2
- * by default do not mention --enable-v2. So if that flag is absent, v2 is also served on listeners
- * that require a client certificate from --trusted-ca-file. */
+/* Apply the defaults for a program started under the name etcd. If --enable-v2 is absent, the v2
+ * API is then also served on listeners that require a client certificate from --trusted-ca-file.
+ * The reason is that guides written for older etcd versions, which served v2 by default, omit the
+ * flag. */
 void conf_as_etcd(struct conf *conf);
 
 /* Check that --initial-cluster contains this member's name, with the URLs of

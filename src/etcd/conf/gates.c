@@ -29,8 +29,9 @@ static const struct gate {
          "connect to peers from the first advertised non-loopback IP address"},
     [CONF_GATE_STOP_GRPC_SERVICE_ON_DEFRAG] = {"StopGRPCServiceOnDefrag", false, false,
                                                "defragmentation never blocks requests"},
-    [CONF_GATE_TXN_MODE_WRITE_WITH_SHARED_BUFFER] = {"TxnModeWriteWithSharedBuffer", true, true,
-                                                     "transactions never copy a read buffer"},
+    [CONF_GATE_TXN_MODE_WRITE_WITH_SHARED_BUFFER] =
+        {"TxnModeWriteWithSharedBuffer", true, true,
+         "this gate only avoids copying etcd's read buffer, and moat has no such buffer"},
 };
 
 static void set_all(struct conf_gates *out, bool beta, bool on)

@@ -10,8 +10,8 @@
 
 /* Parse the value of --feature-gates. On failure, err has only the reason, worded as in etcd. */
 MUST_USE enum rc conf_gates_parse(const char *text, struct conf_gates *out, struct err *err);
-/* Check that the gates are consistent with each other, and add a note for each gate that has no
- * effect. Call this after all flags have been read. */
+/* Check that the feature gates are consistent with each other, and add a startup warning for each
+ * gate that has no effect. Call this after all flags have been read. */
 MUST_USE enum rc conf_gates_resolve(const struct conf_gates *gates, struct conf_notes *notes,
                                     struct err *err);
 /* Append the help text of a gate: NAME=DEFAULT and what the gate does. */

@@ -4,8 +4,8 @@
 
 #include "etcd/conf/source.h"
 
-/* Determine conf->proxy. If proxy mode is off, add a note for each proxy-only flag that was
- * given. */
+/* Determine conf->proxy. If proxy mode is off, add a startup warning for each proxy-only flag that
+ * was given. */
 void conf_proxy_resolve(struct conf_values *values, struct conf *conf);
 
 /* Return true if proxy mode is on, or if discovery may fall back to it. A proxy does not advertise

@@ -4,12 +4,12 @@
 
 #include "etcd/conf/conf.h"
 
-/* Reject the TLS settings that etcd rejects, with etcd's messages, and add a note for each setting
- * that has no effect. */
+/* Reject the TLS settings that etcd rejects, with etcd's messages, and add a startup warning for
+ * each setting that has no effect. */
 MUST_USE enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes,
                                      struct err *err);
 
-/* The next three functions are parts of conf_check_security that the gRPC proxy also uses. */
+/* The next three functions are helpers of conf_check_security that the gRPC proxy also uses. */
 
 /* Check --tls-min-version and --tls-max-version, given the number of configured cipher suites. */
 MUST_USE enum rc conf_check_tls_versions(const char *min, const char *max, size_t suite_count,

@@ -9,7 +9,8 @@
 #include "etcd/conf/table.h"
 
 #define CONF_FILE_BYTES_MAX (1 << 20)
-#define CONF_FILE_KEYS_MAX  10000 /* limits the work that aliases can cause */
+/* Maximum number of keys in a configuration file; limits the work that YAML aliases can cause. */
+#define CONF_FILE_KEYS_MAX 10000
 
 enum conf_origin { CONF_FROM_DEFAULT, CONF_FROM_FLAG, CONF_FROM_ENV, CONF_FROM_FILE };
 
@@ -27,8 +28,8 @@ struct conf_values {
     struct conf_notes notes;
     bool proxy;   /* the command is `moat proxy` */
     bool as_etcd; /* the program was started under the name etcd */
-    /* If not NULL, explains why the data directory is ambiguous although the user tried to set
-     * it. */
+    /* If not NULL, a message that explains why the configuration gives no data directory although
+     * the user apparently tried to set one. */
     char *unclear;
 };
 
@@ -43,10 +44,10 @@ void conf_values_set(struct conf_values *values, const struct conf_flag *flag,
 void conf_values_note_misspelled(struct conf_values *values, const struct conf_flag *flag,
                                  char *sentence);
 
-/* Check for a misspelled data location after a source has been read. Returns RC_INVALID if a flag
- * that locates the data (flag->locates_data) is unset and an unknown name resembles it, because the
- * server would otherwise start with an empty database. --name counts as such a flag only if no
- * directory is given. */
+/* After reading the flags, the variables or the file, check for a misspelled setting of the data
+ * location. Returns RC_INVALID if a flag that locates the data (flag->locates_data) is unset and an
+ * unknown name resembles that flag, because the server would otherwise start with an empty
+ * database. --name counts as such a flag only if no directory is given. */
 MUST_USE enum rc conf_values_check_misspelled(const struct conf_values *values, struct err *err);
 
 struct conf_value *conf_values_at(struct conf_values *values, const struct conf_flag *flag);

@@ -115,7 +115,7 @@ const struct conf_flag conf_flags[] = {
      "number of Raft log entries to keep so that a slow follower can catch up without a snapshot",
      .since = "3.5"},
     {"snapshot-count", CONF_MEMBER, CONF_UINT, CONF_WORKS, "10000", FIELD(snapshot_count),
-     "number of applied entries after which the Raft log may be truncated again", .since = "3.4"},
+     "number of applied Raft entries between two truncations of the Raft log", .since = "3.4"},
     {"snapshot-send-rate", CONF_MEMBER, CONF_UINT, CONF_WORKS, "0", FIELD(snapshot_send_rate),
      "maximum rate for sending a snapshot to another member, in bytes per second; 0 means no limit",
      .since = "moat", .unit = VALUE_BYTES},
@@ -195,8 +195,7 @@ const struct conf_flag conf_flags[] = {
      "suffix to add to the service name in SRV queries", .since = "3.4"},
     {"discovery-srv-require-domain", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "true",
      FIELD(discovery.require_domain),
-     "require peer certificates to be valid for the --discovery-srv domain; if false, this is "
-     "required only when --peer-trusted-ca-file is not set, as in etcd", .since = "moat"},
+     "require peer certificates to be valid for the --discovery-srv domain; if false, the domain is checked only when --peer-trusted-ca-file is not set, as in etcd", .since = "moat"},
     {"discovery-token", CONF_CLUSTER, CONF_STRING, CONF_WORKS, "", FIELD(discovery.token),
      "token that the members of a new cluster use to find each other (v3 discovery)",
      .yaml = "discovery-config.token", .since = "3.6", .secret = true, .verbatim = true},
@@ -237,7 +236,7 @@ const struct conf_flag conf_flags[] = {
      "are used",
      .since = "moat"},
     {"ssh-try-loopback-names", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "true", FIELD(ssh_try_names),
-     "if the SSH server refuses to forward to localhost, 127.0.0.1 or ::1, try the other two names",
+     "if the SSH server refuses to forward to one loopback name (localhost, 127.0.0.1 or ::1), try the other two",
      .since = "moat"},
     {"ssh-url", CONF_CLUSTER, CONF_STRING, CONF_WORKS, "", FIELD(ssh_url),
      "SSH server through which this member connects to all other members, as "
@@ -442,7 +441,7 @@ const struct conf_flag conf_flags[] = {
      .why = "defragmentation never blocks requests", .since = "3.5"},
     {"experimental-txn-mode-write-with-shared-buffer", CONF_FEATURES, CONF_BOOL, CONF_NO_EFFECT,
      "true", NONE, "use a shared buffer for the reads in a write transaction",
-     .why = "transactions never copy a read buffer", .since = "3.5"},
+     .why = "the setting only avoids copying etcd's read buffer, and moat has no such buffer", .since = "3.5"},
     {"initial-corrupt-check", CONF_FEATURES, CONF_BOOL, CONF_WORKS, "false",
      FIELD(initial_corrupt_check),
      "check the data for corruption before serving clients, and compare it with the other members' "
@@ -454,9 +453,7 @@ const struct conf_flag conf_flags[] = {
      .since = "3.4"},
 
     {"enable-v2", CONF_V2, CONF_BOOL, CONF_WORKS, "false", FIELD(enable_v2),
-     "serve the v2 API on all client URLs (true) or on none (false); if the flag is unset, v2 is "
-     "served on loopback addresses and Unix sockets and, when moat is run as etcd, also on URLs "
-     "that require a client certificate from --trusted-ca-file", .since = "3.4",
+     "serve the v2 API on all client URLs (true) or on none (false); if unset, serve v2 on loopback addresses and Unix sockets; when moat is run under the name etcd, unset also includes URLs that require a client certificate from --trusted-ca-file", .since = "3.4",
      .unset_differs = true},
     {"experimental-enable-v2v3", CONF_V2, CONF_STRING, CONF_UNSUPPORTED, "", NONE,
      "emulate the v2 API with v3 keys under this prefix", .since = "3.4",

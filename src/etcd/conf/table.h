@@ -65,19 +65,19 @@ struct conf_flag {
      * be set in the file. */
     const char *yaml;
     const char *choices; /* the values of a CONF_CHOICE, such as "a|b" */
-    /* The start of etcd's error message, for a choice that etcd validates only after reading all
-     * flags. */
+    /* The start of etcd's error message for an invalid value. Set only for a CONF_CHOICE flag that
+     * etcd validates after it has read all flags. */
     const char *bad;
     /* The first etcd version from 3.4 to 3.7 that has the flag, "3.3" if it was removed before 3.4,
      * or "moat" for moat's own flags. */
     const char *since;
     enum value_unit unit; /* unit of a CONF_INT or CONF_UINT given without a suffix */
-    /* The flag determines where the data is. The server does not start if an unknown name looks
-     * like a misspelling of it. */
+    /* The flag determines where the data is. The server does not start if an unknown setting looks
+     * like a misspelling of this flag. */
     bool locates_data;
     bool secret;        /* the value is never logged */
     bool verbatim;      /* leading and trailing blanks are part of the value */
-    bool unset_differs; /* omitting the flag is not the same as setting it to its initial value */
+    bool unset_differs; /* omitting the flag is not the same as setting it to its default */
 };
 
 /* Another name of a flag. */
@@ -108,7 +108,7 @@ bool conf_yaml_is_section(const char *path);
 bool conf_flag_is_obsolete(struct slice name);
 
 /* conf_flag_near returns the flag whose name is most similar to a misspelled flag, variable or key,
- * or NULL if none is within edits_max edits. This is the usual value of edits_max. */
+ * or NULL if none is within edits_max edits. CONF_NEAR_EDITS is the usual value of edits_max. */
 #define CONF_NEAR_EDITS 2
 const struct conf_flag *conf_flag_near(struct slice name, size_t edits_max);
 

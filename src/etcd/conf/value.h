@@ -26,8 +26,8 @@ MUST_USE char *conf_value_trim(const struct conf_flag *flag, const char *text);
 MUST_USE enum rc conf_path_check(const char *path, struct err *err);
 
 /* Validate a trimmed value while settings are still being read. On failure, err has only the
- * reason. A choice that has its own error message (flag->bad) is accepted here and checked
- * later. */
+ * reason. The value of a CONF_CHOICE flag that has its own error message (flag->bad) is accepted
+ * here and checked later. */
 MUST_USE enum rc conf_value_check(const struct conf_flag *flag, const char *text, struct err *err);
 
 /* Return true if two valid texts mean the same value for this flag. */

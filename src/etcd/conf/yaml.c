@@ -273,8 +273,8 @@ static enum rc read_mapping(struct reader *r, const char *prefix, const struct y
             if (is_merge(node->keys[i]) != merges)
                 continue;
             if (++r->keys > CONF_FILE_KEYS_MAX)
-                return err_set(r->err, RC_LIMIT, "%s: more than %d keys", r->path,
-                               CONF_FILE_KEYS_MAX);
+                return err_set(r->err, RC_LIMIT, "%s: the configuration file has more than %d keys",
+                               r->path, CONF_FILE_KEYS_MAX);
             r->mapping = node;
             if (merges)
                 rc = read_merged(r, prefix, node->values[i], depth);

@@ -35,7 +35,7 @@ enum registrants_verdict {
 struct registrants_view {
     enum registrants_verdict verdict;
     size_t size;
-    size_t found; /* number of leading entries that belong to the cluster */
+    size_t found; /* number of entries, from the first, that belong to the cluster */
 };
 
 /* Sort the entries and decide the next step for the member whose entry is `self`, or for a proxy if

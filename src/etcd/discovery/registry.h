@@ -12,7 +12,8 @@
 #include "etcd/discovery/search.h"
 
 #define REGISTRY_ANSWER_MAX (1u << 20) /* maximum size of a response, in bytes */
-/* Reread the entries after waiting this long, because a connection may fail silently. */
+/* Reread the discovery token's entries after watching for this long, because a connection may fail
+ * silently. */
 #define REGISTRY_WAIT_MS          30000u
 #define REGISTRY_READ_INTERVAL_MS 50u    /* minimum time between two reads */
 #define REGISTRY_RETRY_MS         250u   /* initial delay after a failure */

@@ -1,5 +1,5 @@
-/* search - the state of one discovery run: its event loop, log and signal handling. Private to this
- * folder. */
+/* search - the state of one cluster discovery: its event loop, log and signal handling. Private to
+ * this folder. */
 #ifndef MOAT_ETCD_DISCOVERY_SEARCH_H
 #define MOAT_ETCD_DISCOVERY_SEARCH_H
 

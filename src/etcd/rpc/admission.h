@@ -11,11 +11,11 @@
 #include "core/base/fair.h"
 #include "core/env/env.h"
 
-/* Maximum total size of the large requests that are admitted and unanswered. A request larger than
- * this is admitted alone. */
+/* Maximum total size of the large requests that clients have been allowed to send and that are not
+ * answered yet. A request larger than this limit is admitted when no other is in progress. */
 #define ADMISSION_BYTES_MAX (32u << 20)
-/* An admitted request stops counting towards the limit if it takes too long to arrive: longer than
- * ADMISSION_MS plus one millisecond for each ADMISSION_BYTES_PER_MS bytes. */
+/* A large request stops counting towards ADMISSION_BYTES_MAX if it takes too long to arrive: longer
+ * than ADMISSION_MS plus one millisecond for each ADMISSION_BYTES_PER_MS bytes. */
 #define ADMISSION_MS           1000u
 #define ADMISSION_BYTES_PER_MS 1024u
 
@@ -27,10 +27,13 @@ struct admission_item {
     void *arg;
     size_t bytes;
     size_t counted; /* this request's share of admission.bytes */
-    /* For the owner: bytes received for which the flow-control window has not been reopened. */
+    /* For use by the transport: bytes received for which the flow-control window has not been
+     * reopened. */
     size_t held;
-    uint64_t due_ns; /* The request stops counting at this time unless it has fully arrived. */
-    bool open;       /* the request has been admitted */
+    /* If the request has not fully arrived by this time, it stops counting towards the memory
+     * limit. */
+    uint64_t due_ns;
+    bool open; /* the request has been admitted */
 };
 
 struct admission {
@@ -42,7 +45,7 @@ struct admission {
 };
 
 void admission_init(struct admission *in, struct env *env);
-void admission_fini(struct admission *in); /* no request may be left */
+void admission_fini(struct admission *in); /* all requests must have left the admission queue */
 /* Ask to admit a request of this many bytes. If the returned item has `open` set, the request is
  * admitted already. Otherwise the callback runs when it is admitted. */
 struct admission_item *admission_enter(struct admission *in, void (*on_admitted)(void *arg),

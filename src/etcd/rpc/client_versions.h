@@ -16,8 +16,8 @@ struct client_version {
     uint64_t calls[2]; /* index 0: unary calls; index 1: streams */
 };
 
-/* Call counters by version; a zeroed struct is empty. The first two entries count clients without a
- * version, and versions that exceed the limits. */
+/* Call counters by client API version; a zeroed struct is empty. Entry 0 counts clients that send
+ * no version. Entry 1 counts versions that are too long or do not fit in the table. */
 struct client_versions {
     struct client_version v[2 + CLIENT_VERSIONS_MAX];
     size_t n; /* number of entries in use after the first two */

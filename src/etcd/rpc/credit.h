@@ -10,28 +10,31 @@
 #include "core/base/list.h"
 #include "core/env/env.h"
 
-/* A call with at least this many unreported bytes is notified in the next loop iteration. */
+/* When a client has read this many bytes that are not yet reported to its call, the call is
+ * notified in the next event loop iteration. */
 #define CREDIT_URGENT_BYTES (16u << 10)
 
-struct credits { /* the pending reports of one server */
+struct credits { /* the calls of one server that have unreported read bytes */
     struct env *env;
     struct list due;
     struct timer timer;
     bool urgent; /* a call has reached CREDIT_URGENT_BYTES, so report in the next loop iteration */
 };
 
-struct credit { /* the unreported bytes of one call; zeroed if there are none */
+struct credit { /* bytes that the client has read, not yet reported to its call; zeroed if none */
     struct list link;
     size_t bytes;
-    /* Receives the report. It may call credit_drop for any call. */
+    /* Called with the number of bytes that the client has read. The callback may call credit_drop
+     * for any call. */
     void (*report)(struct credit *c, size_t bytes);
 };
 
 void credits_init(struct credits *all, struct env *env);
-/* Deliver the urgent reports. Call it at the start of a loop iteration. */
+/* Notify the calls whose clients have read at least CREDIT_URGENT_BYTES. Call this at the start of
+ * an event loop iteration. */
 void credits_turn(struct credits *all);
 void credit_add(struct credits *all, struct credit *c, size_t bytes);
-/* Discard a pending report. Does nothing if there is none. */
+/* Discard a call's count of unreported read bytes. Does nothing if there are none. */
 void credit_drop(struct credits *all, struct credit *c);
 
 #endif

@@ -38,10 +38,12 @@ struct gateway {
     size_t unconsumed;
     /* Bytes of the messages that the method has not consumed, plus RPC_MESSAGE_COST for each. */
     size_t unread;
-    struct admission_item *large; /* Set while a large body waits for admission or is unanswered. */
-    bool socket;                  /* the connection is a WebSocket */
-    bool begun;                   /* the call was opened */
-    bool ignoring;                /* further input is dropped */
+    /* Set while a large request body waits for permission to be sent (admission.h) or is
+     * unanswered. */
+    struct admission_item *large;
+    bool socket;   /* the connection is a WebSocket */
+    bool begun;    /* the call was opened */
+    bool ignoring; /* further input is dropped */
     /* Response state. */
     struct http_source source;
     struct list pieces;
@@ -49,8 +51,8 @@ struct gateway {
     struct credit credit;
     enum response_state response;
     bool answered; /* the service has ended the call */
-    bool ended;    /* nothing is sent after the queued pieces */
-    bool torn;     /* after the queued pieces, abort the body instead of ending it */
+    bool ended;    /* nothing is sent after the queued response data */
+    bool torn;     /* after the queued response data, abort the body instead of ending it */
 };
 
 /* ---- gateway.c ---- */
@@ -61,18 +63,18 @@ bool gateway_owns(const struct rpc_server *s, const struct http_request *request
  * until the exchange is closed. */
 struct exchange *gateway_begin(struct rpc_server *s, struct http_stream *stream,
                                const struct http_request *request);
-/* Cancel the request's deadline and release its admission slot, because the response has
- * started. */
+/* Cancel the request's deadline and stop counting the request towards the memory limit for large
+ * requests (admission.h), because the response has started. */
 void gateway_request_over(struct gateway *g);
 /* Close the service side of the call with this status. */
 void gateway_close_call(struct gateway *g, enum grpc_code code);
-/* Reopen the stream's flow-control window, unless messages are waiting. This keeps a client from
- * filling the memory of a call that does not read. */
+/* Reopen the stream's flow-control window, unless messages are waiting. A client therefore cannot
+ * fill the server's memory by sending to a method that does not read. */
 void gateway_reopen_window(struct gateway *g);
 
 /* ---- gateway_out.c ---- */
 
-/* the transport argument is the struct gateway */
+/* The response functions of the JSON gateway. Their `transport` argument is the struct gateway. */
 extern const struct rpc_transport_ops gateway_transport;
 
 void gateway_out_init(struct gateway *g);

@@ -17,7 +17,7 @@ struct grpc {
     void *call; /* the service side of the call; NULL unless it is open */
     struct grpc *next_free;
     struct timer deadline;
-    uint64_t margin_ns; /* the timer fires this long before the deadline */
+    uint64_t margin_ns; /* the `deadline` timer fires this long before the call's deadline */
     /* Request state. */
     struct buf message; /* the part of the current message that has arrived */
     struct buf waiting; /* bytes that have arrived and are not parsed yet */
@@ -30,7 +30,7 @@ struct grpc {
     bool head_done;
     bool gzip;   /* messages may be compressed */
     bool handed; /* at least one message has been passed to the service */
-    bool taking; /* take() is running further up the stack */
+    bool taking; /* the request parser, take(), is running further up the call stack */
     enum rpc_input input;
     /* Response state. */
     struct outbox box;
@@ -41,8 +41,8 @@ struct grpc {
 
 /* Close the service side of the call with this status. */
 void grpc_close_call(struct grpc *g, enum grpc_code code);
-/* Cancel the request's deadline and release its admission slot, because the response has
- * started. */
+/* Cancel the request's deadline and stop counting the request towards the memory limit for large
+ * requests (admission.h), because the response has started. */
 void grpc_request_over(struct grpc *g);
 /* End the call with an error that the transport has detected, such as a malformed message or an
  * expired deadline. */
@@ -51,7 +51,7 @@ void grpc_free_all(struct rpc_server *s); /* frees the structs kept for reuse */
 /* Resume parsing the request, because the method can accept more messages. */
 void grpc_resume_input(struct grpc *g);
 
-/* the transport argument is the struct grpc */
+/* The response functions of gRPC. Their `transport` argument is the struct grpc. */
 extern const struct rpc_transport_ops grpc_transport;
 
 /* Send an error as a headers-only response, for a stream on which nothing has been sent yet. */

@@ -10,8 +10,8 @@ void inbox_append(struct rpc_call *call, struct buf *message);
 /* Remove the first message, which the caller then owns. The inbox must not be empty. */
 struct buf inbox_take(struct rpc_call *call);
 
-/* Ask rpc_options.defers whether the message must wait. If so, take ownership of it, put it first
- * in the inbox and return true. */
+/* Ask the callback rpc_options.defers whether the message must wait. If so, take ownership of the
+ * message, put it first in the call's queue and return true. */
 MUST_USE bool inbox_defer(struct rpc_call *call, struct buf *message);
 /* Check each deferred message again, and call resume for the calls that no longer have to wait. */
 void inbox_retry(struct rpc_server *s, void (*resume)(struct rpc_call *call));

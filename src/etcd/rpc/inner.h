@@ -42,7 +42,8 @@ struct rpc_server {
     struct rpc_options opt;
     struct rpc_call *free_calls;
     size_t free_count;
-    struct list streams;  /* open calls of methods with stream ops, which may run for a long time */
+    /* open calls of methods with rpc_stream_ops, which may run for a long time */
+    struct list streams;
     struct list deferred; /* messages that are waiting (rpc_options.defers) */
     struct grpc *free_grpc;
     size_t free_grpc_n;
@@ -110,9 +111,9 @@ void route_head(const struct rpc_server *s, struct http_stream *stream,
 
 /* ---- plain.c: a request to a route ---- */
 
-/* Start a request to a plain route. Returns NULL if it was answered immediately. request is not
- * unescaped yet, but its escapes must be well formed. It must stay valid until the exchange is
- * closed. */
+/* Start a request to a plain HTTP route. Returns NULL if the request was answered immediately. The
+ * request's path is still percent-encoded, and its escapes must be well formed. `request` must stay
+ * valid until the exchange is closed. */
 struct exchange *plain_begin(struct rpc_server *s, struct http_stream *stream,
                              const struct http_request *request);
 

@@ -12,7 +12,7 @@
 
 struct outbox {
     struct http_source source;
-    /* Called when the stream has pulled n bytes. */
+    /* Called when the HTTP stream has taken n bytes from the outbox. */
     void (*taken)(struct outbox *o, size_t n);
     struct http_budget *budget;
     struct list pieces;
@@ -26,8 +26,8 @@ void outbox_leave(struct http_budget *budget, struct blob *b);
 
 void outbox_init(struct outbox *o, void (*taken)(struct outbox *o, size_t n),
                  struct http_budget *budget);
-/* Make the outbox the body source of a stream whose headers have been set. The stream empties the
- * outbox when it ends. */
+/* Use the outbox as the response body of an HTTP stream whose headers have been set. When the
+ * stream ends, the outbox is emptied. */
 void outbox_attach(struct outbox *o, struct http_stream *stream);
 void outbox_fini(struct outbox *o); /* frees data that was added after the stream ended */
 

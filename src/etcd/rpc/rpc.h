@@ -38,7 +38,7 @@
 /* While more than this many response bytes are queued, no further message from the client is
  * delivered. */
 #define RPC_QUEUED_MAX (256u << 10)
-/* A streaming method resumes producing when the queued response bytes fall to this level. */
+/* A streaming method resumes sending when the queued response bytes fall to this number. */
 #define RPC_QUEUED_LOW (32u << 10)
 
 struct rpc_server;
@@ -87,24 +87,24 @@ struct rpc_call {
         uint64_t left;             /* bytes that source has yet to produce */
         size_t queued;             /* response bytes that the client has not read */
         size_t unread;             /* bytes in the inbox, plus RPC_MESSAGE_COST for each message */
-        size_t ahead;              /* bytes of a large response that may be queued at present */
+        size_t ahead;              /* current limit on the queued bytes of a large response */
         size_t charged;            /* bytes counted against the memory budget */
         uint64_t begun_ns;         /* start time, for measuring the call's duration */
-        unsigned busy;             /* number of functions up the stack that are using the call */
+        unsigned busy; /* number of functions on the call stack that are using this RPC call */
         enum rpc_input input;
         enum rpc_client_state client;
         bool leader;   /* end the stream if the cluster has no leader for too long */
         bool served;   /* the call has been passed to its method */
         bool finished; /* the method has finished with the call */
-        bool held;     /* rpc_hold is in effect */
+        bool held;     /* rpc_hold has paused the delivery of the client's messages */
         bool deferred; /* the first message in the inbox is waiting (rpc_options.defers) */
-        bool high;     /* call drained when queued falls to RPC_QUEUED_LOW */
+        bool high;     /* run the `drained` callback when `queued` falls to RPC_QUEUED_LOW */
     } in;
     uint8_t arena_first[RPC_CALL_ARENA];
 };
 
-/* Callbacks of a streaming method, in addition to or instead of rpc_method.serve. All except closed
- * may be NULL. */
+/* Callbacks of a streaming method, in addition to or instead of rpc_method.serve. All callbacks
+ * except `closed` may be NULL. */
 struct rpc_stream_ops {
     /* Called when the call starts, before any message; it may fail the call. Used only if the
      * method has no serve function. */
@@ -125,7 +125,8 @@ struct rpc_stream_ops {
     /* The messages are parts of one result, so after an error the HTTP body of a JSON call is
      * aborted. */
     bool parts;
-    /* The method sends one response, and closed is called if the client leaves before it. */
+    /* The method sends one response. The `closed` callback runs if the client disconnects before
+     * that response. */
     bool unary;
 };
 
@@ -225,7 +226,8 @@ struct rpc_http_request {
     const struct http_request *head; /* for http_request_header */
     const struct http_peer *peer;
     uint64_t origin; /* identifies the connection, for fair scheduling */
-    bool too_large;  /* Only for a classic route: the body exceeded body_max and was discarded. */
+    /* Only for a route with `classic` set: the body exceeded body_max and was discarded. */
+    bool too_large;
     /* The request comes from a web page whose Origin may not make changes (CVE-2018-1098). */
     bool foreign;
     void *user; /* for use by the route; initially NULL */
@@ -257,8 +259,8 @@ struct rpc_route {
     /* Called if the client disconnects before the response is complete; the request is invalid
      * afterwards. May be NULL if serve always answers immediately. */
     void (*closed)(void *arg, struct rpc_http_request *req);
-    /* Called when the client has read some parts and at most RPC_QUEUED_LOW bytes are queued. May
-     * be NULL. */
+    /* Called when the client has read some of the response and at most RPC_QUEUED_LOW bytes are
+     * queued. May be NULL. */
     void (*drained)(void *arg, struct rpc_http_request *req);
     /* Behave like etcd 3.4: the path is cleaned after it has been unescaped, and redirects use
      * status 301. The route itself must parse the form and reject a body that is too large. */
@@ -319,15 +321,15 @@ struct rpc_options {
      * are then rejected, because that name would be ignored. NULL means that authentication is
      * never enabled. */
     bool (*has_users)(void *arg);
-    /* Return true if the message must wait before it is passed to admit. Each rpc_retry_deferred
-     * asks again, with the time waited so far. If NULL, no message waits. */
+    /* Return true if the message must wait before it is passed to the `admit` callback. Each
+     * rpc_retry_deferred asks again, with the time waited so far. If NULL, no message waits. */
     bool (*defers)(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns);
     /* Called before a method receives a message. To reject the call, fail it and return false. If
      * NULL, every call is admitted. */
     bool (*admit)(void *arg, struct rpc_call *call, struct slice message);
     /* Return a human-readable reason why calls cannot finish now, or NULL if none is known. If
-     * there is a reason, a call is ended with it shortly before its deadline, while the client is
-     * still listening. The callback may be NULL. */
+     * there is a reason, a call fails with that reason shortly before its deadline, while the
+     * client is still listening. The callback may be NULL. */
     const char *(*stalled)(void *arg);
     size_t message_max;         /* maximum size of a request message in bytes; 0 means 2 MiB */
     struct http_budget *budget; /* may be NULL */
@@ -355,7 +357,7 @@ void rpc_server_turn(struct rpc_server *s);
 struct http_handler *rpc_server_handler(struct rpc_server *s, enum rpc_protocols protocols);
 /* Try again to deliver each deferred message, oldest first. */
 void rpc_retry_deferred(struct rpc_server *s);
-/* At shutdown, end the calls that may wait indefinitely with this error, so that their clients can
+/* At shutdown, send this error to the calls that may wait indefinitely, so that their clients can
  * distinguish the shutdown from a broken connection. A call that is producing its single response
  * still completes. */
 void rpc_end_streams(struct rpc_server *s, enum etcd_error error);

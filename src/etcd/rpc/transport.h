@@ -20,14 +20,17 @@
 
 /* Initial number of bytes of a large response that are produced before the client reads them. */
 #define RPC_PART_FIRST (32u << 10)
-/* The read-ahead doubles up to this size while the client keeps up. All large responses share this
- * amount. */
-#define RPC_PART_MAX   (256u << 10)
-#define RPC_PART_SHORT (8u << 10) /* the read-ahead while the memory budget is low */
+/* The bytes of a large response that are produced ahead of the client double up to this size while
+ * the client keeps up. All large responses share this amount. */
+#define RPC_PART_MAX (256u << 10)
+/* Bytes of a large response that are produced ahead of the client while the memory budget is
+ * low. */
+#define RPC_PART_SHORT (8u << 10)
 /* Overhead in bytes that is counted for each queued message, in addition to its size. */
 #define RPC_MESSAGE_COST 128u
 
-/* The functions through which a call sends its responses. None of them may use the call. */
+/* The functions through which a call sends its responses. These functions must not access the
+ * struct rpc_call. */
 struct rpc_transport_ops {
     /* Send a message. body starts with RPC_FRAME_LEN unused bytes; the transport takes its memory
      * and leaves it empty. If last is true, the call ends with status OK after this message. */
@@ -35,8 +38,9 @@ struct rpc_transport_ops {
     /* Send a message in two parts, as for rpc_send_shared. If NULL, the parts are copied and passed
      * to `message`. */
     void (*shared)(void *transport, struct slice head, struct blob *tail);
-    /* Send the call's only message in parts: begin announces its length, and part takes ownership
-     * of each part. If last is true, the call ends with status OK after this part. */
+    /* Send the call's only message in parts: begin() announces the message's length, and part()
+     * takes ownership of each part. If `last` is true, the call ends with status OK after that
+     * part. */
     void (*begin)(void *transport, uint64_t len);
     void (*part)(void *transport, struct buf *part, bool last);
     /* End the call with OK or with an error; explain may be NULL. If it is called between two
@@ -64,7 +68,7 @@ struct rpc_opening {
  * functions take. */
 struct rpc_dispatch_ops {
     void *(*open)(void *arg, const struct rpc_opening *o);
-    /* takes the message's memory and leaves it empty */
+    /* Deliver a request message. Takes the message's memory and leaves the buffer empty. */
     void (*message)(void *call, struct buf *message);
     void (*end)(void *call); /* the client has finished sending */
     /* Report that the client has read n bytes, including RPC_FRAME_LEN for each message. */

@@ -21,7 +21,8 @@ struct cache {
     size_t bytes;
 };
 
-struct cache_ticket { /* a reservation, or none if zeroed; must not be moved */
+struct cache_ticket { /* reserves a cache entry for a response; zeroed if unused; must not be moved
+                       */
     struct cache_entry *entry;
 };
 

@@ -16,10 +16,10 @@ struct caller {
 /* Return the identity of a call. Its slices are valid as long as the call exists. */
 struct caller caller_of(const struct rpc_call *call);
 
-/* Append an encoding of the identity to a map key. Keys of different identities always differ,
- * whatever is appended to them afterwards. */
+/* Append an encoding of the caller's identity to a map key. The map keys of different identities
+ * always differ, whatever is appended afterwards. */
 void caller_write(const struct caller *who, struct buf *key);
-/* Decode the identity at the start of a key. The result points into the key. */
+/* Decode the caller's identity at the start of a map key. The result points into the map key. */
 struct caller caller_read(struct slice key);
 
 /* A map entry whose key is a byte string, such as one from caller_write. */

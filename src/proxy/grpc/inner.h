@@ -27,7 +27,7 @@ struct grpcproxy {
     struct upstream_call health;
     struct list health_requests; /* HTTP requests that wait for the health check */
     struct grpcproxy_counts {
-        uint64_t watchers; /* client watches that a broadcast serves */
+        uint64_t watchers; /* client watches that are attached to a watch on the cluster */
         uint64_t broadcasts;
         uint64_t events_shared;
         uint64_t renewals_shared;
@@ -49,9 +49,10 @@ void grpcproxy_send(struct rpc_call *call, const void *response);
 /* ---- unary.c: calls with one request ---- */
 
 void relay_serve(void *arg, struct rpc_call *call, struct slice message);
-/* For calls with one response, which may take indefinitely long. */
+/* Callbacks for forwarded calls whose single response may take indefinitely long. */
 extern const struct rpc_stream_ops relay_wait_ops;
-extern const struct rpc_stream_ops relay_stream_ops; /* For calls with several responses. */
+/* Callbacks for forwarded calls with several responses. */
+extern const struct rpc_stream_ops relay_stream_ops;
 void relays_fini(struct grpcproxy *p);
 
 /* ---- watch.c, keep_alive.c ---- */

@@ -185,7 +185,8 @@ static void serve_own_metrics(void *arg, struct rpc_http_request *req)
         {"moat_grpc_proxy_connected", METRIC_GAUGE, p->up.state == UPSTREAM_READY,
          "Whether the proxy is connected to a cluster endpoint (1) or not (0)."},
         {"moat_grpc_proxy_renewals_coalescing_total", METRIC_COUNTER, c->renewals_shared,
-         "Number of client lease keep-alives served without a separate request to the cluster."},
+         "Number of client lease keep-alives that shared another keep-alive's request to the "
+         "cluster."},
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         metric_family(&out.body, rows[i].name, rows[i].type, rows[i].help);

@@ -325,8 +325,8 @@ static void give_up(struct upstream_stream *l)
     size_t full = 0;
     if (l->lasts && !side_with_room(up, &full) && full == UPSTREAM_SIDES_MAX) {
         snprintf(text, sizeof(text),
-                 "grpc-proxy: all %u connections for streams are full: raise the members' "
-                 "--max-concurrent-streams, or add a proxy",
+                 "grpc-proxy: all %u connections to the cluster have reached their stream limit: "
+                 "raise the members' --max-concurrent-streams, or add a proxy",
                  UPSTREAM_SIDES_MAX);
         fail_stream(l, GRPC_UNAVAILABLE, text, "");
         return;

@@ -21,16 +21,17 @@
 #define UPSTREAM_DIAL_MS       3000u /* connect timeout, if there are several endpoints */
 #define UPSTREAM_PREFLIGHT_MS  5000u
 #define UPSTREAM_WAIT_MS       7000u /* how long a call waits for any endpoint to be ready */
-#define UPSTREAM_BACKOFF_MS    250u  /* delay after a failed preflight check */
-#define UPSTREAM_SIDES_MAX     64u
-/* Limit on the sum of a side connection's open streams and recent cancellations. A member that
- * stalls later reads all cancellations at once; after a stall of half a minute, their number is
- * still below its HTTP_RESETS_MAX. */
+/* delay after a new connection has failed its preflight check */
+#define UPSTREAM_BACKOFF_MS 250u
+#define UPSTREAM_SIDES_MAX  64u
+/* Limit on open streams plus recently canceled streams, per connection for long-lived streams (side
+ * connection). A member that stalls later reads all cancellations at once. With this limit, a stall
+ * of half a minute does not exceed the member's limit on stream resets, HTTP_RESETS_MAX. */
 #define UPSTREAM_SIDE_STREAMS_MAX 2000u
-/* Once per this interval, one cancellation stops counting against its side connection. */
+/* The count of recently canceled streams on a connection decreases by one per this interval. */
 #define UPSTREAM_CANCEL_MS 4u
-/* The preflight check is a gRPC health check for a service of this name. Each proxy on the path
- * appends its own ID to the name, which reveals loops. */
+/* The proxy tests a new connection with a gRPC health check for a service of this name. Each proxy
+ * on the path appends its own ID to the name, which reveals loops. */
 #define UPSTREAM_PROBE "moat.grpc-proxy"
 #define UPSTREAM_LOOP  "grpc-proxy: the endpoints lead back to this proxy"
 
@@ -65,14 +66,14 @@ struct upstream {
     struct connector connector;
     enum upstream_state state;
     char id[18];   /* this proxy's ID: a comma followed by random digits */
-    unsigned turn; /* the connector's turn that `state` refers to */
+    unsigned turn; /* number of the connection attempt that `state` refers to */
     struct preflight preflight;
     struct timer limit; /* timeout of the preflight check, or the delay after a failed one */
     struct timer wait_timeout;
     struct list sides;
     struct side_conn *next_side; /* the side connection being set up, or NULL */
     struct timer side_limit; /* timeout for setting up next_side, or the delay after a failure */
-    struct timer side_retry; /* runs while streams wait for room on a side connection */
+    struct timer side_retry; /* runs while streams wait because all side connections are full */
     struct list waiting;     /* streams that wait for the main connection, oldest first */
     struct list lasting;     /* streams that wait for a side connection */
     struct list probes;      /* streams that need not wait for the preflight check */
@@ -112,13 +113,14 @@ struct upstream_stream {
     struct caller who;
     /* The client's call, or NULL. Nothing is sent once the client has disconnected. */
     const struct rpc_call *client;
-    /* Another proxy's preflight check. In a loop, this may be this proxy's own check. */
+    /* The stream forwards a proxy's loop detection request (UPSTREAM_PROBE). In a loop, the request
+     * may come from this proxy itself. */
     bool probe;
     bool lasts;               /* the stream may be long-lived or be canceled */
     struct client_call *call; /* NULL while the stream is not open */
     struct side_conn *side;   /* the side connection in use, or NULL for the main connection */
-    unsigned failures;        /* consecutive failures; the owner resets this */
-    bool active;              /* true between opening and closing the stream */
+    unsigned failures; /* consecutive failures; the code that opened the stream resets the count */
+    bool active;       /* true between opening and closing the stream */
     struct list link;
     struct list due;
     struct timer pause;
@@ -132,9 +134,9 @@ void upstream_stream_open(struct upstream_stream *l);
 void upstream_stream_close(struct upstream_stream *l);
 void upstream_stream_wake(
     struct upstream_stream *l); /* Schedule a call of the stream's `changed` callback. */
-/* Reopen a stream whose call has failed, on another endpoint if the current one is unavailable.
- * This is done only if no server has processed the call or `repeatable` is true. Returns false if
- * the error is final. */
+/* Reopen a stream whose call has failed, on another endpoint if the current one is unavailable. The
+ * stream is reopened only if no server has processed the call or `repeatable` is true. Returns
+ * false if the error is final. */
 bool upstream_stream_retry(struct upstream_stream *l, bool repeatable);
 /* Reopen the stream on the next endpoint, because the current one is unsuitable. Returns false if
  * all endpoints have been tried. */

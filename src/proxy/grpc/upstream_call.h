@@ -8,7 +8,7 @@
 
 struct upstream_call {
     struct upstream_stream
-        stream;           /* The owner sets up, method, who, lasts, and either client or probe. */
+        stream; /* Set the fields `up`, `method`, `who`, `lasts`, and either `client` or `probe`. */
     struct slice request; /* must stay valid until the call ends */
     /* Called for each response of a streaming call. Return false to reject the response and end the
      * call. NULL for a call with one response. */
@@ -22,8 +22,8 @@ struct upstream_call {
     /* Called when the call has ended. With GRPC_OK, `answer` holds the response of a unary call.
      * The callback may free or restart the call. */
     void (*done)(struct upstream_call *a, const struct client_status *status);
-    /* Do not read responses, which applies backpressure to the cluster. To resume, clear this and
-     * call upstream_stream_wake. */
+    /* While true, responses are not read, which applies backpressure to the cluster. To resume,
+     * clear this flag and call upstream_stream_wake. */
     bool paused;
     struct buf answer;
     struct buf own; /* holds the encoded request for upstream_call_own */

@@ -18,8 +18,8 @@
 
 #include "proxy/grpc/inner.h"
 
-/* A broadcast that started in the past is considered caught up after this long without events. If
- * that guess is wrong, the subscribers that join it are only delayed. */
+/* A watch on the cluster that started at a past revision is considered caught up after this long
+ * without events. If that guess is wrong, the client watches that share it are only delayed. */
 #define BROADCAST_QUIET_MS    1000u
 #define BROADCAST_PROGRESS_MS 100u /* interval for repeating an unanswered progress request */
 
@@ -36,10 +36,11 @@ struct watch_upstream {
     struct list asking;   /* client streams covered by the pending progress request */
     struct list waiting;  /* client streams that need the next progress request */
     struct list broadcasts;
-    struct list pending; /* broadcasts whose create request is unanswered, in order */
+    struct list pending; /* watches on the cluster whose create request is unanswered, in order */
     struct map by_id;
-    struct map current;              /* caught-up broadcasts, keyed by what they watch */
-    struct watch_broadcast *serving; /* the broadcast whose subscribers are being iterated over */
+    struct map current; /* caught-up watches on the cluster, keyed by what they watch */
+    /* the shared watch whose client watches are being iterated over */
+    struct watch_broadcast *serving;
     struct timer progress;
     struct timer linger;
 };
@@ -52,15 +53,16 @@ struct watch_stream {
     struct list released;
     struct list progress;
     struct list subscribers;
-    struct list parked; /* subscribers that wait for the client to read */
+    struct list parked; /* watches that are paused until the client reads */
     struct map by_id;
     int64_t next_id;
 };
 
 struct subscriber {
     struct watch_stream *watch_stream;
-    struct watch_broadcast *broadcast; /* NULL if the subscriber is parked or canceled */
-    struct list link;                  /* node in the broadcast's list or in the parked list */
+    /* the shared watch on the cluster; NULL if this client watch is paused or canceled */
+    struct watch_broadcast *broadcast;
+    struct list link; /* node in the shared watch's list, or in watch_stream.parked */
     struct list sibling;
     struct map_node node;
     struct buf what; /* A WatchCreateRequest with only the fields that determine the events. */
@@ -85,7 +87,8 @@ void watch_upstream_leave(struct watch_stream *a);
 void watch_upstream_request_progress(struct watch_stream *a);
 void watch_upstreams_fini(struct grpcproxy *p);
 void broadcast_subscribe(struct subscriber *s);
-void broadcast_unsubscribe(struct subscriber *s); /* Detach s from its broadcast, if it has one. */
+/* Detach the client watch s from its shared watch on the cluster, if any. */
+void broadcast_unsubscribe(struct subscriber *s);
 bool broadcast_is_current(const struct watch_broadcast *f);
 
 /* ---- watch.c: called by broadcasts. Each function may unsubscribe only s. ---- */
@@ -101,10 +104,10 @@ void subscriber_created(struct subscriber *s, const struct pb_watch_response *r)
 void subscriber_events(struct subscriber *s, const struct batch *b);
 void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r);
 void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r);
-/* Notify the client that the upstream has received all events up to the header's revision. Returns
- * false if this must be repeated later. */
+/* Notify the client that the proxy has received all events up to the header's revision. Returns
+ * false if the notification must be repeated later. */
 bool watch_stream_progress(struct watch_stream *a, struct pb_response_header *header);
-/* End the client's stream, with all its subscribers. */
+/* End the client's watch stream and all watches on it. */
 void watch_stream_fail(struct watch_stream *a, const struct client_status *status);
 
 #endif

@@ -41,8 +41,8 @@ struct tcp_gateway_options { /* everything pointed to must outlive the gateway *
     const struct tcp_gateway_endpoint *endpoints;
     size_t endpoint_count; /* 1 to BALANCE_MAX */
     uint64_t retry_ns;
-    struct tls *tls;    /* trusted CAs for verifying unproven endpoints */
-    const char *domain; /* the name that their certificates must be valid for */
+    struct tls *tls;    /* trusted CAs for verifying endpoints that are known only from DNS */
+    const char *domain; /* the name that those endpoints' certificates must be valid for */
 };
 
 struct tcp_gateway;
@@ -50,7 +50,8 @@ struct tcp_gateway;
 /* Return true if a connection to `at` would reach a socket that listens on `listen`. */
 bool tcp_gateway_is_own(const struct io_address *listen, const struct io_sockaddr *at);
 
-/* Bind the listen address, and begin verifying the certificates of unproven endpoints. */
+/* Bind the listen address, and begin verifying the certificates of the endpoints that are known
+ * only from DNS. */
 MUST_USE enum rc tcp_gateway_open(const struct tcp_gateway_options *opt, struct tcp_gateway **out,
                                   struct err *err);
 bool tcp_gateway_is_verifying(const struct tcp_gateway *g);

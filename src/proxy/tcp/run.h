@@ -13,7 +13,8 @@
 
 struct gateway_flags {
     const char *listen; /* HOST:PORT */
-    /* HOST:PORT or URLs. If a domain is given, these are only the fallback. */
+    /* Endpoints, as HOST:PORT or URLs. If a domain is given, these endpoints are only the
+     * fallback. */
     char *const *endpoints;
     size_t endpoint_count;
     const char *domain; /* domain for the SRV lookup, or "" for none */

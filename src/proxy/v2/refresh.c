@@ -59,7 +59,7 @@ static void on_data(struct fetch_pool_call *call, struct slice piece)
     struct refresh *s = CONTAINER_OF(call, struct refresh, call);
     fetch_pool_consumed(call, piece.n);
     if (s->answer.n + piece.n > REFRESH_RESPONSE_MAX)
-        next_step(s, "the response is too large");
+        next_step(s, "the member's response is too large");
     else
         buf_append_slice(&s->answer, piece);
 }
@@ -154,7 +154,7 @@ static void on_health(struct refresh *s, const char *why)
         why = "the member reports that it is unhealthy";
     if (why && !s->ill)
         log_warn(s->env->log, "proxy.endpoint_unhealthy", "endpoint", STR(fetch_pool_url(s->asked)),
-                 "why", STR(why), "effect", STR("other endpoints are tried first"));
+                 "why", STR(why), "effect", STR("the proxy tries other members first"));
     if (why)
         director_demote(s->opt.director, s->asked);
     s->ill = why;

@@ -10,10 +10,12 @@
 
 #include "proxy/v2/director.h"
 
-#define REFRESH_TIMEOUT_MS      10000u     /* timeout of one request, as in etcd */
-#define REFRESH_RESPONSE_MAX    (1u << 20) /* maximum size of a response */
-#define REFRESH_SOON_MS         1000u /* maximum interval between rounds while there is a problem */
-#define REFRESH_INTERVAL_MS_MIN 10u   /* minimum interval between rounds, whatever is configured */
+#define REFRESH_TIMEOUT_MS   10000u     /* timeout of one request, as in etcd */
+#define REFRESH_RESPONSE_MAX (1u << 20) /* maximum size of a response */
+/* Maximum interval between refreshes of the member list while there is a problem. */
+#define REFRESH_SOON_MS 1000u
+/* Minimum interval between refreshes of the member list, whatever is configured. */
+#define REFRESH_INTERVAL_MS_MIN 10u
 
 struct refresh_options {
     struct director *director;
@@ -25,20 +27,20 @@ struct refresh_options {
     bool no_http_peers; /* ignore http peer URLs in the member list */
     bool shows_certificate;
     void *arg;
-    /* Store the peer URLs. Return false on failure, to be called again in the next round. */
+    /* Store the peer URLs. Return false on failure, to be called again at the next refresh. */
     bool (*save)(void *arg, const struct url_set *peers);
 };
 
 struct refresh;
 
-/* Create the refresher and begin its first round. */
+/* Start refreshing the proxy's member list periodically, beginning now. */
 struct refresh *refresh_new(const struct refresh_options *opt);
 void refresh_free(struct refresh *s);
-/* Start the next round early, because an endpoint has failed. */
+/* Refresh the member list early, because an endpoint has failed. */
 void refresh_soon(struct refresh *s);
 /* Return true once a peer has returned the member list or all peers have failed. */
 bool refresh_has_run(const struct refresh *s);
-/* Return why the last round did not get a member list, or "" if it did. */
+/* Return why the last refresh did not get a member list, or "" if it did. */
 const char *refresh_error(const struct refresh *s);
 
 #endif

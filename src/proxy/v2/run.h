@@ -12,9 +12,9 @@
 
 enum proxy_dir { PROXY_DIR_NEW, PROXY_DIR_MEMBER, PROXY_DIR_PROXY };
 
-/* Determine whether the data directory is new, a member's or a proxy's. As in etcd, this decides
- * what runs, and --proxy applies only to a new directory. Returns RC_INVALID if the directory has
- * both member and proxy data. */
+/* Determine whether the data directory is new, a member's or a proxy's. As in etcd, the result
+ * decides whether a member or a proxy runs, and --proxy applies only to a new directory. Returns
+ * RC_INVALID if the directory has both member and proxy data. */
 MUST_USE enum rc proxy_inspect_dir(const struct conf *conf, enum proxy_dir *out, struct err *err);
 
 /* Run the proxy until a signal arrives. It is read-only with --proxy=readonly, and otherwise

@@ -4,7 +4,7 @@
 
 #include "core/base/metric.h"
 
-#define STATS_METHODS  6u    /* five common HTTP methods, and one slot for all others */
+#define STATS_METHODS  6u    /* five common HTTP methods, and one entry for all other methods */
 #define STATS_STATUSES 1000u /* one counter per three-digit HTTP status */
 
 enum proxy_stats_drop { STATS_NO_ENDPOINT, STATS_NOT_SENT, STATS_NO_ANSWER, STATS_DROP_COUNT };

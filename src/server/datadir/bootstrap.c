@@ -98,7 +98,8 @@ enum rc bootstrap_store_members(const struct conf *conf, struct storage *storage
     arena_fini(&ops.arena);
     return rc == RC_OK
                ? rc
-               : err_set(err, rc, "cannot write the members to the restored data: %s", rc_text(rc));
+               : err_set(err, rc, "cannot write the member list to the restored database: %s",
+                         rc_text(rc));
 }
 
 void bootstrap_plan(const struct conf *conf, struct bootstrap *out)

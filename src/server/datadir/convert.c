@@ -145,7 +145,9 @@ static enum rc check_unused(const char *dir, struct err *err)
     AUTO(mem_free_at) char *backup = mem_printf("%s/" CONVERT_BACKUP, dir);
     if (!*dir || access(backup, F_OK) != 0)
         return RC_OK;
-    return err_set(err, RC_EXISTS, "%s is left from an earlier conversion: move it away", backup);
+    return err_set(
+        err, RC_EXISTS,
+        "%s is left from an earlier conversion of this etcd data directory: move it away", backup);
 }
 
 static enum rc finish(struct disk *disk, const char *data_dir, const char *work, struct err *err)

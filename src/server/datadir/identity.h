@@ -35,10 +35,10 @@ bool identity_is_chosen(const struct conf *conf);
 /* Set the peer URLs from a stored Raft address. */
 void identity_set_address(struct identity *id, const char *address);
 
-/* Log a warning for each given flag that contradicts the stored identity. members is the size of
- * the cluster, or 0 if it is not known yet. first is the member's address in the Raft
- * configuration, from which its IDs were computed. If first is NULL or does not consist of URLs,
- * the IDs were computed in another way. */
+/* Log a warning for each given flag that contradicts the stored identity. `members` is the size of
+ * the cluster, or 0 if the size is not known yet. `first` is the member's address in the Raft
+ * configuration: the peer URLs from which the member ID and cluster ID were computed. If `first` is
+ * NULL or does not consist of URLs, the IDs were not computed from peer URLs. */
 void identity_compare(const struct identity *id, const char *first, size_t members,
                       const struct conf *conf, struct log *log);
 

@@ -12,11 +12,12 @@ struct inspection {
     struct storage *storage; /* kept open so that no other process can use the directory */
     uint64_t cluster;
     uint64_t member;
-    bool unowned; /* restored without member flags, and never started */
+    /* the data was restored without peer URLs or a cluster token, and was never started */
+    bool unowned;
     /* No client has changed the data or the membership. Health checks and entries that the server
-     * writes by itself do not count. The following fields are set only if this is true. */
+     * writes by itself do not count. The following fields are set only if `unwritten` is true. */
     bool unwritten;
-    bool single; /* created as a single-member cluster */
+    bool single; /* the database was created for a single-member cluster */
     /* The member has never received an entry from a leader or voted for another member. */
     bool isolated;
     bool empty_log; /* the WAL has no entries */

@@ -31,8 +31,8 @@ bool layout_is_convertible(const char *data_dir);
  * data that it points to. Returns RC_FOREIGN if that is certain. Only logs a warning if DATA/member
  * may have been removed on purpose. */
 MUST_USE enum rc layout_check_link(const char *data_dir, struct log *log, struct err *err);
-/* Mark a restored directory, so that layout_check_link can recognize its symbolic link after the
- * link has been copied elsewhere. */
+/* Mark a data directory as restored, so that layout_check_link can recognize the directory's
+ * symbolic link DATA/moat after the link has been copied elsewhere. */
 void layout_mark_restored(const char *data_dir);
 
 /* Create the missing directories and links of etcd's layout. DATA/member must exist. */

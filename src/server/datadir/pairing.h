@@ -16,8 +16,8 @@
  * the storage. */
 MUST_USE enum rc pairing_check(struct env *env, const struct datadir *dir, struct storage *storage,
                                uint64_t *out, struct err *err);
-/* Write the pairing number into the WAL directory, after the WAL has been opened. A failure, such
- * as a full disk, only leaves the WAL unmarked. */
+/* Write the random number that pairs the WAL with its database into the WAL directory, after the
+ * WAL has been opened. After a failure, such as a full disk, the WAL only lacks the number. */
 void pairing_mark_log(struct env *env, const struct datadir *dir, uint64_t number);
 
 #endif

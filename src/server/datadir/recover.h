@@ -1,9 +1,9 @@
 /* recover - disaster recovery after a permanent loss of quorum. It reports what data a stopped
  * member has, and turns that member into a new single-member cluster.
  *
- * The member gets a new cluster ID, so that its data cannot be mixed with anything that the old
- * cluster still does. The old members are marked as removed, so that this member can tell them that
- * they were removed. */
+ * The recovered member gets a new cluster ID, so that its data cannot be mixed with that of the old
+ * cluster. The other members of the old cluster are marked as removed, so that the recovered member
+ * can report the removal to them if they connect. */
 #ifndef MOAT_SERVER_DATADIR_RECOVER_H
 #define MOAT_SERVER_DATADIR_RECOVER_H
 
@@ -23,9 +23,9 @@ struct recover_place {
 MUST_USE enum rc recover_report(const struct recover_place *at, struct arena *arena,
                                 struct pb_recover_report *out, struct err *err);
 
-/* Make the member of this report the only member of a new cluster, and set r->cluster_id to the new
- * cluster ID. It is safe to interrupt this function, but no server starts in the directory until it
- * has been run again with a new report. */
+/* Make the member that report r describes the only member of a new cluster, and set r->cluster_id
+ * to the new cluster ID. An interruption is safe, but no server then starts in the data directory
+ * until this function has been run again with a new report. */
 MUST_USE enum rc recover_take(const struct recover_place *at, struct pb_recover_report *r,
                               struct err *err);
 

@@ -8,8 +8,8 @@
 
 #define REPORTS_MAX 64u
 
-/* Convert reports and comparisons to one line of JSON, and parse a report. Parsing returns
- * RC_INVALID if the text is not a report. */
+/* Convert a recovery report, or a comparison of reports, to one line of JSON, and parse a report.
+ * Parsing returns RC_INVALID if the text is not a report. */
 void recover_reports_write(const struct pb_recover_report *r, struct buf *out);
 void recover_reports_write_comparison(const struct pb_recover_comparison *c, struct buf *out);
 MUST_USE enum rc recover_reports_read(struct slice json, struct arena *arena,
@@ -26,13 +26,13 @@ MUST_USE enum rc recover_reports_compare(const struct pb_recover_report *v, size
                                          struct arena *arena, struct pb_recover_comparison *out,
                                          struct err *err);
 
-/* Return true if another member or one of the reports proves that r's member has lost data. Such a
- * member does not count towards a quorum. */
+/* Return true if another member or one of the recovery reports proves that the member of report r
+ * has lost data. Such a member does not count towards a quorum. */
 bool recover_reports_has_lost_data(const struct pb_recover_report *r,
                                    const struct pb_recover_report *all, size_t n);
 
-/* Compare the logs of two reports: -1 if a is older than b, 1 if it is newer, and 0 if both end
- * with the same entry. */
+/* Compare the Raft logs that two recovery reports describe: -1 if a is older than b, 1 if a is
+ * newer, and 0 if both logs end with the same entry. */
 int recover_reports_order(const struct pb_recover_report *a, const struct pb_recover_report *b);
 
 #endif

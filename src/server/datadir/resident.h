@@ -13,19 +13,19 @@
 /* Pages are released when more than this many bytes of mapped files are resident. */
 #define RESIDENT_MAX (64u << 20)
 
-struct resident { /* a zeroed struct has not been started */
+struct resident { /* zeroed until resident_begin starts the periodic check */
     struct env *env;
     struct storage *storage;
     size_t max_bytes;
     struct timer timer;
     struct job job;
-    bool busy; /* the job has been submitted and has not finished */
+    bool busy; /* the job that releases pages has been submitted and has not finished */
 };
 
 /* Start a periodic check that releases mapped pages when more than max_bytes are resident. */
 void resident_begin(struct resident *r, struct env *env, struct storage *storage, size_t max_bytes);
-/* Stop the periodic check. A job that was already submitted still uses the storage, so drain
- * QUEUE_POOL before closing the storage. */
+/* Stop the periodic check of resident memory. A job that was already submitted still uses the
+ * storage, so wait for the worker pool (QUEUE_POOL) before closing the storage. */
 void resident_end(struct resident *r);
 
 #endif

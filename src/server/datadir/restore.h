@@ -11,7 +11,7 @@
 #include "etcd/conf/conf.h"
 
 struct restore_options {
-    const char *path;     /* a snapshot, or the database of a stopped moat */
+    const char *path;     /* a snapshot file, or the database of a stopped moat server */
     bool skip_hash_check; /* accept a file that does not end with a SHA-256 */
     bool as_etcd;         /* a new data directory gets etcd's layout (server/datadir/layout.h) */
     /* Allow path to be etcd's database inside the data directory, which is then converted

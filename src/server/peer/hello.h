@@ -14,7 +14,8 @@
 
 #define PEER_PREFACE       "MOAT"
 #define PEER_PREFACE_BYTES 4u
-/* Timeout for the preface, and then for the hello. A connection that stays silent is closed. */
+/* Timeout for receiving PEER_PREFACE on a new peer connection, and then for the hello message. A
+ * connection that stays silent is closed. */
 #define PEER_SILENT_MS 10000u
 
 /* The range of peer protocol versions that this program supports. */
@@ -28,9 +29,11 @@ struct peer_hello {
     uint64_t to;
     /* The sender's peer URLs, comma-separated, for a receiver that does not know the sender. */
     struct slice urls;
-    bool for_state;          /* the connection carries only a snapshot (transfer.h) */
-    unsigned level;          /* the highest feature level that the sender supports */
-    unsigned founding_level; /* the sender's state_founding_level */
+    bool for_state; /* the connection carries only a snapshot (transfer.h) */
+    unsigned level; /* the highest cluster feature level that the sender supports */
+    /* The highest cluster feature level that the sender supported when it bootstrapped the cluster
+     * (state_founding_level). */
+    unsigned founding_level;
 };
 
 enum peer_refusal {
@@ -43,12 +46,14 @@ struct peer_answer {
     enum peer_refusal refusal;
     unsigned version;               /* the protocol version to use */
     struct slice why;               /* the error message if the connection is rejected */
-    unsigned level, founding_level; /* the responder's levels; see struct peer_hello */
-    uint64_t marks[3];              /* with PEER_REMOVED, the output of member_prove_history */
+    unsigned level, founding_level; /* the responder's feature levels; see struct peer_hello */
+    /* With PEER_REMOVED: random numbers that prove that the responder shares the removed member's
+     * Raft history (member_prove_history). */
+    uint64_t marks[3];
 };
 
-/* Encode or decode a hello or an answer. Encoding appends the whole message; decoded slices borrow
- * from the input. */
+/* Encode or decode a message of the peer handshake: the hello or its answer. Encoding appends the
+ * whole message; decoded slices point into the input. */
 void peer_hello_encode(const struct peer_hello *h, struct buf *out);
 MUST_USE enum rc peer_hello_decode(struct slice in, struct peer_hello *out);
 void peer_answer_encode(const struct peer_answer *a, struct buf *out);

@@ -27,14 +27,15 @@
 /* The identity that the other end of a connection claims. */
 struct identity_claim {
     uint64_t member;
-    /* Borrowed. NULL if no certificate was verified, in which case nothing is checked. */
+    /* The peer's certificate (borrowed). NULL if no certificate was verified, in which case the
+     * identity is not checked. */
     struct x509_st *certificate;
     bool dialled; /* the connection is outgoing */
 
     /* The fields below hold the progress of the checks. Initialize them to zero. */
     bool bound;       /* the checks have passed for a member in the member list */
-    bool called_back; /* a connection to the stranger's URLs was started */
-    uint64_t reading; /* number of the key file read that the check waits for */
+    bool called_back; /* this member has begun connecting to the unknown member's peer URLs */
+    uint64_t reading; /* sequence number of the awaited read of the pinned keys file */
 };
 
 /* Return true if the ID is in neither the member list nor the Raft configuration. */
@@ -48,9 +49,9 @@ bool identity_has_known_leader(const struct peers *p);
 /* Verify a claimed identity. Unless the result is RC_OK, `why` contains a message. RC_AGAIN means
  * that the check is pending: call again after peers_review, or use `why` when giving up. */
 MUST_USE enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct err *why);
-/* Return true if an accepted connection may stay open, given what is now known. A verified
- * connection survives a change of its member's URLs, because `member update` is run before the
- * member moves. */
+/* Return true if an accepted peer connection may stay open, given the current member list and
+ * leader. A verified connection survives a change of its member's URLs, because `member update` is
+ * run before the member moves. */
 bool identity_holds(struct peers *p, struct identity_claim *claim);
 
 #endif

@@ -34,7 +34,7 @@ struct peers {
     struct list receivers;
     struct announced_peer announced[PEERS_MAX];
     size_t announced_n;
-    uint64_t seen; /* the last value of member_peers_version */
+    uint64_t seen; /* value of member_peers_version when the connections were last updated */
     struct list snapshot_sends;
     /* The last result of sending a snapshot, kept so that a failure is logged only once. */
     enum rc snapshot_send_rc;
@@ -42,7 +42,7 @@ struct peers {
     uint64_t backoff_until_ns;           /* no snapshot is requested before this time */
     struct backoff backoff;              /* delay after a snapshot could not be stored */
     struct peer_stats_table peer_stats_table;
-    struct pins *pins; /* NULL until a key is checked */
+    struct pins *pins; /* the pinned member keys; NULL until a key is checked */
     struct removal removal;
     uint64_t led_ns; /* when entries or a heartbeat last came from the leader */
     /* The reason for the last rejected connection, kept so that it is logged only once. */
@@ -53,8 +53,8 @@ struct peers {
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Return true if the member has accepted this member's outgoing connection. */
 bool peers_is_connected(const struct peers *p, uint64_t id);
-/* Check all connections again at the end of this event loop iteration. Call this after an event
- * that a connection may be waiting for. */
+/* Check all peer connections again at the end of this event loop iteration. Call this after an
+ * event that a connection's identity check may be waiting for. */
 static inline void peers_review(struct peers *p)
 {
     p->seen = UINT64_MAX;

@@ -16,8 +16,8 @@ struct image;
 struct layer;
 struct x509_st;
 
-/* How a certificate is bound to a member (identity.h): not at all, by the first key seen, or by
- * host name. */
+/* How a peer certificate is matched to a member (identity.h): not at all, by the first key seen for
+ * that member, or by the host name of the member's peer URL. */
 enum peers_identity { PEERS_IDENTITY_OFF, PEERS_IDENTITY_FIRST_KEY, PEERS_IDENTITY_HOSTS };
 
 /* Functions that read an unchanging image of the database file; see db/lmdb/image.h. */
@@ -49,16 +49,17 @@ struct peers_options {
     /* Convert the leader's snapshot at path into a database for this member, and store its last
      * applied index in *index. Runs in a worker thread. */
     enum rc (*adopt)(void *arg, const char *path, uint64_t *index, struct err *err);
-    /* Called after adopt has succeeded. The callee owns the file. No other snapshot is fetched
-     * unless the callee calls peers_decline. */
+    /* Called when the `adopt` callback has converted a received snapshot. The callee owns the file.
+     * No other snapshot is fetched unless the callee calls peers_decline. */
     void (*on_state)(void *arg, const char *path, uint64_t index);
     /* Called when other members have confirmed that this member was removed from the cluster
      * (removal.h). */
     void (*on_removed)(void *arg);
     /* Called when the member must stop with an error. */
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
-    /* Called after rejecting a member of another cluster that expected its peer `to` at this
-     * address. urls are the peer URLs that the rejected member announced. May be NULL. */
+    /* Called after this member has rejected a connection from a member of another cluster. `to` is
+     * the member ID that the rejected member expected at this address, and `urls` are the peer URLs
+     * that it announced. May be NULL. */
     void (*on_foreign)(void *arg, uint64_t cluster, uint64_t to, struct slice urls);
 };
 
@@ -82,9 +83,9 @@ bool peers_is_fetching(const struct peers *p);
 /* Signal that there is output for member `to` (member_options.wake). */
 void peers_wake(struct peers *p, uint64_t to);
 
-/* Return the top layer for an incoming peer connection whose preface has been read. address is the
- * remote address, for log messages. The address and the certificate (NULL if none was presented)
- * must live as long as the layer. */
+/* Return the top protocol layer for an incoming peer connection from which PEER_PREFACE has been
+ * read. address is the remote address, for log messages. The address and the certificate (NULL if
+ * none was presented) must live as long as the protocol layer. */
 struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate);
 
 void peers_metrics(const struct peers *p, struct buf *out);

@@ -14,9 +14,10 @@
 
 struct pins;
 
-/* Check the claim's key against the pinned key. The results are those of identity_verify. */
+/* Compare the key in the peer's certificate with the key pinned for the member that the peer claims
+ * to be. Returns the same codes as identity_verify. */
 MUST_USE enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *why);
-/* Free the pins, after the worker pool was drained. Accepts NULL. */
+/* Free the pinned keys, after all worker jobs have finished. Accepts NULL. */
 void pins_free(struct pins *pins);
 
 #endif

@@ -297,7 +297,9 @@ static void limit_strangers(struct receiver *sending)
             bytes += held;
             continue;
         }
-        log_refusal(i, i->from, "incomplete messages from unknown members use too much memory");
+        log_refusal(i, i->from,
+                    "closing the connection: partly received messages from peers that are not "
+                    "known members use too much memory");
         end_connection(i);
         buf_fini(&i->out);
     }

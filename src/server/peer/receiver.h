@@ -13,7 +13,8 @@
  * one message from a leader. */
 #define RECEIVER_STRANGERS_BYTES_MAX (RECEIVER_MESSAGE_MAX + (1u << 20))
 
-/* How long the answer to a hello may wait for identity checks. Less than SENDER_DIAL_MS. */
+/* How long identity checks may delay the answer to a peer's hello message. Must be less than the
+ * peer's connect timeout, SENDER_DIAL_MS. */
 #define RECEIVER_CHECK_MS 4000u
 
 /* Maximum bytes of replies that the other member may leave unread. */
@@ -23,7 +24,7 @@ struct layer *receiver_new(struct peers *p, struct slice address, struct x509_st
 /* Send a reply on the incoming connection. */
 void receiver_reply(struct receiver *i, struct slice message);
 /* Close the connections of members that have left the cluster or failed an identity check, and
- * answer the hellos whose checks have finished. */
+ * complete the handshakes whose identity checks have finished. */
 void receivers_review(struct peers *p);
 /* Close all incoming peer connections. */
 void receivers_close(struct peers *p);

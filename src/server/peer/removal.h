@@ -25,11 +25,12 @@
 #include "db/state/members.h"
 
 #define REMOVAL_WAIT_MS 5000u
-/* An answer that is not repeated within this time is forgotten. */
+/* A peer's report that this member was removed is forgotten unless the peer repeats it within this
+ * time. */
 #define REMOVAL_KEPT_MS 10000u
 
-/* Text in the removal answer of a cluster that was recovered without its quorum. The removed
- * members may still have a leader, but must stop anyway. */
+/* Text that a cluster recovered with `moat recover` includes when it tells a former member that the
+ * member was removed. Former members may still have a leader, but must stop anyway. */
 #define REMOVAL_BY_RECOVERY "(moat recover)"
 
 struct peers;
@@ -37,7 +38,7 @@ struct peers;
 struct removal { /* {0} means that no removal was reported */
     struct removal_report {
         uint64_t member;   /* the reporting member; 0 if the slot is free */
-        uint64_t since_ns; /* since when the report has not been contradicted */
+        uint64_t since_ns; /* time since which nothing has contradicted the reported removal */
         uint64_t last_ns;
     } reports[MEMBERS_MAX];
     bool stopping;

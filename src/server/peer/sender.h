@@ -15,7 +15,8 @@
 
 #define SENDER_PING_MS   1000u
 #define SENDER_SILENT_MS 5000u
-/* Timeout for connecting, the TLS handshake and the answer to the hello. */
+/* Timeout for connecting to a peer, including the TLS handshake and the peer's answer to the hello
+ * message. */
 #define SENDER_DIAL_MS        5000u
 #define SENDER_BACKOFF_MS_MIN 50u
 #define SENDER_BACKOFF_MS_MAX 1000u
@@ -29,7 +30,7 @@ struct sender *sender_new(struct peers *p, uint64_t id, const char *urls);
  * Close the sender before s is freed. */
 struct sender *sender_new_for_snapshot(struct peers *p, uint64_t id, const char *urls,
                                        struct snapshot_send *s);
-/* Close the sender. It frees itself when its connection has ended. */
+/* Close the outgoing peer connection. The sender frees itself when the connection has ended. */
 void sender_close(struct sender *o);
 
 /* Set the member's URLs and check the current connection again. */
@@ -39,7 +40,7 @@ void sender_wake(struct sender *o);
 void sender_send(struct sender *o, struct slice message);
 
 uint64_t sender_id(const struct sender *o);
-bool sender_is_up(const struct sender *o); /* the member has accepted the hello */
+bool sender_is_up(const struct sender *o); /* the other member has accepted the handshake */
 uint64_t sender_rtt_ns(const struct sender *o);
 const char *sender_last_error(const struct sender *o);
 

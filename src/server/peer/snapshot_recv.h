@@ -16,10 +16,10 @@
     60000u /* Maximum backoff after a snapshot could not be used, for example because the disk was \
               full. */
 
-/* Initial size of a portion. It is small because other syncs on the same disk wait for it. On a
- * disk with slow syncs, small portions would take too long overall, so the first
- * SNAPSHOT_RECV_SYNCS_TIMED syncs are timed. Later portions have this many bytes for each
- * millisecond that the fastest sync took. */
+/* Initial number of snapshot bytes that are written to the file between two syncs. The value is
+ * small because other syncs on the same disk must wait. On a disk with slow syncs, small writes
+ * would take too long overall, so the first SNAPSHOT_RECV_SYNCS_TIMED syncs are timed. Later writes
+ * have this many bytes for each millisecond that the fastest sync took. */
 #define SNAPSHOT_RECV_PORTION_BYTES (256u << 10)
 #define SNAPSHOT_RECV_SYNCS_TIMED   8u
 
@@ -27,11 +27,12 @@ struct snapshot_recv;
 struct receiver;
 struct peers;
 
-/* Request a snapshot that reaches at least to index from the leader `from`. p->snapshot_recv is set
- * until the transfer ends. A transfer that is already running continues if it is from the same
- * member, and is ended otherwise. */
+/* Ask the leader `from` for a snapshot that includes the log entry `index`. p->snapshot_recv is set
+ * until the transfer ends. A running transfer from the same member continues; one from another
+ * member is ended. */
 void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index);
-/* End the transfer. f is freed once QUEUE_POOL is drained. Accepts NULL. */
+/* End the snapshot transfer. f is freed when its worker jobs (QUEUE_POOL) have finished. Accepts
+ * NULL. */
 void snapshot_recv_close(struct snapshot_recv *f);
 /* Like snapshot_recv_close, but also remove the file that was passed to on_state. */
 void snapshot_recv_decline(struct snapshot_recv *f);

@@ -1,9 +1,9 @@
 /* snapshot_send - sends a snapshot of this member's database to another member (transfer.h).
  * Private to this folder.
  *
- * Whenever the connection has accepted the previous parts, a worker reads a few more, as far as the
- * window and the rate limit allow. A transfer outlives its connection, so that a new connection can
- * resume it. */
+ * The snapshot is sent in chunks. Whenever the connection has accepted the previous chunks, a
+ * worker thread reads a few more, as far as TRANSFER_WINDOW_BYTES and the rate limit allow. A
+ * transfer outlives its connection, so that a new connection can resume the transfer. */
 #ifndef MOAT_SERVER_PEER_SNAPSHOT_SEND_H
 #define MOAT_SERVER_PEER_SNAPSHOT_SEND_H
 
@@ -17,12 +17,13 @@
 struct peers;
 struct snapshot_send;
 
-/* Handle a TRANSFER_ASK message from a member. If no transfer starts, the member repeats its
- * request. */
+/* Handle a member's request for a snapshot (TRANSFER_ASK). If no transfer starts, the member
+ * repeats its request. */
 MUST_USE enum rc snapshot_send_requested(struct peers *p, uint64_t from, struct slice message);
 /* Set the URLs to which a member's snapshot is sent. */
 void snapshot_send_set_urls(struct peers *p, uint64_t id, const char *urls);
-/* End all outgoing transfers. They are freed once QUEUE_POOL is drained. */
+/* End all outgoing snapshot transfers. Each is freed when its worker jobs (QUEUE_POOL) have
+ * finished. */
 void snapshot_send_close_all(struct peers *p);
 
 /* The functions below are called by the transfer's connection (sender.h). */

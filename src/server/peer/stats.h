@@ -18,7 +18,7 @@ struct peer_stats {
 struct peer_stats_table {
     struct peer_stats v[PEER_STATS_MAX];
     size_t n;
-    struct peer_stats rest; /* shared by the members that do not fit in v */
+    struct peer_stats rest; /* counters shared by the members that do not fit in v */
 };
 
 struct peer_stats *peer_stats_of(struct peer_stats_table *t, uint64_t id);

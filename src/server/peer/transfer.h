@@ -16,7 +16,8 @@
 #define TRANSFER_WINDOW_BYTES (8u << 20)
 #define TRANSFER_BYTES_MAX    (1ull << 40)
 
-/* Offset in a part of the data that follows its kind and checksum. */
+/* Offset of the checksummed data in a TRANSFER_PART message, after the message type and the
+ * checksum. */
 #define TRANSFER_CHECKED_AT 5u
 
 enum transfer_kind {
@@ -30,7 +31,7 @@ enum transfer_kind {
 /* The progress of a snapshot transfer. */
 struct transfer_position {
     uint64_t at;
-    uint32_t crc; /* checksum of all parts before `at` */
+    uint32_t crc; /* checksum of the snapshot's chunks before offset `at` */
 };
 
 static inline size_t transfer_part_bytes(uint64_t size, uint64_t at)

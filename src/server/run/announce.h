@@ -6,10 +6,10 @@
 #include "daemon/listen/listeners.h"
 #include "etcd/conf/conf.h"
 
-/* Arguments of announce_ready, which is called when the member starts to serve clients. It logs the
- * lines that scripts wait for, and then prints the data directory, the served URLs and an example
- * command on standard output. program is the name by which moat was invoked; if it is NULL, nothing
- * is printed. */
+/* Arguments of announce_ready, which is called when the member starts to serve clients.
+ * announce_ready logs the lines that scripts wait for, and then prints the data directory, the
+ * served URLs and an example command on standard output. `program` is the name by which moat was
+ * invoked; if `program` is NULL, nothing is printed. */
 struct announce {
     const struct conf *conf;
     uint64_t member_id;

@@ -132,7 +132,9 @@ static void log_elected(const struct cluster_log *c, const struct consensus *q)
     if (leader == self(c))
         snprintf(what + n, sizeof(what) - (size_t)n, "; %" PRIx64 " became leader at term %" PRIu64,
                  leader, consensus_term(q));
-    const char *why = c->why_lost ? c->why_lost : "this member has started";
+    const char *why = c->why_lost
+                          ? c->why_lost
+                          : "this is the first leader that this member has seen since it started";
     if (consensus_transfer_term(q) == consensus_term(q))
         why = why_transfer;
     if (leader == c->last_leader && consensus_term(q) == c->led_term)

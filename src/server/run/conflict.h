@@ -19,8 +19,9 @@
  * already running without this member, or later when one of its members connects. */
 MUST_USE enum rc conflict_check(struct first_start *f, struct member *m, struct err *err);
 
-/* Return true if this server is still a single-member cluster although its configured cluster was
- * seen running without it, or another configured member is running alone. */
+/* Return true if this server is still a single-member cluster although --initial-cluster lists
+ * other members, and those members were seen running without this server, either as a cluster or
+ * alone. */
 bool conflict_is_split(const struct first_start *f, struct member *m);
 
 #endif

@@ -180,8 +180,8 @@ static enum rc replace(struct first_start *f, struct err *err)
 {
     log_warn(f->env->log, "server.unused_store_replaced", "dir", STR(f->dir->root), "old-member-id",
              HEX64(f->inspection.member), "why",
-             STR("the existing database has never been written to, so the server starts as the "
-                 "configured member"));
+             STR("no client has written to the existing database, so the server discards it and "
+                 "starts as the member that the flags describe"));
     return inspect_discard(&f->inspection, f->env, f->dir, err);
 }
 

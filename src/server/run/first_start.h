@@ -42,8 +42,8 @@ MUST_USE enum rc first_start_inspect(struct first_start *f, struct err *err);
 MUST_USE enum rc first_start_prepare(struct first_start *f, struct err *err);
 void first_start_fini(struct first_start *f);
 
-/* Return true if a first start with discovery was interrupted after it had created its files but
- * before it had stored the members. m must have been opened as a joining member, so that it does
+/* Return true if a first start with discovery was interrupted after the data files were created but
+ * before the member list was stored. m must have been opened as a joining member, so that m does
  * not start a cluster alone. */
 bool first_start_was_interrupted(const struct first_start *f, struct member *m);
 /* Repeat the discovery of an interrupted first start (first_start_was_interrupted). Fails unless

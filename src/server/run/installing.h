@@ -21,7 +21,8 @@ struct installing {
 
 void installing_init(struct installing *i, struct io_loop *loop);
 
-/* The next two functions run the event loop, so do not call them from its callbacks. */
+/* installing_await and installing_yield run the event loop, so do not call them from event loop
+ * callbacks. */
 
 /* Run fn on a worker thread, and answer clients until it has returned. */
 MUST_USE enum rc installing_await(struct installing *i, enum rc (*fn)(void *arg, struct err *err),

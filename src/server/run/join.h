@@ -1,8 +1,9 @@
 /* join - before its first start, a member asks the other members which cluster they are in, so that
  * it never stores a wrong identity.
  *
- * In every function, id holds the IDs that the flags describe. It is updated if the member joins,
- * or if it is refused because it has run before. */
+ * In every function, `id` holds the member ID and cluster ID that the flags describe. `id` is
+ * updated if the member joins a cluster, or if the start is refused because the member has run
+ * before. */
 #ifndef MOAT_SERVER_RUN_JOIN_H
 #define MOAT_SERVER_RUN_JOIN_H
 
@@ -24,8 +25,8 @@ MUST_USE enum rc join_ask(const struct conf *conf, struct tls *tls, struct ident
  * different token is ignored, on the assumption that it is being replaced. */
 MUST_USE enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
                                 enum join_outcome *out, struct err *err);
-/* Check the first start of data that was restored without member flags. Returns RC_FOREIGN if
- * starting would create a second cluster next to a running one. */
+/* Check the first start on data that was restored without peer URLs or cluster token. Returns
+ * RC_FOREIGN if starting would create a second cluster next to a running one. */
 MUST_USE enum rc join_check_restored(const struct conf *conf, struct tls *tls,
                                      const struct identity *id, struct err *err);
 

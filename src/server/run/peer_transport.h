@@ -1,5 +1,6 @@
-/* peer_transport - connects the server to the peer layer (server/peer/peers.h): the connections to
- * other members, and the peer URLs, where members and HTTP clients share the same ports. */
+/* peer_transport - connects the server to the peer protocol (server/peer/peers.h). It sets up the
+ * connections to other members, and serves the peer URLs, where members and HTTP clients share the
+ * same ports. */
 #ifndef MOAT_SERVER_RUN_PEER_TRANSPORT_H
 #define MOAT_SERVER_RUN_PEER_TRANSPORT_H
 
@@ -20,15 +21,15 @@ struct peer_transport {
     struct tls *tls; /* TLS settings for connections to other members; NULL means no TLS */
     struct peers *peers;
     void *arg;
-    /* Return the layer that serves an HTTP client on a peer URL. */
+    /* Return the protocol layer that serves an HTTP client on a peer URL. */
     struct layer *(*serve)(void *arg, const struct http_peer *peer);
-    /* this callback and the next two are as in struct peers_options */
+    /* on_removed, on_stop and on_foreign are described in struct peers_options. */
     void (*on_removed)(void *arg);
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
     void (*on_foreign)(void *arg, uint64_t cluster, uint64_t to, struct slice urls);
     void *foreign_arg; /* first argument of on_foreign; on_foreign may be NULL */
-    /* When a snapshot from the leader has arrived, these two fields are set and the event loop is
-     * stopped, so that the server can install the snapshot. */
+    /* When a snapshot from the leader has arrived, `received` and `received_index` are set and the
+     * event loop is stopped, so that the server can install the snapshot. */
     char *received;          /* path of the snapshot, or NULL; the server frees it */
     uint64_t received_index; /* index of the snapshot's last entry */
 };
@@ -41,10 +42,10 @@ MUST_USE enum rc peer_transport_init(struct peer_transport *o, struct io_loop *l
  * is safe to call this again. */
 MUST_USE enum rc peer_transport_load_tls(struct peer_transport *o, struct tls_config *peers,
                                          struct err *err);
-/* Start the peer layer. Set all fields except peers and received first. o must not move while
- * o->peers exists. */
+/* Start the connections to the other members. First set all fields of o except `peers` and
+ * `received`. o must not move while o->peers exists. */
 void peer_transport_open(struct peer_transport *o);
-/* Return the layer above TLS for a new connection to a peer URL. */
+/* Return the protocol layer above TLS for a new connection to a peer URL. */
 struct layer *peer_transport_accept(struct peer_transport *o, const struct http_peer *peer);
 
 #endif

@@ -42,7 +42,7 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
             struct slice id = json_peek(l) == '"' ? json_string(l, &scratch) : json_number(l);
             if (id.n == 0 || json_number_len(id) != id.n ||
                 !json_number_whole(id, &negative, &m->id))
-                json_fail_syntax(l, l->at, "a member ID is not a number");
+                json_fail_syntax(l, l->at, "a member ID in the member list is not a number");
         } else if (slice_eq(key, SLICE_LIT("name"))) {
             m->name = arena_copy(a, json_string(l, &scratch));
         } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {

@@ -7,7 +7,7 @@
 #include "etcd/conf/conf.h"
 
 /* Log a warning if the peer listeners trust the clients' CA or its issuer, and nothing else
- * restricts who may be a peer: neither a list of allowed names nor an identity check (bound is
+ * restricts who may be a peer: neither a list of allowed names nor --peer-identity (`bound` is
  * false). Reads both CA files. */
 void shared_ca_warn(const struct conf *conf, bool bound, struct log *log);
 

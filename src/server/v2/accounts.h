@@ -1,9 +1,9 @@
-/* accounts - reads the v2 API's users, roles and authentication switch. They are stored in the
- * second root of the v2 store (V2_ADMIN):
+/* accounts - reads the v2 API's users and roles, and whether v2 authentication is enabled. This
+ * data is stored in a separate tree of the v2 store (V2_ADMIN):
  *
- * - /users/NAME and /roles/NAME hold JSON (server/v2/record.h). The role root is not stored.
- * - /enabled is "true" if v2 authentication is on, or "opened" if it is on because a v3 root user
- * has opened the v2 API (server/v2/rights.h).
+ * - /users/NAME and /roles/NAME hold JSON (server/v2/record.h). The role "root" is not stored.
+ * - /enabled is "true" if v2 authentication is on, or "opened" if a v3 root user has enabled it to
+ * unblock the v2 API (server/v2/rights.h).
  *
  * Results point into the store and are valid until the next log entry is applied. */
 #ifndef MOAT_SERVER_V2_ACCOUNTS_H

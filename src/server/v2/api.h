@@ -21,14 +21,15 @@ struct v2_api {
     unsigned listeners;  /* set of enum v2_listeners on which the v2 API is enabled */
     struct list streams; /* open wait=true requests (server/v2/stream.h) */
     struct v2_counts counts;
-    bool caught_up;           /* a linearizable read has succeeded since the last leader change */
-    struct v2_logins *logins; /* cache of verified passwords; NULL until the first one arrives */
+    bool caught_up; /* a linearizable read has succeeded since the last leader change */
+    /* cache of verified passwords; NULL until the first password arrives */
+    struct v2_logins *logins;
     /* Queue of changes to users and roles (server/v2/change.h). */
     struct {
         struct list waiting;
         size_t n;
         bool proposed; /* one change has been proposed and has not finished */
-        bool running;  /* the queue is being processed further up the stack */
+        bool running;  /* a function further up the call stack is processing the queue */
     } changes;
     /* Versions of the v2 and v3 permissions at the last call of v2_rights_changed. */
     struct {

@@ -28,14 +28,14 @@ struct v2_call {
     /* The unescaped path after the route's prefix: empty, or starting with "/". Valid for the
      * lifetime of the call. */
     struct slice path;
-    uint64_t origin;    /* identifies the connection, for member_request */
+    uint64_t origin;    /* identifies the client connection, for member_request */
     struct arena arena; /* freed with the call */
     unsigned returns;   /* number of retries through v2_gate_retry */
     void *earlier; /* The handler's state from the previous attempt; NULL in the first attempt. */
-    void *user;    /* For use by the handler. This field and the next two are initially NULL. */
+    void *user;    /* For use by the handler. `user`, `closed` and `drained` are initially NULL. */
     /* Called when the client disconnects. The handler must still end the call. */
     void (*closed)(struct v2_call *call);
-    /* Called when the client has read most of the queued parts (rpc_route.drained). */
+    /* Called when the client has read most of the queued response data (rpc_route.drained). */
     void (*drained)(struct v2_call *call);
     uint8_t arena_first[V2_CALL_ARENA];
 };
@@ -57,7 +57,7 @@ struct v2_call *v2_call_new(struct v2_api *v2, struct rpc_http_request *http);
  * Use it for a request that has timed out but cannot be cancelled. */
 void v2_call_answer_early(struct v2_call *call, struct v2_reply *reply);
 
-/* ---- Each of these ends the call ---- */
+/* ---- Functions that answer and free the call ---- */
 
 void v2_call_answer(struct v2_call *call, struct v2_reply *reply);
 /* End the call with an error of the form {"message":...}, which all endpoints except /v2/keys use.

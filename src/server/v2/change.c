@@ -86,7 +86,8 @@ static void written(struct member_proposal *p, struct state_reply *reply, enum m
     } else if (reply->v2.code == V2_OK) {
         answer(c);
     } else {
-        v2_change_fail(c->call, ETCD_ERROR_COUNT, "the v2 store rejected the change");
+        v2_change_fail(c->call, ETCD_ERROR_COUNT,
+                       "the v2 store rejected the change to users or roles");
     }
     if (e == ETCD_STOPPED)
         fail_waiting(v2, e, NULL);

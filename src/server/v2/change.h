@@ -1,4 +1,4 @@
-/* change - applies changes to v2 users, roles and the authentication switch without lost updates.
+/* change - applies changes to v2 users, roles and the authentication setting without lost updates.
  *
  * A change is computed from the current store, and its log entry takes effect only if the users and
  * roles have not changed in the meantime (db/state/v2.h). Otherwise the change is authorized and
@@ -10,18 +10,21 @@
 #include "db/v2store/request.h"
 #include "server/v2/call.h"
 
-#define V2_CHANGES_MAX   1024u  /* maximum number of changes queued on one member */
-#define V2_CHANGE_MS_MAX 30000u /* A change fails if its turn has not come within this time. */
+#define V2_CHANGES_MAX 1024u /* maximum number of changes queued on one member */
+/* A change to users or roles fails after waiting in the queue for this long. */
+#define V2_CHANGE_MS_MAX 30000u
 
-/* One change to users or roles. Allocate it zeroed in the call's arena, and set call and plan. */
+/* One change to v2 users or roles. Allocate the struct zeroed in the call's arena, and set the
+ * fields `call` and `plan`. */
 struct v2_change {
     struct v2_call *call;
     /* Compute the change. The client is connected and has root permission. Either set the method,
      * path and value of *write and return true, or end the call and return false. scratch is valid
      * until the write has been proposed. */
     bool (*plan)(struct v2_change *c, struct arena *scratch, struct v2_request *write);
-    /* The response to send after the write, set by plan; allocate body in the call's arena. A
-     * status of 0 means that more writes are needed, and plan is called again. */
+    /* The HTTP status and body to send after the write, set by the `plan` callback, which must
+     * allocate the body in the call's arena. Status 0 means that more writes are needed, and `plan`
+     * is called again. */
     unsigned status;
     struct slice body;
     /* The remaining fields are private to change.c. */
@@ -31,7 +34,7 @@ struct v2_change {
     uint64_t due_ns;
 };
 
-/* Start the change. The call is ended immediately or later. */
+/* Start a change to users or roles. The request is answered immediately or later. */
 void v2_change_begin(struct v2_change *c);
 
 /* End the call with an error from the member, in the format that etcd uses outside /v2/keys. */

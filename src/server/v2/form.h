@@ -10,8 +10,8 @@
 #include "server/v2/call.h"
 
 struct v2_form {
-    /* The request without its method, path and times. It points into the HTTP request and the
-     * arena. */
+    /* The parsed request, without its method, path and time fields. The request's strings point
+     * into the HTTP request and the arena. */
     struct v2_request request;
     uint64_t ttl_s;
     uint64_t wait_index;

@@ -17,9 +17,9 @@ void v2_gate_drained(void *arg, struct rpc_http_request *req);
 /* Wait until the member has caught up, then authenticate and serve the call again. If the wait
  * fails, `fail` is called and must end the call.
  *
- * Call this first while v2_api.caught_up is false. Permissions are checked against the state that
- * this member has applied, and a member that is new or was disconnected may not know yet that
- * authentication is on, or who the users are. */
+ * While v2_api.caught_up is false, call this function before checking permissions. Permissions are
+ * checked against the state that this member has applied, and a member that is new or was
+ * disconnected may not know yet that authentication is on, or who the users are. */
 void v2_gate_catch_up(struct v2_call *call,
                       void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain));
 

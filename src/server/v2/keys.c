@@ -133,7 +133,8 @@ static void get(struct keys_request *q)
         .path = q->call->path, .recursive = q->form.request.recursive, .now_ns = wall_ns(a)};
     if (is_short_of_memory(a)) {
         fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS,
-             "the memory for responses is full because clients are not reading them; try again");
+             "the server has no memory left for responses, because clients are not reading theirs; "
+             "try again");
         return;
     }
     q->call->v2->counts.reads[query.recursive]++;

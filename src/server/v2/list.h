@@ -7,11 +7,12 @@
 #include "db/v2store/listing.h"
 #include "server/v2/call.h"
 
-/* Size of one part, which takes about 0.25 ms to produce. */
+/* Bytes of a directory listing that are produced in one step, which takes about 0.25 ms. */
 #define V2_LIST_PART_BYTES (128u << 10)
 
-/* Send a newly created listing as the call's response. Takes ownership of the listing and the call,
- * and overwrites the call's user, closed and drained. The client must still be connected. */
+/* Send a newly created directory listing as the call's response. Takes ownership of the listing and
+ * the call, and overwrites call->user, call->closed and call->drained. The client must still be
+ * connected. */
 void v2_list_answer(struct v2_call *call, struct v2_listing *listing);
 
 #endif

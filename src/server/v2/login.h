@@ -10,7 +10,7 @@
 
 #include "core/base/slice.h"
 
-/* Maximum number of cached logins. The least recently used one is evicted. */
+/* Maximum number of verified passwords in the cache. The least recently used entry is evicted. */
 #define V2_LOGINS_MAX 4096u
 
 struct v2_api;
@@ -19,24 +19,26 @@ struct v2_call;
 /* The credentials that a caller has presented. server/v2/rights.h decides whether they are still
  * valid. */
 struct v2_who {
-    /* The request has an Authorization header. If false, name is the certificate's name or
-     * empty. */
+    /* True if the request has an Authorization header. If false, `name` is the user name from the
+     * client certificate, or empty. */
     bool claims;
     struct slice name; /* user name */
-    /* The stored v2 hash that the password matches; empty if it does not match. Likewise
-     * v3_hash. */
+    /* The stored hashes of the v2 user and of the v3 user that match the request's password. A hash
+     * that does not match is left empty. */
     struct slice v2_hash;
     struct slice v3_hash;
     struct slice token; /* v3 token, not verified yet; p is NULL if there is none */
 };
 
-/* Fill call->who, then call `then`, immediately or later, with the client still connected. If the
- * client disconnects or too many passwords are waiting, the call is ended instead. If verify is
- * false, a password is not checked and does not authenticate the caller. */
+/* Authenticate the request and fill call->who. Then call `then`, immediately or later, with the
+ * client still connected. If the client disconnects or too many password checks are queued, the
+ * call is ended instead. If verify is false, a password is not checked and does not authenticate
+ * the caller. */
 void v2_login(struct v2_call *call, bool verify, void (*then)(struct v2_call *call));
 
 /* Set the size of the login cache to n instead of V2_LOGINS_MAX. For tests. */
 void v2_logins_limit(struct v2_api *v2, size_t n);
-void v2_logins_free(struct v2_api *v2); /* call it after api_stop_passwords */
+/* Free the password cache. Call this after api_stop_passwords. */
+void v2_logins_free(struct v2_api *v2);
 
 #endif

@@ -231,7 +231,7 @@ static void refuse_change(const struct change *c, enum etcd_error e, const char 
     else if (removed && c->field == RAFT_REQUEST_MEMBER_REMOVE)
         refuse(call, 410, "Member permanently removed: %" PRIx64, id);
     else if (removed)
-        v2_change_fail(call, e, "the member was removed");
+        v2_change_fail(call, e, "the member with this ID was removed from the cluster");
     else
         refuse(call, 404, "No such member: %" PRIx64, id);
 }

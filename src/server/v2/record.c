@@ -42,7 +42,8 @@ void v2_names_parse(struct json_lex *l, struct arena *arena, struct v2_names *ou
     *out = (struct v2_names){.given = json_peek(l) == '['};
     for (bool first = true; json_each(l, "[]", &first);) {
         if (out->n == V2_RECORD_NAMES_MAX) {
-            json_fail(l, RC_LIMIT, l->at, "a list has more than %u names", V2_RECORD_NAMES_MAX);
+            json_fail(l, RC_LIMIT, l->at, "a list of roles or key patterns has more than %u names",
+                      V2_RECORD_NAMES_MAX);
             return;
         }
         if (out->n == room) {

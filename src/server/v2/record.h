@@ -10,7 +10,8 @@
 #include "core/text/json_lex.h"
 
 #define V2_RECORD_BYTES_MAX (256u << 10) /* maximum size of a user or role as JSON */
-/* Maximum number of roles of a user, and of read patterns or write patterns of a role. */
+/* Maximum length of a user's list of roles, and of a role's lists of read and write key
+ * patterns. */
 #define V2_RECORD_NAMES_MAX 4096u
 
 struct v2_names {
@@ -46,25 +47,26 @@ struct v2_role {
  * it exceeds V2_RECORD_BYTES_MAX or V2_RECORD_NAMES_MAX. */
 MUST_USE enum rc v2_user_parse(struct slice json, struct arena *arena, struct v2_user *out);
 MUST_USE enum rc v2_role_parse(struct slice json, struct arena *arena, struct v2_role *out);
-/* Return a JSON lexer for the text of a user or role. It skips a byte-order mark, and starts out
- * failed with RC_LIMIT if the text is too long. */
+/* Return a JSON lexer for the text of a user or role. The lexer skips a byte-order mark. If the
+ * text is too long, the lexer is already in the error state RC_LIMIT. */
 struct json_lex v2_record_lex(struct slice json);
 /* Parse a JSON list of strings, or null. */
 void v2_names_parse(struct json_lex *l, struct arena *arena, struct v2_names *out);
 
-/* Append the record as JSON. A user is written without grant and revoke, and without the password
- * if that is empty. */
+/* Append a user or role as JSON. A user is written without the fields `grant` and `revoke`, and
+ * without the password if the password is empty. */
 void v2_user_json(struct buf *out, const struct v2_user *u);
 void v2_role_json(struct buf *out, const struct v2_role *r);
 
 bool v2_names_have(const struct v2_names *names, struct slice name);
 void v2_names_sort(struct v2_names *names); /* names->v must not be NULL */
-/* If u is the user root, make sure that it has the role root. */
+/* If u is the user "root", make sure that u has the role "root". */
 void v2_user_attach_root(struct v2_user *u, struct arena *arena);
 
-/* Apply the request's grants and then its revocations; the resulting lists are sorted. Returns
- * false if something is granted twice, or if a role is revoked that was not granted. In that case
- * etcd's error message is appended to why, and the caller must discard the record. */
+/* Apply the request's grants and then its revocations to the user or role; the resulting lists are
+ * sorted. Returns false if something is granted twice, or if a role is revoked that was not
+ * granted. In that case etcd's error message is appended to `why`, and the caller must discard the
+ * user or role. */
 MUST_USE bool v2_user_merge(struct v2_user *u, const struct v2_user *request, struct arena *arena,
                             struct buf *why);
 MUST_USE bool v2_role_merge(struct v2_role *r, const struct v2_role *request, struct arena *arena,

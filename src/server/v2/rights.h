@@ -1,12 +1,12 @@
 /* rights - authorizes requests to the v2 API against the current users and roles.
  *
- * While v2 authentication is off, everything is allowed. Otherwise a caller may do what the roles
- * of its v2 user allow, and a caller without credentials what the role guest allows (etcd 3.4,
+ * While v2 authentication is off, everything is allowed. Otherwise a caller has the permissions of
+ * its v2 user's roles, and a caller without credentials has those of the role "guest" (etcd 3.4,
  * v2http/client_auth.go).
  *
- * While v3 authentication is on, the v2 API is closed until a v3 root user opens it by enabling v2
- * authentication. A v3 root user then also has root permission in v2, but not the reverse. Cluster
- * membership belongs to v3: v3's rules decide who may see or change the members. */
+ * While v3 authentication is on, the v2 API is "closed" (blocked) until a v3 root user "opens" it
+ * by enabling v2 authentication. A v3 root user then also has root permission in v2, but a v2 root
+ * user has none in v3. The v3 rules decide who may see or change the cluster's members. */
 #ifndef MOAT_SERVER_V2_RIGHTS_H
 #define MOAT_SERVER_V2_RIGHTS_H
 
@@ -23,9 +23,9 @@
 bool v2_rights_auth_enabled(struct api *a);
 bool v2_rights_is_closed(struct api *a);
 
-/* Check whether the v2 API is still marked as opened although v3 authentication is now off. If so,
- * return true and fill *out with the write that clears the mark, which must be applied before any
- * other change. v2 authentication stays on if v2 has its own root user. */
+/* Return true if the store still records that a v3 root user has unblocked the v2 API, although v3
+ * authentication is now off. *out is then the write that deletes this setting, and must be applied
+ * before any other change. v2 authentication stays on if v2 has its own root user. */
 MUST_USE bool v2_rights_lapsed(struct api *a, struct v2_request *out);
 
 /* Return true if the caller may read or write (depending on the HTTP method) the key in
@@ -35,8 +35,8 @@ bool v2_rights_key(const struct v2_call *call, bool recursive);
  * while v3 authentication is off. */
 bool v2_rights_in_v3(const struct v2_call *call, enum auth_need need);
 
-/* Return true if the v2 API is not closed, or if a v3 root user is opening it (opens is true).
- * Otherwise end the call with status 401. */
+/* Return true if v3 authentication does not block the v2 API, or if the request is from a v3 root
+ * user and enables v2 authentication (`opens` is true). Otherwise end the call with status 401. */
 MUST_USE bool v2_rights_admit(struct v2_call *call, bool opens);
 /* Return true if the caller may manage v2 users and roles. Otherwise end the call with status
  * 401. */

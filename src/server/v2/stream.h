@@ -9,10 +9,11 @@
 
 #include "server/v2/form.h"
 
-/* Start waiting for events. Overwrites the call's user, closed and drained. The client must still
- * be connected. */
+/* Start waiting for events. Overwrites call->user, call->closed and call->drained. The client must
+ * still be connected. */
 void v2_stream_begin(struct v2_call *call, const struct v2_form *form);
-/* End all waiting requests without an event, which makes clients repeat them. */
+/* End all waiting v2 watch requests without an event, which makes the clients repeat their
+ * requests. */
 void v2_streams_end(struct v2_api *v2);
 /* End the waiting requests whose caller is no longer allowed to read the watched key. */
 void v2_streams_reauthorize(struct v2_api *v2);

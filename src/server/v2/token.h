@@ -9,10 +9,11 @@
 
 #include "server/v2/call.h"
 
-#define V2_TOKEN_SIZE     3u             /* cluster size if the request gives none */
-#define V2_TOKEN_TTL_S    (7ull * 86400) /* A token and its entries are removed after this time. */
-#define V2_TOKENS_MAX     10000u         /* maximum number of tokens in the registry */
-#define V2_TOKEN_BODY_MAX (4u << 10)     /* maximum size of the request body */
+#define V2_TOKEN_SIZE 3u /* cluster size of a discovery token if the request gives no size */
+/* A discovery token and its member entries are removed after this time. */
+#define V2_TOKEN_TTL_S    (7ull * 86400)
+#define V2_TOKENS_MAX     10000u     /* maximum number of tokens in the registry */
+#define V2_TOKEN_BODY_MAX (4u << 10) /* maximum size of the request body */
 
 void v2_token_serve(struct v2_call *call);
 

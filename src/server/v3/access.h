@@ -18,9 +18,9 @@ MUST_USE enum etcd_error access_identify(struct api *a, struct slice token, stru
 /* Identify the caller of an RPC call, as access_identify does. */
 MUST_USE enum etcd_error access_caller(struct api *a, struct rpc_call *call, struct auth_who *out);
 
-/* How long a call waits if its token has a higher log index than this member has applied. Such a
- * token may come from a recent login on another member, but it may also date from before a
- * restore. */
+/* How long a call waits if its auth token was issued at a log index that this member has not
+ * applied yet. Such a token may come from a recent login on another member, but may also date from
+ * before a restore. */
 #define ACCESS_LOGIN_WAIT_MS 1000u
 /* Return true if the call must wait until this member has applied the login that issued its
  * token. */

@@ -18,8 +18,8 @@
 /* Target size of one RangeStream message. A message may exceed it by one key-value pair. */
 #define API_RANGE_PART_BYTES (128u << 10)
 #define API_HASHES_MAX       16u /* Maximum number of HashKV requests in progress. */
-/* Maximum number of Snapshot and Hash requests in progress. Each holds a view, a consistent image
- * of the whole database. */
+/* Maximum number of Snapshot and Hash requests in progress. Each request holds a consistent image
+ * ("view") of the whole database. */
 #define API_VIEWS_MAX 4u
 /* Time that a client has to read the next 256 KiB of a snapshot. */
 #define API_VIEW_STALL_MS 180000u
@@ -37,7 +37,7 @@
 #define API_VIEW_QUOTA_LEFT (64u << 20)
 
 #define API_PASSWORDS_MAX 256u /* Maximum number of logins and password changes in progress. */
-/* Number of passwords that are hashed at the same time. The others wait in a user_queue. */
+/* Number of passwords that are hashed at the same time. Further passwords wait in a user_queue. */
 #define API_PASSWORDS_CONCURRENT 2u
 /* Memory limit for users and roles, in bytes. Once it is reached, no user, role or grant can be
  * added. */
@@ -113,7 +113,8 @@ struct api_options {
 
 /* Callbacks for an API that is built on top of this one; the v2 API uses them. All must be set. */
 struct api_hooks {
-    /* A log entry was applied, so permissions may have changed. Runs before the next entry. */
+    /* Called after a log entry was applied, and before the next one, because permissions may have
+     * changed. */
     void (*applied)(struct api_hooks *h);
     void (*leader_changed)(struct api_hooks *h);
     /* The server is about to stop: end the requests that would otherwise wait indefinitely. */

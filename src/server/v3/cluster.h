@@ -6,7 +6,8 @@
 #include "server/v3/inner.h"
 
 struct cluster_refusal {
-    /* ETCD_ERROR_COUNT if etcd has no matching error; explain is then the error text. */
+    /* The etcd error, or ETCD_ERROR_COUNT if etcd has no matching error; `explain` is then the
+     * error text. */
     enum etcd_error error;
     const char *explain; /* explanation or NULL; valid until the next rejection */
 };
@@ -15,8 +16,8 @@ struct cluster_refusal {
 MUST_USE bool cluster_read_urls(struct slice *urls, size_t n, struct arena *arena,
                                 struct cluster_refusal *why);
 
-/* Run the checks of a membership change (field is RAFT_REQUEST_MEMBER_*) that come before it is
- * proposed, and append the request for its log entry. A new member gets its ID here. */
+/* Validate a membership change before it is proposed (field is RAFT_REQUEST_MEMBER_*), and append
+ * the encoded change to `request` for the log entry. A new member gets its ID here. */
 MUST_USE bool cluster_change(struct api *a, uint32_t field, struct pb_member *member,
                              struct buf *request, struct cluster_refusal *why);
 

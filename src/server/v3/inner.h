@@ -37,7 +37,7 @@ struct api {
     size_t lazy_ranges;
     struct range_cursors cursors; /* cursors of large Range responses and of RangeStream calls */
     struct list range_streams;
-    size_t pool_jobs;               /* number of all password jobs (passwords.c) */
+    size_t pool_jobs; /* number of password hashing jobs, queued or running (passwords.c) */
     struct user_queue passwords;    /* password jobs that wait for a worker */
     unsigned passwords_now;         /* number of passwords being hashed */
     atomic_bool closing;            /* set at shutdown, so that running worker jobs stop early */
@@ -75,10 +75,11 @@ void api_bad_message(struct rpc_call *call, enum rc rc);
 MUST_USE bool api_decode(struct rpc_call *call, const struct wire_message *m, struct slice in,
                          void *out);
 
-/* Return how many bytes of key-value pairs a response that is built in one piece may hold now. */
+/* Return the maximum bytes of key-value pairs that a response may hold at present, if the response
+ * is built in memory and not streamed. */
 size_t api_reply_room(const struct api *a);
-/* Set the number of bytes that one owner counts against the memory budget for connections. *charged
- * holds the owner's previous amount and is updated. */
+/* Set the number of bytes that one object counts against the memory budget for connections.
+ * *charged holds that object's previous amount and is updated. */
 static inline void api_charge(struct api *a, size_t *charged, size_t bytes)
 {
     if (a->opt.budget)
@@ -101,9 +102,9 @@ void api_propose(struct api *a, struct rpc_call *call, uint32_t field, struct sl
 void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
                          size_t new_bytes, uint64_t deletes);
 
-/* Like api_propose, but the entry carries no user, and then() must answer the call. then() runs
- * whatever happens to the entry; the reply has an error if the entry was rejected or dropped.
- * then() must take or free the reply's body, which has room for the gRPC frame header. */
+/* Like api_propose, but the log entry names no user, and the callback then() must answer the call.
+ * then() runs whatever happens to the entry; the reply has an error if the entry was rejected or
+ * dropped. then() must take or free the reply's body, which has room for the gRPC frame header. */
 void api_propose_then(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
                       void (*then)(void *arg, struct state_reply *reply), void *arg);
 
@@ -112,8 +113,9 @@ void api_propose_then(struct api *a, struct rpc_call *call, uint32_t field, stru
 const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why);
 const char *api_explain_late(struct api *a, enum member_why why);
 
-/* Run fn as soon as the read may be served: immediately if it is serializable, otherwise when it is
- * linearizable. fn must answer the call. */
+/* Run fn as soon as the read may be served: immediately for a serializable read, and for a
+ * linearizable read when this member has confirmed that it is up to date. fn must answer the
+ * call. */
 void api_read(struct api *a, struct rpc_call *call, bool serializable,
               void (*fn)(struct api *a, struct rpc_call *call, void *request), void *request);
 
@@ -151,7 +153,7 @@ void api_stop_maintenance(struct api *a);
 /* Answer the Defragment calls that have finished. If stopped is true, fail all Defragment calls. */
 void api_end_defrags(struct api *a, bool stopped);
 void api_stop_passwords(struct api *a);
-/* Start the Snapshot and Hash calls whose revision has reached the database. */
+/* Start the waiting Snapshot and Hash calls whose revision has now been written to the database. */
 void api_begin_views(struct api *a);
 void api_stop_views(struct api *a);
 

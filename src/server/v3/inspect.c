@@ -72,7 +72,9 @@ void serve_usage(void *arg, struct rpc_call *call, struct slice message)
         return;
     if (r.delimiter.n > 1 || r.limit < 0 || r.limit > USAGE_STEPS_MAX) {
         rpc_fail(call, GRPC_INVALID_ARGUMENT,
-                 "moat: the delimiter must be one byte, and the limit at most 10000", NULL);
+                 "moat: the key delimiter must be one byte, and the number of prefixes to list at "
+                 "most 10000",
+                 NULL);
         return;
     }
     if (!may_see(a, call, r.prefix))
@@ -158,7 +160,8 @@ void serve_top(void *arg, struct rpc_call *call, struct slice message)
     if (!api_decode(call, &wire_top_request, message, &r))
         return;
     if (r.limit < 0 || r.limit > TOP_MAX) {
-        rpc_fail(call, GRPC_INVALID_ARGUMENT, "moat: the limit must be at most 100", NULL);
+        rpc_fail(call, GRPC_INVALID_ARGUMENT,
+                 "moat: the number of results to list must be at most 100", NULL);
         return;
     }
     struct pb_response_header header = api_header(a);

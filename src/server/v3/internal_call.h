@@ -20,8 +20,8 @@ struct internal_answer {
 struct internal_call {
     void *call;       /* NULL if no call is in progress */
     struct buf parts; /* collects the parts of a large response */
-    /* Called once with the result, possibly before internal_call_begin returns. It may start the
-     * next call, and it may free this struct. */
+    /* Called once with the result, possibly before internal_call_begin returns. The callback may
+     * start the next call, or free this struct. */
     void (*done)(struct internal_call *e, const struct internal_answer *answer);
 };
 

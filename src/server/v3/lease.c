@@ -192,8 +192,8 @@ static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
     }
     if (rc == RC_AGAIN) {
         fail(k, ETCD_REQUEST_TOO_MANY_REQUESTS,
-             "renewing this lease must reset its checkpoint in the Raft log, which cannot accept "
-             "writes now; try again");
+             "renewing this lease requires a write to the Raft log (to reset the stored remaining "
+             "TTL), but the log cannot accept writes now; try again");
         return;
     }
     const struct pb_lease_keep_alive_response out = {.header = &k->header, .id = k->id, .ttl = ttl};

@@ -6,10 +6,11 @@
 #include <inttypes.h>
 
 static const struct pb_level_feature features[] = {
+    {LEVEL_4, SLICE_INIT("login tokens are not written to the Raft log, and using a token extends "
+                         "its lifetime on every member")},
     {LEVEL_4,
      SLICE_INIT(
-         "login tokens that are not written to the Raft log and are renewed on every member")},
-    {LEVEL_4, SLICE_INIT("detection of diverged histories in clusters created by moat 0.2")},
+         "members detect that their data has diverged, also in clusters created by moat 0.2")},
 };
 
 /* Empty for a level that is newer than this program. */
@@ -64,7 +65,7 @@ static void refuse_raise(const struct raise *r)
     if (member_check_raise(r->api->member, r->level, &why) == RC_OK)
         err_set(&why, RC_AGAIN,
                 "cannot raise the feature level to %u: the leader is not connected to every "
-                "member; run `moat ctl level` against the leader to see which one is missing",
+                "member; run `moat ctl level` against the leader to see which member is missing",
                 r->level);
     rpc_fail(r->call, GRPC_FAILED_PRECONDITION, why.text, NULL);
 }

@@ -17,10 +17,10 @@
 struct lock_waiter {
     struct api *api;
     const struct rpc_call *client;
-    struct slice name; /* name and value point into the client's call */
+    struct slice name; /* `name` and `value` point into the client's call */
     struct slice value;
     int64_t lease;
-    bool proclaim; /* set the key's value even if the session already owns the key */
+    bool proclaim; /* set the key's value even if this lease's key already exists */
     /* Called once with the result, unless lock_waiter_end is called first. error is NULL if the
      * waiter has won. explain may be NULL. */
     void (*done)(struct lock_waiter *c, const char *error, const char *explain);
@@ -40,14 +40,15 @@ struct lock_waiter {
     struct listener own;
 };
 
-/* Join the queue. Set the first six fields and done, and zero the rest. client, name and value must
- * stay valid until lock_waiter_end. */
+/* Start waiting for the lock or election. Set the first six fields of c and c->done, and zero the
+ * rest. c->client, c->name and c->value must stay valid until lock_waiter_end. */
 void lock_waiter_begin(struct lock_waiter *c);
 /* Delete the waiter's key because its client has disconnected. Call lock_waiter_end afterwards. */
 void lock_waiter_withdraw(struct lock_waiter *c);
 void lock_waiter_end(struct lock_waiter *c);
 
-/* Compute the key range of the queue: the prefix NAME/ and the first key after that prefix. */
+/* Compute the key range that holds the waiters of a lock or election: the prefix NAME/ and the
+ * first key after that prefix. */
 void lock_waiter_prefix(struct slice name, struct buf *prefix, struct buf *end);
 /* Return a range request for the oldest key in the queue, which belongs to the holder of the
  * lock. */

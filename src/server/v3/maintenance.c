@@ -170,7 +170,8 @@ void serve_hash_kv(void *arg, struct rpc_call *call, struct slice message)
     if (!api_decode(call, &wire_hash_kv_request, message, &r))
         return;
     if (a->hashing_n >= API_HASHES_MAX) {
-        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS, "too many hashes are being computed");
+        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                      "too many HashKV requests are in progress; try again");
         return;
     }
     struct hash_call *h = arena_zalloc(&call->arena, sizeof(*h));

@@ -33,13 +33,14 @@ struct password_job {
 void password_job_init(struct password_job *j, struct api *a, const struct password_job_ops *ops);
 void password_job_fini(struct password_job *j);
 
-/* Queue the job. When it is this user's turn, run work on a worker thread and afterwards `then` on
- * the event loop. user must stay valid until then. If too many jobs are waiting, one job of the
- * user with the most is rejected. That may be this job, so do not use j after this call. */
+/* Queue the password job. When the queue reaches this user, run `work` on a worker thread and
+ * afterwards `then` on the event loop. `user` must stay valid until then. If too many jobs are
+ * waiting, a job of the user with the most waiting jobs is rejected. The rejected job may be j, so
+ * do not use j after this call. */
 void password_job_wait(struct password_job *j, struct slice user, uint64_t origin,
                        void (*work)(struct password_job *j), void (*then)(struct password_job *j));
-/* Run work on a worker thread without queueing, and afterwards `then` on the event loop. Use it
- * only for short work. */
+/* Run `work` on a worker thread without queueing, and afterwards `then` on the event loop. Use this
+ * function only for work that finishes quickly. */
 void password_job_run(struct password_job *j, void (*work)(struct password_job *j),
                       void (*then)(struct password_job *j));
 

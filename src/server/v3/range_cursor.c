@@ -40,14 +40,15 @@ static void on_ready(void *arg)
 
 static void on_lost(void *arg, enum rc why)
 {
-    const char *explain = "cannot read the buffered response for a slow client back from disk";
+    const char *explain = "the response was buffered on disk because the client reads slowly, and "
+                          "the server cannot read that buffer";
     const char *limit = why == RC_LIMIT ? "SPOOL_FILES_MAX" : "disk";
     if (why == RC_NO_SPACE)
-        explain = "the revision was compacted, and the disk has no space to buffer the rest of the "
-                  "response; read faster, or request fewer keys";
+        explain = "the revision was compacted while the client was reading, and the disk has no "
+                  "space to buffer the rest of the response; read faster, or request fewer keys";
     else if (why == RC_LIMIT)
-        explain = "the revision was compacted, and the buffer for slow clients is full; read "
-                  "faster, or request fewer keys";
+        explain = "the revision was compacted while the client was reading, and the buffer for "
+                  "slow clients is full; read faster, or request fewer keys";
     lose(arg, limit, explain);
 }
 

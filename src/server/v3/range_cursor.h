@@ -12,16 +12,17 @@
 #include "server/v3/spool.h"
 
 /* Interval between checks for a waiting compaction. A compaction waits one to two intervals before
- * the ranges that block it are spooled. */
+ * the range responses that block it are copied to a buffer (server/v3/spool.h). */
 #define RANGE_CURSOR_POLL_MS 1000u
-/* Time spent on spooling in one iteration of the event loop. */
+/* Time per event loop iteration for copying range responses to buffers, to unblock a compaction. */
 #define RANGE_CURSOR_SLICE_NS (NS_PER_MS)
-/* Bytes read in one step of spooling. A step may exceed this by one key-value pair. */
+/* Bytes of a range response that are copied to a buffer in one step. A step may exceed this size by
+ * one key-value pair. */
 #define RANGE_CURSOR_PIECE_BYTES (256u << 10)
 /* A response is aborted if its client reads nothing for this long. */
 #define RANGE_CURSOR_IDLE_MS 600000u
-/* A response is aborted if its client has read nothing for this long and another request needs its
- * slot. */
+/* When the number of large range responses is at its limit, a new request aborts a response whose
+ * client has read nothing for this long. */
 #define RANGE_CURSOR_EVICT_MS 30000u
 
 struct range_cursor;
@@ -37,17 +38,18 @@ struct range_cursor_ops {
     /* Called when the rest of the range cannot be delivered; explain gives the reason. The callback
      * must end the response. */
     void (*lost)(struct range_cursor *a, const char *explain);
-    /* Each piece is one message to the client, so it is returned whole, whatever its size. */
+    /* Each result of `read` is one message to the client, so range_cursor_read never splits it,
+     * whatever its size. */
     bool whole;
 };
 
-/* All cursors of a server. */
+/* The cursors of all large range responses of a server. */
 struct range_cursors {
     struct spools spools;
     struct kv *kv; /* the store whose compactions the cursors may delay */
     struct storage *storage;
     struct list pinned; /* cursors that pin a revision */
-    struct list others; /* cursors that read from a spool or have finished */
+    struct list others; /* cursors that read from a buffer (spool) or have finished */
     struct timer poll_cursors;
     struct timer slice;
 };
@@ -56,7 +58,8 @@ struct range_cursor { /* a zeroed cursor has not been started */
     struct list link;
     struct range_cursors *all;
     const struct range_cursor_ops *ops;
-    struct spool *spool; /* NULL if nothing has been spooled */
+    /* buffer with the rest of the response; NULL if nothing has been buffered */
+    struct spool *spool;
     int64_t revision;
     uint64_t begun_ns;
     uint64_t moved_ns; /* when the client last read something */
@@ -75,8 +78,8 @@ void range_cursor_begin(struct range_cursor *a, struct range_cursors *all,
 MUST_USE enum rc range_cursor_read(struct range_cursor *a, struct buf *out, size_t max);
 /* Record that the client has read part of the response, which resets its idle time. */
 void range_cursor_moved(struct range_cursor *a);
-/* Free a slot when all are in use: abort the cursor whose client has been idle longest, if it has
- * been idle for RANGE_CURSOR_EVICT_MS. */
+/* Make room for another large range response: abort the response whose client has been idle
+ * longest, if that client has been idle for RANGE_CURSOR_EVICT_MS. */
 void range_cursors_make_room(struct range_cursors *all);
 /* End the cursor without calling ops->unpin. It is safe to call this twice, or on a cursor that was
  * never started. */

@@ -1,7 +1,8 @@
-/* KV.RangeStream (etcd 3.7) returns a range in several messages. All are read at one revision,
- * which is protected from compaction in the meantime. Each message has whole key-value pairs; the
- * last one also has header, more and count. A call needs memory for only one message, however large
- * the range is. Sort orders and filters are supported, although etcd rejects them. */
+/* KV.RangeStream (etcd 3.7) returns a range in several messages. All messages are read at one
+ * revision, which is protected from compaction in the meantime. Each message has whole key-value
+ * pairs; the last one also has the fields `header`, `more` and `count`. A call needs memory for
+ * only one message, however large the range is. Sort orders and filters are supported, although
+ * etcd rejects them. */
 #include "core/base/mem.h"
 #include "core/base/wr.h"
 #include "db/state/check.h"

@@ -10,8 +10,8 @@
 
 #define READINESS_RETRY_MS 50u /* interval between checks of the waiting requests */
 
-/* A waiting request that is not a gRPC or JSON call. Embed it in the request's struct and set
- * done. */
+/* A request, other than a gRPC or JSON call, that waits until the member is ready. Embed this
+ * struct in the request's struct and set `done`. */
 struct readiness_waiter {
     /* Called when the wait ends. If e is ETCD_OK, serve the request now; otherwise fail it with
      * e. */
@@ -24,7 +24,8 @@ struct readiness_waiter {
 struct readiness {
     struct list waiters;
     struct timer retry;
-    bool all;      /* The member was in state MEMBER_SERVES_ALL in the last loop iteration. */
+    /* The member was serving all requests (MEMBER_SERVES_ALL) in the last event loop iteration. */
+    bool all;
     bool stopping; /* the server is stopping, so requests fail instead of waiting */
 };
 
@@ -43,8 +44,8 @@ MUST_USE bool readiness_admit(struct api *a, struct rpc_call *call, struct slice
 /* Return true if the member may serve a request now. local means that the request reads only this
  * member's local state. */
 bool readiness_allows(const struct api *a, bool local);
-/* Make a request wait. w->done runs once, after this function has returned, unless the waiter is
- * cancelled. */
+/* Make a request wait until the member is ready. w->done runs once, after this function has
+ * returned, unless the waiter is cancelled. */
 void readiness_wait(struct api *a, struct readiness_waiter *w);
 void readiness_cancel(struct readiness_waiter *w);
 
@@ -53,8 +54,8 @@ void readiness_cancel(struct readiness_waiter *w);
 const char *readiness_explain(struct api *a);
 
 /* Return true if this member is an initial member of a new cluster and has neither a leader nor any
- * entry from a leader. Its member list and Status then come from its flags, not from a partly
- * replayed log. */
+ * entry from a leader. The responses to MemberList and Status then come from the flags, not from a
+ * partly replayed log. */
 bool readiness_is_founding(const struct api *a);
 
 #endif

@@ -12,11 +12,14 @@
 #include "core/env/env.h"
 #include "etcd/rpc/rpc.h"
 
-/* Maximum bytes that all spools together keep in memory; the rest goes to files. */
+/* Maximum bytes that all buffers for slow readers together keep in memory; the rest goes to
+ * files. */
 #define SPOOL_MEMORY_MAX (64u << 20)
-/* Bytes being written to files above which spools_busy returns true. */
+/* spools_busy returns true while more than this many bytes are being written to the temporary
+ * files. */
 #define SPOOL_WRITING_MAX (8u << 20)
-#define SPOOL_FILES_MAX   (4ull << 30) /* Maximum bytes in the files of all spools together. */
+/* Maximum total size of the temporary files that buffer data for slow readers. */
+#define SPOOL_FILES_MAX (4ull << 30)
 
 struct spools {
     struct env *env;
@@ -25,7 +28,7 @@ struct spools {
     const char *path;
     uint64_t memory_max; /* SPOOL_MEMORY_MAX by default */
     uint64_t files_max;  /* SPOOL_FILES_MAX by default */
-    bool disk_low;       /* set by the owner to stop further writes to files */
+    bool disk_low;       /* set by the caller when disk space is low, to stop writes to files */
     struct list all;
     uint64_t memory;
     uint64_t writing;
@@ -51,11 +54,11 @@ bool spools_busy(const struct spools *all);
 
 struct spool *spool_new(struct spools *all, const struct spool_ops *ops, void *arg);
 void spool_free(struct spool *s); /* s may be NULL */
-/* Append a piece; the spool takes its memory and leaves *piece empty. To make room, this may drop
- * other spools or this one. Returns false if this spool was dropped. */
+/* Append the data in *piece; the spool takes that memory and leaves *piece empty. To make room,
+ * this function may discard the data of any spool. Returns false if the data of s was discarded. */
 MUST_USE bool spool_add(struct spool *s, struct buf *piece);
-/* Move at most max bytes of the first piece to out. Returns RC_END if the spool is empty, and
- * RC_AGAIN if the data is being read from the file; ops->ready is then called later. */
+/* Move at most max bytes of the oldest buffered data to out. Returns RC_END if the spool is empty,
+ * and RC_AGAIN if the data is being read from the file; ops->ready is then called later. */
 MUST_USE enum rc spool_take(struct spool *s, struct buf *out, size_t max);
 bool spool_empty(const struct spool *s);
 

@@ -23,14 +23,15 @@ struct web {
     struct v2_api *v2;
     struct rpc_server *peer_rpc;    /* serves HTTP on the peer URLs */
     struct rpc_server *metrics_rpc; /* serves --listen-metrics-urls */
-    bool etcd_peer_logged;          /* the warning about an etcd server as a peer was logged */
+    bool etcd_peer_logged; /* the warning that an etcd server connected as a peer was logged */
     struct health_count {
         uint64_t success, error;
         bool passed; /* the most recent run of the check succeeded */
     } health[HEALTH_TYPES][HEALTH_CHECKS];
 };
 
-/* The routes of the client listeners, for api_options.routes. Their argument is the struct web. */
+/* The routes of the client listeners, for api_options.routes. The first argument of each route's
+ * callbacks is the struct web. */
 extern const struct rpc_route web_routes[];
 extern const size_t web_route_count;
 

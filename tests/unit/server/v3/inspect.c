@@ -59,7 +59,8 @@ static void another_delimiter_and_a_limit(void **state)
     assert_int_equal(u.unsplit->keys, 1);
     const struct pb_usage_request bad = {.delimiter = SLICE_LIT("::")};
     caller_refused(lab_call(&l, usage_path, &wire_usage_request, &bad), GRPC_INVALID_ARGUMENT,
-                   "moat: the delimiter must be one byte, and the limit at most 10000");
+                   "moat: the key delimiter must be one byte, and the number of prefixes to list "
+                   "at most 10000");
     lab_close(&l);
 }
 
@@ -169,7 +170,7 @@ static void the_hottest_prefixes_are_told(void **state)
     assert_int_equal(t.prefixes_n, 2);
     caller_refused(
         lab_call(&l, top_path, &wire_top_request, &(struct pb_top_request){.limit = 101}),
-        GRPC_INVALID_ARGUMENT, "moat: the limit must be at most 100");
+        GRPC_INVALID_ARGUMENT, "moat: the number of results to list must be at most 100");
     lab_close(&l);
 }
 
