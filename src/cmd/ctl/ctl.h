@@ -10,7 +10,8 @@
 
 extern const struct program ctl_program;
 
-/* What the caller of ctl_main supplies: the program's name, and functions from higher layers. */
+/* What the caller of ctl_main supplies: the program's name, and functions that this directory
+ * cannot call directly. */
 struct ctl_caller {
     const char *name; /* the name by which the program was invoked: "moat ctl" or "etcdctl" */
     /* Run an offline command, which works on files. Before etcd 3.6, etcdctl included these

@@ -146,8 +146,8 @@ MUST_USE enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more,
 /* Make SIGINT and SIGTERM interrupt calls and waits instead of terminating the process. Returns a
  * descriptor, owned by the event loop, that becomes readable when either signal arrives. */
 int ctl_catch_stop(struct ctl *ctl);
-/* Return whether SIGINT or SIGTERM has arrived, and clear it, so that calls work again until the
- * next signal. */
+/* Return whether SIGINT or SIGTERM has arrived, and clear the pending signal, so that RPCs are not
+ * interrupted again until the next signal. */
 bool ctl_take_stop(struct ctl *ctl);
 
 /* One function for each command. Each returns the exit status. */

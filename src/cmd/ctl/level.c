@@ -32,16 +32,17 @@ static void print_level(const struct ctl *ctl, const void *reply)
     }
     if (r->waiting_n == 0)
         return;
-    printf("These protections are off until the level is raised:\n");
+    printf("These protections are off until the cluster's feature level is raised:\n");
     for (size_t i = 0; i < r->waiting_n; i++)
         printf("  level %" PRIu64 ": %.*s\n", r->waiting[i].level, (int)r->waiting[i].description.n,
                (const char *)r->waiting[i].description.p);
     if (common > r->level)
-        printf("After a raise, moat %.*s cannot run this cluster. To raise the level, run:\n"
+        printf("After the feature level is raised, moat %.*s cannot run this cluster. To raise the "
+               "level, run:\n"
                "  moat ctl level raise %" PRIu64 "\n",
                (int)r->release.n, (const char *)r->release.p, common);
     else
-        printf("The level can be raised when every member is upgraded and connected.\n");
+        printf("The feature level can be raised when every member is upgraded and connected.\n");
 }
 
 static int call_and_print(struct ctl *ctl, enum wire_method_id method, const void *request)
@@ -57,9 +58,10 @@ static int call_and_print(struct ctl *ctl, enum wire_method_id method, const voi
     if (ctl_try(ctl, method, request, &reply) == RC_OK)
         return print_reply(ctl, &form, &reply);
     if (ctl->status.code == GRPC_UNIMPLEMENTED)
-        return cli_fail(EXIT_ERROR,
-                        "the endpoint does not report a cluster level: it is etcd, or moat 0.2 or "
-                        "older (level 3); use --endpoints to select an upgraded member");
+        return cli_fail(
+            EXIT_ERROR,
+            "the endpoint does not report a cluster level (feature level): the server is etcd, or "
+            "moat 0.2 or older (feature level 3); use --endpoints to select an upgraded member");
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 
@@ -72,7 +74,7 @@ int cmd_level(struct ctl *ctl)
     if (ctl->args.n != 2 || !slice_eq(ctl_arg(ctl, 0), SLICE_LIT("raise")) ||
         ctl_number_arg(ctl->args.v[1], VALUE_ONES, &level, &unused) != RC_OK || level < 1)
         return cli_fail(EXIT_BAD_ARGS,
-                        "expected `level`, or `level raise N` where N is the new level");
+                        "expected `level`, or `level raise N` where N is the new feature level");
     return call_and_print(ctl, METHOD_LEVEL_RAISE,
                           &(struct pb_level_raise_request){(uint64_t)level});
 }

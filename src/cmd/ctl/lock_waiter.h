@@ -1,5 +1,5 @@
-/* lock_waiter - waits to acquire a lock or to win an election. The owner of the oldest key under a
- * prefix is the winner.
+/* lock_waiter - waits to acquire a lock or to win an election. The client that created the oldest
+ * key under a prefix is the winner.
  *
  * Each waiter puts the key PREFIX/LEASE-ID with a lease that it keeps alive, then waits until all
  * older keys are deleted. This is the protocol of etcd's client/v3/concurrency. */
@@ -22,7 +22,7 @@ struct lock_waiter {
     struct slice key;    /* this waiter's key */
     int64_t lease;
     int64_t revision; /* revision at which this waiter's key was created */
-    int64_t won_at;   /* revision of the response that showed that this waiter had won */
+    int64_t won_at;   /* the store's revision when this waiter learned that it had won */
     struct client_session *session;
     bool claims; /* this waiter's key may exist on the server */
 };

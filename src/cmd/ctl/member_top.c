@@ -1,5 +1,5 @@
-/* member_top - the command member top, which shows each member's role and lag and the latency of
- * its disk and network. It uses only Status, Alarm and /metrics, so it also works with etcd
+/* member_top - the command `member top`, which shows each member's Raft role, replication lag, and
+ * disk and network latency. It uses only Status, Alarm and /metrics, so it also works with etcd
  * servers. */
 #include "cmd/ctl/agreement.h"
 #include "cmd/ctl/live_view.h"

@@ -12,8 +12,9 @@ struct print_form {
     void (*simple)(const struct ctl *ctl, const void *reply);
     void (*fields)(const struct ctl *ctl, const void *reply); /* NULL if not supported */
     void (*table)(const struct ctl *ctl, const void *reply);  /* NULL if not supported */
-    /* Replaces the generated JSON, for responses that etcd's client converts to structs of its own.
-     * Such responses cannot be printed as protobuf unless `protobuf` is set. */
+    /* A function that writes the JSON output in place of the generic code, for responses that
+     * etcd's client converts to structs of its own. Such responses cannot be printed as protobuf
+     * unless `protobuf` is set. */
     void (*json)(const void *reply, struct buf *out);
     bool protobuf;
     /* In protobuf format, print only the response header, as etcd's client does. The header must be

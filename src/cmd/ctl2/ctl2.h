@@ -27,8 +27,8 @@ struct ctl2_backup {
     struct tls_options tls;
 };
 
-/* What the caller of ctl2_main supplies: the program's name, and the backup function from a higher
- * layer. */
+/* What the caller of ctl2_main supplies: the program's name, and the backup function, which this
+ * directory cannot call directly. */
 struct ctl2_caller {
     const char *name; /* the name by which the program was invoked: "moat ctl" or "etcdctl" */
     enum rc (*backup)(const struct ctl2_backup *what, struct err *err);

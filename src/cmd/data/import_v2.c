@@ -402,15 +402,15 @@ static void report(const struct copying *c, uint64_t index_now)
            c->from.urls, c->from.index, c->from.n - dirs - c->expired, dirs, timed - c->expired);
     fflush(stdout);
     warn(counts[0], examples[0],
-         "are in-order keys: new in-order keys will sort before them and may collide with them; "
-         "empty these queues before you add to them");
+         "are in-order (queue) keys: in-order keys created after the import will sort before the "
+         "imported keys and may collide with them; empty these queues before you add to them");
     warn(counts[1], examples[1],
          "contain U+FFFD, which the v2 API substitutes for bytes that are not valid UTF-8");
     if (index_now != c->from.index)
         fprintf(stderr,
                 "warning: %s changed during the import (now at index %" PRIu64
-                "), and the copy lacks those changes: unless keys only expired, stop all writes to "
-                "it and import again\n",
+                "), and the copy lacks those changes: unless the only changes were expired keys, "
+                "stop all writes to that server and import again\n",
                 c->from.urls, index_now);
 }
 

@@ -189,13 +189,13 @@ static void append_lack(const struct reports *all, const struct pb_recover_repor
 {
     const struct pb_recover_report *newest = report_of(all, all->found.newest);
     if (recover_reports_has_lost_data(r, all->v, all->n))
-        buf_append_str(out, "data that it has lost");
+        buf_append_str(out, "data that this member once had and has lost");
     else if (recover_reports_order(r, newest) == 0)
         buf_append_str(out, "nothing");
     else if (r->last_index < newest->last_index)
         buf_printf(out, "%" PRIu64 " entries", newest->last_index - r->last_index);
     else
-        buf_append_str(out, "the last term");
+        buf_append_str(out, "the entries of the latest Raft term");
     if (newest->revision > r->revision)
         buf_printf(out, ", %" PRId64 " revisions", newest->revision - r->revision);
 }
@@ -312,8 +312,9 @@ static bool confirm_takeover(const struct reports *r)
         if (own->members[i].id == own->member_id)
             continue;
         append_member(own, own->members[i].id, &text);
-        buf_append_str(&text, " is removed permanently: if it is still running, it stops when it "
-                              "contacts this member, and changes that only it has are lost.\n");
+        buf_append_str(&text,
+                       " is removed permanently: if it is still running, it stops when it contacts "
+                       "this member. Changes that exist only on the removed member are lost.\n");
     }
     buf_append_str(&text, "Continue (yes/no)? ");
     cli_print(&text, stderr);

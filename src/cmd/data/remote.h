@@ -14,7 +14,7 @@ struct remote {
     struct blocking_loop loop;
     struct client *client;
     struct client_status status;
-    struct err lost; /* why no server is reachable; empty while one is */
+    struct err lost; /* the reason why no server is reachable; empty while a server is reachable */
 };
 
 /* How to connect to a server: the user, the TLS files and any SSH bastion. */

@@ -212,13 +212,14 @@ static const char about_pki_ssh_revoke[] =
     "sshd (RevokedKeys) and ssh (RevokedHostKeys) read. The CA's passphrase is not needed.";
 
 static const char about_pki_verify[] =
-    "Verifies that the CA's record is unmodified, that the CA issued the certificates in the\n"
-    "record, and that the files match. To detect a replaced record, store the printed hash\n"
-    "outside the PKI directory and pass it with --noted the next time.";
+    "Verifies that the CA's record file (its log of operations) is unmodified, that the CA\n"
+    "issued the certificates listed there, and that the other files match. To detect a\n"
+    "replaced record file, store the printed hash outside the PKI directory and pass it\n"
+    "with --noted the next time.";
 
 static const struct flag pki_verify_flags[] = {
     {"noted", FLAG_STRING, NULL,
-     "hash from an earlier `moat pki verify` that the record must contain"},
+     "hash from an earlier `moat pki verify`, which the CA's record file must contain"},
 };
 
 static const char about_pki_export[] =
@@ -389,8 +390,9 @@ static const struct flag hub_flags[] = {
     {"control", FLAG_STRING, NULL, "the hub's control socket (default: in the state directory)"},
     {"policy", FLAG_STRING, NULL, "policy file with access grants and limits"},
     {"state-dir", FLAG_STRING, NULL,
-     "directory for endpoint names and the audit log (default: derived from -f)"},
-    {"strict-openssh", FLAG_BOOL, NULL, "match and forward exactly as sshd does"},
+     "directory for reserved tunnel names and the audit log (default: derived from -f)"},
+    {"strict-openssh", FLAG_BOOL, NULL,
+     "apply OpenSSH sshd's matching and forwarding rules exactly"},
 };
 
 static const char about_gateway[] =
@@ -445,20 +447,21 @@ static const struct cmd commands[] = {
      .run = moat_hub_audit_verify},
     {"hub check", NULL, "find configuration lines that are invalid or have no effect",
      COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_check},
-    {"hub connect", "<endpoint>", "connect standard input and output to a hub endpoint",
-     .run = moat_hub_connect},
+    {"hub connect", "<endpoint>",
+     "connect standard input and output to a tunnel endpoint on the hub", .run = moat_hub_connect},
     {"hub explain", "<key> <host:port>",
-     "show which line allows or denies a key's access to an address",
+     "show which configuration line allows or denies a key's access to an address",
      COMMAND_FLAGS(hub_explain_flags), .run = moat_hub_explain},
-    {"hub graph", NULL, "show which keys can connect to which endpoints and addresses",
+    {"hub graph", NULL, "show which keys can connect to which tunnel endpoints and addresses",
      COMMAND_FLAGS(hub_graph_flags), .run = moat_hub_graph},
     {"hub release", "<endpoint>",
-     "release an endpoint name from its key, so that another key can use it",
+     "release a reserved tunnel endpoint name, so that another key can use it",
      .run = moat_hub_release},
-    {"hub status", NULL, "list the sessions and endpoints of a running hub",
+    {"hub status", NULL, "list the SSH sessions and tunnel endpoints of a running hub",
      .run = moat_hub_status},
-    {"hub who-can", "reach <endpoint>", "list the keys that may connect to an endpoint or address",
-     COMMAND_FLAGS(hub_ask_flags), .run = moat_hub_who_can},
+    {"hub who-can", "reach <endpoint>",
+     "list the keys that may connect to a tunnel endpoint or address", COMMAND_FLAGS(hub_ask_flags),
+     .run = moat_hub_who_can},
     {"import", "--snapshot FILE | --from URL",
      "create a data directory from an etcd snapshot or a running server", .is.text = about_import,
      COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN, .run = moat_import},
@@ -485,13 +488,13 @@ static const struct cmd commands[] = {
     {"pki ssh", NULL, "issue and revoke certificates for OpenSSH", .is.text = about_pki_ssh},
     {"pki ssh host", "<name> --host HOST --key FILE", "issue an SSH host certificate",
      .is.text = about_pki_ssh_host, COMMAND_FLAGS(pki_ssh_host_flags), .run = moat_pki_ssh_host},
-    {"pki ssh init", NULL, "create the SSH CAs, and print the lines that trust them",
+    {"pki ssh init", NULL, "create the SSH CAs, and print the configuration lines that trust them",
      .is.text = about_pki_ssh_init, .run = moat_pki_ssh_init},
     {"pki ssh revoke", "<name>", "revoke the SSH certificates of a host or a user",
      .is.text = about_pki_ssh_revoke, .run = moat_pki_ssh_revoke},
     {"pki ssh user", "<name> --principal ACCOUNT --key FILE", "issue an SSH user certificate",
      .is.text = about_pki_ssh_user, COMMAND_FLAGS(pki_ssh_user_flags), .run = moat_pki_ssh_user},
-    {"pki verify", NULL, "verify that the CA's record and files have not been modified",
+    {"pki verify", NULL, "verify that the CA's record file and other files are unmodified",
      .is.text = about_pki_verify, COMMAND_FLAGS(pki_verify_flags), .run = moat_pki_verify},
     {"proxy", NULL, "proxy the v2 API of a cluster (same as `server --proxy=on`)",
      .is.reads = READS_NOTHING, .run = moat_proxy},

@@ -50,7 +50,7 @@ int moat_pki_verify(struct cli *cli)
         if (noted && !ca_had_hash(&p.a, noted)) {
             AUTO(mem_free_at)
             char *text = mem_printf("%s does not contain the hash %s, so it is a different record "
-                                    "or an older copy: restore the correct record",
+                                    "file or an older copy: restore the correct file",
                                     p.a.record.path, noted);
             pki_list_add(&faults, 0, slice_str(text));
         }

@@ -115,8 +115,9 @@ enum rc pki_unlock(struct pki *p)
                 "moat: the CA %s in %s expires on %.10s, and so do all certificates that it "
                 "issued: %s\n",
                 ca->id, p->dir, day,
-                r == CA_ROLE_TLS ? "replace it before then with `moat pki rotate-ca`"
-                                 : "replace it before then with `moat pki rotate-ca --members`");
+                r == CA_ROLE_TLS
+                    ? "replace the CA before then with `moat pki rotate-ca`"
+                    : "replace the CA before then with `moat pki rotate-ca --members`");
     }
     return RC_OK;
 }

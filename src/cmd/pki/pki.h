@@ -7,15 +7,17 @@
 #include "core/text/json_write.h"
 #include "pki/ca/ca.h"
 
-#define PKI_CA_KEY "the CA's key" /* a value for the parameter `of` in pki_passphrase */
+/* what a passphrase protects, for the prompt of pki_passphrase */
+#define PKI_CA_KEY "the CA's key"
 
 struct pki {
     struct cli *cli;
     const char *dir;
     int64_t now_s;
     bool json;
-    struct ca_dir a;               /* set by pki_open or pki_unlock */
-    uint64_t lists[CA_ROLE_COUNT]; /* number of CRLs generated for each role, as of pki_unlock */
+    struct ca_dir a; /* set by pki_open or pki_unlock */
+    /* number of CRLs that each CA role had generated when pki_unlock ran */
+    uint64_t lists[CA_ROLE_COUNT];
     /* NUL-terminated passphrase of the CAs' keys; empty if they are not encrypted */
     struct buf passphrase;
     struct err err;
@@ -43,12 +45,13 @@ MUST_USE enum rc pki_unlock(struct pki *p);
  * twice. It is appended, NUL-terminated, to out, which the caller must wipe. */
 MUST_USE enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *out);
 
-/* Return whether a new CRL has been generated for the role since pki_unlock. */
+/* Return whether the CA of this role (clients and servers, or members) has generated a new CRL
+ * since pki_unlock. */
 bool pki_list_is_new(const struct pki *p, enum ca_role role);
 
 /* ---- Output ---- */
 
-/* Append a member whose value is the time at_s, in the format of RFC 3339. */
+/* Append a JSON object member whose value is the time at_s, in the format of RFC 3339. */
 void pki_time(struct json_writer *w, const char *name, int64_t at_s);
 
 /* Append an issued certificate and the paths of its files as a JSON object (show.c). */

@@ -195,12 +195,13 @@ static enum rc run_next_step(struct pki *p, const struct rotation_check *w)
                    : rotation_begin(&p->a, w->role, (const char *)p->passphrase.p, &p->err);
     if (!asked)
         return err_set(&p->err, RC_INVALID,
-                       "this step must first check that all servers are ready: give their client "
-                       "and peer URLs with --endpoints");
+                       "this step of the CA rotation must first check that all servers are ready: "
+                       "give their client and peer URLs with --endpoints");
     if (w->behind > 0)
-        return err_set(&p->err, RC_INVALID,
-                       "%zu servers are not ready for the next step; nothing was changed",
-                       w->behind);
+        return err_set(
+            &p->err, RC_INVALID,
+            "%zu servers are not ready for the next step of the CA rotation; nothing was changed",
+            w->behind);
     return w->r.next ? rotation_switch(&p->a, w->role, &p->err)
                      : rotation_end(&p->a, w->role, &p->err);
 }
@@ -279,7 +280,8 @@ int moat_pki_rotate(struct cli *cli)
     if (rc == RC_OK && !look_only)
         rc = run_next_step(&p, &w);
     else if (rc == RC_OK && w.behind > 0)
-        rc = err_set(&p.err, RC_INVALID, "%zu servers are not ready", w.behind);
+        rc = err_set(&p.err, RC_INVALID,
+                     "%zu servers are not ready for the next step of the CA rotation", w.behind);
     /* Also after a step that was refused: the one before may have been cut off. */
     if (!look_only && unlocked) {
         enum rc finished = ca_finish(&p.a, rc == RC_OK ? &p.err : NULL);

@@ -14,7 +14,7 @@ struct arena {
     uint8_t *at;
     size_t left;
     struct arena_block *blocks;
-    size_t total; /* bytes allocated from the heap, for memory budgets */
+    size_t total; /* bytes that the arena has allocated from the heap */
 };
 
 void arena_init(struct arena *a, void *first, size_t n);

@@ -11,7 +11,9 @@
 struct blob {
     size_t n;
     _Atomic uint32_t owners;
-    _Atomic uint32_t queues; /* queues holding the blob; only the first charges it to a budget */
+    /* number of queues that hold the blob; only the first counts its size against a memory
+     * budget */
+    _Atomic uint32_t queues;
     uint8_t *p;
     _Atomic(struct blob *) json; /* cached JSON form, created on first use */
 };

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #define FAIR_BUCKETS 64u
-#define FAIR_QUANTUM (64u << 10) /* bytes */
+#define FAIR_QUANTUM (64u << 10) /* bytes that one origin may send per round */
 #define FAIR_CLASSES 64u
 
 struct fair_flow; /* the queued items of one origin */
@@ -24,10 +24,11 @@ struct fair_item { /* embedded in each queued object */
 };
 
 struct fair {                          /* allocates no memory while it is empty */
-    struct list buckets[FAIR_BUCKETS]; /* flows, hashed by origin */
-    struct list active;                /* flows, in round-robin order */
-    struct list classes[FAIR_CLASSES]; /* flows, by the log2 of their queued bytes */
-    size_t bytes;                      /* total size of the queued items */
+    struct list buckets[FAIR_BUCKETS]; /* the queue of each origin (its flow), hashed by origin */
+    struct list active;                /* the queue of each origin, in round-robin order */
+    /* the queue of each origin, grouped by the log2 of its size in bytes */
+    struct list classes[FAIR_CLASSES];
+    size_t bytes; /* total size of the queued items */
 };
 
 void fair_init(struct fair *f);
@@ -36,7 +37,8 @@ void fair_push(struct fair *f, struct fair_item *item, uint64_t origin, size_t s
  * item is pushed or removed. */
 struct fair_item *fair_first(struct fair *f);
 /* Return the newest item of the origin with the most queued bytes, or NULL if the queue is empty.
- * With very many origins, the chosen one may have as little as just over half of the maximum. */
+ * With very many origins the choice is approximate, but the chosen origin always has more than half
+ * as many bytes as the largest. */
 struct fair_item *fair_excess(struct fair *f);
 void fair_remove(struct fair *f, struct fair_item *item);
 void fair_check(const struct fair *f);

@@ -23,7 +23,7 @@ struct map {
 };
 
 void map_init(struct map *m, struct rng *rng);
-void map_fini(struct map *m); /* does not free the nodes */
+void map_fini(struct map *m); /* frees the table, but not its nodes */
 
 uint64_t map_hash(const struct map *m, struct slice key);
 
@@ -34,7 +34,8 @@ struct map_node *map_find_next(const struct map_node *node);
 
 void map_add(struct map *m, struct map_node *node, uint64_t hash);
 void map_remove(struct map *m, struct map_node *node);
-/* Prefetch the bucket, or its first node, for a node that will be removed soon. */
+/* Prefetch into the CPU cache the hash bucket of a node that will be removed soon, or the first
+ * node of that bucket. */
 void map_expect(const struct map *m, const struct map_node *node);
 void map_expect_first(const struct map *m, const struct map_node *node);
 

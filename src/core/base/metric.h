@@ -26,13 +26,18 @@ struct metric_buckets {
 };
 
 /* The bucket bounds that etcd uses, in seconds. */
-extern const struct metric_buckets metric_buckets_disk;     /* 1 ms, doubled, to 8.192 s */
-extern const struct metric_buckets metric_buckets_rpc;      /* 5 ms to 10 s */
-extern const struct metric_buckets metric_buckets_apply;    /* 0.1 ms, doubled, to 52.4288 s */
-extern const struct metric_buckets metric_buckets_hash;     /* 10 ms, doubled, to 163.84 s */
-extern const struct metric_buckets metric_buckets_snapshot; /* 10 ms, doubled, to 655.36 s */
-extern const struct metric_buckets metric_buckets_defrag;   /* 100 ms, doubled, to 409.6 s */
-extern const struct metric_buckets metric_buckets_receive;  /* 100 ms, doubled, to 51.2 s */
+extern const struct metric_buckets metric_buckets_disk; /* bounds double from 1 ms to 8.192 s */
+extern const struct metric_buckets metric_buckets_rpc;  /* bounds from 5 ms to 10 s */
+/* bounds double from 0.1 ms to 52.4288 s */
+extern const struct metric_buckets metric_buckets_apply;
+/* bounds double from 10 ms to 163.84 s */
+extern const struct metric_buckets metric_buckets_hash;
+/* bounds double from 10 ms to 655.36 s */
+extern const struct metric_buckets metric_buckets_snapshot;
+/* bounds double from 100 ms to 409.6 s */
+extern const struct metric_buckets metric_buckets_defrag;
+/* bounds double from 100 ms to 51.2 s */
+extern const struct metric_buckets metric_buckets_receive;
 
 struct metric_histogram {
     const struct metric_buckets *buckets;
@@ -41,7 +46,7 @@ struct metric_histogram {
 };
 
 void metric_observe(struct metric_histogram *h, double value);
-/* records the value in seconds */
+/* Like metric_observe, for a duration in nanoseconds, which is recorded in seconds. */
 void metric_observe_ns(struct metric_histogram *h, uint64_t ns);
 uint64_t metric_count(const struct metric_histogram *h);
 

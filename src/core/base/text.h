@@ -18,8 +18,9 @@
 struct slice text_trim(struct slice s);
 struct slice text_trim_blanks(struct slice s); /* keeps quotation marks */
 
-/* If the leading dashes of s include a long dash, return the text after them; otherwise return a
- * slice with p == NULL. Word processors and web pages turn "--" into a long dash. */
+/* If s begins with dashes that include a typographic dash (such as an em dash), return the text
+ * after the dashes; otherwise return a slice with p == NULL. Word processors and web pages turn
+ * "--" into a typographic dash. */
 struct slice text_behind_long_dash(struct slice s);
 
 /* Check a path or a name. Returns RC_INVALID if it begins or ends with a blank or a quotation mark,

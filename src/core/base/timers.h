@@ -38,8 +38,8 @@ static inline bool timer_active(const struct timer *t)
     return t->slot != 0;
 }
 
-/* Fire all timers that are due at now_ns. A timer that a callback starts waits for the next
- * call. */
+/* Fire all timers that are due at now_ns. If a callback starts a timer, that timer does not fire
+ * before the next call of timers_run. */
 void timers_run(struct timers *ts, uint64_t now_ns);
 
 /* Stop and return the next due timer without firing it, or return NULL if none is due. Use this

@@ -12,7 +12,8 @@
 
 #include <stdbool.h>
 
-/* The unit of a plain number, which also decides the allowed unit suffixes. */
+/* The unit of a number that is written without a suffix. The unit also decides which suffixes are
+ * allowed. */
 enum value_unit {
     VALUE_ONES,  /* no unit */
     VALUE_BYTES, /* bytes, with an optional suffix: 8G */

@@ -11,7 +11,7 @@
 enum command_reads {
     READS_ALL,     /* options and arguments; an unknown option is an error */
     READS_KNOWN,   /* options and arguments; an unknown option becomes an argument */
-    READS_NOTHING, /* everything is an argument, for another parser */
+    READS_NOTHING, /* all words are passed on unparsed, for another parser */
 };
 
 struct command {
@@ -24,12 +24,13 @@ struct command {
     size_t flags_n;
     const char *const *choices; /* possible values of the argument, ending with NULL */
     enum command_reads reads;
-    /* Set if etcd's program lacks this command. It cannot be abbreviated, and etcdctl does not
-     * suggest it. */
+    /* Set if the command exists only in moat, not in the etcd program that moat replaces. Such a
+     * command cannot be abbreviated, and is not suggested when moat runs as etcdctl. */
     bool own;
 };
 
-/* Initializes the options in a table row whose struct command member is named `is`. */
+/* Sets the options of a command in a row of a command table. The row's struct command member must
+ * be named `is`. */
 #define COMMAND_FLAGS(set) .is.flags = (set), .is.flags_n = ARRAY_LEN(set)
 
 struct program {
@@ -42,17 +43,20 @@ struct program {
     unsigned groups_n;
     const struct flag *flags; /* global options, which every command accepts */
     size_t flags_n;
-    bool one_dash;    /* -name means --name, as in Go's flag package */
+    bool one_dash;    /* accept -name for --name, as Go's flag package does */
     bool flags_apart; /* list the global options only in `PROGRAM options`, not in each help */
-    /* With "PREFIX_", the variable PREFIX_SOME_FLAG sets the option --some-flag. */
+    /* The prefix of environment variables that set options. With "PREFIX_", the variable
+     * PREFIX_SOME_FLAG sets the option --some-flag. */
     const char *variables;
-    /* Variables that have the prefix but do not set an option. The list ends with NULL. */
+    /* Environment variables that have the prefix in `variables` but do not set an option. The list
+     * ends with NULL. */
     const char *const *variables_read;
-    /* Set if the program replaces one of etcd's. Commands can then be abbreviated, and usage errors
-     * are reported in Go's wording, with the usage and exit status 1. Otherwise they are reported
-     * in moat's wording, with exit status 2. */
+    /* Set if the program replaces one of etcd's programs. Commands can then be abbreviated, and a
+     * usage error is reported in Go's wording, with the usage text and exit status 1. Other
+     * programs report usage errors in moat's wording, with exit status 2. */
     bool etcds;
-    bool says_twice; /* repeat an error below the usage, so that it stays visible */
+    /* print a usage error again after the usage text, so that the error stays visible */
+    bool says_twice;
 };
 
 /* Return the command after c, or the first command if c is NULL. Returns NULL at the end. */

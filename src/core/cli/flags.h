@@ -67,7 +67,7 @@ struct flag_value *flag_find_letter(struct flag_values *values, char letter);
 /* Return the value of an option. The command must have an option with this name. */
 bool flag_bool(const struct flag_values *values, const char *name);
 int64_t flag_int(const struct flag_values *values, const char *name);
-int64_t flag_duration(const struct flag_values *values, const char *name); /* ns */
+int64_t flag_duration(const struct flag_values *values, const char *name); /* in nanoseconds */
 uint64_t flag_uint(const struct flag_values *values, const char *name);
 const char *flag_string(const struct flag_values *values, const char *name);
 const struct flag_value *flag_strings(const struct flag_values *values, const char *name);

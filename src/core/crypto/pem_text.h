@@ -23,7 +23,7 @@ enum pem_text_flaw {
     FLAW_CUT = 1 << 5,       /* a block has no END line */
     FLAW_DAMAGED = 1 << 6,   /* a block cannot be decoded */
     FLAW_TRAILING = 1 << 7,  /* text after the last block; harmless */
-    FLAW_ENCRYPTED = 1 << 8, /* a key has a passphrase; the caller decides */
+    FLAW_ENCRYPTED = 1 << 8, /* a key is encrypted; the caller decides whether that is an error */
     FLAW_INDENTED = 1 << 9,  /* a BEGIN line is indented; harmless */
     FLAW_BASE64 = 1 << 10,   /* PEM that is base64-encoded again, as in a Kubernetes secret */
     FLAW_ONE_LINE = 1 << 11, /* a block has lost its line breaks */

@@ -23,7 +23,8 @@ enum file_kind {
     FILE_KIND_COUNT,
 };
 
-/* The purpose for which a file was supplied. The values are bits for diag_rule.about. */
+/* The role of a PEM file: the purpose for which the user supplied it. The values are also the bits
+ * of diag_rule.about. */
 enum file_role { ROLE_CERT = 1, ROLE_KEY = 2, ROLE_CACERT = 4, ROLE_CRL = 8, ROLE_PUBLIC_KEY = 16 };
 
 struct pem_file {

@@ -8,9 +8,9 @@
 #include "core/base/err.h"
 #include "core/diag/pem_file.h"
 
-/* Check that the whole file was read and contains what its role requires. Expiry and trust are not
- * checked. Returns RC_NOT_FOUND if the file cannot be opened or read, and RC_INVALID for any other
- * problem. */
+/* Check that the whole PEM file was read and has the expected kind of content (certificate, key or
+ * revocation list). Expiry and trust are not checked. Returns RC_NOT_FOUND if the file cannot be
+ * opened or read, and RC_INVALID for any other problem. */
 MUST_USE enum rc pem_load_check_file(const struct pem_file *f, struct err *err);
 /* Check both files with pem_load_check_file, and check that the key matches the first
  * certificate. */

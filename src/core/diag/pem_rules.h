@@ -11,11 +11,11 @@ struct file_subject {
     int64_t now_s;
 };
 
-/* Check a file's format. Returns false, and adds one finding to out, if the file cannot be read
- * completely or lacks what its role requires. */
+/* Check a PEM file's format. Returns false, and adds one finding to out, if the file cannot be read
+ * completely or lacks the expected kind of content (certificate, key or revocation list). */
 bool pem_rules_check_format(const struct file_subject *s, struct rule_report *out);
-/* Check a file's format and then its contents. Returns false if the file cannot be used in its
- * role. */
+/* Check a PEM file's format and then its contents. Returns false if the file cannot be used for the
+ * purpose for which it was supplied. */
 bool pem_rules_check_file(const struct file_subject *s, struct rule_report *out);
 /* Check a certificate (s->file) against its key (s->other). Each file must be usable on its own. */
 bool pem_rules_check_pair(const struct file_subject *s, struct rule_report *out);

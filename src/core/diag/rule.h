@@ -26,14 +26,15 @@ struct diag_rule {
     /* Return true if the subject violates the rule, and fill in the values that the messages
      * need. */
     bool (*broken)(const void *subject, struct rule_values *words);
-    /* Message templates. {who}, {got} and {want} are the values from `broken`. {file} is where the
-     * subject was found, and {path} is the same, quoted for the shell. */
+    /* Message templates. {who}, {got} and {want} are replaced with the values that the function
+     * `broken` fills in. {file} is where the checked object was found, and {path} is that location
+     * quoted for the shell. */
     const char *cause;
     const char *rule;
     const char *fix;
-    unsigned about; /* bits for the kinds of subject that the rule applies to */
-    bool warning;   /* a violation does not prevent use yet */
-    bool last;      /* after a violation, skip the later rules for this subject */
+    unsigned about; /* bits for the kinds of checked object that the rule applies to */
+    bool warning;   /* a violation is only a warning: the checked object is still usable */
+    bool last;      /* after a violation, skip the later rules for the checked object */
 };
 
 struct rule_finding {

@@ -19,41 +19,44 @@
 
 struct layer;
 
-/* The operations that a layer can request from the layer or socket below it. */
+/* The operations that a protocol layer (such as TLS or HTTP) can request from the protocol layer or
+ * socket below it. */
 struct layer_below {
-    /* Report that there is data to emit, so that the connection is flushed. This is cheap and may
-     * be called at any time. */
+    /* Report that the protocol layer has data to send, so that the connection is flushed. This is
+     * cheap and may be called at any time. */
     void (*wake)(struct layer_below *b);
-    /* Pause or resume input, down to the socket. A layer pauses when it cannot accept more data. */
+    /* Pause or resume reading from the connection's socket. A protocol layer pauses reading when it
+     * cannot accept more data. */
     void (*pause)(struct layer_below *b, bool paused);
-    /* Close the connection after all output has been emitted. No more input is fed. May be called
-     * from feed. */
+    /* Close the connection after all pending output has been sent. The protocol layer receives no
+     * more input. May be called from the layer's feed function. */
     void (*finish)(struct layer_below *b);
-    /* Half-close the connection after emitting everything. The peer's bytes are still fed; when the
-     * peer has closed its half, too, the connection closes (RC_END). Nothing may be emitted
-     * afterwards. */
+    /* Half-close the connection after all pending output has been sent; the protocol layer must not
+     * send anything afterwards. The layer still receives the peer's data. When the peer has also
+     * closed its half, the connection closes with RC_END. */
     void (*end)(struct layer_below *b);
-    /* Within emit, add bytes of a blob to the output without copying them. Takes ownership of one
-     * reference to the blob. If this pointer is NULL, append the bytes to `out` instead. */
+    /* Add bytes of a shared buffer (blob) to the output without copying them. Call this only from
+     * the layer's emit function. Takes ownership of one reference to the blob. If this function
+     * pointer is NULL, append the bytes to emit's `out` instead. */
     void (*share)(struct layer_below *b, struct blob *blob, struct slice bytes);
-    /* A static text that explains why the layer is being closed, or NULL if the result code says
-     * all that is known. */
+    /* A static text that explains why the protocol layer is being closed, or NULL if nothing is
+     * known beyond the result code. */
     const char *why;
 };
 
 struct layer_ops {
-    /* Consume all of `in`. If this returns an error, the connection closes after any remaining
-     * output, such as a GOAWAY, has been emitted. */
+    /* Process received bytes; all of `in` must be consumed. If this returns an error, the
+     * connection closes after any remaining output, such as a GOAWAY, has been sent. */
     enum rc (*feed)(struct layer *l, struct slice in);
     /* Append up to about max bytes to send. Append nothing if there is nothing to send now. */
     enum rc (*emit)(struct layer *l, struct buf *out, size_t max);
-    /* Return true if emit would append data. The connection is then flushed again. */
+    /* Return true if the protocol layer has data to send. The connection is then flushed again. */
     bool (*pending)(const struct layer *l);
-    /* The last call, which must free the layer. The peer has closed its half (RC_END), or the
-     * connection has closed. */
+    /* The last call to the protocol layer, which must free itself here. Either the peer has closed
+     * its half of the connection (RC_END), or the connection has closed. */
     void (*close)(struct layer *l, enum rc why);
-    /* Called when the peer has closed its half, for a layer that can continue to send. If this is
-     * NULL, the connection closes after all output has been emitted. */
+    /* Called when the peer has half-closed the connection, for a protocol layer that can continue
+     * to send. If this is NULL, the connection closes after all pending output has been sent. */
     void (*ended)(struct layer *l);
 };
 

@@ -9,14 +9,15 @@
 #include "core/base/timers.h"
 #include "core/env/env.h"
 
-#define LOG_WINDOW_NS   NS_PER_S
-#define LOG_LIMIT_NS    (10ull * NS_PER_S)
-#define LOG_LIMIT_KINDS 256u /* (user, method) pairs; the rest share one count */
+#define LOG_WINDOW_NS NS_PER_S
+#define LOG_LIMIT_NS  (10ull * NS_PER_S)
+/* maximum (user, method) pairs that are counted separately; further pairs share one count */
+#define LOG_LIMIT_KINDS 256u
 
 struct log_window {
     uint64_t until_ns;
     uint64_t count;
-    uint64_t previous; /* the number of events in the last earlier window that had any */
+    uint64_t previous; /* number of events in the most recent earlier second that had events */
 };
 
 /* Count an event. Returns the number of events so far in the current second of the clock. */
@@ -35,7 +36,8 @@ bool log_bucket_take(struct log_bucket *b, uint64_t now_ms, uint64_t every_ms, u
 struct log_limit {
     struct env *env;
     const char *event;
-    struct timer tick; /* runs while there are counts to report or pairs to forget */
+    /* active while there are unlogged counts, or (user, method) pairs to remove */
+    struct timer tick;
     struct log_limit_kind {
         struct buf user;
         const char *method;
@@ -48,8 +50,9 @@ struct log_limit {
 void log_limit_init(struct log_limit *r, struct env *env, const char *event);
 void log_limit_fini(struct log_limit *r); /* logs the counts that have not been reported yet */
 
-/* Count an event. Returns true for the first event of this user and method, which the caller logs.
- * The number of further events is logged every LOG_LIMIT_NS. method must remain valid. */
+/* Count an event. Returns true for the first event of this user and method, and the caller then
+ * logs that event. Further events are only counted, and their number is logged every LOG_LIMIT_NS.
+ * The string `method` must remain valid. */
 bool log_limit_first(struct log_limit *r, struct slice user, const char *method);
 
 #endif

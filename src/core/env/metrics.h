@@ -109,7 +109,7 @@
     X(connection_bytes, GAUGE, "moat_connection_buffers_bytes",                                    \
       "Bytes buffered for partly received requests and partly sent responses.")                    \
     X(connection_bytes_max, GAUGE, "moat_connection_buffers_limit_bytes",                          \
-      "Limit of moat_connection_buffers_bytes; above it, streams are rejected.")                   \
+      "Limit for moat_connection_buffers_bytes, above which new HTTP requests are rejected.")      \
     X(no_space, GAUGE, "moat_no_space",                                                            \
       "1 while writes are rejected because the disk is full or the quota is exceeded.")            \
     X(unflushed_bytes, GAUGE, "moat_unflushed_bytes",                                              \
@@ -119,7 +119,7 @@
     X(connections, GAUGE, "moat_connections", "Open connections on all listeners.")                \
     X(open_calls, GAUGE, "moat_open_calls", "RPCs in progress.")                                   \
     X(pinned_revisions, GAUGE, "moat_pinned_revisions",                                            \
-      "Large responses in progress, each of which delays physical compaction.")
+      "Large read responses in progress; each delays the removal of compacted revisions.")
 
 /* Histograms, as X(field, buckets, name, help). moat writes no snapshot files, so snap_save and
  * snap_fsync measure the database commit that allows the WAL to be truncated. The snap_db_ metrics
@@ -152,7 +152,7 @@
     X(sweep_total, defrag, "moat_compaction_seconds",                                              \
       "Time taken to remove the revisions of one compaction from the database.")
 
-#define METRICS_REQUEST_TYPES 27 /* the types are listed in server/v3/latency.c */
+#define METRICS_REQUEST_TYPES 27 /* number of request types, which server/v3/latency.c lists */
 
 enum metrics_promotion_failure {
     PROMOTION_NOT_READY,
@@ -169,8 +169,8 @@ struct metrics {
 #define X(field, buckets, name, help) struct metric_histogram field;
     METRICS_HISTOGRAMS(X)
 #undef X
-    /* Metrics with labels, which src/server/v3 prints. The last array index of each histogram is
-     * the label "success". */
+    /* Metrics with labels, which src/server/v3 prints. In each array of histograms, the last index
+     * is the value of the label "success". */
     struct metric_histogram requests[METRICS_REQUEST_TYPES][2];
     struct metric_histogram ranges[2];
     uint64_t promotion_failures[PROMOTION_FAILURE_COUNT];

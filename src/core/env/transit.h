@@ -9,10 +9,11 @@
 #include <stdint.h>
 
 struct transit {
-    uint64_t unacked;   /* emitted bytes that the next hop has not acknowledged */
-    uint64_t rtt_ns;    /* smoothed round-trip time */
-    uint64_t moving_ns; /* if the transport is a tunnel: when it last saw delayed data advance */
-    bool failing;       /* several consecutive retransmissions were not acknowledged */
+    uint64_t unacked; /* emitted bytes that the next hop has not acknowledged */
+    uint64_t rtt_ns;  /* smoothed round-trip time */
+    /* if the transport is an SSH tunnel: when data that was waiting in it last made progress */
+    uint64_t moving_ns;
+    bool failing; /* several consecutive retransmissions were not acknowledged */
 };
 
 #endif

@@ -13,8 +13,8 @@ enum worker_queue {
     QUEUE_WAL,   /* WAL writes and syncs */
     QUEUE_STORE, /* database commits */
     QUEUE_POOL,  /* slow work, such as uncached reads and hashing */
-    QUEUE_KEYS,  /* public-key operations of handshakes; never drained */
-    QUEUE_FILES, /* reads of TLS files, whose mount may hang; one job at a time */
+    QUEUE_KEYS,  /* public-key operations of handshakes; nothing waits for this queue to empty */
+    QUEUE_FILES, /* reads of TLS files, which can block on a hung file system; one job at a time */
     QUEUE_COUNT
 };
 

@@ -36,12 +36,12 @@ MUST_USE enum rc atomic_file_set_add(struct atomic_file_set *f, const char *path
 MUST_USE enum rc atomic_file_set_commit(struct atomic_file_set *f, struct err *err);
 void atomic_file_set_fini(struct atomic_file_set *f); /* removes uncommitted temporary files */
 
-/* Create or truncate the temporary file part, with mode 0600, for a caller that writes and syncs
- * the data itself. dir is a directory descriptor or AT_FDCWD. Returns -1 and sets errno on failure.
- */
+/* Create or truncate the temporary file named by `part`, with mode 0600, for a caller that writes
+ * and syncs the data itself. dir is a directory descriptor or AT_FDCWD. Returns -1 and sets errno
+ * on failure. */
 int atomic_file_begin(int dir, const char *part);
-/* Rename the synced file part to path and sync the directory. Unless dir is AT_FDCWD, both files
- * must be directly in dir. Returns false and sets errno on failure. */
+/* Rename the synced temporary file `part` to `path`, and sync the directory. Unless dir is
+ * AT_FDCWD, both files must be directly in dir. Returns false and sets errno on failure. */
 MUST_USE bool atomic_file_commit(int dir, const char *part, const char *path);
 
 /* Create a directory and any missing parents with mode 0700, and sync the new directory entries.

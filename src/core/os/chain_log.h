@@ -41,9 +41,9 @@ MUST_USE enum rc chain_log_open(struct chain_log *r, const char *path, enum chai
 MUST_USE enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err);
 void chain_log_close(struct chain_log *r); /* accepts a zeroed struct */
 
-/* Format or verify one line, for other files in this format. On entry, `hash` is the hash of the
- * previous line, or "" for the first line; it is updated to this line's hash. The line to verify is
- * passed without its newline. */
+/* Format or verify one line of a hash-chained log, for other files that use this format. On entry,
+ * `hash` is the hash of the previous line, or "" for the first line; it is updated to this line's
+ * hash. The line to verify is passed without its newline. */
 void chain_log_format_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice json, struct buf *out);
 bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line,
                            struct slice *json);

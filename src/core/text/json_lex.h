@@ -58,8 +58,8 @@ struct slice json_name(struct json_lex *l, struct buf *scratch);
 /* Return true if the current object or array has another member, and consume the comma or the
  * closing character `end`. Set *first to true before the first call. */
 bool json_more(struct json_lex *l, uint8_t end, bool *first);
-/* The same, but the first call also consumes the opening character, and null counts as empty, as in
- * Go. brackets is "{}" or "[]". */
+/* Like json_more, but the first call also consumes the opening bracket, and null counts as an empty
+ * object or array, as in Go. brackets is "{}" or "[]". */
 bool json_each(struct json_lex *l, const char *brackets, bool *first);
 
 /* Convert a number that is an integer with an absolute value below 2^64; otherwise return false. As

@@ -16,9 +16,10 @@
 #include "core/base/buf.h"
 #include "core/base/log.h"
 
-#define JSON_LOG_LINE_MAX (16u << 10) /* bytes; see JSON_LOG */
+/* buffer length in bytes at which the JSON_LOG dialect truncates strings */
+#define JSON_LOG_LINE_MAX (16u << 10)
 
-/* The dialects differ only in how they escape strings. */
+/* Variants of JSON output, which differ only in how they escape strings. */
 enum json_dialect {
     /* As Go's protojson. A byte that is not UTF-8 becomes the character U+FFFD. */
     JSON_PROTO,
@@ -33,44 +34,50 @@ enum json_dialect {
     JSON_LOG,
 };
 
-/* {out, dialect} is ready for a top-level value. */
+/* The state of a JSON writer. Initialize it as {out, dialect} to write a top-level value. */
 struct json_writer {
     struct buf *out;
     enum json_dialect dialect;
-    bool indent;     /* one value per line, indented by two spaces, as Go's MarshalIndent */
-    bool comma;      /* the open object or array already has a value */
-    unsigned depth;  /* number of open objects and arrays, at most 64 */
-    uint64_t arrays; /* one bit for each of them, the innermost lowest: set for an array */
+    bool indent;    /* one value per line, indented by two spaces, as Go's MarshalIndent */
+    bool comma;     /* the open object or array already has a value */
+    unsigned depth; /* number of open objects and arrays, at most 64 */
+    /* one bit per open object or array, set for an array; bit 0 is the innermost */
+    uint64_t arrays;
 };
 
 /* ---- Single values, without a writer ---- */
 
-void json_quote(struct buf *out, enum json_dialect dialect, struct slice s); /* with its quotes */
+/* appends a JSON string, including the quotation marks */
+void json_quote(struct buf *out, enum json_dialect dialect, struct slice s);
 void json_unsigned(struct buf *out, uint64_t v);
 void json_signed(struct buf *out, int64_t v);
-void json_base64(struct buf *out, struct slice bytes); /* with its quotes */
+/* appends a base64 JSON string, including the quotation marks */
+void json_base64(struct buf *out, struct slice bytes);
 
 /* ---- Objects and arrays ---- */
 
-struct json_writer json_begin(struct buf *out, enum json_dialect dialect); /* a top-level object */
+/* begins a top-level object */
+struct json_writer json_begin(struct buf *out, enum json_dialect dialect);
 void json_begin_object(struct json_writer *w, const char *name);
 void json_begin_array(struct json_writer *w, const char *name);
-void json_end(struct json_writer *w);         /* end the innermost open object or array */
-void json_end_or_null(struct json_writer *w); /* the same, but write null if it is empty */
+void json_end(struct json_writer *w); /* end the innermost open object or array */
+/* like json_end, but write null for an empty object or array */
+void json_end_or_null(struct json_writer *w);
 void json_finish(struct json_writer *w);      /* end all open objects and arrays */
-void json_finish_line(struct json_writer *w); /* the same, and append a newline */
+void json_finish_line(struct json_writer *w); /* like json_finish, and append a newline */
 
 /* ---- Members and elements ---- */
 
-/* Append the comma and the name. The caller must append one value to the buffer that is returned.
- */
+/* Begin an object member or array element: append the comma, if needed, and the name. The caller
+ * must then append one JSON value to the returned buffer. */
 struct buf *json_next(struct json_writer *w, const char *name);
 void json_put_value(struct json_writer *w, const char *name, struct log_value value);
 void json_put_strings(struct json_writer *w, const char *name, const struct slice *v, size_t n);
 
 /* Append members to the open object. */
 #define json_put(w, ...) json_put_pairs(w, JSON_PAIRS(__VA_ARGS__))
-/* The formatted text is not escaped, and must be one JSON value. */
+/* Append a member whose value is formatted as by printf. The text is not escaped, and must be one
+ * JSON value. */
 #define json_put_raw(w, name, ...) buf_printf(json_next(w, name), __VA_ARGS__)
 /* Append a complete object with these members. */
 #define json_put_object(w, name, ...) json_put_object_pairs(w, name, JSON_PAIRS(__VA_ARGS__))

@@ -18,15 +18,15 @@ struct yml_node {
     bool plain; /* a scalar without quotation marks that is not a block */
     struct yml_position at;
     unsigned end_line;
-    struct slice text;              /* of a scalar, followed by a NUL; empty for other kinds */
+    struct slice text;              /* a scalar's text, followed by a NUL; empty for other kinds */
     size_t n;                       /* number of items or pairs; 0 for a scalar */
-    const struct yml_node **keys;   /* of a mapping */
-    const struct yml_node **values; /* of a mapping, or the items of a sequence */
+    const struct yml_node **keys;   /* the keys of a mapping */
+    const struct yml_node **values; /* the values of a mapping, or the items of a sequence */
 };
 
 struct yml_error {
     enum { YML_SYNTAX, YML_ENCODING, YML_TOO_DEEP, YML_SECOND_DOCUMENT } kind;
-    struct yml_position at; /* 1:1 for YML_ENCODING, which has a byte offset instead */
+    struct yml_position at; /* position of the error; for YML_ENCODING, use `offset` instead */
     size_t offset;
     const char *problem; /* libyaml's message, for YML_SYNTAX and YML_ENCODING */
     const char *context; /* what libyaml was reading, or "" */

@@ -10,8 +10,7 @@
 
 struct pki_cert;
 
-/* The signer of a certificate. If cert is NULL, the new certificate is self-signed with its own
- * key. */
+/* The CA that signs a new certificate. If cert is NULL, the new certificate is self-signed. */
 struct pki_issuer {
     const struct pki_cert *cert;
     const struct pki_key *key;
@@ -30,8 +29,8 @@ MUST_USE enum rc pki_cert_issue_pem(const struct pki_template *t, const struct p
                                     struct buf *out, struct err *err);
 
 /* Issue a certificate again with a new validity period, and possibly a new key. The subject, names
- * and extensions are copied byte for byte, so that certificates issued under the old one still
- * chain to the new one. */
+ * and extensions are copied byte for byte. If the certificate is a CA, the certificates that it has
+ * already issued therefore still chain to the renewed certificate. */
 MUST_USE enum rc pki_cert_renew(const struct pki_cert *old, const struct pki_life *life,
                                 const struct pki_key *key, const struct pki_issuer *issuer,
                                 struct pki_cert **out, struct err *err);

@@ -17,10 +17,10 @@ void pki_chain_fini(struct pki_chain *chain);
 /* Append the certificates that are not self-signed, as PEM. Peers already have the root CAs. */
 void pki_chain_write_intermediates(const struct pki_chain *chain, struct buf *out);
 
-/* Verify cert with OpenSSL at the time at_s, as a peer would that trusts the chain's self-signed
- * certificates. It is verified for TLS server and client use if `usages` includes those. Returns
- * RC_PERMISSION if a CA's name constraints forbid one of its names, and RC_INVALID, with the reason
- * in err, for any other failure. */
+/* Verify cert with OpenSSL at the time at_s, using the chain's self-signed certificates as the
+ * trusted roots. If `usages` includes TLS server or client use, cert must be valid for that use.
+ * Returns RC_PERMISSION if a CA's name constraints forbid one of its names, and RC_INVALID, with
+ * the reason in err, for any other failure. */
 MUST_USE enum rc pki_chain_verify(const struct pki_chain *chain, const struct pki_cert *cert,
                                   uint32_t usages, int64_t at_s, struct err *err);
 

@@ -46,7 +46,8 @@ MUST_USE enum rc pki_decode_name(const X509_NAME *name, struct pki_list *out, st
 MUST_USE enum rc pki_decode_extensions(const STACK_OF(X509_EXTENSION) *extensions,
                                        struct pki_template *out, struct err *err);
 
-/* extras.c. pki_item_oid returns NULL for an invalid OID; the caller frees the result. */
+/* Defined in extras.c. pki_item_oid returns a list item's object identifier (OID), which the caller
+ * frees, or NULL if the OID is invalid. */
 ASN1_OBJECT *pki_item_oid(const struct pki_item *item);
 void pki_decode_other_attribute(const X509_NAME_ENTRY *entry, struct pki_list *out);
 void pki_decode_raw_extensions(const STACK_OF(X509_EXTENSION) *extensions, struct pki_list *out);

@@ -24,7 +24,9 @@ enum rc pki_member_issue(const struct pki_issuer *by, const struct pki_key *key,
     name = name ? name : "";
     int64_t end_s = issuer.life.to_s;
     if (rc == RC_OK && (!issuer.ca || !*name || issuer.permitted.n == 0))
-        rc = err_set(err, RC_INVALID, "the certificate is not a member's issuer certificate");
+        rc = err_set(err, RC_INVALID,
+                     "the certificate is not a member's issuer certificate, which must be a CA "
+                     "with a common name and name constraints");
     else if (rc == RC_OK && end_s <= now_s)
         rc = err_set(err, RC_INVALID,
                      "the issuer certificate has expired, so certificates that it signs would not "

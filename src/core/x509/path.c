@@ -126,7 +126,8 @@ static bool can_follow(struct walk *w, const struct pki_cert *issuer)
     if (pki_path_is_link(last, issuer))
         return true;
     note(w, PKI_PATH_NO_ISSUER, wanted,
-         "the issuer with this name has a different key, is not a CA, or signed with MD5 or SHA-1");
+         "the certificate that has the issuer's name has a different key, is not a CA, or signed "
+         "with MD5 or SHA-1");
     return false;
 }
 

@@ -19,7 +19,7 @@ struct pki_path { /* does not own the certificates; the trusted one is last */
 enum pki_path_result {
     PKI_PATH_FOUND,
     PKI_PATH_NO_ISSUER,
-    PKI_PATH_EXPIRED,   /* or not yet valid */
+    PKI_PATH_EXPIRED,   /* a certificate has expired or is not yet valid */
     PKI_PATH_NAME,      /* a CA's name constraints forbid a name */
     PKI_PATH_LENGTH,    /* a CA's path length constraint is exceeded */
     PKI_PATH_EXTENSION, /* a critical extension is unknown */

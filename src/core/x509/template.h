@@ -28,9 +28,10 @@ enum pki_attribute {
     PKI_ORGANIZATION,
     PKI_UNIT,
     PKI_COMMON_NAME,
-    PKI_SERIAL_NUMBER, /* of a device, not of the certificate */
+    PKI_SERIAL_NUMBER, /* a device's serial number, not the certificate's */
     PKI_EMAIL_ADDRESS,
-    PKI_OTHER_ATTRIBUTE, /* "OID=text", "OID#DER" for a bit string, or only the OID; see extras.h */
+    /* any other attribute, as "OID=text", "OID#DER" (bit string) or "OID"; see extras.h */
+    PKI_OTHER_ATTRIBUTE,
     PKI_ATTRIBUTES
 };
 
@@ -75,27 +76,28 @@ enum pki_usage {
 
 struct pki_life { /* a validity period, in Unix time */
     int64_t from_s;
-    int64_t to_s; /* inclusive */
+    int64_t to_s; /* the last second of validity */
 };
 
 #define PKI_SERIAL_MAX 20 /* maximum bytes of a serial number (RFC 5280 4.1.2.2) */
 
 struct pki_template {
-    struct pki_list subject;   /* enum pki_attribute */
-    struct pki_list names;     /* enum pki_name: subject alternative names */
-    struct pki_list permitted; /* enum pki_name: a CA's name constraints */
+    struct pki_list subject;   /* subject attributes; kinds from enum pki_attribute */
+    struct pki_list names;     /* subject alternative names; kinds from enum pki_name */
+    struct pki_list permitted; /* a CA's name constraints; kinds from enum pki_name */
     struct pki_list excluded;
-    struct pki_list urls;     /* enum pki_url */
-    struct pki_list policies; /* enum pki_policy; encoded, but never parsed */
-    /* Raw extensions, as "OID=DER in base64" with a kind from enum pki_criticality. Each replaces
-     * the extension with that OID that the other fields would produce. Parsing fills this list only
-     * for requests, with all their extensions. */
+    struct pki_list urls;     /* OCSP, issuer and CRL URLs; kinds from enum pki_url */
+    struct pki_list policies; /* certificate policies (enum pki_policy); not filled in by parsing */
+    /* Raw extensions, each as "OID=DER in base64" with a kind from enum pki_criticality. A raw
+     * extension overrides any extension with the same OID that the template's other fields would
+     * produce. Parsing a certificate request fills this list with all its extensions; parsing a
+     * certificate leaves the list empty. */
     struct pki_list extensions;
     uint32_t usages; /* a bit set, such as TO(PKI_SERVER_AUTH) */
     bool ca;
     bool path_limited; /* for a CA: at most path_len CAs may be below it */
     unsigned path_len;
-    bool ocsp_no_check; /* RFC 6960 4.2.2.2.1 */
+    bool ocsp_no_check; /* add the OCSP No Check extension (RFC 6960 4.2.2.2.1) */
     struct pki_life life;
     uint8_t serial[PKI_SERIAL_MAX];
     size_t serial_n; /* 0 selects a random 128-bit serial number */

@@ -16,7 +16,8 @@ struct fetch_endpoint {
     char *port; /* a port number, a service name or ""; NULL for a Unix socket */
     char *path; /* the path of a Unix socket; NULL for HOST:PORT */
     bool tls;   /* the scheme is https or unixs */
-    bool bare;  /* the scheme is missing or unix, so the client's settings decide about TLS */
+    /* the scheme is missing or is unix; the client's settings decide whether TLS is used */
+    bool bare;
 };
 
 void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out);

@@ -28,8 +28,9 @@ struct fetch_pool_options {
     struct io_loop *loop;
     struct tls *tls;   /* required for a TLS endpoint; must outlive the pool */
     uint32_t dial_ms;  /* time limit for connecting; 0 means no limit */
-    uint32_t write_ms; /* time limit for the server to accept a byte; 0 means no limit */
-    uint32_t read_ms;  /* time limit for the next byte while the caller is reading; 0 means none */
+    uint32_t write_ms; /* time limit for sending without progress; 0 means no limit */
+    /* time limit for receiving the next byte, unless reading is paused; 0 means no limit */
+    uint32_t read_ms;
     enum fetch_pool_mode mode;
     const char *server_name; /* name to verify in the certificate, copied; NULL means the host */
 };
@@ -46,20 +47,20 @@ enum fetch_pool_step { FETCH_POOL_DIAL, FETCH_POOL_HANDSHAKE, FETCH_POOL_HTTP };
 struct fetch_pool;
 struct fetch_pool_call;
 
-/* How a request ended. The fields after `of` are set only if the request failed. */
+/* The result of an HTTP request. The fields after `of` are set only if the request failed. */
 struct fetch_pool_result {
     enum fetch_pool_outcome outcome;
     const struct fetch_pool *of;
-    bool server_failed; /* the server is at fault, not a stale connection or a limit of this process
-                         */
+    bool server_failed; /* the cause is the server, not a stale connection or a local limit */
     enum fetch_pool_step step; /* the step that failed */
     enum rc rc;
     const char *why;
     const char *tls_error; /* what ended an established TLS connection, or NULL */
 };
 
-/* Each callback may cancel the call. The arguments are valid only during the callback. Only
- * on_sent can run inside a fetch_pool function. */
+/* The callbacks for an HTTP request. Each callback except on_sent may cancel the request. The
+ * arguments are valid only during the callback. Only on_sent can be called from within a fetch_pool
+ * function. */
 struct fetch_pool_call_ops {
     void (*on_response)(struct fetch_pool_call *call, const struct http_response *r);
     /* Receives a piece of the body. Reading pauses while about HTTP_WINDOW_FIRST bytes have not
@@ -67,7 +68,8 @@ struct fetch_pool_call_ops {
     void (*on_data)(struct fetch_pool_call *call, struct slice piece);
     /* The last callback for a request. It may free the call or send it again. */
     void (*on_over)(struct fetch_pool_call *call, const struct fetch_pool_result *end);
-    /* Optional. The request was queued on an established connection. It must not cancel. */
+    /* Optional. Called when the request has been queued on an established connection. This callback
+     * must not cancel the request. */
     void (*on_sent)(struct fetch_pool_call *call);
 };
 
@@ -75,7 +77,8 @@ struct fetch_pool_call_ops {
  * the request ends or is cancelled. */
 struct fetch_pool_call {
     const struct fetch_pool_call_ops *ops;
-    /* An empty authority means the endpoint's. A request with a body needs a content-length. */
+    /* The HTTP request. If its authority (Host) is empty, the endpoint's host and port are used. A
+     * request with a body needs a content-length header. */
     struct http_request request;
     struct slice body;
     bool repeatable;                    /* the request changes nothing on the server */

@@ -14,7 +14,7 @@
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
 
-struct fetch_request_options { /* the texts and the proxy are copied */
+struct fetch_request_options { /* the strings and the proxy endpoint are copied */
     const char *method;
     struct slice target;      /* the percent-encoded path and query */
     const char *content_type; /* NULL if the request has no body */
@@ -29,8 +29,8 @@ struct fetch_request_options { /* the texts and the proxy are copied */
      * requests that share the list must have the same TLS and proxy options. The list never holds
      * more connections than were in use at the same time. */
     struct list *kept;
-    /* Called from a timer after the request's state has changed, so it may free the request. May be
-     * NULL if the caller waits on the event loop instead. */
+    /* Called after the request's state has changed. The call comes from a timer, so the callback
+     * may free the request. May be NULL if the caller waits on the event loop instead. */
     void (*changed)(void *arg);
     void *arg;
 };

@@ -30,10 +30,10 @@ struct http_client_ops { /* every callback except on_lost may be NULL */
     void (*on_lost)(struct http_handler *h, enum rc why, const char *text);
 };
 
-/* Create the client's HTTP layer, after the layers below it are ready. version is 1 or 2. Only the
- * limits header_list, window, keepalive_ms and keepalive_timeout_ms apply. While a response is
- * outstanding, a silent server is pinged after keepalive_ms; 0 disables pings. Response headers
- * beyond header_list are dropped. */
+/* Create the client's HTTP protocol layer, after the connection below it (socket or TLS) is ready.
+ * version is 1 or 2. Only the limits header_list, window, keepalive_ms and keepalive_timeout_ms
+ * apply. While a response is outstanding, a silent server is pinged after keepalive_ms; 0 disables
+ * pings. Response headers beyond the size header_list are dropped. */
 struct layer *http_client_new(const struct http_options *opt, unsigned version, bool https);
 
 /* Return true if another request can be sent. That is not the case after the server's GOAWAY, or in

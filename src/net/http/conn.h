@@ -15,9 +15,11 @@
 #include <stdalign.h>
 
 #define HTTP_PEER_MAX 64u /* buffer size for the peer's address */
-/* Size of the arena block inside each stream; enough for the headers of a gRPC request. */
+/* Bytes of memory preallocated inside each HTTP stream; enough for the headers of a gRPC
+ * request. */
 #define HTTP_STREAM_FIRST 512u
-/* Size of the arena block inside an HTTP/1 stream; enough for request and response headers. */
+/* Bytes of memory preallocated inside an HTTP/1 stream; enough for the request and response
+ * headers. */
 #define HTTP_STREAM_FIRST_H1    1536u
 #define HTTP_HEADER_COUNT_FIRST 8u
 #define HTTP_HEADER_OVERHEAD    32u /* bytes added to the size of each header (RFC 9113 6.5.2) */
@@ -27,13 +29,13 @@
 enum http_send_state {
     HTTP_SEND_NOT_STARTED,
     HTTP_SEND_ACTIVE,  /* the headers have been written, or passed to nghttp2 */
-    HTTP_SEND_BLOCKED, /* HTTP/1: the source has no data until http_stream_resume */
+    HTTP_SEND_BLOCKED, /* HTTP/1: the body's producer has no data until http_stream_resume */
     HTTP_SEND_DONE,
 };
 
 /* The contents of http_stream.body. */
 enum http_body_state {
-    HTTP_BODY_PENDING,  /* the handler has not set a body, or the body comes from a source */
+    HTTP_BODY_PENDING,  /* the handler has not set a body, or a struct http_source produces it */
     HTTP_BODY_COMPLETE, /* the whole outgoing body, which may be empty */
     HTTP_BODY_GRPC,     /* the whole body, to be sent with gRPC's fixed headers and trailers */
 };
@@ -41,19 +43,21 @@ enum http_body_state {
 /* How much of the server's response a client has received. */
 enum http_reply_state {
     HTTP_REPLY_NONE,
-    HTTP_REPLY_STARTED, /* a header block, which may be an interim (1xx) response */
+    HTTP_REPLY_STARTED, /* headers have arrived, but may be an interim (1xx) response */
     HTTP_REPLY_FINAL,   /* the final response headers; any further header block holds trailers */
 };
 
 struct http_stream {
     struct list link;  /* entry in conn->streams */
     struct list ready; /* HTTP/2: entry in the list of responses to submit */
-    /* HTTP/2: limits the wait for the rest of a request after an early response. */
+    /* HTTP/2: if the response was sent before the request was complete, this timer limits the wait
+     * for the rest of the request. */
     struct timer linger;
     struct http_conn *conn;
     void *ctx; /* the handler's context, set when the stream is opened */
     struct http_source *source;
-    /* The request. On a client, only the headers are set, and they are those of the response. */
+    /* The HTTP request that the server received. A client uses only the header list of this struct,
+     * to hold the response headers. */
     struct http_request request;
     struct http_header *headers; /* writable pointer to request.headers */
     size_t header_cap;
@@ -62,7 +66,7 @@ struct http_stream {
     struct http_header *trailers;
     size_t response_count;
     size_t trailer_count;
-    struct buf body; /* the whole outgoing body, unless there is a source */
+    struct buf body; /* the whole outgoing body, unless `source` produces it */
     size_t body_at;  /* bytes of body sent so far */
     int64_t length;  /* length of the outgoing body, or -1 if unknown */
     size_t unconsumed;
@@ -77,7 +81,7 @@ struct http_stream {
     enum http_body_state body_state;
     enum http_reply_state reply; /* used only by a client */
     uint32_t error;              /* HTTP/2 client: the error code with which the stream was reset */
-    bool opened;                 /* the handler knows the stream */
+    bool opened;                 /* the stream has been passed to the request handler */
     bool dead;          /* the stream is reset or closing; calls from the handler are ignored */
     bool peer_reset;    /* the peer has sent RST_STREAM */
     bool request_ended; /* the incoming message is complete */
@@ -86,11 +90,12 @@ struct http_stream {
     bool over_limit;    /* HTTP/2: the incoming headers exceed the size limit */
     bool answering;     /* HTTP/2: sending of the body has begun */
     bool classed;       /* HTTP/2: nghttp2 has been given the stream's priority */
-    bool wasted;        /* HTTP/2: h2_waste has counted this stream */
+    bool wasted;        /* HTTP/2: already counted as a reset or wasted request (h2_waste) */
     alignas(max_align_t) uint8_t first[];
 };
 
-/* The operations of one HTTP version. Its state is in conn->h1 or conn->h2. */
+/* The functions that implement one HTTP version. That version's state is in conn->h1 or
+ * conn->h2. */
 struct http_proto {
     enum rc (*feed)(struct http_conn *c, struct slice in);
     enum rc (*emit)(struct http_conn *c, struct buf *out, size_t max);
@@ -113,7 +118,7 @@ struct http_proto {
 enum http_conn_state {
     HTTP_CONN_OPEN,
     HTTP_CONN_FINISHING, /* input is rejected; the connection closes when all output is sent */
-    HTTP_CONN_CLOSED,    /* the layer below has closed */
+    HTTP_CONN_CLOSED,    /* the underlying connection has closed */
 };
 
 struct http_conn {

@@ -80,7 +80,7 @@ enum h1_chunk_state {
 struct h1_chunks {
     enum h1_chunk_state state;
     uint64_t left; /* bytes left in the current chunk */
-    uint32_t line; /* bytes read of the size line or the trailer section */
+    uint32_t line; /* bytes read so far of the chunk size line or of the trailers */
     uint32_t waste;
 };
 

@@ -27,13 +27,13 @@ struct h2 {
     struct slice payload;
     uint64_t idle_since_ns;  /* when the last stream closed */
     uint32_t error;          /* error code for GOAWAY, or 0 */
-    const char *limit;       /* the limit that caused the error, if any */
+    const char *limit;       /* name of the limit that the peer exceeded, if any */
     bool got_settings;       /* the peer's first SETTINGS frame, and so its preface, has arrived */
     bool failed;             /* the final GOAWAY is queued */
     bool going_away;         /* a graceful shutdown has been requested */
     bool closed_to_requests; /* a GOAWAY with the last accepted stream ID is queued */
-    uint64_t waste_ns;       /* when the count of wasted requests will have decayed to 0 */
-    size_t streams_peak;     /* peak number of streams since the outbound queue was last empty */
+    uint64_t waste_ns; /* when the peer's count of reset or wasted requests will have fallen to 0 */
+    size_t streams_peak; /* peak number of streams since the outbound queue was last empty */
     struct h2_idle_reset idle_reset;
     struct h2_alive alive;
 };

@@ -12,9 +12,10 @@
 
 /* Tracks the frame boundaries of one connection, starting at the first byte of its preface. */
 struct h2_idle_reset {
-    size_t rest;     /* bytes until the next frame header */
-    bool dropping;   /* the current frame is being dropped */
-    bool may_drop;   /* false before the first frame and within a header block */
+    size_t rest;   /* bytes until the next frame header */
+    bool dropping; /* the current frame is being dropped */
+    /* a frame may be dropped; false before the first frame and within a header block */
+    bool may_drop;
     uint32_t opened; /* the highest stream ID seen in a HEADERS frame */
     size_t header_n; /* bytes received of an incomplete frame header */
     uint8_t header[H2_FRAME_HEADER_LEN];

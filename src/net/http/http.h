@@ -42,7 +42,8 @@ struct http_request {
  * none. */
 struct slice http_request_header(const struct http_request *r, const char *name);
 
-/* What the lower layers know about the peer. Unknown fields are empty. */
+/* What the socket and TLS layers know about the peer of an HTTP connection. Unknown fields are
+ * empty. */
 struct http_peer {
     struct slice address; /* "127.0.0.1:54321", for logs */
     struct slice name;    /* the user name in the peer's verified certificate, if any */
@@ -52,7 +53,7 @@ struct http_peer {
     const struct x509_st *certificate;
 };
 
-/* A source produces the body of a response on demand. */
+/* A source is an object that produces the body of an HTTP response piece by piece, on demand. */
 struct http_source;
 enum http_pull { HTTP_PULL_MORE, HTTP_PULL_WAIT, HTTP_PULL_END, HTTP_PULL_FAIL };
 struct http_source_ops {
@@ -73,8 +74,9 @@ struct http_source_ops {
 };
 struct http_source {
     const struct http_source_ops *ops;
-    /* The stream to pass to http_stream_resume. It is set by the code that takes ownership of the
-     * source. NULL means that the source is pulled to its end at once. */
+    /* The HTTP stream that this source produces a body for, to be passed to http_stream_resume. It
+     * is set by the code that takes ownership of the source. NULL means that the whole body is read
+     * from the source at once. */
     struct http_stream *stream;
 };
 
@@ -115,7 +117,7 @@ struct http_handler {
  * gRPC. After either side has reset the stream, these calls only release the source. */
 void http_stream_headers(struct http_stream *s, unsigned status, const struct http_header *h,
                          size_t n, int64_t length);
-/* takes ownership of src */
+/* Set the producer of the response body. The stream takes ownership of src. */
 void http_stream_source(struct http_stream *s, struct http_source *src);
 /* Send a copy of body, which may be empty, as the whole body, and end the response. */
 void http_stream_send(struct http_stream *s, struct slice body);
@@ -130,7 +132,8 @@ void http_stream_resume(struct http_stream *s);
 void http_stream_consumed(struct http_stream *s, size_t n);
 /* Enlarge the stream's receive window from HTTP_WINDOW_FIRST to the configured size. */
 void http_stream_expect(struct http_stream *s);
-/* Priority: streams of class URGENT (watch) send their DATA first. */
+/* The priority of an HTTP/2 stream. URGENT streams, which are used for watches, send their DATA
+ * frames first. */
 enum http_class { HTTP_CLASS_NORMAL, HTTP_CLASS_URGENT };
 void http_stream_class(struct http_stream *s, enum http_class c);
 
@@ -171,24 +174,30 @@ const struct http_peer *http_conn_peer(const struct http_conn *c);
 #define HTTP_STREAMS_MAX       UINT32_MAX  /* announced as MAX_CONCURRENT_STREAMS; etcd's default */
 #define HTTP_HEADER_LIST_MAX   (16u << 10) /* maximum bytes of decoded headers */
 #define HTTP_CONTINUATIONS_MAX 8u
-/* Maximum burst of requests that a peer resets or otherwise wastes (see h2_waste). */
-#define HTTP_RESETS_MAX        10000u
-#define HTTP_RESETS_PER_S      1000u  /* reset requests that are allowed per second after a burst */
-#define HTTP_RESET_YOUNG_MS    10u    /* resets of streams older than this are not counted */
+/* Maximum number of requests that a peer may reset, or otherwise waste, in one burst on a
+ * connection (see h2_waste). */
+#define HTTP_RESETS_MAX 10000u
+/* requests per second that a peer may reset after it has used up the burst */
+#define HTTP_RESETS_PER_S 1000u
+/* resetting a stream older than this does not count towards the reset limit */
+#define HTTP_RESET_YOUNG_MS    10u
 #define HTTP_EMPTY_FRAMES_MAX  100u   /* maximum consecutive empty DATA frames on a stream */
 #define HTTP_CONTROL_QUEUE_MAX 1000u  /* maximum queued SETTINGS and PING acknowledgements */
 #define HTTP_SILENT_MS_MAX     60000u /* timeout for a connection's first byte */
 /* Timeout from the first byte until the HTTP/2 preface or the HTTP/1 request headers are
  * complete. */
 #define HTTP_PREFACE_MS_MAX 5000u
-#define HTTP_LINGER_MS      1000u       /* wait for the rest of a request after an early response */
-#define HTTP_H1_HEAD_MAX    (16u << 10) /* maximum bytes of request line and headers */
-/* bytes sent for one stream before the next stream is served */
+/* how long to wait for the rest of a request that has already been answered */
+#define HTTP_LINGER_MS   1000u
+#define HTTP_H1_HEAD_MAX (16u << 10) /* maximum bytes of request line and headers */
+/* Maximum bytes sent on one stream before the connection serves its next stream. */
 #define HTTP_DATA_TURN (16u << 10)
-/* bytes accepted from a peer that does not read its responses */
-#define HTTP_FED_MAX      (64u << 10)
-#define HTTP_WINDOW_FIRST (64u << 10) /* a stream's receive window before http_stream_expect */
-/* Bytes a client may send on a stream before they are consumed. */
+/* While a peer does not read its responses, reading from that peer pauses after this many bytes. */
+#define HTTP_FED_MAX (64u << 10)
+/* a stream's initial receive window, until http_stream_expect enlarges it */
+#define HTTP_WINDOW_FIRST (64u << 10)
+/* Default receive window: the bytes that a client may send on a stream before the handler has
+ * consumed them. */
 #define HTTP_WINDOW_DEFAULT (1u << 20)
 /* The largest receive window of a stream; larger settings are reduced to it. A connection's window
  * is four times that of a stream. */
@@ -227,7 +236,7 @@ struct http_budget {
 /* State shared by all connections of a server. Initialize it with {0}. */
 struct http_conns {
     struct list open;
-    struct log_window limited; /* limits log lines about connections that exceeded a limit */
+    struct log_window limited; /* rate limit for logging connections that exceeded a limit */
 };
 
 struct http_options {
@@ -235,11 +244,11 @@ struct http_options {
     struct http_handler *handler;
     struct http_limits limits;
     struct http_budget *budget; /* shared by the connections of a server; may be NULL */
-    struct http_conns *conns;   /* also shared; may be NULL */
-    struct http_peer peer;      /* copied */
+    struct http_conns *conns;   /* shared by the connections of a server; may be NULL */
+    struct http_peer peer;      /* the peer's address and identity; copied */
 };
 
-/* Create the HTTP layer for a new connection. The layer's close function frees it. */
+/* Create the HTTP protocol layer for a new connection. The layer frees itself when it is closed. */
 struct layer *http_conn_new(const struct http_options *opt);
 /* Shut down gracefully: send GOAWAY, or in HTTP/1 close after the current response. The connection
  * closes when its streams have ended. */

@@ -33,7 +33,7 @@ enum ws_code {
 
 struct ws_reader {
     uint64_t message_max; /* maximum bytes in a message */
-    uint64_t message;     /* announced size of the current message so far */
+    uint64_t message;     /* bytes in the current message, as announced by its frames so far */
     uint64_t left;        /* payload bytes left in the current frame */
     uint32_t masked;      /* payload bytes of the current frame unmasked so far */
     uint8_t head[WS_HEAD_MAX];

@@ -53,8 +53,9 @@ bool io_address_is_any(const struct io_address *a);
 /* Return true if this IP address belongs to the local machine. */
 bool io_host_is_own(const char *host);
 
-/* Return true if a socket that listens on a would receive connections to b. localhost covers more
- * than 127.0.0.1, and a wildcard covers every host. An address with port 0 covers nothing. */
+/* Return true if a socket that listens on a would receive connections to b. A wildcard address
+ * covers every host. localhost covers 127.0.0.1, but not the reverse. An address with port 0 covers
+ * nothing. */
 bool io_address_covers(const struct io_address *a, const struct io_address *b);
 
 /* Format an address as "127.0.0.1:2379", "[::1]:2379" or "/run/x.sock", truncated to cap bytes. */

@@ -8,7 +8,7 @@
 #include "net/io/loop.h"
 
 #define BLOCKING_FOREVER TIMERS_NEVER
-/* Time allowed at exit for sending the remaining output to a server that does not read. */
+/* How long a command waits at exit to send its remaining output, if the server does not read it. */
 #define BLOCKING_DRAIN_MS 100u
 
 struct blocking_loop {

@@ -27,8 +27,8 @@
 
 #define IO_READ_MAX       (64u << 10)  /* maximum bytes per recv */
 #define IO_READS_PER_TURN 2            /* reads per connection in one loop iteration */
-#define IO_EMIT_MAX       (256u << 10) /* bytes requested from one emit */
-#define IO_EMIT_MIN       (16u << 10)  /* bytes requested from one emit if the peer reads slowly */
+#define IO_EMIT_MAX       (256u << 10) /* bytes requested from a protocol layer at a time */
+#define IO_EMIT_MIN       (16u << 10)  /* used instead of IO_EMIT_MAX if the peer reads slowly */
 #define IO_LINGER_MS      1000u /* how long input is discarded after closing the sending half */
 
 /* A connection is closed if the peer accepts no data for this long. */
@@ -37,15 +37,15 @@
 struct io_conn;
 struct io_loop;
 
-/* Attach a layer to a connected stream socket, without a write timeout. Always takes ownership of
- * fd. Returns NULL if fd cannot be polled; the caller then still owns the layer. */
+/* Attach a protocol layer to a connected stream socket, without a write timeout. Always takes
+ * ownership of fd. Returns NULL if fd cannot be polled; the caller then still owns the layer. */
 struct io_conn *io_conn_adopt(struct io_loop *loop, int fd, struct layer *layer);
-/* Replace the connection's layer with next. Call this from the current layer's feed. The old layer
- * is never called again, not even its close. */
+/* Replace the connection's protocol layer with next. Call this from the current layer's feed
+ * function. No function of the old layer is called again, not even its close function. */
 void io_conn_replace_layer(struct io_conn *c, struct layer *next);
 /* Close the connection at its next flush, and discard any unsent data. The flush is in this loop
- * iteration, unless the connection has a share (net/io/share.h). The layer's close gets
- * RC_CANCELED. May be called from any callback of the layer. */
+ * iteration, unless a time budget (net/io/share.h) defers it. The protocol layer is closed with
+ * RC_CANCELED. May be called from any callback of that layer. */
 void io_conn_abort(struct io_conn *c);
 
 /* Return the local or the remote address. The family is AF_UNSPEC if the connection is broken. */
@@ -56,7 +56,8 @@ int io_conn_fd(const struct io_conn *c); /* for socket options */
 struct layer_below *io_conn_below(struct io_conn *c);
 struct slice io_conn_peer(const struct io_conn *c);
 
-/* The inverse of io_conn_below. The layer must be directly above a socket. */
+/* Return the connection for a struct layer_below; the inverse of io_conn_below. The protocol layer
+ * must be directly above a socket. */
 struct io_conn *io_conn_of(struct layer_below *b);
 
 #endif

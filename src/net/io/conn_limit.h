@@ -14,10 +14,12 @@
 #include "net/io/address.h"
 
 #define CONN_LIMIT_CHAINS 1024u /* hash buckets; a power of two */
-/* A connection must have been silent for this long before it is closed to free a slot. */
+/* At the connection limit, a connection that has never sent data may be closed to make room for a
+ * new one, but only after it has been open this long. */
 #define IO_SILENT_MS_MIN 5000u
 
-/* List entries for a connection that has not sent any data yet. They are unlinked otherwise. */
+/* The entries that link a connection into the lists of silent connections, until it first sends
+ * data. */
 struct conn_limit_silent {
     struct list in_all;
     struct list in_source;
@@ -46,8 +48,8 @@ enum conn_limit_result { CONN_LIMIT_OK, CONN_LIMIT_TOTAL, CONN_LIMIT_PER_SOURCE 
 void conn_limit_init(struct conn_limit *a, uint32_t total_max, uint32_t per_source_max,
                      struct rng *rng);
 /* Check the limits for a new connection. On CONN_LIMIT_OK the connection is counted, and *out must
- * later be passed to conn_limit_leave. On CONN_LIMIT_PER_SOURCE, *out is the source that is at its
- * limit. */
+ * later be passed to conn_limit_leave. On CONN_LIMIT_PER_SOURCE, *out is the source address that
+ * has reached its limit. */
 enum conn_limit_result conn_limit_enter(struct conn_limit *a, const struct io_sockaddr *peer,
                                         struct conn_limit_source **out);
 /* Stop counting a connection. Every counted connection must be released in this way. */
@@ -58,8 +60,9 @@ void conn_limit_mark_silent(struct conn_limit *a, struct conn_limit_source *s,
                             struct conn_limit_silent *c, uint64_t now_ns);
 /* Record that a connection has sent data or has closed. May be called more than once. */
 void conn_limit_mark_active(struct conn_limit_silent *c);
-/* Return the silent connection to close to free a slot, or NULL if there is none. The search covers
- * source s, or all sources if s is NULL. */
+/* Return the oldest connection that has sent no data and may be closed to make room for a new one,
+ * or NULL if there is none. The search covers the source address s, or all addresses if s is
+ * NULL. */
 struct conn_limit_silent *conn_limit_oldest_silent(struct conn_limit *a,
                                                    struct conn_limit_source *s, uint64_t now_ns);
 

@@ -27,8 +27,7 @@ enum conn_state {
 /* The state of the sending half of a connection. */
 enum conn_output {
     CONN_OUTPUT_OPEN,
-    CONN_OUTPUT_DRAINING, /* the layer has asked for a half-close, which follows its remaining data
-                           */
+    CONN_OUTPUT_DRAINING, /* the socket will be half-closed after the remaining data is sent */
     CONN_OUTPUT_CLOSED,   /* the half-close has been sent */
 };
 
@@ -43,58 +42,65 @@ struct conn_owner {
 struct io_conn {
     uv_poll_t poll;
     struct layer_below below;
-    struct layer *layer; /* NULL from CONN_LINGERING on */
+    struct layer *layer; /* the bottom protocol layer; NULL in CONN_LINGERING and CONN_CLOSED */
     struct io_loop *loop;
     struct conn_owner *owner;         /* may be NULL */
     struct conn_limit_source *source; /* set by the listener, for its connection limits */
-    struct conn_limit_silent silent;  /* linked until the peer sends its first byte */
+    /* on the lists of silent connections until the peer sends its first byte */
+    struct conn_limit_silent silent;
     struct list in_conns;
-    struct list in_dirty;   /* entry in the flush list of the loop or of the share */
-    struct io_share *share; /* NULL if the connection's work is never deferred */
-    /* A deferred event. event_status and event_mask hold libuv's arguments for it. */
+    struct list in_dirty;   /* entry in a list of connections that have output to flush */
+    struct io_share *share; /* time budget (net/io/share.h); NULL if work is never deferred */
+    /* A socket event that was deferred because the time budget was used up. event_status and
+     * event_mask hold libuv's arguments for that event. */
     struct share_event event;
     int event_status, event_mask;
-    struct timer timer; /* for the write timeout or the end of lingering */
+    struct timer timer; /* the write timeout, or the time limit of CONN_LINGERING */
     uint64_t progress_ns;
     uint64_t stall_ns; /* write timeout; 0 means none */
-    struct buf unsent; /* bytes that the kernel did not accept; emit waits for them */
-    size_t unsent_at;  /* bytes of `unsent` that have been sent */
+    /* bytes that the kernel did not accept; they are sent before any new output */
+    struct buf unsent;
+    size_t unsent_at; /* bytes of `unsent` that have been sent */
     size_t emit_max;
-    struct io_conn *twin;       /* destination for net/io/splice_kernel.h, or NULL */
+    struct io_conn *twin;       /* the connection to which splice(2) forwards input, or NULL */
     const struct io_pipe *pipe; /* the pipe used to splice to `twin` */
     size_t last_read;           /* size of the last read, in bytes */
     int fd;
     int interest; /* the libuv events being polled */
     enum conn_state state;
-    enum rc why;    /* in CONN_FINISHING, the code for the layer's close */
-    enum rc broken; /* a send error; data that has already arrived is still fed */
+    enum rc why;    /* in CONN_FINISHING, the result code to close the protocol layer with */
+    enum rc broken; /* a send error; data that has already arrived is still delivered */
     bool cut;
     bool paused;
-    /* A hang-up was seen while paused. It is no longer polled, since it would be reported
-     * forever. */
+    /* The peer hung up while reading was paused. Polling for the hang-up has stopped, because it
+     * would be reported again and again. */
     bool peer_ended;
     bool emit_failed;
-    bool in_ended; /* the peer has half-closed, and the layer is still sending */
+    bool in_ended; /* the peer has half-closed, and this side is still sending */
     enum conn_output output;
     char peer[IO_PEER_TEXT_MAX];
 };
 
-/* Create an idle connection without a layer. Takes ownership of fd, which must be non-blocking and
- * connected or connecting. Returns NULL if fd cannot be polled; the caller then still owns fd. */
+/* Create an idle connection without a protocol layer. Takes ownership of fd, which must be
+ * non-blocking and connected or connecting. Returns NULL if fd cannot be polled; the caller then
+ * still owns fd. */
 struct io_conn *conn_new(struct io_loop *loop, int fd, const struct io_sockaddr *peer,
                          struct conn_owner *owner);
-/* Attach the bottom layer and start polling. */
+/* Attach the bottom protocol layer and start polling the socket. */
 void conn_start(struct io_conn *c, struct layer *layer, uint32_t write_stall_ms);
-/* Close the connection at once. Must not be called from feed or emit. */
+/* Close the connection at once. Must not be called from a protocol layer's feed or emit
+ * function. */
 void conn_close(struct io_conn *c, enum rc why);
-/* Close a connection that is still CONNECTING, without a call to its owner. With a share, the
- * descriptor is closed by a flush. */
+/* Close a connection that is still CONNECTING, without calling its struct conn_owner callbacks. If
+ * the connection has a time budget (net/io/share.h), a later flush closes the descriptor. */
 void conn_abandon(struct io_conn *c);
-/* Send the layer's pending output. The loop calls this at the end of an iteration. */
+/* Send the connection's pending output. The event loop calls this at the end of an iteration. */
 void conn_flush(struct io_conn *c);
-/* Try to splice instead of reading (net/io/splice_kernel.h). Returns false if nothing was done. */
+/* Try to forward input with splice(2) instead of reading it (net/io/splice_kernel.h). Returns false
+ * if nothing was done. */
 bool conn_splice(struct io_conn *c);
-/* On a loopback connection, select a TCP congestion control that does not pace. */
+/* On a loopback connection, select a TCP congestion control algorithm that does not delay packets
+ * to pace them. */
 void conn_unpace(int fd, const struct io_sockaddr *peer);
 
 #endif

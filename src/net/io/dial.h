@@ -1,4 +1,4 @@
-/* dial - connects to a server and attaches a stack of layers to the connection.
+/* dial - connects to a server and attaches a stack of protocol layers to the connection.
  *
  * The addresses of a name are tried as in RFC 8305 (Happy Eyeballs): in the system's order of
  * preference, alternating between IPv4 and IPv6. The next attempt starts when the previous one has
@@ -16,12 +16,12 @@
 #include "net/io/resolve.h"
 #include "net/io/share.h"
 
-#define IO_DIAL_NEXT_MS 250u       /* RFC 8305 5 */
+#define IO_DIAL_NEXT_MS 250u       /* delay before the next address is tried (RFC 8305 5) */
 #define IO_STALL_NEVER  UINT32_MAX /* a value of stall_ms that disables the write timeout */
 
 struct io_dial;
 
-struct io_dial_options {       /* copied */
+struct io_dial_options {       /* io_dial copies these options */
     const char *path;          /* a Unix socket, or NULL to use host and port */
     const char *host;          /* a name or an IP address; "" means the local machine */
     const char *port;          /* a number or a service name */
@@ -32,16 +32,16 @@ struct io_dial_options {       /* copied */
     bool pin_localhost;        /* resolve localhost to 127.0.0.1 and ::1 without a lookup */
     bool keepalive;            /* enable TCP keepalive */
     const char *from;          /* the source address, or NULL for any */
-    bool direct;               /* bypass the loop's route */
-    struct lookup_owner owner; /* whose quota the name lookup uses */
-    struct io_share *share;    /* share for the sockets, or NULL; must outlive the dial */
+    bool direct;               /* connect directly, even if the loop has a struct io_route */
+    struct lookup_owner owner; /* the name lookup counts against this owner's lookup limit */
+    struct io_share *share;    /* time budget for the sockets, or NULL; must outlive the dial */
     void *arg;
     /* Return true if the address may be tried. Called before each attempt, possibly from within
      * io_dial. IPv4 addresses are never passed in IPv4-mapped form. If no address is allowed,
      * on_fail gets RC_PERMISSION. NULL allows all addresses. */
     bool (*allows)(void *arg, const struct io_sockaddr *at);
-    /* Called on success; works like a listener's on_accept (net/io/listener.h). c is NULL if the
-     * connection goes through a route. */
+    /* Called when the connection is established; works like a listener's on_accept
+     * (net/io/listener.h). c is NULL if the connection uses another transport (struct io_route). */
     struct layer *(*on_connect)(void *arg, struct io_conn *c, struct slice peer);
     /* Called on failure. `why` is the system's error text, such as "Connection refused", and is
      * valid only during the call. */
@@ -59,12 +59,14 @@ struct io_route {
      * `cancel`. */
     void *(*dial)(struct io_route *r, const struct io_dial_options *opt);
     void (*cancel)(void *attempt);
-    /* Called when the loop is draining. The route sends its remaining data and disconnects. */
+    /* Called when the event loop shuts down (io_loop_drain). The transport sends its remaining data
+     * and disconnects. */
     void (*drain)(struct io_route *r);
     /* Called when the loop is freed, after all dials and connections have ended. */
     void (*free)(struct io_route *r);
 };
-/* Send all later dials of this loop through the route. May be called once per loop. */
+/* Make all later outgoing connections of this event loop use the given transport. May be called
+ * once per loop. */
 void io_dial_set_route(struct io_loop *loop, struct io_route *route);
 
 void dials_close(struct io_loop *loop); /* called by the loop when it is freed */

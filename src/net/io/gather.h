@@ -1,5 +1,5 @@
-/* gather - collects the output of one emit for a vectored send. The output is a buffer interleaved
- * with pieces of blobs, which are sent without copying. */
+/* gather - collects a connection's output for one vectored send. The output is a buffer interleaved
+ * with pieces of shared buffers (blobs), which are sent without copying. */
 #ifndef MOAT_NET_IO_GATHER_H
 #define MOAT_NET_IO_GATHER_H
 
@@ -8,7 +8,7 @@
 
 #include <sys/types.h>
 
-#define GATHER_MAX 32u /* maximum blob pieces; further pieces are copied */
+#define GATHER_MAX 32u /* maximum uncopied blob pieces per send; further pieces are copied */
 
 struct gather {
     struct buf own;

@@ -38,18 +38,18 @@ struct io_listener_options {
     bool reuse_port;        /* SO_REUSEPORT: other processes of this user may bind the port too */
     unsigned mode;          /* the mode with which a Unix socket is created; 0 uses the umask */
     bool keep_stale;        /* do not replace a stale socket file */
-    struct io_share *share; /* share for the listener and its connections, or NULL */
+    struct io_share *share; /* time budget for the listener and its connections, or NULL */
     void *arg;
-    /* Called for each new connection. Returns its bottom layer, or NULL to reject it. The listener
-     * then sets the layer's `below`; use io_conn_below(c) if it is needed earlier. `peer` is the
-     * address as text ("127.0.0.1:54321", "[::1]:5", or "@" for a Unix peer) and lives as long as
-     * c. c lives until the layer's close has been called. */
+    /* Called for each new connection. Returns the connection's bottom protocol layer, or NULL to
+     * reject the connection. The listener then sets the layer's `below`; use io_conn_below(c) if it
+     * is needed earlier. `peer` is the address as text ("127.0.0.1:54321", "[::1]:5", or "@" for a
+     * Unix peer) and lives as long as c. c lives until the layer has been closed. */
     struct layer *(*on_accept)(void *arg, struct io_conn *c, struct slice peer);
 };
 
-/* Bind the address. Connections are refused until io_listener_begin, which is also when a Unix
- * socket is created. Both functions set err and return codes such as RC_ADDR_IN_USE, RC_PERMISSION
- * or RC_INVALID. */
+/* Bind the address. Connections are refused until io_listener_begin is called; a Unix socket is
+ * created only then. On failure, both functions set err and return a code such as RC_ADDR_IN_USE,
+ * RC_PERMISSION or RC_INVALID. */
 MUST_USE enum rc io_listener_bind(struct io_loop *loop, const struct io_listener_options *opt,
                                   struct io_listener **out, struct err *err);
 /* Start accepting connections. After a failure, l must still be closed. */

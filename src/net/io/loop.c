@@ -148,7 +148,7 @@ enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop **out, str
 {
     unsigned pool = opt->pool_threads ? opt->pool_threads : IO_POOL_THREADS_DEFAULT;
     if (pool > IO_POOL_THREADS_MAX)
-        return err_set(err, RC_LIMIT, "%u pool threads are too many; choose 1 to %u", pool,
+        return err_set(err, RC_LIMIT, "%u worker threads are too many; choose 1 to %u", pool,
                        IO_POOL_THREADS_MAX);
     struct io_loop *loop = mem_zalloc(sizeof(*loop));
     int r = uv_loop_init(&loop->uv);

@@ -32,9 +32,9 @@ struct io_loop_options {
 struct io_stats {
     uint64_t turns;
     uint64_t accepted;
-    uint64_t refused; /* closed at accept: by a limit, for lack of descriptors, or by on_accept */
-    uint64_t recvs;   /* system calls */
-    uint64_t sends;   /* system calls */
+    uint64_t refused; /* connections rejected by a limit, lack of descriptors or on_accept */
+    uint64_t recvs;   /* number of system calls that receive */
+    uint64_t sends;   /* number of system calls that send */
     uint64_t send_bytes;
     uint64_t connections; /* currently open */
 };
@@ -47,8 +47,9 @@ MUST_USE enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop *
  * do not fire. */
 void io_loop_free(struct io_loop *loop);
 
-/* Close every connection and dial now, with RC_CLOSED. Use this during shutdown, while the objects
- * that the layers depend on still exist. Must not be called from a layer's callback. */
+/* Close every connection and connection attempt now, with RC_CLOSED. Use this during shutdown,
+ * while the objects that the protocol layers depend on still exist. Must not be called from a
+ * protocol layer's callback. */
 void io_loop_close_conns(struct io_loop *loop);
 
 /* Run the loop until io_loop_stop, and complete the last iteration. May be called again. */
@@ -61,7 +62,7 @@ bool io_loop_wait(struct io_loop *loop, uint64_t until_ns, int fd);
 /* Run the loop until `done` returns true after an iteration, ms have passed, or io_loop_stop is
  * called. */
 void io_loop_run_until(struct io_loop *loop, uint32_t ms, bool (*done)(void *arg), void *arg);
-/* Run the loop until all layers have finished, for at most ms milliseconds. */
+/* Run the event loop until all connections have finished closing, for at most ms milliseconds. */
 void io_loop_drain(struct io_loop *loop, uint32_t ms);
 
 /* Set the function that is called at the end of each iteration, before the flush. fn may be
@@ -73,8 +74,9 @@ void io_loop_on_turn(struct io_loop *loop, void (*fn)(void *arg), void *arg);
 MUST_USE enum rc io_loop_on_signal(struct io_loop *loop, void (*fn)(void *arg, int signum),
                                    void *arg, struct err *err);
 
-/* Make the next iteration start without blocking, because work remains. This is needed only in
- * on_turn and emit; in other callbacks the end of the current iteration has yet to run. */
+/* Make the next loop iteration start without waiting for events, because work remains. This is
+ * needed only in the on_turn hook and in a protocol layer's emit function. After any other
+ * callback, the end of the current iteration still runs and does that work. */
 void io_loop_again(struct io_loop *loop);
 
 struct env *io_loop_env(struct io_loop *loop); /* lives as long as the loop */

@@ -31,7 +31,7 @@ struct io_loop {
 
     uv_prepare_t turn_end; /* runs just before the loop waits */
     uv_idle_t no_wait;     /* while active, the loop does not block */
-    uv_timer_t alarm;      /* drives timers */
+    uv_timer_t alarm;      /* the libuv timer that runs `timers` */
     uint64_t alarm_ns;     /* when the alarm is due; TIMERS_NEVER if stopped */
     uv_check_t after_wait; /* runs after the wait and its I/O callbacks */
     bool due;              /* the alarm has fired, so after_wait must run the timers */
@@ -46,17 +46,17 @@ struct io_loop {
     bool again;
     bool stop_asked;
 
-    struct list conns;         /* all connections */
-    struct list dials;         /* dials in progress */
-    struct io_route *route;    /* the route for dials, or NULL for direct sockets */
-    struct list children;      /* child processes that have not been reaped */
-    struct io_stdio *stdio;    /* NULL unless a layer uses standard input and output */
+    struct list conns;      /* all connections */
+    struct list dials;      /* dials in progress */
+    struct io_route *route; /* the transport for outgoing connections, or NULL for direct sockets */
+    struct list children;   /* child processes that have not been reaped */
+    struct io_stdio *stdio; /* NULL unless standard input and output serve as a connection */
     struct resolver *resolver; /* NULL until the first name lookup */
     struct list dirty;         /* connections with output to flush */
-    struct list busy_shares;   /* shares with deferred work */
+    struct list busy_shares;   /* time budgets (net/io/share.h) that have deferred work */
     unsigned listen_count;     /* open listeners */
     uint8_t *in;               /* the shared read buffer, IO_READ_MAX bytes */
-    struct gather out;         /* the shared buffer for emit */
+    struct gather out;         /* the output buffer that all connections share */
     struct io_stats stats;
     struct trim trim;
     struct loop_wait wait;

@@ -17,23 +17,25 @@
 
 /* Limits on concurrent lookups; further lookups are queued. A canceled lookup counts until its
  * thread returns. */
-#define IO_LOOKUPS_MAX        16u   /* for lookups without an owner */
-#define IO_MEMBER_LOOKUPS_MAX 16u   /* for one owner */
-#define IO_GROUP_LOOKUPS_MAX  64u   /* for all owners in one group */
-#define IO_OWNED_LOOKUPS_MAX  1024u /* for all owners together */
-#define IO_JOB_LOOKUPS_MAX    1024u /* for lookups with is_job set */
+#define IO_LOOKUPS_MAX        16u   /* all lookups without a struct lookup_owner */
+#define IO_MEMBER_LOOKUPS_MAX 16u   /* the lookups of one owner, such as an SSH key */
+#define IO_GROUP_LOOKUPS_MAX  64u   /* the lookups of one group, such as an account */
+#define IO_OWNED_LOOKUPS_MAX  1024u /* the lookups of all owners together */
+#define IO_JOB_LOOKUPS_MAX    1024u /* all computations (lookup_owner.is_job) */
 
 struct io_loop;
 struct lookup;
 struct resolver;
 struct quota;
 
-/* The owner whose quota a lookup uses, such as an SSH key (member) of an account (group). The
- * caller chooses the numbers. Lookups that hang do not delay other groups. {0} means no owner. */
+/* Identifies whose limit on concurrent lookups a name lookup counts against: for example, an SSH
+ * key (member) of an account (group). The caller chooses the numbers. Lookups that hang in one
+ * group do not delay other groups. {0} means no owner. */
 struct lookup_owner {
     uint64_t group;
     uint64_t member;
-    /* A computation, not a query. Jobs have a separate quota, which slow lookups cannot exhaust. */
+    /* Set if the work is a computation and not a name lookup. Computations have a separate
+     * concurrency limit, so slow name lookups cannot block them. */
     bool is_job;
 };
 
@@ -65,7 +67,7 @@ typedef int resolve_fn(const char *host, const char *port, const struct addrinfo
 struct lookup *lookup_host(struct io_loop *loop, resolve_fn *resolve, const char *host,
                            const char *port,
                            void (*found)(void *arg, int error, struct addrinfo *all), void *arg);
-/* Like lookup_host, but uses the quota of an owner. */
+/* Like lookup_host, but the lookup counts against the concurrency limit of the given owner. */
 struct lookup *lookup_host_for(struct io_loop *loop, struct lookup_owner owner, resolve_fn *resolve,
                                const char *const host_and_port[2],
                                void (*found)(void *arg, int error, struct addrinfo *all),

@@ -1,4 +1,5 @@
-/* share - limits the time that the sockets of one owner may use in each loop iteration.
+/* share - a time budget that limits how long a group of sockets may occupy each iteration of the
+ * event loop.
  *
  * A share has two time budgets per iteration: one for events (connects, accepts, reads, writable
  * sockets) and one for flushes (emit, send, close). Work beyond a budget is queued in arrival
@@ -7,8 +8,10 @@
 #ifndef MOAT_NET_IO_SHARE_H
 #define MOAT_NET_IO_SHARE_H
 
-#define IO_SHARE_US 100u /* each budget, in microseconds; work is never interrupted */
-/* Events, and flushes, that are allowed regardless of time: enough for one stream's two sockets. */
+/* length of each time budget, in microseconds; work in progress is never interrupted */
+#define IO_SHARE_US 100u
+/* Number of socket events, and of flushes, that a share may run in each loop iteration even if its
+ * time is used up. This is enough for the two sockets of one forwarded connection. */
 #define IO_SHARE_MIN     2u
 #define IO_SHARE_ACCEPTS 8 /* connections that a listener accepts per event */
 
@@ -17,11 +20,12 @@ struct io_loop;
 struct io_share;
 
 struct io_share *io_share_new(struct io_loop *loop);
-/* Release the owner's reference; accepts NULL. The share is freed after its last connection and
- * listener have closed. */
+/* Release the creator's reference to a time budget; accepts NULL. The budget is freed after its
+ * last connection and listener have closed. */
 void io_share_drop(struct io_share *share);
 
-/* Charge an open connection to the share from now on. A connection has at most one share. */
+/* From now on, count an open connection's work against this time budget. A connection has at most
+ * one budget. */
 void io_conn_share(struct io_conn *c, struct io_share *share);
 
 #endif

@@ -4,9 +4,9 @@
 
 #include "net/io/loop.h"
 
-/* Install a route (net/io/dial.h) that connects from this address. The kernel still chooses the
- * source address if the target is an IP address of the other family, or while the machine does not
- * have the address, as behind NAT. */
+/* Make the loop's outgoing connections use this source address (through a struct io_route). The
+ * kernel still chooses the source address in two cases: if the target is an IP address of the other
+ * family, and while the machine does not have the given address, as behind NAT. */
 void io_dial_from(struct io_loop *loop, const char *address);
 
 #endif

@@ -11,7 +11,8 @@
 #include "net/io/conn.h"
 
 #define IO_SPLICE_MIN (32u << 10) /* a read of this many bytes starts splicing */
-/* Maximum bytes per splice. A layer may be fed this much after it has paused. */
+/* Maximum bytes per splice(2) call. A protocol layer may still receive this many bytes after it has
+ * paused reading. */
 #define IO_SPLICE_MAX (512u << 10)
 
 /* The pipe for splicing. It is empty between uses, so all connections of a loop can share it. */

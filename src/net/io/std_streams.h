@@ -11,9 +11,10 @@
 #include "core/env/layer.h"
 #include "net/io/loop.h"
 
-/* Attach a layer to standard input and output; only one layer can be attached at a time. The layer
- * is closed when all output is written, when the reader has gone (RC_CLOSED), or together with the
- * loop's connections. If `input` is false, standard input is treated as empty. */
+/* Attach a protocol layer to standard input and output; only one layer can be attached at a time.
+ * The layer is closed when all output is written, when standard output's reader has gone
+ * (RC_CLOSED), or together with the loop's connections. If `input` is false, standard input is
+ * treated as empty. */
 void io_stdio_start(struct io_loop *loop, struct layer *layer, bool input);
 
 void stdio_close(struct io_loop *loop); /* called by the loop when it is freed */

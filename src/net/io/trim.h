@@ -9,28 +9,34 @@
 
 #include "core/env/env.h"
 
-#define TRIM_AT_ONCE      2000u /* closed connections after which memory is returned at once */
-#define TRIM_MIN          100u  /* closed connections after which memory is returned with a delay */
-#define TRIM_MS           1000u /* that delay: time without a further closed connection */
-#define TRIM_POLL_MS      10000u /* interval at which the server is checked for idleness */
-#define TRIM_READS        100u   /* the server is idle if an interval has fewer reads than this */
-#define TRIM_PAUSE_FACTOR 1000u  /* pause after each run, in multiples of its duration */
+/* Free memory is returned to the system at once when the number of open connections is this far
+ * below its peak. */
+#define TRIM_AT_ONCE 2000u
+/* When the number of open connections is this far below its peak, free memory is returned to the
+ * system after no connection has closed for TRIM_MS. */
+#define TRIM_MIN     100u
+#define TRIM_MS      1000u  /* how long no connection must close before free memory is returned */
+#define TRIM_POLL_MS 10000u /* interval at which the server is checked for idleness */
+/* the server counts as idle if it makes fewer socket reads per TRIM_POLL_MS */
+#define TRIM_READS 100u
+/* After returning memory, wait this many times as long as that took before doing it again. */
+#define TRIM_PAUSE_FACTOR 1000u
 
 struct trim {
     struct env *env;
     struct timer timer;
     uint64_t now;  /* open connections */
-    uint64_t most; /* peak number of connections since the last trim */
+    uint64_t most; /* peak number of connections since memory was last returned */
     struct timer poll_quiet;
     const uint64_t *reads; /* the loop's counter of reads */
     uint64_t reads_seen;
     bool busy;        /* the server has been busy since it was last idle */
-    uint64_t next_ns; /* earliest time of the next trim */
+    uint64_t next_ns; /* earliest time at which memory may be returned again */
 };
 
 void trim_init(struct trim *t, struct env *env, const uint64_t *reads);
 void trim_fini(struct trim *t);
-/* report the number of open connections */
+/* Report the current number of open connections. */
 void trim_count(struct trim *t, uint64_t connections);
 
 #endif

@@ -26,14 +26,16 @@ MUST_USE enum rc proxy_connect_parse(const char *url, struct proxy_connect_url *
 /* Exactly one of the two callbacks is called, once. */
 struct proxy_connect_callbacks {
     void *arg;
-    /* The proxy has connected to the server. Return the layer above, which must not depend on
-     * half-close. Called from feed. */
+    /* Called from feed when the proxy has connected to the server. Return the protocol layer to run
+     * over that connection; that layer must not depend on half-close. */
     struct layer *(*opened)(void *arg);
-    /* Called from close. rc is RC_PERMISSION if proxy authentication failed. */
+    /* Called from close if the proxy did not connect to the server. rc is RC_PERMISSION if proxy
+     * authentication failed. */
     void (*failed)(void *arg, enum rc rc, const char *why);
 };
 
-/* Create the layer for an SSH connection to the server `to`. The arguments are copied. */
+/* Create the protocol layer that asks a proxy to connect to the SSH server `to`. The arguments are
+ * copied. */
 struct layer *proxy_connect_new(const struct proxy_connect_url *proxy, const struct address *to,
                                 struct proxy_connect_callbacks callbacks);
 

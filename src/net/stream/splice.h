@@ -18,20 +18,20 @@
  * socket delivers in one event loop iteration. Otherwise an SSH channel's backlog would never
  * shrink, and every byte would be copied through that backlog. */
 #define SPLICE_WAITING_MAX (256u << 10)
-/* An SSH session that closes delivers all its buffered data, even to a paused splice. If that
- * leaves more than twice SPLICE_WAITING_MAX buffered and the other peer reads nothing for this
- * long, the data is discarded. */
+/* When an SSH session closes, it delivers all its buffered data, even to a splice that has paused
+ * reading. The splice may then hold more than twice SPLICE_WAITING_MAX. In that case, the data is
+ * discarded if the receiving peer reads nothing for this long. */
 #define SPLICE_DRAIN_MS 60000u
 
 struct splice;
 
-/* A bandwidth limit for each direction. Any number of splices can share it, and it must outlive
- * them. A splice enforces the limit by pausing reads, which slows an SSH peer through its
- * window. */
+/* A bandwidth limit for each direction. Any number of splices (two-way copies between streams) can
+ * share one limit, which must outlive them. A splice enforces the limit by pausing reads; SSH flow
+ * control then slows the sender. */
 struct splice_rate {
-    uint64_t bytes_per_s;        /* 0 means no limit */
-    uint64_t within_limit_ns[2]; /* when the bytes received [0] and sent [1] are within the limit
-                                    again */
+    uint64_t bytes_per_s; /* 0 means no limit */
+    /* the time at which receiving [0] and sending [1] are within the limit again */
+    uint64_t within_limit_ns[2];
 };
 
 struct splice_options {
@@ -41,20 +41,21 @@ struct splice_options {
     /* Optional. Called when both ends are closed, just before the splice is freed. why is the
      * reason for which the first end closed. */
     void (*done)(void *arg, const struct splice *s, enum rc why);
-    /* pause as soon as one byte is buffered; for sockets, which have their own buffers */
+    /* Pause reading as soon as one byte is buffered. This suits sockets, which have their own
+     * buffers. */
     bool pause_early;
 };
 
 struct splice *splice_new(const struct splice_options *opt);
 struct layer *splice_end(struct splice *s, unsigned end); /* end is 0 or 1 */
 
-/* Queue bytes to send on one end, for example a proxy's greeting. The bytes do not count towards
- * splice_received or a bandwidth limit. */
+/* Queue extra bytes to send on one of the two streams, for example a proxy's greeting. The bytes do
+ * not count towards splice_received or a bandwidth limit. */
 void splice_inject(struct splice *s, unsigned end, struct slice bytes);
 /* Discard the buffered data and close both ends. */
 void splice_cut(struct splice *s);
 
-/* total bytes read from an end */
+/* Return the total bytes read from one of the two streams. */
 uint64_t splice_received(const struct splice *s, unsigned end);
 size_t splice_waiting(const struct splice *s); /* bytes buffered in both directions */
 

@@ -18,9 +18,10 @@ enum tls_fault {
     TLS_FAULT_NO_CERTIFICATE,
     TLS_FAULT_UNKNOWN_CA,
     TLS_FAULT_USAGE,
-    TLS_FAULT_EXPIRED, /* or not yet valid */
+    TLS_FAULT_EXPIRED, /* the certificate has expired or is not yet valid */
     TLS_FAULT_REVOKED,
-    /* Neither the common name nor the hosts are allowed by struct tls_clients. */
+    /* Neither the certificate's common name nor its hosts are on the allow lists in struct
+     * tls_clients. */
     TLS_FAULT_NOT_ALLOWED,
     TLS_FAULT_ADDRESS,     /* the certificate does not match the peer's address */
     TLS_FAULT_CERTIFICATE, /* any other problem with the certificate */
@@ -44,7 +45,8 @@ enum tls_cause {
     TLS_CAUSE_HOST,   /* not valid for the host that was dialed */
     TLS_CAUSE_DOMAIN, /* not valid for tls_options.domain */
     TLS_CAUSE_NOT_ALLOWED,
-    TLS_CAUSE_CLOCK, /* expired according to the client, but valid by the local clock */
+    /* the client reports the certificate as expired, but it is valid by the local clock */
+    TLS_CAUSE_CLOCK,
     TLS_CAUSE_COUNT
 };
 
@@ -62,7 +64,8 @@ struct tls_failure {
     enum tls_fault fault;
     const char *server_name;           /* the name that the client sent (SNI), or "" */
     const struct tls_cert_info *shown; /* NULL if no certificate was verified */
-    /* With TLS_FAULT_DISTRUST, the cause refers to the server's own certificate. */
+    /* The exact problem with the client's certificate or, if fault is TLS_FAULT_DISTRUST, with the
+     * server's own certificate. */
     enum tls_cause cause;
     bool of_ca; /* `shown` is a CA in the chain, not the client's certificate */
 };

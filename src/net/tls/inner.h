@@ -9,10 +9,11 @@
 
 #include <openssl/ssl.h>
 
-#define TLS_FILES   4u  /* cacert, cert, key, crl */
+#define TLS_FILES   4u  /* number of TLS file settings: CA, certificate, key and CRL */
 #define HELLO_LISTS 32u /* maximum versions or cipher suites listed in an error */
 
-/* Maximum number of distinct client issuer chains for which sessions can be resumed. */
+/* Maximum number of distinct CA chains of client certificates that a server remembers for TLS
+ * session resumption. */
 #define TLS_ISSUERS_MAX 256u
 
 /* The TLS versions and cipher suites that a ClientHello offers. */
@@ -41,10 +42,11 @@ struct verdict {
     int error;            /* OpenSSL's error code */
     int depth;            /* index in path of the faulty certificate */
     int64_t expires_s;    /* earliest expiry in path, as Unix time */
-    uint64_t generation;  /* generation of the credentials last used to verify */
+    uint64_t generation;  /* which reload of the TLS files was last used to verify */
 };
 
-/* The certificate chains that session tickets refer to. The leaf of each chain is ignored. */
+/* The CA chains of client certificates, which TLS session tickets refer to by index. The leaf
+ * certificate of each chain is ignored. */
 struct issuers {
     CRYPTO_RWLOCK *lock; /* needed because handshakes also run on worker threads */
     STACK_OF(X509) *paths[TLS_ISSUERS_MAX];
@@ -58,14 +60,14 @@ struct credentials {
     X509_STORE *revoked; /* the revocation lists, or NULL */
     struct issuers issuers;
     uint64_t generation; /* incremented by each reload */
-    unsigned refs;       /* one for struct tls, and one for each handshake */
+    unsigned refs;       /* reference count: one for struct tls, and one for each handshake */
 };
 
 /* A handshake in progress. OpenSSL's callbacks find it through the SSL object. They may run on a
  * worker thread, so they use only this struct; the options and the credentials are read-only. */
 struct handshake {
     const struct tls_options *opt;
-    struct credentials *credentials; /* those current when the handshake began */
+    struct credentials *credentials; /* the certificates and CAs loaded when the handshake began */
     struct hello hello;
     char *host; /* client: the host to verify, or NULL for any host */
     struct verdict verdict;
@@ -76,21 +78,21 @@ struct handshake {
 struct tls {
     struct tls_options opt;
     char *words[TLS_FILES + 2];  /* the strings that opt points to, file names first */
-    uint64_t stamp;              /* files_stamp at the last reading */
+    uint64_t stamp;              /* the value of files_stamp when the files were last read */
     unsigned char protocols[64]; /* in ALPN's wire format */
     unsigned protocols_n;
     struct credentials *credentials;
     bool reading;       /* a worker is reading the files; stamp and credentials must not change */
-    BIO_METHOD *method; /* the BIO method that all layers use */
+    BIO_METHOD *method; /* the OpenSSL BIO method that all connections use */
     struct buf plain;   /* plaintext about to be encrypted; may contain passwords */
     struct list layers; /* connections whose handshake is complete */
-    unsigned refs;      /* one for the owner, and one for each layer */
+    unsigned refs;      /* reference count: one for the creator, and one for each connection */
 };
 
 void tls_unref(struct tls *t);
 void credentials_unref(struct credentials *l);
 
-/* layer.c: create the BIO method that connects OpenSSL to a layer's buffers. */
+/* layer.c: create the BIO method that connects OpenSSL to a connection's buffers. */
 BIO_METHOD *tls_bio_method(void);
 
 /* ciphers.c: translate Go's cipher suite names into an OpenSSL cipher list. Returns RC_INVALID for

@@ -11,8 +11,8 @@
 #include "net/tls/failure.h"
 #include "net/tls/tls.h"
 
-/* Maximum bytes of TLS protocol messages that a peer may leave unread; enough for any
- * certificates. */
+/* Maximum bytes of outgoing TLS protocol messages that may be queued for a peer that does not read
+ * them. This is enough for any certificate chain. */
 #define TLS_UNREAD_MAX (256u << 10)
 
 /* Maximum bytes buffered from a client that keeps sending while its ClientHello is being
@@ -50,15 +50,16 @@ struct tls_layer_options {
      * two labels. "" means localhost. NULL accepts any trusted certificate. */
     const char *host;
     void *arg;
-    /* Called after the handshake. Returns the next layer, or NULL to close the connection. */
+    /* Called after the TLS handshake. Returns the protocol layer to run over TLS, or NULL to close
+     * the connection. */
     struct layer *(*on_ready)(void *arg, const struct tls_peer *peer);
     /* Called if the handshake fails. The connection then closes by itself. */
     void (*on_fail)(void *arg, const struct tls_failure *failure);
     struct env *env; /* for a server's handshake timeout */
 };
 
-/* Create a TLS layer. When the layer above is closed, its below->why may give the reason, such as a
- * TLS alert. */
+/* Create the TLS protocol layer for a connection. When the protocol above TLS is closed, its
+ * below->why may give the reason, such as a TLS alert. */
 struct layer *tls_layer_new(const struct tls_layer_options *opt);
 
 #endif

@@ -34,15 +34,17 @@ struct tls_clients {
     size_t host_count;
 };
 
-/* Maximum number of own certificates. Even if all keys are RSA 4096, the keys for client and peer
- * listeners fit into locked memory together, also during a reload. */
+/* Maximum number of certificate and key pairs in one set of TLS settings. With this limit, the keys
+ * of the client and peer listeners together fit into locked memory, even if all are RSA 4096 and a
+ * reload is in progress. */
 #define TLS_PAIRS_MAX 32u
 
 struct tls_options {    /* copied; files are PEM, and NULL or "" means no file */
     const char *cacert; /* the trusted CAs; by default, those of the system */
-    /* The certificate to present, with its chain. A server may have several, comma-separated. Among
-     * those whose key type (RSA, ECDSA) the client supports, the server prefers one that matches
-     * the requested host name, then one that is currently valid, then the first. */
+    /* The certificate file to present, with its chain. A server may have several, comma-separated.
+     * It considers only the certificates whose key type (RSA, ECDSA) the client supports. It
+     * prefers one that matches the requested host name, then one that is currently valid, then the
+     * first. */
     const char *cert;
     const char *key;
     bool skip_verify;      /* client: accept any server certificate */
@@ -70,9 +72,9 @@ struct tls *tls_new(const struct tls_options *opt, struct err *err);
 /* Read the files again. On failure, the settings are unchanged and err has the reason. */
 MUST_USE enum rc tls_reload(struct tls *t, struct err *err);
 
-/* The state of a reload in three steps: tls_reading_begin, _run and _end. The second step may run
- * on another thread while connections use the settings. Until the third step, tls_reload does
- * nothing and tls_is_stale returns false. */
+/* The state of a reload of the TLS files in three steps: tls_reading_begin, tls_reading_run and
+ * tls_reading_end. The second step may run on another thread while connections use the settings.
+ * Until the third step, tls_reload does nothing and tls_is_stale returns false. */
 struct tls_reading {
     struct tls *tls;
     bool forced; /* read even if no file seems to have changed */

@@ -78,7 +78,8 @@ static enum rc take_issued(struct issued_list *list, const struct event *e, stru
 {
     struct issued *is = NULL;
     if (!e->serial || (e->kind == EVENT_ISSUE && !(e->name && e->profile && e->cert)))
-        return err_set(err, RC_CORRUPT, "the entry does not identify a certificate");
+        return err_set(err, RC_CORRUPT,
+                       "this line of the CA's record file does not identify a certificate");
     for (size_t i = 0; i < list->n && e->kind == EVENT_REVOKE && !is; i++)
         if (strcmp(list->v[i].serial, e->serial) == 0 && strcmp(list->v[i].ca, e->ca) == 0)
             is = &list->v[i];
@@ -101,7 +102,8 @@ static enum rc apply_ssh(struct ca_dir *a, enum ssh_cert_kind kind, const struct
     }
     return a->ssh_cas[kind] && (e->kind == EVENT_ISSUE || e->kind == EVENT_REVOKE)
                ? take_issued(&a->ssh, e, err)
-               : err_set(err, RC_CORRUPT, "the entry is not valid for the CA %s", e->ca);
+               : err_set(err, RC_CORRUPT,
+                         "this line of the CA's record file is not valid for the CA %s", e->ca);
 }
 
 static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
@@ -113,7 +115,8 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
     if (!ca && (e->kind == EVENT_CA || e->kind == EVENT_TRUST))
         return add_ca(a, e, err);
     if (!ca)
-        return err_set(err, RC_CORRUPT, "the entry refers to the unknown CA %s", e->ca);
+        return err_set(err, RC_CORRUPT,
+                       "this line of the CA's record file refers to the unknown CA %s", e->ca);
     if (e->kind == EVENT_CA || e->kind == EVENT_TRUST || e->kind == EVENT_RETIRE) {
         ca->signs = ca->signs || e->kind == EVENT_CA;
         ca->retired = e->kind == EVENT_RETIRE;

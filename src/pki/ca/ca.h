@@ -24,7 +24,8 @@
 #include "pki/ca/rules.h"
 #include "ssh/proto/cert.h"
 
-/* Where a new private key is stored until its certificate is in the record. */
+/* Where a new private key is stored until its certificate has been added to the CA's record
+ * file. */
 #define CA_NEXT_KEY_PATH "issued/%s/key.next"
 /* Certificates and CRLs are backdated by this many seconds, to allow for slow clocks. */
 #define CA_BACKDATE_S 300
@@ -56,7 +57,7 @@ struct issued {
     int64_t until_s;   /* expiry time; 0 if unknown */
     int64_t revoked_s; /* time of revocation; 0 if not revoked */
     bool replaced;     /* a newer certificate was issued for the same name */
-    size_t order;      /* position in the record, relative to the other certificates */
+    size_t order;      /* position among the certificates in the CA's record file */
 };
 
 struct issued_list {
@@ -76,7 +77,7 @@ struct ca {
     int64_t crl_until_s;
     bool signs;          /* the CA signs certificates, or did before a rotation (pki/ca/rotate.h) */
     bool retired;        /* a rotation has finished, and this CA must not be trusted */
-    bool crl_outdated;   /* the latest CRL may lack a revocation that is in the record */
+    bool crl_outdated;   /* the latest CRL may lack a revocation that is in the CA's record file */
     struct pki_key *key; /* private key; NULL until ca_unlock has read it */
 };
 
@@ -108,12 +109,14 @@ void ca_close(struct ca_dir *a);
 MUST_USE enum rc ca_read_key(const struct ca_dir *a, const char *ca, const char *passphrase,
                              struct pki_key **out, struct err *err);
 
-/* Read the private keys of all X.509 CAs that are not retired. Only the current signer of each role
- * must have a key file. Returns RC_PERMISSION if the passphrase is missing or wrong. */
+/* Read the private keys of all X.509 CAs that are not retired. A key file is required only for the
+ * CAs that currently sign certificates. Returns RC_PERMISSION if the passphrase is missing or
+ * wrong. */
 MUST_USE enum rc ca_unlock(struct ca_dir *a, const char *passphrase, struct err *err);
 
-/* Return the CA that currently signs for a role. Returns NULL for CA_ROLE_MEMBERS in an older
- * directory to which ca_create (pki/ca/create.h) has not yet added a CA for members. */
+/* Return the CA that currently signs for a role (clients and servers, or members). Returns NULL for
+ * CA_ROLE_MEMBERS in an older directory to which ca_create (pki/ca/create.h) has not yet added a CA
+ * for members. */
 struct ca *ca_signer(const struct ca_dir *a, enum ca_role role);
 const struct ca *ca_issuer_of(const struct ca_dir *a, const struct issued *i);
 
@@ -121,8 +124,8 @@ const struct ca *ca_issuer_of(const struct ca_dir *a, const struct issued *i);
 const struct issued *issued_find(const struct issued_list *list, const char *name);
 const struct issued *ca_find(const struct ca_dir *a, const char *name);
 
-/* Append an event to the record and apply it to the state in memory. This invalidates all pointers
- * to struct issued. */
+/* Append an event to the CA's record file and apply it to the state in memory. This invalidates all
+ * pointers to struct issued. */
 MUST_USE enum rc ca_log_event(struct ca_dir *a, struct event *e, struct err *err);
 
 /* Return the path of a file in the CA directory. The caller frees it. */
@@ -138,8 +141,8 @@ MUST_USE enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struc
 /* Return whether the directory exists and this process may write to it (files.c). */
 bool ca_is_writable_dir(const char *dir);
 
-/* Update all derived files from the record (files.c). If a file cannot be written, the others are
- * still updated, and the first error is returned. */
+/* Regenerate all files that are derived from the CA's record file (files.c). If a file cannot be
+ * written, the others are still updated, and the first error is returned. */
 MUST_USE enum rc ca_update_files(const struct ca_dir *a, struct err *err);
 
 #endif

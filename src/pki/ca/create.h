@@ -5,9 +5,11 @@
 #include "pki/ca/ca.h"
 
 struct create_options {
-    /* the CA's common name; NULL for the default, or for any name in an existing directory */
+    /* The CA's common name. NULL selects the default name, and accepts an existing CA of any
+     * name. */
     const char *name;
-    /* the CA's key type; NULL for the default, or for any type in an existing directory */
+    /* The CA's key type. NULL selects the default type, and accepts an existing CA with any key
+     * type. */
     const struct rules_key *key;
     int64_t life_s;
     /* Name constraints: the CA may sign only for these hosts (enum pki_name). Empty means all
@@ -16,7 +18,8 @@ struct create_options {
     /* PEM file of an existing CA to import, whose key is in cert_key; NULL creates a new CA */
     const char *cert;
     const char *cert_key;
-    /* decrypts the imported key and encrypts the stored keys; NULL means no encryption */
+    /* The passphrase that decrypts the imported key and encrypts the stored keys; NULL means no
+     * encryption. */
     const char *passphrase;
 };
 
@@ -29,8 +32,9 @@ struct create_options {
 MUST_USE enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
                            const struct create_options *opt, bool *made, struct err *err);
 
-/* A CA to add to an existing directory. It copies its name constraints, lifetime and key type from
- * the current signer of its role or, if there is none, from the CA for clients and servers. */
+/* A CA to add to an existing directory. The new CA copies its name constraints, lifetime and key
+ * type from the CA that it will replace. If there is no such CA, it copies them from the CA for
+ * clients and servers. */
 struct new_ca {
     const char *id;
     const char *name; /* common name */

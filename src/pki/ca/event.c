@@ -138,7 +138,8 @@ enum rc event_read(struct slice json, struct arena *arena, struct event *out, st
     while (json_more(&l, '}', &first))
         read_member(&l, arena, &e);
     if (l.failed == RC_OK && (e.kind == EVENT_KINDS || !e.ca || !e.at_s))
-        json_fail(&l, RC_MALFORMED, 0, "the entry lacks its action, its time or its CA");
+        json_fail(&l, RC_MALFORMED, 0,
+                  "this line of the CA's record file lacks its action, its time or its CA");
     if (l.failed != RC_OK)
         return err_set(err, l.failed, "%s", l.why);
     *out = e;

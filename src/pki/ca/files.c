@@ -1,4 +1,4 @@
-/* files - writes the files of a CA directory that are derived from its record. */
+/* files - writes the files of a CA directory that are derived from the CA's record file. */
 #include "pki/ca/ca.h"
 
 #include "core/base/mem.h"

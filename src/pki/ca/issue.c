@@ -230,10 +230,10 @@ static enum rc record_certificate(struct ca_dir *a, const char *name,
     if (rc == RC_OK)
         rc = issue_check_room(a, err);
     if (rc == RC_OK && !ca_is_writable_dir(dir))
-        rc = err_set(
-            err, RC_IO,
-            "cannot write to %s: if the directory now belongs to another user, move it elsewhere",
-            dir);
+        rc = err_set(err, RC_IO,
+                     "cannot write to %s: if the directory now belongs to another user, move the "
+                     "directory elsewhere",
+                     dir);
     if (rc == RC_OK && key) {
         pki_key_write(key, &secret);
         rc = atomic_file_write(next, buf_slice(&secret), ATOMIC_FILE_SECRET, err);

@@ -7,11 +7,11 @@
 
 #include "pki/ca/ca.h"
 
-/* No certificate is issued once the record has this size (about 200,000 certificates). The
- * remaining space is reserved for revocations. */
+/* No certificate is issued once the CA's record file has this size (about 200,000 certificates).
+ * The space up to the file's size limit is reserved for revocations. */
 #define ISSUE_BYTES_MAX (256u << 20)
 
-/* Return RC_LIMIT if the record is too large to issue another certificate. */
+/* Return RC_LIMIT if the CA's record file is too large to issue another certificate. */
 MUST_USE enum rc issue_check_room(const struct ca_dir *a, struct err *err);
 
 struct issue_request {

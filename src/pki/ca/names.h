@@ -21,8 +21,8 @@ void names_permit(struct pki_list *permitted, const char *host);
  * empty list sets no constraints. */
 void names_constrain(struct pki_template *ca, const struct pki_list *permitted);
 
-/* Get the name constraints of the first CA in the chain or, if it has none, of its nearest issuer
- * that has some. Pass two empty lists; the caller frees them. */
+/* Get the name constraints of the first CA in the chain. If that CA has none, get those of the
+ * nearest issuer that has name constraints. Pass two empty lists; the caller frees them. */
 void names_limits(const struct pki_chain *chain, struct pki_list *permitted,
                   struct pki_list *excluded);
 

@@ -17,11 +17,11 @@ MUST_USE enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, st
 MUST_USE enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, size_t *count,
                                   struct err *err);
 
-/* Verify that the CA's CRL file exists and is the latest CRL in the record. */
+/* Verify that the CA's CRL file exists and is the latest CRL according to the CA's record file. */
 MUST_USE enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *err);
 
-/* Return whether the CA needs a new CRL: its CRL is marked as outdated, and it has revoked a
- * certificate that has not expired. */
+/* Return whether the CA needs a new CRL: the current CRL is marked as outdated, and the CA has
+ * revoked a certificate that has not expired. */
 bool ca_crl_is_outdated(const struct ca_dir *a, const struct ca *ca);
 
 /* Generate a new CRL for every CA now, and update all derived files. */

@@ -15,9 +15,11 @@
 
 struct rotation {
     const struct ca *signer;
-    const struct ca *next; /* the new CA, between begin and switch; otherwise NULL */
-    const struct ca *old;  /* the previous CA, between switch and end; otherwise NULL */
-    size_t left;           /* number of names whose current certificate is from the old CA */
+    /* the new CA, while it is trusted but does not sign yet; otherwise NULL */
+    const struct ca *next;
+    /* the previous CA, while it is trusted but no longer signs; otherwise NULL */
+    const struct ca *old;
+    size_t left; /* number of names whose current certificate is from the old CA */
 };
 
 void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation *out);

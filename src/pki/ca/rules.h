@@ -13,10 +13,11 @@ struct rules_key {
 
 struct rules_profile {
     char *name;
-    uint32_t usages; /* TO(PKI_SERVER_AUTH), TO(PKI_CLIENT_AUTH) or both */
+    uint32_t usages; /* bit set with PKI_SERVER_AUTH, PKI_CLIENT_AUTH or both */
     int64_t life_s;
     bool nameless; /* certificates of this profile have no common name */
-    /* certificates are intermediate CAs, with which a member signs its own (core/x509/member.h) */
+    /* Certificates of this profile are intermediate CAs, with which a cluster member signs its own
+     * certificates (core/x509/member.h). */
     bool issuer;
 };
 

@@ -309,6 +309,7 @@ enum rc ca_ssh_read(const struct ca_dir *a, const struct issued *i, struct buf *
         return err_set(err, RC_CORRUPT, "the certificate was signed by a different CA");
     if (out->serial != strtoull(i->serial, NULL, 10) || (int64_t)out->until_s != i->until_s)
         return err_set(err, RC_CORRUPT,
-                       "the serial number or expiry time differs from the record entry");
+                       "the certificate's serial number or expiry time differs from its line in "
+                       "the CA's record file");
     return RC_OK;
 }

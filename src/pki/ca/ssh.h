@@ -22,7 +22,7 @@ struct ssh_request {
     const char *path; /* path of the public key file, for error messages */
     struct slice key; /* contents of the public key file */
     char *const *principals;
-    /* principals are host names, or the accounts that the user may log in to */
+    /* Number of principals, which are host names or the accounts that the user may log in to. */
     size_t principal_count;
     int64_t life_s;
     const char *command; /* the only command allowed (force-command); NULL allows any */
@@ -49,9 +49,9 @@ struct ssh_file {
 #define SSH_FILES 3
 extern const struct ssh_file ssh_files[SSH_FILES];
 
-/* Parse an SSH certificate from the record. Returns RC_CORRUPT if it does not match its entry in
- * the record or was not signed by the CA. out points into blob, which the caller frees, even on
- * failure. */
+/* Parse an SSH certificate from the CA's record file. Returns RC_CORRUPT if the certificate does
+ * not match its entry in that file or was not signed by the CA. out points into blob, which the
+ * caller frees, even on failure. */
 MUST_USE enum rc ca_ssh_read(const struct ca_dir *a, const struct issued *i, struct buf *blob,
                              struct ssh_cert *out, struct err *err);
 

@@ -64,7 +64,8 @@ static void check_issued(const struct ca_dir *a, const struct issued *i, struct 
         event_serial(slice_of(t.serial, t.serial_n), serial);
     if (rc == RC_OK && (strcmp(serial, i->serial) != 0 || t.life.to_s != i->until_s))
         rc = err_set(&why, RC_CORRUPT,
-                     "the serial number or expiry time differs from the record entry");
+                     "the certificate's serial number or expiry time differs from its line in the "
+                     "CA's record file");
     if (rc == RC_OK)
         rc = pki_chain_verify(&ca_issuer_of(a, i)->chain, cert, 0, i->at_s, &why);
     if (rc != RC_OK)

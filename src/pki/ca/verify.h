@@ -1,5 +1,5 @@
-/* verify - checks that a CA directory matches its record, and that the record has not been
- * altered. */
+/* verify - checks that the files of a CA directory match the CA's record file (its log of
+ * operations), and that the record file has not been altered. */
 #ifndef MOAT_PKI_CA_VERIFY_H
 #define MOAT_PKI_CA_VERIFY_H
 
@@ -9,8 +9,8 @@
  * kind 0 to faults, with a sentence that names the file and the fix. */
 void ca_verify(const struct ca_dir *a, struct pki_list *faults);
 
-/* Return whether hash was the record's final hash at some time. If so, the record still contains
- * every entry that it had at that time. */
+/* Return whether hash was at some time the last hash of the CA's record file. If so, the file still
+ * contains every entry that it had at that time. */
 bool ca_had_hash(const struct ca_dir *a, const char *hash);
 
 #endif

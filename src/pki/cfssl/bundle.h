@@ -14,7 +14,8 @@ struct bundler {
 MUST_USE enum rc bundler_open(struct cfssl *c, struct bundler *out);
 void bundler_close(struct bundler *b);
 
-/* Build the optimal bundle for a PEM certificate, and append it to out as a JSON object. */
+/* Build the certificate bundle for a PEM certificate with cfssl's flavor "optimal", and append it
+ * to out as a JSON object. */
 MUST_USE enum rc bundler_answer(struct cfssl *c, const struct bundler *b, struct slice pem,
                                 struct buf *out);
 

@@ -177,9 +177,10 @@ static enum rc renew_ca(struct cfssl *c)
 static void warn_ignored(const struct cfssl *c, const char *flag, const char *field)
 {
     if (cfssl_flag(c, flag))
-        cfssl_log(c, CFSSL_WARNING,
-                  "-%s is ignored here, as in cfssl: set \"%s\" in the request file instead", flag,
-                  field);
+        cfssl_log(
+            c, CFSSL_WARNING,
+            "-%s is ignored by this command, as in cfssl: set \"%s\" in the request file instead",
+            flag, field);
 }
 
 /* -hostname also replaces a subjectAltName among the request's raw extensions. */

@@ -53,7 +53,8 @@ enum rc handlers_new(struct cfssl *c, const struct signer *s, struct handlers **
         (void)err_set(&c->help, RC_INVALID,
                       "set \"auth_key\" in a profile of the -config file, and define that key in "
                       "\"auth_keys\"");
-        rc = cfssl_fail(c, CFSSL_POLICY, "no profile allows clients to request a certificate");
+        rc = cfssl_fail(c, CFSSL_POLICY,
+                        "no signing profile allows clients to request a certificate");
     }
     d->bundles = cfssl_flag(c, "ca-bundle") && cfssl_flag(c, "int-bundle");
     if (rc == RC_OK && d->bundles)

@@ -13,10 +13,11 @@
 struct profile {
     struct slice name; /* empty for the default profile */
     uint32_t usages;
-    int64_t life_s;        /* lifetime; 0 means that of the default profile */
-    int64_t backdate_s;    /* 0 means five minutes */
+    int64_t life_s;        /* certificate lifetime; 0 means the default profile's lifetime */
+    int64_t backdate_s;    /* how far certificates are backdated; 0 means five minutes */
     struct pki_life fixed; /* fixed start and end of validity; 0 if not given */
-    struct pki_list urls; /* each kind of URL that is missing here comes from the default profile */
+    /* OCSP, issuer and CRL URLs; a missing kind comes from the default profile */
+    struct pki_list urls;
     /* the profile sets issuer URLs; even an empty list overrides the default profile's */
     bool has_issuer_urls;
     struct pki_list policies;
@@ -49,8 +50,8 @@ const struct profile *policy_profile(const struct cfssl *c, const struct policy 
 /* Return the validity period for a certificate that is signed at now_s with this profile. */
 struct pki_life policy_life(const struct policy *p, const struct profile *profile, int64_t now_s);
 
-/* Get the key from the policy's "auth_keys" that a member of an object, such as "auth_key", refers
- * to. out stays empty if the member names no key. */
+/* Read a key name from a member of a JSON object, such as "auth_key", and get the key with that
+ * name from the policy's "auth_keys". out stays empty if the member names no key. */
 MUST_USE enum rc policy_auth_key(struct cfssl *c, const struct policy *p, const struct node *object,
                                  const char *member, struct secret *out);
 

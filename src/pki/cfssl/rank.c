@@ -1,4 +1,5 @@
-/* The scores in this file must match cfssl's; other values would select different paths. */
+/* The scores that rank certification paths in this file must match cfssl's. With other values,
+ * `cfssl bundle` would select different certificate chains than the original cfssl. */
 #include "pki/cfssl/rank.h"
 
 #include <string.h>

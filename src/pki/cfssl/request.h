@@ -34,8 +34,9 @@ MUST_USE enum rc request_hosts(struct cfssl *c, const struct doc *t, const struc
 /* Order hosts by kind, as Go writes them: DNS names, e-mail addresses, IP addresses, URIs. */
 void request_sort_hosts(struct pki_list *names);
 
-/* Remove the hosts from a parsed request before new hosts are set. This also removes the extension
- * that lists them, which a profile with "copy_extensions" would otherwise copy unchecked. */
+/* Remove the hosts from a parsed certificate request before new hosts are set. This also removes
+ * the request's subjectAltName extension, which a profile with "copy_extensions" would otherwise
+ * copy unchecked. */
 void request_replace_hosts(struct pki_template *asked);
 
 /* Replace the names from the request file with a comma-separated list of hosts. */

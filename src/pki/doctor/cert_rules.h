@@ -14,7 +14,7 @@ struct doctor_chain {
     STACK_OF(X509) *chain; /* the leaf certificate, then any issuers sent with it; never empty */
     bool ca;               /* the first certificate is a CA, which is never presented alone */
     bool server;           /* true if a server presents the chain, false if a client does */
-    const char *host;      /* the server's host, as for name_check */
+    const char *host;      /* the server's host name or IP address; see name_check */
     bool nameless;         /* the server is on a Unix socket, so names are not checked */
     int64_t now_s;
     X509_STORE *trusted; /* CAs to verify the chain against; NULL if unknown */

@@ -225,7 +225,7 @@ static const struct diag_rule link_rules[] = {
      "upgrade the server, or enable TLS 1.2 on it (--tls-min-version, --tls-max-version)", 1,
      .last = true},
     {"link-cipher", has_weak_cipher,
-     "the server and the client have no cipher suite in common; the server's best is {got}",
+     "the server and the client have no cipher suite in common; the server's best suite is {got}",
      "the client and the server must share a secure cipher suite",
      "remove --cipher-suites from the server, or add ECDHE suites to it", 1, .last = true},
     {"link-wants-certificate", wants_certificate,

@@ -20,7 +20,7 @@ struct doctor_case {
     const struct pem_file *cert; /* each of the files in this struct is NULL if it was not given */
     const struct pem_file *key;
     /* The server's next certificate and key, if it has several pairs and selects one for each
-     * client. Only cert and key are used. */
+     * client. In the next struct, only the fields cert and key are used. */
     const struct doctor_case *next;
     const struct pem_file *cacert; /* trusted CAs; if link is NULL, cert is verified against them */
     const struct pem_file *crl;

@@ -108,9 +108,10 @@ static enum rc refuse_second(struct etcdca *e, enum depot_file file, const char 
     if (depot_check_absent(e->dir, e->host, file, &why) == RC_OK)
         return RC_OK;
     return err_set(&e->err, RC_EXISTS, "%s has existed! %s%s", what, why.text,
-                   file == DEPOT_KEY ? " If it has no certificate or request next to it, an "
-                                       "interrupted command left it behind, and you can remove it."
-                                     : "");
+                   file == DEPOT_KEY
+                       ? " If the key has no certificate or request next to it, an interrupted "
+                         "command left the key behind, and you can remove it."
+                       : "");
 }
 
 static enum rc make_key(struct etcdca *e, struct pki_key **key, struct buf *pem)
