@@ -11,19 +11,19 @@ moat-cfssl - create keys and certificates with cfssl's commands
 
 # DESCRIPTION
 
-These commands accept the command lines and files of cfssl 1.6.5. *cfssl* prints JSON, and
-*cfssljson -bare* _NAME_ writes it atomically to _NAME_.pem, _NAME_-key.pem, _NAME_.csr and
-_NAME_-bundle.pem. Keys get mode 0600, but a replaced key keeps mode 0640.
+*moat cfssl* and *moat cfssljson* accept cfssl 1.6.5's command lines and files. *cfssl* prints JSON, and
+*cfssljson -bare* _NAME_ writes that output atomically to _NAME_.pem, _NAME_-key.pem, _NAME_.csr and
+_NAME_-bundle.pem. Key files get mode 0600, but a replaced file with mode 0640 keeps that mode.
 
 ```
 cfssl gencert -initca ca-csr.json | cfssljson -bare ca
 cfssl gencert -ca=ca.pem -ca-key=ca-key.pem node-csr.json | cfssljson -bare node
 ```
 
-The file name *-* means standard input, and *env:*_NAME_ reads a key or certificate from a variable.
-*CFSSL_CA_PK_PASSWORD* supplies a key's passphrase. Flags take one or two dashes and may appear
-anywhere. A flag with an empty value is ignored. *-loglevel* 2
-prints only warnings and errors, 3 only errors, and 4 nothing.
+The file name *-* means standard input, and *env:*_NAME_ reads a key or certificate from an environment
+variable. *CFSSL_CA_PK_PASSWORD* supplies a key's passphrase. Flags take one or two dashes, may appear
+anywhere, and are ignored if empty. *-loglevel* 2 prints only warnings and errors, 3 only errors, and 4
+nothing.
 
 # COMMANDS
 
@@ -44,7 +44,7 @@ prints only warnings and errors, 3 only errors, and 4 nothing.
 	Create a CSR for an existing key.
 
 *sign* *-ca* _FILE_ *-ca-key* _FILE_ [*-config* _FILE_ *-profile* _NAME_] [*-csr*] _CSR_ [_SUBJECT_]
-	Sign a CSR. The *CN* and *names* in the file _SUBJECT_ override the CSR's. With _SUBJECT_,
+	Sign a CSR. The *CN* and *names* in the file _SUBJECT_ override the CSR's. With _SUBJECT_, subject
 	attributes other than CN, C, ST, L, O, OU and serial number are dropped with a warning.
 
 *selfsign* _HOSTNAME_ _CSRJSON_
@@ -58,26 +58,26 @@ prints only warnings and errors, 3 only errors, and 4 nothing.
 
 *serve* *-ca* _FILE_ *-ca-key* _FILE_ *-config* _FILE_ [*-address* _ADDRESS_] [*-port* _PORT_]
 	Run a signing server (default: 127.0.0.1:8888) with the routes *info*, *authsign* and *health*
-	under /api/v1/cfssl/. *-disable* turns routes off. The server signs only for clients that have
-	a profile's *auth_key*. A repeated request returns the same certificate until two thirds of that
-	certificate's lifetime have passed. With *-ca-bundle* and *-int-bundle*, *authsign* also returns the chain if the
-	request sets *"bundle": true*.
+	under /api/v1/cfssl/. *-disable* turns routes off. Signing requests must be authenticated with the
+	profile's *auth_key*. A repeated request returns the same certificate for the first two thirds of its
+	lifetime. With *-ca-bundle* and *-int-bundle*, *authsign* also returns the chain if the request sets
+	*"bundle": true*.
 
 	*-tls-cert* and *-tls-key* enable TLS, and *-min-tls-version* 1.3 rejects TLS 1.2.
 	*-mutual-tls-ca* requires client certificates; removing a CA from that file disconnects its
-	clients. *-mutual-tls-cn* _REGEX_ restricts their common names.
+	clients. *-mutual-tls-cn* _REGEX_ restricts the clients' common names.
 
 *info* *-remote* _URL_ [*-label* _NAME_]
 	Print a signing server's CA and profile.
 
 *certinfo* *-cert*|*-csr* _FILE_
-	Print the contents of a certificate or CSR.
+	Print a certificate or CSR.
 
 *gencrl* _SERIALS_ _CERT_ _KEY_ [_SECONDS_]
 	Print a revocation list as base64 DER, valid for a week by default. _SERIALS_ has one number
 	per line. A number is decimal unless it begins with *serial=* or *0x*, or contains colons or
-	letters. A decimal line is rejected as ambiguous if an unprefixed hexadecimal line has the same
-	length.
+	letters. A decimal serial number is rejected as ambiguous if _SERIALS_ has an equally long, unprefixed
+	hexadecimal number.
 
 *print-defaults* *config*|*csr*
 	Print an example file.
@@ -93,9 +93,9 @@ prints only warnings and errors, 3 only errors, and 4 nothing.
 ```
 
 *hosts* lists DNS names, IP addresses, e-mail addresses and URIs. *algo* is *ecdsa* (256, 384, 521),
-*rsa* (2048 to 8192) or *ed25519*. *names* accepts *C*, *ST*, *L*, *O*, *OU*, *E* and *OID*. Other fields
-are *serialnumber*, *crl_url*, *delegation_enabled*, *extensions* (values in base64 DER) and *ca*, with
-*pathlen* and *expiry* (default: five years). Comments, trailing commas and byte-order marks are
+*rsa* (2048 to 8192) or *ed25519*. *names* accepts *C*, *ST*, *L*, *O*, *OU*, *E* and *OID*. Other request
+fields are *serialnumber*, *crl_url*, *delegation_enabled*, *extensions* (values in base64 DER) and *ca*,
+with *pathlen* and *expiry* (default: five years). Comments, trailing commas and byte-order marks are
 ignored.
 
 ```
@@ -120,8 +120,8 @@ names except IP addresses must match. *policies* lists certificate policies:
   [{"type": "id-qt-cps", "value": "https://ca.example"}]}]
 ```
 
-*copy_extensions* copies a CSR's extensions, except basicConstraints. They override the profile's
-usages, so enable it only for trusted requesters.
+*copy_extensions* copies a CSR's extensions, except basicConstraints. Copied extensions override the
+profile's usages, so enable *copy_extensions* only for trusted requesters.
 
 # REMOTE SIGNING
 
@@ -150,17 +150,17 @@ These results differ:
 - A missing *-ca* or *-ca-key* gives exit status 1, not 0.
 - Serial numbers have 128 bits. Extensions and key usages may be ordered differently.
 - Host names are trimmed, and empty ones are skipped.
-- Ed25519 keys are written with the standard label *PRIVATE KEY*. cfssl's label is also read.
+- Ed25519 keys are written with the standard label *PRIVATE KEY*. moat also reads cfssl's PEM label.
 - A CA's *pathlen* never exceeds the requested value.
 - *selfsign* adds _HOSTNAME_ to the hosts, and applies *max_path_len*.
 - *selfsign*, *gencert -renewca* and *gencsr -cert* keep all subject attributes.
 - *gencert -initca -ca-key* applies *backdate* and *crl_url*, *sign* applies *-crl*, and
   *genkey -initca* applies *-ca-key*.
-- With *copy_extensions*, *-hostname* replaces the CSR's hosts. cfssl keeps them without checking
-  *name_whitelist*.
+- With *copy_extensions*, *-hostname* replaces the CSR's hosts. cfssl keeps the CSR's hosts without
+  checking *name_whitelist*.
 - *bundle* does not download missing issuers.
 - *certinfo -csr* prints only the subject and hosts, with URIs as strings.
-- *serve* requires TLS 1.2 or later. It disconnects clients that fail *-mutual-tls-cn* instead of
+- *serve* requires TLS 1.2 or later. *serve* disconnects clients that fail *-mutual-tls-cn* instead of
   returning 403.
 
 # SEE ALSO

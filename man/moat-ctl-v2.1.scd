@@ -11,11 +11,11 @@ moat-ctl-v2 - command-line client for etcd's v2 API
 # DESCRIPTION
 
 With *ETCDCTL\_API=2*, *moat ctl* has the commands, output and exit codes of etcdctl 3.4's v2 mode.
-Without the variable, a command or option that exists only in v2 selects this mode, such as *ls* or
-*get --quorum*. The v2 and v3 APIs have separate keys, users and roles.
+A v2-only command or option, such as *ls* or *get --quorum*, also selects v2 mode. The v2 and v3 APIs have
+separate keys, users and roles.
 
-The client first asks the cluster for its members' URLs, and then tries them in order. It never retries
-a write that a server may have received. An endpoint without a scheme uses https if TLS files are given.
+The client fetches the members' URLs from the cluster and tries them in order. The client never retries a
+write that a server may have received. An endpoint without a scheme uses https if TLS files are given.
 
 # COMMANDS
 
@@ -27,9 +27,9 @@ a write that a server may have received. An endpoint without a scheme uses https
 	appends a slash to directories.
 
 *set*, *mk*, *update* <key> [value] [*--ttl* seconds]
-	Write a key; the value defaults to standard input. *mk* requires that the key does not exist, and
-	*update* that it does. *set* performs a compare-and-swap with *--swap-with-value* or
-	*--swap-with-index*. With *--in-order*, *mk* creates a sequentially numbered key in the directory.
+	Write a key; the value defaults to standard input. *mk* requires a new key, and *update* an existing key.
+	*set* performs a compare-and-swap with *--swap-with-value* or *--swap-with-index*. With *--in-order*,
+	*mk* creates a sequentially numbered key in the directory.
 
 *setdir*, *mkdir*, *updatedir* <key> [*--ttl* seconds]
 	*setdir* creates a directory, replacing a key if necessary. *mkdir* fails if the name exists.
@@ -43,11 +43,11 @@ a write that a server may have received. An endpoint without a scheme uses https
 	Print the next change, or every change with *--forever* (*-f*).
 
 *exec-watch* <key> [*--recursive*] [*--after-index* index] -- <command>
-	Start the command for each change, without waiting for it. The command gets *ETCD\_WATCH\_ACTION*,
-	*ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE* and *ETCD\_WATCH\_MODIFIED\_INDEX* in its environment.
+	Start the command for each change, without waiting for it. The command's environment has
+	*ETCD\_WATCH\_ACTION*, *ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE* and *ETCD\_WATCH\_MODIFIED\_INDEX*.
 
 *cluster-health* [*--forever*]
-	Check the health of each member, once or every 10 seconds.
+	Check each member's health, once or every 10 seconds.
 
 *member list*, *member add* <name> <peerURL>, *member remove* <ID>, *member update* <ID> <peerURLs>
 	List or change the members.
@@ -55,8 +55,7 @@ a write that a server may have received. An endpoint without a scheme uses https
 *backup* *--data-dir* _DIR_ *--backup-dir* _NEW_ [*--wal-dir* _DIR_] [*--backup-wal-dir* _DIR_]
 	Copy the v2 and v3 data into a new data directory; *--with-v3* is implied. A server started on _NEW_
 	forms a new single-member cluster, even without *--force-new-cluster*.
-	Set its peer URLs with *member update*. A failed backup leaves
-	_NEW_/backup.part.
+	Set the new member's peer URLs with *member update*. A failed backup leaves _NEW_/backup.part.
 
 	If a server is running on _DIR_, *--endpoints* must point to it. With v3 authentication,
 	*--username* must name a v3 root user.
@@ -74,12 +73,13 @@ a write that a server may have received. An endpoint without a scheme uses https
 	Grant or revoke access to a key, or to a prefix followed by \*.
 
 *auth enable*, *auth disable*
-	Enable or disable v2 authentication. Enabling it requires a user named root.
+	Enable or disable v2 authentication. *auth enable* requires a user named root.
 
 # OPTIONS
 
-Global options go before the command, or after it where they cannot be mistaken for an argument. The first
-five groups can also be set as variables, such as *ETCDCTL\_CA\_FILE*; an option overrides its variable.
+Global options go before the command, or after it where they cannot be mistaken for an argument. The
+endpoint, TLS, discovery, user name and SSH options also have environment variables, such as
+*ETCDCTL\_CA\_FILE*; an option overrides its variable.
 
 *--endpoints*, *--endpoint*, *--peers*, *-C*
 	Comma-separated server URLs (default: http://127.0.0.1:2379,http://127.0.0.1:4001).
@@ -98,13 +98,13 @@ five groups can also be set as variables, such as *ETCDCTL\_CA\_FILE*; an option
 	Connect through SSH, as in *moat-ctl*(1).
 
 *--no-sync*
-	Use only the given endpoints, for example when they are proxies.
+	Use only the given endpoints, such as proxies.
 
 *--output* (*-o*)
 	The output format: simple, extended or json.
 
 *--timeout*, *--total-timeout*
-	The timeouts for the start of a response (default: 2s), and for a command other than a watch (5s).
+	The timeouts for a response to begin (default: 2s), and for a whole command except watches (5s).
 
 *--debug*
 	Print a curl command for each request. Unless the program is named *etcdctl*, also report whether

@@ -14,11 +14,11 @@ moat-ctl - command-line client for moat and etcd
 3.7. For the v2 API, see *moat-ctl-v2*(1).
 
 Commands may be abbreviated, and *--* ends the options. Each global option *--some-option* can also be set
-as *ETCDCTL\_SOME\_OPTION*. Setting both is an error, and an invalid variable is ignored with a warning.
-*NO\_COLOR* disables colored output.
+as *ETCDCTL\_SOME\_OPTION*. Setting both an option and its variable is an error. Invalid variables are
+ignored with a warning. *NO\_COLOR* disables colored output.
 
-The client uses the first endpoint that responds, and fails over to the next. It retries reads and resumes
-watches, but never retries a write that a server may have received.
+The client uses the first endpoint that responds, and fails over to the next. The client retries reads and
+resumes watches, but never retries a write that a server may have received.
 
 TLS is used for https and unixs endpoints. *--cacert*, *--cert*, *--key* or *--insecure-transport=false*
 also enables TLS for unix endpoints and endpoints without a scheme. Without *--cacert*, the client trusts
@@ -28,30 +28,28 @@ the system's CAs.
 
 *--discovery-srv*=_DOMAIN_ reads https endpoints from the SRV records \_etcd-client-ssl.\_tcp._DOMAIN_,
 then http endpoints from \_etcd-client.\_tcp._DOMAIN_. *--discovery-srv-name*=blue
-appends -blue to both service names. If no usable record exists, *--endpoints* applies.
+appends -blue to both SRV service names. If no usable record exists, *--endpoints* applies.
 
 Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
-*--discovery-srv-require-domain=false* with *--cacert* disables this check, unless
-*--insecure-discovery=false* is given. *--debug* reports whether DNSSEC validated the records, which
+*--discovery-srv-require-domain=false* with *--cacert* disables the domain check, unless
+*--insecure-discovery=false* is given. *--debug* reports whether DNSSEC validated the SRV records; this
 requires *options trust-ad* in /etc/resolv.conf.
 
 # SSH
 
-With *--ssh-url*, all connections go through one SSH session, without a local port. Endpoints are then
-addresses as seen from the SSH host, and TLS runs inside the session.
-The default user is root, the default port is 22,
-and ssh\_config is not read. A lost session
-is reconnected.
+With *--ssh-url*, all connections go through one SSH session, without a local port. Endpoints are
+addresses as seen from the SSH host, and TLS runs inside the session. The SSH user and port default to
+root and 22; ssh\_config is not read. Lost SSH sessions are reconnected.
 
-The host key must match *--ssh-hostkey*, or otherwise the key in the URL, or otherwise known\_hosts. Give
-the key as base64, as a public key line, or as a SHA256 fingerprint.
+The expected host key comes from *--ssh-hostkey*, else the SSH URL, else known\_hosts. Give the host key
+as base64, a public key line or a SHA256 fingerprint.
 
 OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one
-of these names, moat uses another and reports it. With *--ssh-try-loopback-names=false*, moat fails and
-reports which name would work.
+loopback name, moat uses another and reports the substitution. With *--ssh-try-loopback-names=false*, moat
+fails and reports which name would work.
 
-With *--ssh-command*, moat runs that command with *-W* for each connection. The command may include options,
-and verifies the host key itself. No other loopback names are tried.
+With *--ssh-command*, moat runs the given SSH program with *-W* for each connection. The SSH program may
+have options, and verifies the host key itself. *--ssh-command* never substitutes loopback names.
 
 # COMMANDS
 
@@ -78,7 +76,7 @@ and verifies the host key itself. No other loopback names are tried.
 
 *put* <key> <value>
 	Writes a key.
-	Without <value>, the value is read from standard input.
+	The value defaults to standard input.
 
 	- *--lease*: hexadecimal ID of the lease to attach to the key
 	- *--prev-kv*: print the previous key-value pair
@@ -109,9 +107,9 @@ and verifies the host key itself. No other loopback names are tried.
 
 *watch* [key or prefix] [range\_end] [--] [exec-command arg1 arg2 ...]
 	Prints changes to keys as they happen.
-	The command gets *ETCD\_WATCH\_REVISION*, *ETCD\_WATCH\_EVENT\_TYPE*, *ETCD\_WATCH\_KEY* and
-	*ETCD\_WATCH\_VALUE* in its environment; the last three are quoted as Go strings. Without
-	arguments, *ETCDCTL\_WATCH\_KEY* and *ETCDCTL\_WATCH\_RANGE\_END* select the keys.
+	The command's environment has *ETCD\_WATCH\_REVISION*, *ETCD\_WATCH\_EVENT\_TYPE*, *ETCD\_WATCH\_KEY* and
+	*ETCD\_WATCH\_VALUE*; the last three are quoted as Go strings. Without arguments, *ETCDCTL\_WATCH\_KEY*
+	and *ETCDCTL\_WATCH\_RANGE\_END* select the keys.
 
 	- *--interactive* (*-i*): read watch commands from standard input
 	- *--prefix*: watch all keys with the given prefix
@@ -194,7 +192,7 @@ the *endpoint* commands query every member.
 *member top* [--once]
 	Shows the status of all members, refreshed every second.
 	The status includes role, lag, request rates, latencies, size and alarms. Without a terminal, or
-	with *-w json*, it is printed once. The exit status is 1 if there is no leader. The command also
+	with *-w json*, the status is printed once. The exit status is 1 if there is no leader. *member top* also
 	works with etcd.
 
 	- *--once*: print the status once and exit, even on a terminal
@@ -218,14 +216,14 @@ the *endpoint* commands query every member.
 
 *du* [prefix]
 	Prints a moat server's storage use by key prefix.
-	With authentication, it requires read permission on the whole prefix.
+	With authentication, *du* requires read permission on the whole prefix.
 
 	- *--delimiter*: single byte that separates the segments of a key
 	- *--limit*: maximum number of prefixes, 0 for all (default: 20 with -w simple or table, else all)
 
 *top* [--watch [seconds]]
 	Prints a moat server's busiest prefixes, slow watchers and largest leases.
-	With authentication, it requires the root role.
+	With authentication, *top* requires the root role.
 
 	- *--cluster*: show the status of all members instead, like `member top`
 	- *--limit*: maximum number of lines in each list (at most 100)
@@ -234,10 +232,10 @@ the *endpoint* commands query every member.
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.
-	The output lists each member's highest supported level, and the protections that need a higher
-	level. Raising the level is irreversible: older releases can then no longer run the cluster.
-	Every member, including learners, must be connected and support the level. With authentication,
-	raising it requires the root role.
+	The output lists each member's highest supported feature level, and the protections that need a higher
+	one. Raising the feature level permanently prevents older releases from running the cluster. All members,
+	including learners, must be connected and support the new feature level. With authentication, *level
+	raise* requires the root role.
 
 *downgrade validate* <TARGET\_VERSION>
 	Checks whether the cluster can report an older etcd version.
@@ -252,8 +250,8 @@ the *endpoint* commands query every member.
 
 *lock* <lockname> [exec-command arg1 arg2 ...]
 	Acquires and holds a named lock.
-	The command gets *ETCD\_LOCK\_KEY* and *ETCD\_LOCK\_REV* in its environment, and *lock* exits
-	with its status.
+	The command's environment has *ETCD\_LOCK\_KEY* and *ETCD\_LOCK\_REV*, and *lock* returns the command's
+	exit status.
 
 	- *--ttl*: seconds until the lock is released if its holder disconnects
 
@@ -466,20 +464,20 @@ the *endpoint* commands query every member.
 *-w*, *--write-out*=_TEXT_
 	output format: fields, json, protobuf, simple, table (default: simple)
 
-*moat server --no-server* is the same as *moat ctl*.
+*moat server --no-server* runs *moat ctl*.
 
 # OUTPUT FORMATS
 
 *fields* prints one *"Name" : value* pair per line. *json* prints bytes in base64 and 64-bit integers as
 numbers, and omits zero values. *protobuf* prints the raw response. *table* is available for *member list*,
-*endpoint*, *du* and *top*; a table that is wider than the terminal is transposed.
+*endpoint*, *du* and *top*; a table wider than the terminal is transposed.
 
 # EXIT STATUS
 
 *1*
 	The server rejected the request or timed out, or the command is unknown. A moat server's explanation
-	follows the error. When the program is named *etcdctl*, it omits the explanation, and an unknown
-	subcommand prints help and exits with 0.
+	follows the error. When the program is named *etcdctl*, the server's explanation is omitted, and an
+	unknown subcommand prints help and exits with 0.
 
 *2*
 	The login failed, or a command without a timeout could not connect.

@@ -10,8 +10,8 @@ moat-doctor - diagnose TLS and SSH problems
 
 # DESCRIPTION
 
-*moat doctor* reports each problem with its location, its cause, the violated rule and a fix. The
-exit status is 1 if it finds a problem.
+*moat doctor* reports each problem with its location, cause, violated rule and fix. The exit status is 1
+if a problem is found.
 
 With *--write-out* *json* (*-w*), the command prints a list named _findings_. Each finding has a stable _id_,
 a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
@@ -32,14 +32,14 @@ a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
 	*--known-hosts*. By default, the four standard files are read.
 
 	The command also reports what sshd still allows a tunnel-only key to do, such as open a
-	shell. Keys are assumed to log in as *--user*, or as the owner of their file.
+	shell. The check assumes that keys log in as *--user*, or as the owner of their authorized\_keys file.
 
-	With *--hub*, the command instead reports the keys that *moat-hub*(8) would reject. Account rules are
-	checked only with *--user*, or for a file in its owner's ~/.ssh.
+	With *--hub*, the command instead reports the keys that *moat-hub*(8) would reject. Account-specific
+	login rules are checked only with *--user*, or for a file in its owner's ~/.ssh.
 
 # EXAMPLES
 
-Find out why a server rejects a client certificate:
+Diagnose why a server rejects a client certificate:
 
 ```
 moat doctor tls --endpoint https://etcd-1:2379 --cacert servers.pem \\

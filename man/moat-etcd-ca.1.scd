@@ -40,7 +40,7 @@ first remove _NAME_.host.crt. For renewal and revocation, use *moat-pki*(1).
 	The key size (default: 4096) and subject.
 
 *--passphrase* _TEXT_
-	The key's passphrase; "" means none. By default it is read from the terminal or standard input.
+	The key's passphrase; "" means none. The default source is the terminal or standard input.
 
 # EXAMPLES
 

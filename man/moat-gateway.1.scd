@@ -11,16 +11,16 @@ moat-gateway - forward TCP connections to cluster members
 # COMMANDS
 
 *gateway start*
-	Forward each client connection unchanged, including half-closes, to an endpoint, in round-robin order. TLS runs between
-	client and member, so the members' certificates must be valid for the gateway's name. The
-	gateway does not check membership or leadership, and logs to standard error.
+	Forward client connections to the endpoints in round-robin order. Data and half-closes pass unchanged.
+	TLS runs between client and member, so the members' certificates must be valid for the gateway's name.
+	The gateway does not check membership or leadership, and logs to standard error.
 
 An endpoint that does not accept a connection within 5 seconds is deactivated, and the next one is
 tried.
 
-The gateway also rejects or deactivates endpoints that loop back to it. To detect loops, it sends a
-plaintext *GET /version?moat-gateway=*_NUMBER_ to an endpoint that was silent on 64 consecutive
-connections. A TLS member may log that request as a failed handshake.
+The gateway also rejects or deactivates endpoints that loop back to it. To detect loops, the gateway sends
+a plaintext *GET /version?moat-gateway=*_NUMBER_ to any endpoint that sent no data on 64 consecutive
+connections. A TLS member may log the gateway's plaintext request as a failed handshake.
 
 # OPTIONS
 
@@ -29,7 +29,7 @@ connections. A TLS member may log that request as a failed handshake.
 
 *--endpoints* _HOST_:_PORT_,...
 	Up to 64 members (default: 127.0.0.1:2379). URL schemes are ignored. With *--discovery-srv*,
-	these endpoints are only a fallback and have no default.
+	*--endpoints* is only a fallback and has no default.
 
 *--discovery-srv* _DOMAIN_, *--discovery-srv-name* _NAME_
 	Read the endpoints at startup from the SRV records \_etcd-client-ssl[-_NAME_].\_tcp._DOMAIN_,

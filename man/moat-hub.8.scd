@@ -11,9 +11,9 @@ moat-hub - SSH server for tunnels, with isolation between keys
 
 # DESCRIPTION
 
-*moat hub* replaces *sshd*(8) where only forwarding is needed. It reads OpenSSH's files and serves
-OpenSSH clients, but has no shell, exec, sftp, agent or X11 support. Each denial names the line that
-would allow the request.
+*moat hub* replaces *sshd*(8) where only forwarding is needed. The hub reads OpenSSH's files and serves
+OpenSSH clients, but has no shell, exec, sftp, agent or X11 support. Each denial message names the
+configuration line that would allow the request.
 
 Clients must use *ssh -N*. A request for a shell or command prints a notice and exits with 1. A forced
 command of the form _echo 'TEXT'_ or _echo 'TEXT'; exit_ prints TEXT and exits with 0. *ssh -v* shows why
@@ -31,7 +31,7 @@ a remote forward was denied.
 	Stay in the foreground. systemd's *Type=notify* is supported.
 
 *-d*
-	Like *-De*, with debug logging. Unlike sshd, the hub serves more than one connection.
+	Like *-De*, with debug logging. Unlike sshd, the hub serves multiple connections.
 
 *-t*, *-T* [*-C* _user=U,addr=A,..._]
 	Check the configuration, policy and host keys, then exit. *-T* prints the settings.
@@ -40,7 +40,7 @@ a remote forward was denied.
 	See POLICY, REACH and FILES.
 
 *--metrics* [_ADDRESS_:]_PORT_
-	Serve Prometheus metrics, on localhost by default. They name no accounts, keys or endpoints.
+	Serve Prometheus metrics, on localhost by default. The metrics contain no account, key or endpoint names.
 
 The exit status is 0 after SIGTERM or SIGINT, 1 without a host key, 2 for an invalid command line, and
 otherwise 255.
@@ -73,11 +73,11 @@ Limits
 
 *RevokedKeys* may name several files; all logins fail while one is unreadable or invalid. Expired
 accounts cannot log in. As on Debian, *StrictModes* accepts a group-writable file if the account is the
-group's only member. In paths, _%h_ is the client account's home, and _~_ is the home of the user who
-started the hub. Link-local addresses include their zone, as in _fe80::1%eth0_. The *Banner* does not
-reveal whether an account exists, unless it depends on *Match Group*.
+group's only member. In paths, _%h_ is the client account's home, and _~_ is the home of whoever started
+the hub. Link-local addresses include their zone, as in _fe80::1%eth0_. The *Banner* does not reveal
+whether an account exists, unless it depends on *Match Group*.
 
-Keywords for missing features, such as UsePAM and vendor extensions, are logged and ignored. The hub
+Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. The hub
 does not start with:
 
 - An unknown keyword, an invalid value, or zero bytes (as in UTF-16).
@@ -87,40 +87,40 @@ does not start with:
   that requires several keys.
 - _PubkeyAuthentication no_, or algorithm lists that make every login impossible.
 
-To share a file with sshd, override such keywords: _-o PasswordAuthentication=no_.
+To share a file with sshd, override the keywords that the hub rejects: _-o PasswordAuthentication=no_.
 
 Access rules that lock everyone out fail *-t* and *hub check*; a running hub enforces them and logs an
-error. These rules are _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_,
+error. The lockout rules are _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_,
 _AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys*, an unusable *RevokedKeys* file, and an
-*AllowUsers* or *AllowGroups* list that matches no usable account. The check assumes that a wildcard
-pattern matches some account, and passes if a *Match* block lifts the rule.
+*AllowUsers* or *AllowGroups* list that matches no usable account. The lockout check assumes that a
+wildcard pattern matches some account, and passes if a *Match* block overrides the blocking rule.
 
 ## Reloading
 
-The hub reloads its configuration, policy and key files when they change, and on SIGHUP. If the new
-configuration or policy is invalid, the old one stays in force. If only *HostKeyAlgorithms* is
-unusable, the other new settings are applied. New host keys, host certificates and ports below 1024 require a
-restart. If you narrow *ListenAddress* and the hub cannot rebind the port, it keeps the socket and closes
-connections to the removed addresses.
+The hub reloads its configuration, policy and key files when they change, and on SIGHUP. An invalid
+configuration or policy leaves the previous one in force. If only the new *HostKeyAlgorithms* is unusable,
+the hub applies the other new settings. New host keys, host certificates and ports below 1024 require a
+restart. If you narrow *ListenAddress* and the hub cannot rebind the port, the hub keeps the old socket
+and closes connections to the removed addresses.
 
-Sessions whose keys are no longer authorized end within a second, or later if the account has very large
-key files or very many symbolic links in their paths. Open forwarded connections
-continue, and new ones follow the new rules. A remote forward that loses its permission stops until
-the client requests it again.
+Sessions whose keys lose authorization end within a second, or later if the key files are very large or
+their paths have very many symbolic links. After a reload, open forwarded connections continue, and new
+ones follow the new rules. A remote forward that loses its permission stops until the client requests it
+again.
 
 ## Connection limits
 
-Above *MaxStartups* (its last number, default: 1024) or *PerSourceMaxStartups*, the hub closes the
-longest-stalled unauthenticated connections instead of rejecting new ones.
+When unauthenticated connections exceed *MaxStartups* (its last number, default: 1024) or
+*PerSourceMaxStartups*, the hub closes those that have stalled longest instead of rejecting new ones.
 
-*PerSourcePenalties* never blocks an authorized key, because many users may share an address. The hub
-delays each rejection of a penalized address, and reports the remaining penalty to the client. When the penalty table is full, the
-oldest address is dropped, regardless of *overflow*.
+*PerSourcePenalties* never blocks an authorized key, because many users may share an address. For a
+penalized address, the hub delays each login rejection and reports the remaining penalty time. A full
+penalty table drops its oldest address, regardless of *overflow*.
 
 # AUTHORIZED KEYS
 
-The format is that of *sshd*(8). Invalid lines in key, principals and CA files are logged and skipped.
-For a UTF-16 file, the log includes a conversion command. Options not listed here are ignored.
+The authorized_keys format follows *sshd*(8). Invalid lines in key, principals and CA files are logged and
+skipped. For UTF-16 files, the log suggests a conversion command. Options not listed here are ignored.
 
 *restrict*, *no-port-forwarding*, *port-forwarding*
 	The last of these options on a line decides whether the key may forward.
@@ -130,87 +130,88 @@ For a UTF-16 file, the log includes a conversion command. Options not listed her
 	"unix:_PATH_" and "unix:any". sshd skips lines with those values.
 
 *cert-authority*, *principals*
-	Accept this CA's certificates for the listed principals (default: the account name). The
-	restrictions of both the line and the certificate apply. Unknown critical options are rejected.
+	Accept this CA's certificates for the listed principals (default: the account name). The authorized_keys
+	line's and the certificate's restrictions both apply. Unknown critical options are rejected.
 
 *command*, *from*, *expiry-time*, *no-touch-required*, *verify-required*
 	As in sshd, but *command* supports only _echo_.
 
 # ENDPOINTS
 
-A remote forward (*ssh -R*) creates an _endpoint_: a name within the login account, owned by the
-client's key. Examples are _tun/localhost:8001_ and _tun/unix:/home/tun/web.sock_. The host is always
-localhost. Paths must be absolute and must not contain "..".
+A remote forward (*ssh -R*) creates a _tunnel endpoint_: an address within the login account, such as
+_tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The client's key owns the tunnel endpoint. A tunnel
+endpoint's host is always localhost. Socket paths must be absolute and must not contain "..".
 
-The key keeps the name across disconnections and hub restarts. The name is freed when the client
-cancels the forward, the key or its CA is removed or revoked, or you run *hub release*. A new session of
-the same key takes over the endpoint if the old session does not respond within a second (longer on
-slow links). *-R 0* reuses a free port that the key had before.
+A key keeps its tunnel endpoints across disconnections and hub restarts. A tunnel endpoint is freed when
+the client cancels the forward, the key or its CA is removed or revoked, or you run *hub release*. A new
+session of the same key takes over a tunnel endpoint if the old session does not respond within a second
+(longer on slow links). *-R 0* reuses the key's earlier port, if free.
 
-By default an endpoint is _virtual_: it has no real port or file. It is _published_ as a real port or
-socket, reachable by local users, if the policy lists it under *publish*. Any *GatewayPorts* line, even
-"no", publishes all ports, on the addresses that sshd would use. Published names are shared by all
-accounts. Only root can publish ports below 1024, and only if the system lets the unprivileged hub bind
-them.
+By default a tunnel endpoint is _virtual_: it has no real port or file. Tunnel endpoints under the
+policy's *publish* are _published_: they get a real port or socket, reachable by local users. Any
+*GatewayPorts* line, even "no", publishes all remotely forwarded ports, on the addresses that sshd would
+use. All accounts share one namespace for published ports and sockets. Only root can publish ports below
+1024, and only if the unprivileged hub may bind them.
 
-While the owner is disconnected, a published endpoint stays bound and closes incoming connections. A
-session may publish one port on up to 16 addresses; if the hub reloads or restarts while the owner is
-disconnected, only the last address stays bound. Two keys can share a port on different addresses only
-with *--strict-openssh*.
+While its owning key is disconnected, a published port or socket stays bound and closes incoming
+connections. A session may publish one port on up to 16 addresses; if the hub reloads or restarts while
+that client is disconnected, only the last address stays bound. Two keys can share a port on different
+addresses only with *--strict-openssh*.
 
-A key without *permitlisten* may listen on any name. The exception is a line with *restrict* or
-*command* that permits addresses in only one direction: the other direction is then denied. For example,
-_command="...",permitopen="localhost:2379"_ cannot listen. This exception ignores the values "none" and
-255.255.255.255.
+A key without *permitlisten* may normally listen anywhere. If a key has *restrict* or *command* and only
+one of *permitopen* and *permitlisten*, forwarding in the other direction is denied by default. For
+example, _command="...",permitopen="localhost:2379"_ cannot listen. A *permitopen* or *permitlisten* of
+"none" or 255.255.255.255 does not deny the other direction.
 
 ## Unix sockets
 
 The hub binds and connects with the account's permissions, and follows no symbolic links except
-/var/run. A published socket has mode 0600 by default and is removed on exit. It replaces a stale
-socket, or any socket with _StreamLocalBindUnlink yes_, but never another type of file. Hard links
-cannot bypass the access rules for published sockets or the control socket.
+/var/run. A published socket has mode 0600 by default and is removed on exit. The hub replaces a stale
+socket, or any socket with _StreamLocalBindUnlink yes_, but never another type of file. Hard links cannot
+bypass the access rules for published sockets or the control socket.
 
-With *--strict-openssh*, links are followed and only *StreamLocalBindUnlink* replaces sockets.
+With *--strict-openssh*, symbolic links are followed and only *StreamLocalBindUnlink* replaces sockets.
 
 # REACH
 
-A local forward (*-L*, *-W*, *-J*, *-D*) may connect to an endpoint only if one of these applies:
+A local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint only in these cases:
 
-. The key owns the endpoint.
+. The connecting key owns the tunnel endpoint.
 . The policy grants the key access.
-. The key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same account
-  or is a published port.
-. The key is in the same account and has no *restrict*, *no-port-forwarding* or *permitopen*, and the
-  owner's *permitlisten* names the exact port or path.
-. The owner named the key with *allow=* (see POLICY).
+. The connecting key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same
+  account or is a published port.
+. Both keys are in one account, the connecting key has no *restrict*, *no-port-forwarding* or
+  *permitopen*, and the owning key's *permitlisten* names the exact port or path.
+. The endpoint's owner named the connecting key with *allow=* (see POLICY).
 
-A denial does not reveal whether the endpoint exists, but a permitted key is told when the owner is
-disconnected. If several endpoints have the same name, the earliest rule wins; wildcard grants and other
-accounts' published ports rank between rules 4 and 5.
+A denial does not reveal whether a tunnel endpoint exists, but an authorized client learns when the
+endpoint's owner is disconnected. If several tunnel endpoints have the same address, the earliest matching
+case above decides. Wildcard grants and other accounts' published ports rank between cases 4 and 5.
 
-Connecting to an ordinary service requires *permitopen*, a grant or, for keys without *permitopen*,
-*PermitOpen*. Wildcards match ordinary services, but never another key's published endpoint. A service
-takes precedence over another key's virtual endpoint of the same name, unless the owner's *permitlisten*
-or a grant names that endpoint. To keep keys from taking a service's name while the service is down,
-list the name under *reserve* in the policy.
+Connecting to an ordinary service (not a tunnel endpoint) requires *permitopen*, a policy grant or, for
+keys without *permitopen*, *PermitOpen*. Wildcard permissions for services never match a port or socket
+published by another key. If a service and another key's unpublished tunnel endpoint have the same
+address, the hub connects to the service, unless the owning key's *permitlisten* or a grant names the
+endpoint. The policy's *reserve* keeps keys from taking a stopped service's address.
 
-Rules ignore case and trailing dots, and treat localhost, 127.0.0.1 and ::1 as one name. The hub connects
-to the address that the client requested; for localhost, it uses the loopback address in the rule, if
-any. A trailing dot in the request or the rule disables DNS search domains. In _unix:PATH_ rules,
-wildcards do not match a slash, and _unix:any_ matches every path that the account can access.
+Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
+one name. The hub connects to the address that the client requested; for localhost, it uses the loopback
+address in the matching rule, if any. A trailing dot in the requested or permitted host name disables DNS
+search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:any_ matches every path
+that the account can access.
 
 *DisableForwarding*, *AllowTcpForwarding*, *AllowStreamLocalForwarding*, *no-port-forwarding*, and an
 explicit *PermitOpen* or *PermitListen* override every permission in this section.
 *AllowTcpForwarding* also applies to Unix sockets. *PermitOpen* and *PermitListen* also restrict Unix
 sockets, unless they are "any" or *PermitStreamLocalOpen* or *PermitStreamLocalListen* is set.
 
-With *--strict-openssh*, the hub follows sshd: every endpoint is published, anything not forbidden is
-allowed, hosts are compared literally, and permit lists do not limit socket listeners. Only the *limits*
-of the policy apply.
+With *--strict-openssh*, the hub follows sshd: every remote forward is published, anything not forbidden
+is allowed, hosts are compared literally, and permit lists do not limit Unix socket listeners.
+*--strict-openssh* ignores all policy sections except *limits*.
 
 # POLICY
 
-The policy is a YAML file in which every section is optional:
+The policy is a YAML file; every section is optional:
 
 ```
 grants:
@@ -226,81 +227,81 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches
-only IP addresses. In *grants*, an endpoint without an account has the effect of a *permitopen* option.
-In the other sections, such an endpoint matches all accounts. *to* is _account:NAME_ (including its restricted keys), _key:FINGERPRINT_,
-_NAME/key:FINGERPRINT_ or _any_.
+only IP addresses. In *grants*, an *endpoint* value without an account name acts like *permitopen*.
+Outside *grants*, an *endpoint* value without an account name matches all accounts. *to* is _account:NAME_
+(including its restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
-	Who may connect to an endpoint. A CA's fingerprint matches all its certificates.
+	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
 
 *owners*
-	The keys to which an endpoint's owner may grant access for the duration of a session. The owner
-	does so with _ssh -R 8001:localhost:80 tun@hub allow=SHA256:..._
+	The keys with which a client may share its tunnel endpoint during a session, by running _ssh -R
+	8001:localhost:80 tun@hub allow=SHA256:..._
 
 *publish*
-	Endpoints that get a real port or socket.
+	Tunnel endpoints that get a real port or socket.
 
 *pool*
-	Endpoints shared by several sessions of one key, with round-robin and failover.
+	Tunnel endpoints served by several sessions of one key, with round-robin and failover.
 
 *reserve*
-	Names on which no key may listen.
+	Addresses on which no key may listen.
 
 *limits*
 	Per-key limits on *bandwidth* (bytes per second; K, M and G are powers of 1024) and on concurrent
-	*channels*, *endpoints* and *sessions*. The first matching entry that sets a limit applies. An
-	entry without *to* matches every key.
+	*channels*, *endpoints* and *sessions*. For each limit, the first matching entry that sets it applies. A
+	*limits* entry without *to* matches every key.
 
-	*memory* (default: 512M) limits the data buffered for a key's outgoing connections and published
-	endpoints. It includes data left by closed sessions, and the certificates with which the key owns
-	endpoints. Twice a second, the hub closes connections with slow readers until the key is within
-	its limit. The sessions' copies of very long authorized_keys lines may use the same amount again.
+	*memory* (default: 512M) limits the data buffered for a key's outgoing connections and published ports
+	and sockets. The *memory* limit also counts data left by closed sessions, and SSH certificates stored for
+	the key's tunnel endpoints. Twice a second, the hub closes connections with slow readers until the key is
+	within its *memory* limit. Each session copies its authorized_keys lines; one key's copies may use up to
+	*memory* additional bytes.
 
 # COMMANDS
 
-Commands find a running hub through its *-f*, *--state-dir* or *--control* option.
+To select a running hub, repeat its *-f*, *--state-dir* or *--control* option.
 
 *check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints; *-o* (*--option*) and
-*--policy* override them. If no hub is running, pass its options. When root runs these commands, they
-read the keys of all accounts; otherwise they read only the caller's keys. *from=* and *Match Address* are ignored unless *--from* gives a client
-address, and *Match LocalPort* uses the first port.
+*--policy* override them. If no hub is running, pass the hub's startup options. Only root can inspect
+other accounts' keys. *from=* and *Match Address* are ignored unless *--from* gives a client address, and
+*Match LocalPort* uses the first port.
 
-A _TARGET_ is [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If an endpoint has that name, wildcard
-access to an ordinary service there is not reported. An _ENDPOINT_ argument may be shortened to its port if that
-is unambiguous.
+A _TARGET_ is [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint, the
+output omits wildcard permissions for an ordinary service at the same address. An _ENDPOINT_ argument may
+be just a port, if unambiguous.
 
 *hub check*
 	Check the configuration, the policy file and the keys. Unusable lines are errors (exit status 1).
-	Unsafe or overridden lines, and keys that cannot log in, are warnings. Notes list the keys that
-	each *permitlisten* admits.
+	Unsafe or overridden lines, and keys that cannot log in, are warnings. For each *permitlisten* address, a
+	note lists the keys that may connect.
 
 *hub explain* _KEY_ _TARGET_ [*--user* _ACCOUNT_]
 	For each of the key's accounts, print whether the connection is allowed, the deciding rule, and
-	the destination or the line to add. _KEY_ is a fingerprint, key file, key line or comment. The
-	exit status is 0 if allowed, 1 if denied, and 2 on error.
+	the destination or the missing configuration line. _KEY_ is a fingerprint, key file, key line or comment.
+	The exit status is 0 if allowed, 1 if denied, and 2 on error.
 
 *hub who-can* reach _TARGET_
 	List the keys and CAs that may connect to _TARGET_, with their rules.
 
 *hub graph* [*--svg* | *--format* svg]
-	List or draw every target with the keys that may connect to it. The drawing shows identical
-	accounts only once.
+	List or draw which keys may connect to each target. The drawing shows identical accounts only once.
 
 *hub status*
-	List sessions, endpoints and their owners.
+	List sessions, tunnel endpoints and their owning keys.
 
 *hub connect* _ENDPOINT_
-	Connect standard input and output to an endpoint, for use as a *ProxyCommand*.
+	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
 
 *hub release* _ENDPOINT_
-	Free the name for another key. The owner's sessions stay open.
+	Free a tunnel endpoint for another key. The previous key's sessions stay open.
 
 *hub audit* _COMMAND_
 	Read _FILE_, or the audit log in the state directory. The hub need not be running.
 
 *hub audit verify* [_FILE_]
-	Check the audit log's hash chain and print the last hash. Exit with 1 if the chain is broken. An
-	incomplete last line is reported but is not an error.
+	Check the audit log's hash chain and print the last hash; exit with 1 if broken. An incomplete last line
+	is only reported.
 
 *hub audit show* [_FILE_]
 	Check the hash chain and print the events.
@@ -310,43 +311,43 @@ is unambiguous.
 The log gives the reason for each rejected login after "Failed publickey", "Refused a login", "Invalid
 user" or "Disconnecting".
 
-_audit.log_ records logins, forwards and denials as hash-chained JSON lines. Denials are rate-limited,
-and the hub keeps serving if the disk is full; the next record counts the omitted ones. Rotate the file
-with logrotate's *copytruncate*.
+_audit.log_ records logins, forwards and denials as hash-chained JSON lines. The hub omits audit records
+if denials are too frequent or the disk is full, and keeps serving; the next record counts the omissions.
+Rotate _audit.log_ with logrotate's *copytruncate*.
 
 # PROCESSES
 
-When root starts the hub, it binds its ports and switches to the user _moat-hub_, or _nobody_ if that is
-missing. When another user starts the hub, it serves only that user's account.
+Started by root, the hub binds its ports and switches to the user _moat-hub_, or else _nobody_. Started by
+another user, the hub serves only that user's account.
 
-The privileged helper _moat-keeper_ reads files and opens Unix sockets for accounts. It has no network
-access, so accounts from a directory service need a local daemon such as sssd. Only _moat-signer_ holds the host keys,
-and it skips key files that others can read. SECURITY.md describes the sandboxes, which the log event
-_hub.sandbox_ reports.
+The privileged helper _moat-keeper_ reads files and opens Unix sockets for accounts. _moat-keeper_ has no
+network access, so accounts from a directory service need a local daemon such as sssd. Only _moat-signer_
+holds the host keys, and it skips key files that others can read. SECURITY.md describes the sandboxes,
+which the log event _hub.sandbox_ reports.
 
 # FILES
 
-The state directory contains the socket _control_ (mode 0600), _audit.log_, and the endpoint owners in
-_own/names_. Its path is logged at startup. Without *--state-dir*, it is:
+The state directory contains the socket _control_ (mode 0600), _audit.log_, and _own/names_, which records
+each tunnel endpoint's key. The hub logs the state directory at startup. The default state directory is:
 
 - /var/lib/moat-hub for root with /etc/ssh/sshd_config.
 - _CONFIG_.state, if that is writable and outside /etc and /usr.
 - Otherwise, a subdirectory of /var/lib/moat-hub (root), ~/.local/state/moat-hub or /var/tmp.
 
-A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state directory. Give each such
-hub its own *--state-dir*, so that each finds its endpoint owners after a restart.
+A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state directory. Give each hub
+its own *--state-dir*, so that it finds its state after restarting.
 
 # DIFFERENCES FROM SSHD
 
 Given the same files, the hub allows the same logins and forwards as sshd, apart from the connection
-limits and these exceptions. *--strict-openssh* removes *own-options*, *one-name*, *virtual-endpoints*
-and *default-deny*.
+limits and these exceptions. *--strict-openssh* removes the differences *own-options*, *one-name*,
+*virtual-endpoints* and *default-deny*.
 
 ## The hub allows more
 
 *system-rules*
-	PAM, hosts.allow, hosts.deny, locked passwords and missing shells are ignored. The hub warns about
-	sshd rules in those two files. TCP forwards use the hub's uid, so per-user firewall rules do not
+	PAM, hosts.allow, hosts.deny, locked passwords and missing shells are ignored. The hub warns about sshd
+	rules in hosts.allow and hosts.deny. TCP forwards use the hub's uid, so per-user firewall rules do not
 	apply.
 
 *saved-text*
@@ -363,15 +364,15 @@ and *default-deny*.
 	The hub adds the policy, the *PermitStreamLocal* keywords, and more values for key options.
 
 *one-name*
-	Rules ignore case and trailing dots, and treat all loopback names as one.
+	Forwarding rules equate some host names; see REACH.
 
 *virtual-endpoints*
-	An endpoint may have a name that the account could not bind.
+	A remote forward may use an address that the account could not bind.
 
 ## The hub allows less
 
 *default-deny*
-	Forwards need a permission, and ports are published only on request.
+	Forwards need a permission, and remote forwards get no real port by default.
 
 *missing-features*
 	The hub rejects unsupported settings, has fewer algorithms, and usually cannot publish ports below
@@ -385,8 +386,9 @@ and *default-deny*.
 	%-tokens, malformed numbers, *Match* patterns over 1022 bytes, _PerSourceMaxStartups 0_, zero bytes,
 	certificates without principals, _!_ in algorithm lists, and configurations that allow no login.
 
-	If the hub rejects a key's line that sshd might accept, it ignores later lines for that key. *DenyUsers*,
-	and negated patterns in *AllowUsers* and *from=*, also match a link-local address without its zone.
+	If the hub rejects an authorized_keys line that sshd might accept, it ignores that key's later lines.
+	*DenyUsers*, and negated patterns in *AllowUsers* and *from=*, also match a link-local address without
+	its zone.
 
 # SEE ALSO
 

@@ -11,8 +11,9 @@ moat-import - create a data directory from etcd's data
 # DESCRIPTION
 
 *moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from
-moat. It also accepts the flags of *moat-server*(8); start the server with the same flags afterwards.
-A damaged snapshot is rejected. Except with *--v2*, so is a directory that already contains moat's data.
+moat. *moat import* also accepts the flags of *moat-server*(8); start the server with the same flags
+afterwards. A damaged snapshot is rejected. Except with *--v2*, the data directory must not already
+contain moat's data.
 
 # OPTIONS
 
@@ -21,16 +22,16 @@ A damaged snapshot is rejected. Except with *--v2*, so is a directory that alrea
 
 *--skip-hash-check*
 	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With
-	*--data-dir* _DIR_, that directory is converted in place, and etcd's files are kept in
+	*--data-dir* _DIR_, etcd's data directory is converted in place, and etcd's files are kept in
 	_DIR_/etcd-backup.
 
 *--bump-revision* _N_ *--mark-compacted*
-	Increase the revision by _N_, and mark all earlier revisions as compacted.
+	Increase the revision by _N_, and mark earlier revisions compacted.
 
 *--from* _URL_ [*--until-level*]
 	Import from a running server, then replicate its changes until SIGINT or SIGTERM.
-	*--until-level* exits once the copy has caught up. The server must first respond within ten
-	seconds; later outages are retried indefinitely.
+	*--until-level* exits once the copy has caught up. The source server must respond within ten seconds at
+	startup; afterwards, moat reconnects indefinitely.
 
 *--from-user* _NAME_:_PASSWORD_, *--from-cacert*, *--from-cert*, *--from-key*
 	Credentials and TLS files for *--from*.

@@ -10,11 +10,10 @@ moat-pki - issue, renew and revoke TLS and SSH certificates
 
 # DESCRIPTION
 
-*moat pki* manages a certificate authority (CA) in one directory. Anyone who has the CA's key can issue
+*moat pki* manages a certificate authority (CA) in one directory. Anyone with the CA's key can issue
 certificates for any name, so keep the directory on a dedicated machine and back it up.
 
-Every command can safely be run again, even after an interruption. Concurrent commands wait for each
-other.
+Every command is safe to repeat, even after an interruption. Concurrent commands wait for each other.
 
 # OPTIONS
 
@@ -22,8 +21,7 @@ other.
 	The CA directory (default: pki).
 
 *--passphrase-file* _FILE_
-	Read the CA key's passphrase from the first line of _FILE_ (*-* for standard input) instead of
-	prompting.
+	Read the CA key's passphrase from _FILE_'s first line (*-* for standard input) instead of prompting.
 
 *-w*, *--write-out* *simple*|*json*
 	The output format.
@@ -36,18 +34,18 @@ other.
 	*--passphrase* encrypts the key. *--permit* adds name constraints that limit the CA to these
 	domains and networks.
 
-	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. An intermediate CA's
-	file must contain its whole chain. Repeat its earlier revocations with *pki revoke --serial*
-	before you distribute the new crl.pem.
+	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. An intermediate CA's file must
+	contain its whole chain. Repeat an imported CA's earlier revocations with *pki revoke --serial* before
+	you distribute the new crl.pem.
 
 *pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
 	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which
 	*--client-cert-auth* uses as the user name. *--host* lists a server's names and addresses;
-	wildcards are allowed. Changing a certificate that is still valid requires *--replace*.
+	wildcards are allowed. Changing a valid certificate requires *--replace*.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
-	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs *peer* on its
-	client URLs, because its JSON gateway connects with the same certificate.
+	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
+	on its client URLs, because its JSON gateway also uses that certificate as a client.
 
 *pki list* [*--all*]
 	List certificates with their expiry and state. *--all* includes replaced certificates, which
@@ -57,47 +55,45 @@ other.
 	Show the details of a certificate, or of a CA such as *tls-1*.
 
 *pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*]
-	Reissue certificates for the same hosts under their current profiles, and print what to copy.
-	*--before* selects certificates that expire within _TIME_. Run
-	*moat pki renew --all --before 45d* daily; servers warn 30 days before expiry. Unless *--new-key*
-	is given, keys are unchanged and need not be present.
+	Reissue certificates for the same hosts under their current profiles, and print which files to copy.
+	*--before* selects only certificates that expire within _TIME_. Run *moat pki renew --all --before 45d*
+	daily; servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private keys
+	and does not need their files.
 
 *pki revoke* _NAME_ | *--serial* _HEX_
-	Revoke every certificate issued to _NAME_, or one certificate by serial number, even if the same
-	CA issued it elsewhere. Then copy crl.pem
-	to each server's *--client-crl-file* and *--peer-crl-file*. moat reloads it within 10 seconds.
-	etcd 3.7 needs crl.der instead.
+	Revoke every certificate issued to _NAME_, or one certificate by serial number, even one that this CA
+	issued outside moat. Then copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
+	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
 *pki crl*
-	Create a new certificate revocation list (CRL). Other commands that use the CA's key also do
-	so if the CRL is incomplete or past half its lifetime.
+	Create a new certificate revocation list (CRL). Other commands that use the CA's key also replace a CRL
+	that is incomplete or past half its lifetime.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
-	Replace the CA without downtime. Each run performs one step and prints what to copy:
+	Replace the CA without downtime. Each run performs one step and prints which files to copy:
 
 	. Create a new CA and add it to the trusted CAs.
 	. When all servers trust the new CA, start signing with it. Then run *pki renew --all*.
 	. When no server presents an old certificate, stop trusting the old CA.
 
-	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a
-	step, moat asks each server which CAs it trusts; this needs no password. *--status* only lists the
-	servers that are not ready. Step 2 also waits until every server with a *member* certificate has
-	been checked. moat cannot check clients, or certificates that an imported CA issued elsewhere.
+	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation
+	step, moat asks each server which CAs it trusts; this needs no password. *--status* only lists unready
+	servers. Rotation step 2 also waits until every server with a *member* certificate has been checked. moat
+	cannot check clients, or certificates that an imported CA issued elsewhere.
 
-	After step 2, the old key is
-	needed only for revocation. *--again* replaces a CA that is less than 30 days old.
+	After rotation step 2, the old CA key is needed only for revocation. *--again* replaces a CA younger than
+	30 days.
 
-	*--members* rotates the members' CA instead, and requires the URLs of every member. Copy the renewed issuers and members.pem to the
-	members, and servers.pem to all clients.
+	*--members* rotates the members' CA instead, and requires every member's URLs. Copy the renewed issuers
+	and members.pem to the members, and servers.pem to all clients.
 
 *pki verify* [*--noted* _HASH_]
-	Check that the record of issued certificates is unmodified and matches the keys, certificates and
-	CRLs, and print its last hash. Store that
-	hash elsewhere and pass it to *--noted* next time to detect a replaced record.
+	Check that the log of issued certificates (the file _record_) is unmodified and matches the keys,
+	certificates and CRLs. To detect a replaced log, store the printed hash elsewhere for the next *--noted*.
 
 *pki lint* [_NAME_ | _FILE_]
-	Report why a certificate would be rejected, and how to fix it. Also warn about a CA certificate
-	used as a leaf, unrestricted usage, and lifetimes above 825 days.
+	Report why a certificate would be rejected, and the fix. Also warn about a CA certificate used as a leaf,
+	unrestricted usage, and lifetimes above 825 days.
 
 *pki export* _NAME_ *--out* _FILE_ [*--format* *pem*|*pkcs12*]
 	Write the certificate and key to one file (*-* for standard output). *pkcs12* requires a
@@ -108,25 +104,25 @@ other.
 *moat server --pki* _DIR_ renews its own certificates. _DIR_ must contain the files issued with the
 profile *member*, have mode 0700, and belong to the server's user.
 
-These files include an _issuer_: an intermediate CA, valid for 10 years, that is limited to the
-member's hosts and their subdomains. The server uses it to sign 30-day certificates, and replaces them
-after 20 days without a restart. You still distribute renewed issuers, crl.pem and members-crl.pem.
-A member that was off for longer than 30 days creates new certificates at startup.
+Each member has an _issuer_: an intermediate CA, valid for 10 years and limited to the member's hosts and
+their subdomains. The server uses its issuer to sign 30-day certificates, and replaces them after 20 days
+without a restart. You must copy renewed issuers, crl.pem and members-crl.pem to the members. A member
+stopped for over 30 days creates new certificates at startup.
 
 *--pki* implies *--client-cert-auth*. To identify users by password only, set
 *--client-cert-auth=false*.
 
-By default, a server with *--pki* advertises port 2379 on the issuer's hosts, except the *--discovery-srv* domain.
-It listens on those that are local addresses, or on 0.0.0.0 if none is. If the hosts include a
-loopback name or address, it serves only that host.
+By default, a server with *--pki* advertises port 2379 on the hosts in its issuer certificate, except the
+*--discovery-srv* domain. The server listens on the certificate's local addresses, or on 0.0.0.0 if there
+are none. If the certificate names a loopback host, the server serves only that host.
 
-Clients accept a revoked issuer until it expires (see SECURITY.md), so consider a shorter *life* for the
-profile *member*.
+Clients accept a member's revoked intermediate CA until it expires (see SECURITY.md), so consider a
+shorter *life* for the profile *member*.
 
 # SSH
 
-*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing needs only that CA's key, and
-revoking needs none. *list*, *inspect* and *verify* include SSH certificates.
+*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only the host
+CA's or user CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH certificates.
 
 *pki ssh init*
 	Create both CAs after *pki init*, and print the lines for known_hosts and sshd_config. Copy
@@ -135,18 +131,17 @@ revoking needs none. *list*, *inspect* and *verify* include SSH certificates.
 
 *pki ssh host* _NAME_ *--host* _HOST_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
 	Sign a host's public key (Ed25519, ECDSA or RSA) for 365d by default. The certificate is written
-	next to the key unless *--out* is given; *-* means standard input or output. To renew, run the
-	command again.
+	next to the key unless *--out* is given; *-* means standard input or output. To renew, repeat the
+	command.
 
 *pki ssh user* _NAME_ *--principal* _ACCOUNT_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
-	Sign a user's public key, which may be a FIDO key, for 8 hours by default. sshd logs _NAME_.
-	*--force-command*, *--source-address*, *--no-agent-forwarding*, *--no-port-forwarding*,
-	*--no-pty*, *--no-user-rc* and *--no-x11-forwarding* restrict the certificate as in
-	*ssh-keygen*(1).
+	Sign a user's public key, which may be a FIDO key, for 8 hours by default. _NAME_ appears in sshd's log.
+	*--force-command*, *--source-address*, *--no-agent-forwarding*, *--no-port-forwarding*, *--no-pty*,
+	*--no-user-rc* and *--no-x11-forwarding* restrict the certificate as in *ssh-keygen*(1).
 
 *pki ssh revoke* _NAME_
-	Revoke all certificates of a host or user. Copy ssh/revoked_keys to all servers and, for a
-	host, to its clients' *RevokedHostKeys*.
+	Revoke all certificates of a host or user. Copy ssh/revoked_keys to all servers and, after revoking a
+	host, to the clients' *RevokedHostKeys*.
 
 # FILES
 
@@ -156,11 +151,11 @@ policy.yaml
 	*common-name: no* omits the common name.
 
 ca.pem
-	The CAs with which servers verify clients.
+	The CAs for verifying clients.
 
 servers.pem
-	The CAs with which clients verify servers. Never use it to verify clients: members could then
-	impersonate any user.
+	The CAs for verifying servers. Never use servers.pem to verify clients: members could then impersonate
+	any user.
 
 members.pem, members-crl.pem
 	The members' CA and its CRL.
@@ -169,7 +164,7 @@ record
 	The log of issued and revoked certificates. Do not edit it.
 
 crl.pem, crl.der
-	The list of revoked certificates, for servers.
+	The CRL for servers.
 
 ca/
 	The CAs' keys and certificates: tls-1, members-1, ssh-host-1 and ssh-user-1.

@@ -11,13 +11,13 @@ moat-proxy - proxy etcd's v2 HTTP API
 
 # DESCRIPTION
 
-The proxy reads the member list from the peer URLs of a moat cluster, or of etcd up to 3.5. It
+The proxy reads the member list from the peer URLs of a moat cluster, or of etcd up to 3.5. The proxy
 forwards HTTP requests to one member while that member is healthy, so that a client reads its own writes.
-It adds *X-Forwarded-For* and *Via*.
+The proxy adds the headers *X-Forwarded-For* and *Via*.
 
-If the member fails, GET and HEAD requests are retried on the next one. A write that may have reached
-a member is never retried: the client gets status 502, and the write may have been applied. Status 503
-means that no endpoint was available and nothing was sent. The *Moat-Explain* header gives the cause.
+If the member fails, GET and HEAD requests are retried on the next member. A write that may have reached a
+member is never retried: the client gets status 502, and the write may have been applied. Status 503 means
+that nothing was sent because no endpoint was available. The *Moat-Explain* header gives the cause.
 
 The proxy itself serves */metrics*, and lists its active endpoints at */v2/config/local/proxy*. On
 *--listen-metrics-urls*, */health* returns 503 while no endpoint is active.
@@ -31,7 +31,7 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 	Respond with 501 to _/new_ and to every method except GET.
 
 *--initial-cluster*, *--discovery*, *--discovery-srv*, *--discovery-token*
-	The source of peer URLs at the first start. One member is enough.
+	The source of peer URLs at the first start. One member's URL is enough.
 
 *--proxy-refresh-interval* _MS_
 	How often to check the member list and the current member's health (default: 30000; at most 1000
@@ -46,22 +46,23 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 
 # TLS
 
-Clients are served with *--cert-file* and verified with *--trusted-ca-file*. Connections to peer URLs
-use *--peer-cert-file* and *--peer-trusted-ca-file*. Connections to the members' client URLs use
-*--client-cert-file* (or *--cert-file*) and *--trusted-ca-file*, falling back to the peer files.
-Changed files are reloaded. With *--auto-tls* or *--peer-auto-tls* and no CA, members are not
-verified, and the proxy logs *proxy.unverified*.
+The proxy presents *--cert-file* to clients, and verifies them with *--trusted-ca-file*. Connections to
+peer URLs use *--peer-cert-file* and *--peer-trusted-ca-file*. Connections to the members' client URLs use
+*--client-cert-file* (or *--cert-file*) and *--trusted-ca-file*, falling back to the peer files. Changed
+TLS files are reloaded. With *--auto-tls* or *--peer-auto-tls* and no CA, members are not verified, and
+the proxy logs *proxy.unverified*.
 
 The proxy logs *proxy.not_trusted* if a member with *--client-cert-auth* does not list the proxy's user in
-*--trusted-proxy*. Clients without a password then get the proxy's permissions; see SECURITY.md.
+*--trusted-proxy*. On such a member, clients without a password get the proxy's permissions; see
+SECURITY.md.
 
 # FILES
 
-_DATA-DIR_/proxy/cluster stores the peer URLs and overrides the flags. Remove it to switch clusters.
+_DATA-DIR_/proxy/cluster stores the peer URLs and overrides the flags. Remove that file to switch
+clusters.
 
-As in etcd, a proxy's data directory always starts a proxy and a member's always starts a member,
-regardless of *--proxy*.
-*moat proxy* rejects a member's directory.
+As in etcd, an existing data directory determines whether a proxy or a member starts, regardless of
+*--proxy*. *moat proxy* rejects a member's directory.
 
 # SEE ALSO
 

@@ -16,17 +16,17 @@ member with the newest data, and add the others as new members.
 # COMMANDS
 
 *recover report* *--data-dir* _DIR_ [*--wal-dir* _DIR_] [*-w* json]
-	Print a stopped member's identity, member list, log position and time of last change. The data
-	is not modified.
+	Print a stopped member's identity, member list, log position and last change time, without modifying
+	data.
 
 *recover compare* _FILE_ ... [*--write-out* json]
 	Compare JSON reports. Print which member is newest, what the others lack, when the quorum was
 	lost, and whether the survivors still form a quorum.
 
 *recover take* *--data-dir* _DIR_ [*--wal-dir* _DIR_] [*--yes*] [*--anyway*] [_FILE_ ...]
-	Make this member the only member of a new cluster, keeping its data. Old members stop when
-	they contact it. Without *--anyway*, the command fails if the reports show a newer member or a
-	surviving quorum. *--yes* skips the confirmation. If *take* is interrupted, run it again.
+	Turn this member into a new single-member cluster, keeping its data. Members of the old cluster shut down
+	when they contact the recovered member. Without *--anyway*, the command fails if the reports show a newer
+	member or a surviving quorum. *--yes* skips the confirmation. If *take* is interrupted, run it again.
 
 # SEE ALSO
 

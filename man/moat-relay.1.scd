@@ -13,15 +13,15 @@ moat-relay - forward connections, directly or through a command's pipes
 
 # DESCRIPTION
 
-The first form runs one of two relay ends. The *--listen* end accepts connections, and the
-*--connect* end forwards them to its fixed address. One end starts the other through _COMMAND_,
-usually ssh; the other end uses standard input and output.
+In a pair of relays, the *--listen* process accepts connections, and the *--connect* process forwards them
+to its address. One process starts the other through _COMMAND_, usually ssh, and they communicate over
+that command's standard input and output.
 
-Up to 2048 connections share the pipes, with separate flow control and half-closes. The relay does not
-encrypt. Each end exits when the other exits or is unresponsive for a minute.
+Up to 2048 connections share the pipes between two relays, with separate flow control and half-closes. The
+relay does not encrypt. A relay exits when its partner exits or is unresponsive for a minute.
 
-The second form forwards within one process, like *socat*. The last form connects standard input and
-output to an address, like *nc -N*.
+With both *--listen* and *--connect*, one process forwards connections, like *socat*. With only an
+address, the relay connects standard input and output to that address, like *nc -N*.
 
 An _ADDRESS_ is _HOST_:_PORT_, [_IPV6_]:_PORT_, a _PORT_ on localhost, or a Unix socket path,
 optionally prefixed with *unix:*.
@@ -30,7 +30,7 @@ optionally prefixed with *unix:*.
 
 *-l*, *--listen* _ADDRESS_
 	Listen on an IP address, localhost, \* (all addresses) or a socket. Port 0 selects and prints
-	a free port. A stale socket file is replaced, and the socket is removed on exit.
+	a free port. The socket file is replaced if stale, and removed on exit.
 
 *-c*, *--connect* _ADDRESS_
 	Forward connections to this address.
@@ -58,7 +58,7 @@ Expose local port 8080 as a private socket on the host _proxy_:
 moat relay --connect 8080 -- ssh -T proxy moat relay --listen test.sock
 ```
 
-Restrict a key to that relay in authorized\_keys:
+Restrict a key to one relay command in authorized\_keys:
 
 ```
 restrict,command="moat relay --listen test.sock" ssh-ed25519 AAAA...

@@ -14,8 +14,8 @@ moat-server - run an etcd-compatible server
 *moat server* runs one member of a cluster. It serves etcd's v3 API over gRPC and JSON, and optionally
 the v2 API. Writes are acknowledged only when they are on disk, and survive SIGKILL and power loss.
 
-Until you enable authentication or mutual TLS, anyone who can connect has full access. Use plain HTTP
-only on loopback or on a fully trusted network.
+Without authentication or mutual TLS, anyone who can connect has full access. Use plain HTTP only on
+loopback or a fully trusted network.
 
 Each flag *--some-flag* can also be set as *ETCD\_SOME\_FLAG*; setting both is an error. With
 *--config-file* or *ETCD\_CONFIG\_FILE*, all other flags and variables are ignored. Unknown *ETCD\_*
@@ -23,7 +23,7 @@ variables cause a warning. All flags of etcd 3.4 to 3.7 are recognized:
 an unsupported flag prevents startup, and a flag without effect is logged.
 
 *--ssh-url* sends only this member's outgoing connections through SSH. The other members need their own
-route to its peer URL, such as *--ssh-url* or *moat tunnel -R*.
+route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 
 # OPTIONS
 
@@ -500,27 +500,27 @@ route to its peer URL, such as *--ssh-url* or *moat tunnel -R*.
 # FILES
 
 _DATA-DIR_/moat/db
-	The database, in LMDB format. The lock file db-lock next to it needs no backup.
+	The database, in LMDB format. The lock file db-lock needs no backup.
 
 _DATA-DIR_/moat/wal/
-	The write-ahead log (WAL), in segments of up to 64 MiB. The server does not start if the WAL
-	is lost. It rebuilds a lost database only if the WAL was never trimmed.
+	The write-ahead log (WAL), in segments of up to 64 MiB. The server cannot start without its WAL. The
+	server can rebuild a lost database only if the WAL still has all entries.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
-	The same files, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
+	The database and WAL, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
 	_DATA-DIR_/moat is then a symbolic link, and removing _DATA-DIR_/member erases the member.
 
-Only the owner can access these files. Copy them only while the server is stopped. To convert etcd's
-data directory, use *moat-import*(1).
+Only the server's user can access the data files. Copy the data files only while the server is stopped. To
+convert etcd's data directory, use *moat-import*(1).
 
 # SIGNALS
 
 SIGTERM, SIGINT and SIGQUIT stop the server after pending writes finish. SIGHUP reopens the log files and
-reloads certificates, but stops a server that was started on a terminal without *nohup*(1). SIGPIPE,
-SIGXFSZ, SIGUSR1 and SIGUSR2 are ignored.
+reloads certificates, but stops a server started on a terminal without *nohup*(1). SIGPIPE, SIGXFSZ,
+SIGUSR1 and SIGUSR2 are ignored.
 
 With systemd's *Type=notify*, the server reports readiness when it listens, without waiting for a quorum.
-It logs *ready to serve client requests* when it has caught up.
+The server logs *ready to serve client requests* when it has caught up.
 
 # HTTP
 
@@ -543,8 +543,8 @@ Peer URLs serve */members* and */version*.
 
 */v3/*, */v3beta/*
 	etcd's JSON gateway, with 64-bit integers as strings and bytes in base64.
-	Pass a token in the _Authorization_ header. Each path also accepts
-	WebSocket connections, with the token in the subprotocol: _Bearer, TOKEN_.
+	Pass a token in the _Authorization_ header. Each gateway path also accepts WebSocket connections, with
+	the token in the subprotocol: _Bearer, TOKEN_.
 
 # EXIT STATUS
 
@@ -565,8 +565,8 @@ moat ctl --endpoints https://10.0.0.1:2379 --cacert pki/servers.pem \\
     put greeting hello
 ```
 
-Start the first of three members. Issue certificates for m2 and m3 in the same way, copy each member's
-files to its /etc/moat/pki, and start it with its own name and address:
+Start the first of three members. Issue certificates for m2 and m3, copy each member's files to its
+/etc/moat/pki, and start it with its own name and address:
 
 ```
 peers=m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380
@@ -594,7 +594,7 @@ Read the key _hello_ from a local server through the JSON gateway:
 curl -d '{"key":"aGVsbG8="}' http://127.0.0.1:2379/v3/kv/range
 ```
 
-Serve on a Unix socket that the server's group can use:
+Serve on a group-accessible Unix socket:
 
 ```
 umask 007

@@ -14,11 +14,12 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 # DESCRIPTION
 
 *moat tunnel* uses the options, destinations, configuration and keys of *ssh*(1), and works with any SSH
-server. It supports only public key authentication, and has no terminal, X11 or agent forwarding. Without
-*-N* or *-W*, it runs _COMMAND_ or a shell, and exits when that and all forwarded connections have ended.
+server. *moat tunnel* supports only public key authentication, and has no terminal, X11 or agent
+forwarding. Without *-N* or *-W*, moat runs _COMMAND_ or a shell, and exits when the command and all
+forwarded connections have ended.
 
-When the program is named *ssh*, *status* is a host name, a failed first connection is fatal, and
-loopback names are never substituted.
+When the program is named *ssh*, *status* is treated as a host name, a failed first connection is fatal,
+and loopback names are never substituted.
 
 # FORWARDS
 
@@ -35,7 +36,7 @@ loopback names are never substituted.
 
 *-R* [_ADDRESS_:]_PORT_
 	Run a SOCKS proxy on the server that connects from this machine, to any address unless
-	*PermitRemoteOpen* or the next option restricts it.
+	*PermitRemoteOpen* or *--permit-remote-open* restricts it.
 
 *--permit-remote-open* _TARGET_,...
 	Limit every *-R* to these targets: _HOST_:_PORT_ (either may be \*), *unix:*_PATTERN_, *any* or
@@ -50,21 +51,21 @@ loopback names are never substituted.
 	the server supplies that address.
 
 *--ssh-try-loopback-names*=false
-	Disable the fallback to another loopback name when the server denies one; see SSH in *moat-ctl*(1).
+	Never substitute another loopback name; see SSH in *moat-ctl*(1).
 
 A Unix socket path, which must contain a slash, can replace any address and port. A local socket has mode
 0600 (see *StreamLocalBindMask*) and replaces a stale socket, or any socket with *StreamLocalBindUnlink*. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
 
 # RECONNECTING
 
-With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds. Open
-connections are lost, but local listeners stay bound. A rejected *-R* is requested again, and is never
-fatal if it has worked before.
+With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds. When the
+SSH connection drops, forwarded connections are lost, but local listeners stay bound. A rejected *-R* is
+requested again, and is never fatal if it has worked before.
 
 moat stops trying a host if the host key or your key is rejected at the first login, or if the host
 cannot be reached in *ConnectionAttempts* attempts. With
-*-f*, *--seeds* or *ExitOnForwardFailure*, the default is one attempt, unless *--reconnect* or *--also* is
-given.
+*-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless *--reconnect* or
+*--also* is given.
 
 *--reconnect*[=false]
 	If false, exit when the connection is lost. If true, also run _COMMAND_, without input, after
@@ -82,28 +83,28 @@ its forward requests.
 # TIMEOUTS
 
 A host that is silent for 12 seconds is considered lost (*ServerAliveInterval* and *ServerAliveCountMax*
-are both 3). Acknowledged data counts as activity, so slow
-links do not time out. While TCP still responds, two longer limits apply:
+are both 3). Data that the host acknowledges counts as activity, so slow links do not time out. If the
+host is silent but TCP still responds, two longer timeouts apply:
 
-- 15 minutes, if a key exchange is queued behind an upload.
+- 15 minutes, if a key exchange is waiting for an upload to drain.
 - 2 minutes, if a server other than *moat-hub*(8) may be resolving a forward's host name. Forward to IP
-  addresses to avoid this.
+  addresses to avoid the 2-minute timeout.
 
-moat sees only its own TCP connection. If a link behind a proxy or jump host fails in one of these two
-situations, moat notices the failure only after the longer limit.
+During such a key exchange or name lookup, moat notices a link failure beyond a proxy or jump host only
+after the longer timeout.
 
-*ConnectTimeout* covers connecting and key exchange. By default each may take 15 seconds, but a jump host
-gets 2 minutes to reach a named host, and a *ProxyCommand* gets 10 minutes. Each authentication response
-may take 2 minutes. Time at prompts is not counted.
+*ConnectTimeout* covers connecting and key exchange. By default, connecting and key exchange may take 15
+seconds each, but a jump host gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10
+minutes. Each authentication response may take 2 minutes. Timeouts exclude time spent at prompts.
 
-*KnownHostsCommand* runs up to three times per login, for at most 30 seconds each. If it fails, the host is
-not trusted. *Match exec* runs only at startup, without a timeout.
+*KnownHostsCommand* runs up to three times per login, for at most 30 seconds each. If *KnownHostsCommand*
+fails, the host is not trusted. *Match exec* runs only at startup, without a timeout.
 
 # STATUS
 
 *tunnel status* lists your running tunnels with their hosts (*up*, *silent* or *away*), forwards
-(*listening*, *waiting* or *refused*), traffic, reconnections and last errors. It exits
-with 1 if no tunnel is running or one does not respond.
+(*listening*, *waiting* or *refused*), traffic, reconnections and last errors. *tunnel status* exits with
+1 if no tunnel is running or one does not respond.
 
 *--check*
 	Also exit with 1 unless all hosts are connected and all forwards are listening.
@@ -112,18 +113,19 @@ with 1 if no tunnel is running or one does not respond.
 	The output format.
 
 *--control* _PATH_
-	The control socket (mode 0600), for both the tunnel and *status*. By default it is in
+	The control socket (mode 0600), for both the tunnel and *status*. By default the socket is in
 	$XDG_RUNTIME_DIR/moat, /run/user/UID/moat or /tmp/moat-UID.
 
 # OTHER OPTIONS
 
 *--ssh-url* _URL_, *--ssh-hostkey*, *--ssh-id*
-	Specify the SSH host as in *moat-ctl*(1). No command runs, and only the configuration file of *-F*
-	is read.
+	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and configuration
+	files are read only with *-F*.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
-	Forward to these servers, as seen from the SSH host. Each seed gets its own port number on
-	127.0.0.1, increased if necessary to exceed the previous seed's local port. *--listen* chooses other local addresses, in order.
+	Forward to these servers, as seen from the SSH host. For each server, moat listens on 127.0.0.1 with the
+	server's port number, raised if necessary above the previous server's local port. *--listen* chooses
+	other local addresses, in order.
 
 *-4*, *-6*, *-B*, *-b*, *-c*, *-E*, *-F*, *-f*, *-G*, *-i*, *-J*, *-l*, *-m*, *-n*, *-o*, *-P*, *-p*, *-Q*,
 *-q*, *-s*, *-V* and *-v* work as in ssh. Other ssh options are ignored, except those under *unsupported*
@@ -132,13 +134,13 @@ below.
 # CONFIGURATION
 
 moat reads *ssh_config*(5) as OpenSSH 10 does, including *Match*, *Include*, *Tag*, variables and tokens.
-*Match version* compares with *moat*. *Match exec* and *ProxyCommand* run in $SHELL.
-~/.ssh/config and included files must belong to you or root, and must not be
-writable by others. Host and user names on the command line must not contain shell metacharacters.
+*Match version* tests the string "moat". *Match exec* and *ProxyCommand* run in $SHELL. ~/.ssh/config and
+included files must belong to you or root, and not be writable by others. Host and user names on the
+command line must not contain shell metacharacters.
 
-Unsupported keywords are ignored. moat warns about those that would change a tunnel's route or lifetime:
-*ControlPath*, *ChannelTimeout*, *Tunnel*, and *BindAddress* behind a proxy. The keywords for forwards
-and keepalives are supported, as are these:
+Unsupported keywords are ignored. moat warns about ignored keywords that would change a tunnel's route or
+lifetime: *ControlPath*, *ChannelTimeout*, *Tunnel*, and *BindAddress* behind a proxy. moat supports the
+keywords for forwards and keepalives, and these:
 
 Connection
 	Hostname, Port, User, AddressFamily, BindAddress, BindInterface (prefers IPv4), the
@@ -151,8 +153,8 @@ Connection
 User keys
 	IdentityFile (OpenSSH, PEM or PKCS#8), CertificateFile, IdentitiesOnly, IdentityAgent,
 	AddKeysToAgent, PubkeyAuthentication, PreferredAuthentications, BatchMode. Keys are reloaded for
-	each login, but a passphrase is requested only once, on the terminal or through $SSH_ASKPASS. Named
-	files are tried before agent keys. *ssh-add -h* constraints are supported.
+	each login, but a passphrase is requested only once, on the terminal or through $SSH_ASKPASS. Explicitly
+	configured key files are tried before agent keys. *ssh-add -h* constraints are supported.
 
 Host keys
 	UserKnownHostsFile, GlobalKnownHostsFile, StrictHostKeyChecking, HostKeyAlias, HashKnownHosts,
@@ -169,12 +171,12 @@ Session
 
 # DIFFERENCES FROM SSH
 
-With these exceptions, moat accepts every file that ssh accepts, prints the same *-G* values, and trusts a
-host only if ssh does.
+Except as listed below, moat accepts every configuration file that ssh accepts, prints the same *-G*
+values, and trusts a host only if ssh does.
 
 *algorithms*
 	moat has fewer algorithms (see *-Q*). *-G* prints only explicitly set lists, without unsupported
-	algorithms. A list with no supported algorithm is an error.
+	algorithms. A list without supported algorithms is an error.
 
 *defaults*
 	*ServerAliveInterval* is 3 and *RequiredRSASize* is 2048. The default identities are id_rsa, id_ecdsa
@@ -185,8 +187,8 @@ host only if ssh does.
 	*-M*, *-O*, *-S* (except *none*), *-w*, *-o ControlMaster=yes* and *ProxyUseFdpass* are errors.
 
 *early-errors*
-	Unknown tokens, unset variables, unnamed subsystems and invalid jump host settings are errors at
-	startup, even with *-G*.
+	Unknown %-tokens, unset variables, subsystem requests without a name and invalid jump host settings are
+	errors at startup, even with *-G*.
 
 *ssh-bugs*
 	moat follows OpenSSH's manual where ssh does not. The first matching *StreamLocalBindMask* applies,
@@ -200,14 +202,14 @@ host only if ssh does.
 	byte-order marks, among other things.
 
 *key-order*
-	Unless *HostKeyAlgorithms* sets the order, moat prefers host key types that it already knows, even
-	from a line without the port. ssh may negotiate a different key.
+	Unless *HostKeyAlgorithms* sets the order, moat prefers host key types that it already knows, even from a
+	known_hosts line without the port. ssh may negotiate a different host key.
 
 *stricter-trust*
 	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. Revocations apply to
-	all ports, and a damaged *@revoked* line blocks its hosts. A host is not treated as new if its known
-	key is unusable (ssh-dss, UTF-16) or could not be saved. Certificates signed with SHA-1 are invalid.
-	The key of an untrusted certificate is checked like a plain key.
+	all ports, and a damaged *@revoked* line blocks its hosts. moat does not treat a host as new if its
+	known_hosts entry is unusable (ssh-dss, UTF-16) or could not be saved. Certificates signed with SHA-1 are
+	invalid. An untrusted host certificate's key is checked like a plain host key.
 
 *openssh-10*
 	Where OpenSSH 9.2 and 10 differ, moat follows 10. Host certificates need a principal, which may be a
@@ -227,7 +229,7 @@ Offer a local web server on two hubs:
 moat tunnel -N -R 8080:localhost:80 hub1.example --also hub2.example
 ```
 
-Make an etcd server that listens only on its own loopback address available locally:
+Reach a remote etcd server that listens only on loopback:
 
 ```
 moat tunnel --ssh-url etcd@etcdserver --seeds http://127.0.0.1:2379

@@ -10,8 +10,8 @@ moat - an etcd-compatible key-value store
 
 # DESCRIPTION
 
-*moat* is one program that contains an etcd-compatible server, a certificate authority (CA), and a
-client and a server for SSH tunnels.
+The *moat* program contains an etcd-compatible server, a certificate authority (CA), and an SSH tunnel
+client and server.
 
 Through a link named *etcd*, *etcdctl* or *ssh*, moat runs the command *server*, *ctl* or *tunnel*.
 A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of that name.
@@ -90,5 +90,5 @@ moat ctl get greeting
 
 # SEE ALSO
 
-The manual pages cite SECURITY.md and files in docs/. These are installed in /usr/share/doc/moat or
-_PREFIX_/share/doc/moat. Start with docs/README.md.
+The manual pages cite SECURITY.md and files in docs/. These documents are installed in /usr/share/doc/moat
+or _PREFIX_/share/doc/moat. Start with docs/README.md.
