@@ -82,12 +82,12 @@ def virtual(scratch):
     same(lab.through("bob", "localhost:8001"), before)
     same(lab.through("ann", "127.0.0.1:8001"), "a!")
     has(lab.through("ann", "localhost:8002"), "connect failed: open failed",
-        "owner reported: Connection refused")
+        "endpoint reported: Connection refused")
     same(ask(8001), None)
     much = "0123456789" * 300_000
     check(lab.sh("moat hub connect tun/localhost:8001", said=much) == "a" + much, "the stream has changed")
     has(lab.run("moat hub connect 8002")[2], "Connection refused")
-    has(lab.run("moat hub connect 8003")[2], "there is no endpoint 8003")
+    has(lab.run("moat hub connect 8003")[2], "there is no tunnel endpoint 8003")
     has(lab.run("moat hub status --state-dir /var/lib/moat-hub", "ann")[2], "Permission denied")
     same(os.stat("/var/lib/moat-hub/control").st_mode & 0o777, 0o600)
     hub.logs("Server listening on 0.0.0.0 port 22.", "Accepted publickey for tun from 127.0.0.1 port",

@@ -174,7 +174,7 @@ int moat_hub_connect(struct cli *cli)
     AUTO(hub_options_fini) struct hub_options opt = hub_options_of(cli);
     struct err err = {0};
     if (cli->args.n != 1)
-        return cli_usage_error(cli, "expected one endpoint, such as tun/localhost:8001");
+        return cli_usage_error(cli, "expected one tunnel endpoint, such as tun/localhost:8001");
     return hub_admin_connect(opt.control, cli->args.v[0], &err) == RC_OK
                ? 0
                : cli_fail(1, "%s", err.text);
@@ -194,7 +194,7 @@ static int admin_request(const struct cli *cli, const char *verb, const char *na
 int moat_hub_release(struct cli *cli)
 {
     if (cli->args.n != 1)
-        return cli_usage_error(cli, "expected one endpoint, such as tun/localhost:8001");
+        return cli_usage_error(cli, "expected one tunnel endpoint, such as tun/localhost:8001");
     return admin_request(cli, "release", cli->args.v[0]);
 }
 

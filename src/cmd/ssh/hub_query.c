@@ -259,8 +259,9 @@ static enum rc find_target(struct inquiry *q, const char *text, struct target *t
     if (permit_name(&t->name, &endpoint) && (endpoint.is_path || address_eq(&endpoint, &t->name)))
         t->name = endpoint;
     else if (t->account[0])
-        return err_set(&q->err, RC_INVALID,
-                       "invalid endpoint: expected ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
+        return err_set(
+            &q->err, RC_INVALID,
+            "invalid tunnel endpoint: expected ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
     if (t->account[0])
         permit_survey_target(&q->survey, t->account, &t->name);
     return RC_OK;
@@ -282,7 +283,8 @@ static void note_absence(const struct permit_survey *s, const struct permit_endp
     size_t n = strlen(v->text);
     for (const struct permit_survey_target *p = s->targets; p; p = p->next)
         if (&p->is == e && !p->held)
-            snprintf(v->text + n, sizeof(v->text) - n, "; the endpoint's owner is not connected");
+            snprintf(v->text + n, sizeof(v->text) - n,
+                     "; the tunnel endpoint's owner is not connected");
 }
 
 /* Where the name is an endpoint's, the question is about that: the right to a real port of the same
@@ -304,7 +306,7 @@ static struct permit_verdict authorize_target(const struct permit_survey *s,
             return v;
     o.verdict.allowed = !t->account[0] && o.dials && !o.skips_published;
     snprintf(o.verdict.text, sizeof(o.verdict.text),
-             "this key %s the endpoint %s: to allow that, add grants: [{endpoint: '%s', to: "
+             "this key %s the tunnel endpoint %s: to allow that, add grants: [{endpoint: '%s', to: "
              "'key:%s'}] to the policy",
              o.dials ? "would reach a real service at this address, not" : "may not connect to",
              first->label, first->label, key->login.fingerprint);
@@ -468,7 +470,8 @@ int moat_hub_who_can(struct cli *cli)
     struct target target = {0};
     if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
         return cli_usage_error(
-            cli, "expected `reach` and an endpoint, such as: who-can reach tun/localhost:8001");
+            cli,
+            "expected `reach` and a tunnel endpoint, such as: who-can reach tun/localhost:8001");
     if (load(cli, (struct slice){0}, &q) != RC_OK ||
         find_target(&q, cli->args.v[1], &target) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);
@@ -476,8 +479,9 @@ int moat_hub_who_can(struct cli *cli)
         add_line(&q.survey, k, &target, &out);
     cli_print(&out, stdout);
     if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.targets))
-        fputs("This address is the name of a hub endpoint. For keys that reach a real service at "
-              "the same address through a wildcard or PermitOpen, see \"moat hub graph\".\n",
+        fputs("This address is the name of a tunnel endpoint on the hub. For keys that reach a "
+              "real service at the same address through a wildcard or PermitOpen, see \"moat hub "
+              "graph\".\n",
               stderr);
     return YES;
 }

@@ -9,9 +9,10 @@
 
 struct sshd_lint_case {
     const struct sshconf_rules *rules;
-    struct sshconf_authorized key; /* all zero for a key without options */
-    bool has_no_shell;             /* the account's shell is nologin */
-    bool has_neighbours;           /* other keys can log in to the same account */
+    /* the parsed authorized_keys line; zeroed for a key without options */
+    struct sshconf_authorized key;
+    bool has_no_shell;   /* the account's shell is nologin */
+    bool has_neighbours; /* other keys can log in to the same account */
 };
 
 /* Add a finding to out for each gap in the key's restrictions. A key with no restrictions at all is

@@ -6,13 +6,13 @@
 #include "core/x509/key.h"
 #include "ssh/proto/client.h"
 
-#define AGENT_ANSWER_MAX (256u << 10) /* maximum size of a reply in bytes */
+#define AGENT_ANSWER_MAX (256u << 10) /* maximum size of a reply from ssh-agent, in bytes */
 #define AGENT_LIST_S     5u
 /* timeout for signing; the agent may prompt the user or wait for a token touch */
 #define AGENT_SIGN_S 60u
 
-/* Connect to the agent's socket. The caller closes *fd. Error messages from this file give only the
- * cause; the caller adds the context. */
+/* Connect to ssh-agent's socket. The caller closes *fd. Error messages from the agent_ functions
+ * give only the cause; the caller adds the context. */
 MUST_USE enum rc agent_open(const char *path, int *fd, struct err *err);
 
 /* Tell the agent which host this connection's signatures are for (OpenSSH's PROTOCOL.agent 1). Keys

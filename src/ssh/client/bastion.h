@@ -12,15 +12,15 @@
 #include "net/io/loop.h"
 #include "ssh/client/url.h"
 
-/* After the user's key or the host key is rejected, dials fail immediately for this long, because
- * servers block clients that keep retrying. */
+/* After the user's key or the host key is rejected, new connections through the SSH host fail
+ * immediately for this long, because servers block clients that keep retrying. */
 #define BASTION_BACKOFF_MS 10000u
 
 struct bastion_options {   /* The strings need to be valid only during bastion_open. */
-    struct tunnel_url url; /* if url.url is NULL, no bastion is used */
-    /* external client such as "ssh", run with -W for each dial; may be NULL or "" */
+    struct tunnel_url url; /* the SSH host; if url.url is NULL, connections are made directly */
+    /* external SSH client such as "ssh", run with -W for each connection; may be NULL or "" */
     const char *command;
-    /* retry a rejected loopback address under its other names (ssh/client/direct.h) */
+    /* if the server rejects one of localhost, 127.0.0.1 and ::1, try the other two */
     bool try_names;
     bool unattended; /* never prompt for a passphrase */
 };

@@ -19,8 +19,8 @@ struct denial_facts {
     bool bad_certificate; /* a rejected certificate has expired or does not list the account */
 };
 
-/* Append the advice, without a final newline. Returns false if the list of keys already tells the
- * user what to do. */
+/* Append advice on how to fix a denied login, without a final newline. Returns false if the list of
+ * offered and unusable keys, printed earlier, already tells the user what to do. */
 bool denial_advise(const struct denial_facts *facts, struct buf *out);
 
 /* Return true if PubkeyAuthentication or PreferredAuthentications prevents the client from offering

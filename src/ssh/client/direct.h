@@ -11,13 +11,14 @@
 
 enum direct_names {
     DIRECT_LITERAL, /* try only the given name, as ssh does */
-    DIRECT_EXPLAIN, /* try the other names only to report which one the server would accept */
-    DIRECT_TRY,     /* use the first name that the server accepts */
+    /* try the other loopback names only to report which one the server would accept */
+    DIRECT_EXPLAIN,
+    DIRECT_TRY, /* use the first name that the server accepts */
 };
 
 struct direct;
 
-struct direct_options { /* direct_open copies these. */
+struct direct_options { /* direct_open copies these options. */
     struct address addr;
     struct address origin; /* the originator's address; 127.0.0.1 if its name is empty */
     enum direct_names names;

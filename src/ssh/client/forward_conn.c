@@ -106,7 +106,7 @@ static void reject_conn(struct forward_conn *p)
 {
     char text[ADDRESS_TEXT_MAX];
     const struct server_conn *u = p->forward->server;
-    const char *why = u->failure ? u->failure : "the login has not finished yet";
+    const char *why = u->failure ? u->failure : "the SSH login has not finished yet";
     refuse(p, SOCKS_NO_NETWORK,
            "Rejected a connection to %s because the tunnel to %s is down: %.*s",
            address_format(&p->forward->listen, text), u->host->alias, (int)strcspn(why, "\n"), why);

@@ -160,8 +160,8 @@ static bool refuse_swapped(struct hostkey_verifier *t)
 {
     buf_printf(&t->refusal,
                CHANGED "The fingerprint for the %s key sent by the remote host is\n"
-                       "%s.\n" FAILED "At the first login, %s presented the key %s, which could "
-                       "not be saved in a known_hosts file.\n",
+                       "%s.\n" FAILED "At this process's first login, %s presented the key %s, "
+                       "which could not be saved in a known_hosts file.\n",
                ssh_key_label(&t->key), t->fingerprint, t->names[HOSTKEY_EXACT],
                t->opt.host->unsaved_key);
     say_how_to_check(t);
@@ -351,7 +351,7 @@ static bool check_unknown_host(struct hostkey_verifier *t)
     if (t->opt.host->user_known_hosts.n == 0)
         return refuse_unknown(t, "UserKnownHostsFile is none, so no new key is accepted");
     if (strpbrk(t->opt.host->hostname, "@?*#[]|'\"\\"))
-        return refuse_unknown(t, "no new key is accepted for a name with special characters");
+        return refuse_unknown(t, "no new key is accepted for a host name with special characters");
     if (*t->opt.host->unsaved_key)
         return strcmp(t->opt.host->unsaved_key, t->fingerprint) == 0 || refuse_swapped(t);
     if (strict == SSHCONF_ASK) {

@@ -10,7 +10,7 @@
 #include "net/io/loop.h"
 #include "ssh/proto/session.h"
 
-/* if a server announces more host keys than this, none is learned */
+/* if a server announces more host keys than this, none is added to known_hosts */
 #define HOSTKEY_ANNOUNCED_MAX 32u
 #define HOSTKEY_COMMAND_S     30u /* timeout for each run of KnownHostsCommand */
 

@@ -32,9 +32,11 @@ struct hostkey_verifier {
     struct known_hosts known[HOSTKEY_NAMES];
     struct pin pin;
     struct slice *revoked; /* the contents of each RevokedHostKeys file */
-    struct err broken;     /* set if a source that might reject a key could not be read */
+    /* set if a file or command that might revoke or contradict the host key could not be read */
+    struct err broken;
     bool is_weakly_signed; /* the host certificate has a weak signature, which is not verified */
-    struct buf hints;      /* messages about unused lines that might have matched the key */
+    /* hints for the user about known_hosts lines that were not used but might have matched */
+    struct buf hints;
 
     /* KnownHostsCommand. */
     struct io_capture *command; /* NULL while the command is not running */
@@ -58,7 +60,8 @@ struct hostkey_verifier {
     bool may_update;
     struct slice session_id;
     struct slice announced; /* the announced key blobs, as SSH strings */
-    struct buf fresh;       /* the announced keys that are new and need a proof */
+    /* the announced host keys that are new; the server must prove that it holds them */
+    struct buf fresh;
 };
 
 /* Read the known_hosts and RevokedHostKeys files. */
@@ -68,7 +71,7 @@ void hostkey_read_known(struct hostkey_verifier *t);
 void hostkey_complete_known(struct hostkey_verifier *t);
 void hostkey_decide(struct hostkey_verifier *t);
 /* Append instructions for converting each known_hosts file that contains UTF-16. If `only` is not
- * NULL, consider only that file. */
+ * NULL, consider only the file with that path. */
 void hostkey_advise_on_utf16(const struct hostkey_verifier *t, const char *only, struct buf *out);
 /* Return the RevokedHostKeys file that revokes this key or certificate, or NULL. */
 const char *hostkey_revoking_file(const struct hostkey_verifier *t, struct slice blob);

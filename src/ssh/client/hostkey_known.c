@@ -182,7 +182,8 @@ static void report_bad_lines(const struct hostkey_verifier *t)
             user_notify(&t->user, true, "Warning: %s:%u is skipped: %s.", h->at.file, h->at.line,
                         h->flaw);
     if (n > REPORTS_MAX)
-        user_notify(&t->user, true, "Warning: %u more lines are skipped.", n - REPORTS_MAX);
+        user_notify(&t->user, true, "Warning: %u more lines of known_hosts are skipped.",
+                    n - REPORTS_MAX);
     AUTO(buf_fini) struct buf advice = {0};
     hostkey_advise_on_utf16(t, NULL, &advice);
     if (advice.n > 0)

@@ -31,9 +31,11 @@ struct server_conn {
     /* the server's last debug message, which may explain its next reply */
     char notice[SSH_TEXT_MAX];
     bool said_shows;
-    uint64_t probed_ns;     /* when the pending probe was sent; 0 if there is none */
-    uint64_t asked_at_byte; /* the session's bytes_in at the time of the last status query */
-    uint64_t round_trip_ns; /* 0 if the host has not replied since the last status query */
+    uint64_t probed_ns; /* when the unanswered keepalive probe was sent; 0 if there is none */
+    /* bytes received in the session when `moat tunnel status` last queried the tunnel */
+    uint64_t asked_at_byte;
+    /* round-trip time; 0 if the host has not replied since the last status query */
+    uint64_t round_trip_ns;
 };
 
 struct forward {
@@ -41,7 +43,8 @@ struct forward {
     const struct sshconf_forward *is;
     struct server_conn *server; /* for a local forward, the first host that is configured with it */
     struct address listen;      /* includes the port that the server allocated */
-    struct address target;      /* spelled with the host name that last worked */
+    /* the forward's target, using the host name that the server last accepted */
+    struct address target;
     struct io_listener *listeners[FORWARD_LISTENERS];
     size_t n_listeners;
     struct timer retry;
@@ -61,7 +64,7 @@ struct tunnel {
     struct keyring *keyring;
     struct server_conn *servers; /* one for each host */
     struct list forwards;
-    struct list waiting; /* forwarded connections that are waiting for a host */
+    struct list waiting; /* forwarded connections that are waiting until an SSH host is connected */
     size_t n_waiting;
     size_t n_conns;
     size_t n_programs;
@@ -136,7 +139,7 @@ void forwards_close(struct tunnel *t);
 /* Request the host's remote forwards. Called after each login. */
 void forwards_request(struct server_conn *u);
 void forwards_disconnected(struct server_conn *u);
-/* The session's `notice` and `channel` callbacks. `arg` is the server. */
+/* The SSH session's `notice` and `channel` callbacks. `arg` is the struct server_conn. */
 void forwards_on_notice(void *arg, const char *line, bool show);
 void forwards_on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open);
 
@@ -145,7 +148,8 @@ void forwards_on_channel(void *arg, struct ssh_channel *c, const struct ssh_open
 struct layer *forward_conn_from_socket(void *forward, struct io_conn *c, struct slice peer);
 void forward_conn_from_channel(struct forward *f, struct ssh_channel *c,
                                const struct ssh_open *open);
-/* Retry the waiting connections, after a host has connected or the tunnel has ended. */
+/* Retry the forwarded connections that are waiting for an SSH host. Called after a host has
+ * connected or the tunnel has ended. */
 void forward_conns_resume(struct tunnel *t);
 /* Return the number of open connections of a forward, and store the byte totals of all its past and
  * present connections. */

@@ -11,20 +11,22 @@
 #include "core/base/err.h"
 
 struct keyring;
-struct keyring_offer; /* the keys for one login */
+struct keyring_offer; /* the keys to offer to the server in one login */
 struct ssh_binding;
 struct ssh_denial;
 struct sshconf_host;
 
 struct keyring *keyring_new(void);
-void keyring_free(struct keyring *k); /* Free all offers of the keyring first. */
+/* Free every keyring_offer of the keyring before this call. */
+void keyring_free(struct keyring *k);
 
 struct keyring_options {
     const struct sshconf_host *host; /* must outlive the offer */
     /* Receives a line for the user. If `show` is false, print it only with -v. May be NULL. */
     void (*notice)(void *arg, const char *line, bool show);
     void *arg;
-    /* needed only during keyring_offer_new; NULL if there is no session yet */
+    /* identifies the host to ssh-agent; used only during keyring_offer_new; NULL without a
+     * session */
     const struct ssh_binding *binding;
 };
 

@@ -12,8 +12,9 @@
 /* Timeouts. Time spent waiting for the user to answer a prompt is never counted. */
 #define LINK_STEP_S    15u  /* default timeout for connecting and for the key exchange */
 #define LINK_SIGN_ON_S 600u /* default timeout for a ProxyCommand to reach the server */
-/* Timeout for each reply during the login, and for a jump host to connect to a host name. It is
- * long because both may wait for DNS. A broken connection is still given up after LINK_STEP_S. */
+/* Timeout for each server reply during the login, and for a jump host to connect to a host name.
+ * The timeout is long because the server may be waiting for DNS. A broken connection still times
+ * out after LINK_STEP_S. */
 #define LINK_ANSWER_S 120u
 
 struct link;
@@ -33,7 +34,7 @@ struct link_options {
 };
 
 struct link *link_open(const struct link_options *opt);
-/* Returns NULL until the `ready` callback. */
+/* Return the SSH session, or NULL if the `ready` callback has not been called yet. */
 struct ssh_session *link_session(const struct link *l);
 /* Close the link. `closed` is called with RC_CANCELED, in this loop iteration or a later one. */
 void link_close(struct link *l);

@@ -63,7 +63,7 @@ static void on_done(void *arg, const struct splice *splice, enum rc why)
             (unsigned long long)splice_received(splice, FROM),
             (unsigned long long)splice_received(splice, TO));
     if (is_single(r) && why != RC_OK && why != RC_END && why != RC_CLOSED)
-        err_set(&r->err, why, "the stream was interrupted: %s", rc_text(why));
+        err_set(&r->err, why, "the relayed stream was interrupted: %s", rc_text(why));
     free(s);
     r->streams--;
     stop_if_done(r);
@@ -264,7 +264,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     else if (!r->met)
         err_set(&r->err, rc,
                 "standard input is not connected to another moat relay; to relay a single plain "
-                "stream, run `moat relay PLACE`");
+                "stream, run `moat relay ADDRESS`");
     else if (r->opt.command || rc != RC_CLOSED)
         err_set(&r->err, rc, "lost the connection to the other relay: %s", why);
 }

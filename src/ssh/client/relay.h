@@ -10,16 +10,18 @@
 #include "core/text/address.h"
 
 #define RELAY_CONNECT_MS 30000u
-#define RELAY_PROBE_MS   15000u /* probe the other relay after this much silence */
-#define RELAY_PROBES     3u     /* give up on the other relay after this many unanswered probes */
+/* send a keepalive probe after the other relay has been silent for this long */
+#define RELAY_PROBE_MS 15000u
+#define RELAY_PROBES   3u /* give up on the other relay after this many unanswered probes */
 
 struct relay_options {
     const struct address *listen;  /* NULL if streams come from the other relay or from stdio */
     const struct address *connect; /* NULL if streams go to the other relay, a command or stdio */
-    /* the command at the other side; NULL means standard input and output */
+    /* the command to exchange data with; NULL means standard input and output */
     const char *const *command;
-    /* The other side is not a relay. It is either a single stream, or a command that is run once
-     * per stream. */
+    /* If true, the command (or standard input and output) carries raw data and is not another moat
+     * relay. The command is run once per stream; standard input and output carry a single
+     * stream. */
     bool plain;
     unsigned mode; /* file mode of the listening Unix socket */
     bool verbose;

@@ -91,7 +91,7 @@ static void forward_as_text(const struct forward *f, struct buf *out)
         buf_printf(out, " on %s", f->server->host->alias);
     buf_printf(out,
                " -> %s: %s, connections %" PRIu64 " (%zu open), %" PRIu64
-               " bytes to the target, %" PRIu64 " from it\n",
+               " bytes to the target, %" PRIu64 " from the target\n",
                target_of(f, text), state_of_forward(f), f->connections, open, bytes[0], bytes[1]);
     failure_as_text(f->failure, out);
 }

@@ -181,7 +181,7 @@ static void on_hung_up(struct layer *l, enum rc why)
     const struct buf *heard = &talk_of(l)->heard;
     bool is_report = heard->n > 0 && (heard->p[0] == WELL || heard->p[0] == UNWELL);
     (void)err_set(&talk_of(l)->outcome, why == RC_END && is_report ? RC_END : RC_PROTOCOL,
-                  "no status report was received");
+                  "no status report was received from the tunnel");
 }
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)

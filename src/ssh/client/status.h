@@ -9,8 +9,9 @@
 #include "core/base/buf.h"
 #include "core/base/err.h"
 
-#define TUNNEL_PROBE_MS   2000u  /* a host that takes longer to reply is reported as "silent" */
-#define TUNNEL_STATUS_MS  10000u /* timeout for a tunnel's status response */
+/* a host that takes longer to answer a probe is reported as "silent" */
+#define TUNNEL_PROBE_MS   2000u
+#define TUNNEL_STATUS_MS  10000u      /* timeout for a tunnel's status response */
 #define TUNNEL_STATUS_MAX (16u << 20) /* maximum size of a tunnel's status response */
 
 /* Append the report of the tunnel at the socket `control`, or of all tunnels found if `control` is

@@ -11,16 +11,18 @@
 /* ssh's exit status for any failure other than the remote command's */
 #define TUNNEL_FAILED 255
 
-/* first delay between connection attempts; it doubles after each */
+/* first delay between connection attempts; the delay doubles after each attempt */
 #define TUNNEL_BACKOFF_MS_MIN 50u
-/* maximum delay during the first TUNNEL_EARLY_S seconds of an outage */
+/* maximum delay between connection attempts in the first TUNNEL_EARLY_S seconds of an outage */
 #define TUNNEL_BACKOFF_MS_EARLY 800u
 /* how long to retry quickly, in case the host is only restarting */
 #define TUNNEL_EARLY_S 120u
-/* maximum delay after the first TUNNEL_EARLY_S seconds of an outage */
+/* maximum delay between connection attempts later in an outage */
 #define TUNNEL_BACKOFF_MS_LATE 10000u
-#define TUNNEL_BACKOFF_MS_MAX  30000u /* maximum delay if the host is reachable but refuses */
-#define TUNNEL_WAITING_MAX     512u   /* limit on connections that are waiting for a host */
+/* maximum delay between attempts if the host is reachable but denies the request */
+#define TUNNEL_BACKOFF_MS_MAX 30000u
+/* maximum number of forwarded connections that may wait until an SSH host is connected */
+#define TUNNEL_WAITING_MAX 512u
 /* timeout for a SOCKS request, and for connecting to a local target */
 #define TUNNEL_STEP_MS 30000u
 
@@ -30,9 +32,9 @@ struct tunnel_options {
     /* -W: the target for standard input and output; NULL connects them to the command */
     const struct address *stdio;
     bool reconnect; /* reconnect automatically; a command then runs at each login, without input */
-    /* limit on attempts for a host that was never reached; 0 means no limit */
+    /* maximum number of connection attempts to a host that was never reached; 0 means no limit */
     uint32_t first_attempts;
-    uint64_t wait_ns; /* how long an incoming connection may wait for a host */
+    uint64_t wait_ns; /* how long an incoming connection may wait until an SSH host is connected */
     enum direct_names names;
     bool proxy_protocol; /* send a PROXY protocol header to targets, except for SOCKS forwards */
     /* the only addresses that remote forwards may reach; empty means no limit */

@@ -18,15 +18,16 @@ struct tunnel_url {      /* A field that was not given is NULL or "". */
 MUST_USE enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
                                   struct host_url *out, const char **hostkey, struct err *err);
 
-/* Resolve the settings for the URL's host into the arena. `more` (optional) supplies further
- * options and the ssh_config file; its destination is ignored. No ssh_config is read unless `more`
- * names one. An unknown host key is rejected unless an option allows it. */
+/* Resolve the ssh_config settings for the URL's host, and allocate the result in the arena. The
+ * optional query `more` supplies further options and the ssh_config file; its destination is
+ * ignored. No ssh_config is read unless `more` names one. An unknown host key is rejected unless an
+ * option allows it. */
 MUST_USE enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_query *more,
                                     struct arena *arena, struct sshconf_host **out,
                                     struct err *err);
 
 struct tunnel_seed {
-    struct address addr; /* as seen from the SSH host */
+    struct address addr; /* the etcd server's address, as seen from the SSH host */
     bool tls;
 };
 

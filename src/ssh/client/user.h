@@ -7,7 +7,8 @@
 
 #include "core/base/buf.h"
 
-#define USER_ANSWER_MAX 1024 /* bytes, including the terminating NUL */
+/* maximum size of the user's answer to a prompt, including the terminating NUL */
+#define USER_ANSWER_MAX 1024
 
 struct user {
     void (*notice)(void *arg, const char *line, bool show); /* may be NULL */

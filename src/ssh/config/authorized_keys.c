@@ -305,7 +305,7 @@ enum rc sshconf_authorized_principal(struct slice line, struct sshconf_at at, bo
     const char *gap = strrchr(rest, strchr(rest, ' ') ? ' ' : '\t');
     const char *name = gap ? gap + strspn(gap, BLANKS) : rest;
     if (!*name)
-        return err_set(err, RC_MALFORMED, "the line has no principal");
+        return err_set(err, RC_MALFORMED, "the line has no certificate principal name");
     *out = (struct sshconf_authorized){at, p.options, arena_copy(arena, slice_str(name)), ""};
     if (gap && parse_options(&p, take_field(&rest, BLANKS)) != RC_OK)
         return err_set(err, p.why.rc, "bad principals options: %s", p.why.text);

@@ -13,8 +13,9 @@
 
 /* All zero for a line without options. Strings that are not set are NULL. */
 struct sshconf_key_options {
-    bool restricted;         /* the line has "restrict", even if later options undo parts of it */
-    bool no_port_forwarding; /* the final value: "restrict" sets it, "port-forwarding" clears it */
+    bool restricted; /* the line has "restrict", even if later options undo parts of it */
+    /* true if port forwarding is disabled: "restrict" sets this, "port-forwarding" clears it */
+    bool no_port_forwarding;
     bool no_pty;
     bool cert_authority;
     bool no_touch_required;
@@ -23,7 +24,7 @@ struct sshconf_key_options {
     struct sshconf_permits listen;
     const char *command;
     const char *from;       /* from= address patterns (ssh/proto/pattern.h) */
-    const char *principals; /* comma-separated */
+    const char *principals; /* the principals= option, comma-separated */
     uint64_t expiry_s;      /* last valid second, in Unix time; 0 means no expiry */
 };
 

@@ -12,11 +12,11 @@ struct sshconf_budget {
     uint64_t max_ns;
     size_t matches_max; /* maximum number of matches for one pattern */
     uint64_t used_ns;
-    uint64_t counted_ns; /* the thread's clock when used_ns was last updated */
+    uint64_t counted_ns; /* the thread's CPU clock when used_ns was last updated */
 };
 
-/* Restart the clock, so that the time since the last call is not charged. Call this before the
- * first charge. */
+/* Restart the CPU time measurement, so that the time since the last call is not charged to the
+ * budget. Call this before the first sshconf_budget_charge. */
 void sshconf_budget_resume(struct sshconf_budget *b);
 /* Charge the CPU time since the last call. Returns false if the budget is used up. */
 bool sshconf_budget_charge(struct sshconf_budget *b);

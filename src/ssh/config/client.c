@@ -155,8 +155,9 @@ static enum rc include(struct reading *r, const struct sshconf_setting *s, bool 
         struct err why = {0};
         rc = client_draft_expand(r->draft, EXPAND_PATH | EXPAND_FOR_MATCH, &pattern, &why);
         if (rc != RC_OK && strstr(pattern, "${")) { /* ssh goes on if a variable is not set */
-            client_draft_warn(r->draft,
-                              client_draft_printf(r->draft, "an Include is skipped: %s", why.text));
+            client_draft_warn(
+                r->draft,
+                client_draft_printf(r->draft, "an Include directive is skipped: %s", why.text));
             rc = RC_OK;
             continue;
         }

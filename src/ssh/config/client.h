@@ -14,7 +14,7 @@
 #define SSHCONF_JUMPS_MAX 8u /* maximum number of ProxyJump hosts */
 /* maximum number of files read through Include for one host */
 #define SSHCONF_CLIENT_FILES_MAX 1000u
-/* maximum number of forwards, or of files of one kind, for one host */
+/* maximum number of values of a repeatable option (such as forwards) for one host */
 #define SSHCONF_CLIENT_LIST_MAX  4096u
 #define SSHCONF_CLIENT_DEPTH_MAX 16u /* maximum nesting of Include */
 
@@ -44,7 +44,7 @@ struct sshconf_host {
     const char *home; /* the local user's home directory */
 
     /* How to connect. At most one of jump, proxy_command and proxy_url is set. */
-    const struct sshconf_host *jump; /* the last ProxyJump host before this one */
+    const struct sshconf_host *jump; /* the ProxyJump host through which this host is reached */
     const char *proxy_command;       /* run by the user's shell */
     /* ProxyURL, a moat extension: http://… or socks5://…; not validated here */
     const char *proxy_url;
@@ -55,13 +55,14 @@ struct sshconf_host {
     bool tcp_keep_alive;
     uint32_t connect_timeout_s; /* 0 if not set */
     uint32_t attempts;          /* ConnectionAttempts; 0 if not set */
-    /* ServerAliveInterval; 0 disables probes, which moat enables by default */
+    /* ServerAliveInterval; 0 disables keepalive probes, which moat enables by default */
     uint32_t alive_interval_s;
     uint32_t alive_count_max;
-    struct ssh_offer offer; /* results of ssh_algorithms_select; a list is NULL if not set */
+    /* the algorithm lists to offer to the server; a list is NULL if not configured */
+    struct ssh_offer offer;
     /* PubkeyAcceptedAlgorithms, resolved by ssh_algorithms_select; NULL if not set */
     const char *user_algorithms;
-    uint64_t rekey_bytes; /* 0 means the default */
+    uint64_t rekey_bytes; /* RekeyLimit in bytes; 0 means the default */
     uint32_t rekey_s;
 
     /* User authentication. */
@@ -98,8 +99,9 @@ struct sshconf_host {
     enum sshconf_choice update_host_keys;
     enum sshconf_choice verify_host_key_dns;
     bool hash_known_hosts;
-    bool trust_localhost;       /* NoHostAuthenticationForLocalhost */
-    uint32_t required_rsa_size; /* in bits; also applies to the user's keys */
+    bool trust_localhost; /* NoHostAuthenticationForLocalhost */
+    /* RequiredRSASize in bits; applies to host keys and to the user's keys */
+    uint32_t required_rsa_size;
 
     /* What to do after the login. */
     struct sshconf_forward *forwards;
@@ -110,10 +112,10 @@ struct sshconf_host {
     uint32_t bind_mask; /* StreamLocalBindMask */
     bool bind_unlink;
     const char *remote_command;
-    bool no_session; /* -N */
+    bool no_session; /* ssh -N: run no remote command */
     bool subsystem;  /* -s: remote_command is the name of a subsystem */
-    bool stdin_null; /* -n */
-    bool background; /* -f */
+    bool stdin_null; /* ssh -n: do not read standard input */
+    bool background; /* ssh -f: go into the background after the login */
     enum sshconf_log log_level;
 
     struct sshconf_texts notes; /* messages about settings that moat ignores */
@@ -124,18 +126,20 @@ struct sshconf_host {
 struct sshconf_query {
     const char *destination;      /* [user@]host, or ssh://[user@]host[:port] */
     struct sshconf_texts options; /* arguments of -o, such as "Port=2222" */
-    /* -F; "none" reads no file, and NULL reads the user's and then the system's */
+    /* the ssh_config file (-F); "none" reads no file; NULL reads the user's and the system's
+     * files */
     const char *file;
-    struct sshconf_files *files; /* NULL means read from disk */
-    /* number of trailing `options` that the destination's user and port override */
+    struct sshconf_files *files; /* where to read configuration files from; NULL means from disk */
+    /* how many of the last `options` have lower priority than the user and port in `destination` */
     size_t options_behind;
     /* the value of -l, which is also in `options`; tokens in it are not expanded */
     const char *user;
     const char *command; /* the command on the command line, for Match; may be NULL */
     bool has_port;       /* the destination may also be [user@]host:port, as in ProxyJump */
-    bool is_stdio;       /* -W, which changes two defaults */
-    bool is_dry;         /* do not run Match exec commands or resolve host names */
-    struct slice piped;  /* the file contents saved by sshconf_query_read_pipe */
+    /* -W was given, so ClearAllForwardings and ExitOnForwardFailure default to yes */
+    bool is_stdio;
+    bool is_dry;        /* do not run Match exec commands or resolve host names */
+    struct slice piped; /* the file contents saved by sshconf_query_read_pipe */
 };
 
 /* If the query's file can be read only once, like /dev/stdin, read it now and keep its contents in

@@ -13,14 +13,14 @@
 enum client_canonicalize { CANONICALIZE_NO, CANONICALIZE_YES, CANONICALIZE_ALWAYS };
 
 struct client_draft {
-    /* must be first, so that a field has the same offset in both structs */
+    /* must be first, so that its fields have the same offsets in client_draft and sshconf_host */
     struct sshconf_host host;
     struct arena *arena;
     const struct sshconf_query *query; /* valid only while the host is being resolved */
     bool is_dry;                       /* do not run commands or resolve host names */
-    bool is_final;                     /* the first pass is over, and host.hostname is final */
-    bool wants_final;                  /* a line has requested a second pass over the files */
-    bool in_file; /* the command line is done, so settings now come from files */
+    bool is_final;    /* the first pass over ssh_config is over, and host.hostname is final */
+    bool wants_final; /* a line has requested a second pass over the files */
+    bool in_file; /* the command line has been parsed, so settings now come from ssh_config files */
     const char *local_user;
     /* the user from -l or the destination; tokens in it are not expanded */
     const char *literal_user;
@@ -39,11 +39,12 @@ struct client_draft {
 
     /* the first argument of each keyword; NULL if not set yet */
     const char *words[CLIENT_KEYWORDS_MAX];
-    /* the first argument of each keyword in client_ignored.c */
+    /* the first argument of each keyword that moat ignores (client_ignored.c) */
     const char *ignored[CLIENT_IGNORED_MAX];
-    /* the settings with the tokens that ssh expands only when it connects still in place */
+    /* a copy of the settings before expanding the %-tokens that ssh expands only when it
+     * connects */
     const struct sshconf_host *written;
-    /* equals host.identity_files.at, unless the caller has replaced that list */
+    /* the original host.identity_files.at, kept to detect whether the caller replaced that list */
     const char **identities;
 };
 
@@ -146,7 +147,8 @@ enum client_expansion {
     EXPAND_TILDE = 4,
     EXPAND_PATH = EXPAND_TOKENS | EXPAND_VARIABLES | EXPAND_TILDE,
     EXPAND_FOR_MATCH = 8, /* in Match exec and Include, %k defaults to the Hostname */
-    EXPAND_FOR_KEY = 16,  /* keep the tokens for a host key, and write other percent signs as %% */
+    /* leave the host key tokens (such as %f) unexpanded, and write other percent signs as %% */
+    EXPAND_FOR_KEY = 16,
 };
 
 char *client_draft_printf(const struct client_draft *d, const char *fmt, ...) PRINTF(2, 3);

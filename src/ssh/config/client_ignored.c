@@ -12,7 +12,7 @@ static const struct missed {
     const char *name;
     const char *consequence;
 } missed[] = {
-    {"ChannelTimeout", "idle connections stay open"},
+    {"ChannelTimeout", "the tunnel's idle connections stay open"},
     {"ControlMaster"},
     {"ControlPath"},
     {"ControlPersist"},

@@ -162,7 +162,7 @@ enum rc client_draft_expand(const struct client_draft *d, unsigned how, const ch
         } else if (how & EXPAND_VARIABLES && c[0] == '$' && c[1] == '{' && strchr(c, '}')) {
             n = (int)strcspn(c, "}") + 1;
             value = variable(client_draft_printf(d, "%.*s", n - 3, c + 2));
-            fault = "is not set";
+            fault = "is not set in the environment";
         }
         if (!value)
             return err_set(err, RC_INVALID, "in \"%s\", %.*s %s", *text, n, c, fault);

@@ -5,7 +5,8 @@
 
 #include "ssh/config/lines.h"
 
-#define SSHCONF_NOTES_MAX 1000u /* limit per severity in one list; further notes are dropped */
+/* maximum number of notes of each severity in one list; further notes are dropped */
+#define SSHCONF_NOTES_MAX 1000u
 
 enum sshconf_severity {
     SSHCONF_NOTE,    /* the line concerns a feature that the hub does not have */

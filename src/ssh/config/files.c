@@ -174,8 +174,8 @@ static void read_disk(struct sshconf_files *f, const char *path, const struct ss
     sshconf_budget_resume(f->budget);
     if (!sshconf_budget_charge(f->budget)) {
         err_set(&err, RC_LIMIT,
-                "cannot read %s: finding the account's files took too long; use fewer files and "
-                "symbolic links",
+                "cannot read %s: resolving the paths of the account's key files took too long; use "
+                "fewer files and symbolic links",
                 path);
         remember(f, owner ? OWNED_FILE : ANY_FILE, path, err.rc, slice_str(err.text));
         return;
@@ -187,8 +187,8 @@ static void read_disk(struct sshconf_files *f, const char *path, const struct ss
     enum rc rc = fd < 0 || f->record.n < SSHCONF_RECORD_MAX
                      ? read_open(f, fd, path, owner, &text, &err)
                      : err_set(&err, RC_LIMIT,
-                               "cannot read %s: the files read before it already total %u MiB, "
-                               "which is the limit",
+                               "cannot read %s: the configuration and key files read before it "
+                               "already total %u MiB, which is the limit",
                                path, SSHCONF_RECORD_MAX >> 20);
     remember(f, owner ? OWNED_FILE : ANY_FILE, path, rc,
              rc == RC_OK ? buf_slice(&text) : slice_str(err.text));

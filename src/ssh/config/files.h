@@ -1,4 +1,5 @@
-/* files - reads configuration files from disk and records them, so that they can be replayed.
+/* files - reads configuration files from disk and keeps a copy of everything read (the record), so
+ * that another process can repeat the same reads without disk access (a replay).
  *
  * A privileged process reads the files and sends the record to an unprivileged one, which runs the
  * same parser on the record and gets the same result. If two records are equal, no file has
@@ -12,16 +13,17 @@
 #include <sys/types.h>
 
 #define SSHCONF_FILE_MAX (16u << 20) /* maximum size of one file in bytes */
-/* no more files are read once the record has this many bytes */
+/* no more files are read once the stored copies of the files total this many bytes */
 #define SSHCONF_RECORD_MAX (32u << 20)
 
 struct sshconf_budget;
 
 struct sshconf_files { /* A zeroed struct reads from disk. */
     struct buf record;
-    bool replays;                  /* read only from the record, never from disk */
-    struct sshconf_budget *budget; /* may be NULL; once it is used up, reads fail with RC_LIMIT */
-    struct { /* cached result of the last group check, which scans all accounts */
+    bool replays; /* read files only from the copies in `record`, never from disk */
+    /* CPU time limit, or NULL; once the time is used up, reads fail with RC_LIMIT */
+    struct sshconf_budget *budget;
+    struct { /* cached result of the last check whether a file's group has other members */
         bool known, is_private;
         uid_t uid, owner;
         gid_t gid;
@@ -42,13 +44,13 @@ MUST_USE enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
                                     const struct sshconf_owner *owner, struct buf *out,
                                     struct err *err);
 /* Append an account's home directory, without a terminating NUL. If `user` is "", use the account
- * of this process or, in a replay, of the process that made the record. Returns RC_NOT_FOUND for an
- * unknown account. */
+ * of this process or, if f->replays is set, of the process that read the files. Returns
+ * RC_NOT_FOUND for an unknown account. */
 MUST_USE enum rc sshconf_files_home(struct sshconf_files *f, const char *user, struct buf *out);
 /* Append the paths that match a glob(7) pattern, sorted and each NUL-terminated. */
 void sshconf_files_glob(struct sshconf_files *f, const char *pattern, struct buf *out);
-/* Append the paths that a record depends on, each NUL-terminated: its files, and the files that
- * match its glob patterns now. */
+/* Append the paths to watch for changes, each NUL-terminated: the files stored in `record`, and the
+ * files that now match the glob patterns stored in `record`. */
 void sshconf_files_paths(struct slice record, struct sshconf_budget *budget, struct buf *out);
 bool sshconf_files_have_pattern(struct slice record);
 void sshconf_files_fini(struct sshconf_files *f);

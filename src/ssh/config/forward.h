@@ -21,7 +21,8 @@ bool sshconf_forward_eq(const struct sshconf_forward *a, const struct sshconf_fo
 /* Return true if one PermitRemoteOpen entry allows this address. An entry is any, none, HOST:PORT
  * (either part may be *) or unix:PATTERN. */
 bool sshconf_forward_permits(const char *permission, const struct address *addr);
-/* Apply address_narrow with the host of the PermitRemoteOpen entry that allowed this address. */
+/* Call address_narrow on `addr`, passing the host of `permission`, which is the PermitRemoteOpen
+ * entry that allowed the address. */
 void sshconf_forward_narrow(const char *permission, struct address *addr);
 MUST_USE enum rc sshconf_forward_check_permission(const char *permission, struct err *err);
 

@@ -10,7 +10,7 @@
 #include "ssh/config/lines.h"
 #include "ssh/proto/key.h"
 
-/* how long to wait for another process to finish its update */
+/* how long to wait for another process to finish updating a known_hosts file */
 #define KNOWN_HOSTS_LOCK_MS 5000u
 
 enum known_host_kind {

@@ -18,11 +18,12 @@ enum sshconf_permit_kind {
 
 struct sshconf_permit {
     enum sshconf_permit_kind kind;
-    const char *text; /* as it was written */
+    const char *text; /* the entry as written in the file */
     /* the host without brackets ("*" if only a port was given), the path, or "" */
     const char *name;
     uint16_t port;
-    bool literal; /* the port is a number (with any host), or the path has no wildcard */
+    /* true if the entry has a numeric port (with any host), or a path without wildcards */
+    bool literal;
 };
 
 struct sshconf_permits { /* n is 0 if the list was not set. */

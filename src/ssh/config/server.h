@@ -14,9 +14,10 @@
 
 #define SSHCONF_SERVER_FILE      "/etc/ssh/sshd_config"
 #define SSHCONF_SERVER_DEPTH_MAX 16u /* maximum nesting of Include */
-/* limit on the total number of settings and included files */
-#define SSHCONF_SERVER_LINES_MAX   100000u
-#define SSHCONF_SERVER_LISTENS_MAX 256u /* limit on listen addresses multiplied by ports */
+/* maximum number of settings plus included files in the whole configuration */
+#define SSHCONF_SERVER_LINES_MAX 100000u
+/* maximum number of address and port combinations to listen on */
+#define SSHCONF_SERVER_LISTENS_MAX 256u
 
 struct sshconf_number { /* A number, a flag (1 for yes, 0 for no), or one of the enums below. */
     uint32_t value;
@@ -61,16 +62,18 @@ struct sshconf_rules {
     struct sshconf_permits permit_stream_local_listen;
 
     struct sshconf_string force_command;
-    struct sshconf_string banner;    /* a path: see permit_keys_banner */
+    /* path of the Banner file; permit_keys_banner returns its contents */
+    struct sshconf_string banner;
     struct sshconf_number log_level; /* SSHCONF_LEVEL_… */
     struct sshconf_number max_auth_tries;
     struct sshconf_number max_sessions;
     struct sshconf_number client_alive_interval_s;
     struct sshconf_number client_alive_count_max;
     struct sshconf_number unused_connection_timeout_s; /* 0 means no timeout */
-    struct sshconf_strings channel_timeout;            /* see sshconf_channel_timeout_s */
+    /* ChannelTimeout entries; read them with sshconf_channel_timeout_s */
+    struct sshconf_strings channel_timeout;
     struct sshconf_rekey {
-        uint64_t bytes; /* for ssh_session_rekey_after */
+        uint64_t bytes; /* rekey after this many bytes */
         uint32_t seconds;
     } rekey_limit;
 
@@ -115,7 +118,8 @@ struct sshconf_server { /* A parsed sshd_config. It is read-only. */
     const struct sshconf_listen *listens;
     size_t n_listens;
     struct sshconf_number address_family; /* SSHCONF_IP_… */
-    struct sshconf_strings host_keys;     /* the default files need not all exist */
+    /* HostKey paths; if these are the defaults, some files may be missing */
+    struct sshconf_strings host_keys;
     struct sshconf_strings host_certificates;
     struct ssh_offer offer;
     /* no default, so that the hub never overwrites sshd's PID file */
@@ -133,7 +137,8 @@ struct sshconf_server { /* A parsed sshd_config. It is read-only. */
         struct sshconf_at at;
     } per_source_net_block_size;
     struct sshconf_penalties per_source_penalties;
-    struct sshconf_string per_source_penalty_exempt_list; /* for ssh_patterns_match_address */
+    /* address patterns, as ssh_patterns_match_address accepts them */
+    struct sshconf_string per_source_penalty_exempt_list;
     struct sshconf_rules rules; /* the settings when no Match block applies */
     bool has_banner;            /* Banner is set globally or in some Match block */
     struct sshconf_notes notes; /* diagnostics to log once each time the configuration is loaded */
@@ -150,8 +155,8 @@ struct sshconf_server_args {
     const char *const *host_keys; /* -h: used before the file's HostKey lines */
     size_t n_host_keys;
     bool strict;
-    /* lint a file for OpenSSH's sshd: bad lines become notes, and features that the hub lacks are
-     * not reported */
+    /* The file is being checked for use with OpenSSH's sshd: bad lines are reported as notes, not
+     * errors, and features that the hub lacks are not reported. */
     bool for_sshd;
 };
 

@@ -37,7 +37,7 @@ struct sshd_block {
 
 struct sshd {
     struct sshconf_server server;
-    /* Raw settings that struct sshconf_server exposes in a derived form. */
+    /* Settings as written in the file. struct sshconf_server holds values computed from them. */
     struct sshconf_strings ports, listen_addresses, penalties;
     struct sshconf_string kex, host_key_algorithms, ciphers, macs;
 
@@ -57,8 +57,8 @@ struct sshd_type {
     /* Parses the line's arguments into line->value. Returns false if they are invalid, and may put
      * details in line->cause. */
     bool (*parse)(struct sshd_line *line);
-    /* Appends the value, with a space before each word. NULL if the setting is printed in a derived
-     * form. */
+    /* Appends the value as sshd -T prints it, with a space before each word. NULL if other code
+     * prints the setting. */
     void (*print)(const struct sshd_line *line, struct buf *out);
     bool adds; /* the value is a list of strings, and repeating the keyword appends to it */
 };
@@ -96,7 +96,8 @@ struct sshd_absent {
     const char *name;
     const char *reason; /* why the keyword does not apply, such as "the hub does its own logging" */
     const char *off;    /* the value that disables the feature in sshd, or NULL */
-    /* any value but `off` is an error, because ignoring it would weaken access control */
+    /* if true, any value but `off` is an error, because ignoring the keyword would weaken access
+     * control */
     bool stops;
 };
 
@@ -119,7 +120,8 @@ bool sshd_match_is_all(const struct sshd_match *m);
 
 /* ---- server.c ---- */
 
-/* Apply each line of the block whose keyword is not marked in `seen` yet, and mark the keyword. */
+/* Copy the block's settings into `to`, skipping keywords that are already marked in `seen`, and
+ * mark the keywords that were copied. The first value of a keyword therefore wins. */
 void sshd_apply(const struct sshd_block *block, bool seen[SSHD_KEYWORDS_MAX], struct arena *arena,
                 struct sshd *to);
 

@@ -26,7 +26,8 @@ MUST_USE enum rc sshconf_switches_parse(char *const *words, bool (*has_value)(co
                                         struct arena *arena, struct sshconf_switches *out,
                                         struct err *err);
 
-/* Append a setting after all others. The value may contain any characters. */
+/* Append an ssh_config setting after those from the command line. The value may contain any
+ * characters. */
 void sshconf_switches_set(struct sshconf_switches *s, struct arena *arena, const char *keyword,
                           const char *value);
 

@@ -4,8 +4,8 @@
 
 #include "core/base/arena.h"
 
-/* Return an array with the same n items and room for one more. `items` must come from an earlier
- * call of this function, unless n is 0. */
+/* Grow an array in the arena: return an array with the same n items and room for one more. `items`
+ * must come from an earlier call of this function, unless n is 0. */
 MUST_USE void *sshconf_grow(struct arena *arena, const void *items, size_t n, size_t size);
 
 /* Each parser below returns false if the word is invalid. */

@@ -15,7 +15,8 @@ MUST_USE enum rc hub_admin_request(const char *control, const char *verb, const 
                                    struct buf *out, struct err *err);
 bool hub_admin_finds_hub(const char *control);
 
-/* Fetch all endpoints of the running hub, oldest first. The array is allocated in the arena. */
+/* Fetch all tunnel endpoints of the running hub, oldest first. The array is allocated in the
+ * arena. */
 MUST_USE enum rc hub_admin_endpoints(const char *control, struct arena *arena,
                                      struct permit_endpoint **out, size_t *n, struct err *err);
 
@@ -30,7 +31,7 @@ struct hub_settings {
 MUST_USE enum rc hub_admin_settings(const char *control, struct arena *arena,
                                     struct hub_settings *out, struct err *err);
 
-/* Connect standard input and output to an endpoint, and return when the connection ends. */
+/* Connect standard input and output to a tunnel endpoint, and return when the connection ends. */
 MUST_USE enum rc hub_admin_connect(const char *control, const char *name, struct err *err);
 
 /* Build the socket address for the control socket's path. If the path is too long for a socket

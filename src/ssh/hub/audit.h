@@ -16,27 +16,29 @@
 #define AUDIT_FILE     "audit.log" /* file name in the state directory */
 #define AUDIT_TEXT_MAX 1024u       /* longer text fields are truncated to this many bytes */
 #define AUDIT_LINE_MAX (32u << 10)
-/* denials of each kind that are logged before the rate limit applies */
+/* number of denials of each kind that are written to the audit log before rate limiting starts */
 #define AUDIT_BURST 1000u
-/* after the burst, interval between logged denials for logged-in clients */
+/* once rate limiting has started, minimum interval between audit lines for denied requests */
 #define AUDIT_DENIED_MS 100u
-/* after the burst, interval between logged login denials */
+/* once rate limiting has started, minimum interval between audit lines for denied logins */
 #define AUDIT_LOGIN_DENIED_MS 10000u
 /* login denials are not logged if free disk space is below this or a tenth of the disk, whichever
  * is less */
 #define AUDIT_RESERVE (1u << 30)
-/* keys are hashed into this many rate limits, so one key's flood affects few others */
+/* Number of rate limiters for denials. Each SSH key is hashed to one of them, so a flood of denials
+ * from one key affects few other keys. */
 #define AUDIT_BUCKETS 61u
 
 enum audit_kind {
     AUDIT_LOGIN,
-    AUDIT_LOGOUT,       /* with totals */
-    AUDIT_LISTEN,       /* a remote forward starts */
-    AUDIT_UNLISTEN,     /* with totals */
-    AUDIT_FORWARD,      /* a forwarded connection is allowed */
-    AUDIT_CLOSE,        /* with totals */
-    AUDIT_ALLOW,        /* an endpoint's owner allows the key given in `reason` */
-    AUDIT_RELEASE,      /* an administrator released an endpoint's name */
+    AUDIT_LOGOUT,   /* a session ends; includes bytes and duration */
+    AUDIT_LISTEN,   /* a remote forward starts */
+    AUDIT_UNLISTEN, /* a remote forward ends; includes bytes and duration */
+    AUDIT_FORWARD,  /* a forwarded connection is allowed */
+    AUDIT_CLOSE,    /* a forwarded connection ends; includes bytes and duration */
+    /* the owner of a tunnel endpoint grants access to the key given in `reason` */
+    AUDIT_ALLOW,
+    AUDIT_RELEASE,      /* an administrator released a tunnel endpoint's name */
     AUDIT_DENIED,       /* a request of a logged-in client is denied */
     AUDIT_LOGIN_DENIED, /* a login is denied */
 };
@@ -48,7 +50,7 @@ struct audit_event { /* Strings may be NULL, and may contain any bytes. */
     const char *account;
     const char *key;    /* fingerprint */
     const char *addr;   /* the address listened on or connected to */
-    const char *reason; /* the allowing rule, or the cause of a denial or close */
+    const char *reason; /* the rule that allowed the action, or the cause of a denial or close */
     uint64_t bytes_in, bytes_out, duration_ms; /* totals; "in" is from the client */
 };
 

@@ -35,8 +35,8 @@ static struct endpoint *find_endpoint(struct hub *hub, const char *text, struct 
             continue;
         if (found && strcmp(found->account, e->account) != 0) {
             err_set(err, RC_INVALID,
-                    "several accounts have an endpoint with that name; specify the account: %s/%s "
-                    "or %s/%s",
+                    "several accounts have a tunnel endpoint with that name; specify the account: "
+                    "%s/%s or %s/%s",
                     found->account, whole, e->account, whole);
             return NULL;
         }
@@ -44,7 +44,8 @@ static struct endpoint *find_endpoint(struct hub *hub, const char *text, struct 
     }
     if (!found)
         err_set(err, RC_NOT_FOUND,
-                "there is no endpoint %s; run `moat hub status` to list the endpoints", text);
+                "there is no tunnel endpoint %s; run `moat hub status` to list the endpoints",
+                text);
     return endpoint_of(found);
 }
 
@@ -52,7 +53,7 @@ static void serve_connect(struct control *c, const char *name, struct err *err)
 {
     struct endpoint *e = find_endpoint(c->hub, name, err);
     if (e && list_empty(&e->claims)) {
-        err_set(err, RC_CLOSED, "the owner of endpoint %s (key %s) is not connected", name,
+        err_set(err, RC_CLOSED, "the owner of tunnel endpoint %s (key %s) is not connected", name,
                 e->is.owner);
     } else if (e) {
         c->stream = forward_accept(e, NULL, "");
@@ -72,7 +73,7 @@ static void serve_release(struct control *c, const char *name, struct err *err)
                                                      .key = e->is.owner, .addr = addr});
     buf_printf(&c->answer, "released %s/%s, which was owned by %s\n", e->is.account, addr,
                e->is.owner);
-    listen_release(e, "an administrator released the endpoint");
+    listen_release(e, "an administrator released the tunnel endpoint");
 }
 
 static void serve_status(const struct hub *hub, struct buf *out)

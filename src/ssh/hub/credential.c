@@ -50,12 +50,12 @@ enum rc credential_has_room(const struct tenant *t, struct slice blob, struct er
     uint64_t max = by_policy ? t->limits.memory : HUB_CREDENTIALS_MAX;
     if (!is_shared(blob) || t->kept + blob.n <= max || find_credential(t, blob))
         return RC_OK;
-    return err_set(
-        err, RC_LIMIT,
-        "the certificates stored for this key's endpoints would exceed the limit of %u KiB; %s",
-        (unsigned)(max >> 10),
-        by_policy ? "raise \"memory:\" under \"limits:\" in the hub's policy"
-                  : "release unused endpoints with `moat hub release`");
+    return err_set(err, RC_LIMIT,
+                   "the certificates stored for this key's tunnel endpoints would exceed the limit "
+                   "of %u KiB; %s",
+                   (unsigned)(max >> 10),
+                   by_policy ? "raise \"memory:\" under \"limits:\" in the hub's policy"
+                             : "release unused tunnel endpoints with `moat hub release`");
 }
 
 struct credential *credential_hold(struct tenant *t, struct slice blob)

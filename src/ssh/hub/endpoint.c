@@ -84,8 +84,8 @@ static void store(struct hub *hub, struct credential *c, struct slice line)
         names_compact(hub->names, all_lines(hub), hub->by_name.n);
     if (rc != RC_OK && hub_log_allow(&hub->log, &hub->ratelimit))
         HUB_ERROR(&hub->log,
-                  "Cannot save the endpoint names in %s: %s; recent changes will be lost if the "
-                  "hub restarts",
+                  "Cannot save the tunnel endpoint names in %s: %s; recent changes will be lost if "
+                  "the hub restarts",
                   hub->opt->state_dir, rc_text(rc));
 }
 

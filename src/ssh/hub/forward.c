@@ -194,7 +194,7 @@ static void limit_memory(struct forward *f)
         holder(f), "Closed a forwarded connection.", &f->addr,
         "too much data is buffered for slow readers on this key's connections; raise "
         "\"memory:\" under \"limits:\" in the hub's policy");
-    cut(f, "the key exceeded its memory limit");
+    cut(f, "the key exceeded its memory limit on the hub");
 }
 
 static void audit(const struct forward *f, enum audit_kind kind, const char *reason)
@@ -294,7 +294,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
 {
     struct forward *f = arg;
-    AUTO(mem_free_at) char *why = mem_printf("the endpoint's owner reported: %s", text);
+    AUTO(mem_free_at)
+    char *why = mem_printf("the client that serves the tunnel endpoint reported: %s", text);
     f->sides[FAR].channel = NULL;
     ask_next(f, refusal == SSH_REFUSAL_LOST ? NOTHING_LISTENS : why);
 }
@@ -368,7 +369,9 @@ static void ask_endpoint(struct forward *f)
     if (e && (!asker || asker->tenant != e->owner) &&
         tenant_has_room(e->owner, TENANT_CHANNEL, &err) != RC_OK) {
         AUTO(mem_free_at)
-        char *why = mem_printf("the endpoint's owner cannot accept more connections: %s", err.text);
+        char *why = mem_printf(
+            "the client that serves the tunnel endpoint cannot accept more connections: %s",
+            err.text);
         fail(f, SSH_REFUSAL_SHORTAGE, why);
         return;
     }

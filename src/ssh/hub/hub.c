@@ -360,8 +360,8 @@ static enum rc restore(struct process *p, struct err *err)
         look_up(p, CONTAINER_OF(n, struct account, node));
     if (!is_restored(p))
         io_loop_run_until(hub->loop, RESTORE_MS, is_restored, p);
-    HUB_INFO(&hub->log, "State directory is %s; endpoints restored: %zu.", hub->opt->state_dir,
-             hub->by_name.n);
+    HUB_INFO(&hub->log, "State directory is %s; tunnel endpoints restored: %zu.",
+             hub->opt->state_dir, hub->by_name.n);
     return hub_listeners_start(hub, err);
 }
 

@@ -11,14 +11,14 @@
 #define HUB_EXIT_NO_KEYS 1
 #define HUB_EXIT_FAILED  255
 
-#define HUB_TICK_MS  500u  /* interval between checks for expired logins and idle channels */
-#define HUB_PROBE_MS 1000u /* time for a probed session to show that it is alive */
-/* timeout for a target or an endpoint's owner to accept a connection */
+#define HUB_TICK_MS  500u  /* interval between checks for expired keys and idle channels */
+#define HUB_PROBE_MS 1000u /* how long a session has to answer a keepalive probe */
+/* timeout for a target, or the client that serves a tunnel endpoint, to accept a connection */
 #define HUB_CONNECT_MS 30000u
-#define HUB_NAMES_MAX  16384u /* limit on endpoints per key, unless the policy sets one */
-/* limit on the addresses that one endpoint's port is published on */
+#define HUB_NAMES_MAX  16384u /* limit on tunnel endpoints per key, unless the policy sets one */
+/* maximum number of IP addresses on which the hub listens for one tunnel endpoint's port */
 #define HUB_ADDRESSES_MAX 16u
-/* limit on buffered bytes per key, unless the policy sets one */
+/* maximum bytes that the hub buffers for one SSH key, unless the policy sets a limit */
 #define HUB_MEMORY_MAX   (512u << 20)
 #define HUB_SOCKETS_PART 75u /* percentage of the hub's file descriptors that one key may use */
 

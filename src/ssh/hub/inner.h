@@ -25,12 +25,15 @@
 #include "ssh/proto/channel.h"
 #include "ssh/proto/share.h"
 
-#define HUB_SLICE_US 100u /* account jobs yield to the event loop after this much work */
-/* limit on an account's paced audit records per loop iteration */
+/* an account's background jobs yield to the event loop after running this long */
+#define HUB_SLICE_US 100u
+/* maximum number of audit lines that client_conn_audit_paced writes for one account in one event
+ * loop iteration */
 #define HUB_RECORDS_AT_ONCE 16u
-/* limit on the bytes of certificates stored for one key's endpoints */
+/* limit on the bytes of certificates stored for one key's tunnel endpoints */
 #define HUB_CREDENTIALS_MAX (8u << 20)
-/* a login up to this size is not charged to its key's memory limit */
+/* a session's copy of its authorized_keys options counts towards the key's memory limit only above
+ * this size */
 #define HUB_LOGIN_FREE (64u << 10)
 
 struct hub_counts {
@@ -48,21 +51,22 @@ struct hub {
     struct monitor *monitor;
     struct signer *signer;
     struct monitor_config config;
-    /* the latest HostKeyAlgorithms value that matched the signer's keys */
+    /* the latest HostKeyAlgorithms value that matched a loaded host key */
     char *host_key_algorithms;
     struct permit_hub permit;
     struct audit *audit;
     struct penalties *penalties;
-    struct names *names; /* the file of endpoint owners; NULL if they are not stored */
+    /* the file that stores which key owns each tunnel endpoint; NULL if not stored */
+    struct names *names;
     struct preauth preauth;
-    /* the time budget shared by all sessions that have not logged in */
+    /* event loop time budget shared by all sessions that have not logged in */
     struct ssh_share unauthenticated;
     struct list listeners;
     struct list clients;   /* client connections whose sessions have not closed */
     struct list endpoints; /* oldest first */
-    /* sides of forwards that are still sending data from a closed session */
+    /* ends of forwarded connections that still hold data to deliver after their session closed */
     struct list left_sides;
-    /* the next entry of `clients` while a tick is in progress; otherwise NULL */
+    /* during the periodic check of `clients`, the next entry to check; otherwise NULL */
     struct list *next_ticked;
     struct map accounts, tenants, by_name;
     /* supplies the Banner for accounts that do not exist; may be NULL */
@@ -73,11 +77,12 @@ struct hub {
     struct timer work;
     size_t busy_accounts;  /* number of accounts that have jobs */
     size_t stale_accounts; /* number of accounts that have not applied the latest configuration */
-    uint64_t reloads_due;  /* reloads to report once no account is stale */
+    /* number of reloads to log once every account has applied the new configuration */
+    uint64_t reloads_due;
     uint64_t descriptors_max;
     uint64_t endpoints_made;
     uint64_t rewrites;
-    uint64_t rewritten_ns; /* when the names file was last rewritten */
+    uint64_t rewritten_ns; /* when the file of tunnel endpoint names was last rewritten */
     struct hub_counts counts;
 };
 
@@ -105,21 +110,22 @@ struct account {
     size_t refs;
     char *name;
     struct permit_account entry;
-    /* NULL if the account does not exist or the monitor has not sent it yet */
+    /* the parsed key files; NULL if the account does not exist or its files have not arrived yet */
     struct permit_keys *keys;
     bool is_large; /* the account's files are large, so they are parsed on a thread */
     bool is_stale; /* the account has not applied the latest configuration yet */
-    /* entries that an update has yet to check are in the update's lists instead */
+    /* The account's connections and tunnel endpoints. While changed files are being applied, the
+     * entries not yet rechecked are in the lists of struct update instead. */
     struct list clients, endpoints;
-    struct ssh_share share; /* the time budget of the account's sessions */
+    struct ssh_share share; /* event loop time budget shared by the account's sessions */
     /* the I/O budget of the account's sessions, forwards and published ports */
     struct io_share *io;
-    /* the loop iteration in which client_conn_audit_paced wrote `records` records */
+    /* the event loop iteration for which `records` counts the audit lines written */
     uint64_t records_turn;
     unsigned records;
     struct list jobs;
     struct list in_runnable;
-    /* the job that applies the account's newest files, until that job starts */
+    /* the queued job that will apply the account's newest files; NULL once that job has started */
     struct update *update;
     struct lookup thread;
     struct hub_job *running; /* the job that is running on `thread` */
@@ -147,11 +153,14 @@ struct tenant {
     char key[SSH_FINGERPRINT_MAX];
     struct permit_limits limits;
     uint32_t sessions, channels, names, sockets;
-    uint64_t held;  /* bytes buffered in the tenant's forwards at the last tick */
-    uint64_t kept;  /* bytes of the tenant's stored certificates */
-    uint64_t lines; /* sum of login_weight over the tenant's sessions */
+    /* bytes buffered for this key's forwarded connections, as of the last periodic check */
+    uint64_t held;
+    uint64_t kept; /* bytes of the certificates stored for this key's tunnel endpoints */
+    /* memory charged for the sessions' copies of authorized_keys options (login_weight) */
+    uint64_t lines;
     struct list credentials;
-    struct list spare; /* the tenant's endpoints on hub-allocated ports that no session serves */
+    /* this key's tunnel endpoints whose port the hub allocated and that no session serves */
+    struct list spare;
     struct splice_rate rate;
     struct log_window ratelimit;
 };
@@ -160,7 +169,7 @@ struct tenant {
 struct account *account_find(const struct hub *hub, const char *name);
 struct account *account_hold(struct hub *hub, const char *name);
 void account_drop(struct account *a); /* Release a reference. Accepts NULL. */
-/* Return whether a job should run account_authorize for this key on the loop or on a thread. */
+/* Decide where a job runs account_authorize for this key: on the event loop or on a thread. */
 enum job_next account_authorize_where(const struct account *a, struct slice blob);
 /* Call permit_login_authorize with the account's keys. Use this only in a job's `run`. */
 MUST_USE enum rc account_authorize(const struct account *a, struct permit_attempt attempt,
@@ -168,25 +177,26 @@ MUST_USE enum rc account_authorize(const struct account *a, struct permit_attemp
 /* Mark all accounts as stale after a configuration change. The reload is logged once every account
  * has applied it. */
 void accounts_reload(struct hub *hub);
-/* Record that the account's sessions and endpoints now conform to the new configuration. */
+/* Record that the account's sessions and tunnel endpoints now conform to the new configuration. */
 void account_reload_done(struct account *a);
-/* Implements permit_hub.expects. */
+/* Return true if a permitlisten option in the login's account names this tunnel endpoint (the
+ * permit_hub.expects callback). */
 bool accounts_expect(void *hub, const struct permit_login *login, const struct address *name);
 void accounts_close(struct hub *hub);
 
 struct tenant *tenant_hold(struct hub *hub, const char *account, const char *key);
 void tenant_drop(struct tenant *t);  /* Release a reference. Accepts NULL. */
-void tenant_limit(struct tenant *t); /* Load the tenant's limits from the current policy. */
+void tenant_limit(struct tenant *t); /* Load this key's limits from the current policy. */
 enum tenant_resource { TENANT_SESSION, TENANT_CHANNEL, TENANT_NAME };
-/* Return RC_LIMIT if the tenant has reached its limit of sessions, channels or endpoints. */
+/* Return RC_LIMIT if this key has reached its limit of sessions, channels or tunnel endpoints. */
 MUST_USE enum rc tenant_has_room(const struct tenant *t, enum tenant_resource pending_listen,
                                  struct err *err);
 
 /* ---- work.c ---- */
 
 void work_init(struct hub *hub);
-/* Queue a job and take ownership of it. Its first step runs later, after the account's earlier
- * jobs. */
+/* Queue a job for the account and take ownership of the job. The job's `step` is first called
+ * later, after the account's earlier jobs. */
 void work_add(struct account *a, struct hub_job *job);
 /* Like work_add, but ahead of the waiting jobs, because unauthenticated clients can queue any
  * number of login attempts. */
@@ -202,12 +212,14 @@ struct credential {
     struct tenant *owner;
     size_t refs;
     struct buf blob;
-    struct buf reference; /* the short reference that replaces the certificate in the names file */
-    /* value of hub.rewrites when this was last written to the names file; 0 if never */
+    /* a short identifier that is written to the names file instead of the whole certificate */
+    struct buf reference;
+    /* value of hub.rewrites when the certificate was last written to the names file; 0 if never */
     uint64_t written;
 };
 
-/* Return RC_LIMIT if the tenant has no room to store this certificate for an endpoint. */
+/* Return RC_LIMIT if storing this certificate for a tunnel endpoint would exceed the key's
+ * limit. */
 MUST_USE enum rc credential_has_room(const struct tenant *t, struct slice blob, struct err *err);
 /* Find or store a certificate, and take a reference to it. `blob` may also be a credential's
  * `reference`. Returns NULL for a plain key or an unknown reference. */
@@ -217,7 +229,8 @@ void credential_drop(struct credential *c); /* Release a reference. Accepts NULL
 /* ---- client_conn.c ---- */
 
 struct client_conn {
-    struct layer layer; /* sits below the session's layer, and outlives it */
+    /* the protocol layer between the socket and the SSH session; outlives the session */
+    struct layer layer;
     struct list link;
     struct hub *hub;
     size_t refs;
@@ -232,12 +245,13 @@ struct client_conn {
     uint16_t local_port;
     struct preauth_slot slot;
     struct monitor_call *signing; /* the pending request to sign a key exchange */
-    /* the pending account lookup; after the login, the pending host key proof */
+    /* the pending request to a helper: an account lookup or, after the login, a host key proof */
     struct monitor_call *call;
     struct timer delay; /* delays the denial of a login attempt */
     struct timer linger;
-    struct timer probe_timer;   /* runs from a probe until the client sends something */
-    struct ssh_mark probe_mark; /* stream position of the probe */
+    /* active from sending a keepalive probe until the client sends anything */
+    struct timer probe_timer;
+    struct ssh_mark probe_mark; /* position of the keepalive probe in the outgoing byte stream */
 
     struct account *account; /* NULL until the client has sent a user name */
     struct ssh_login key;    /* the key that the client tried last */
@@ -247,8 +261,9 @@ struct client_conn {
     char unlisted[SSH_FINGERPRINT_MAX];
     struct permit_login login;
     struct tenant *tenant;
-    struct list in_account; /* linked once `tenant` is set */
-    unsigned reviews;       /* number of queued or running jobs that recheck this login */
+    struct list in_account; /* entry in the account's list of clients, once `tenant` is set */
+    /* number of queued or running jobs that recheck this client's authorization */
+    unsigned reviews;
 
     struct list claims, sides, programs;
     struct pending_listen *pending_listen; /* the remote forward request that has no reply yet */
@@ -259,8 +274,8 @@ struct client_conn {
 };
 
 void client_conn_unref(struct client_conn *cc);
-/* Return the memory to charge to a key for this login's copy of its authorized_keys options. This
- * is 0 unless the copy is unusually large. */
+/* Return the bytes that a session's copy of its authorized_keys options counts towards the key's
+ * memory limit. The result is 0 unless the copy is unusually large. */
 static inline uint64_t login_weight(const struct permit_login *l)
 {
     return l->arena.total > HUB_LOGIN_FREE ? l->arena.total : 0;
@@ -270,14 +285,15 @@ struct sshconf_connection
 client_conn_addresses(const struct client_conn *cc);
 void client_conn_disconnect(struct client_conn *cc, enum ssh_reason reason, const char *fmt, ...)
     PRINTF(3, 4);
-/* Probe the client, and disconnect it unless it responds within HUB_PROBE_MS (longer on a slow
- * link). Used when another session of the same key could serve instead. */
+/* Send the client a keepalive probe, and disconnect the client unless it responds within
+ * HUB_PROBE_MS (longer on a slow link). Used when another session with the same key could take over
+ * the client's remote forward. */
 void client_conn_probe(struct client_conn *cc);
 /* Write an audit event, filling in the fields that identify the client. */
 void client_conn_audit(const struct client_conn *cc, struct audit_event event);
-/* Like client_conn_audit, for events that may occur by the thousand. Beyond HUB_RECORDS_AT_ONCE
- * events in one loop iteration, the account's job queue writes them. `from`, `addr` and `reason`
- * must be set, and are copied. */
+/* Like client_conn_audit, for events that may occur by the thousand. After HUB_RECORDS_AT_ONCE
+ * events in one event loop iteration, further events are queued and written later. `from`, `addr`
+ * and `reason` must be set, and are copied. */
 void client_conn_audit_paced(struct client_conn *cc, struct audit_event event);
 /* Log and audit a denied request. `headline` is sshd's message for it. `addr` may be NULL. */
 void client_conn_denied(struct client_conn *cc, const char *headline, const struct address *addr,
@@ -291,54 +307,59 @@ bool client_conn_is_idle(const struct client_conn *cc, const char *type, uint64_
 struct endpoint {
     struct permit_endpoint is;
     struct map_node node;
-    struct list link;      /* unlinked once the endpoint is removed */
-    struct list same_name; /* circular list of endpoints with the same name, oldest first */
+    struct list link; /* entry in hub.endpoints; unlinked once the tunnel endpoint is removed */
+    struct list same_name; /* circular list of tunnel endpoints with the same name, oldest first */
     struct list in_spare, in_account;
     struct hub *hub;
     size_t refs;
     uint64_t number;
     struct tenant *owner;
-    struct credential *credential; /* NULL if `line` contains the key itself */
-    struct buf line; /* the endpoint's line in the names file (a formatted struct name) */
-    char *file;      /* owns the string is.at.file */
+    /* the owner's certificate; NULL if `line` contains the key itself */
+    struct credential *credential;
+    struct buf line; /* the tunnel endpoint's line in the names file (a formatted struct name) */
+    char *file;      /* the allocated string that is.at.file points to */
     bool picked;
-    struct list claims; /* the sessions that serve it; the first gets the next connection */
+    /* the sessions that serve this tunnel endpoint; the first gets the next connection */
+    struct list claims;
     struct publication *publication;
-    uint64_t bytes_in, bytes_out; /* bytes from and to the endpoint's owner */
+    uint64_t bytes_in, bytes_out; /* bytes from and to the tunnel endpoint's owner */
 };
 
 struct claim {
     struct list in_endpoint, in_client;
     struct endpoint *endpoint;
     struct client_conn *client_conn;
-    /* the address as the client spelled it, which forwarded channels must repeat */
+    /* the listen address as the client wrote it; forwarded channels must use the same text */
     struct address asked;
     char binds[2][ADDRESS_NAME_MAX]; /* the addresses on which the port is published, or "" */
     uint64_t since_ns;
-    /* the endpoint's totals at since_ns; after claim_withdraw, the claim's own totals */
+    /* the tunnel endpoint's byte counters at since_ns; after claim_withdraw, the bytes that this
+     * session carried */
     uint64_t bytes_in, bytes_out;
 };
 
-/* Load the endpoints from the names file and rewrite the file. The endpoints are not yet checked
- * against the configuration. */
+/* Load the tunnel endpoints from the names file and rewrite the file. The endpoints are not yet
+ * checked against the configuration. */
 MUST_USE enum rc endpoints_open(struct hub *hub, int dir, struct err *err);
-/* Implements permit_hub.next. */
+/* Iterate over the tunnel endpoints with this name (the permit_hub.next callback). */
 const struct permit_endpoint *endpoints_next(void *hub, const struct address *name,
                                              const struct permit_endpoint *after);
 struct endpoint *endpoint_of(const struct permit_endpoint *is); /* Accepts NULL. */
 
 struct endpoint *endpoint_new(struct tenant *owner, const struct address *name);
 void endpoint_apply_verdict(struct endpoint *e, const struct permit_listening *listening,
-                            struct sshconf_at at); /* `at` is the owner's authorized_keys line */
-/* The endpoint must have no claims and must not be published. */
+                            struct sshconf_at at); /* `at` is the authorized_keys line of the key
+                                                      that owns the tunnel endpoint */
+/* Remove a tunnel endpoint. No session may be serving it, and it must have no real port or
+ * socket. */
 void endpoint_remove(struct endpoint *e);
 void endpoint_drop(struct endpoint *e); /* Release a reference. Accepts NULL. */
 
 struct claim *claim_add(struct endpoint *e, struct client_conn *cc, const struct address *asked,
                         bool picked);
 void claim_remove(struct claim *c, const char *why);
-/* claim_remove in two steps: claim_withdraw stops routing connections to the claim, and
- * claim_record_end audits and frees it. */
+/* The two steps of claim_remove: claim_withdraw stops routing the tunnel endpoint's connections to
+ * the session, and claim_record_end writes the audit event and frees the claim. */
 void claim_withdraw(struct claim *c);
 void claim_record_end(struct claim *c, const char *why);
 void claim_apply_verdict(struct claim *c, const struct permit_listening *listening);
@@ -348,9 +369,9 @@ void claims_allow(struct client_conn *cc, const struct permit_allowed *allowed);
 /* ---- forward.c ---- */
 
 void forward_open(struct client_conn *cc, struct ssh_channel *c, const struct ssh_open *open);
-/* Return the layer for a socket connection to an endpoint. `from` is NULL for an administrator's
- * connection, which first receives the control socket's response line. `bound` is the listener's
- * address, or "". */
+/* Return the protocol layer for a socket connection to a tunnel endpoint. `from` is NULL for an
+ * administrator's connection, which first receives the control socket's response line. `bound` is
+ * the listener's address, or "". */
 struct layer *forward_accept(struct endpoint *e, const struct address *from, const char *bound);
 void forwards_tick(struct client_conn *cc);
 /* Run the periodic checks for forwards whose sessions have closed. */
@@ -359,14 +380,15 @@ void forwards_leave(struct client_conn *cc);
 
 /* ---- publish.c ---- */
 
-/* Bind, rebind or unbind the endpoint's real port or socket, as `listening` specifies. Addresses
- * that the endpoint's claims use stay bound. Returns RC_AGAIN while the monitor is still binding;
- * call it again later. */
+/* Bind, rebind or unbind the tunnel endpoint's real port or socket, as `listening` specifies.
+ * Addresses that a session serving the endpoint uses stay bound. Returns RC_AGAIN while the
+ * privileged helper is still binding; call this function again later. */
 MUST_USE enum rc publish(struct endpoint *e, const struct permit_listening *listening,
                          const struct sshconf_rules *rules, struct sshconf_connection from,
                          struct err *err);
 void unpublish(struct endpoint *e);
-/* If the endpoint has claims, unbind the addresses that none of them uses. */
+/* If any sessions serve the tunnel endpoint, unbind the addresses that none of these sessions
+ * uses. */
 void publish_trim(struct endpoint *e);
 
 /* ---- listen.c ---- */
@@ -374,11 +396,12 @@ void publish_trim(struct endpoint *e);
 void listen_request(struct client_conn *cc, const struct address *asked);
 void listen_cancel(struct client_conn *cc, const struct address *asked);
 void listen_leave(struct client_conn *cc, const char *why);
-/* Recheck the endpoint's claims against the configuration. Returns true if the owner is not
- * connected and must be checked with listen_review_absent. */
+/* Check the sessions that serve a tunnel endpoint against the current configuration. Returns true
+ * if the key that owns the endpoint is not connected; the caller must then check that key with
+ * listen_review_absent. */
 bool listen_review(struct endpoint *e);
 void listen_review_absent(struct endpoint *e, const struct permit_login *login);
-/* Remove the endpoint and free its name. */
+/* Remove the tunnel endpoint and free its name. */
 void listen_release(struct endpoint *e, const char *why);
 
 /* ---- program.c ---- */
@@ -398,7 +421,8 @@ login_review(struct client_conn *cc);
 
 /* ---- update.c ---- */
 
-/* Implements monitor_events.account. */
+/* Apply an account's new or changed files from the privileged helper (the monitor_events.account
+ * callback). */
 void update_account(struct hub *hub, const char *name, struct permit_account *entry,
                     struct sshconf_files *files);
 

@@ -73,11 +73,11 @@ static void refuse_as_held(struct pending_listen *w, const struct client_conn *h
     struct address addr;
     address_format(permit_name(&w->asked, &addr) ? &addr : &w->asked, name);
     AUTO(mem_free_at)
-    char *text =
-        mem_printf("%s is in use by an active session of the same key %s, from %s port %u; close "
-                   "that session, or add pool: ['%s/%s'] to the hub's policy to share the endpoint",
-                   name, holder->tenant->key, holder->from.name, holder->from.port,
-                   holder->account->name, name);
+    char *text = mem_printf(
+        "%s is in use by an active session of the same key %s, from %s port %u; close that "
+        "session, or add pool: ['%s/%s'] to the hub's policy to share the tunnel endpoint",
+        name, holder->tenant->key, holder->from.name, holder->from.port, holder->account->name,
+        name);
     refuse_listen(w, text);
 }
 
@@ -95,9 +95,9 @@ static void grant(struct pending_listen *w, const struct permit_listening *l)
     client_conn_audit(cc,
                       (struct audit_event){AUDIT_LISTEN, .addr = name, .reason = l->verdict.rule});
     if (hub_log_allow(&cc->hub->log, &cc->tenant->ratelimit))
-        HUB_INFO(&cc->hub->log, "Endpoint %s/%s is served by %s from %s port %u%s",
+        HUB_INFO(&cc->hub->log, "Tunnel endpoint %s/%s is served by %s from %s port %u%s",
                  cc->account->name, name, cc->tenant->key, cc->from.name, cc->from.port,
-                 l->published ? ", and is published" : "");
+                 l->published ? ", and is published as a real port or socket" : "");
     if (l->verdict.text[0])
         ssh_session_notify(cc->session, l->verdict.text);
     store_u32_big(port, w->asked.port);
@@ -285,10 +285,12 @@ void listen_cancel(struct client_conn *cc, const struct address *asked)
     if (c)
         claim_remove(c, "cancelled");
     else
-        ssh_session_notify(cc->session, "this session does not listen on that address");
+        ssh_session_notify(
+            cc->session,
+            "cannot cancel the remote forward: this session does not listen on that address");
     ssh_request_answer(cc->session, e != NULL, (struct slice){0});
     if (e && list_empty(&e->claims))
-        listen_release(e, "the owner cancelled the forward");
+        listen_release(e, "the client cancelled its remote forward");
     else if (e)
         publish_trim(e);
 }
@@ -353,7 +355,7 @@ void listen_release(struct endpoint *e, const char *why)
     list_each (item, &e->claims)
         dismiss(CONTAINER_OF(item, struct claim, in_endpoint), why);
     if (hub_log_allow(&e->hub->log, &e->owner->ratelimit))
-        HUB_INFO(&e->hub->log, "Endpoint %s/%s was released: %s", e->is.account,
+        HUB_INFO(&e->hub->log, "Tunnel endpoint %s/%s was released: %s", e->is.account,
                  address_format(&e->is.name, name), why);
     discard(e);
 }
@@ -372,7 +374,8 @@ static bool review(struct endpoint *e, const struct permit_login *login,
         return false;
     endpoint_apply_verdict(e, l, login->at);
     if (publish(e, l, &login->rules, from, &err) != RC_OK && err.rc != RC_OK)
-        HUB_ERROR(&e->hub->log, "Cannot publish %s: %s", address_format(&l->name, name), err.text);
+        HUB_ERROR(&e->hub->log, "Cannot publish tunnel endpoint %s: %s",
+                  address_format(&l->name, name), err.text);
     return true;
 }
 

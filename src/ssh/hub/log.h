@@ -8,7 +8,7 @@
 #include "ssh/hub/options.h"
 
 #define HUB_LOG_LINE_MAX 2048
-/* limit on lines about unauthenticated clients, and on lines about one key's denials */
+/* maximum log lines per second about unauthenticated clients, and about each key's denials */
 #define HUB_LOG_LINES_PER_S 200u
 
 struct hub_log {
@@ -16,7 +16,8 @@ struct hub_log {
     unsigned level;    /* SSHCONF_LEVEL_… */
     int fd;
     bool to_syslog;
-    int starter; /* also receives errors while the parent process waits for startup; otherwise -1 */
+    /* descriptor that passes startup errors to the waiting parent process; otherwise -1 */
+    int starter;
 };
 
 MUST_USE enum rc hub_log_open(struct hub_log *l, const struct hub_options *opt, int starter,
@@ -30,8 +31,9 @@ void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...) PRINTF(3, 
 #define HUB_VERBOSE(l, ...) hub_log(l, SSHCONF_LEVEL_VERBOSE, __VA_ARGS__)
 
 void hub_log_notes(struct hub_log *l, const struct sshconf_notes *notes);
-/* Count a line that a client can cause at no cost. Returns false if the caller must skip the line
- * because HUB_LOG_LINES_PER_S is reached; the first skipped line of a second logs a notice. */
+/* Rate-limit a log line that a client can trigger cheaply. Returns false if the caller must skip
+ * the line because HUB_LOG_LINES_PER_S is reached. The first skipped line in each second logs a
+ * notice. */
 bool hub_log_allow(struct hub_log *l, struct log_window *ratelimit);
 
 #endif

@@ -26,7 +26,8 @@ static void write_metrics(const struct hub *hub, struct buf *out)
         {"moat_hub_startups", hub->preauth.n,
          "Number of connections that have not authenticated yet."},
         {"moat_hub_endpoints", hub->by_name.n,
-         "Number of endpoints owned by a key, whether or not the owner is connected."},
+         "Number of tunnel endpoints (remote forward addresses) owned by an SSH key, whether or "
+         "not a client with that key is connected."},
         {"moat_hub_reverse_tunnels", c->claims, "Number of active reverse tunnels."},
         {"moat_hub_channels", c->channels, "Number of open forwarded connections."},
         {"moat_hub_connections_total", c->connections, "Total number of SSH connections accepted."},

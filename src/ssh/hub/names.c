@@ -90,9 +90,9 @@ bool names_parse_line(struct slice text, names_visit *visit, void *arg)
 enum rc names_parse(struct slice text, names_visit *visit, void *arg, struct err *err)
 {
     if (!slice_has_prefix(text, SLICE_LIT(MAGIC)))
-        return err_set(
-            err, RC_CORRUPT,
-            "not an endpoint names file; if you remove it, all endpoint names are released");
+        return err_set(err, RC_CORRUPT,
+                       "not a valid file of tunnel endpoint names; if you remove it, all endpoint "
+                       "names are released");
     if (!slice_has_prefix(text, SLICE_LIT(HEAD)))
         return err_set(err, RC_VERSION,
                        "the file was written by a newer version of moat; use that version");

@@ -1,4 +1,5 @@
-/* names - the file that records which key owns which endpoint (docs/internals/formats/hub.md).
+/* names - the file that records which key owns which tunnel endpoint
+ * (docs/internals/formats/hub.md).
  *
  * Changes are appended. A change survives a process crash as soon as it is written, and a power
  * failure once it is synced. The sync runs on a thread, so a slow disk does not delay any
@@ -11,21 +12,22 @@
 #include "net/io/loop.h"
 
 #define NAMES_FILE "names"
-/* the file is rewritten when its lines exceed twice the number of names plus this */
+/* the names file is rewritten when it has more lines than twice the number of tunnel endpoints plus
+ * this number */
 #define NAMES_STALE_MAX 1024u
 
-/* One endpoint in the names file, with everything needed to authorize the owner's request again
- * while the owner is not connected. */
+/* One tunnel endpoint in the names file, with everything needed to authorize its remote forward
+ * again while the key that owns it is not connected. */
 struct name {
     const char *account;
     struct address addr;
-    const char *owner; /* fingerprint of the owner's key */
+    const char *owner; /* fingerprint of the key that owns the tunnel endpoint */
     const char *ca;    /* fingerprint of the CA, or "" for a plain key */
-    const char *host;  /* the host as the owner spelled it, or the socket's path */
+    const char *host;  /* the listen host as the client wrote it, or the socket's path */
     bool picked;       /* the hub allocated the port */
     const char *address, *local_address;
     uint16_t local_port;
-    struct slice blob; /* the owner's key or certificate */
+    struct slice blob; /* the key or certificate that owns the tunnel endpoint */
 };
 
 struct names;
@@ -44,14 +46,14 @@ void names_format(const struct name *name, bool taken, struct buf *out);
 /* Split a line at its tabs, in place. Returns false unless it has exactly n fields. */
 MUST_USE bool names_split(char *line, char **fields, size_t n);
 
-/* Read the names file in the directory `dir`; the caller keeps that descriptor. The file starts out
- * stale (see names_are_stale). */
+/* Read the names file in the directory `dir`; the caller keeps that descriptor. The file must be
+ * rewritten before the first append (see names_are_stale). */
 MUST_USE enum rc names_open(struct io_loop *loop, int dir, names_visit *visit, void *arg,
                             struct names **out, struct err *err);
 void names_close(struct names *f);
 
-/* Return true if the file must be rewritten with the lines of all n current names. A failed write
- * makes the file stale, and appends fail until it is replaced. */
+/* Return true if the names file must be rewritten with the lines of all n current tunnel endpoints.
+ * After a failed write this is true, and appends fail until the file is replaced. */
 bool names_are_stale(const struct names *f, size_t n);
 MUST_USE enum rc names_append(struct names *f, struct slice line);
 MUST_USE enum rc names_replace(struct names *f, struct slice lines, size_t n);

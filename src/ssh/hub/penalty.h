@@ -10,7 +10,7 @@
 
 #include "core/base/rng.h"
 
-/* limit for each of IPv4 and IPv6; beyond it the oldest entry is dropped */
+/* maximum number of tracked IPv4 sources, and of IPv6 sources; beyond it the oldest is dropped */
 #define PENALTY_SOURCES_MAX 65536u
 #define PENALTY_DELAY_MS    250u
 #define PENALTY_TEXT_MAX    256

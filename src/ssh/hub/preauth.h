@@ -19,12 +19,13 @@
 
 struct preauth_limits {
     uint32_t all;
-    uint32_t per_source;   /* 0 means no limit */
-    uint32_t hard_max;     /* limit regardless of grace periods; one source may use half of it */
+    uint32_t per_source; /* 0 means no limit */
+    /* maximum connections even during their grace periods; one source address may use half */
+    uint32_t hard_max;
     uint32_t bits4, bits6; /* IPv4 and IPv6 prefix lengths that define one source */
 };
 
-struct preauth_slot { /* One pre-authentication connection. A zeroed slot is not registered. */
+struct preauth_slot { /* One pre-authentication connection. A zeroed struct is not being tracked. */
     struct preauth_source *source;
     struct list in_all, in_source;
     uint64_t until_ns; /* end of the current grace period */
@@ -33,9 +34,11 @@ struct preauth_slot { /* One pre-authentication connection. A zeroed slot is not
 struct preauth {
     struct env *env;
     struct preauth_limits limits; /* may be changed at any time */
-    /* Called after a slot was evicted. `limit` is the name of the setting that was exceeded. */
+    /* Called when a pre-authentication connection is evicted. `limit` is the name of the setting
+     * that was exceeded. */
     void (*evicted)(struct preauth_slot *slot, const char *limit);
-    struct list slots; /* ordered by last progress, oldest first */
+    /* the pre-authentication connections, ordered by last progress, oldest first */
+    struct list slots;
     uint32_t n;
     struct map sources;
     struct timer timer;
@@ -43,11 +46,12 @@ struct preauth {
 
 void preauth_init(struct preauth *l, struct env *env,
                   void (*evicted)(struct preauth_slot *slot, const char *limit));
-void preauth_fini(struct preauth *l); /* All slots must have left. */
+/* Remove all connections with preauth_leave before this call. */
+void preauth_fini(struct preauth *l);
 
 void preauth_enter(struct preauth *l, struct preauth_slot *slot, const char *address);
-/* Record progress towards the login, or remove the slot. Both do nothing if the slot has already
- * left. */
+/* preauth_step records a connection's progress towards the login, and preauth_leave stops tracking
+ * the connection. Both do nothing if the connection is not being tracked. */
 void preauth_step(struct preauth *l, struct preauth_slot *slot);
 void preauth_leave(struct preauth *l, struct preauth_slot *slot);
 

@@ -60,11 +60,14 @@ static void start(struct session_channel *p, struct slice command)
     if (rc == RC_OK) {
         claims_allow(cc, &p->allowed);
         for (size_t i = 0; i < p->allowed.n; i++) {
-            buf_printf(&p->output, "Key %s is allowed to connect until this session ends.\n",
+            buf_printf(&p->output,
+                       "Key %s is allowed to connect to this session's tunnel endpoints until this "
+                       "session ends.\n",
                        p->allowed.keys[i]);
             client_conn_audit(cc, (struct audit_event){AUDIT_ALLOW, .reason = p->allowed.keys[i]});
             if (hub_log_allow(&cc->hub->log, &cc->tenant->ratelimit))
-                HUB_INFO(&cc->hub->log, "User %s %s allowed key %s to connect to its endpoints",
+                HUB_INFO(&cc->hub->log,
+                         "User %s %s allowed key %s to connect to its tunnel endpoints",
                          cc->account->name, cc->tenant->key, p->allowed.keys[i]);
         }
         return;

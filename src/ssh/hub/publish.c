@@ -74,7 +74,8 @@ static enum rc bind_port(struct endpoint *e, const char *host, struct err *err)
             return RC_OK;
     if (e->publication->n_bindings == HUB_ADDRESSES_MAX)
         return err_set(err, RC_LIMIT,
-                       "port %u is already published on %u addresses; choose another port",
+                       "port %u is already published on %u addresses of the hub, which is the "
+                       "limit; choose another port",
                        e->is.name.port, HUB_ADDRESSES_MAX);
     if (e->publication->n_bindings >= 2 && tenant_has_room(e->owner, TENANT_CHANNEL, err) != RC_OK)
         return RC_LIMIT;
@@ -162,7 +163,8 @@ static void on_bound(void *arg, int fd, const struct err *err)
         io_listener_adopt(e->hub->loop, &opt, fd, &b->listener, &p->failure) != RC_OK)
         monitor_unbind(e->hub->monitor, e->is.name.name);
     if (p->failure.rc != RC_OK && e->line.n > 0) /* else a request waits to hear it */
-        HUB_ERROR(&e->hub->log, "Cannot publish %s: %s", e->is.name.name, p->failure.text);
+        HUB_ERROR(&e->hub->log, "Cannot publish tunnel endpoint %s: %s", e->is.name.name,
+                  p->failure.text);
 }
 
 static enum rc bind_socket(struct endpoint *e, const struct sshconf_rules *rules,

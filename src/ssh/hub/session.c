@@ -89,7 +89,8 @@ static void on_ready(void *arg)
 
 static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)
 {
-    static const char backwards[] = "open failed: only the hub may open forwarded channels";
+    static const char backwards[] =
+        "open failed: only the hub may open channels for remote forwards";
     switch (open->kind) {
     case SSH_CHANNEL_SESSION:
         program_open(arg, c);

@@ -64,7 +64,8 @@ enum rc account_authorize(const struct account *a, struct permit_attempt attempt
                           struct permit_login *out, struct permit_refusal *refusal)
 {
     if (!a->keys)
-        return err_set(&refusal->why, RC_NOT_FOUND, "the hub does not serve this account");
+        return err_set(&refusal->why, RC_NOT_FOUND,
+                       "the hub does not accept logins to this account");
     return permit_login_authorize(a->keys, &attempt, out, refusal);
 }
 

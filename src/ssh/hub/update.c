@@ -167,7 +167,7 @@ static void apply_absent(struct update *u)
     const struct absence *absence = &u->absence;
     bool is_away = !list_empty(&e->link) && list_empty(&e->claims) && !e->hub->stopping;
     if (is_away && !absence->is_listed)
-        listen_release(e, "the owner's key was removed");
+        listen_release(e, "the key that owned the tunnel endpoint is no longer authorized");
     else if (is_away && absence->rc == RC_OK)
         listen_review_absent(e, &absence->login);
     endpoint_drop(e);

@@ -46,9 +46,9 @@ enum permit_files {
     PERMIT_FILES_ROOT, /* CAs, revoked keys and banners, read as the user who started the hub */
 };
 
-/* Read into the record of `files` every file of this kind that a login to the account may need,
- * from any client address. Failures are recorded too. The records of the two kinds can be
- * concatenated into one valid record. */
+/* Read every file of the kind `which` that a login to the account may need, from any client
+ * address, and store the contents and any failures in files->record. The records of the two kinds
+ * can be concatenated into one valid record. */
 void permit_account_read(const struct permit_account *a, const struct sshconf_server *server,
                          enum permit_files which, struct sshconf_files *files);
 

@@ -47,17 +47,17 @@ enum rc permit_allow(const struct permit_hub *hub, const struct permit_login *lo
                            "ssh-keygen -l",
                            text_quote(word, quoted));
         if (allowed.n == PERMIT_ALLOWED_MAX)
-            return err_set(
-                err, RC_LIMIT,
-                "allow= accepts at most %d keys; ask the hub's administrator for a grant instead",
-                PERMIT_ALLOWED_MAX);
+            return err_set(err, RC_LIMIT,
+                           "allow= accepts at most %d keys; ask the hub's administrator for a "
+                           "grant in the hub's policy instead",
+                           PERMIT_ALLOWED_MAX);
         memcpy(allowed.keys[allowed.n], word.p, word.n);
         const char *key = allowed.keys[allowed.n++];
         if (!may_name(hub->policy, login->account, key))
             return err_set(
                 err, RC_PERMISSION,
-                "the hub's policy does not allow the endpoint's owner to grant access to this key; "
-                "add owners: [{endpoint: '%s/localhost:*', to: 'key:%s'}] to the policy",
+                "the hub's policy does not allow the tunnel endpoint's owner to grant access to "
+                "this key; add owners: [{endpoint: '%s/localhost:*', to: 'key:%s'}] to the policy",
                 login->account, key);
     }
     *out = allowed;

@@ -40,7 +40,7 @@ void permit_graph_text(const struct permit_survey *s, struct buf *out)
         }
     }
     if (out->n == before)
-        buf_append_str(out, "No key can reach anything except its own endpoints.\n");
+        buf_append_str(out, "No key can reach anything except its own tunnel endpoints.\n");
 }
 
 /* ---- The picture; lengths are pixels ---- */

@@ -27,7 +27,8 @@ struct permit_file {
     struct permit_line *lines;
     const struct permit_line **sorted; /* sorted by fingerprint, then by line number */
     size_t n_lines;
-    /* a binary RevokedKeys file; plain keys are looked up in `krl`, certificates in `text` */
+    /* true for a binary RevokedKeys file; plain keys are looked up in `krl`, certificates in
+     * `text` */
     bool is_krl;
     struct ssh_krl_index krl;
 };
@@ -36,7 +37,7 @@ struct permit_keys {
     struct sshconf_server *server;
     struct permit_account account;
     struct permit_file *files;
-    /* sorted hashes of the endpoints that the account's permitlisten options name */
+    /* sorted hashes of the tunnel endpoints that the account's permitlisten options name */
     uint64_t *expected;
     size_t n_expected;
     struct sshconf_notes notes;

@@ -36,8 +36,8 @@ static bool pass_reserved(const struct permit_gate *g, const struct permit_liste
         permit_gate_cite(g, g->login->at, "only root may publish ports below 1024");
     else
         return true;
-    return permit_gate_refuse(g, PERMIT_BY_RULE, "%s is reserved; choose another port or path",
-                              g->shown);
+    return permit_gate_refuse(g, PERMIT_BY_RULE,
+                              "%s is reserved on the hub; choose another port or path", g->shown);
 }
 
 /* A tenant chooses the path, and an administrator may copy it into a shell. */
@@ -58,11 +58,12 @@ static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
         if (same_account && strcmp(e->owner, g->login->fingerprint) == 0) {
             l->held = e;
         } else if (same_account || (e->published && l->published)) {
-            permit_gate_cite(g, g->login->at, "an endpoint belongs to the first key that used it");
+            permit_gate_cite(g, g->login->at,
+                             "a tunnel endpoint belongs to the first key that used it");
             return permit_gate_refuse(
                 g, PERMIT_TAKEN,
-                "another key owns this endpoint; choose another port or path, or ask the "
-                "administrator to run \"moat hub release %s%s%s%s%s\"",
+                "another key owns this endpoint (remote forward address); choose another port or "
+                "path, or ask the administrator to run \"moat hub release %s%s%s%s%s\"",
                 quote(&l->name), same_account ? e->account : "", same_account ? "/" : "",
                 address_format(&l->name, name), quote(&l->name));
         }

@@ -12,16 +12,18 @@
 #include "ssh/proto/key.h"
 #include "ssh/proto/server.h"
 
-/* largest total size of a key's lines for which permit_login_is_quick is true */
+/* permit_login_is_quick is true only if a key's authorized_keys lines total at most this size */
 #define PERMIT_QUICK_BYTES 4096u
-/* Limit on the total bytes after the first * in a line's permitopen and permitlisten entries. For
- * every forward, each of these bytes may be compared with each character of the requested name. */
+/* Limit on the wildcard patterns in the permitopen and permitlisten entries of one line: the total
+ * number of bytes that follow the first * of each entry. The limit bounds the matching time,
+ * because each such byte may be compared with each character of a requested name. */
 #define PERMIT_PATTERN_BYTES_MAX 2048u
 
 struct permit_keys;
 
-/* Parse an account's key files. `files` either reads from disk or replays the records of both kinds
- * from permit_account_read. The result borrows nothing from the arguments. */
+/* Parse an account's key files. `files` either reads from disk or holds the copies that
+ * permit_account_read made of both kinds of files. The result borrows nothing from the
+ * arguments. */
 struct permit_keys *permit_keys_new(const struct sshconf_server *server,
                                     const struct permit_account *account,
                                     struct sshconf_files *files);
@@ -33,16 +35,17 @@ const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k);
 /* Return true if some line still lists the key or CA with this fingerprint, and it is not revoked.
  * An expired line, a line with invalid options and an unreadable file all count as listing it. */
 bool permit_keys_have(const struct permit_keys *k, const char *fingerprint);
-/* Return true if a permitlisten option in the account names this endpoint. `name` must come from
- * permit_name. */
+/* Return true if a permitlisten option in the account names this tunnel endpoint. `name` must come
+ * from permit_name. */
 bool permit_keys_expect(const struct permit_keys *k, const struct address *name);
 /* Return the contents of the Banner file in these settings, or an empty slice if there is none. The
  * slice is valid as long as k. */
 struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules);
 
 struct permit_attempt {
-    struct ssh_login key; /* key.user is ignored; a NULL key.algorithm matches any */
-    const char *address;  /* the client's address; if NULL, address checks such as from= pass */
+    /* the offered key; key.user is ignored, and a NULL key.algorithm matches any algorithm */
+    struct ssh_login key;
+    const char *address; /* the client's address; if NULL, address checks such as from= pass */
     const char *local_address; /* may be NULL */
     uint16_t local_port;       /* may be 0 */
     uint64_t now_s;            /* Unix time */
@@ -55,7 +58,8 @@ struct permit_login {
     const char *account;
     uid_t uid;
     const char *home;
-    char fingerprint[SSH_FINGERPRINT_MAX]; /* of the key itself, even if it is in a certificate */
+    /* fingerprint of the user's key, even if the key is in a certificate */
+    char fingerprint[SSH_FINGERPRINT_MAX];
     char ca_fingerprint[SSH_FINGERPRINT_MAX]; /* "" if the login used no certificate */
     const char *description; /* as sshd logs it: "ED25519 SHA256:…", "ED25519-CERT … ID … CA …" */
     const char *comment;  /* the line's comment or the certificate's ID, escaped */
@@ -86,13 +90,13 @@ void permit_login_fini(struct permit_login *l);
  * certificate, and for a key with many or long lines. */
 bool permit_login_is_quick(const struct permit_keys *k, struct slice blob);
 
-/* Call `visit` for each key of the account, in file order, as if that key made this attempt
- * (attempt->key is ignored). `refusal` is NULL if the key could log in. If it could not, `login`
- * still identifies its line.
+/* Call `visit` for each key of the account, in file order, as if that key made this login attempt
+ * (attempt->key is ignored). `refusal` is NULL if the key could log in. Otherwise `login` still
+ * identifies the key's line.
  *
- * A CA is visited as an unrestricted certificate, once for each line of principals;
+ * A CA is visited as if it were an unrestricted certificate, once for each line of principals;
  * options.cert_authority is then set, and both fingerprints are the CA's. To keep a login, the
- * visitor moves it and leaves *login zeroed. */
+ * visitor moves the struct and leaves *login zeroed. */
 void permit_keys_walk(const struct permit_keys *k, const struct permit_attempt *attempt,
                       void (*visit)(void *arg, struct permit_login *login,
                                     const struct permit_refusal *refusal),

@@ -2,7 +2,7 @@
  * folder.
  *
  * A rule either names an address exactly or covers it with a wildcard. Only an exact permitlisten
- * opens an endpoint to the account's unrestricted keys, and only an exact permitopen reaches
+ * opens a tunnel endpoint to the account's unrestricted keys, and only an exact permitopen reaches
  * another key's endpoint. */
 #ifndef MOAT_SSH_POLICY_MATCH_H
 #define MOAT_SSH_POLICY_MATCH_H
@@ -23,15 +23,15 @@ struct permit_match permit_match_list(const struct sshconf_permits *list,
                                       enum sshconf_permit_use use, bool strict,
                                       const struct address *asked);
 
-/* Return true if the entry is "none", or the broadcast address that is used as a substitute because
- * sshd has no "none". */
+/* Return true if a permitopen or permitlisten entry permits nothing: it is "none", or the broadcast
+ * address, which is used instead because sshd does not accept "none" there. */
 bool permit_is_nowhere(const struct sshconf_permit *p);
 /* Convert a list entry to an address pattern as used in the policy, without normalizing it. Returns
  * false if the entry matches nothing (permit_is_nowhere). */
 MUST_USE bool permit_address_of(const struct sshconf_permit *p, struct address *out);
 
-/* Match a policy rule against a normalized address. `account` is the endpoint's account, or NULL to
- * ignore the rule's account. */
+/* Match a policy rule against a normalized address. `account` is the tunnel endpoint's account, or
+ * NULL to ignore the rule's account. */
 enum permit_fit permit_match_rule(const struct permit_rule *r, const char *account,
                                   const struct address *addr);
 /* Return the first rule of a policy section that matches the address, or NULL. */

@@ -151,7 +151,7 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
         permit_gate_cite(g, e->at.file ? e->at : g->login->at,
                          "permitlisten=\"%s\" allows all unrestricted keys of this account",
                          g->shown);
-    permit_gate_allow(g, "connects to the endpoint %s/%s%s", e->account, g->shown,
+    permit_gate_allow(g, "connects to the tunnel endpoint %s/%s%s", e->account, g->shown,
                       out->dials ? ", unless a real service listens on that address" : "");
 }
 
@@ -190,14 +190,15 @@ static void explain_absence(const struct search *s, const char *account, struct 
 {
     const struct permit_gate *g = &s->gate;
     if (account)
-        snprintf(out->if_absent, sizeof(out->if_absent),
-                 "this key may reach the endpoint %.60s/%.200s, but its owner is not connected",
-                 account, g->shown);
+        snprintf(
+            out->if_absent, sizeof(out->if_absent),
+            "this key may reach the tunnel endpoint %.60s/%.200s, but its owner is not connected",
+            account, g->shown);
     else if (may_be_endpoint(s))
         snprintf(out->if_absent, sizeof(out->if_absent),
-                 "no service listens on that address, and this key may reach no endpoint with that "
-                 "name; to reach another account's endpoint, add grants: [{endpoint: '*/%.120s', "
-                 "to: 'key:%s'}] to the hub's policy",
+                 "no service listens on that address, and this key may reach no tunnel endpoint "
+                 "with that name; to reach another account's endpoint, add grants: [{endpoint: "
+                 "'*/%.120s', to: 'key:%s'}] to the hub's policy",
                  g->shown, g->login->fingerprint);
 }
 
@@ -212,7 +213,8 @@ static void refuse_open(const struct search *s)
     AUTO(buf_fini) struct buf fix = {0};
     if (permit_gate_has_line(g))
         buf_printf(&fix, "add permitopen=\"%s\" to its line in %s. %s, ", g->shown,
-                   permit_gate_file(g), local ? "For another account's endpoint" : "Alternatively");
+                   permit_gate_file(g),
+                   local ? "For another account's tunnel endpoint" : "Alternatively");
     buf_printf(&fix, "add grants: [{endpoint: '%s%s', to: 'key:%s'}] to the hub's policy",
                local ? "*/" : "", g->shown, key);
     /* The name has at most 100 bytes here, so that the fix is not cut. */
@@ -246,8 +248,8 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
             cite_rule(s, s->awaited.rule);
         else
             permit_gate_cite(g, g->login->at, "a permitlisten in this account names %s", g->shown);
-        permit_gate_allow(g, "connects to the endpoint %s/%s once a key listens on it", promised,
-                          g->shown);
+        permit_gate_allow(g, "connects to the tunnel endpoint %s/%s once a key listens on it",
+                          promised, g->shown);
     } else {
         refuse_open(s);
     }

@@ -136,11 +136,12 @@ static void read_endpoint(struct reader *r, enum permit_section section,
     rule->account = take_account(r, &text);
     if (!parse_rule_address(text, &rule->addr))
         fail(r, node->at,
-             "\"%s\" is not an endpoint; expected 'ACCOUNT/localhost:PORT' (PORT is 1 to 65535, or "
-             "*) or 'ACCOUNT/unix:/PATH' (an absolute path without ..)",
+             "\"%s\" is not a tunnel endpoint; expected 'ACCOUNT/localhost:PORT' (PORT is 1 to "
+             "65535, or *) or 'ACCOUNT/unix:/PATH' (an absolute path without ..)",
              whole);
     else if (after_prefix("ACCOUNT/", whole))
-        fail(r, node->at, "replace ACCOUNT with the account that the endpoint's owner logs in to");
+        fail(r, node->at,
+             "replace ACCOUNT with the account that the tunnel endpoint's owner logs in to");
     rule->host = arena_string(&r->policy.arena, slice_str(host));
     address_normalize(&rule->addr);
     if (rule->addr.is_path || address_host_is_localhost(host) ||
@@ -149,8 +150,8 @@ static void read_endpoint(struct reader *r, enum permit_section section,
     if (strcmp(host, "*") == 0 || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
         snprintf(host, ADDRESS_NAME_MAX, "localhost");
     else
-        fail(r, node->at, "an endpoint's host must be localhost; replace \"%s\" with localhost%s",
-             host,
+        fail(r, node->at,
+             "a tunnel endpoint's host must be localhost; replace \"%s\" with localhost%s", host,
              section == PERMIT_GRANTS ? ", or omit the account to grant access to another host"
                                       : "");
 }

@@ -16,7 +16,7 @@
 #include "ssh/config/files.h"
 #include "ssh/config/lines.h"
 
-/* total for all sections; each pair of endpoint and `to` is one rule */
+/* maximum number of rules in the policy file; each pair of tunnel endpoint and `to` is one rule */
 #define PERMIT_POLICY_RULES_MAX 65536
 #define PERMIT_POLICY_DEPTH_MAX 8 /* maximum nesting of YAML lists and mappings */
 
@@ -43,9 +43,9 @@ struct permit_limits {
 struct permit_rule {
     const struct permit_rule *next;
     struct sshconf_at at;
-    const char *text;       /* the rule formatted as one line */
-    const char *account;    /* pattern for the endpoint's account; NULL if the rule has none */
-    struct address addr;    /* a normalized address pattern; port 0 matches every port */
+    const char *text;    /* the rule formatted as one line */
+    const char *account; /* pattern for the tunnel endpoint's account; NULL if the rule has none */
+    struct address addr; /* a normalized address pattern; port 0 matches every port */
     const char *to_account; /* an account pattern; NULL matches any account */
     const char *to_key;     /* a fingerprint; NULL matches any key */
     struct permit_limits limits;
@@ -67,7 +67,7 @@ MUST_USE enum rc permit_policy_parse(const char *path, struct slice text, struct
                                      struct err *err);
 void permit_policy_fini(struct permit_policy *p);
 
-/* Return true if the rule's `to` matches this key in this account. */
+/* Return true if the policy rule's `to` field matches this key in this account. */
 bool permit_rule_is_for(const struct permit_rule *r, const char *account, const char *key);
 
 /* Return the limits for a key. Each limit comes from the first matching rule that sets it. */

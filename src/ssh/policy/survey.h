@@ -1,7 +1,7 @@
 /* survey - collects all keys and all target addresses of a hub, for the administrator's commands
  * (check, explain, who-can, graph).
  *
- * A survey has no rules of its own: every answer comes from ssh/policy/reach.h. Besides the
+ * A survey has no rules of its own: every answer comes from ssh/policy/reach.h. Besides the tunnel
  * endpoints of a running hub, it includes those that the files predict, so it works before any
  * client has connected. */
 #ifndef MOAT_SSH_POLICY_SURVEY_H
@@ -16,16 +16,18 @@ struct permit_survey_key {
     const char *name;    /* the key's comment, or else its fingerprint */
     const char *refusal; /* why the key cannot log in; NULL if it can */
     struct sshconf_at refused_at;
-    bool offered; /* this is the certificate from the attempt, not a line of a file */
+    /* this entry is the certificate given in the login attempt, not a line of a file */
+    bool offered;
 };
 
 struct permit_survey_target {
-    /* If is.account is NULL, the target is a real service, not an endpoint. is.owner is "" if the
-     * owner is unknown. For a pattern, is.name is a placeholder that only patterns match. */
+    /* If is.account is NULL, the target is a real service, not a tunnel endpoint. is.owner is "" if
+     * the owning key is unknown. If the target is a wildcard pattern, is.name is a placeholder that
+     * only wildcard rules match. */
     struct permit_endpoint is;
     struct permit_survey_target *next;
     const char *label; /* "tun/localhost:8001", "db:*" */
-    bool held;         /* the endpoint exists in the running hub */
+    bool held;         /* the tunnel endpoint exists in the running hub */
 };
 
 struct permit_survey { /* This struct must not be moved. */
@@ -34,18 +36,19 @@ struct permit_survey { /* This struct must not be moved. */
     struct permit_survey_target *targets;
     struct sshconf_notes notes;
     bool predicts;
-    bool hub_runs; /* the hub is running, so a target that is not `held` currently has no owner */
+    /* the hub is running, so a target whose `held` is false is currently owned by no key */
+    bool hub_runs;
     struct arena arena;
 };
 
 /* Fill a survey by calling the following functions in the order of their declarations. The policy
  * is borrowed. */
 void permit_survey_init(struct permit_survey *s, const struct permit_policy *policy, bool strict);
-/* Add an account's keys. Also adds the attempt's certificate, if there is one and a line names its
- * CA. */
+/* Add an account's keys to the survey. If the login attempt has a certificate and a line names its
+ * CA, the certificate is added too. */
 void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *keys,
                             const char *account, const struct permit_attempt *attempt);
-/* Add a copy of an endpoint of the running hub. */
+/* Add a copy of a tunnel endpoint of the running hub. */
 void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoint *e);
 void permit_survey_predict(struct permit_survey *s);
 void permit_survey_fini(struct permit_survey *s);
@@ -61,8 +64,8 @@ permit_survey_owner(const struct permit_survey *s,
 /* Like permit_open, but if the key cannot log in, the verdict is a denial that says so. */
 void permit_survey_open(const struct permit_survey *s, const struct permit_survey_key *key,
                         const struct address *asked, struct permit_opening *out);
-/* Return true if the key can reach this exact target, assuming that no other endpoint with the same
- * name takes precedence. */
+/* Return true if the key can reach this exact target, assuming that no other tunnel endpoint with
+ * the same name takes precedence. */
 bool permit_survey_reaches(const struct permit_survey *s, const struct permit_survey_key *key,
                            const struct permit_survey_target *addr, struct permit_verdict *out);
 

@@ -11,12 +11,12 @@ struct trial {
     const char *address; /* the client's address, for log messages */
     struct slice blob;
     struct ssh_key key;
-    /* ANY_CERTIFICATE represents a CA in permit_keys_walk */
+    /* ANY_CERTIFICATE stands for any certificate of a CA, in permit_keys_walk */
     enum { PLAIN_KEY, CERTIFICATE, ANY_CERTIFICATE } kind;
     struct ssh_cert cert;
     enum { UNVERIFIED, GENUINE, FORGED } signature; /* result of verifying the certificate */
     bool has_principal_line; /* a matching principals line was found, so later ones are ignored */
-    /* sshd might accept a line that was rejected here, so later lines are ignored */
+    /* a line was rejected that sshd might accept, so later lines for the same key are ignored */
     bool is_in_doubt;
     /* Optional filter: trial_of_line fails if it returns false. */
     bool (*wanted)(const struct permit_login *login);

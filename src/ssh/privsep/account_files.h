@@ -1,7 +1,8 @@
-/* account_files - one account and its files, as the monitor last read them. Private to this folder.
+/* account_files - one account and its files, as the privileged helper last read them. Private to
+ * this folder.
  *
- * The account's owner controls how long these functions take, so the monitor calls them on a
- * thread. They modify only the struct that is passed in. */
+ * The account's owner controls how long these functions take, so the helper calls them on a thread.
+ * They modify only the struct that is passed in. */
 #ifndef MOAT_SSH_PRIVSEP_ACCOUNT_FILES_H
 #define MOAT_SSH_PRIVSEP_ACCOUNT_FILES_H
 
@@ -10,8 +11,9 @@
 #include <stdatomic.h>
 
 /* CPU time budgets for resolving the paths of an account's own files (ssh/config/budget.h). */
-#define ACCOUNT_FILES_PATHS_MS 1000u /* per read; files beyond the budget authorize nobody */
-/* per poll; if it is exceeded, the files are read again anyway */
+#define ACCOUNT_FILES_PATHS_MS                                                                     \
+    1000u /* limit for one reading of the files; files not reached in time authorize nobody */
+/* limit for one check for changes; if it is exceeded, the files are read again anyway */
 #define ACCOUNT_FILES_POLL_MS 100u
 
 struct tracked_files {
@@ -24,17 +26,18 @@ struct account_files {
     struct permit_account account; /* zeroed if the account has not been found yet or was deleted */
     struct buf encoded;
     struct tracked_files files;
-    /* size of the part of the record that was read with the account's permissions */
+    /* how many bytes of the stored files were read with the account's permissions, not root's */
     size_t own_bytes;
-    uint64_t paths_ns; /* CPU time spent on the account's own paths; the caller may reset it */
+    /* CPU time spent resolving the paths of the account's own files; the caller may reset it */
+    uint64_t paths_ns;
 };
 
 void account_files_fini(struct account_files *r);
 
-/* Poll with stat each file of a record that was read as root. Returns true if the files should be
- * read again. */
+/* Check with stat(2) whether files that were read as root have changed. Returns true if the files
+ * should be read again. */
 bool tracked_files_are_due(struct tracked_files *files);
-/* Poll an account's files. Returns true if they should be read again. */
+/* Check whether an account's files have changed. Returns true if the files should be read again. */
 bool account_files_is_due(struct account_files *r);
 /* Like account_files_is_due, but safe for the main thread. Returns false without polling if the
  * account's paths have wildcards or symbolic links, which can be slow. */

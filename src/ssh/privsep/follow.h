@@ -1,5 +1,5 @@
-/* follow - the monitor's tracking of the configuration and of accounts: it polls their files and
- * sends changes to the hub. Private to this folder.
+/* follow - the privileged helper's tracking of the configuration and of accounts: it polls their
+ * files and sends changes to the hub. Private to this folder.
  *
  * A poll costs one stat(2) per file, however many sessions depend on the file. Unlike inotify,
  * polling follows symbolic links and replaced directories, and uses no limited kernel resource. A
@@ -17,9 +17,10 @@
 #include "ssh/privsep/monitor.h"
 #include "ssh/privsep/task.h"
 
-/* limit on waiting lookups per account, and separately on socket requests */
-#define FOLLOW_WAITING_MAX  4096u
-#define FOLLOW_ACCOUNTS_MAX 65536u /* includes names that are still being looked up */
+/* maximum number of waiting lookups per account; socket requests have a separate, equal limit */
+#define FOLLOW_WAITING_MAX 4096u
+/* maximum number of tracked accounts, including names still being looked up */
+#define FOLLOW_ACCOUNTS_MAX 65536u
 
 /* A request from the hub that may have to wait until its account has been read. */
 struct follow_request {
@@ -27,7 +28,7 @@ struct follow_request {
     struct message message;
     uint64_t number;              /* sequence number among all requests, starting at 1 */
     struct monitor_socket socket; /* for a bind or connect; points into `message` */
-    uint64_t serial;              /* identifies a bind */
+    uint64_t serial; /* identifies a bind request, so that the hub can cancel or undo it */
     struct err err;
 };
 
@@ -46,14 +47,14 @@ struct follow {
 
 void follow_request_free(struct follow_request *request);
 
-/* Read the configuration and the policy. The monitor runs this on the disk, and the hub on the
- * monitor's record. */
+/* Read the configuration and the policy. The privileged helper reads the files from disk, and the
+ * hub reads the copies that the helper sent. */
 MUST_USE enum rc follow_read_config(const struct monitor_options *opt, struct sshconf_files *files,
                                     struct monitor_config *out, struct err *err);
 
 void follow_init(struct follow *f, const struct monitor_options *opt, int socket);
-/* Free all accounts and waiting requests. If a task is stuck, nothing is freed and the process must
- * exit. */
+/* Free all accounts and waiting requests. If a worker thread is stuck, nothing is freed and the
+ * process must exit. */
 void follow_fini(struct follow *f);
 void follow_reload(struct follow *f);
 void follow_poll(struct follow *f); /* Call this every MONITOR_POLL_MS. */
@@ -69,9 +70,9 @@ struct follow_request *follow_take_ready(struct follow *f);
 bool follow_look_up(struct follow *f, const char *name, struct follow_request *request);
 void follow_forget(struct follow *f, const char *name);
 
-/* Return true if a socket request must wait because it is not known yet whether any key of the
- * account may forward. The request becomes ready once that is known, with request->err set if no
- * key may. Returns false with request->err set if too many requests are waiting. */
+/* Return true if a Unix socket request must wait because it is not known yet whether any key of the
+ * account may forward. The request becomes ready once that is known; request->err is set if no key
+ * may forward. Returns false with request->err set if too many requests are waiting. */
 bool follow_defers(struct follow *f, struct follow_request *request);
 /* Make the waiting bind request with this serial number fail. */
 void follow_cancel(struct follow *f, uint64_t serial);

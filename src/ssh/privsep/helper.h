@@ -14,7 +14,7 @@
 
 #include <sys/types.h>
 
-/* limit on calls in flight; a call that is canceled before it is sent costs nothing */
+/* maximum number of requests sent to a helper and not answered yet; further requests are queued */
 #define HELPER_WINDOW  16u
 #define HELPER_EXIT_MS 5000 /* how long the hub waits for a helper to exit */
 
@@ -25,7 +25,7 @@ struct helper {
     struct list queues; /* queues that have unsent calls, served round-robin */
     /* calls waiting for a reply, and calls whose reply the helper deferred */
     struct list sent, deferred;
-    struct map by_number; /* the deferred calls; the number serves as the hash */
+    struct map by_number; /* the calls whose reply was deferred, keyed by call number */
     unsigned sent_count;
     uint64_t last_number;
     struct buf out;

@@ -7,27 +7,36 @@
 #include "core/base/rc.h"
 
 #define MESSAGE_REQUEST_MAX (64u << 10) /* maximum size of a request from the hub */
-/* maximum bytes of an account's file record in one message */
+/* maximum bytes of an account's file contents in one message */
 #define MESSAGE_PIECE_MAX (64u << 10)
 
 /* The message kinds, with their fields. Fields use SSH's encoding (ssh/proto/wire.h), and a name is
  * a NUL-terminated SSH string. */
 enum message_kind {
     MESSAGE_ANSWER,          /* one for each request, in request order */
-    MESSAGE_DEFERRED,        /* replaces an answer; MESSAGE_DEFERRED_ANSWER follows later */
+    MESSAGE_DEFERRED,        /* sent instead of an answer; MESSAGE_DEFERRED_ANSWER follows later */
     MESSAGE_DEFERRED_ANSWER, /* the request's number (from 1), then the fields of an answer */
-    MESSAGE_CONFIG,          /* the record of the configuration files */
-    /* name, enum message_piece, part of the file record; the last piece also has the account */
+    MESSAGE_CONFIG,          /* the contents of the configuration files (ssh/config/files.h) */
+    /* Fields: the account name, an enum message_piece, and a piece of the account's file contents.
+     * The last piece also carries the encoded account. */
     MESSAGE_ACCOUNT,
     MESSAGE_RELOAD,
-    MESSAGE_LOOK_UP, /* name */
-    MESSAGE_FORGET,  /* name */
-    MESSAGE_BIND,    /* the fields of MESSAGE_CONNECT, then mask, unlink, serial */
-    MESSAGE_UNBIND,  /* path, serial of the bind or 0 */
-    MESSAGE_CONNECT, /* account, path, address, local address, local port */
-    MESSAGE_SIGN,    /* algorithm, hash, index of the key */
-    MESSAGE_PROVE,   /* algorithm, session ID, key blobs */
-    MESSAGE_LOCKOUT, /* sent unrequested: a line for the log, without a length prefix */
+    MESSAGE_LOOK_UP, /* read and track an account; field: its name */
+    MESSAGE_FORGET,  /* stop tracking an account; field: its name */
+    /* Bind a Unix socket. Fields: those of MESSAGE_CONNECT, then StreamLocalBindMask,
+     * StreamLocalBindUnlink and a serial number that identifies this bind. */
+    MESSAGE_BIND,
+    /* Remove a bound Unix socket. Fields: its path, and the bind's serial number (0 for any). */
+    MESSAGE_UNBIND,
+    /* Connect to a Unix socket. Fields: the account, the path, the client's address, and the hub's
+     * local address and port. */
+    MESSAGE_CONNECT,
+    /* Sign a key exchange. Fields: the algorithm, the exchange hash and the host key's index. */
+    MESSAGE_SIGN,
+    /* Prove possession of host keys. Fields: the algorithm, the session ID and the key blobs. */
+    MESSAGE_PROVE,
+    /* Tells the hub that nobody can log in. The body is a log line without a length prefix. */
+    MESSAGE_LOCKOUT,
 };
 
 enum message_piece {

@@ -15,13 +15,14 @@
 #include "ssh/policy/policy.h"
 #include "ssh/privsep/call.h"
 
-#define MONITOR_POLL_MS     150u   /* interval at which the monitor polls files for changes */
+/* interval at which the privileged helper polls files for changes */
+#define MONITOR_POLL_MS     150u
 #define MONITOR_SOCKETS_MAX 16384u /* limit on Unix sockets bound at the same time */
 
 struct io_loop;
 struct monitor;
 
-struct monitor_options { /* Everything that this points to must outlive the monitor. */
+struct monitor_options { /* Everything that this points to must outlive the privileged helper. */
     struct sshconf_server_args args;
     const char *policy; /* path of the policy file, or NULL */
     /* path of the hub's control socket, which no client may reach; may be NULL */
@@ -33,32 +34,32 @@ struct monitor_config { /* The receiver of this struct frees both members. */
     struct permit_policy policy;
 };
 
-/* Callbacks from the monitor. After each `config` call, `account` is called for every followed
- * account as soon as it has been read. An account's files always correspond to the last valid
- * configuration that was delivered before them. */
+/* Callbacks from the privileged helper. After each `config` call, `account` is called for every
+ * tracked account as soon as the account has been read. An account's files always correspond to the
+ * last valid configuration that was delivered before the files. */
 struct monitor_events {
     /* Delivers a new configuration. If `config` is NULL, the changed files are invalid, err says
      * why, and the previous configuration stays in effect. */
     void (*config)(void *arg, struct monitor_config *config, const struct err *err);
     /* Delivers an account and its files. If `account` is NULL, the account was deleted and the
-     * monitor stops following it. Otherwise the callee may move both structs, leaving them zeroed.
-     * `files` replays both kinds of permit_account_read. */
+     * privileged helper stops tracking it. Otherwise the callee may move both structs, leaving them
+     * zeroed. `files` holds copies of both kinds of files that permit_account_read reads. */
     void (*account)(void *arg, const char *name, struct permit_account *account,
                     struct sshconf_files *files);
-    void (*lost)(void *arg); /* The monitor process has exited, so the hub must exit too. */
+    void (*lost)(void *arg); /* The privileged helper has exited, so the hub must exit too. */
     /* Called some time after `config` if that configuration allows no login
      * (ssh/policy/lockout.h). */
     void (*lockout)(void *arg, struct slice line);
 };
 
-/* Fork the monitor process, and wait until it has read the configuration. */
+/* Fork the privileged helper, and wait until it has read the configuration. */
 MUST_USE enum rc monitor_open(const struct monitor_options *opt, struct monitor_config *config,
                               struct monitor **out, struct err *err);
 void monitor_attach(struct monitor *k, struct io_loop *loop, const struct monitor_events *events,
                     void *arg);
-/* Stop the monitor. Call this before freeing the loop; pending calls get no reply. Both here and
- * when the hub dies, the monitor removes the sockets that it bound, the control socket if nothing
- * listens on it, and PidFile if it contains the hub's PID. */
+/* Stop the privileged helper. Call this before freeing the loop; pending calls get no reply. The
+ * helper cleans up, as it also does when the hub dies: it removes the sockets that it bound, the
+ * control socket if nothing listens on it, and PidFile if that file contains the hub's PID. */
 void monitor_close(struct monitor *k);
 
 /* Read all files again, for SIGHUP. The events are delivered even if nothing has changed. */
@@ -68,21 +69,21 @@ void monitor_reload(struct monitor *k);
  * `fd` is a non-blocking descriptor that the callee owns, or -1. */
 typedef void monitor_done(void *arg, int fd, const struct err *err);
 
-/* Check an account and its files now, and follow them until monitor_forget. Call this for each
- * login. If the account is new or has changed, the `account` event is delivered before the reply.
- * Fails with RC_NOT_FOUND for an unknown account. */
+/* Check an account and its files now, and track their changes until monitor_forget. Call this for
+ * each login. If the account is new or has changed, the `account` event is delivered before the
+ * reply. Fails with RC_NOT_FOUND for an unknown account. */
 struct monitor_call *monitor_look_up(struct monitor *k, const char *name, monitor_done *done,
                                      void *arg);
 void monitor_forget(struct monitor *k, const char *name);
 
 struct monitor_socket {
-    const char *account; /* must be an account that the monitor follows */
+    const char *account; /* must be an account that is tracked (monitor_look_up) */
     const char *path;    /* absolute, without ".." and without symbolic links */
     uint32_t mask;       /* for binding: StreamLocalBindMask */
     bool unlink; /* StreamLocalBindUnlink: replace another program's socket even if it is in use */
-    /* The connection's addresses and port. The monitor acts only if some key of the account may log
-     * in and forward from there, and sshd_config allows the socket. If this is zeroed, no Match on
-     * addresses or ports applies. */
+    /* The connection's addresses and port. The privileged helper acts only if some key of the
+     * account may log in and forward from there, and sshd_config allows the socket. If this is
+     * zeroed, no Match on addresses or ports applies. */
     struct sshconf_connection from;
 };
 
@@ -92,9 +93,9 @@ struct monitor_call *monitor_bind(struct monitor *k, const struct monitor_socket
                                   monitor_done *done, void *arg);
 /* Remove the socket file that monitor_bind created, if it still exists. */
 void monitor_unbind(struct monitor *k, const char *path);
-/* Connect to a Unix socket. The control socket and, unless args.strict is set, sockets from
- * monitor_bind are reported as not found under any path. Fails with RC_PERMISSION if the path or
- * the file's mode denies access. */
+/* Connect to a Unix socket. The hub's control socket is reported as not found, whatever path leads
+ * to it. Unless args.strict is set, the same applies to sockets from monitor_bind. Fails with
+ * RC_PERMISSION if the path or the file's mode denies access. */
 struct monitor_call *monitor_connect(struct monitor *k, const struct monitor_socket *s,
                                      monitor_done *done, void *arg);
 

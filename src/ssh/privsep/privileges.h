@@ -1,8 +1,8 @@
-/* privileges - drops a hub that root started to an unprivileged user. A hub that another user
- * started keeps running as that user.
+/* privileges - switches a hub that was started by root to an unprivileged user. A hub that another
+ * user started keeps running as that user.
  *
- * Whatever was opened or bound before the drop stays usable and stays owned by root: the listeners,
- * the control socket and the audit log. */
+ * Whatever was opened or bound before the switch stays usable and stays owned by root: the
+ * listeners, the control socket and the audit log. */
 #ifndef MOAT_SSH_PRIVSEP_PRIVILEGES_H
 #define MOAT_SSH_PRIVSEP_PRIVILEGES_H
 
@@ -31,9 +31,9 @@ MUST_USE enum rc privileges_drop(const struct privileges *p, struct err *err);
 
 struct permit_account;
 
-/* In the monitor, give the calling thread an account's permissions until privileges_return. The
- * real and saved IDs stay root's, so that user cannot signal or trace the thread. On failure the
- * thread is root again. */
+/* In the privileged helper, give the calling thread an account's permissions until
+ * privileges_return. The real and saved IDs stay root's, so that user cannot signal or trace the
+ * thread. On failure the thread is root again. */
 MUST_USE enum rc privileges_borrow(const struct permit_account *a, struct err *err);
 void privileges_return(void);
 

@@ -35,10 +35,11 @@ void signer_attach(struct signer *s, struct io_loop *loop, void (*lost)(void *ar
 /* Stop the signer. Call this before freeing the loop; pending calls get no reply. */
 void signer_close(struct signer *s);
 
-/* Implements ssh_server_ops.key. The plain keys come first, then the certificates. */
+/* Return the host key blob at this index, for ssh_server_ops.key. The plain keys come first, then
+ * the certificates. */
 struct slice signer_key(const struct signer *s, size_t number);
 
-/* `signature` is empty if the signer refused. */
+/* Receives the signer process's reply. `signature` is empty if the signer refused. */
 typedef void signer_done(void *arg, struct slice signature);
 /* Ask the signer to sign a key exchange hash, for ssh_server_ops.sign. */
 struct monitor_call *signer_sign(struct signer *s, size_t number, const char *algorithm,

@@ -205,7 +205,7 @@ int sockets_bind(struct sockets *s, const struct permit_account *a,
     struct inode control = socket_at(AT_FDCWD, s->opt->control);
     struct inode made = {0};
     if (s->count >= MONITOR_SOCKETS_MAX) {
-        err_set(err, RC_LIMIT, "the hub has reached its limit of %u published sockets",
+        err_set(err, RC_LIMIT, "the hub has reached its limit of %u published Unix sockets",
                 MONITOR_SOCKETS_MAX);
         return -1;
     }

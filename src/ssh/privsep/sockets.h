@@ -1,5 +1,5 @@
-/* sockets - the Unix sockets that the monitor binds and connects to on behalf of accounts. Private
- * to this folder.
+/* sockets - the Unix sockets that the privileged helper binds and connects to on behalf of
+ * accounts. Private to this folder.
  *
  * A path is resolved once, with the account's permissions and without following symbolic links. All
  * later operations use descriptors, so a concurrent change to a directory or link cannot redirect

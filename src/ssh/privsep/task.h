@@ -1,5 +1,5 @@
-/* task - work that the monitor runs on a thread, so that other accounts do not wait for it. Private
- * to this folder. */
+/* task - work that the privileged helper runs on a thread, so that other accounts do not wait for
+ * it. Private to this folder. */
 #ifndef MOAT_SSH_PRIVSEP_TASK_H
 #define MOAT_SSH_PRIVSEP_TASK_H
 

@@ -1,4 +1,4 @@
-/* channel - one byte stream within an SSH session (RFC 4254 5). A channel carries a layer
+/* channel - one byte stream within an SSH session (RFC 4254 5). A channel carries a protocol layer
  * (core/env/layer.h) just as a socket does: HTTP, TLS, another session, or one end of a splice.
  *
  * The peer's window is extended only for data that the layer has consumed. A paused layer therefore
@@ -18,11 +18,14 @@
 
 #define SSH_CHANNELS_MAX 2048u
 #define SSH_WINDOW_MIN   (128u << 10)
-#define SSH_WINDOW_NEAR  (2u << 20) /* window growth limit on a low-latency link */
-/* window growth limit per millisecond of round-trip time, if that is larger */
-#define SSH_WINDOW_PER_MS     (400u << 10)
-#define SSH_WINDOW_MAX        (16u << 20) /* largest window on any link */
-#define SSH_WINDOWS_GROWN_MAX (64u << 20) /* total growth of all windows of one session */
+/* size up to which a channel window grows on a low-latency link */
+#define SSH_WINDOW_NEAR (2u << 20)
+/* on a high-latency link, a channel window may grow to this size per millisecond of round-trip
+ * time */
+#define SSH_WINDOW_PER_MS (400u << 10)
+#define SSH_WINDOW_MAX    (16u << 20) /* largest window on any link */
+/* maximum total growth of all channel windows of one session */
+#define SSH_WINDOWS_GROWN_MAX (64u << 20)
 #define SSH_DATA_MAX          (32u << 10) /* maximum channel data per packet */
 
 enum ssh_channel_kind {
@@ -52,7 +55,7 @@ const char *ssh_refusal_text(enum ssh_refusal refusal);
 /* ---- Channels that this side opens ---- */
 
 struct ssh_opener { /* Exactly one of the two callbacks is called, once. */
-    /* Returns the layer to run on the channel, or NULL to close the channel. */
+    /* Returns the protocol layer to run on the channel, or NULL to close the channel. */
     struct layer *(*opened)(void *arg, struct ssh_channel *c);
     void (*refused)(void *arg, enum ssh_refusal refusal, const char *text);
 };
@@ -65,23 +68,24 @@ void ssh_channel_cancel(struct ssh_channel *c);
 
 /* ---- Channels that the peer opens ---- */
 
-/* Accept or refuse a channel that the peer requested. The owner must call one of the two even if
- * the session has closed in the meantime; in that case an accepted layer is then closed too. */
+/* Accept or refuse a channel that the peer requested. The application must call one of the two
+ * functions even if the session has closed in the meantime; the protocol layer of an accepted
+ * channel is then closed too. */
 void ssh_channel_accept(struct ssh_channel *c, struct layer *layer);
 void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const char *text);
 
 /* ---- Any open channel ---- */
 
-/* Return the number of received bytes that the layer has not consumed yet. */
+/* Return the number of received bytes that the protocol layer has not consumed yet. */
 size_t ssh_channel_backlog(const struct ssh_channel *c);
 
-/* Close the channel without waiting for the peer or the layer. Data in flight is lost. `why` must
- * be a static string. */
+/* Close the channel without waiting for the peer or the protocol layer. Data in flight is lost.
+ * `why` must be a static string. */
 void ssh_channel_abort(struct ssh_channel *c, const char *why);
 
 /* Extra callbacks for a "session" channel, which runs a command. Each may be NULL. Such a channel
- * stays open until the peer closes it or its layer finishes, because an exit status may arrive
- * after EOF. */
+ * stays open until the peer closes it or its protocol layer finishes, because an exit status may
+ * arrive after EOF. */
 struct ssh_program_ops {
     /* Handles a channel request from the peer. Returns true to grant it. */
     bool (*request)(void *arg, struct slice name, struct slice body);
@@ -91,7 +95,7 @@ struct ssh_program_ops {
 };
 void ssh_channel_set_program(struct ssh_channel *c, const struct ssh_program_ops *ops, void *arg);
 /* Send a channel request such as "exec" or "exit-status" (RFC 4254 5.4). The request is sent ahead
- * of any data that the layer has not emitted yet. */
+ * of any data that the protocol layer has not emitted yet. */
 void ssh_channel_request(struct ssh_channel *c, const char *name, struct slice body, bool answer);
 
 #endif

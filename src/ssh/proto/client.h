@@ -1,7 +1,7 @@
 /* client - the client side of an SSH session: host key check and public key login (RFC 4252 7).
  *
- * While the session waits for its owner to answer a callback, it processes no further input from
- * the peer. The owner must not answer after the session's `closed` callback. */
+ * While the session waits for the application to answer a callback, it processes no further input
+ * from the peer. The application must not answer after the session's `closed` callback. */
 #ifndef MOAT_SSH_PROTO_CLIENT_H
 #define MOAT_SSH_PROTO_CLIENT_H
 

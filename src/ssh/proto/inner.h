@@ -68,7 +68,7 @@ enum ssh_phase {
     PHASE_ADMITTED, /* logged in; `ready` has not been called yet */
     PHASE_READY,
     PHASE_ENDING, /* ended; `closed` has not been called yet */
-    PHASE_CLOSED, /* `closed` was called; only the layer remains */
+    PHASE_CLOSED, /* `closed` was called; only the protocol layer remains */
     PHASE_COUNT
 };
 
@@ -90,27 +90,31 @@ struct ssh_role {
 struct ssh_alive {
     uint32_t interval_ms;
     uint32_t count_max;
-    uint32_t probes;      /* probes sent since the last sign of life */
-    struct ssh_mark mark; /* stream position of the first of those probes */
-    uint64_t heard_ns;    /* time of the last sign of life */
-    uint64_t spoke_ns;    /* when this side last sent bytes */
-    uint64_t polled_ns;   /* when the transport's state was last polled */
-    uint64_t moving_ns;   /* when data was last seen making slow progress */
+    uint32_t probes; /* keepalive probes sent since the peer last showed that it is alive */
+    /* position in the outgoing stream of the first probe counted in `probes` */
+    struct ssh_mark mark;
+    uint64_t heard_ns;  /* time of the last sign of life */
+    uint64_t spoke_ns;  /* when this side last sent bytes */
+    uint64_t polled_ns; /* when the underlying connection's delivery state was last polled */
+    uint64_t moving_ns; /* when outgoing data was last seen advancing over a slow link */
 
-    /* Number of probes sent to a silent peer since the login, not counting checkpoints. */
+    /* Number of keepalive probes sent to a silent peer since the login. Checkpoints (probes
+     * interleaved with channel data to track its delivery) are not counted. */
     uint64_t probes_sent;
     uint64_t probes_answered;
 
     /* Byte offsets in the combined outgoing data of all channels. */
     uint64_t sent;
-    uint64_t checked;       /* offset of the last checkpoint probe */
-    uint64_t confirmed;     /* offset of the last checkpoint that was answered */
-    struct buf checkpoints; /* a uint64_t for each unanswered checkpoint, oldest first */
+    uint64_t checked; /* offset in the outgoing data at which the last checkpoint probe was sent */
+    /* offset in the outgoing data of the last checkpoint probe that the peer answered */
+    uint64_t confirmed;
+    struct buf checkpoints; /* a uint64_t for each unanswered checkpoint probe, oldest first */
 
-    uint64_t period_ns; /* when the current interval began */
-    uint64_t recent[2]; /* bytes confirmed in the current and the previous interval */
-    /* Bytes confirmed since the last time that no checkpoint was unanswered, and over what
-     * period. */
+    uint64_t period_ns; /* when the current keepalive interval began */
+    /* bytes whose delivery the peer confirmed in the current and the previous keepalive interval */
+    uint64_t recent[2];
+    /* For estimating the link's speed: the bytes whose delivery the peer has confirmed since all
+     * checkpoint probes were last answered, and the start and end of that period. */
     uint64_t run_bytes;
     uint64_t run_from_ns;
     uint64_t run_until_ns;
@@ -128,17 +132,17 @@ struct ssh_session {
 
     struct ssh_share *share; /* the time budget that this session uses; may be NULL */
     struct list in_share;    /* link in share->waiting while the session waits for a time slice */
-    uint64_t begun_ns;       /* start of the work that is next charged to the share */
+    uint64_t begun_ns;       /* start of the work that is next charged to the time budget `share` */
 
     struct ssh_packets in;
     struct buf version; /* the peer's version line, NUL-terminated once complete */
-    bool asking;        /* the session is waiting for its owner to answer a callback */
+    bool asking;        /* the session is waiting for the application to answer a callback */
     struct buf early;   /* input received while `asking` was set */
 
     struct ssh_packets out;
     struct buf sealed; /* encrypted packets, sent before `queued` */
     struct buf queued; /* payloads as SSH strings, encrypted when they are sent */
-    bool muted;        /* `queued` is held back between our KEXINIT and NEWKEYS */
+    bool muted;        /* the messages in `queued` are held back between our KEXINIT and NEWKEYS */
 
     struct ssh_exchange *exchange; /* the key exchange in progress, or NULL */
     struct buf offer;              /* our kex, host key, cipher and MAC lists, as SSH strings */
@@ -158,7 +162,7 @@ struct ssh_session {
 
     struct list asked;   /* our global requests that have no reply yet */
     struct buf requests; /* the peer's queued global requests, as SSH strings */
-    bool answering;      /* the owner is handling a global request */
+    bool answering;      /* the application is handling a global request */
     bool answer_wanted;  /* the peer wants a reply to the global request being handled */
 
     struct ssh_channel **channels; /* indexed by local channel number; NULL marks a free slot */
@@ -175,32 +179,36 @@ struct ssh_session {
 
 enum ssh_channel_state {
     CHANNEL_OPENING, /* we sent an open request and are waiting for the reply */
-    /* not requested, because of the channel limit; the opener is notified soon */
+    /* the open request was not sent because of the channel limit; `refused` is called soon */
     CHANNEL_OVER_LIMIT,
-    CHANNEL_OFFERED, /* the peer sent an open request, and the owner has not answered yet */
+    CHANNEL_OFFERED, /* the peer sent an open request, and the application has not answered yet */
     CHANNEL_OPEN,
-    CHANNEL_CLOSING, /* the layer is closed; waiting for the peer's close message */
+    CHANNEL_CLOSING, /* the protocol layer is closed; waiting for the peer's close message */
     CHANNEL_STATE_COUNT
 };
 
-/* State of the direction from the layer to the peer, which OpenSSH calls the channel's input. */
+/* State of the direction from the protocol layer to the peer, which OpenSSH calls the channel's
+ * input. */
 enum ssh_input_state {
     INPUT_OPEN,
-    INPUT_WAIT_DRAIN, /* the layer has ended its stream; EOF is sent after its remaining data */
-    INPUT_CLOSED,     /* EOF was sent */
+    /* the protocol layer has ended its stream; EOF is sent after its remaining data */
+    INPUT_WAIT_DRAIN,
+    INPUT_CLOSED, /* EOF was sent */
 };
 
-/* State of the direction from the peer to the layer, which OpenSSH calls the channel's output. */
+/* State of the direction from the peer to the protocol layer, which OpenSSH calls the channel's
+ * output. */
 enum ssh_output_state {
     OUTPUT_OPEN,
-    OUTPUT_WAIT_DRAIN, /* EOF was received; the layer is notified after the backlog */
-    OUTPUT_CLOSED,     /* the layer was notified of EOF */
+    /* EOF was received; the protocol layer is notified after it has read the buffered data */
+    OUTPUT_WAIT_DRAIN,
+    OUTPUT_CLOSED, /* the protocol layer was notified of EOF */
 };
 
 struct ssh_channel {
     struct layer_below below;
     struct layer *layer;
-    /* NULL if the session closed before the owner answered the open request */
+    /* NULL if the session closed before the application answered the open request */
     struct ssh_session *session;
     struct env *env;
     enum ssh_channel_state state;
@@ -210,31 +218,31 @@ struct ssh_channel {
     const struct ssh_opener *opener; /* NULL if the open was canceled */
     /* when we requested the open, if the peer must resolve a host name for it; otherwise 0 */
     uint64_t resolving_ns;
-    uint64_t probes_before; /* alive.probes_sent at the time resolving_ns */
+    uint64_t probes_before; /* value of alive.probes_sent when the open was requested */
     const struct ssh_program_ops *program;
     void *arg; /* argument for the `opener` callbacks, later for the `program` callbacks */
 
-    /* From the peer to the layer. */
+    /* From the peer to the protocol layer. */
     enum ssh_output_state output_state;
     uint32_t local_window;     /* bytes that the peer may still send */
     uint32_t local_window_max; /* current size of the window, which grows */
-    struct buf backlog;        /* data received while the layer was paused */
-    size_t backlog_at;         /* bytes of `backlog` already delivered to the layer */
+    struct buf backlog;        /* data received while the protocol layer was paused */
+    size_t backlog_at;         /* bytes of `backlog` already delivered to the protocol layer */
     bool paused;
 
-    /* From the layer to the peer. */
+    /* From the protocol layer to the peer. */
     enum ssh_input_state input_state;
     uint32_t remote_window; /* bytes that we may still send */
     uint32_t remote_max_packet;
     struct list in_sending;
-    struct buf unsent; /* data that the layer emitted beyond the window or packet size */
+    struct buf unsent; /* data that the protocol layer emitted beyond the window or packet size */
     bool emit_failed;
 
     /* Closing. Either side may send its close message in any input or output state. */
     bool finishing; /* the channel closes after our EOF; received data is discarded */
     bool close_sent;
     bool close_received;
-    enum rc why; /* the result that is passed to the layer's close */
+    enum rc why; /* the result that is passed to the protocol layer's close */
 };
 
 /* session.c: allocate a session. `size` is the size of the role's struct. */
@@ -249,7 +257,7 @@ void ssh_send(struct ssh_session *s, enum ssh_message type, const char *form, ..
 void ssh_flush(struct ssh_session *s, struct buf *out);
 void ssh_wake(struct ssh_session *s);
 void ssh_set_phase(struct ssh_session *s, enum ssh_phase next);
-/* Resume reading input after the owner has answered a callback. */
+/* Resume reading input after the application has answered a callback. */
 void ssh_resume(struct ssh_session *s);
 /* End the session with an error, and return rc. Only the first failure is recorded. If `reason` is
  * 0, no disconnect message is sent. */
@@ -299,19 +307,19 @@ void channels_end(struct ssh_session *s);
 void flow_begin(struct ssh_channel *c, struct layer *layer);
 /* Deliver or buffer received data. The caller has checked the window. */
 void flow_receive(struct ssh_channel *c, struct slice bytes);
-/* Deliver the backlog and then EOF to the layer; with `all`, even if it is paused. Returns true if
- * the backlog is empty. */
+/* Deliver the buffered data and then EOF to the channel's protocol layer. With `all`, deliver even
+ * if the layer is paused. Returns true if no buffered data is left. */
 bool flow_feed(struct ssh_channel *c, bool all);
-/* Send the close message, and nothing after it. */
+/* Send the channel's close message; nothing more is sent on the channel afterwards. */
 void flow_close(struct ssh_channel *c, enum rc why);
 void flows_emit(struct ssh_session *s, struct buf *out, size_t until);
 
 /* ---- share.c ---- */
 
-/* Return true if the session may process its next message now. Otherwise its `soon` timer fires
- * when it gets a time slice. */
+/* Return true if the session's time budget allows processing its next message now. Otherwise the
+ * session's `soon` timer fires when the session gets a time slice. */
 bool share_allows(struct ssh_session *s);
-/* Charge the time since share_allows to the session's share. */
+/* Charge the time since share_allows to the session's time budget. */
 void share_charge(struct ssh_session *s);
 
 #endif

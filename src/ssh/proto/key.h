@@ -44,7 +44,7 @@ const char *ssh_key_fingerprint(const struct ssh_key *key, char out[SSH_FINGERPR
 /* Return OpenSSH's short name for the key type, such as "ED25519" or "ECDSA-SK". */
 const char *ssh_key_label(const struct ssh_key *key);
 bool ssh_key_is_on_token(const struct ssh_key *key);
-/* A zeroed key is equal to no key. */
+/* Return true if two keys are equal. A zeroed key never matches, not even another zeroed key. */
 bool ssh_key_same(const struct ssh_key *a, const struct ssh_key *b);
 unsigned ssh_key_bits(const struct ssh_key *key); /* Return the size of an RSA key's modulus. */
 

@@ -137,7 +137,8 @@ enum rc requests_handle(struct ssh_session *s, unsigned type, struct rd *r)
         return awaited ? RC_OK : RC_PROTOCOL;
     }
     if (s->requests.n + r->in.n > SSH_REQUESTS_BYTES_MAX)
-        return ssh_fail(s, RC_LIMIT, SSH_REASON_PROTOCOL, "too many pending requests");
+        return ssh_fail(s, RC_LIMIT, SSH_REASON_PROTOCOL,
+                        "the peer sent too many SSH global requests that are still pending");
     ssh_wr_string(&s->requests, r->in);
     requests_serve(s);
     return RC_OK;

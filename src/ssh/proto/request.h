@@ -8,14 +8,17 @@
 #include "core/text/address.h"
 #include "ssh/proto/session.h"
 
-#define SSH_REQUESTS_BYTES_MAX (256u << 10) /* limit on the peer's queued requests */
+/* maximum total bytes of the peer's global requests that wait to be handled */
+#define SSH_REQUESTS_BYTES_MAX (256u << 10)
 
 enum ssh_request_kind {
     SSH_REQUEST_LISTEN,    /* tcpip-forward (RFC 4254 7.1), streamlocal-forward (PROTOCOL 2.4) */
     SSH_REQUEST_CANCEL,    /* cancel-tcpip-forward, cancel-streamlocal-forward */
     SSH_REQUEST_HOST_KEYS, /* hostkeys-00 (OpenSSH's PROTOCOL 2.5) */
     SSH_REQUEST_PROVE,     /* hostkeys-prove-00 */
-    SSH_REQUEST_PROBE,     /* keepalive; any reply counts, and the session sends it by itself */
+    /* keepalive probe; the session answers it automatically, and any reply shows that the peer is
+     * alive */
+    SSH_REQUEST_PROBE,
 };
 
 struct ssh_request {

@@ -1,10 +1,10 @@
-/* session - the client or server side of one SSH-2 connection (RFC 4251), as a layer
+/* session - the client or server side of one SSH-2 connection (RFC 4251), as a protocol layer
  * (core/env/layer.h).
  *
- * A session does no I/O and has no policy. It asks its owner for decisions and signatures through
- * callbacks, and the owner may answer within the callback or later. Create a session with
- * ssh/proto/client.h or ssh/proto/server.h. It carries channels (ssh/proto/channel.h) and global
- * requests (ssh/proto/request.h).
+ * A session does no I/O and has no policy. It asks the application for decisions and signatures
+ * through callbacks, and the application may answer within the callback or later. Create a session
+ * with ssh/proto/client.h or ssh/proto/server.h. It carries channels (ssh/proto/channel.h) and
+ * global requests (ssh/proto/request.h).
  *
  * A session is valid until its `closed` callback returns, but that callback must not start a
  * channel or request. No function here invokes a callback synchronously, so all are safe to call
@@ -20,16 +20,18 @@
 /* rekey after this many bytes in either direction (RFC 4253 9) */
 #define SSH_REKEY_BYTES (1ull << 30)
 #define SSH_REKEY_S     3600u
-/* limit on the bytes of replies that the peer has not read yet */
+/* maximum bytes of replies that are queued for a peer that is not reading */
 #define SSH_UNREAD_MAX (1u << 20)
 #define SSH_TEXT_MAX   900u /* maximum size of a text to or from the peer, including the NUL */
 
-#define SSH_UNKNOWN_MAX     16u   /* limit on messages of unknown type before the login */
-#define SSH_CHECKPOINTS_MAX 1024u /* limit on unanswered probes interleaved with our data */
-/* the lower limit for peers other than OpenSSH, dropbear and moat */
+#define SSH_UNKNOWN_MAX 16u /* limit on messages of unknown type before the login */
+/* maximum number of unanswered checkpoints: probes sent between our data packets to track their
+ * delivery */
+#define SSH_CHECKPOINTS_MAX 1024u
+/* maximum number of unanswered checkpoint probes if the peer is not OpenSSH, dropbear or moat */
 #define SSH_CHECKPOINTS_FEW 8u
 #define SSH_RESOLVING_S     120u /* how long a peer may be silent while it resolves a host name */
-/* how long a peer may be silent while our data delays its key exchange */
+/* how long a peer may be silent during a key exchange that is queued behind our outgoing data */
 #define SSH_BACKLOG_S 900u
 
 /* Reason codes of the disconnect message (RFC 4253 11.1). */
@@ -111,8 +113,8 @@ struct ssh_facts {
  * itself as a bare session too. */
 struct ssh_session *ssh_session_bare(const struct ssh_session_options *opt);
 
-/* Return the layer to attach to a connection, or to a channel of another session. Closing the layer
- * frees the session, so do not close it from one of this session's callbacks. */
+/* Return the protocol layer to attach to a connection, or to a channel of another session. Closing
+ * the layer frees the session, so do not close it from one of this session's callbacks. */
 struct layer *ssh_session_layer(struct ssh_session *s);
 
 const struct ssh_facts *ssh_session_facts(const struct ssh_session *s);
@@ -127,11 +129,12 @@ void ssh_session_keep_alive(struct ssh_session *s, uint32_t interval_ms, uint32_
 /* The position of a message in the outgoing byte stream, used to track its delivery. */
 struct ssh_mark {
     int64_t position;
-    int64_t delivered; /* how far the transport had delivered at the last check */
+    /* how much of the stream the underlying connection had delivered at the last check */
+    int64_t delivered;
 };
 struct ssh_mark ssh_session_mark(const struct ssh_session *s);
-/* Return true if data ahead of the mark was delivered since the last call. The marked message is
- * then only delayed, and the caller should keep waiting for its reply. */
+/* Return true if data sent before the marked message was delivered since the last call. The marked
+ * message is then only delayed, and the caller should keep waiting for its reply. */
 bool ssh_session_mark_advanced(const struct ssh_session *s, struct ssh_mark *mark);
 /* Return this session's delivery state, for another session that runs on one of its channels. */
 struct transit ssh_session_transit(const struct ssh_session *s);

@@ -14,7 +14,7 @@
 
 struct ssh_session;
 
-struct ssh_share { /* Embed this in its owner. It must outlive its sessions. */
+struct ssh_share { /* A shared time budget. It must outlive the sessions that use it. */
     struct env *env;
     uint64_t used_ns; /* time used in the current slice */
     uint64_t last_ns; /* when time was last charged */
@@ -26,8 +26,8 @@ struct ssh_share { /* Embed this in its owner. It must outlive its sessions. */
 void ssh_share_init(struct ssh_share *share, struct env *env);
 void ssh_share_fini(struct ssh_share *share);
 
-/* Charge a session's work to this share from now on. With NULL (the default), the session never
- * waits for a time slice. */
+/* Charge a session's processing time to this shared time budget from now on. With NULL (the
+ * default), the session never waits for a time slice. */
 void ssh_session_share(struct ssh_session *s, struct ssh_share *share);
 
 #endif

@@ -333,7 +333,8 @@ static void requests_do_not_pile_up(void **state)
     assert_true(lab_login(&lab));
     for (unsigned i = 0; i < SSH_REQUESTS_BYTES_MAX / 32; i++)
         FORGE(&lab.client, "btbtu", MSG_GLOBAL_REQUEST, "tcpip-forward", true, "localhost", 1u);
-    assert_ends(&lab.server, RC_LIMIT, "too many pending requests");
+    assert_ends(&lab.server, RC_LIMIT,
+                "the peer sent too many SSH global requests that are still pending");
     assert_int_equal(lab.server.requests, 1);
 }
 
