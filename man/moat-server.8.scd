@@ -63,7 +63,7 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 	PriorityRequest=false: no effect in moat, because requests never queue behind requests of another type++
 	SetMemberLocalAddr=false: connect to peers from the first advertised non-loopback IP address++
 	StopGRPCServiceOnDefrag=false: no effect in moat, because defragmentation never blocks requests++
-	TxnModeWriteWithSharedBuffer=true: no effect in moat, because transactions never copy a read buffer
+	TxnModeWriteWithSharedBuffer=true: no effect in moat, because this gate only avoids copying etcd's read buffer, and moat has no such buffer
 
 *--grpc-keepalive-interval*=_DURATION_
 	idle time after which the server pings a client connection; 0s means 2h. Default: 2h0m0s.
@@ -126,7 +126,7 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 	number of Raft log entries to keep so that a slow follower can catch up without a snapshot. Default: 5000.
 
 *--snapshot-count*=_N_
-	number of applied entries after which the Raft log may be truncated again. Default: 10000.
+	number of applied Raft entries between two truncations of the Raft log. Default: 10000.
 
 *--snapshot-send-rate*=_SIZE_
 	maximum rate for sending a snapshot to another member, in bytes per second; 0 means no limit. Default: 0.
@@ -203,7 +203,7 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 	suffix to add to the service name in SRV queries.
 
 *--discovery-srv-require-domain*=_true|false_
-	require peer certificates to be valid for the --discovery-srv domain; if false, this is required only when --peer-trusted-ca-file is not set, as in etcd. Default: true.
+	require peer certificates to be valid for the --discovery-srv domain; if false, the domain is checked only when --peer-trusted-ca-file is not set, as in etcd. Default: true.
 
 *--discovery-token*=_TEXT_
 	token that the members of a new cluster use to find each other (v3 discovery).
@@ -242,7 +242,7 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 	private key file for logging in to the SSH server; if empty, keys from ssh-agent and ~/.ssh are used.
 
 *--ssh-try-loopback-names*=_true|false_
-	if the SSH server refuses to forward to localhost, 127.0.0.1 or ::1, try the other two names. Default: true.
+	if the SSH server refuses to forward to one loopback name (localhost, 127.0.0.1 or ::1), try the other two. Default: true.
 
 *--ssh-url*=_TEXT_
 	SSH server through which this member connects to all other members, as [user@]host[:port][?hostkey=KEY].
@@ -452,7 +452,7 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 	report the server as unhealthy during defragmentation. Default: false. This flag has no effect: defragmentation never blocks requests.
 
 *--experimental-txn-mode-write-with-shared-buffer*=_true|false_
-	use a shared buffer for the reads in a write transaction. Default: true. This flag has no effect: transactions never copy a read buffer.
+	use a shared buffer for the reads in a write transaction. Default: true. This flag has no effect: the setting only avoids copying etcd's read buffer, and moat has no such buffer.
 
 *--initial-corrupt-check*=_true|false_
 	check the data for corruption before serving clients, and compare it with the other members' data before reporting ready. Default: false.
@@ -463,7 +463,7 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 ## v2 API and proxy
 
 *--enable-v2*=_true|false_
-	serve the v2 API on all client URLs (true) or on none (false); if the flag is unset, v2 is served on loopback addresses and Unix sockets and, when moat is run as etcd, also on URLs that require a client certificate from --trusted-ca-file. Default: unset.
+	serve the v2 API on all client URLs (true) or on none (false); if unset, serve v2 on loopback addresses and Unix sockets; when moat is run under the name etcd, unset also includes URLs that require a client certificate from --trusted-ca-file. Default: unset.
 
 *--experimental-enable-v2v3*=_TEXT_
 	emulate the v2 API with v3 keys under this prefix. Only the default is accepted: moat stores v2 keys separately from v3 keys; use --enable-v2 to serve them.

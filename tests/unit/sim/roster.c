@@ -37,10 +37,10 @@ static void members_come_and_go(void **state)
     assert_int_equal(apply(&r, RAFT_REQUEST_MEMBER_PROMOTE, 2, false), ETCD_MEMBER_NOT_LEARNER);
     assert_int_equal(apply(&r, RAFT_REQUEST_MEMBER_REMOVE, 2, false), ETCD_OK);
     assert_false(roster_has(&r, 2));
-    assert_int_equal(remote_members_find(&r, 2)->role, ROSTER_REMOVED);
+    assert_int_equal(roster_lookup(&r, 2)->role, ROSTER_REMOVED);
     assert_int_equal(apply(&r, RAFT_REQUEST_MEMBER_REMOVE, 2, false), ETCD_MEMBER_NOT_FOUND);
     assert_int_equal(apply(&r, RAFT_REQUEST_MEMBER_ADD, 2, false), ETCD_MEMBER_NOT_FOUND);
-    assert_null(remote_members_find(&r, 3));
+    assert_null(roster_lookup(&r, 3));
 }
 
 static void one_goes_on_alone(void **state)
