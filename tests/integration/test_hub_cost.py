@@ -227,7 +227,8 @@ def patterns(scratch):
     lab.echoes("eve")
     lab.replace(f"{pattern * 11}{MAY} {lab.keys['eve']}\n{MAY} {lab.keys['eve']}\n")
     has(lab.run("ssh -W localhost:7 hub", "eve")[2], "Permission denied")
-    hub.logs("authorized_keys:1: the patterns in permitopen and permitlisten have 2200 bytes")
+    hub.logs("authorized_keys:1: the wildcard patterns in permitopen and permitlisten are too long: "
+             "the text after their * wildcards totals 2200 bytes")
 
 
 @test("a very long line is charged to its key's memory for each session, also when it is added later")
@@ -236,8 +237,8 @@ def long_line(scratch):
     lab.hub(options="--policy " + lab.write("policy", "limits: [{memory: 3M}]"))
     sessions = [lab.start("ssh -v -N hub", "eve").logs("Authenticated") for _ in range(4)]
     lab.replace(f"{MAY} {lab.keys['eve']} {'x' * 1_000_000}\n")
-    sessions[-1].logs("KiB of memory for the key's authorized_keys lines")
-    has(lab.run("ssh -N hub", "eve")[2], "KiB of memory for the key's authorized_keys lines")
+    sessions[-1].logs("KiB for the key's authorized_keys lines")
+    has(lab.run("ssh -N hub", "eve")[2], "KiB for the key's authorized_keys lines")
     check(sessions[0].alive(), sessions[0].log())
 
 

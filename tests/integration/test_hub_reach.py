@@ -267,7 +267,7 @@ def offline(scratch):
     status, out, _ = lab.run(hub("check"))
     same(status, 1)
     has(out, "keys/tun:4: error: ", "the first key to listen",
-        "no key is authorized for the tunnel endpoint's account")
+        "no key may log in to the account that the tunnel endpoint belongs to")
     has("".join(ElementTree.fromstring(lab.sh(hub("graph --svg"))).itertext()), "<b>&é")
     lab.sh("ssh-keygen -q -s /etc/ssh/ssh_host_ed25519_key -I ann -n etcd .ssh/id_ed25519.pub")
     lab.write("/etc/moat/hub/keys/etcd", f'cert-authority,permitopen="db:1" {lab.host_key}\n', mode="a")

@@ -97,7 +97,7 @@ def waiting_requests(scratch):
     for flood in floods:
         flood.process.stdin.write(b"\n")
         flood.process.stdin.flush()
-    hub.logs("4096 requests are already waiting for the key files of eve")
+    hub.logs("4096 requests are already waiting for the hub to read the key files of account eve")
     same(lab.reaches(1007, b"?"), b"?")
 
 

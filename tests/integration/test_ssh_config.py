@@ -178,7 +178,7 @@ def route_and_lifetime(scratch):
     lab.configure("ControlMaster auto", "ControlPath ~/.ssh/%C", "ControlPersist 10m", "LogLevel ERROR")
     same(lab.arrives("-J tun@hub server").count("ControlPersist have no effect"), 1)
     same(lab.arrives("-S none -J tun@hub server"), "")
-    for setting, said in (("ChannelTimeout=*=5m", "idle connections stay open"), ("Tunnel=yes", "device"),
+    for setting, said in (("ChannelTimeout=*=5m", "connections are not closed"), ("Tunnel=yes", "device"),
                           ("BindAddress=127.0.0.2 -J tun@hub", "set the option for the jump host")):
         has(lab.arrives(f"-o{setting} server".replace("*", "'*'")), said)
     lab.sh("ip address add 10.0.0.7/32 dev lo && ip address del 127.0.0.1/8 dev lo && "

@@ -64,9 +64,10 @@ int ctl_read_password(struct ctl *ctl, struct slice *out)
         return cli_fail(EXIT_BAD_ARGS, "empty password: the first line of standard input is blank");
     for (size_t i = 0; i < out->n; i++)
         if (out->p[i] <= ' ')
-            return cli_fail(EXIT_BAD_ARGS,
-                            "the password contains whitespace, where etcdctl would truncate it: "
-                            "omit --interactive=false and supply the password twice, on two lines");
+            return cli_fail(
+                EXIT_BAD_ARGS,
+                "the password contains whitespace, and etcdctl would truncate the password there: "
+                "omit --interactive=false and supply the password twice, on two lines");
     if (out->n > 1 && out->p[0] == out->p[out->n - 1] && strchr("\"'", out->p[0]))
         ctl_explain(ctl,
                     "the quotation marks around the password are treated as part of the password");

@@ -178,8 +178,8 @@ int cmd_txn(struct ctl *ctl)
 {
     static const char compare[] = "write a comparison as mod(\"KEY\") = \"0\", with spaces around "
                                   "the operator; an empty line ends the comparisons";
-    static const char request[] = "a request is get, put or del with its arguments and options, as "
-                                  "on the command line; an empty line ends the requests";
+    static const char request[] = "a request is a get, put or del command with its usual arguments "
+                                  "and options; an empty line ends the requests";
     struct part compares = {ctl, "compares:", add_compare, compare};
     struct part success = {ctl, "success requests (get, put, del):", add_op, request};
     struct part failure = {ctl, "failure requests (get, put, del):", add_op, request, true};

@@ -195,7 +195,7 @@ static void append_lack(const struct reports *all, const struct pb_recover_repor
     else if (r->last_index < newest->last_index)
         buf_printf(out, "%" PRIu64 " entries", newest->last_index - r->last_index);
     else
-        buf_append_str(out, "the entries of the latest Raft term");
+        buf_append_str(out, "the log entries of the latest Raft term");
     if (newest->revision > r->revision)
         buf_printf(out, ", %" PRId64 " revisions", newest->revision - r->revision);
 }
@@ -239,8 +239,9 @@ static void append_verdict(const struct reports *r, struct buf *out)
         buf_append_str(out, i ? ", " : "");
         append_member(newest, c->missing[i], out);
     }
-    buf_append_str(out, ".\n"
-                        "If a member has run since its report was written, write a new report");
+    buf_append_str(out,
+                   ".\n"
+                   "If a member has run since its recovery report was written, write a new report");
     buf_append_str(out, ".\n"
                         "Last change committed by a quorum: ");
     append_time(c->agreed_at, out);

@@ -136,7 +136,9 @@ static int compare_keys(struct verify *v)
         return result;
     int64_t a = v->ours.hash.compact_revision;
     int64_t b = v->theirs.hash.compact_revision;
-    printf("the keys at revision %" PRId64 " are equal; their history is not", v->revision);
+    printf("the keys at revision %" PRId64
+           " are equal, but the two servers store different revision histories",
+           v->revision);
     if (a != b)
         printf(": compacted at %" PRId64 " and at %" PRId64 "\n", a, b);
     else

@@ -26,7 +26,7 @@ static const struct flag doctor_tls_flags[] = {
     {"cacert", FLAG_STRING, NULL, "file of trusted CA certificates"},
     {"crl", FLAG_STRING, NULL, "certificate revocation list (CRL) file"},
     {"server", FLAG_BOOL, NULL,
-     "check --cert as the server certificate for --endpoint, without connecting"},
+     "check offline that --cert is a valid server certificate for the --endpoint URL"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
@@ -42,7 +42,8 @@ static const struct flag doctor_ssh_flags[] = {
     {"authorized-keys", FLAG_STRING, NULL, "authorized_keys file to check"},
     {"ssh-config", FLAG_STRING, NULL, "ssh_config file to check", 'F'},
     {"known-hosts", FLAG_STRING, NULL, "known_hosts file to check"},
-    {"user", FLAG_STRING, NULL, "account that the keys log in to (default: the key file's owner)"},
+    {"user", FLAG_STRING, NULL,
+     "account that the authorized_keys file is for (default: the file's owner)"},
     {"hub", FLAG_BOOL, NULL, "check the files for moat hub instead of OpenSSH's sshd"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
@@ -69,7 +70,7 @@ static const struct flag import_flags[] = {
     {"from-cert", FLAG_STRING, NULL, "client certificate file for the --from server"},
     {"from-key", FLAG_STRING, NULL, "private key file for --from-cert"},
     {"until-level", FLAG_BOOL, NULL,
-     "exit as soon as the copy has caught up with the --from server"},
+     "exit as soon as the imported data has caught up with the --from server"},
     {"v2", FLAG_BOOL, NULL, "copy the v2 store of --from, with directories and TTLs"},
     {"v2-hidden", FLAG_STRINGS, NULL,
      "comma-separated hidden v2 keys and directories (_name) to copy as well"},
@@ -122,7 +123,7 @@ static const struct flag pki_issue_flags[] = {
 };
 
 static const struct flag pki_list_flags[] = {
-    {"all", FLAG_BOOL, NULL, "also list certificates that have been replaced"},
+    {"all", FLAG_BOOL, NULL, "also list certificates that newer ones have replaced"},
 };
 
 static const char about_pki_renew[] =
@@ -158,9 +159,9 @@ static const struct flag pki_rotate_flags[] = {
     {"members", FLAG_BOOL, NULL,
      "rotate the member CA (server --pki) instead of the client and server CA"},
     {"status", FLAG_BOOL, NULL,
-     "only show the rotation's progress and the servers that are not ready"},
+     "show the CA rotation's progress and the servers that are not ready; change nothing"},
     {"again", FLAG_BOOL, NULL,
-     "start a new rotation even if the CA was rotated in the last 30 days"},
+     "start a new CA rotation even if the CA was rotated in the last 30 days"},
 };
 
 static const char about_pki_ssh[] =
@@ -219,7 +220,7 @@ static const char about_pki_verify[] =
 
 static const struct flag pki_verify_flags[] = {
     {"noted", FLAG_STRING, NULL,
-     "hash from an earlier `moat pki verify`, which the CA's record file must contain"},
+     "hash that an earlier `moat pki verify` printed; fail if the CA's record file lacks it"},
 };
 
 static const char about_pki_export[] =
@@ -249,7 +250,7 @@ static const char about_tunnel[] =
 static const struct flag tunnel_flags[] = {
     {"also", FLAG_STRINGS, NULL, "additional SSH destinations to connect to with the same options"},
     {"check", FLAG_BOOL, NULL,
-     "with status, exit with 1 unless all hosts are connected and all forwards listen"},
+     "make `tunnel status` exit with 1 if a host is disconnected or a forward is not listening"},
     {"control", FLAG_STRING, NULL, "path of the control socket that `moat tunnel status` uses"},
     {"listen", FLAG_STRINGS, NULL,
      "local address for each --seeds URL: [ADDRESS:]PORT or a socket path"},
@@ -259,7 +260,7 @@ static const struct flag tunnel_flags[] = {
      "send the client's address to targets in a PROXY protocol v2 header"},
     {"reconnect", FLAG_BOOL, NULL, "reconnect when the connection is lost (default true with -N)"},
     {"seeds", FLAG_STRINGS, NULL,
-     "server URLs, as seen from the SSH host, to forward local ports to"},
+     "etcd server URLs, as seen from the SSH host; a local port is forwarded to each"},
     SSH_URL_FLAGS,
     {"wait", FLAG_DURATION, "15s",
      "how long a forwarded connection waits for the tunnel to reconnect"},
@@ -278,7 +279,7 @@ static const char about_relay[] =
 static const struct flag relay_flags[] = {
     {"listen", FLAG_STRING, NULL, "address to accept connections on", 'l'},
     {"connect", FLAG_STRING, NULL, "address to forward connections to", 'c'},
-    {"each", FLAG_BOOL, NULL, "run the command once for each connection"},
+    {"each", FLAG_BOOL, NULL, "start the command after -- once for each accepted connection"},
     {"mode", FLAG_STRING, "600", "octal permissions of the listening Unix socket"},
     {"verbose", FLAG_BOOL, NULL,
      "log when listening starts, and the bytes transferred by each connection", 'v'},
@@ -292,7 +293,7 @@ static const struct flag verify_flags[] = {
     {"against", FLAG_STRING, NULL, "URL of the server to compare against", .required = true},
     {"endpoint", FLAG_STRING, "127.0.0.1:2379", "URL of the server to verify"},
     {"rev", FLAG_INT, NULL,
-     "revision to compare at (default: the lower of the two current revisions)"},
+     "revision to compare at (default: the lower of the two servers' current revisions)"},
     {"against-user", FLAG_STRING, NULL,
      "NAME:PASSWORD of a user who may read all keys on the --against server"},
     {"user", FLAG_STRING, NULL,
@@ -348,7 +349,7 @@ static const char about_recover_take[] =
 static const struct flag recover_take_flags[] = {
     RECOVER_PLACE,
     {"anyway", FLAG_BOOL, NULL,
-     "proceed even if another member is more up to date or a quorum survives"},
+     "recover from this member even if another is more up to date or a quorum survives"},
     {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
 };
 
@@ -363,7 +364,8 @@ static const char about_hub[] =
     "  -t, -T [-C SPEC]    check the configuration and exit; -T also prints it\n"
     "  --metrics ADDRESS   serve /metrics on this address";
 
-static const char help_from[] = "client IP address to assume for from= and Match";
+static const char help_from[] =
+    "client IP address to assume when evaluating from= options and Match blocks";
 static const char help_option[] = "sshd_config option that overrides the configuration file";
 
 static const struct flag hub_ask_flags[] = {
@@ -494,7 +496,8 @@ static const struct cmd commands[] = {
      .is.text = about_pki_ssh_revoke, .run = moat_pki_ssh_revoke},
     {"pki ssh user", "<name> --principal ACCOUNT --key FILE", "issue an SSH user certificate",
      .is.text = about_pki_ssh_user, COMMAND_FLAGS(pki_ssh_user_flags), .run = moat_pki_ssh_user},
-    {"pki verify", NULL, "verify that the CA's record file and other files are unmodified",
+    {"pki verify", NULL,
+     "verify that the CA's log of operations and its other files are unmodified",
      .is.text = about_pki_verify, COMMAND_FLAGS(pki_verify_flags), .run = moat_pki_verify},
     {"proxy", NULL, "proxy the v2 API of a cluster (same as `server --proxy=on`)",
      .is.reads = READS_NOTHING, .run = moat_proxy},

@@ -49,9 +49,10 @@ int moat_pki_verify(struct cli *cli)
         ca_verify(&p.a, &faults);
         if (noted && !ca_had_hash(&p.a, noted)) {
             AUTO(mem_free_at)
-            char *text = mem_printf("%s does not contain the hash %s, so it is a different record "
-                                    "file or an older copy: restore the correct file",
-                                    p.a.record.path, noted);
+            char *text =
+                mem_printf("the CA's record file %s does not contain the hash %s, so the file was "
+                           "replaced or is an older copy: restore the correct file",
+                           p.a.record.path, noted);
             pki_list_add(&faults, 0, slice_str(text));
         }
         print_faults(&p, &faults);

@@ -30,8 +30,8 @@ static void print_issued(const struct pki *p, const char *name, bool made)
                    p->dir, name, day,
                    member ? "Copy the directory to the member's machine, and start the server with "
                             "--pki DIRECTORY."
-                          : "Use cert.pem and key.pem, with servers.pem as a client's CA file or "
-                            "ca.pem as a server's.");
+                          : "Use cert.pem and key.pem. As the CA file, use servers.pem on a client "
+                            "and ca.pem on a server.");
     }
     cli_print(&out, stdout);
 }

@@ -34,7 +34,8 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
             pki_time(&w, "until", ca->crl_until_s);
             json_end(&w);
         } else {
-            buf_printf(&out, "%s is valid until %.10s: copy it to all %s\n", path, until,
+            buf_printf(&out, "the revocation list %s is valid until %.10s: copy it to all %s\n",
+                       path, until,
                        r == CA_ROLE_MEMBERS
                            ? "members (--pki)"
                            : "servers (--client-crl-file, --peer-crl-file, --pki)");

@@ -22,7 +22,7 @@ const char grpc_proxy_about[] =
 
 const struct flag grpc_proxy_flags[GRPC_PROXY_FLAG_COUNT] = {
     {"advertise-client-url", FLAG_STRING, "127.0.0.1:23790",
-     "proxy address that MemberList returns; if empty, it returns the cluster's members"},
+     "proxy address that MemberList returns; if empty, MemberList lists the cluster's members"},
     {"allow-loose-key-permissions", FLAG_BOOL, NULL,
      "accept a --key-file that is readable by all users"},
     {"auto-tls", FLAG_BOOL, NULL, "serve TLS with a self-signed certificate, stored in --data-dir"},
@@ -52,7 +52,7 @@ const struct flag grpc_proxy_flags[GRPC_PROXY_FLAG_COUNT] = {
     {"experimental-leasing-prefix", FLAG_STRING, NULL,
      "not supported; the proxy does not start if this etcd flag is set"},
     {"experimental-serializable-ordering", FLAG_BOOL, NULL,
-     "never answer a read with an older revision than an earlier read"},
+     "never return an older revision than the proxy returned for an earlier read"},
     {"grpc-keepalive-interval", FLAG_DURATION, "2h",
      "idle time before a keepalive ping to a client"},
     {"grpc-keepalive-min-time", FLAG_DURATION, "5s",

@@ -86,7 +86,7 @@ static void report_notes(struct examination *e, const struct sshconf_notes *note
          "an invalid setting prevents startup, and an invalid key line is ignored", "{want}",
          TO(SSHCONF_DEAD)},
         {"ssh-misleading", quote_note, "{got}",
-         "a configuration line should be safe and do what it appears to do", "{want}",
+         "a configuration line should not weaken security or have an unexpected effect", "{want}",
          TO(SSHCONF_WARNING), true},
     };
     char where[SSHCONF_WHERE_MAX];

@@ -346,9 +346,8 @@ static void add_answer(const struct permit_survey_key *k, const struct permit_ve
                sshconf_where(v->at, where), v->rule, v->text, k->login.fingerprint, k->name,
                k->login.account);
     if (v->allowed && k->login.options.cert_authority && !k->offered)
-        buf_append_str(
-            out,
-            "This result applies to certificates signed by this CA, not to the CA key itself.\n");
+        buf_append_str(out, "This result applies to logins with certificates signed by this CA, "
+                            "not to the CA key itself.\n");
 }
 
 /* A refusal without the account's name. */
@@ -469,9 +468,8 @@ int moat_hub_who_can(struct cli *cli)
     AUTO(buf_fini) struct buf out = {0};
     struct target target = {0};
     if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
-        return cli_usage_error(
-            cli,
-            "expected `reach` and a tunnel endpoint, such as: who-can reach tun/localhost:8001");
+        return cli_usage_error(cli, "expected the word `reach` followed by a tunnel endpoint, such "
+                                    "as: moat hub who-can reach tun/localhost:8001");
     if (load(cli, (struct slice){0}, &q) != RC_OK ||
         find_target(&q, cli->args.v[1], &target) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);

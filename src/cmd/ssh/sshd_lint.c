@@ -88,7 +88,7 @@ static const struct diag_rule rules[] = {
     {"ssh-leak-shared-port", shares_ports,
      "{who} can listen on every PermitListen port, including another key's when that key "
      "disconnects",
-     "sshd gives a port to the first client that requests it",
+     "sshd gives a remote forwarding port to the first client that requests it",
      "give each key its own permitlisten option", 1, true},
     {"ssh-leak-socket", binds_any_socket,
      "{who} can still listen with -R on any socket that its account may bind",

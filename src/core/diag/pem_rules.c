@@ -197,8 +197,10 @@ static bool is_of_other_kind(const void *subject, struct rule_values *w)
         [FILE_REQUEST] = "have a CA sign the request, and use the resulting certificate",
         [FILE_PKCS7] =
             "extract the certificates with openssl pkcs7 -print_certs -in FILE -out FILE.pem",
-        [FILE_PUBLIC_KEY] = "a public key is not enough",
-        [FILE_SSH_KEY] = "ssh-keygen -p -m PKCS8 -f FILE converts an RSA or ECDSA key",
+        [FILE_PUBLIC_KEY] =
+            "a public key cannot be used in place of a certificate or a private key",
+        [FILE_SSH_KEY] =
+            "to convert an OpenSSH RSA or ECDSA key to PEM, run ssh-keygen -p -m PKCS8 -f FILE",
     };
     const struct file_subject *s = subject;
     enum file_kind kind = first_kind(s->file);
@@ -302,8 +304,8 @@ static const struct diag_rule form_rules[] = {
      "BEGIN and END must each be on a separate line (RFC 7468)",
      "sed -i 's/----------BEGIN/-----\\n-----BEGIN/' {path}", ROLE_ANY, .last = true},
     {"file-one-line", is_one_line,
-     "the block in line {who} has lost its line breaks, as in a JSON string or an unquoted shell "
-     "variable",
+     "the PEM block in line {who} has lost its line breaks, as in a JSON string or an unquoted "
+     "shell variable",
      "BEGIN and END must each be on a separate line (RFC 7468)",
      "write the file again with real line breaks, for example with jq -r or printf '%b\\n' "
      "\"$PEM\"",
@@ -313,13 +315,14 @@ static const struct diag_rule form_rules[] = {
      "start the block with a line such as -----BEGIN CERTIFICATE-----, or remove the block",
      ROLE_ANY, .last = true},
     {"file-cut", is_cut,
-     "the block that begins in line {who} has no END line: the file is incomplete",
+     "the PEM block that begins in line {who} has no END line: the file is incomplete",
      "each PEM block must be complete (RFC 7468)", "copy the file again from its source", ROLE_ANY,
      .last = true},
     {"file-mixed", mixes_der, "binary data (DER) follows the PEM text in line {who}",
      "a file must not mix PEM and DER",
-     "convert each part to PEM (openssl x509 -inform DER) before you join them", ROLE_ANY,
-     .last = true},
+     "convert each DER certificate to PEM (openssl x509 -inform DER) before you concatenate the "
+     "files",
+     ROLE_ANY, .last = true},
     {"file-pkcs12", is_pkcs12, "the file is a PKCS#12 store (.p12, .pfx)",
      "certificates and keys must be in PEM format",
      "openssl pkcs12 -nodes -in {path} -out pair.pem, then use pair.pem as both certificate and "
@@ -345,31 +348,32 @@ static const struct diag_rule form_rules[] = {
     {"file-der", is_der, "the file is binary (DER), not PEM",
      "certificates and keys must be in PEM format",
      "openssl {got} -inform DER -in {path} -out {path}.pem", ROLE_ANY, .last = true},
-    {"file-damaged", is_damaged, "the block that begins in line {who} cannot be decoded",
+    {"file-damaged", is_damaged, "the PEM block that begins in line {who} cannot be decoded",
      "the text between BEGIN and END must be complete, valid base64 (RFC 7468)",
      "copy the file again from its source", ROLE_ANY, .last = true},
 };
 
 static const struct diag_rule content_rules[] = {
     {"file-bom", has_bom, "line {who} begins with a byte-order mark",
-     "moat ignores the mark, but etcd and other Go programs skip the block after it",
+     "moat ignores a byte-order mark, but etcd and other Go programs skip the PEM block after it",
      "sed -i 's/^\\xEF\\xBB\\xBF//' {path}", ROLE_ANY, .warning = true},
-    {"file-indented", is_indented, "the block that begins in line {who} is indented",
-     "moat reads an indented block, but etcd and OpenSSL skip it",
+    {"file-indented", is_indented, "the PEM block that begins in line {who} is indented",
+     "moat reads an indented PEM block, but etcd and OpenSSL skip it",
      "sed -i 's/^[[:space:]]*//' {path}", ROLE_ANY, .warning = true},
     {"key-exposed", is_exposed, "other users can read the private key: its mode is {got}",
      "a private key should be readable only by the user who needs it", "chmod {want} {path}",
      ROLE_CERT | ROLE_KEY, .warning = true},
     {"file-trailing", has_trailing,
      "there is extra text after the last PEM block, starting at line {who}",
-     "text outside of BEGIN and END is ignored", "inspect the text and remove it: tail {path}",
+     "text outside of BEGIN and END is ignored",
+     "view the text after the last PEM block, and remove it if it is not needed: tail {path}",
      ROLE_ANY, .warning = true},
     {"file-crlf", has_crlf, "the file has Windows line endings (CRLF)",
      "moat, etcd and OpenSSL accept CRLF, but it can break scripts and file comparisons",
      "sed -i 's/\\r$//' {path}", ROLE_ANY, .warning = true},
     {"ca-none", has_only_leaves, "{who} is not a CA, so it cannot verify other certificates",
      "--cacert must contain CA certificates (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
-     "use the certificate of its issuer instead: {want}", ROLE_CACERT, .last = true},
+     "use the certificate of the issuing CA instead: {want}", ROLE_CACERT, .last = true},
     {"ca-leaf", has_leaf, "{who} is in the CA file, but is not a CA",
      "--cacert must contain CA certificates (basicConstraints CA:TRUE, RFC 5280 4.2.1.9)",
      "remove that certificate from {file}", ROLE_CACERT, .warning = true},
@@ -430,7 +434,8 @@ static const struct diag_rule pair_rules[] = {
     {"pair-order", is_of_later,
      "the chain is in the wrong order: the key belongs to {who}, but {got} comes first",
      "the leaf certificate must come first in the file, followed by its issuers (RFC 8446 4.4.2)",
-     "put {who} first, then its issuer, and so on", 1, .last = true},
+     "put the certificate of {who} first in the file, then its issuer's certificate, and so on", 1,
+     .last = true},
     {"pair-mismatch", is_of_none, "the key in {want} does not match the certificate of {who}",
      "a certificate and its private key must have the same public key",
      "use the key that the certificate was requested with; for a matching pair, these commands "

@@ -119,15 +119,16 @@ static bool can_follow(struct walk *w, const struct pki_cert *issuer)
         is_in_path(&w->path, pki_x509(issuer)))
         return false;
     if (w->checks == PKI_PATH_CHECKS_MAX || w->path.n == PKI_PATH_MAX) {
-        note(w, PKI_PATH_NO_ISSUER, wanted, "too many candidate issuer certificates");
+        note(w, PKI_PATH_NO_ISSUER, wanted,
+             "cannot build the certificate chain: too many certificates are possible issuers");
         return false;
     }
     w->checks++;
     if (pki_path_is_link(last, issuer))
         return true;
     note(w, PKI_PATH_NO_ISSUER, wanted,
-         "the certificate that has the issuer's name has a different key, is not a CA, or signed "
-         "with MD5 or SHA-1");
+         "a certificate with this issuer name was found, but it has a different key, is not a CA, "
+         "or made an MD5 or SHA-1 signature");
     return false;
 }
 

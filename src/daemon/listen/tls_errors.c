@@ -56,8 +56,8 @@ static const struct {
                         .ca = "this CA's key or digest is too weak: replace the CA with one that "
                               "uses ECDSA, or RSA of at least 2048 bits, and SHA-256"},
     [TLS_CAUSE_NOT_A_CA] =
-        {.client = "this certificate is not allowed to sign the next one in the chain: issue it "
-                   "with CA:TRUE, keyCertSign and a sufficient path length"},
+        {.client = "this certificate is not allowed to sign other certificates in the client's "
+                   "chain: issue it with CA:TRUE, keyCertSign and a sufficient path length"},
     [TLS_CAUSE_NAME_CONSTRAINTS] = {.client = "this certificate has a name that the name "
                                               "constraints of its CA do not permit: issue it "
                                               "without that name"},
@@ -81,11 +81,11 @@ static const struct {
              "are not valid for clients: issue the CA again with clientAuth, or use another CA",
          .server = "this server's certificate and each CA in its chain must allow the extended key "
                    "usage serverAuth"},
-    [TLS_CAUSE_REVOKED] = {.client = "this certificate is revoked: issue a new certificate",
-                           .ca =
-                               "this CA is revoked: issue the client a certificate from another CA",
-                           .server = "the client's revocation list contains this server's "
-                                     "certificate or its CA: issue a new certificate"},
+    [TLS_CAUSE_REVOKED] =
+        {.client = "this certificate is revoked: issue a new certificate",
+         .ca = "the client's CA is revoked: issue the client a certificate from another CA",
+         .server = "the client's revocation list contains this server's "
+                   "certificate or its CA: issue a new certificate"},
     [TLS_CAUSE_HOST] = {.server = "this server's certificate does not cover the host name that the "
                                   "client requested (server-name): add that name to the "
                                   "certificate, or connect to a name that it covers"},

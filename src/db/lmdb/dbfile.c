@@ -120,7 +120,8 @@ static const char *meta_fault(const struct meta *m, uint64_t i)
         return "its page size is invalid";
     /* Transactions alternate between the two; in a new file both have 0. */
     if (m->txn != 0 && (m->txn & 1) != i)
-        return "its transaction number belongs to the other header page";
+        return "its transaction number does not match its position (even in header page 0, odd in "
+               "page 1)";
     if (m->last_page < 1 || m->last_page >= PAGES_MAX)
         return "its last page number is out of range";
     if (!tree_sane(&m->free, m->last_page) || !tree_sane(&m->main, m->last_page))

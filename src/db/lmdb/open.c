@@ -395,7 +395,7 @@ static enum rc make_as(struct store *s, const char *path, const struct store_opt
         return RC_OK;
     }
     if (ftruncate(s->fd, 0))
-        return fail(s, errno, err, "truncate the file left by an interrupted start");
+        return fail(s, errno, err, "truncate the database file left by an interrupted start");
     rc = open_map(s, path, opt, err);
     if (rc == RC_OK)
         rc = open_tables(s, opt, err);

@@ -46,10 +46,10 @@ void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum diver
                        bool restored)
 {
     err_set(out, RC_FOREIGN,
-            "this member (%" PRIx64 ") and member %" PRIx64 " have different histories: %s. Both "
-            "keep their data. Stop the members whose data you do not want. If the rest are a "
-            "quorum, wait until they are healthy, then run `moat ctl member remove` and `member "
-            "add` for each stopped one and start it empty. If not, stop them too and run `moat "
-            "recover take` on one",
+            "this member (%" PRIx64 ") and member %" PRIx64
+            " have different histories: %s. Both keep their data. Stop the members whose data you "
+            "do not want. If the rest are a quorum, wait until they are healthy, then run `moat "
+            "ctl member remove` and `member add` for each stopped one and start it with no data. "
+            "Otherwise stop all members and run `moat recover take` on one that you keep",
             self, peer, cause_of(divergence, restored));
 }

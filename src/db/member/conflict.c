@@ -148,7 +148,8 @@ static void on_saved(struct runs *r, enum rc rc)
     struct conflict *c = CONTAINER_OF(r, struct conflict, runs);
     if (rc != RC_OK && !c->save_failed)
         log_warn(c->member->env->log, "cluster.runs_not_saved", "directory", STR(r->dir), "why",
-                 STR(rc_text(rc)), "effect", STR("data loss on another member may go undetected"));
+                 STR(rc_text(rc)), "effect",
+                 STR("this member may fail to detect that another member has lost data"));
     c->save_failed = rc != RC_OK;
     if (rc == RC_OK && c->started)
         report_to_all(c);

@@ -188,8 +188,8 @@ static void check_own_hash(struct corrupt_check *c)
         snprintf(sentence, sizeof(sentence),
                  "%" PRIx64 " found data inconsistency with peers: member %" PRIx64
                  " has different data at revision %" PRId64
-                 " (--initial-corrupt-check); if a quorum matches that member, remove this member "
-                 "and add it again with an empty data directory",
+                 " (--initial-corrupt-check); if a quorum has the same data as that member, remove "
+                 "this member and add it again with an empty data directory",
                  c->answers[0].id, c->answers[i].id, c->answers[0].hash.revision);
         c->on_differs(c->member, sentence);
         return;

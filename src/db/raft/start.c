@@ -149,12 +149,12 @@ static enum rc check_log(const struct wal_recovered *found, const struct consens
                        "--data-dir), or restore a snapshot into an empty data directory",
                        (unsigned long long)found->first_index, (unsigned long long)snap->index);
     if (!found->created && found->next_index <= snap->index)
-        return err_set(err, RC_CORRUPT,
-                       "the WAL ends at entry %llu, but the database has applied entries up to "
-                       "%llu, so the WAL is older than the database; put the newer WAL back, or "
-                       "restore a snapshot, or moat/db itself, into an empty data directory",
-                       (unsigned long long)(found->next_index - 1),
-                       (unsigned long long)snap->index);
+        return err_set(
+            err, RC_CORRUPT,
+            "the WAL ends at entry %llu, but the database has applied entries up to %llu, so the "
+            "WAL is older than the database; put the newer WAL back, or restore a snapshot into an "
+            "empty data directory (the file moat/db can serve as the snapshot)",
+            (unsigned long long)(found->next_index - 1), (unsigned long long)snap->index);
     struct raft_configuration conf;
     if (snap->index > 0) {
         if (configuration_decode(snap->conf, &conf) != RC_OK)

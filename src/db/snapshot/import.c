@@ -241,7 +241,7 @@ static bool import_marks(struct import *im)
     if (im->opt->bump_revision > 0) {
         if (im->opt->bump_revision > (uint64_t)(INT64_MAX / 2 - r->revision)) {
             im->rc = err_set(im->err, RC_LIMIT,
-                             "cannot bump the revision: the result would be too large");
+                             "cannot apply --bump-revision: the new revision would be too large");
             return false;
         }
         r->revision += (int64_t)im->opt->bump_revision;

@@ -217,9 +217,9 @@ static enum rc check_record(const struct records *r, struct peer_host *record, s
                        conf_url_is_tls(&record->url) ? r->secure.service : r->plain.service,
                        mismatch->url.text);
     if (!record->addresses)
-        log_warn(
-            r->search->log, "discovery.srv_host_unknown", "url", STR(record->url.text), "why",
-            STR("the record's host name does not resolve yet; the host still counts as a member"));
+        log_warn(r->search->log, "discovery.srv_host_unknown", "url", STR(record->url.text), "why",
+                 STR("the SRV record's host name does not resolve yet; the host still counts as a "
+                     "member"));
     return RC_OK;
 }
 

@@ -334,7 +334,8 @@ static enum rc read_on(struct tls_layer *t, enum rc rc)
     /* TLS sends answers by itself, for example to a request for another handshake. Emit sends them,
      * too. */
     if (t->out.n > TLS_UNREAD_MAX) {
-        t->below.why = "the remote side keeps triggering TLS replies without reading them";
+        t->below.why = "the remote side keeps sending TLS messages that need a reply, but does not "
+                       "read the replies";
         rc = RC_LIMIT;
     }
     if (rc != RC_OK && rc != RC_AGAIN) /* then the layer below finishes */

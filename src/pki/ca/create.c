@@ -276,9 +276,9 @@ static enum rc check_matches_existing(struct ca_dir *a, const struct create_opti
     else if (opt->key && key &&
              (pki_key_type(key) != opt->key->type ||
               (opt->key->bits && pki_key_bits(key) != opt->key->bits)))
-        other = "a CA with a different key type";
+        other = "a CA whose key type differs from --key";
     else if (opt->permitted->n > 0 && !names_equal(opt->permitted, &t.permitted))
-        other = "a CA with different permitted hosts";
+        other = "a CA whose name constraints differ from --permit";
     if (rc == RC_OK && other)
         rc = err_set(err, RC_EXISTS,
                      "%s already contains %s, \"%s\": specify a new directory with --dir", a->dir,

@@ -113,12 +113,12 @@ static enum rc add_options(const struct ssh_request *r, struct buf *critical,
     AUTO(buf_fini) struct buf sources = {0};
     for (size_t i = 0; i < r->source_count; i++) {
         if (!is_source(r->sources[i]))
-            return err_set(err, RC_INVALID,
-                           "\"%s\" is neither an address nor a network such as 10.0.0.0/8%s",
-                           r->sources[i],
-                           strchr(r->sources[i], ' ')   ? ": remove the space"
-                           : strchr(r->sources[i], '/') ? ": the bits after the prefix must be zero"
-                                                        : "");
+            return err_set(
+                err, RC_INVALID, "\"%s\" is neither an address nor a network such as 10.0.0.0/8%s",
+                r->sources[i],
+                strchr(r->sources[i], ' ')   ? ": remove the space"
+                : strchr(r->sources[i], '/') ? ": the host bits of a network address must be zero"
+                                             : "");
         buf_printf(&sources, "%s%s", i ? "," : "", r->sources[i]);
     }
     buf_append_u8(&sources, '\0');

@@ -105,11 +105,13 @@ static void check_text(const char *path, struct slice want, bool whole, struct p
     AUTO(buf_fini) struct buf is = {0};
     struct err why = {0};
     if (atomic_file_read(path, &is, &why) != RC_OK)
-        fault(faults, "%s: any command that issues a certificate creates the file again", why.text);
+        fault(faults,
+              "%s: to create the file again, run any `moat pki` command that issues a certificate",
+              why.text);
     else if (whole ? !slice_eq(buf_slice(&is), want) : !slice_has_prefix(buf_slice(&is), want))
         fault(faults,
-              "%s: the file differs from the CA's record: any command that issues a certificate "
-              "restores it",
+              "%s: the file differs from the CA's record of its operations: to restore it, run any "
+              "`moat pki` command that issues a certificate",
               path);
 }
 

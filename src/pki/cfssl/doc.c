@@ -117,7 +117,7 @@ static enum rc bad_text(struct cfssl *c, enum cfssl_code code, const char *befor
                   : empty ? "a closing bracket or quotation mark is missing"
                   : l->failed != RC_MALFORMED
                       ? "the input is JSON, but exceeds a limit or contains an unsupported value"
-                  : comma ? "a comma may be missing before this position"
+                  : comma ? "a comma may be missing before this position in the JSON"
                           : "invalid JSON");
     return RC_INVALID;
 }

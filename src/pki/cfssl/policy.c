@@ -206,7 +206,8 @@ static enum rc read_certificate_policy(struct cfssl *c, const struct doc *t,
     if (rc != RC_OK)
         return rc;
     if (!pki_oid_is_valid(id)) {
-        doc_help(c, t, policy, "a policy needs an \"id\" such as \"2.23.140.1.2.1\"");
+        doc_help(c, t, policy,
+                 "a certificate policy needs an \"id\" with an OID, such as \"2.23.140.1.2.1\"");
         return cfssl_fail(c, CFSSL_POLICY, "failed to unmarshal configuration: Invalid OID");
     }
     pki_list_add(out, PKI_POLICY, slice_str(id));

@@ -108,8 +108,8 @@ static void keep_overridable(const struct cfssl *c, const struct pki_item *item,
     if (item->kind == PKI_STREET || item->kind == PKI_POSTAL_CODE ||
         item->kind == PKI_OTHER_ATTRIBUTE)
         cfssl_log(c, CFSSL_WARNING,
-                  "\"%s\" is omitted from the subject: an overridden subject has only CN, C, ST, "
-                  "L, O, OU and SerialNumber",
+                  "\"%s\" is omitted from the subject: when the request's subject is overridden, "
+                  "the certificate keeps only CN, C, ST, L, O, OU and SerialNumber",
                   item->text);
     else
         pki_list_add(out, item->kind, slice_str(item->text));
@@ -261,7 +261,9 @@ static enum rc read_oid(struct cfssl *c, const struct doc *t, const struct node 
     buf_append_u8(out, '\0');
     if (rc != RC_OK || pki_oid_is_valid((const char *)out->p))
         return rc;
-    doc_help(c, t, extension, "an extension needs an \"id\" such as [1, 3, 6, 1, 4, 1, 9999, 1]");
+    doc_help(
+        c, t, extension,
+        "a certificate extension needs an \"id\" with an OID, such as [1, 3, 6, 1, 4, 1, 9999, 1]");
     return cfssl_fail(c, CFSSL_CSR_REQUEST, "asn1: structure error: invalid object identifier");
 }
 

@@ -272,8 +272,9 @@ enum rc cfssl_serve(struct cfssl *c)
     tls_guard_keys();
     enum rc rc = cfssl_signer_open(c, &signer);
     if (rc == RC_OK && signer.remote.url)
-        rc = cfssl_fail(c, CFSSL_PLAIN,
-                        "serve signs with its own CA and cannot use -remote: remove the flag");
+        rc = cfssl_fail(
+            c, CFSSL_PLAIN,
+            "`cfssl serve` signs with its own CA and cannot use -remote: remove the flag");
     if (rc == RC_OK)
         rc = handlers_new(c, &signer, &s.handlers);
     if (rc == RC_OK)

@@ -169,7 +169,7 @@ static enum rc check_ca(struct cfssl *c, const struct signer *s, const struct pr
     struct err err = {0};
     if (asked->ca && !p->ca)
         return refuse_ca(c, "local signer policy disallows issuing CA certificate",
-                         "the request is for a CA certificate: the profile needs "
+                         "the request is for a CA certificate: the signing profile needs "
                          "\"ca_constraint\": {\"is_ca\": true}");
     if (!p->ca)
         return RC_OK;

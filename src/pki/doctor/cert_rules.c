@@ -446,13 +446,13 @@ static const struct diag_rule cert_rules[] = {
      "reissue the certificate with keyUsage = digitalSignature", PART_LEAF},
     {"path-namesake", has_namesake, "{who} was signed by a different CA that is also named {got}",
      "a CA is identified by its key: a CA created again with the same name is a different CA",
-     "add the signing CA's certificate to {want}, or reissue the certificate from the CA that is "
-     "already there",
+     "add the signing CA's certificate to {want}, or reissue the certificate from a CA that is "
+     "already trusted",
      PART_OWN, .last = true},
     {"path-self", is_alone, "{who} is self-signed and is not in {want}",
      "a certificate must be issued by a trusted CA, or be trusted directly",
-     "copy the certificate from the machine that created it, and pass it as --cacert", PART_OWN,
-     .last = true},
+     "copy the self-signed certificate from the machine that created it, and pass it as --cacert",
+     PART_OWN, .last = true},
     {"path-root", has_other_root, "the root CA of {who} is {got}, which is not in {want}",
      "a certificate chain must end at a trusted CA (RFC 5280 6)",
      "pass the certificate of {got} as --cacert", PART_OWN, .last = true},
@@ -465,7 +465,8 @@ static const struct diag_rule cert_rules[] = {
      PART_OWN, .last = true},
     {"path-refused", is_refused,
      "a CA in the chain of {who} is not allowed to issue that certificate: {got}",
-     "a CA may issue only what its own certificate allows (RFC 5280 6.1)",
+     "a CA may issue only certificates that the constraints in its own certificate allow (RFC 5280 "
+     "6.1)",
      "get the certificate from a CA that is allowed to issue it, or change the CA's certificate",
      PART_OWN, .last = true},
     {"cert-revoked", is_revoked, "the certificate of {who} was revoked: {got}, according to {want}",

@@ -302,7 +302,7 @@ static const struct diag_rule list_rules[] = {
     {"crl-foreign", is_foreign_list,
      "the revocation list was issued by {got} and does not cover certificates from other CAs",
      "a certificate is checked against the revocation list of its own issuer (RFC 5280 6.3)",
-     "use the revocation list of {want}", 1},
+     "use the revocation list issued by {want}", 1},
 };
 
 /* ---- all together ---- */

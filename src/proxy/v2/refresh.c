@@ -154,7 +154,8 @@ static void on_health(struct refresh *s, const char *why)
         why = "the member reports that it is unhealthy";
     if (why && !s->ill)
         log_warn(s->env->log, "proxy.endpoint_unhealthy", "endpoint", STR(fetch_pool_url(s->asked)),
-                 "why", STR(why), "effect", STR("the proxy tries other members first"));
+                 "why", STR(why), "effect",
+                 STR("the proxy prefers other members to this unhealthy member"));
     if (why)
         director_demote(s->opt.director, s->asked);
     s->ill = why;

@@ -228,7 +228,7 @@ void proxy_request_data(struct proxy_request *x, struct slice piece)
     if (x->body.n + piece.n > PROXY_BODY_MAX) {
         reject_request(x,
                        (struct proxy_error){413, "failed to read request body: body is too large",
-                                            "the proxy accepts at most 16 MiB"});
+                                            "the proxy accepts request bodies of at most 16 MiB"});
     } else if (budget->used >= budget->max) {
         reject_request(x, (struct proxy_error){
                               503, "too many requests are in flight",

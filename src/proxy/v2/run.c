@@ -113,10 +113,10 @@ static bool save(void *arg, const struct url_set *peers)
         return true;
     bool done = atomic_file_write(d->file, buf_slice(&text), ATOMIC_FILE_SECRET, &why) == RC_OK;
     if (!done && !d->save_failed)
-        log_warn(
-            d->daemon.env->log, "proxy failed to write cluster file", "why", STR(why.text),
-            "effect",
-            STR("the proxy keeps running; after a restart it would use the previous member list"));
+        log_warn(d->daemon.env->log, "proxy failed to write cluster file", "why", STR(why.text),
+                 "effect",
+                 STR("the proxy keeps running, but the new member list was not saved: after a "
+                     "restart, the proxy would use the previous list"));
     d->save_failed = !done;
     buf_clear(&d->stored);
     if (done)

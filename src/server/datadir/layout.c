@@ -152,10 +152,10 @@ enum rc layout_check_link(const char *data_dir, struct log *log, struct err *err
                        "the link to start without that data",
                        data_dir);
     if (links_to(data_dir, "moat", STORE_DIR) && !has(data_dir, "member"))
-        log_warn(
-            log, "server.member_dir_missing", "data-dir", STR(data_dir), "what",
-            STR("the member starts without data, because member/ is missing; if this directory "
-                "is a copy, copy member/ too: moat is only a symbolic link into it"));
+        log_warn(log, "server.member_dir_missing", "data-dir", STR(data_dir), "what",
+                 STR("the member starts without data, because member/ is missing; if this "
+                     "directory is a copy, copy member/ too: the entry named moat is only a "
+                     "symbolic link into member/"));
     return RC_OK;
 }
 

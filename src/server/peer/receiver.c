@@ -298,8 +298,8 @@ static void limit_strangers(struct receiver *sending)
             continue;
         }
         log_refusal(i, i->from,
-                    "closing the connection: partly received messages from peers that are not "
-                    "known members use too much memory");
+                    "closing the connection: too much memory is used by incomplete messages from "
+                    "peers that are not known members");
         end_connection(i);
         buf_fini(&i->out);
     }

@@ -133,8 +133,8 @@ static void get(struct keys_request *q)
         .path = q->call->path, .recursive = q->form.request.recursive, .now_ns = wall_ns(a)};
     if (is_short_of_memory(a)) {
         fail(q, ETCD_REQUEST_TOO_MANY_REQUESTS,
-             "the server has no memory left for responses, because clients are not reading theirs; "
-             "try again");
+             "the server has no memory left for responses, because other clients are not reading "
+             "their responses; try again");
         return;
     }
     q->call->v2->counts.reads[query.recursive]++;

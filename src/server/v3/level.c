@@ -8,9 +8,8 @@
 static const struct pb_level_feature features[] = {
     {LEVEL_4, SLICE_INIT("login tokens are not written to the Raft log, and using a token extends "
                          "its lifetime on every member")},
-    {LEVEL_4,
-     SLICE_INIT(
-         "members detect that their data has diverged, also in clusters created by moat 0.2")},
+    {LEVEL_4, SLICE_INIT("members detect when their data differs from each other's, even in a "
+                         "cluster created by moat 0.2")},
 };
 
 /* Empty for a level that is newer than this program. */

@@ -63,5 +63,6 @@ void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *
         access_deny(a, call, reply->error, &reply->denial);
     else /* the text is that of ranges beyond 4 GiB (rpc_reply_source) */
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
-                 "the request's writes were applied; request less data in one response");
+                 "the request's writes were applied, but its response is too large; request less "
+                 "data at once");
 }

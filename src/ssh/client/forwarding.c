@@ -151,12 +151,12 @@ static const char *reason_for_refusal(const struct forward *f)
     if (*f->server->notice)
         return f->server->notice;
     if (f->listen.is_path)
-        return "The server gave no reason. An old socket file may exist (set StreamLocalBindUnlink "
-               "yes in the server's sshd_config to replace it), or the account may not create a "
-               "socket at that path.";
-    return "The server gave no reason. The port may be in use, possibly by an earlier session that "
-           "has not timed out yet; ports below 1024 require root; or this key may not listen on "
-           "the port (permitlisten, or PermitListen in sshd_config).";
+        return "The server gave no reason for rejecting the forward. An old socket file may exist "
+               "(set StreamLocalBindUnlink yes in the server's sshd_config to replace it), or the "
+               "account may not create a socket at that path.";
+    return "The server gave no reason for rejecting the forward. The port may be in use, possibly "
+           "by an earlier session that has not timed out yet; ports below 1024 require root; or "
+           "this key may not listen on the port (permitlisten, or PermitListen in sshd_config).";
 }
 
 /* What we have had before is likely held by our own last session, which will not live long. */

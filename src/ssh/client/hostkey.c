@@ -136,11 +136,10 @@ static bool refuse_unknown(struct hostkey_verifier *t, const char *cause)
 
 static bool refuse_unusable(struct hostkey_verifier *t, const struct known_host *h)
 {
-    buf_printf(
-        &t->refusal,
-        FAILED
-        "%s is already a known host: %s:%u lists a different key for it, which moat cannot use.\n",
-        t->names[HOSTKEY_EXACT], h->at.file, h->at.line);
+    buf_printf(&t->refusal,
+               FAILED "%s is already a known host: %s:%u lists a different key for it, and moat "
+                      "cannot use the listed key.\n",
+               t->names[HOSTKEY_EXACT], h->at.file, h->at.line);
     say_how_to_check(t);
     buf_printf(&t->refusal, "If the fingerprint matches, remove line %u of %s.", h->at.line,
                h->at.file);
@@ -158,14 +157,15 @@ static bool refuse_uncertified(struct hostkey_verifier *t)
 
 static bool refuse_swapped(struct hostkey_verifier *t)
 {
-    buf_printf(&t->refusal,
-               CHANGED "The fingerprint for the %s key sent by the remote host is\n"
-                       "%s.\n" FAILED "At this process's first login, %s presented the key %s, "
-                       "which could not be saved in a known_hosts file.\n",
-               ssh_key_label(&t->key), t->fingerprint, t->names[HOSTKEY_EXACT],
-               t->opt.host->unsaved_key);
+    buf_printf(
+        &t->refusal,
+        CHANGED "The fingerprint for the %s key sent by the remote host is\n"
+                "%s.\n" FAILED "When this moat process first connected, %s presented the host key "
+                "%s, which could not be saved in a known_hosts file.\n",
+        ssh_key_label(&t->key), t->fingerprint, t->names[HOSTKEY_EXACT], t->opt.host->unsaved_key);
     say_how_to_check(t);
-    buf_append_str(&t->refusal, "If the fingerprint matches, restart moat.");
+    buf_append_str(&t->refusal,
+                   "If the fingerprint matches, restart moat to accept the new host key.");
     return false;
 }
 
@@ -191,16 +191,17 @@ static bool is_admissible(struct hostkey_verifier *t)
     const struct known_host *revoked = own ? own : hostkey_revocation(t, &t->ca);
     const char *file = hostkey_revoking_file(t, t->blob);
     if (revoked)
-        buf_printf(&t->refusal,
-                   REVOKED
-                   "The %s host key for %s is marked as revoked.\n" FAILED
-                   "%s:%u revokes %s%s. The key may have been stolen; the server needs a new one.",
-                   ssh_key_label(&t->key), t->names[HOSTKEY_EXACT], revoked->at.file,
-                   revoked->at.line, own ? "" : "the key of the CA that signed ", t->fingerprint);
+        buf_printf(
+            &t->refusal,
+            REVOKED
+            "The %s host key for %s is marked as revoked.\n" FAILED
+            "%s:%u revokes %s%s. The host key may have been stolen; the server needs a new one.",
+            ssh_key_label(&t->key), t->names[HOSTKEY_EXACT], revoked->at.file, revoked->at.line,
+            own ? "" : "the key of the CA that signed ", t->fingerprint);
     else if (file)
         buf_printf(&t->refusal,
                    "Host key %s %s revoked by file %s\n" FAILED
-                   "The key may have been stolen; the server needs a new one.",
+                   "The host key may have been stolen; the server needs a new one.",
                    ssh_key_label(&t->key), t->fingerprint, file);
     else if (hostkey_is_too_short(t, &t->key))
         buf_printf(&t->refusal,
@@ -257,7 +258,9 @@ static bool is_pinned(struct hostkey_verifier *t)
                t->names[HOSTKEY_EXACT], ssh_key_label(&t->key), t->fingerprint, t->pin.fingerprint);
     buf_clear(&t->hints);
     say_how_to_check(t);
-    buf_append_str(&t->refusal, "If the fingerprint matches, specify that key instead.");
+    buf_append_str(
+        &t->refusal,
+        "If the fingerprint matches, specify that key as the expected host key instead.");
     return false;
 }
 
@@ -340,7 +343,7 @@ static bool is_confirmed(struct hostkey_verifier *t)
         if (strcasecmp(answer, "no") == 0 || !*answer)
             break;
     }
-    return refuse_unknown(t, "you did not accept the key");
+    return refuse_unknown(t, "you did not accept the host key");
 }
 
 static bool check_unknown_host(struct hostkey_verifier *t)
@@ -351,7 +354,8 @@ static bool check_unknown_host(struct hostkey_verifier *t)
     if (t->opt.host->user_known_hosts.n == 0)
         return refuse_unknown(t, "UserKnownHostsFile is none, so no new key is accepted");
     if (strpbrk(t->opt.host->hostname, "@?*#[]|'\"\\"))
-        return refuse_unknown(t, "no new key is accepted for a host name with special characters");
+        return refuse_unknown(
+            t, "the host name contains special characters, so no new key is accepted");
     if (*t->opt.host->unsaved_key)
         return strcmp(t->opt.host->unsaved_key, t->fingerprint) == 0 || refuse_swapped(t);
     if (strict == SSHCONF_ASK) {

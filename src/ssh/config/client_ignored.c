@@ -12,7 +12,7 @@ static const struct missed {
     const char *name;
     const char *consequence;
 } missed[] = {
-    {"ChannelTimeout", "the tunnel's idle connections stay open"},
+    {"ChannelTimeout", "idle forwarded connections are not closed"},
     {"ControlMaster"},
     {"ControlPath"},
     {"ControlPersist"},

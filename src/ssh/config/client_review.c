@@ -172,7 +172,8 @@ void sshconf_review_known_hosts(struct sshconf_lines lines, struct sshconf_notes
                          "moat will not connect to the hosts on this line: %s", h->flaw);
         else if (h->flaw && h->is_utf16)
             sshconf_note(notes, SSHCONF_WARNING, h->at,
-                         "the line is skipped: %s; convert the file: %s", h->flaw, convert);
+                         "the line is skipped: %s; to convert the file from UTF-16, run: %s",
+                         h->flaw, convert);
         else if (h->flaw)
             sshconf_note(notes, SSHCONF_WARNING, h->at, "the line is skipped: %s", h->flaw);
         for (struct slice name, names = h->names; ssh_names_next(&names, &name);)

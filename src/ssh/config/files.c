@@ -205,7 +205,9 @@ enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
         return RC_OK;
     while (!recall(f, owner ? OWNED_FILE : ANY_FILE, path, &rc, &bytes)) {
         if (f->replays)
-            return err_set(err, RC_INVALID, "%s is not among the files that were read", path);
+            return err_set(
+                err, RC_INVALID,
+                "%s is not among the configuration and key files that the hub has loaded", path);
         read_disk(f, path, owner);
     }
     if (rc != RC_OK)

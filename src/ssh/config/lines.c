@@ -55,7 +55,8 @@ static bool has_text(struct slice s)
 static void note_utf16(const struct sshconf_lines *l, struct slice line)
 {
     AUTO(mem_free_at) char *command = sshconf_utf16_command(l->at.file ? l->at.file : "FILE");
-    sshconf_note(l->notes, SSHCONF_DEAD, l->at, "this line is skipped: %s; convert the file: %s",
+    sshconf_note(l->notes, SSHCONF_DEAD, l->at,
+                 "this line is skipped: %s; to convert the file from UTF-16, run: %s",
                  sshconf_follows_utf16(line) ? SSHCONF_UTF16_LEFTOVER
                                              : "it contains NUL bytes and may be UTF-16",
                  command);

@@ -87,7 +87,7 @@ _Static_assert(ARRAY_LEN(sshd_keywords) <= SSHD_KEYWORDS_MAX, "each has a mark")
 #define RUNS_NOTHING "the hub does not run programs"
 #define TUNNELS_ONLY "the hub forwards only TCP ports and Unix sockets"
 #define OWN_LOG      "the hub does its own logging"
-#define NO_SUCH      "the hub has no such setting"
+#define NO_SUCH      "the hub does not implement this sshd option"
 #define OBSOLETE     "the option is obsolete in OpenSSH"
 
 const struct sshd_absent sshd_absent[] = {
@@ -158,7 +158,8 @@ const struct sshd_absent sshd_absent[] = {
     {"IPQoS", NO_SUCH},
     {"ModuliFile", NO_SUCH},
     {"SecurityKeyProvider", NO_SUCH},
-    {"CanonicalMatchUser", "the hub accepts an account only under its exact name"},
+    {"CanonicalMatchUser",
+     "the hub accepts a login only if the user name is exactly the account's name"},
     {"KexDHMin", NO_SUCH},
     {"ShowPatchLevel", NO_SUCH},
     {"UseBlocklist", "the hub does not report to blocklistd"},

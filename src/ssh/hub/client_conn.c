@@ -63,8 +63,8 @@ static void on_silence(struct timer *t)
     }
     cc->hub->counts.takeovers++;
     client_conn_disconnect(cc, SSH_REASON_LOST,
-                           "the client did not answer the hub's probe for one second; another "
-                           "session with the same key replaces this session");
+                           "the client did not answer the hub's keepalive within one second, so "
+                           "another session with the same key replaces this session");
 }
 
 static void on_probed(void *arg, enum rc rc, struct slice body)

@@ -194,7 +194,7 @@ static void limit_memory(struct forward *f)
         holder(f), "Closed a forwarded connection.", &f->addr,
         "too much data is buffered for slow readers on this key's connections; raise "
         "\"memory:\" under \"limits:\" in the hub's policy");
-    cut(f, "the key exceeded its memory limit on the hub");
+    cut(f, "the connections of this SSH key exceeded their memory limit on the hub");
 }
 
 static void audit(const struct forward *f, enum audit_kind kind, const char *reason)

@@ -76,11 +76,11 @@ static enum rc has_memory_for(const struct client_conn *cc, const struct permit_
     uint64_t max = t->limits.memory ? t->limits.memory : HUB_MEMORY_MAX;
     if (more == 0 || t->lines - login_weight(&cc->login) + more <= max)
         return RC_OK;
-    return err_set(
-        err, RC_LIMIT,
-        "each session of this key needs %u KiB of memory for the key's authorized_keys lines; "
-        "shorten the lines, or raise \"memory:\" under \"limits:\" in the hub's policy",
-        (unsigned)(more >> 10));
+    return err_set(err, RC_LIMIT,
+                   "the key's memory limit is reached: each session needs %u KiB for the key's "
+                   "authorized_keys lines; shorten the lines, or raise \"memory:\" under "
+                   "\"limits:\" in the hub's policy",
+                   (unsigned)(more >> 10));
 }
 
 /* Takes the login over. */

@@ -154,8 +154,8 @@ uint32_t penalty_left_s(const struct penalties *p, const struct sshconf_server *
     uint32_t left_s = (uint32_t)((s->until_ns - now_ns + NS_PER_S - 1) / NS_PER_S);
     if (text)
         snprintf(text, PENALTY_TEXT_MAX,
-                 "%s has a penalty of %u seconds for %s: rejections are delayed, but an authorized "
-                 "key can still log in",
+                 "%s has a penalty of %u seconds for %s: the hub delays its replies to failed "
+                 "logins from that address, but an authorized key can still log in",
                  address, left_s, reasons[s->last]);
     return left_s;
 }

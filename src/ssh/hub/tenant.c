@@ -163,7 +163,7 @@ enum rc tenant_has_room(const struct tenant *t, enum tenant_resource resource, s
                        kinds[resource].max, kinds[resource].name, kinds[resource].name);
     if (t->sessions + t->sockets >= t->account->hub->descriptors_max * HUB_SOCKETS_PART / 100)
         return err_set(err, RC_LIMIT,
-                       "the key has reached its share of the hub's file descriptors; raise the "
-                       "hub's open file limit (ulimit -n, LimitNOFILE=)");
+                       "the connections of this SSH key use all the file descriptors that the hub "
+                       "allows one key; raise the hub's open file limit (ulimit -n, LimitNOFILE=)");
     return RC_OK;
 }

@@ -214,8 +214,8 @@ static bool pass_ceiling(struct permit_gate *g)
     const char *quote = strchr(entry, ' ') ? "'" : ""; /* or it would be two addresses */
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
-        "the hub's configuration denies this address to all keys and grants; to allow the address, "
-        "set \"%s %s%s%s\". Only the first such line is used, so list all addresses on it",
+        "the hub's configuration denies this address to all keys, even with a grant; to allow the "
+        "address, set \"%s %s%s%s\". Only the first such line is used, so list all addresses on it",
         path ? for_paths : g->keyword, quote, entry, quote);
 }
 

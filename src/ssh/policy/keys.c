@@ -199,7 +199,8 @@ static void parse_file(struct permit_keys *k, struct permit_file *f,
     static const char *const outcomes[] = {
         [PERMIT_KEYS] = "no key in this file can log in",
         [PERMIT_PRINCIPALS] = "no principal in this file can log in",
-        [PERMIT_CAS] = "no CA in TrustedUserCAKeys is trusted",
+        [PERMIT_CAS] =
+            "the CAs in TrustedUserCAKeys are ignored, so their certificates cannot log in",
         [PERMIT_REVOKED] = "no key can log in while RevokedKeys cannot be read",
         [PERMIT_BANNER] = "no Banner is shown",
     };

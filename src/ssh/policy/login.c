@@ -494,8 +494,9 @@ static bool patterns_are_short(struct trial *t)
     size_t n = pattern_bytes(&o->open) + pattern_bytes(&o->listen);
     return n <= PERMIT_PATTERN_BYTES_MAX ||
            refuse(t, t->login.at,
-                  "the patterns in permitopen and permitlisten have %zu bytes after a * wildcard "
-                  "in total, and the limit is %u; use fewer or shorter patterns",
+                  "the wildcard patterns in permitopen and permitlisten are too long: the text "
+                  "after their * wildcards totals %zu bytes, and the limit is %u; use fewer or "
+                  "shorter patterns",
                   n, PERMIT_PATTERN_BYTES_MAX);
 }
 

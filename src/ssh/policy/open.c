@@ -146,11 +146,12 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
     if (c.rule)
         cite_rule(s, c.rule);
     else if (c.claim == CLAIM_OWN)
-        permit_gate_cite(g, g->login->at, "this key owns the endpoint");
+        permit_gate_cite(g, g->login->at, "this key owns the tunnel endpoint");
     else if (c.claim == CLAIM_INVITED)
-        permit_gate_cite(g, e->at.file ? e->at : g->login->at,
-                         "permitlisten=\"%s\" allows all unrestricted keys of this account",
-                         g->shown);
+        permit_gate_cite(
+            g, e->at.file ? e->at : g->login->at,
+            "permitlisten=\"%s\" also lets all unrestricted keys of this account connect",
+            g->shown);
     permit_gate_allow(g, "connects to the tunnel endpoint %s/%s%s", e->account, g->shown,
                       out->dials ? ", unless a real service listens on that address" : "");
 }
@@ -226,7 +227,7 @@ static bool sshd_opens(const struct permit_gate *g)
 {
     permit_gate_cite_key(g);
     if (permit_gate_key_passes(g))
-        return permit_gate_allow(g, "connects to the real address %s", g->shown);
+        return permit_gate_allow(g, "connects to the real network address %s", g->shown);
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
         "key %s may not connect to %.100s; add permitopen=\"%s\" to its line in %s",
@@ -241,13 +242,14 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
     char target[ADDRESS_TEXT_MAX];
     explain_absence(s, promised, out);
     if (s->real != PERMIT_MISSES) {
-        permit_gate_allow(g, "connects to the real address %s",
+        permit_gate_allow(g, "connects to the real network address %s",
                           address_format(&out->target, target));
     } else if (promised) {
         if (s->awaited.rule)
             cite_rule(s, s->awaited.rule);
         else
-            permit_gate_cite(g, g->login->at, "a permitlisten in this account names %s", g->shown);
+            permit_gate_cite(g, g->login->at, "a key of this account has permitlisten=\"%s\"",
+                             g->shown);
         permit_gate_allow(g, "connects to the tunnel endpoint %s/%s once a key listens on it",
                           promised, g->shown);
     } else {

@@ -29,8 +29,9 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
     }
     if (!has_account || !works)
         sshconf_note(&s->notes, SSHCONF_WARNING, r->at, "\"%s\" has no effect: %s", r->text,
-                     has_account ? v.text
-                                 : "no key is authorized for the tunnel endpoint's account");
+                     has_account
+                         ? v.text
+                         : "no key may log in to the account that the tunnel endpoint belongs to");
 }
 
 /* Another key that could take the name, though no line means it to. */
@@ -64,11 +65,11 @@ static void review_permitopen(struct permit_survey *s, const struct permit_surve
         sshconf_note(&s->notes, SSHCONF_WARNING, key->login.at,
                      "permitopen=\"%s\" has no effect: %s", p->text, o.verdict.text);
     else if (other && !s->hub.strict)
-        sshconf_note(
-            &s->notes, SSHCONF_NOTE, key->login.at,
-            "when no real service listens on %s, the key at %s can receive the connections to that "
-            "address. To prevent this, add reserve: ['%s'] to the policy",
-            p->text, sshconf_where(other->login.at, where), p->text);
+        sshconf_note(&s->notes, SSHCONF_NOTE, key->login.at,
+                     "when no real service listens on %s, the key at %s can receive that address's "
+                     "connections through a remote forward. To prevent this, add reserve: ['%s'] "
+                     "to the policy",
+                     p->text, sshconf_where(other->login.at, where), p->text);
 }
 
 static void review_target(struct permit_survey *s, const struct permit_survey_target *addr)

@@ -421,7 +421,8 @@ static bool add_waiting(struct followed *a, struct list *requests, struct follow
 {
     if (*count_of(a, request) == FOLLOW_WAITING_MAX) {
         err_set(&request->err, RC_LIMIT,
-                "%u requests are already waiting for the key files of %s; try again later",
+                "%u requests are already waiting for the hub to read the key files of account %s; "
+                "try again later",
                 FOLLOW_WAITING_MAX, a->name);
         return false;
     }
@@ -495,7 +496,7 @@ static void cancel_in(struct list *requests, uint64_t serial)
     list_each (link, requests)
         if (request_of(link)->serial == serial)
             err_set(&request_of(link)->err, RC_CANCELED,
-                    "the hub cancelled the request for this socket");
+                    "the hub cancelled its request to the privileged helper for this socket");
 }
 
 void follow_cancel(struct follow *f, uint64_t serial)

@@ -196,7 +196,7 @@ static void unread_refusals_have_a_limit(void **state)
     }
     assert_int_equal(rc, RC_LIMIT);
     lab_end(e, rc);
-    assert_non_null(strstr(e->lost_why, "keeps triggering TLS replies"));
+    assert_non_null(strstr(e->lost_why, "TLS messages that need a reply"));
     SSL_free(server);
     SSL_CTX_free(ctx);
 }

@@ -61,7 +61,7 @@ static void doing_it_again_changes_nothing(void **state)
     lab_ok(create(&opt, &made, &err), &err);
     opt.key = &(struct rules_key){PKI_ECDSA, 384};
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
-    lab_has(&err, "pki already contains a CA with a different key type");
+    lab_has(&err, "pki already contains a CA whose key type differs from --key");
     struct buf after = lab_file("pki/ca.pem");
     assert_true(slice_eq(buf_slice(&before), buf_slice(&after)));
     buf_fini(&before);
@@ -95,7 +95,7 @@ static void protection_that_is_not_there_is_not_confirmed(void **state)
     opt.permitted = &permitted;
     pki_list_add(&permitted, PKI_DNS, SLICE_LIT("one.example"));
     assert_int_equal(create(&opt, &made, &err), RC_EXISTS);
-    lab_has(&err, "pki already contains a CA with different permitted hosts");
+    lab_has(&err, "pki already contains a CA whose name constraints differ from --permit");
     pki_list_fini(&permitted);
 }
 

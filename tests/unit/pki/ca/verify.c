@@ -98,8 +98,8 @@ static void a_list_that_lacks_somebody_is_a_fault(void **state)
     ca_close(&a);
     expect(NULL);
     copy("old.pem", "pki/crl.pem");
-    expect("pki/crl.pem: the file differs from the CA's record: any command that issues a "
-           "certificate restores it");
+    expect("pki/crl.pem: the file differs from the CA's record of its operations: to restore it, "
+           "run any `moat pki` command that issues a certificate");
     copy("pki/ca/tls-1/crl.pem", "pki/crl.pem");
     copy("old.pem", "pki/ca/tls-1/crl.pem");
     copy("old.pem", "pki/crl.pem");
