@@ -28,11 +28,11 @@ nothing.
 # COMMANDS
 
 *gencert* *-initca* [*-ca-key* _FILE_] _CSRJSON_
-	Create a self-signed CA certificate, with a new key unless one is given.
+	Create a self-signed CA certificate, by default with a new key.
 
 *gencert* *-ca* _FILE_ *-ca-key* _FILE_ [*-config* _FILE_ *-profile* _NAME_] _CSRJSON_
-	Create a key and a signed certificate. *-hostname* and *-cn* override the request; *-crl*
-	overrides the profile.
+	Create a key and a signed certificate. *-hostname* and *-cn* override _CSRJSON_; *-crl* overrides the
+	profile's *crl_url*.
 
 *gencert* *-renewca* *-ca* _FILE_ *-ca-key* _FILE_
 	Renew the CA certificate with the same lifetime. Issued certificates remain valid.
@@ -51,17 +51,16 @@ nothing.
 	Create a self-signed test certificate, valid for three months.
 
 *bundle* *-cert* _FILE_ [*-ca-bundle* _FILE_] [*-int-bundle* _FILE_] [*-key* _FILE_] [*-flavor* _FLAVOR_]
-	Verify a certificate and print its chain. Roots come from *-ca-bundle*, *SSL_CERT_FILE* or the
-	system; intermediates come from *-int-bundle*, then *-cert*. The flavor *optimal* selects the
-	shortest chain, *ubiquitous* (default) prefers widely supported algorithms, and *force* keeps the
-	given chain and checks only signatures. *-key* also verifies and prints the key.
+	Verify a certificate and print its chain. *bundle* reads root CAs from *-ca-bundle*, *SSL_CERT_FILE* or
+	the system, and intermediates from *-int-bundle*, then *-cert*. The flavor *optimal* selects the shortest
+	chain, *ubiquitous* (default) prefers widely supported algorithms, and *force* keeps the given chain and
+	checks only signatures. *bundle -key* also verifies and prints the private key.
 
 *serve* *-ca* _FILE_ *-ca-key* _FILE_ *-config* _FILE_ [*-address* _ADDRESS_] [*-port* _PORT_]
-	Run a signing server (default: 127.0.0.1:8888) with the routes *info*, *authsign* and *health*
-	under /api/v1/cfssl/. *-disable* turns routes off. Signing requests must be authenticated with the
-	profile's *auth_key*. A repeated request returns the same certificate for the first two thirds of its
-	lifetime. With *-ca-bundle* and *-int-bundle*, *authsign* also returns the chain if the request sets
-	*"bundle": true*.
+	Run a signing server (default: 127.0.0.1:8888) with routes under /api/v1/cfssl/. *-disable* turns routes
+	off. Signing requests must be authenticated with the profile's *auth_key*. A repeated signing request
+	returns the same certificate for the first two thirds of its lifetime. With *-ca-bundle* and
+	*-int-bundle*, *authsign* also returns the chain if the request sets *"bundle": true*.
 
 	*-tls-cert* and *-tls-key* enable TLS, and *-min-tls-version* 1.3 rejects TLS 1.2.
 	*-mutual-tls-ca* requires client certificates; removing a CA from that file disconnects its
@@ -75,9 +74,9 @@ nothing.
 
 *gencrl* _SERIALS_ _CERT_ _KEY_ [_SECONDS_]
 	Print a revocation list as base64 DER, valid for a week by default. _SERIALS_ has one number
-	per line. A number is decimal unless it begins with *serial=* or *0x*, or contains colons or
-	letters. A decimal serial number is rejected as ambiguous if _SERIALS_ has an equally long, unprefixed
-	hexadecimal number.
+	per line. A serial number is decimal unless it begins with *serial=* or *0x*, or contains colons or
+	letters. *gencrl* rejects an all-digit serial number as ambiguous if _SERIALS_ has an equally long,
+	unprefixed hexadecimal one.
 
 *print-defaults* *config*|*csr*
 	Print an example file.
@@ -128,7 +127,7 @@ profile's usages, so enable *copy_extensions* only for trusted requesters.
 With *-remote* _URL_,..., or a profile that names a remote, *gencert* and *sign* try those signing
 servers in order.
 
-Client and server define a shared hexadecimal key next to *signing*:
+Client and server configurations define a shared hexadecimal key at the top level:
 *"auth_keys": {"k": {"type": "standard", "key": "file:/etc/k"}}*. The server's profile sets
 *"auth_key": "k"*, and *prev_auth_key* during key rotation. The client's profile sets
 *"auth_remote": {"remote": "r", "auth_key": "k"}*, with the URL of _r_ in *remotes*.
@@ -136,17 +135,13 @@ Client and server define a shared hexadecimal key next to *signing*:
 
 # DIFFERENCES FROM CFSSL
 
-moat rejects:
-
-- The commands *crl*, *revoke*, *scan*, *ocspdump*, *ocsprefresh*, *ocspserve* and *ocspsign*.
-- The flags *-db-config*, *-domain*, *-int-dir*, *-metadata*, *-responder* and *-responder-key*.
-- The profile fields *ct_log_servers*, *lint_error_level*, *CSRWhitelist* and
+- moat rejects the commands *crl*, *revoke*, *scan*, *ocspdump*, *ocsprefresh*, *ocspserve* and *ocspsign*.
+- moat rejects the flags *-db-config*, *-domain*, *-int-dir*, *-metadata*, *-responder* and
+  *-responder-key*.
+- moat rejects the profile fields *ct_log_servers*, *lint_error_level*, *CSRWhitelist* and
   *ClientProvidesSerialNumbers*.
-- Certificates in DER, PKCS #7 or PKCS #12 format.
-- All other routes of *serve*, including *sign* and *newcert*.
-
-These results differ:
-
+- moat rejects DER, PKCS #7 and PKCS #12 certificates.
+- *serve* has only the routes *info*, *authsign* and *health*, not *sign* or *newcert*.
 - A missing *-ca* or *-ca-key* gives exit status 1, not 0.
 - Serial numbers have 128 bits. Extensions and key usages may be ordered differently.
 - Host names are trimmed, and empty ones are skipped.
@@ -160,8 +155,7 @@ These results differ:
   checking *name_whitelist*.
 - *bundle* does not download missing issuers.
 - *certinfo -csr* prints only the subject and hosts, with URIs as strings.
-- *serve* requires TLS 1.2 or later. *serve* disconnects clients that fail *-mutual-tls-cn* instead of
-  returning 403.
+- *serve* requires TLS 1.2 or later. Clients that fail *-mutual-tls-cn* get disconnected, not status 403.
 
 # SEE ALSO
 

@@ -14,7 +14,7 @@ With *ETCDCTL\_API=2*, *moat ctl* has the commands, output and exit codes of etc
 A v2-only command or option, such as *ls* or *get --quorum*, also selects v2 mode. The v2 and v3 APIs have
 separate keys, users and roles.
 
-The client fetches the members' URLs from the cluster and tries them in order. The client never retries a
+The client fetches the members' URLs and tries them in order. The client never retries a
 write that a server may have received. An endpoint without a scheme uses https if TLS files are given.
 
 # COMMANDS
@@ -43,7 +43,7 @@ write that a server may have received. An endpoint without a scheme uses https i
 	Print the next change, or every change with *--forever* (*-f*).
 
 *exec-watch* <key> [*--recursive*] [*--after-index* index] -- <command>
-	Start the command for each change, without waiting for it. The command's environment has
+	Start the command for each change, without waiting for it. *exec-watch* gives the command the variables
 	*ETCD\_WATCH\_ACTION*, *ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE* and *ETCD\_WATCH\_MODIFIED\_INDEX*.
 
 *cluster-health* [*--forever*]
@@ -55,10 +55,11 @@ write that a server may have received. An endpoint without a scheme uses https i
 *backup* *--data-dir* _DIR_ *--backup-dir* _NEW_ [*--wal-dir* _DIR_] [*--backup-wal-dir* _DIR_]
 	Copy the v2 and v3 data into a new data directory; *--with-v3* is implied. A server started on _NEW_
 	forms a new single-member cluster, even without *--force-new-cluster*.
-	Set the new member's peer URLs with *member update*. A failed backup leaves _NEW_/backup.part.
+	After starting from a backup, set the peer URLs with *member update*. A failed backup leaves
+	_NEW_/backup.part.
 
-	If a server is running on _DIR_, *--endpoints* must point to it. With v3 authentication,
-	*--username* must name a v3 root user.
+	To back up a running server, point *--endpoints* at it. With v3 authentication, *backup* needs a v3 root
+	user in *--username*.
 
 *user add* <user>[:<password>], *user passwd*, *user get*, *user remove* <user>, *user list*
 	Manage users. A missing password is read from the terminal or standard input.
@@ -77,7 +78,7 @@ write that a server may have received. An endpoint without a scheme uses https i
 
 # OPTIONS
 
-Global options go before the command, or after it where they cannot be mistaken for an argument. The
+Global options go before the command or, where unambiguous, after it. The
 endpoint, TLS, discovery, user name and SSH options also have environment variables, such as
 *ETCDCTL\_CA\_FILE*; an option overrides its variable.
 
@@ -89,7 +90,7 @@ endpoint, TLS, discovery, user name and SSH options also have environment variab
 
 *--discovery-srv* (*-D*), *--discovery-srv-name*, *--discovery-srv-require-domain*, *--insecure-discovery*
 	Read the endpoints from SRV records, as in *moat-ctl*(1). Without *--insecure-discovery*, only https
-	endpoints are used, and their certificates are verified against the domain instead of the host.
+	endpoints are used, and their certificates must match the SRV domain, not the host.
 
 *--username* (*-u*)
 	Log in as name[:password].
@@ -107,7 +108,7 @@ endpoint, TLS, discovery, user name and SSH options also have environment variab
 	The timeouts for a response to begin (default: 2s), and for a whole command except watches (5s).
 
 *--debug*
-	Print a curl command for each request. Unless the program is named *etcdctl*, also report whether
+	Print a curl command for each request. Unless the program is named *etcdctl*, *--debug* reports whether
 	DNSSEC validated the SRV records.
 
 *--version* (*-v*)

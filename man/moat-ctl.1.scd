@@ -10,15 +10,15 @@ moat-ctl - command-line client for moat and etcd
 
 # DESCRIPTION
 
-*moat ctl* is a client for etcd's v3 API, with the commands, options, output and exit codes of etcdctl
-3.7. For the v2 API, see *moat-ctl-v2*(1).
+*moat ctl* has the commands, options, output and exit codes of etcdctl 3.7 (v3 API). For the v2 API, see
+*moat-ctl-v2*(1).
 
-Commands may be abbreviated, and *--* ends the options. Each global option *--some-option* can also be set
-as *ETCDCTL\_SOME\_OPTION*. Setting both an option and its variable is an error. Invalid variables are
-ignored with a warning. *NO\_COLOR* disables colored output.
+Commands may be abbreviated, and *--* ends the options. Each global option *--some-option* has an
+environment variable, *ETCDCTL\_SOME\_OPTION*. Setting both an option and its variable is an error.
+Invalid environment variables are ignored with a warning. *NO\_COLOR* disables colored output.
 
 The client uses the first endpoint that responds, and fails over to the next. The client retries reads and
-resumes watches, but never retries a write that a server may have received.
+resumes watches, but never repeats a write that a server may have received.
 
 TLS is used for https and unixs endpoints. *--cacert*, *--cert*, *--key* or *--insecure-transport=false*
 also enables TLS for unix endpoints and endpoints without a scheme. Without *--cacert*, the client trusts
@@ -28,28 +28,28 @@ the system's CAs.
 
 *--discovery-srv*=_DOMAIN_ reads https endpoints from the SRV records \_etcd-client-ssl.\_tcp._DOMAIN_,
 then http endpoints from \_etcd-client.\_tcp._DOMAIN_. *--discovery-srv-name*=blue
-appends -blue to both SRV service names. If no usable record exists, *--endpoints* applies.
+appends -blue to both SRV service names. Without usable SRV records, the client uses *--endpoints*.
 
 Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
-*--discovery-srv-require-domain=false* with *--cacert* disables the domain check, unless
-*--insecure-discovery=false* is given. *--debug* reports whether DNSSEC validated the SRV records; this
-requires *options trust-ad* in /etc/resolv.conf.
+*--discovery-srv-require-domain=false* with *--cacert* lifts the requirement of a certificate for
+_DOMAIN_, unless *--insecure-discovery=false* is given. *--debug* reports whether DNSSEC validated the SRV
+records; this requires *options trust-ad* in /etc/resolv.conf.
 
 # SSH
 
-With *--ssh-url*, all connections go through one SSH session, without a local port. Endpoints are
-addresses as seen from the SSH host, and TLS runs inside the session. The SSH user and port default to
-root and 22; ssh\_config is not read. Lost SSH sessions are reconnected.
+With *--ssh-url*, all connections go through one SSH session, without a local port. The SSH host connects
+to the endpoints, and TLS runs inside the SSH session. The SSH user and port default to root and 22;
+ssh\_config is not read. Lost SSH sessions are reconnected.
 
-The expected host key comes from *--ssh-hostkey*, else the SSH URL, else known\_hosts. Give the host key
-as base64, a public key line or a SHA256 fingerprint.
+The expected host key comes from *--ssh-hostkey*, the SSH URL or known\_hosts, in that order. Give the
+host key as base64, a public key line or a SHA256 fingerprint.
 
 OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one
 loopback name, moat uses another and reports the substitution. With *--ssh-try-loopback-names=false*, moat
-fails and reports which name would work.
+fails and reports which loopback name the SSH host allows.
 
-With *--ssh-command*, moat runs the given SSH program with *-W* for each connection. The SSH program may
-have options, and verifies the host key itself. *--ssh-command* never substitutes loopback names.
+With *--ssh-command*, moat runs the given SSH program with *-W* for each connection. *--ssh-command* may
+include options; that program verifies the host key. *--ssh-command* never substitutes loopback names.
 
 # COMMANDS
 
@@ -93,10 +93,10 @@ have options, and verifies the host key itself. *--ssh-command* never substitute
 
 *txn*
 	Runs requests as one transaction.
-	Standard input has three parts, each ended by an empty line: comparisons such as mod("key") >
-	"0", the requests to run if all are true, and the requests to run otherwise. A comparison tests
-	*mod*, *create*, *version*, *value* or *lease* with =, !=, < or >. A request is a *get*, *put*
-	or *del* command. Quote arguments that contain spaces.
+	*txn* reads three parts from standard input, each ended by an empty line: comparisons such as mod("key")
+	> "0", requests to run if all are true, and requests to run otherwise. A comparison tests *mod*,
+	*create*, *version*, *value* or *lease* with =, !=, < or >. A request is a *get*, *put* or *del* command.
+	Quote arguments that contain spaces.
 
 	- *--interactive* (*-i*): prompt for each part of the transaction
 
@@ -107,9 +107,9 @@ have options, and verifies the host key itself. *--ssh-command* never substitute
 
 *watch* [key or prefix] [range\_end] [--] [exec-command arg1 arg2 ...]
 	Prints changes to keys as they happen.
-	The command's environment has *ETCD\_WATCH\_REVISION*, *ETCD\_WATCH\_EVENT\_TYPE*, *ETCD\_WATCH\_KEY* and
-	*ETCD\_WATCH\_VALUE*; the last three are quoted as Go strings. Without arguments, *ETCDCTL\_WATCH\_KEY*
-	and *ETCDCTL\_WATCH\_RANGE\_END* select the keys.
+	*watch* gives the command the variables *ETCD\_WATCH\_REVISION*, *ETCD\_WATCH\_EVENT\_TYPE*,
+	*ETCD\_WATCH\_KEY* and *ETCD\_WATCH\_VALUE*; the last three are quoted as Go strings. Without arguments,
+	*ETCDCTL\_WATCH\_KEY* and *ETCDCTL\_WATCH\_RANGE\_END* select the keys.
 
 	- *--interactive* (*-i*): read watch commands from standard input
 	- *--prefix*: watch all keys with the given prefix
@@ -138,8 +138,8 @@ have options, and verifies the host key itself. *--ssh-command* never substitute
 
 ## Cluster maintenance
 
-A unique member name can replace a member ID, unless the program is named *etcdctl*. With *--cluster*,
-the *endpoint* commands query every member.
+Commands accept a unique member name instead of an ID, unless the program is named *etcdctl*. With
+*--cluster*, the *endpoint* commands query every member.
 
 *alarm disarm*
 	Clears all alarms.
@@ -191,9 +191,9 @@ the *endpoint* commands query every member.
 
 *member top* [--once]
 	Shows the status of all members, refreshed every second.
-	The status includes role, lag, request rates, latencies, size and alarms. Without a terminal, or
-	with *-w json*, the status is printed once. The exit status is 1 if there is no leader. *member top* also
-	works with etcd.
+	*member top* shows role, lag, request rates, latencies, size and alarms. Without a terminal, or with *-w
+	json*, *member top* prints once. *member top* exits with 1 if there is no leader. *member top* also works
+	with etcd.
 
 	- *--once*: print the status once and exit, even on a terminal
 
@@ -232,10 +232,10 @@ the *endpoint* commands query every member.
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.
-	The output lists each member's highest supported feature level, and the protections that need a higher
-	one. Raising the feature level permanently prevents older releases from running the cluster. All members,
-	including learners, must be connected and support the new feature level. With authentication, *level
-	raise* requires the root role.
+	*level* lists each member's highest supported feature level, and the protections that need a higher
+	cluster feature level. Raising the feature level permanently prevents older releases from running the
+	cluster. *level raise* requires that all members, including learners, are connected and support the new
+	feature level. With authentication, *level raise* requires the root role.
 
 *downgrade validate* <TARGET\_VERSION>
 	Checks whether the cluster can report an older etcd version.
@@ -250,8 +250,8 @@ the *endpoint* commands query every member.
 
 *lock* <lockname> [exec-command arg1 arg2 ...]
 	Acquires and holds a named lock.
-	The command's environment has *ETCD\_LOCK\_KEY* and *ETCD\_LOCK\_REV*, and *lock* returns the command's
-	exit status.
+	*lock* gives the command the variables *ETCD\_LOCK\_KEY* and *ETCD\_LOCK\_REV*, and returns its exit
+	status.
 
 	- *--ttl*: seconds until the lock is released if its holder disconnects
 
@@ -475,9 +475,9 @@ numbers, and omits zero values. *protobuf* prints the raw response. *table* is a
 # EXIT STATUS
 
 *1*
-	The server rejected the request or timed out, or the command is unknown. A moat server's explanation
-	follows the error. When the program is named *etcdctl*, the server's explanation is omitted, and an
-	unknown subcommand prints help and exits with 0.
+	The server rejected the request or timed out, or the command is unknown. *moat ctl* prints a moat
+	server's explanation after each error, unless the program is named *etcdctl*. Under the name *etcdctl*,
+	an unknown subcommand prints help and exits with 0.
 
 *2*
 	The login failed, or a command without a timeout could not connect.

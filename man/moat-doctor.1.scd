@@ -10,31 +10,31 @@ moat-doctor - diagnose TLS and SSH problems
 
 # DESCRIPTION
 
-*moat doctor* reports each problem with its location, cause, violated rule and fix. The exit status is 1
-if a problem is found.
+*moat doctor* reports each problem with its location, cause, violated rule and fix. *moat doctor* exits
+with 1 if it finds problems.
 
-With *--write-out* *json* (*-w*), the command prints a list named _findings_. Each finding has a stable _id_,
+With *--write-out* *json* (*-w*), *moat doctor* prints the list _findings_. Each finding has a stable _id_,
 a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
 
 # COMMANDS
 
 *doctor tls* [*--endpoint* _URL_] [*--cert* _FILE_ *--key* _FILE_] [*--cacert* _FILE_] [*--crl* _FILE_]
-	Check that the client certificate matches its key, was issued by the CA, and is not revoked.
+	Check the client certificate against its key, the CA and the revocation list.
 	With *--endpoint*, also connect to that server and verify its certificate.
 
 	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*.
-	*--cert* and *--key* then accept comma-separated lists.
+	With *--server*, *--cert* and *--key* accept comma-separated lists.
 
 *doctor ssh* [*--user* _NAME_] [*--hub*] [_FILE_ ...] [-- ssh _ARGUMENT_ ...]
 	Find lines in OpenSSH's files that cannot work, such as misspelled or overridden keywords.
-	An ssh command line is checked against the configuration. Each _FILE_ is recognized by its
-	name, or given with *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
-	*--known-hosts*. By default, the four standard files are read.
+	*doctor ssh* also checks any given ssh command line against the configuration. Each _FILE_ is recognized
+	by its name, or given with *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
+	*--known-hosts*. By default, *doctor ssh* reads OpenSSH's standard files.
 
-	The command also reports what sshd still allows a tunnel-only key to do, such as open a
-	shell. The check assumes that keys log in as *--user*, or as the owner of their authorized\_keys file.
+	*doctor ssh* reports what else sshd allows a tunnel-only key, such as a shell. *doctor ssh* assumes that
+	keys log in as *--user*, or as the owner of their authorized\_keys file.
 
-	With *--hub*, the command instead reports the keys that *moat-hub*(8) would reject. Account-specific
+	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Account-specific
 	login rules are checked only with *--user*, or for a file in its owner's ~/.ssh.
 
 # EXAMPLES

@@ -19,7 +19,7 @@ first remove _NAME_.host.crt. For renewal and revocation, use *moat-pki*(1).
 	Create the CA.
 
 *new-cert* _NAME_ [*--ip* _ADDRESS_] [*--domain* _DOMAIN_]
-	Create a host's key and certificate request. The default address is 127.0.0.1.
+	Create a host's key and certificate request. *--ip* defaults to 127.0.0.1.
 
 *sign* _NAME_ [*--years* _N_]
 	Issue a server and client certificate that expires no later than the CA.
@@ -28,7 +28,7 @@ first remove _NAME_.host.crt. For renewal and revocation, use *moat-pki*(1).
 	Print the host and CA certificates.
 
 *export* [_NAME_] [*--insecure*]
-	Print a tar archive with the host's (or the CA's) certificate and key. *--insecure* decrypts
+	Print a tar archive with the host's or CA's certificate and key. *--insecure* decrypts
 	the key.
 
 *status*
@@ -40,7 +40,8 @@ first remove _NAME_.host.crt. For renewal and revocation, use *moat-pki*(1).
 	The key size (default: 4096) and subject.
 
 *--passphrase* _TEXT_
-	The key's passphrase; "" means none. The default source is the terminal or standard input.
+	The key's passphrase; "" means none. By default, the passphrase is read from the terminal or standard
+	input.
 
 # EXAMPLES
 

@@ -14,7 +14,7 @@ moat-etcdutl - work on snapshots and stopped members
 	Print a snapshot's hash, revision, key count and size.
 
 *snapshot restore* _FILE_ *--data-dir* _DIR_
-	Create a data directory from a snapshot. The options are etcdutl's; *--help* lists them.
+	Create a data directory from a snapshot. *--help* lists the options, which match etcdutl's.
 
 *hashkv* _FILE_ [*--rev* _N_]
 	Print the hash of the key history in a snapshot, or in a stopped member's moat/db.

@@ -11,16 +11,15 @@ moat-gateway - forward TCP connections to cluster members
 # COMMANDS
 
 *gateway start*
-	Forward client connections to the endpoints in round-robin order. Data and half-closes pass unchanged.
-	TLS runs between client and member, so the members' certificates must be valid for the gateway's name.
-	The gateway does not check membership or leadership, and logs to standard error.
+	Forward client connections to the endpoints in round-robin order. The gateway forwards data and
+	half-closes unchanged. TLS runs between client and member, so the members' certificates must be valid for
+	the gateway's name. The gateway does not check membership or leadership, and logs to standard error.
 
-An endpoint that does not accept a connection within 5 seconds is deactivated, and the next one is
-tried.
+If connecting to an endpoint fails or takes 5 seconds, the gateway deactivates it and tries the next.
 
-The gateway also rejects or deactivates endpoints that loop back to it. To detect loops, the gateway sends
+The gateway rejects or deactivates endpoints that lead back to itself. To detect loops, the gateway sends
 a plaintext *GET /version?moat-gateway=*_NUMBER_ to any endpoint that sent no data on 64 consecutive
-connections. A TLS member may log the gateway's plaintext request as a failed handshake.
+connections. A TLS member may log the gateway's loop check as a failed handshake.
 
 # OPTIONS
 
@@ -33,13 +32,13 @@ connections. A TLS member may log the gateway's plaintext request as a failed ha
 
 *--discovery-srv* _DOMAIN_, *--discovery-srv-name* _NAME_
 	Read the endpoints at startup from the SRV records \_etcd-client-ssl[-_NAME_].\_tcp._DOMAIN_,
-	honoring priority and weight. Each endpoint must present a certificate for _DOMAIN_.
+	honoring priority and weight. Each discovered endpoint must present a certificate for _DOMAIN_.
 
 *--trusted-ca-file* _FILE_
 	The CAs that verify discovered endpoints (default: the system's CAs).
 
 *--insecure-discovery*
-	Require no certificate, and also use the \_etcd-client records.
+	Do not verify discovered endpoints' certificates, and also read the \_etcd-client SRV records.
 
 *--retry-delay* _DURATION_
 	How long an endpoint stays deactivated, unless no active endpoint remains (default: 1m).

@@ -16,17 +16,17 @@ moat-grpc-proxy - proxy etcd's v3 gRPC API
 
 # DESCRIPTION
 
-The proxy uses one endpoint at a time. If the current endpoint fails, reads, watches and keep-alives
-continue on the next endpoint. A write is retried only if no member can have received it. The client gets
-*Unavailable* if a write cannot be retried, or if no endpoint is reachable for 7 seconds.
+The proxy uses one endpoint at a time. Reads, watches and keep-alives fail over to the next endpoint. A
+write is retried only if no member can have received it. The client gets *Unavailable* if a write cannot
+be retried, or no endpoint is reachable for 7 seconds.
 
 Unary calls share one connection to the cluster, on which the proxy never cancels a call. Streams, locks
 and elections use up to 64 more connections; if all are full, a new stream waits up to 7 seconds.
 
 The proxy combines requests, but only among clients with the same token and certificate name:
 
-- Watches on the same keys share one upstream watch. The cluster still authorizes each client. A slow
-  client does not delay others, and receives its missed events unless they were compacted.
+- Watches on the same keys share one upstream watch. The cluster authorizes each client of a shared watch.
+  A slow watcher does not delay others, and receives its missed events unless they were compacted.
 - Keep-alives for the same lease share one renewal. A keep-alive response may be delayed by 5% of the TTL
   (at most 0.5 s) and arrive out of order.
 - Serializable ranges are cached for one second. A write through this proxy invalidates the cache
@@ -45,24 +45,24 @@ The proxy combines requests, but only among clients with the same token and cert
 	How often to refresh endpoints from the member list (default: never).
 
 *--cacert*, *--cert*, *--key*, *--insecure-skip-tls-verify*
-	TLS settings for cluster connections. Each of these options enables TLS for endpoints without a scheme.
+	TLS settings for cluster connections. Any TLS setting enables TLS for endpoints without a scheme.
 
 *--dial-keepalive-time*, *--dial-keepalive-timeout* _DURATION_
 	When to ping an idle member (default and minimum: 10s; 0 disables), and the ping's timeout (20s).
 
 *--max-send-bytes*, *--max-recv-bytes* _N_
-	The largest request (default: 1.5 MiB) and response (2 GiB). The proxy buffers each message completely.
+	The largest request (default: 1.5 MiB) and response (2 GiB). The proxy buffers whole messages.
 
 *--experimental-serializable-ordering*
-	Retry a read on another member if its revision is lower than that of an earlier response.
+	Retry a read on another member if its revision is below an earlier response's.
 
 *--listen-addr* _HOST_:_PORT_
 	The address for clients (default: 127.0.0.1:23790).
 
 *--namespace* _PREFIX_
-	Prepend _PREFIX_ to every key. The proxy rejects snapshots, and the revocation of leases with keys
-	outside the namespace. Revisions, compaction, lease IDs, members, users and roles remain cluster-wide;
-	see SECURITY.md.
+	Prepend _PREFIX_ to every key. With *--namespace*, clients cannot take snapshots or revoke leases that
+	have keys outside the namespace. Despite *--namespace*, revisions, compaction, lease IDs, members, users
+	and roles remain cluster-wide; see SECURITY.md.
 
 *--cert-file*, *--key-file*, *--allow-loose-key-permissions*
 	Serve TLS. A world-readable key requires *--allow-loose-key-permissions*, unless the program is named
@@ -78,8 +78,8 @@ The proxy combines requests, but only among clients with the same token and cert
 	See *moat-server*(8).
 
 *--advertise-client-url* _ADDRESS_
-	The address that MemberList returns instead of the members (default: the listen address); if empty,
-	MemberList returns the real members.
+	The address that MemberList returns (default: the listen address); if empty, MemberList returns the real
+	members.
 
 *--resolver-prefix* _PREFIX_, *--resolver-ttl* _SECONDS_
 	Register the proxy under this key prefix, and return all registered proxies in MemberList. With
@@ -87,7 +87,7 @@ The proxy combines requests, but only among clients with the same token and cert
 
 *--metrics-addr* _URL_
 	An additional listener for */metrics* (the current member's), */proxy/metrics*, */health* and
-	*/proxy/health*. The health checks require a successful linearizable read within one second.
+	*/proxy/health*. The health checks require a linearizable read within one second.
 
 *--debug*, *--experimental-enable-grpc-logging*
 	Log debug events, or each directly forwarded call.
@@ -100,8 +100,8 @@ rejected.
 If *--cert* has no common name, clients must log in with a password.
 
 If *--cert* has a common name, the members must be moat servers with *--client-cert-auth* that list this
-name in *--trusted-proxy*. A call without a token then runs as the user in the client's own certificate,
-not as the proxy's user. The proxy checks each member's trust at */version*, so the members must not use
+name in *--trusted-proxy*. Through a trusted proxy, a call without a token runs as the user in the
+client's certificate. The proxy asks */version* whether a member trusts it, so the members must not use
 *--listen-client-http-urls*.
 
 If the first responding member does not trust the proxy, the proxy exits with "cert has non empty Common

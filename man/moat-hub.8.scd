@@ -15,9 +15,9 @@ moat-hub - SSH server for tunnels, with isolation between keys
 OpenSSH clients, but has no shell, exec, sftp, agent or X11 support. Each denial message names the
 configuration line that would allow the request.
 
-Clients must use *ssh -N*. A request for a shell or command prints a notice and exits with 1. A forced
-command of the form _echo 'TEXT'_ or _echo 'TEXT'; exit_ prints TEXT and exits with 0. *ssh -v* shows why
-a remote forward was denied.
+Clients must use *ssh -N*. A client that requests a shell or command gets a notice and exit status 1. A
+forced command of the form _echo 'TEXT'_ or _echo 'TEXT'; exit_ prints TEXT and exits with 0. *ssh -v*
+shows why a remote forward was denied.
 
 # OPTIONS
 
@@ -25,13 +25,13 @@ a remote forward was denied.
 	The configuration file (default: /etc/ssh/sshd_config).
 
 *-o*, *-p*, *-h*, *-c*, *-g*, *-4*, *-6*, *-q*, *-e*, *-E*
-	As in *sshd*(8). The default log is syslog, facility AUTH.
+	As in *sshd*(8). By default, the hub logs to syslog, facility AUTH.
 
 *-D*
 	Stay in the foreground. systemd's *Type=notify* is supported.
 
 *-d*
-	Like *-De*, with debug logging. Unlike sshd, the hub serves multiple connections.
+	Like *-De*, with debug logging. Unlike *sshd -d*, *moat hub -d* serves multiple connections.
 
 *-t*, *-T* [*-C* _user=U,addr=A,..._]
 	Check the configuration, policy and host keys, then exit. *-T* prints the settings.
@@ -48,7 +48,7 @@ otherwise 255.
 # CONFIGURATION
 
 The format is *sshd_config*(5), including *Include* and *Match* on _User_, _Group_, _Address_,
-_LocalAddress_, _LocalPort_ and _Host_. Client names are never resolved, so _Host_ matches the address.
+_LocalAddress_, _LocalPort_ and _Host_. _Match Host_ matches the client's address, never its host name.
 These keywords are enforced:
 
 Listening
@@ -71,63 +71,62 @@ Limits
 	PerSourceNetBlockSize, PerSourcePenalties, PerSourcePenaltyExemptList, ChannelTimeout,
 	UnusedConnectionTimeout, ClientAliveInterval, ClientAliveCountMax, TCPKeepAlive, RekeyLimit
 
-*RevokedKeys* may name several files; all logins fail while one is unreadable or invalid. Expired
+All logins fail while any of the *RevokedKeys* files is unreadable or invalid. Expired
 accounts cannot log in. As on Debian, *StrictModes* accepts a group-writable file if the account is the
 group's only member. In paths, _%h_ is the client account's home, and _~_ is the home of whoever started
 the hub. Link-local addresses include their zone, as in _fe80::1%eth0_. The *Banner* does not reveal
 whether an account exists, unless it depends on *Match Group*.
 
 Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. The hub
-does not start with:
+does not start if its configuration has an unknown keyword, an invalid value, NUL bytes (as in UTF-16),
+_PubkeyAuthentication no_, or algorithm lists that prevent every login.
 
-- An unknown keyword, an invalid value, or zero bytes (as in UTF-16).
-- Password, keyboard-interactive, host-based or Kerberos authentication, or PermitTunnel.
-- ChrootDirectory, AuthorizedKeysCommand, AuthorizedPrincipalsCommand, UseDNS, HostKeyAgent, RDomain,
-  UsePAMCheckLocks, SACLSupport, *Match* on _RDomain_ or _Version_, or a global AuthenticationMethods
-  that requires several keys.
-- _PubkeyAuthentication no_, or algorithm lists that make every login impossible.
+The hub also fails to start with PermitTunnel, or with password, keyboard-interactive, host-based or Kerberos
+authentication. Other rejected settings are ChrootDirectory, AuthorizedKeysCommand,
+AuthorizedPrincipalsCommand, UseDNS, HostKeyAgent, RDomain, UsePAMCheckLocks, SACLSupport, *Match* on
+_RDomain_ or _Version_, and a global AuthenticationMethods that requires several keys.
 
 To share a file with sshd, override the keywords that the hub rejects: _-o PasswordAuthentication=no_.
 
 Access rules that lock everyone out fail *-t* and *hub check*; a running hub enforces them and logs an
 error. The lockout rules are _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_,
 _AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys*, an unusable *RevokedKeys* file, and an
-*AllowUsers* or *AllowGroups* list that matches no usable account. The lockout check assumes that a
-wildcard pattern matches some account, and passes if a *Match* block overrides the blocking rule.
+*AllowUsers* or *AllowGroups* list that matches no usable account. When checking for a lockout, the hub
+assumes that wildcards in *AllowUsers* and *AllowGroups* match some account, and skips rules that a
+*Match* block overrides.
 
 ## Reloading
 
-The hub reloads its configuration, policy and key files when they change, and on SIGHUP. An invalid
-configuration or policy leaves the previous one in force. If only the new *HostKeyAlgorithms* is unusable,
-the hub applies the other new settings. New host keys, host certificates and ports below 1024 require a
-restart. If you narrow *ListenAddress* and the hub cannot rebind the port, the hub keeps the old socket
-and closes connections to the removed addresses.
+The hub reloads its configuration, policy and key files on change or SIGHUP. An invalid
+configuration or policy leaves the previous one in force. A reload with an unusable *HostKeyAlgorithms*
+still applies the other settings. New host keys, host certificates and ports below 1024 require a restart.
+If the hub cannot rebind a port after you narrow *ListenAddress*, it keeps the old socket and closes
+connections to removed addresses.
 
-Sessions whose keys lose authorization end within a second, or later if the key files are very large or
-their paths have very many symbolic links. After a reload, open forwarded connections continue, and new
-ones follow the new rules. A remote forward that loses its permission stops until the client requests it
-again.
+A session ends within a second after its key loses authorization; huge key files or long chains of
+symbolic links delay this. After a reload, open forwarded connections continue, and new ones follow the
+new rules. A remote forward that loses its permission stops until the client requests it again.
 
 ## Connection limits
 
 When unauthenticated connections exceed *MaxStartups* (its last number, default: 1024) or
 *PerSourceMaxStartups*, the hub closes those that have stalled longest instead of rejecting new ones.
 
-*PerSourcePenalties* never blocks an authorized key, because many users may share an address. For a
-penalized address, the hub delays each login rejection and reports the remaining penalty time. A full
-penalty table drops its oldest address, regardless of *overflow*.
+*PerSourcePenalties* never blocks an authorized key, because many users may share an address. The hub
+delays rejecting logins from a penalized address, and reports the remaining penalty time. When the
+*PerSourcePenalties* table is full, the oldest address is dropped, regardless of the *overflow* setting.
 
 # AUTHORIZED KEYS
 
-The authorized_keys format follows *sshd*(8). Invalid lines in key, principals and CA files are logged and
-skipped. For UTF-16 files, the log suggests a conversion command. Options not listed here are ignored.
+The format follows *sshd*(8). Invalid lines in key, principals and CA files are logged and
+skipped. For UTF-16 files, the log suggests a conversion command. Unlisted key options are ignored.
 
 *restrict*, *no-port-forwarding*, *port-forwarding*
-	The last of these options on a line decides whether the key may forward.
+	The last one on a line decides whether the key may forward.
 
 *permitopen*, *permitlisten*
-	See ENDPOINTS and REACH. Without *--strict-openssh*, they also accept "none", "any",
-	"unix:_PATH_" and "unix:any". sshd skips lines with those values.
+	See ENDPOINTS and REACH. Without *--strict-openssh*, *permitopen* and *permitlisten* also accept "none",
+	"any", "unix:_PATH_" and "unix:any". sshd skips lines with those values.
 
 *cert-authority*, *principals*
 	Accept this CA's certificates for the listed principals (default: the account name). The authorized_keys
@@ -147,27 +146,27 @@ the client cancels the forward, the key or its CA is removed or revoked, or you 
 session of the same key takes over a tunnel endpoint if the old session does not respond within a second
 (longer on slow links). *-R 0* reuses the key's earlier port, if free.
 
-By default a tunnel endpoint is _virtual_: it has no real port or file. Tunnel endpoints under the
-policy's *publish* are _published_: they get a real port or socket, reachable by local users. Any
+By default a tunnel endpoint is _virtual_: it has no real port or file. Tunnel endpoints listed in the
+policy's *publish* section are _published_: local users can reach their real port or socket. Any
 *GatewayPorts* line, even "no", publishes all remotely forwarded ports, on the addresses that sshd would
-use. All accounts share one namespace for published ports and sockets. Only root can publish ports below
-1024, and only if the unprivileged hub may bind them.
+use. Two accounts cannot publish the same address. Only root's keys can publish ports below 1024, and only
+if the hub's unprivileged user may bind them.
 
 While its owning key is disconnected, a published port or socket stays bound and closes incoming
-connections. A session may publish one port on up to 16 addresses; if the hub reloads or restarts while
-that client is disconnected, only the last address stays bound. Two keys can share a port on different
+connections. A client may publish one port on up to 16 addresses; if the hub reloads or restarts while
+that client is disconnected, only the last address stays bound. Two keys can publish one port on different
 addresses only with *--strict-openssh*.
 
-A key without *permitlisten* may normally listen anywhere. If a key has *restrict* or *command* and only
-one of *permitopen* and *permitlisten*, forwarding in the other direction is denied by default. For
-example, _command="...",permitopen="localhost:2379"_ cannot listen. A *permitopen* or *permitlisten* of
-"none" or 255.255.255.255 does not deny the other direction.
+A key without *permitlisten* may normally listen anywhere. For a key with *restrict* or *command*,
+*permitopen* alone denies remote forwards by default, and *permitlisten* alone denies local forwards.
+Setting *permitopen* to "none" or 255.255.255.255 does not deny remote forwards; likewise for
+*permitlisten* and local forwards.
 
 ## Unix sockets
 
 The hub binds and connects with the account's permissions, and follows no symbolic links except
-/var/run. A published socket has mode 0600 by default and is removed on exit. The hub replaces a stale
-socket, or any socket with _StreamLocalBindUnlink yes_, but never another type of file. Hard links cannot
+/var/run. A published socket has mode 0600 by default and is removed on exit. The hub replaces stale
+sockets (with _StreamLocalBindUnlink yes_, also live ones), but never other files. Hard links cannot
 bypass the access rules for published sockets or the control socket.
 
 With *--strict-openssh*, symbolic links are followed and only *StreamLocalBindUnlink* replaces sockets.
@@ -177,22 +176,23 @@ With *--strict-openssh*, symbolic links are followed and only *StreamLocalBindUn
 A local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint only in these cases:
 
 . The connecting key owns the tunnel endpoint.
-. The policy grants the key access.
+. The policy grants the connecting key access.
 . The connecting key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same
   account or is a published port.
 . Both keys are in one account, the connecting key has no *restrict*, *no-port-forwarding* or
   *permitopen*, and the owning key's *permitlisten* names the exact port or path.
-. The endpoint's owner named the connecting key with *allow=* (see POLICY).
+. The client that created the tunnel endpoint shared it using *allow=* (see POLICY).
 
-A denial does not reveal whether a tunnel endpoint exists, but an authorized client learns when the
-endpoint's owner is disconnected. If several tunnel endpoints have the same address, the earliest matching
-case above decides. Wildcard grants and other accounts' published ports rank between cases 4 and 5.
+A denial does not reveal whether a tunnel endpoint exists, but an authorized client learns when the owning
+key is disconnected. Among tunnel endpoints with the same address, the hub chooses by the order of the
+cases above. When tunnel endpoints share an address, wildcard grants and other accounts' published ports
+outrank only *allow=*.
 
 Connecting to an ordinary service (not a tunnel endpoint) requires *permitopen*, a policy grant or, for
 keys without *permitopen*, *PermitOpen*. Wildcard permissions for services never match a port or socket
 published by another key. If a service and another key's unpublished tunnel endpoint have the same
 address, the hub connects to the service, unless the owning key's *permitlisten* or a grant names the
-endpoint. The policy's *reserve* keeps keys from taking a stopped service's address.
+endpoint. List a service's address under *reserve* so that no key takes it while the service is stopped.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
 one name. The hub connects to the address that the client requested; for localhost, it uses the loopback
@@ -201,9 +201,9 @@ search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:
 that the account can access.
 
 *DisableForwarding*, *AllowTcpForwarding*, *AllowStreamLocalForwarding*, *no-port-forwarding*, and an
-explicit *PermitOpen* or *PermitListen* override every permission in this section.
-*AllowTcpForwarding* also applies to Unix sockets. *PermitOpen* and *PermitListen* also restrict Unix
-sockets, unless they are "any" or *PermitStreamLocalOpen* or *PermitStreamLocalListen* is set.
+explicit *PermitOpen* or *PermitListen* override policy grants and key permissions.
+*AllowTcpForwarding* also applies to Unix sockets. *PermitOpen* and *PermitListen* values other than "any"
+also restrict Unix sockets, unless the corresponding *PermitStreamLocal* keyword is set.
 
 With *--strict-openssh*, the hub follows sshd: every remote forward is published, anything not forbidden
 is allowed, hosts are compared literally, and permit lists do not limit Unix socket listeners.
@@ -235,7 +235,7 @@ Outside *grants*, an *endpoint* value without an account name matches all accoun
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
 
 *owners*
-	The keys with which a client may share its tunnel endpoint during a session, by running _ssh -R
+	The keys with which a client may share its tunnel endpoint for one session, using _ssh -R
 	8001:localhost:80 tun@hub allow=SHA256:..._
 
 *publish*
@@ -249,18 +249,18 @@ Outside *grants*, an *endpoint* value without an account name matches all accoun
 
 *limits*
 	Per-key limits on *bandwidth* (bytes per second; K, M and G are powers of 1024) and on concurrent
-	*channels*, *endpoints* and *sessions*. For each limit, the first matching entry that sets it applies. A
+	*channels*, *endpoints* and *sessions*. A key gets each limit from the first matching entry that sets it. A
 	*limits* entry without *to* matches every key.
 
 	*memory* (default: 512M) limits the data buffered for a key's outgoing connections and published ports
-	and sockets. The *memory* limit also counts data left by closed sessions, and SSH certificates stored for
+	and sockets. The *memory* limit includes data left by closed sessions, and SSH certificates stored for
 	the key's tunnel endpoints. Twice a second, the hub closes connections with slow readers until the key is
-	within its *memory* limit. Each session copies its authorized_keys lines; one key's copies may use up to
-	*memory* additional bytes.
+	within its *memory* limit. A key's sessions may use another *memory* bytes for their copies of its
+	authorized_keys lines.
 
 # COMMANDS
 
-To select a running hub, repeat its *-f*, *--state-dir* or *--control* option.
+To address a running hub, pass the *-f*, *--state-dir* or *--control* option it was started with.
 
 *check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints; *-o* (*--option*) and
 *--policy* override them. If no hub is running, pass the hub's startup options. Only root can inspect
@@ -272,20 +272,21 @@ output omits wildcard permissions for an ordinary service at the same address. A
 be just a port, if unambiguous.
 
 *hub check*
-	Check the configuration, the policy file and the keys. Unusable lines are errors (exit status 1).
-	Unsafe or overridden lines, and keys that cannot log in, are warnings. For each *permitlisten* address, a
-	note lists the keys that may connect.
+	Check the configuration, policy and keys. *hub check* exits with 1 for unusable lines, and warns about
+	unsafe or overridden lines and keys that cannot log in. *hub check* also lists the keys that may connect
+	to each *permitlisten* address.
 
 *hub explain* _KEY_ _TARGET_ [*--user* _ACCOUNT_]
 	For each of the key's accounts, print whether the connection is allowed, the deciding rule, and
 	the destination or the missing configuration line. _KEY_ is a fingerprint, key file, key line or comment.
-	The exit status is 0 if allowed, 1 if denied, and 2 on error.
+	*hub explain* exits with 0 (allowed), 1 (denied) or 2 (error).
 
 *hub who-can* reach _TARGET_
 	List the keys and CAs that may connect to _TARGET_, with their rules.
 
 *hub graph* [*--svg* | *--format* svg]
-	List or draw which keys may connect to each target. The drawing shows identical accounts only once.
+	List or draw which keys may connect to each target. The SVG drawing shows identically configured accounts
+	once.
 
 *hub status*
 	List sessions, tunnel endpoints and their owning keys.
@@ -294,26 +295,26 @@ be just a port, if unambiguous.
 	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
 
 *hub release* _ENDPOINT_
-	Free a tunnel endpoint for another key. The previous key's sessions stay open.
+	Free a tunnel endpoint for another key. Releasing a tunnel endpoint closes no sessions.
 
 *hub audit* _COMMAND_
-	Read _FILE_, or the audit log in the state directory. The hub need not be running.
+	Read the audit log (_FILE_, by default in the state directory), even without a running hub.
 
 *hub audit verify* [_FILE_]
 	Check the audit log's hash chain and print the last hash; exit with 1 if broken. An incomplete last line
-	is only reported.
+	in the audit log causes only a warning.
 
 *hub audit show* [_FILE_]
-	Check the hash chain and print the events.
+	Verify the audit log and print its events.
 
 # LOGS
 
 The log gives the reason for each rejected login after "Failed publickey", "Refused a login", "Invalid
 user" or "Disconnecting".
 
-_audit.log_ records logins, forwards and denials as hash-chained JSON lines. The hub omits audit records
-if denials are too frequent or the disk is full, and keeps serving; the next record counts the omissions.
-Rotate _audit.log_ with logrotate's *copytruncate*.
+_audit.log_ records logins, forwards and denials as hash-chained JSON lines. If denials are too frequent
+or the disk is full, the hub skips audit records, keeps serving, and later records their number. Rotate
+_audit.log_ with logrotate's *copytruncate*.
 
 # PROCESSES
 
@@ -322,26 +323,26 @@ another user, the hub serves only that user's account.
 
 The privileged helper _moat-keeper_ reads files and opens Unix sockets for accounts. _moat-keeper_ has no
 network access, so accounts from a directory service need a local daemon such as sssd. Only _moat-signer_
-holds the host keys, and it skips key files that others can read. SECURITY.md describes the sandboxes,
-which the log event _hub.sandbox_ reports.
+holds the host keys, and it skips key files that others can read. The hub logs its processes' sandboxes as
+_hub.sandbox_; see SECURITY.md.
 
 # FILES
 
 The state directory contains the socket _control_ (mode 0600), _audit.log_, and _own/names_, which records
-each tunnel endpoint's key. The hub logs the state directory at startup. The default state directory is:
+each tunnel endpoint's key. The hub logs the state directory at startup.
 
-- /var/lib/moat-hub for root with /etc/ssh/sshd_config.
-- _CONFIG_.state, if that is writable and outside /etc and /usr.
-- Otherwise, a subdirectory of /var/lib/moat-hub (root), ~/.local/state/moat-hub or /var/tmp.
+For root with /etc/ssh/sshd_config, the default state directory is /var/lib/moat-hub. Other hubs use
+_CONFIG_.state if writable and outside /etc and /usr, or else a subdirectory of /var/lib/moat-hub (root),
+~/.local/state/moat-hub or /var/tmp.
 
-A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state directory. Give each hub
+A second hub with the same _CONFIG_ uses a subdirectory of the first's state directory. Give each hub
 its own *--state-dir*, so that it finds its state after restarting.
 
 # DIFFERENCES FROM SSHD
 
-Given the same files, the hub allows the same logins and forwards as sshd, apart from the connection
-limits and these exceptions. *--strict-openssh* removes the differences *own-options*, *one-name*,
-*virtual-endpoints* and *default-deny*.
+Apart from connection limits and the differences below, the hub allows the same logins and forwards as
+sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *virtual-endpoints* and
+*default-deny*.
 
 ## The hub allows more
 
@@ -364,7 +365,7 @@ limits and these exceptions. *--strict-openssh* removes the differences *own-opt
 	The hub adds the policy, the *PermitStreamLocal* keywords, and more values for key options.
 
 *one-name*
-	Forwarding rules equate some host names; see REACH.
+	Forwarding rules treat localhost and 127.0.0.1, for example, as equal; see REACH.
 
 *virtual-endpoints*
 	A remote forward may use an address that the account could not bind.
@@ -383,12 +384,12 @@ limits and these exceptions. *--strict-openssh* removes the differences *own-opt
 
 *doubtful-values*
 	Likely mistakes are rejected: addresses such as 127.1, rare service names as ports, unknown
-	%-tokens, malformed numbers, *Match* patterns over 1022 bytes, _PerSourceMaxStartups 0_, zero bytes,
+	%-tokens, malformed numbers, *Match* patterns over 1022 bytes, _PerSourceMaxStartups 0_, NUL bytes,
 	certificates without principals, _!_ in algorithm lists, and configurations that allow no login.
 
-	If the hub rejects an authorized_keys line that sshd might accept, it ignores that key's later lines.
-	*DenyUsers*, and negated patterns in *AllowUsers* and *from=*, also match a link-local address without
-	its zone.
+	If the hub rejects an authorized_keys line that sshd might accept, it also ignores later lines with that
+	key. *DenyUsers*, and negated patterns in *AllowUsers* and *from=*, also match a link-local address
+	without its zone.
 
 # SEE ALSO
 

@@ -11,9 +11,8 @@ moat-import - create a data directory from etcd's data
 # DESCRIPTION
 
 *moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from
-moat. *moat import* also accepts the flags of *moat-server*(8); start the server with the same flags
-afterwards. A damaged snapshot is rejected. Except with *--v2*, the data directory must not already
-contain moat's data.
+moat. Give *moat import* the *moat-server*(8) flags with which you will start the server. A damaged
+snapshot is rejected. Except with *--v2*, the data directory must not already contain moat's data.
 
 # OPTIONS
 
@@ -40,9 +39,9 @@ contain moat's data.
 	Connect to *--from* through SSH, as in *moat-ctl*(1).
 
 *--v2* [*--v2-hidden* _KEY_,...]
-	Copy the v2 keys and directories of *--from*, with their remaining TTLs. Names that begin with
-	\_ are copied only if *--v2-hidden* lists them. Users, roles and indexes are not copied.
-	Existing keys are never overwritten.
+	Copy the v2 keys and directories of *--from*, with their remaining TTLs. v2 keys that begin with \_ are
+	copied only if *--v2-hidden* lists them. *--v2* never copies users, roles or indexes, and never
+	overwrites keys.
 
 *--to* _URL_, *--to-user*, *--to-cacert*, *--to-cert*, *--to-key*
 	With *--v2*, write to this running server instead of a data directory.

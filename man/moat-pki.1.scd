@@ -10,10 +10,10 @@ moat-pki - issue, renew and revoke TLS and SSH certificates
 
 # DESCRIPTION
 
-*moat pki* manages a certificate authority (CA) in one directory. Anyone with the CA's key can issue
-certificates for any name, so keep the directory on a dedicated machine and back it up.
+*moat pki* manages a certificate authority (CA) in one directory. The CA's key can certify any name, so
+keep its directory on a dedicated machine and back it up.
 
-Every command is safe to repeat, even after an interruption. Concurrent commands wait for each other.
+Every command is safe to repeat, even if interrupted. Concurrent commands wait for each other.
 
 # OPTIONS
 
@@ -35,13 +35,13 @@ Every command is safe to repeat, even after an interruption. Concurrent commands
 	domains and networks.
 
 	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. An intermediate CA's file must
-	contain its whole chain. Repeat an imported CA's earlier revocations with *pki revoke --serial* before
-	you distribute the new crl.pem.
+	contain its whole chain. Before distributing crl.pem, run *pki revoke --serial* for each certificate that
+	the imported CA had revoked.
 
 *pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
 	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which
 	*--client-cert-auth* uses as the user name. *--host* lists a server's names and addresses;
-	wildcards are allowed. Changing a valid certificate requires *--replace*.
+	wildcards are allowed. Reissuing a valid certificate with different settings requires *--replace*.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
 	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
@@ -52,7 +52,7 @@ Every command is safe to repeat, even after an interruption. Concurrent commands
 	remain valid until they expire or are revoked.
 
 *pki inspect* _NAME_
-	Show the details of a certificate, or of a CA such as *tls-1*.
+	Show a certificate, or a CA such as *tls-1*.
 
 *pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*]
 	Reissue certificates for the same hosts under their current profiles, and print which files to copy.
@@ -66,38 +66,39 @@ Every command is safe to repeat, even after an interruption. Concurrent commands
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
 *pki crl*
-	Create a new certificate revocation list (CRL). Other commands that use the CA's key also replace a CRL
-	that is incomplete or past half its lifetime.
+	Create a certificate revocation list (CRL). Every command that uses the CA's key replaces a CRL that is
+	incomplete or past half its lifetime.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
-	Replace the CA without downtime. Each run performs one step and prints which files to copy:
+	Replace the CA without downtime. Each *rotate-ca* call performs one step and prints which files to copy:
 
 	. Create a new CA and add it to the trusted CAs.
 	. When all servers trust the new CA, start signing with it. Then run *pki renew --all*.
 	. When no server presents an old certificate, stop trusting the old CA.
 
 	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation
-	step, moat asks each server which CAs it trusts; this needs no password. *--status* only lists unready
-	servers. Rotation step 2 also waits until every server with a *member* certificate has been checked. moat
-	cannot check clients, or certificates that an imported CA issued elsewhere.
+	step, moat asks each server, without logging in, which CAs it trusts. *--status* only lists servers
+	unready for the next rotation step. Signing with the new CA starts only after *rotate-ca* has checked
+	every server with a *member* certificate. moat cannot check clients, or certificates that an imported CA
+	issued elsewhere.
 
-	After rotation step 2, the old CA key is needed only for revocation. *--again* replaces a CA younger than
-	30 days.
+	Once the new CA signs, the old CA key is needed only for revocation. A second rotation requires *--again*
+	while the new CA is under 30 days old.
 
 	*--members* rotates the members' CA instead, and requires every member's URLs. Copy the renewed issuers
 	and members.pem to the members, and servers.pem to all clients.
 
 *pki verify* [*--noted* _HASH_]
-	Check that the log of issued certificates (the file _record_) is unmodified and matches the keys,
-	certificates and CRLs. To detect a replaced log, store the printed hash elsewhere for the next *--noted*.
+	Check that the log of issued certificates (_record_) is unmodified and matches the keys,
+	certificates and CRLs. To detect a replaced log, save the printed hash and later pass it to
+	*pki verify --noted*.
 
 *pki lint* [_NAME_ | _FILE_]
-	Report why a certificate would be rejected, and the fix. Also warn about a CA certificate used as a leaf,
-	unrestricted usage, and lifetimes above 825 days.
+	Report why a certificate would be rejected, and the fix. *pki lint* warns about CA certificates used as
+	leaves, unrestricted usage, and lifetimes above 825 days.
 
 *pki export* _NAME_ *--out* _FILE_ [*--format* *pem*|*pkcs12*]
-	Write the certificate and key to one file (*-* for standard output). *pkcs12* requires a
-	passphrase.
+	Write the certificate and key to one file (*-* for standard output). *pkcs12* requires a passphrase.
 
 # MEMBERS
 
@@ -105,34 +106,34 @@ Every command is safe to repeat, even after an interruption. Concurrent commands
 profile *member*, have mode 0700, and belong to the server's user.
 
 Each member has an _issuer_: an intermediate CA, valid for 10 years and limited to the member's hosts and
-their subdomains. The server uses its issuer to sign 30-day certificates, and replaces them after 20 days
-without a restart. You must copy renewed issuers, crl.pem and members-crl.pem to the members. A member
-stopped for over 30 days creates new certificates at startup.
+their subdomains. Each member signs its own 30-day certificates and renews them after 20 days, without
+restarting. Copy renewed issuers, crl.pem and members-crl.pem to the members. A member stopped for over 30
+days creates new certificates at startup.
 
 *--pki* implies *--client-cert-auth*. To identify users by password only, set
 *--client-cert-auth=false*.
 
 By default, a server with *--pki* advertises port 2379 on the hosts in its issuer certificate, except the
-*--discovery-srv* domain. The server listens on the certificate's local addresses, or on 0.0.0.0 if there
-are none. If the certificate names a loopback host, the server serves only that host.
+*--discovery-srv* domain. The server listens on those addresses in its issuer certificate that are local,
+or else on 0.0.0.0. If the issuer certificate names a loopback host, the server uses only that host.
 
 Clients accept a member's revoked intermediate CA until it expires (see SECURITY.md), so consider a
 shorter *life* for the profile *member*.
 
 # SSH
 
-*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only the host
-CA's or user CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH certificates.
+*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only that SSH
+CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH certificates.
 
 *pki ssh init*
-	Create both CAs after *pki init*, and print the lines for known_hosts and sshd_config. Copy
+	Create the host and user CAs after *pki init*, and print the lines for known_hosts and sshd_config. Copy
 	ssh/user_ca.pub and ssh/revoked_keys to /etc/ssh first: sshd rejects all keys if revoked_keys
 	is missing.
 
 *pki ssh host* _NAME_ *--host* _HOST_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
 	Sign a host's public key (Ed25519, ECDSA or RSA) for 365d by default. The certificate is written
-	next to the key unless *--out* is given; *-* means standard input or output. To renew, repeat the
-	command.
+	next to the key unless *--out* is given; *-* means standard input or output. To renew, repeat *pki ssh
+	host*.
 
 *pki ssh user* _NAME_ *--principal* _ACCOUNT_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
 	Sign a user's public key, which may be a FIDO key, for 8 hours by default. _NAME_ appears in sshd's log.
@@ -146,8 +147,8 @@ CA's or user CA's key; revoking needs no key. *list*, *inspect* and *verify* inc
 # FILES
 
 policy.yaml
-	Sets the type of new keys (*key*), the CRL lifetime (*crl*) and the *profiles*. A profile has
-	*use* (server, client or both) and *life*. *issuer: yes* creates a member's issuer, and
+	Sets the type of new keys (*key*), the CRL lifetime (*crl*) and the *profiles*. Each profile sets a usage
+	(*use*: server, client or both) and lifetime (*life*). *issuer: yes* creates a member's issuer, and
 	*common-name: no* omits the common name.
 
 ca.pem
@@ -181,7 +182,7 @@ issued/_NAME_/
 
 # EXAMPLES
 
-Create a CA, and certificates for a server and a client:
+Create a CA, and server and client certificates:
 
 ```
 moat pki init

@@ -11,13 +11,13 @@ moat-proxy - proxy etcd's v2 HTTP API
 
 # DESCRIPTION
 
-The proxy reads the member list from the peer URLs of a moat cluster, or of etcd up to 3.5. The proxy
+The proxy reads the member list from the peer URLs of moat, or etcd up to 3.5. The proxy
 forwards HTTP requests to one member while that member is healthy, so that a client reads its own writes.
 The proxy adds the headers *X-Forwarded-For* and *Via*.
 
-If the member fails, GET and HEAD requests are retried on the next member. A write that may have reached a
+If a member fails, the proxy retries GET and HEAD requests on the next. A write that may have reached a
 member is never retried: the client gets status 502, and the write may have been applied. Status 503 means
-that nothing was sent because no endpoint was available. The *Moat-Explain* header gives the cause.
+that nothing was sent because no endpoint was available. The *Moat-Explain* header gives an error's cause.
 
 The proxy itself serves */metrics*, and lists its active endpoints at */v2/config/local/proxy*. On
 *--listen-metrics-urls*, */health* returns 503 while no endpoint is active.
@@ -28,10 +28,10 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 *--host-whitelist*.
 
 *--proxy* *readonly*
-	Respond with 501 to _/new_ and to every method except GET.
+	Return 501 for every method except GET, and for _/new_ (discovery token creation).
 
 *--initial-cluster*, *--discovery*, *--discovery-srv*, *--discovery-token*
-	The source of peer URLs at the first start. One member's URL is enough.
+	The source of peer URLs at the first start. The proxy needs only one member's peer URL.
 
 *--proxy-refresh-interval* _MS_
 	How often to check the member list and the current member's health (default: 30000; at most 1000
@@ -41,8 +41,8 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 	How long a failed endpoint is skipped (default: 5000).
 
 *--proxy-dial-timeout*, *--proxy-write-timeout*, *--proxy-read-timeout* _MS_
-	Timeouts for connections to members (defaults: 1000, 5000 and 0, which means none). The read
-	timeout also ends idle watches.
+	Timeouts for connections to members (defaults: 1000, 5000 and 0, which means none).
+	*--proxy-read-timeout* also ends idle watches.
 
 # TLS
 
@@ -52,14 +52,12 @@ peer URLs use *--peer-cert-file* and *--peer-trusted-ca-file*. Connections to th
 TLS files are reloaded. With *--auto-tls* or *--peer-auto-tls* and no CA, members are not verified, and
 the proxy logs *proxy.unverified*.
 
-The proxy logs *proxy.not_trusted* if a member with *--client-cert-auth* does not list the proxy's user in
-*--trusted-proxy*. On such a member, clients without a password get the proxy's permissions; see
-SECURITY.md.
+If a member with *--client-cert-auth* does not list the proxy's user in *--trusted-proxy*, clients without
+a password get the proxy's permissions, and the proxy logs *proxy.not_trusted* (see SECURITY.md).
 
 # FILES
 
-_DATA-DIR_/proxy/cluster stores the peer URLs and overrides the flags. Remove that file to switch
-clusters.
+_DATA-DIR_/proxy/cluster stores the peer URLs and overrides the flags; remove it to switch clusters.
 
 As in etcd, an existing data directory determines whether a proxy or a member starts, regardless of
 *--proxy*. *moat proxy* rejects a member's directory.

@@ -10,8 +10,8 @@ moat-recover - recover a cluster that has permanently lost its quorum
 
 # DESCRIPTION
 
-Stop all surviving members, create a report on each, and compare the reports. Then run *take* on the
-member with the newest data, and add the others as new members.
+Stop all surviving members, run *report* on each, and *compare* the reports. Run *take* on the member with
+the newest data, and add the others as new members.
 
 # COMMANDS
 
@@ -20,13 +20,13 @@ member with the newest data, and add the others as new members.
 	data.
 
 *recover compare* _FILE_ ... [*--write-out* json]
-	Compare JSON reports. Print which member is newest, what the others lack, when the quorum was
+	Print which member's JSON report shows the newest data, what the others lack, when the quorum was
 	lost, and whether the survivors still form a quorum.
 
 *recover take* *--data-dir* _DIR_ [*--wal-dir* _DIR_] [*--yes*] [*--anyway*] [_FILE_ ...]
 	Turn this member into a new single-member cluster, keeping its data. Members of the old cluster shut down
-	when they contact the recovered member. Without *--anyway*, the command fails if the reports show a newer
-	member or a surviving quorum. *--yes* skips the confirmation. If *take* is interrupted, run it again.
+	when they contact the recovered member. Without *--anyway*, *take* fails if the reports show newer data
+	elsewhere or a surviving quorum. *--yes* skips the confirmation. If *take* is interrupted, run it again.
 
 # SEE ALSO
 

@@ -14,10 +14,10 @@ moat-relay - forward connections, directly or through a command's pipes
 # DESCRIPTION
 
 In a pair of relays, the *--listen* process accepts connections, and the *--connect* process forwards them
-to its address. One process starts the other through _COMMAND_, usually ssh, and they communicate over
-that command's standard input and output.
+to its address. One relay starts the other through _COMMAND_, usually ssh, and uses that command's
+standard input and output.
 
-Up to 2048 connections share the pipes between two relays, with separate flow control and half-closes. The
+Two relays carry up to 2048 connections, each with its own flow control and half-close. The
 relay does not encrypt. A relay exits when its partner exits or is unresponsive for a minute.
 
 With both *--listen* and *--connect*, one process forwards connections, like *socat*. With only an
@@ -36,8 +36,8 @@ optionally prefixed with *unix:*.
 	Forward connections to this address.
 
 *--each*
-	Run _COMMAND_ with each connection as its standard input and output. The command is terminated
-	two seconds after its connection closes.
+	Run _COMMAND_ with each connection as its standard input and output. _COMMAND_ is terminated two seconds
+	after its connection closes.
 
 *--mode* _OCTAL_
 	The socket's permissions (default: 600).

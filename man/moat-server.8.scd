@@ -11,8 +11,8 @@ moat-server - run an etcd-compatible server
 
 # DESCRIPTION
 
-*moat server* runs one member of a cluster. It serves etcd's v3 API over gRPC and JSON, and optionally
-the v2 API. Writes are acknowledged only when they are on disk, and survive SIGKILL and power loss.
+*moat server* runs one member of a cluster. A member serves etcd's v3 API over gRPC and JSON, and optionally
+the v2 API. Acknowledged writes are on disk, and survive SIGKILL and power loss.
 
 Without authentication or mutual TLS, anyone who can connect has full access. Use plain HTTP only on
 loopback or a fully trusted network.
@@ -503,14 +503,14 @@ _DATA-DIR_/moat/db
 	The database, in LMDB format. The lock file db-lock needs no backup.
 
 _DATA-DIR_/moat/wal/
-	The write-ahead log (WAL), in segments of up to 64 MiB. The server cannot start without its WAL. The
-	server can rebuild a lost database only if the WAL still has all entries.
+	The write-ahead log (WAL), in segments of up to 64 MiB. The server cannot start without its WAL, and can
+	rebuild a lost database only if the WAL still has all entries.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 	The database and WAL, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
 	_DATA-DIR_/moat is then a symbolic link, and removing _DATA-DIR_/member erases the member.
 
-Only the server's user can access the data files. Copy the data files only while the server is stopped. To
+Only the server's user can access the data files; stop the server before copying them. To
 convert etcd's data directory, use *moat-import*(1).
 
 # SIGNALS
@@ -524,7 +524,7 @@ The server logs *ready to serve client requests* when it has caught up.
 
 # HTTP
 
-Client URLs serve these paths. Metrics URLs serve only */health*, */livez*, */readyz* and */metrics*.
+Client URLs serve all paths below. Metrics URLs serve only */health*, */livez*, */readyz* and */metrics*.
 Peer URLs serve */members* and */version*.
 
 */health*
@@ -543,8 +543,8 @@ Peer URLs serve */members* and */version*.
 
 */v3/*, */v3beta/*
 	etcd's JSON gateway, with 64-bit integers as strings and bytes in base64.
-	Pass a token in the _Authorization_ header. Each gateway path also accepts WebSocket connections, with
-	the token in the subprotocol: _Bearer, TOKEN_.
+	The JSON gateway reads tokens from the _Authorization_ header. Each JSON gateway path also accepts
+	WebSocket connections, with the token in the subprotocol: _Bearer, TOKEN_.
 
 # EXIT STATUS
 
@@ -565,8 +565,8 @@ moat ctl --endpoints https://10.0.0.1:2379 --cacert pki/servers.pem \\
     put greeting hello
 ```
 
-Start the first of three members. Issue certificates for m2 and m3, copy each member's files to its
-/etc/moat/pki, and start it with its own name and address:
+For three members, also issue certificates for m2 and m3, copy each member's files to its /etc/moat/pki,
+and start each with its own name and address:
 
 ```
 peers=m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380
@@ -577,7 +577,7 @@ moat server --name m1 --data-dir /var/lib/moat --pki /etc/moat/pki \\
     --initial-cluster "$peers"
 ```
 
-The same settings in a configuration file:
+Member m1's settings as a configuration file:
 
 ```
 name: m1

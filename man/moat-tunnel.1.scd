@@ -13,13 +13,12 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 
 # DESCRIPTION
 
-*moat tunnel* uses the options, destinations, configuration and keys of *ssh*(1), and works with any SSH
-server. *moat tunnel* supports only public key authentication, and has no terminal, X11 or agent
-forwarding. Without *-N* or *-W*, moat runs _COMMAND_ or a shell, and exits when the command and all
-forwarded connections have ended.
+*moat tunnel* uses the options, destinations, configuration and keys of *ssh*(1), with any SSH server.
+*moat tunnel* supports only public key authentication, and no terminal, X11 or agent forwarding. Without
+*-N* or *-W*, moat runs _COMMAND_ or a shell, and exits once it and all forwarded connections end.
 
-When the program is named *ssh*, *status* is treated as a host name, a failed first connection is fatal,
-and loopback names are never substituted.
+When the program is named *ssh*, *status* is a host name, a failed first connection is fatal, and
+*--ssh-try-loopback-names* defaults to false.
 
 # FORWARDS
 
@@ -35,67 +34,65 @@ and loopback names are never substituted.
 	Run a local SOCKS 4, 4a and 5 proxy. The server resolves names.
 
 *-R* [_ADDRESS_:]_PORT_
-	Run a SOCKS proxy on the server that connects from this machine, to any address unless
-	*PermitRemoteOpen* or *--permit-remote-open* restricts it.
+	Offer a SOCKS proxy on the server; this machine connects to any target that *PermitRemoteOpen* and
+	*--permit-remote-open* allow (default: all).
 
 *--permit-remote-open* _TARGET_,...
 	Limit every *-R* to these targets: _HOST_:_PORT_ (either may be \*), *unix:*_PATTERN_, *any* or
-	*none*. Names are not resolved, and loopback names are equivalent.
+	*none*. *--permit-remote-open* does not resolve names, and treats loopback names as equal.
 
 *-W* _HOST_:_PORT_
 	Connect standard input and output to the target. Unlike ssh, moat keeps sending non-terminal input
 	after the target half-closes.
 
 *--proxy-protocol*
-	Send a PROXY protocol v2 header with the client's address to each *-L* or *-R* target. For *-R*,
-	the server supplies that address.
+	Send a PROXY protocol v2 header with the client's address to each *-L* or *-R* target. For *-R*, the SSH
+	server reports the client's address.
 
 *--ssh-try-loopback-names*=false
 	Never substitute another loopback name; see SSH in *moat-ctl*(1).
 
-A Unix socket path, which must contain a slash, can replace any address and port. A local socket has mode
-0600 (see *StreamLocalBindMask*) and replaces a stale socket, or any socket with *StreamLocalBindUnlink*. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
+A Unix socket path, which must contain a slash, can replace any address and port. Local sockets have mode
+0600 (see *StreamLocalBindMask*). moat replaces stale sockets and, with *StreamLocalBindUnlink*, live
+ones. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
 
 # RECONNECTING
 
-With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds. When the
-SSH connection drops, forwarded connections are lost, but local listeners stay bound. A rejected *-R* is
-requested again, and is never fatal if it has worked before.
+With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds. When SSH
+disconnects, forwarded connections are lost, but local listeners stay bound. moat retries a rejected
+remote forward, and never exits because of one that has worked before.
 
-moat stops trying a host if the host key or your key is rejected at the first login, or if the host
-cannot be reached in *ConnectionAttempts* attempts. With
-*-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless *--reconnect* or
-*--also* is given.
+moat gives up on a host after *ConnectionAttempts* failed attempts, or if its key or yours is rejected at
+the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1,
+unless *--reconnect* or *--also* is given.
 
 *--reconnect*[=false]
-	If false, exit when the connection is lost. If true, also run _COMMAND_, without input, after
-	every login.
+	*--reconnect=false* exits when the connection is lost. An explicit *--reconnect* also reruns _COMMAND_,
+	without input, after every login.
 
 *--wait* _TIME_
-	How long a new connection waits for a disconnected host (default: 15s).
+	How long a new forwarded connection waits for SSH to reconnect (default: 15s).
 
 *--also* _DESTINATION_,...
-	Connect to these hosts too. Every host gets each *-R*; *-L* and *-D* use the first connected host.
+	Connect to these hosts too. With *--also*, every host gets each *-R* forward; *-L* and *-D* use the first
+	connected host.
 
-systemd's *Type=notify* and *WatchdogSec* are supported. The service is ready when one host has answered
-its forward requests.
+systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel notifies systemd of readiness once one
+host has answered its forward requests.
 
 # TIMEOUTS
 
 A host that is silent for 12 seconds is considered lost (*ServerAliveInterval* and *ServerAliveCountMax*
-are both 3). Data that the host acknowledges counts as activity, so slow links do not time out. If the
-host is silent but TCP still responds, two longer timeouts apply:
+are both 3). Data that the host acknowledges counts as activity, so slow links do not time out.
 
-- 15 minutes, if a key exchange is waiting for an upload to drain.
-- 2 minutes, if a server other than *moat-hub*(8) may be resolving a forward's host name. Forward to IP
-  addresses to avoid the 2-minute timeout.
-
-During such a key exchange or name lookup, moat notices a link failure beyond a proxy or jump host only
-after the longer timeout.
+While TCP still responds, moat waits 15 minutes for a key exchange queued behind an upload. While TCP
+still responds, moat waits 2 minutes for a server other than *moat-hub*(8) to resolve a forward's host
+name; IP addresses avoid this wait. The 2-minute and 15-minute timeouts also delay noticing a link failure
+beyond a proxy or jump host.
 
 *ConnectTimeout* covers connecting and key exchange. By default, connecting and key exchange may take 15
 seconds each, but a jump host gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10
-minutes. Each authentication response may take 2 minutes. Timeouts exclude time spent at prompts.
+minutes. moat waits 2 minutes for each authentication response. Timeouts exclude time spent at prompts.
 
 *KnownHostsCommand* runs up to three times per login, for at most 30 seconds each. If *KnownHostsCommand*
 fails, the host is not trusted. *Match exec* runs only at startup, without a timeout.
@@ -113,7 +110,7 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 	The output format.
 
 *--control* _PATH_
-	The control socket (mode 0600), for both the tunnel and *status*. By default the socket is in
+	The control socket (mode 0600), for both the tunnel and *status*. By default the control socket is in
 	$XDG_RUNTIME_DIR/moat, /run/user/UID/moat or /tmp/moat-UID.
 
 # OTHER OPTIONS
@@ -123,13 +120,13 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 	files are read only with *-F*.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
-	Forward to these servers, as seen from the SSH host. For each server, moat listens on 127.0.0.1 with the
-	server's port number, raised if necessary above the previous server's local port. *--listen* chooses
-	other local addresses, in order.
+	Forward to these servers, as seen from the SSH host. Each *--seeds* server gets a port on 127.0.0.1: its
+	own port number, raised if necessary above the previous server's. *--listen* chooses other local
+	addresses, in order.
 
 *-4*, *-6*, *-B*, *-b*, *-c*, *-E*, *-F*, *-f*, *-G*, *-i*, *-J*, *-l*, *-m*, *-n*, *-o*, *-P*, *-p*, *-Q*,
-*-q*, *-s*, *-V* and *-v* work as in ssh. Other ssh options are ignored, except those under *unsupported*
-below.
+*-q*, *-s*, *-V* and *-v* work as in ssh. Other ssh options are ignored, except those under DIFFERENCES
+FROM SSH.
 
 # CONFIGURATION
 
@@ -138,7 +135,7 @@ moat reads *ssh_config*(5) as OpenSSH 10 does, including *Match*, *Include*, *Ta
 included files must belong to you or root, and not be writable by others. Host and user names on the
 command line must not contain shell metacharacters.
 
-Unsupported keywords are ignored. moat warns about ignored keywords that would change a tunnel's route or
+moat ignores unsupported keywords, but warns about those that would change a tunnel's route or
 lifetime: *ControlPath*, *ChannelTimeout*, *Tunnel*, and *BindAddress* behind a proxy. moat supports the
 keywords for forwards and keepalives, and these:
 
@@ -148,7 +145,7 @@ Connection
 	ProxyJump. Jump hosts inherit *ConnectTimeout*, but not *-i* or *-o*.
 
 	moat adds *ProxyURL* http|socks5://[_USER_:_PASSWORD_@]_HOST_[:_PORT_] for the first hop. In a file
-	shared with ssh, precede it with *IgnoreUnknown ProxyURL*.
+	shared with ssh, precede *ProxyURL* with *IgnoreUnknown ProxyURL*.
 
 User keys
 	IdentityFile (OpenSSH, PEM or PKCS#8), CertificateFile, IdentitiesOnly, IdentityAgent,
@@ -175,8 +172,8 @@ Except as listed below, moat accepts every configuration file that ssh accepts, 
 values, and trusts a host only if ssh does.
 
 *algorithms*
-	moat has fewer algorithms (see *-Q*). *-G* prints only explicitly set lists, without unsupported
-	algorithms. A list without supported algorithms is an error.
+	moat has fewer algorithms (see *-Q*). *-G* prints only explicitly set algorithm lists, omitting
+	unsupported algorithms. Each algorithm list must include a supported algorithm.
 
 *defaults*
 	*ServerAliveInterval* is 3 and *RequiredRSASize* is 2048. The default identities are id_rsa, id_ecdsa
@@ -199,21 +196,21 @@ values, and trusts a host only if ssh does.
 
 *lenient*
 	moat also accepts vendor keywords, unknown algorithms in lists, bracketed IPv6 addresses and
-	byte-order marks, among other things.
+	byte-order marks, for example.
 
 *key-order*
 	Unless *HostKeyAlgorithms* sets the order, moat prefers host key types that it already knows, even from a
 	known_hosts line without the port. ssh may negotiate a different host key.
 
 *stricter-trust*
-	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. Revocations apply to
-	all ports, and a damaged *@revoked* line blocks its hosts. moat does not treat a host as new if its
-	known_hosts entry is unusable (ssh-dss, UTF-16) or could not be saved. Certificates signed with SHA-1 are
-	invalid. An untrusted host certificate's key is checked like a plain host key.
+	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation
+	applies to all ports, and a damaged *@revoked* line blocks the hosts it names. moat does not treat a host
+	as new if its known_hosts entry is unusable (ssh-dss, UTF-16) or could not be saved. Certificates signed
+	with SHA-1 are invalid. If a host certificate is untrusted, its key is checked like a plain host key.
 
 *openssh-10*
 	Where OpenSSH 9.2 and 10 differ, moat follows 10. Host certificates need a principal, which may be a
-	pattern. The key of an invalid certificate is used only if *HostKeyAlgorithms* allows its type.
+	pattern. An invalid host certificate's key is used only if *HostKeyAlgorithms* allows its type.
 	*UserKnownHostsFile none* accepts no new keys. *User* and *Include* expand tokens, %C includes the jump
 	host, *Match !final* causes no second pass, and *ProxyJump none* does not disable canonicalization.
 

@@ -11,8 +11,8 @@ moat-verify - compare the keys of two running servers
 # DESCRIPTION
 
 *moat verify* compares two moat or etcd servers at revision _N_, by default the lower of their
-current revisions. If their history hashes differ, *moat verify* compares the keys and prints the first
-differing key. A compaction on only one server changes the hash, but not the keys.
+current revisions. If the servers' history hashes differ, *moat verify* compares the keys and prints the
+first differing key. Compacting only one server changes its history hash, but not its keys.
 
 # OPTIONS
 

@@ -10,10 +10,10 @@ moat - an etcd-compatible key-value store
 
 # DESCRIPTION
 
-The *moat* program contains an etcd-compatible server, a certificate authority (CA), and an SSH tunnel
+*moat* contains an etcd-compatible server, a certificate authority (CA), and an SSH tunnel
 client and server.
 
-Through a link named *etcd*, *etcdctl* or *ssh*, moat runs the command *server*, *ctl* or *tunnel*.
+A link to moat named *etcd* runs *server*, *etcdctl* runs *ctl*, and *ssh* runs *tunnel*.
 A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of that name.
 
 # COMMANDS
@@ -75,7 +75,7 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 
 # EXIT STATUS
 
-Unless a command's page says otherwise, the exit status is 0 on success, 1 on failure, and 2 for an
+Unless documented otherwise, commands exit with 0 on success, 1 on failure, and 2 for an
 invalid command line.
 
 # EXAMPLES
@@ -90,5 +90,5 @@ moat ctl get greeting
 
 # SEE ALSO
 
-The manual pages cite SECURITY.md and files in docs/. These documents are installed in /usr/share/doc/moat
-or _PREFIX_/share/doc/moat. Start with docs/README.md.
+SECURITY.md and docs/ are installed in /usr/share/doc/moat or _PREFIX_/share/doc/moat. Start with
+docs/README.md.
