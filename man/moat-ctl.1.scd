@@ -432,10 +432,10 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	maximum request size in bytes (0 means 2097152)
 
 *--no-magic*
-	ignored; accepted for compatibility with the mgmt tool
+	ignored; accepted for compatibility with the automation tool mgmt
 
 *--no-server*
-	ignored; accepted for compatibility with the mgmt tool
+	ignored; accepted for compatibility with the automation tool mgmt
 
 *--password*=_TEXT_
 	password for --user

@@ -333,7 +333,8 @@ static void print_next_steps(const struct pb_recover_report *own, struct buf *ou
     buf_append_str(
         out,
         "Then add the other members one at a time: delete the member's old data, run `member add`\n"
-        "as shown below, and start the member with the settings that the command prints.\n\n");
+        "as shown below, and start the member with the settings that the command prints.\n"
+        "After the first `member add`, the cluster has no quorum until that member starts.\n\n");
     for (size_t i = 0; i < own->members_n; i++) {
         const struct pb_member *m = &own->members[i];
         AUTO(buf_fini) struct buf name = {0};

@@ -24,6 +24,6 @@ foreach name : [
   test(folder / name,
     executable('test_' + name, name + '.c',
       dependencies: [fixtures['cmd/ctl'], fixtures['etcd/client'], folders['cmd/ctl'], cmocka]),
-    args: name == 'table' ? [man_dir / 'moat-ctl.1.scd'] : [],
+    args: name == 'command_table' ? [man_dir / 'moat-ctl.1.scd'] : [],
     kwargs: tap)
 endforeach

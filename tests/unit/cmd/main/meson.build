@@ -9,6 +9,6 @@ foreach name : [
   test(folder / name,
     executable('test_' + name, name + '.c',
       dependencies: [all_folders, cmocka]),
-    args: name == 'table' ? pages : [],
+    args: name == 'command_table' ? pages : [],
     kwargs: tap)
 endforeach

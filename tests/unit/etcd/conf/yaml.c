@@ -283,7 +283,8 @@ static void test_merges_end(void **state)
                    i, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1);
     buf_append_str(&text, "<<: *a7\n");
     buf_append_u8(&text, '\0');
-    refused((char *)text.p, RC_LIMIT, "conf-test.yml: more than 10000 keys");
+    refused((char *)text.p, RC_LIMIT,
+            "conf-test.yml: the configuration file has more than 10000 keys");
     buf_fini(&text);
 }
 
