@@ -45,8 +45,8 @@ The expected host key comes from *--ssh-hostkey*, the SSH URL or known\_hosts, i
 host key as base64, a public key line or a SHA256 fingerprint.
 
 OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one
-loopback name, moat uses another and reports the substitution. With *--ssh-try-loopback-names=false*, moat
-fails and reports which loopback name the SSH host allows.
+loopback name, moat uses another and reports the substitution. With *--ssh-try-loopback-names=false*, a
+denied name is an error, and moat reports which loopback name the SSH host allows.
 
 With *--ssh-command*, moat runs the given SSH program with *-W* for each connection. *--ssh-command* may
 include options; that program verifies the host key. *--ssh-command* never substitutes loopback names.

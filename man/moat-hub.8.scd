@@ -89,7 +89,7 @@ _RDomain_ or _Version_, and a global AuthenticationMethods that requires several
 To share a file with sshd, override the keywords that the hub rejects: _-o PasswordAuthentication=no_.
 
 Access rules that lock everyone out fail *-t* and *hub check*; a running hub enforces them and logs an
-error. The lockout rules are _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_,
+error. Rules that lock everyone out are _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_,
 _AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys*, an unusable *RevokedKeys* file, and an
 *AllowUsers* or *AllowGroups* list that matches no usable account. When checking for a lockout, the hub
 assumes that wildcards in *AllowUsers* and *AllowGroups* match some account, and skips rules that a

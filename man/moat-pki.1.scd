@@ -78,8 +78,8 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 
 	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation
 	step, moat asks each server, without logging in, which CAs it trusts. *--status* only lists servers
-	unready for the next rotation step. Signing with the new CA starts only after *rotate-ca* has checked
-	every server with a *member* certificate. moat cannot check clients, or certificates that an imported CA
+	unready for the next rotation step. Signing with the new CA starts only after all servers that have a
+	*member* certificate trust it. moat cannot check clients, or certificates that an imported CA
 	issued elsewhere.
 
 	Once the new CA signs, the old CA key is needed only for revocation. A second rotation requires *--again*

@@ -279,7 +279,7 @@ static const char about_relay[] =
 static const struct flag relay_flags[] = {
     {"listen", FLAG_STRING, NULL, "address to accept connections on", 'l'},
     {"connect", FLAG_STRING, NULL, "address to forward connections to", 'c'},
-    {"each", FLAG_BOOL, NULL, "start the command after -- once for each accepted connection"},
+    {"each", FLAG_BOOL, NULL, "run the given command once for each accepted connection"},
     {"mode", FLAG_STRING, "600", "octal permissions of the listening Unix socket"},
     {"verbose", FLAG_BOOL, NULL,
      "log when listening starts, and the bytes transferred by each connection", 'v'},

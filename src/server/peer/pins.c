@@ -108,7 +108,7 @@ static enum rc await_disk(struct pins *s, enum pin_file which, const char *line,
         worker_submit(s->peers->env->workers, QUEUE_POOL, &s->job);
     }
     return err_set(why, RC_AGAIN,
-                   "timed out waiting for %s: check that disk (--peer-identity=tofu)",
+                   "timed out waiting for %s, a file of --peer-identity=tofu: check its disk",
                    s->paths[which]);
 }
 
