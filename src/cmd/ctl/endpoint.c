@@ -154,7 +154,7 @@ static void print_json(const struct answers *all, const char *name, const struct
         if (!a->answered)
             continue;
         json_begin_object(&w, NULL);
-        json_put(&w, "Endpoint", BYTES(a->endpoint));
+        JSON_PUT(&w, "Endpoint", BYTES(a->endpoint));
         gojson_message(m, reply, false, json_next(&w, name));
         json_end(&w);
     }
@@ -421,10 +421,10 @@ static void health_json(const struct answers *all)
     for (size_t i = 0; i < all->n; i++) {
         const struct answer *a = &all->v[i];
         json_begin_object(&w, NULL);
-        json_put(&w, "endpoint", BYTES(a->endpoint), "health", BOOL(a->healthy), "took",
+        JSON_PUT(&w, "endpoint", BYTES(a->endpoint), "health", BOOL(a->healthy), "took",
                  BYTES(a->took));
         if (a->error.n > 0)
-            json_put(&w, "error", BYTES(a->error));
+            JSON_PUT(&w, "error", BYTES(a->error));
         json_end(&w);
     }
     json_end_or_null(&w);

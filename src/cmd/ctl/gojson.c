@@ -119,7 +119,7 @@ static void put_fields(struct json_writer *w, const struct wire_message *m, cons
     for (size_t i = 0; i < m->fields_n; i++) {
         const struct wire_field *f = &m->fields[i];
         if (hex_ids && is_hex_id(m, f))
-            json_put(w, f->name, HEX64(load_u64(msg + f->offset)));
+            JSON_PUT(w, f->name, HEX64(load_u64(msg + f->offset)));
         else if (!is_zero(f, msg))
             put_field(w, f, msg, hex_ids);
     }

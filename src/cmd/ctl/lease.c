@@ -43,7 +43,7 @@ static void grant_json(const void *reply, struct buf *out)
     const struct pb_lease_grant_response *r = reply;
     struct json_writer w = json_begin(out, JSON_GO);
     gojson_put_header(&w, r->header);
-    json_put(&w, "ID", I64(r->id), "TTL", I64(r->ttl), "Error", BYTES(r->error));
+    JSON_PUT(&w, "ID", I64(r->id), "TTL", I64(r->ttl), "Error", BYTES(r->error));
     json_finish(&w);
 }
 
@@ -137,7 +137,7 @@ static void ttl_json(const void *reply, struct buf *out)
     const struct pb_lease_time_to_live_response *r = reply;
     struct json_writer w = json_begin(out, JSON_GO);
     gojson_put_header(&w, r->header);
-    json_put(&w, "id", I64(r->id), "ttl", I64(r->ttl), "granted-ttl", I64(r->granted_ttl));
+    JSON_PUT(&w, "id", I64(r->id), "ttl", I64(r->ttl), "granted-ttl", I64(r->granted_ttl));
     json_begin_array(&w, "keys");
     for (size_t i = 0; i < r->keys_n; i++)
         json_base64(json_next(&w, NULL), r->keys[i]);
@@ -191,7 +191,7 @@ static void list_json(const void *reply, struct buf *out)
     gojson_put_header(&w, r->header);
     json_begin_array(&w, "leases");
     for (size_t i = 0; i < r->leases_n; i++)
-        json_put_object(&w, NULL, "id", I64(r->leases[i].id));
+        JSON_PUT_OBJECT(&w, NULL, "id", I64(r->leases[i].id));
     json_finish(&w);
 }
 
@@ -232,7 +232,7 @@ static void keep_alive_json(const void *reply, struct buf *out)
     const struct pb_lease_keep_alive_response *r = reply;
     struct json_writer w = json_begin(out, JSON_GO);
     gojson_put_header(&w, r->header);
-    json_put(&w, "ID", I64(r->id), "TTL", I64(r->ttl));
+    JSON_PUT(&w, "ID", I64(r->id), "TTL", I64(r->ttl));
     json_finish(&w);
 }
 

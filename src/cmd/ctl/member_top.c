@@ -346,17 +346,17 @@ static void append_json(const struct cluster_view *r, struct buf *out)
         if (!s->member)
             continue;
         json_begin_object(&w, NULL);
-        json_put(&w, "id", U64(s->id), "name", BYTES(s->member->name), "role", STR(role(s)));
+        JSON_PUT(&w, "id", U64(s->id), "name", BYTES(s->member->name), "role", STR(role(s)));
         if (s->answered)
-            json_put(&w, "term", U64(s->status.raft_term), "applied",
+            JSON_PUT(&w, "term", U64(s->status.raft_term), "applied",
                      U64(s->status.raft_applied_index), "lag", U64(lag(r, s)), "db_size",
                      I64(s->status.db_size));
         if (s->fsync_s >= 0)
-            json_put_raw(&w, "fsync_p99_seconds", "%g", s->fsync_s);
+            JSON_PUT_RAW(&w, "fsync_p99_seconds", "%g", s->fsync_s);
         if (s->rtt_s >= 0)
-            json_put_raw(&w, "rtt_p99_seconds", "%g", s->rtt_s);
+            JSON_PUT_RAW(&w, "rtt_p99_seconds", "%g", s->rtt_s);
         append_alarms(r, s, &alarms);
-        json_put(&w, "alarms", BYTES(buf_slice(&alarms)));
+        JSON_PUT(&w, "alarms", BYTES(buf_slice(&alarms)));
         json_end(&w);
         buf_fini(&alarms);
     }

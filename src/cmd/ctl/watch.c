@@ -65,12 +65,12 @@ static void watch_json(const void *reply, struct buf *out)
     if (r->header)
         gojson_message(&wire_response_header, r->header, false, json_next(&w, "Header"));
     else
-        json_put_raw(&w, "Header", "null");
+        JSON_PUT_RAW(&w, "Header", "null");
     json_begin_array(&w, "Events");
     for (size_t i = 0; i < r->events_n; i++)
         gojson_message(&wire_event, &r->events[i], false, json_next(&w, NULL));
     json_end_or_null(&w);
-    json_put(&w, "CompactRevision", I64(r->compact_revision), "Canceled", BOOL(r->canceled),
+    JSON_PUT(&w, "CompactRevision", I64(r->compact_revision), "Canceled", BOOL(r->canceled),
              "Created", BOOL(r->created), "CancelReason", BYTES(r->cancel_reason));
     json_finish(&w);
 }

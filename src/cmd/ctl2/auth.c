@@ -64,7 +64,7 @@ static enum rc call_auth_api(struct ctl2 *c, struct ask *ask, struct client_v2_j
 static struct json_writer begin_body(struct ask *ask)
 {
     struct json_writer w = json_begin(&ask->body, JSON_GO);
-    json_put(&w, ask->kind->field, BYTES(ask->name));
+    JSON_PUT(&w, ask->kind->field, BYTES(ask->name));
     return w;
 }
 
@@ -166,8 +166,8 @@ static struct ask put_password(struct slice user, struct slice password)
     struct ask ask = {&users, "PUT", user};
     struct json_writer w = begin_body(&ask);
     if (password.n > 0)
-        json_put(&w, "password", BYTES(password));
-    json_put_raw(&w, "roles", "null");
+        JSON_PUT(&w, "password", BYTES(password));
+    JSON_PUT_RAW(&w, "roles", "null");
     json_finish(&w);
     return ask;
 }
@@ -236,7 +236,7 @@ static int change_roles(struct ctl2 *c, const char *verb)
         return code;
     struct ask ask = {&users, "PUT", slice_str(c->args[0])};
     struct json_writer w = begin_body(&ask);
-    json_put_raw(&w, "roles", "null");
+    JSON_PUT_RAW(&w, "roles", "null");
     json_begin_array(&w, verb);
     for (size_t i = 0; i < given->list_n; i++)
         json_put_value(&w, NULL, STR(given->list[i]));
@@ -305,7 +305,7 @@ int ctl2_role_add(struct ctl2 *c)
         return ctl2_print_error(EXIT2_ERROR, "Role %s already exists", c->args[0]);
     struct ask ask = {&roles, "PUT", slice_str(c->args[0])};
     struct json_writer w = begin_body(&ask);
-    json_put_raw(&w, "permissions", NO_RIGHTS);
+    JSON_PUT_RAW(&w, "permissions", NO_RIGHTS);
     json_finish(&w);
     return call_and_report(c, &ask, "created");
 }
@@ -384,7 +384,7 @@ static int change_right(struct ctl2 *c, const char *verb, const char *done)
         return ctl2_failed(c, "");
     struct ask ask = {&roles, "PUT", slice_str(c->args[0])};
     struct json_writer w = begin_body(&ask);
-    json_put_raw(&w, "permissions", NO_RIGHTS);
+    JSON_PUT_RAW(&w, "permissions", NO_RIGHTS);
     json_begin_object(&w, verb);
     json_begin_object(&w, "kv");
     put_path(&w, "read", read ? path : NULL);

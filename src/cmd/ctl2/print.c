@@ -103,19 +103,19 @@ static void append_node(const struct client_v2_node *n, struct buf *out)
         return;
     }
     struct json_writer w = json_begin(out, JSON_GO);
-    json_put(&w, "key", BYTES(n->key));
+    JSON_PUT(&w, "key", BYTES(n->key));
     if (n->dir)
-        json_put(&w, "dir", BOOL(true));
-    json_put(&w, "value", BYTES(n->value));
+        JSON_PUT(&w, "dir", BOOL(true));
+    JSON_PUT(&w, "value", BYTES(n->value));
     json_begin_array(&w, "nodes");
     for (size_t i = 0; i < n->nodes_n; i++)
         append_node(&n->nodes[i], json_next(&w, NULL));
     json_end_or_null(&w);
-    json_put(&w, "createdIndex", U64(n->created_index), "modifiedIndex", U64(n->modified_index));
+    JSON_PUT(&w, "createdIndex", U64(n->created_index), "modifiedIndex", U64(n->modified_index));
     if (n->expiration.n > 0)
-        json_put(&w, "expiration", BYTES(n->expiration));
+        JSON_PUT(&w, "expiration", BYTES(n->expiration));
     if (n->ttl_s > 0)
-        json_put(&w, "ttl", U64(n->ttl_s));
+        JSON_PUT(&w, "ttl", U64(n->ttl_s));
     json_finish(&w);
 }
 
@@ -123,7 +123,7 @@ static void print_json(const struct client_v2_event *e)
 {
     AUTO(buf_fini) struct buf out = {0};
     struct json_writer w = json_begin(&out, JSON_GO);
-    json_put(&w, "action", BYTES(e->action));
+    JSON_PUT(&w, "action", BYTES(e->action));
     append_node(e->node, json_next(&w, "node"));
     append_node(e->prev_node, json_next(&w, "prevNode"));
     json_finish(&w);

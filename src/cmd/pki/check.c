@@ -20,7 +20,7 @@ static void print_faults(const struct pki *p, const struct pki_list *faults)
     struct buf out = {0};
     if (p->json) {
         struct json_writer w = json_begin(&out, JSON_PROTO);
-        json_put(&w, "lines", U64(r->lines), "hash", STR(r->hash));
+        JSON_PUT(&w, "lines", U64(r->lines), "hash", STR(r->hash));
         json_begin_array(&w, "faults");
         for (size_t i = 0; i < faults->n; i++)
             json_put_value(&w, NULL, STR(faults->v[i].text));

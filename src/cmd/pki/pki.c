@@ -131,7 +131,7 @@ void pki_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[EVENT_TIME_LEN + 1];
     event_time(at_s, text);
-    json_put(w, name, STR(text));
+    JSON_PUT(w, name, STR(text));
 }
 
 /* ---- Passphrases ---- */
@@ -201,9 +201,9 @@ static void print_created(const struct pki *p, bool made)
     char until[EVENT_TIME_LEN + 1];
     if (p->json) {
         struct json_writer w = json_begin(&out, JSON_PROTO);
-        json_put(&w, "dir", STR(p->dir), "ca", STR(ca->id));
+        JSON_PUT(&w, "dir", STR(p->dir), "ca", STR(ca->id));
         pki_time(&w, "until", ca->until_s);
-        json_put(&w, "made", BOOL(made));
+        JSON_PUT(&w, "made", BOOL(made));
         json_finish_line(&w);
         cli_print(&out, stdout);
         return;

@@ -13,7 +13,7 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
     struct json_writer w = {&out, JSON_PROTO};
     if (p->json) {
         json_begin_object(&w, NULL);
-        json_put(&w, "revoked", U64(count));
+        JSON_PUT(&w, "revoked", U64(count));
         json_begin_array(&w, "lists");
     }
     if (!p->json && what)
@@ -30,7 +30,7 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
         event_time(ca->crl_until_s, until);
         if (p->json) {
             json_begin_object(&w, NULL);
-            json_put(&w, "number", U64(ca->crl_number), "file", STR(path));
+            JSON_PUT(&w, "number", U64(ca->crl_number), "file", STR(path));
             pki_time(&w, "until", ca->crl_until_s);
             json_end(&w);
         } else {

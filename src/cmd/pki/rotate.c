@@ -126,7 +126,7 @@ static void print_state(const struct pki *p, struct rotation_check *w, const cha
         return;
     }
     buf_append_str(&w->out, w->out.n > 0 ? "," : "");
-    json_write(&w->out, JSON_PROTO, kind, STR(who), "state", STR(state->json), "ready",
+    JSON_WRITE(&w->out, JSON_PROTO, kind, STR(who), "state", STR(state->json), "ready",
                BOOL(ready));
 }
 
@@ -242,13 +242,13 @@ static void print(const struct pki *p, struct rotation_check *w)
     rotation_status(&p->a, w->role, &w->r);
     if (p->json) {
         struct json_writer json = json_begin(&out, JSON_PROTO);
-        json_put(&json, "signs", STR(w->r.signer->id));
+        JSON_PUT(&json, "signs", STR(w->r.signer->id));
         if (w->r.next)
-            json_put(&json, "next", STR(w->r.next->id));
+            JSON_PUT(&json, "next", STR(w->r.next->id));
         if (w->r.old)
-            json_put(&json, "old", STR(w->r.old->id));
-        json_put(&json, "left", U64(w->r.left));
-        json_put_raw(&json, "servers", "[%.*s]", (int)w->out.n, (const char *)w->out.p);
+            JSON_PUT(&json, "old", STR(w->r.old->id));
+        JSON_PUT(&json, "left", U64(w->r.left));
+        JSON_PUT_RAW(&json, "servers", "[%.*s]", (int)w->out.n, (const char *)w->out.p);
         json_finish_line(&json);
     } else {
         buf_append_slice(&out, buf_slice(&w->out));

@@ -36,7 +36,7 @@ static void put_path(const struct pki *p, const struct issued *i, const char *na
                      const char *file, struct json_writer *w)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/issued/%s/%s", p->dir, i->name, file);
-    json_put(w, name, STR(path));
+    JSON_PUT(w, name, STR(path));
 }
 
 void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *out)
@@ -44,9 +44,9 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
     struct pki_template t = read_template(i->cert);
     struct json_writer w = json_begin(out, JSON_PROTO);
     if (i->name)
-        json_put(&w, "name", STR(i->name), "profile", STR(i->profile));
-    json_put(&w, "state", STR(pki_state(p, i)), "ca", STR(i->ca));
-    json_put(&w, "serial", STR(i->serial));
+        JSON_PUT(&w, "name", STR(i->name), "profile", STR(i->profile));
+    JSON_PUT(&w, "state", STR(pki_state(p, i)), "ca", STR(i->ca));
+    JSON_PUT(&w, "serial", STR(i->serial));
     if (i->until_s)
         pki_time(&w, "until", i->until_s);
     if (i->revoked_s)
@@ -121,7 +121,7 @@ static void list_for_scripts(const struct pki *p, bool all)
     json_begin_array(&w, "cas");
     for (size_t i = 0; i < p->a.cas_n; i++) {
         json_begin_object(&w, NULL);
-        json_put(&w, "ca", STR(p->a.cas[i].id));
+        JSON_PUT(&w, "ca", STR(p->a.cas[i].id));
         pki_time(&w, "until", p->a.cas[i].until_s);
         json_end(&w);
     }
@@ -191,10 +191,10 @@ static void print_ca(const struct pki *p, const struct ca *ca)
     struct buf out = {0};
     if (p->json) {
         struct json_writer w = json_begin(&out, JSON_PROTO);
-        json_put(&w, "ca", STR(ca->id), "name", STR(name ? name : ""));
+        JSON_PUT(&w, "ca", STR(ca->id), "name", STR(name ? name : ""));
         pki_time(&w, "until", ca->until_s);
         pki_time(&w, "crl-until", ca->crl_until_s);
-        json_put(&w, "crl-number", U64(ca->crl_number));
+        JSON_PUT(&w, "crl-number", U64(ca->crl_number));
         json_finish_line(&w);
     } else {
         char until[EVENT_TIME_LEN + 1];
@@ -229,7 +229,7 @@ static void print_ssh_ca(const struct pki *p, enum ssh_cert_kind kind)
     AUTO(mem_free_at) char *line = mem_printf("%.*s", (int)strcspn(key, "\n"), key);
     struct buf out = {0};
     if (p->json) {
-        json_write(&out, JSON_PROTO, "ca", STR(id), "key", STR(line));
+        JSON_WRITE(&out, JSON_PROTO, "ca", STR(id), "key", STR(line));
         buf_append_u8(&out, '\n');
     } else {
         buf_printf(&out, "ca       %s\nkey      %s\nfiles    %s/ca/%s\n", id, line, p->dir, id);

@@ -35,7 +35,7 @@ void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file,
     (void)!ca_ssh_read(&p->a, i, &blob, &cert, NULL);
     struct rd lists[] = {{.in = cert.principals}, {.in = cert.critical}, {.in = cert.extensions}};
     struct json_writer w = json_begin(out, JSON_PROTO);
-    json_put(&w, "name", STR(i->name), "profile", STR(i->profile), "state", STR(pki_state(p, i)),
+    JSON_PUT(&w, "name", STR(i->name), "profile", STR(i->profile), "state", STR(pki_state(p, i)),
              "ca", STR(i->ca), "serial", STR(i->serial));
     pki_time(&w, "until", i->until_s);
     if (i->revoked_s)
@@ -49,7 +49,7 @@ void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file,
         json_end(&w);
     }
     if (file)
-        json_put(&w, "file", STR(file));
+        JSON_PUT(&w, "file", STR(file));
     json_finish(&w);
 }
 
@@ -83,7 +83,7 @@ static void print_lines(const struct pki *p, bool made)
     ssh_files[0].write(&p->a, &known);
     ssh_files[1].write(&p->a, &user);
     if (p->json) {
-        json_write(&out, JSON_PROTO, "known_hosts", BYTES(slice_of(known.p, known.n - 1)),
+        JSON_WRITE(&out, JSON_PROTO, "known_hosts", BYTES(slice_of(known.p, known.n - 1)),
                    "user_ca", BYTES(slice_of(user.p, user.n - 1)), "made", BOOL(made));
         buf_append_u8(&out, '\n');
     } else {

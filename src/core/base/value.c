@@ -249,8 +249,8 @@ static enum rc reject_value(enum rc rc, enum value_unit unit, struct err *err)
         [VALUE_ONES] = "expected an integer, such as 1000",
         [VALUE_BYTES] =
             "expected a size: a number of bytes, or a number with a unit, such as 512M or 8G",
-        [VALUE_MS] = "expected a duration: a number of milliseconds, or a number with a unit, such "
-                     "as 500ms or 2s",
+        [VALUE_MS] = ("expected a duration: a number of milliseconds, or a number with a unit, "
+                      "such as 500ms or 2s"),
         [VALUE_S] =
             "expected a duration: a number of seconds, or a number with a unit, such as 90s or 5m",
     };

@@ -4,7 +4,7 @@
  * U64, I64, HEX64 and BOOL in core/base/log.h). HEX64 is written as a string.
  *
  *     struct json_writer w = json_begin(out, JSON_GO);
- *     json_put(&w, "name", STR(name), "ttl", I64(ttl));
+ *     JSON_PUT(&w, "name", STR(name), "ttl", I64(ttl));
  *     json_put_strings(&w, "urls", urls, urls_n);
  *     json_finish(&w);
  *
@@ -75,15 +75,15 @@ void json_put_value(struct json_writer *w, const char *name, struct log_value va
 void json_put_strings(struct json_writer *w, const char *name, const struct slice *v, size_t n);
 
 /* Append members to the open object. */
-#define json_put(w, ...) json_put_pairs(w, JSON_PAIRS(__VA_ARGS__))
+#define JSON_PUT(w, ...) json_put_pairs(w, JSON_PAIRS(__VA_ARGS__))
 /* Append a member whose value is formatted as by printf. The text is not escaped, and must be one
  * JSON value. */
-#define json_put_raw(w, name, ...) buf_printf(json_next(w, name), __VA_ARGS__)
+#define JSON_PUT_RAW(w, name, ...) buf_printf(json_next(w, name), __VA_ARGS__)
 /* Append a complete object with these members. */
-#define json_put_object(w, name, ...) json_put_object_pairs(w, name, JSON_PAIRS(__VA_ARGS__))
+#define JSON_PUT_OBJECT(w, name, ...) json_put_object_pairs(w, name, JSON_PAIRS(__VA_ARGS__))
 /* Append a complete top-level object with these members. */
-#define json_write(out, dialect, ...)                                                              \
-    json_put_object(&((struct json_writer){out, dialect}), NULL, __VA_ARGS__)
+#define JSON_WRITE(out, dialect, ...)                                                              \
+    JSON_PUT_OBJECT(&((struct json_writer){out, dialect}), NULL, __VA_ARGS__)
 
 #define JSON_PAIRS(...) ((const struct log_pair[]){__VA_ARGS__, {NULL, {0}}})
 void json_put_pairs(struct json_writer *w, const struct log_pair *pairs);

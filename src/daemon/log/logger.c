@@ -60,13 +60,13 @@ static void format_json(struct logger *l, enum log_level level, const char *even
                         const struct log_pair *pairs)
 {
     struct json_writer w = json_begin(&l->line, JSON_LOG);
-    json_put(&w, "level", STR(log_level_name(level)));
+    JSON_PUT(&w, "level", STR(log_level_name(level)));
     buf_append_u8(json_next(&w, "ts"), '"');
     append_time(w.out);
     buf_append_u8(w.out, '"');
     if (l->opt.as_etcd) /* parsers of etcd's log require the key */
-        json_put(&w, "caller", STR("moat"));
-    json_put(&w, "msg", STR(event));
+        JSON_PUT(&w, "caller", STR("moat"));
+    JSON_PUT(&w, "msg", STR(event));
     for (; pairs->name; pairs++) {
         if (pairs->value.kind != LOG_KIND_NS) {
             json_put_value(&w, pairs->name, pairs->value);

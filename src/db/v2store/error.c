@@ -29,9 +29,9 @@ unsigned v2_status(const struct v2_outcome *o)
 void v2_error_json(struct buf *out, enum v2_code code, struct slice cause, uint64_t index)
 {
     struct json_writer w = json_begin(out, JSON_V2);
-    json_put(&w, "errorCode", U64(code), "message", STR(row_of(code)->message));
+    JSON_PUT(&w, "errorCode", U64(code), "message", STR(row_of(code)->message));
     if (cause.n > 0)
-        json_put(&w, "cause", BYTES(cause));
-    json_put(&w, "index", U64(index));
+        JSON_PUT(&w, "cause", BYTES(cause));
+    JSON_PUT(&w, "index", U64(index));
     json_finish_line(&w);
 }

@@ -189,8 +189,8 @@ void v2_stats_json(const struct v2_store *s, struct buf *json)
                                                     "compareAndDeleteFail"};
     struct json_writer w = json_begin(json, JSON_V2);
     for (unsigned i = 0; i < COUNT_EXPIRE; i++)
-        json_put(&w, names[i], U64(s->counts[i]));
-    json_put(&w, "expireCount", U64(s->counts[COUNT_EXPIRE]), "watchers",
+        JSON_PUT(&w, names[i], U64(s->counts[i]));
+    JSON_PUT(&w, "expireCount", U64(s->counts[COUNT_EXPIRE]), "watchers",
              U64(s->counts[COUNT_WATCHERS]));
     json_finish(&w);
 }

@@ -73,9 +73,9 @@ static void append_error(struct buf *out, enum grpc_code code, const char *text,
                          const char *explain)
 {
     struct json_writer w = json_begin(out, JSON_PROTO);
-    json_put(&w, "error", STR(text), "message", STR(text), "code", U64(code));
+    JSON_PUT(&w, "error", STR(text), "message", STR(text), "code", U64(code));
     if (explain)
-        json_put(&w, "explain", STR(explain));
+        JSON_PUT(&w, "explain", STR(explain));
     json_finish(&w);
 }
 
@@ -86,10 +86,10 @@ static void append_stream_error(struct buf *out, enum grpc_code code, const char
     unsigned status = status_of(code);
     struct json_writer w = json_begin(out, JSON_PROTO);
     json_begin_object(&w, "error");
-    json_put(&w, "grpc_code", U64(code), "http_code", U64(status), "message", STR(text),
+    JSON_PUT(&w, "grpc_code", U64(code), "http_code", U64(status), "message", STR(text),
              "http_status", STR(http_reason(status)), "code", U64(code));
     if (explain)
-        json_put(&w, "explain", STR(explain));
+        JSON_PUT(&w, "explain", STR(explain));
     json_finish_line(&w);
 }
 

@@ -62,13 +62,13 @@ static void write_field(const struct field *f, const struct event *e, struct jso
         return;
     if (f->kind == FIELD_TIME)
         event_time(number, when);
-    json_put(w, f->name, f->kind == FIELD_NUMBER ? I64(number) : STR(text));
+    JSON_PUT(w, f->name, f->kind == FIELD_NUMBER ? I64(number) : STR(text));
 }
 
 void event_write(const struct event *e, struct buf *out)
 {
     struct json_writer w = json_begin(out, JSON_PROTO);
-    json_put(&w, "did", STR(kinds[e->kind]));
+    JSON_PUT(&w, "did", STR(kinds[e->kind]));
     for (size_t i = 0; i < ARRAY_LEN(fields); i++)
         write_field(&fields[i], e, &w);
     json_finish(&w);

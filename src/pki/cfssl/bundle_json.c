@@ -26,7 +26,7 @@ static const char metadata_warning[] =
 static void add_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[CFSSL_TIME_MAX];
-    json_put(w, name, STR(cfssl_time(at_s, text)));
+    JSON_PUT(w, name, STR(cfssl_time(at_s, text)));
 }
 
 /* The items of one kind as an array, or null if there are none. */
@@ -51,7 +51,7 @@ static void add_certs(struct json_writer *w, const char *name, const struct pki_
     AUTO(buf_fini) struct buf pem = {0};
     for (size_t i = 0; i < n; i++)
         pki_cert_write(v[i], &pem);
-    json_put(w, name, BYTES(without_last_newline(&pem)));
+    JSON_PUT(w, name, BYTES(without_last_newline(&pem)));
 }
 
 static void add_name(struct json_writer *w, const char *name, const struct pki_list *attributes)
@@ -68,7 +68,7 @@ static void add_name(struct json_writer *w, const char *name, const struct pki_l
         const char *value = pki_attribute_value(&attributes->v[i]);
         buf_printf(&text, "/%s=%s", label ? label : "", value ? value : "");
     }
-    json_put(w, name, BYTES(buf_slice(&text)));
+    JSON_PUT(w, name, BYTES(buf_slice(&text)));
 }
 
 static void add_once(struct pki_list *hosts, const char *host)
@@ -91,7 +91,7 @@ static void add_hostnames(struct json_writer *w, const struct pki_template *leaf
     if (hosts.n > 0)
         add_list(w, "hostnames", &hosts, PKI_DNS);
     else
-        json_put_raw(w, "hostnames", "[]");
+        JSON_PUT_RAW(w, "hostnames", "[]");
     pki_list_fini(&hosts);
 }
 
@@ -105,11 +105,11 @@ static void add_key(struct json_writer *w, const struct bundle *b)
     pki_key_free(its);
     if (b->key)
         pki_key_write(b->key, &pem);
-    json_put(w, "key", BYTES(without_last_newline(&pem)), "key_size", U64(size));
+    JSON_PUT(w, "key", BYTES(without_last_newline(&pem)), "key_size", U64(size));
     if (type == PKI_ED25519)
-        json_put(w, "key_type", STR("Ed25519"));
+        JSON_PUT(w, "key_type", STR("Ed25519"));
     else
-        json_put_raw(w, "key_type", "\"%u-bit %s\"", size, type == PKI_RSA ? "RSA" : "ECDSA");
+        JSON_PUT_RAW(w, "key_type", "\"%u-bit %s\"", size, type == PKI_RSA ? "RSA" : "ECDSA");
 }
 
 /* Collect the key IDs of the certificates that expire soon, and the message about them. */
@@ -158,11 +158,11 @@ static void add_status(struct json_writer *w, const struct bundle *b, const stru
     if (b->rooted)
         pki_list_add(&messages, 0, slice_str(metadata_warning));
     json_begin_object(w, "status");
-    json_put(w, "rebundled", BOOL(differs_from_input(served, b->given)));
+    JSON_PUT(w, "rebundled", BOOL(differs_from_input(served, b->given)));
     add_list(w, "expiring_SKIs", &ids, 0);
-    json_put_raw(w, "untrusted_root_stores", "%s", b->rooted ? "[]" : "null");
+    JSON_PUT_RAW(w, "untrusted_root_stores", "%s", b->rooted ? "[]" : "null");
     add_list(w, "messages", &messages, 0);
-    json_put(w, "code",
+    JSON_PUT(w, "code",
              U64((about_expiry ? STATUS_EXPIRING : 0) |
                  (messages.n > about_expiry ? STATUS_NOT_UBIQUITOUS : 0)));
     json_end(w);
@@ -182,7 +182,7 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     pki_cert_issuer(leaf, &issuer);
     struct json_writer w = json_begin(out, JSON_GO);
     add_certs(&w, "bundle", served.v, served.n);
-    json_put(&w, "crl_support", BOOL(pki_list_find(&b->leaf->urls, PKI_URL_CRL)));
+    JSON_PUT(&w, "crl_support", BOOL(pki_list_find(&b->leaf->urls, PKI_URL_CRL)));
     add_certs(&w, "crt", &leaf, 1);
     add_time(&w, "expires", rank_expiry_s(&served));
     add_hostnames(&w, b->leaf);
@@ -191,9 +191,9 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     struct json_writer after_key = {&rest, JSON_GO, .comma = true};
     add_time(&after_key, "leaf_expires", pki_cert_not_after_s(leaf));
     add_list(&after_key, "ocsp", &b->leaf->urls, PKI_URL_OCSP);
-    json_put(&after_key, "ocsp_support", BOOL(ocsp));
+    JSON_PUT(&after_key, "ocsp_support", BOOL(ocsp));
     add_certs(&after_key, "root", &b->path.v[b->path.n - 1], b->rooted);
-    json_put(&after_key, "signature", STR(cfssl_algorithm(leaf)));
+    JSON_PUT(&after_key, "signature", STR(cfssl_algorithm(leaf)));
     add_status(&after_key, b, &served, now_s);
     add_name(&after_key, "subject", &b->leaf->subject);
     /* The buffer must not move after the key is in it: that would leave a copy in freed memory. */

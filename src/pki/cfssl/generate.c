@@ -19,7 +19,7 @@ static void add_part(struct json_writer *w, const char *name, struct slice text)
     if (text.n == 0)
         return;
     secret_buf_reserve(w->out, 2 * text.n + 64);
-    json_put(w, name, BYTES(text));
+    JSON_PUT(w, name, BYTES(text));
 }
 
 /* Unless the command has failed, print {"cert":…,"csr":…,"key":…}, as far as there is each. Frees

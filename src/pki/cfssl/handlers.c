@@ -209,7 +209,7 @@ static enum rc auth_sign(struct handlers *d, struct cfssl *c, const struct doc *
     struct json_writer w = json_begin(a->out, JSON_GO);
     if (rc == RC_OK && a->wants_bundle && d->bundles)
         rc = bundler_answer(c, &d->bundler, buf_slice(&cert), json_next(&w, "bundle"));
-    json_put(&w, "certificate", BYTES(buf_slice(&cert)));
+    JSON_PUT(&w, "certificate", BYTES(buf_slice(&cert)));
     json_finish(&w);
     buf_fini(&token);
     buf_fini(&request);
@@ -245,7 +245,7 @@ static void write_error(const struct cfssl *c, unsigned status, struct buf *out)
 {
     buf_clear(out);
     buf_append_str(out, "{\"success\":false,\"result\":null,\"errors\":[");
-    json_write(out, JSON_GO, "code", U64(c->code == CFSSL_PLAIN ? status : (unsigned)c->code),
+    JSON_WRITE(out, JSON_GO, "code", U64(c->code == CFSSL_PLAIN ? status : (unsigned)c->code),
                "message", STR(c->text.text));
     buf_append_str(out, "],\"messages\":[]}\n");
 }
@@ -286,7 +286,7 @@ static enum rc run(struct handlers *d, struct cfssl *c, const struct service *s,
         rc = s->run(d, c, &t, &a);
     buf_append_str(out, ",\"errors\":[],\"messages\":[");
     if (a.wants_bundle && !d->bundles)
-        json_write(
+        JSON_WRITE(
             out, JSON_GO, "code", I64(CFSSL_REQUEST), "message",
             STR("This request requires a bundler, but one is not initialized for the API server."));
     buf_append_str(out, "]}\n");

@@ -36,7 +36,7 @@ static void list(struct json_writer *w, const char *name, const struct pki_list 
     if (n > 0)
         json_end(w);
     else if (always)
-        json_put_raw(w, name, "null");
+        JSON_PUT_RAW(w, name, "null");
 }
 
 /* A subject or an issuer; what it has several times stands by commas. */
@@ -61,7 +61,7 @@ static void print_name(struct json_writer *w, const char *which, const struct pk
             buf_printf(&all, "%s%s", all.n ? "," : "", from->v[k].text);
         }
         if (all.n > 0)
-            json_put(w, fields[i].name, BYTES(buf_slice(&all)));
+            JSON_PUT(w, fields[i].name, BYTES(buf_slice(&all)));
         buf_fini(&all);
     }
     list(w, "names", from, UINT32_MAX, false);
@@ -79,7 +79,7 @@ const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX])
 static void print_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[CFSSL_TIME_MAX];
-    json_put(w, name, STR(cfssl_time(at_s, text)));
+    JSON_PUT(w, name, STR(cfssl_time(at_s, text)));
 }
 
 static void print_key_id(struct json_writer *w, const char *name, struct slice id)
@@ -87,7 +87,7 @@ static void print_key_id(struct json_writer *w, const char *name, struct slice i
     struct buf text = {0};
     for (size_t i = 0; i < id.n; i++)
         buf_printf(&text, "%s%02X", i ? ":" : "", id.p[i]);
-    json_put(w, name, BYTES(buf_slice(&text)));
+    JSON_PUT(w, name, BYTES(buf_slice(&text)));
     buf_fini(&text);
 }
 
@@ -127,17 +127,17 @@ static enum rc print_cert(struct cfssl *c, const char *path, struct json_writer 
         print_name(w, "subject", &t.subject);
         print_name(w, "issuer", &issuer);
         pki_serial_write(slice_of(t.serial, t.serial_n), &text);
-        json_put(w, "serial_number", BYTES(buf_slice(&text)));
+        JSON_PUT(w, "serial_number", BYTES(buf_slice(&text)));
         request_sort_hosts(&t.names);
         list(w, "sans", &t.names, TO(PKI_DNS) | TO(PKI_IP), false);
         print_time(w, "not_before", t.life.from_s);
         print_time(w, "not_after", t.life.to_s);
-        json_put(w, "sigalg", STR(cfssl_algorithm(cert)));
+        JSON_PUT(w, "sigalg", STR(cfssl_algorithm(cert)));
         print_key_id(w, "authority_key_id", pki_cert_key_id(cert, true));
         print_key_id(w, "subject_key_id", pki_cert_key_id(cert, false));
         buf_clear(&text);
         pki_cert_write(cert, &text);
-        json_put(w, "pem", BYTES(buf_slice(&text)));
+        JSON_PUT(w, "pem", BYTES(buf_slice(&text)));
     }
     buf_fini(&text);
     pki_list_fini(&issuer);
@@ -165,8 +165,8 @@ static enum rc print_csr(struct cfssl *c, const char *path, struct json_writer *
         json_begin_object(w, "Subject");
         for (size_t i = 0; i < ARRAY_LEN(lists); i++)
             list(w, lists[i].name, &t.subject, TO(lists[i].kind), true);
-        json_put(w, "SerialNumber", STR(serial ? serial : ""));
-        json_put(w, "CommonName", STR(name ? name : ""));
+        JSON_PUT(w, "SerialNumber", STR(serial ? serial : ""));
+        JSON_PUT(w, "CommonName", STR(name ? name : ""));
         json_end(w);
         list(w, "DNSNames", &t.names, TO(PKI_DNS), true);
         list(w, "EmailAddresses", &t.names, TO(PKI_EMAIL), true);

@@ -116,13 +116,13 @@ static void add_subject(struct json_writer *w, const struct pki_list *subject)
     const char *name = pki_list_find(subject, PKI_COMMON_NAME);
     const char *serial = pki_list_find(subject, PKI_SERIAL_NUMBER);
     json_begin_object(w, "subject");
-    json_put(w, "CN", STR(name ? name : ""));
+    JSON_PUT(w, "CN", STR(name ? name : ""));
     if (serial)
-        json_put(w, "SerialNumber", STR(serial));
+        JSON_PUT(w, "SerialNumber", STR(serial));
     json_begin_array(w, "names");
     for (size_t i = 0; i < subject->n; i++)
         if (names[subject->v[i].kind])
-            json_put_object(w, NULL, names[subject->v[i].kind], STR(subject->v[i].text));
+            JSON_PUT_OBJECT(w, NULL, names[subject->v[i].kind], STR(subject->v[i].text));
     json_end(w);
     json_end(w);
 }
@@ -134,9 +134,9 @@ static void write_request(const struct cfssl *c, const struct remote *r,
                           struct buf *out)
 {
     struct json_writer w = json_begin(out, JSON_GO);
-    json_put(&w, "certificate_request", BYTES(csr), "profile", STR(profile));
-    json_put(&w, "label", STR(flag_string(c->flags, "label")));
-    json_put(&w, "crl_override", STR(flag_string(c->flags, "crl")));
+    JSON_PUT(&w, "certificate_request", BYTES(csr), "profile", STR(profile));
+    JSON_PUT(&w, "label", STR(flag_string(c->flags, "label")));
+    JSON_PUT(&w, "crl_override", STR(flag_string(c->flags, "crl")));
     if (r->sets_subject)
         add_subject(&w, &asked->subject);
     if (cfssl_flag(c, "hostname")) {
@@ -193,7 +193,7 @@ enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile
     const struct node *result = NULL;
     const char *cert = "";
     const char *life = "";
-    json_write(&request, JSON_GO, "label", STR(flag_string(c->flags, "label")), "profile",
+    JSON_WRITE(&request, JSON_GO, "label", STR(flag_string(c->flags, "label")), "profile",
                STR(profile));
     enum rc rc = call_servers(c, r, "/api/v1/cfssl/info", buf_slice(&request), &t, &result);
     if (rc == RC_OK)
@@ -203,12 +203,12 @@ enum rc remote_info(struct cfssl *c, const struct remote *r, const char *profile
     if (rc == RC_OK) {
         const struct node *usages = doc_member(result, "usages");
         struct json_writer w = json_begin(out, JSON_GO);
-        json_put(&w, "certificate", STR(cert));
+        JSON_PUT(&w, "certificate", STR(cert));
         json_begin_array(&w, "usages");
         for (const struct node *n = usages ? usages->first : NULL; n; n = n->next)
             json_put_value(&w, NULL, STR(n->text ? n->text : ""));
         json_end(&w);
-        json_put(&w, "expiry", STR(life));
+        JSON_PUT(&w, "expiry", STR(life));
         json_finish(&w);
     }
     doc_fini(&t);

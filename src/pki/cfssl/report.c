@@ -56,7 +56,7 @@ int cfssl_report(const struct cfssl *c)
     struct buf json = {0};
     fflush(stdout);
     if (c->code != CFSSL_PLAIN) {
-        json_write(&json, JSON_GO, "code", I64(c->code), "message", STR(c->text.text));
+        JSON_WRITE(&json, JSON_GO, "code", I64(c->code), "message", STR(c->text.text));
         fprintf(stderr, "%.*s\n", (int)json.n, (const char *)json.p);
         buf_fini(&json);
     } else if (*text) {

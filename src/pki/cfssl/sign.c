@@ -315,14 +315,14 @@ void signer_info(const struct cfssl *c, const struct signer *s, const char *prof
     pki_cert_write(s->cert, &pem);
     pem.n--; /* its last line end */
     struct json_writer w = json_begin(out, JSON_GO);
-    json_put(&w, "certificate", BYTES(buf_slice(&pem)));
+    JSON_PUT(&w, "certificate", BYTES(buf_slice(&pem)));
     json_begin_array(&w, "usages");
     for (const struct node *n = usages ? usages->first : NULL; n; n = n->next)
         json_put_value(&w, NULL, STR(n->text));
     if (!p->json)
         buf_append_str(out, "\"signing\",\"key encipherment\",\"server auth\",\"client auth\"");
     json_end(&w);
-    json_put(&w, "expiry", STR(life ? life->text : p->json ? "" : "8760h"));
+    JSON_PUT(&w, "expiry", STR(life ? life->text : p->json ? "" : "8760h"));
     json_finish(&w);
     buf_fini(&pem);
 }

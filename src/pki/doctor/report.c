@@ -40,7 +40,7 @@ void doctor_print_json(const struct rule_report *r, struct buf *out)
     json_begin_array(&w, "findings");
     for (size_t i = 0; i < r->n; i++) {
         const struct rule_finding *f = &r->v[i];
-        json_put_object(&w, NULL, "id", STR(f->rule->id), "severity", STR(severity(f)), "where",
+        JSON_PUT_OBJECT(&w, NULL, "id", STR(f->rule->id), "severity", STR(severity(f)), "where",
                         STR(f->where), "cause", STR(f->cause), "rule", STR(f->rule->rule), "fix",
                         STR(f->fix));
     }

@@ -65,8 +65,8 @@ static void put_entry(struct resolver *r)
     AUTO(buf_fini) struct buf value = {0};
     buf_append_slice(&key, opt->prefix);
     buf_printf(&key, "%s/%s", opt->resolver_prefix, opt->advertised);
-    json_write(&meta, JSON_PROTO, "name", STR(r->host));
-    json_write(&value, JSON_PROTO, "Op", U64(0), "Addr", STR(opt->advertised), "Metadata",
+    JSON_WRITE(&meta, JSON_PROTO, "name", STR(r->host));
+    JSON_WRITE(&value, JSON_PROTO, "Op", U64(0), "Addr", STR(opt->advertised), "Metadata",
                BYTES(buf_slice(&meta)));
     request_entry(r, METHOD_PUT,
                   &(struct pb_put_request){

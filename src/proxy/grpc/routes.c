@@ -66,7 +66,7 @@ static void report_health(struct pending_request *e, const struct client_status 
         out.status = 503;
         buf_append_str(&reason, "GET ERROR:");
         client_status_print(status, &reason);
-        json_write(&out.body, JSON_PROTO, "health", STR("false"), "reason",
+        JSON_WRITE(&out.body, JSON_PROTO, "health", STR("false"), "reason",
                    BYTES(buf_slice(&reason)));
         buf_append_u8(&out.body, '\n');
     }

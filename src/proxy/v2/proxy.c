@@ -202,7 +202,7 @@ static void *on_metrics(struct http_handler *h, struct http_stream *s, const str
     if (has_path(r, "/health")) {
         bool well = list_endpoints(p, NULL) > 0;
         a = (struct answer){well ? 200 : 503, "application/json"};
-        json_write(&a.body, JSON_PROTO, "health", STR(well ? "true" : "false"));
+        JSON_WRITE(&a.body, JSON_PROTO, "health", STR(well ? "true" : "false"));
     } else {
         buf_append_str(&a.body, "404 page not found\n");
     }

@@ -59,7 +59,7 @@ static bool refuse_name(struct v2_call *call, unsigned status, const char *befor
     buf_printf(&text, "auth: %s", before);
     buf_append_slice(&text, name);
     buf_append_str(&text, after);
-    json_write(&reply.body, JSON_V2, "message", BYTES(buf_slice(&text)));
+    JSON_WRITE(&reply.body, JSON_V2, "message", BYTES(buf_slice(&text)));
     v2_call_answer(call, &reply);
     return false;
 }
@@ -114,7 +114,7 @@ static const struct slice *append_user(struct listing *l, const struct v2_user *
     const struct slice *missing = NULL;
     struct json_writer w = json_begin(&l->body, JSON_V2);
     size_t n = 0;
-    json_put(&w, "user", BYTES(u->name));
+    JSON_PUT(&w, "user", BYTES(u->name));
     for (size_t i = 0; i < u->roles.n && l->body.n <= l->room; i++) {
         struct slice role = v2_accounts_role_json(store_of(l->call), u->roles.v[i], arena);
         if (role.n > 0 && n++ == 0)
@@ -496,7 +496,7 @@ void v2_auth_enable(struct v2_call *call)
 {
     struct buf body = {0};
     if (call->method == V2_CALL_GET) {
-        json_write(&body, JSON_V2, "enabled", BOOL(v2_rights_auth_enabled(call->api)));
+        JSON_WRITE(&body, JSON_V2, "enabled", BOOL(v2_rights_auth_enabled(call->api)));
         answer(call, &body);
     } else if (v2_rights_need_root(call)) {
         bool on = call->method == V2_CALL_PUT;

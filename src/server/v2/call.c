@@ -96,9 +96,9 @@ void v2_call_refuse(struct v2_call *call, unsigned status, const char *message, 
 {
     struct v2_reply reply = {.status = status, .cluster = cluster};
     struct json_writer w = json_begin(&reply.body, JSON_V2);
-    json_put(&w, "message", STR(message));
+    JSON_PUT(&w, "message", STR(message));
     if (explain)
-        json_put(&w, "explain", STR(explain));
+        JSON_PUT(&w, "explain", STR(explain));
     json_finish(&w);
     v2_call_answer(call, &reply);
 }

@@ -14,7 +14,7 @@ static struct v2_reply failure(enum etcd_error e, const char *explain)
     if (e != ETCD_ERROR_COUNT)
         buf_printf(&why, "%s%s", etcd_error_text(e), explain ? ": " : "");
     buf_append_str(&why, explain ? explain : "");
-    json_write(&reply.body, JSON_V2, "message", STR("Internal Server Error"), "explain",
+    JSON_WRITE(&reply.body, JSON_V2, "message", STR("Internal Server Error"), "explain",
                BYTES(buf_slice(&why)));
     return reply;
 }

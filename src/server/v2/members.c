@@ -53,7 +53,7 @@ bool v2_members_may_know(struct v2_call *call, enum api_member_list what)
 static void append_member(struct buf *out, const struct pb_member *m, bool full)
 {
     struct json_writer w = json_begin(out, JSON_V2);
-    json_put(&w, "id", HEX64(m->id), "name", BYTES(full ? m->name : SLICE_LIT("")));
+    JSON_PUT(&w, "id", HEX64(m->id), "name", BYTES(full ? m->name : SLICE_LIT("")));
     json_put_strings(&w, "peerURLs", m->peer_urls, full ? m->peer_urls_n : 0);
     json_put_strings(&w, "clientURLs", m->client_urls, m->client_urls_n);
     json_finish(&w);

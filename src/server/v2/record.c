@@ -152,15 +152,15 @@ static void put_names(struct json_writer *w, const char *member, const struct v2
     if (names->given)
         json_put_strings(w, member, names->v, names->n);
     else
-        json_put_raw(w, member, "null");
+        JSON_PUT_RAW(w, member, "null");
 }
 
 void v2_user_json(struct buf *out, const struct v2_user *u)
 {
     struct json_writer w = json_begin(out, JSON_V2);
-    json_put(&w, "user", BYTES(u->name));
+    JSON_PUT(&w, "user", BYTES(u->name));
     if (u->password.n > 0)
-        json_put(&w, "password", BYTES(u->password));
+        JSON_PUT(&w, "password", BYTES(u->password));
     put_names(&w, "roles", &u->roles);
     json_finish(&w);
 }
@@ -179,7 +179,7 @@ static void put_permissions(struct json_writer *w, const char *member,
 void v2_role_json(struct buf *out, const struct v2_role *r)
 {
     struct json_writer w = json_begin(out, JSON_V2);
-    json_put(&w, "role", BYTES(r->name));
+    JSON_PUT(&w, "role", BYTES(r->name));
     put_permissions(&w, "permissions", &r->permissions);
     if (r->grant.given)
         put_permissions(&w, "grant", &r->grant);

@@ -25,9 +25,9 @@ static void put_flow(struct json_writer *w, bool sent, const struct traffic_flow
                      uint64_t now_ns)
 {
     struct traffic_rate rate = traffic_rate(f, now_ns);
-    json_put(w, sent ? "sendAppendRequestCnt" : "recvAppendRequestCnt", U64(f->messages));
+    JSON_PUT(w, sent ? "sendAppendRequestCnt" : "recvAppendRequestCnt", U64(f->messages));
     if (rate.messages > 0)
-        json_put(w, sent ? "sendPkgRate" : "recvPkgRate", U64(rate.messages),
+        JSON_PUT(w, sent ? "sendPkgRate" : "recvPkgRate", U64(rate.messages),
                  sent ? "sendBandwidthRate" : "recvBandwidthRate", U64(rate.bytes));
 }
 
@@ -40,11 +40,11 @@ void v2_stats_self(struct v2_call *call)
     struct json_writer w = json_begin(&reply.body, JSON_V2);
     uint64_t now_ns = env_now_ns(a->opt.env);
     uint64_t leader = consensus_leader(a->consensus);
-    json_put(&w, "name", STR(a->opt.self.name), "id", HEX64(a->opt.self.id), "state",
+    JSON_PUT(&w, "name", STR(a->opt.self.name), "id", HEX64(a->opt.self.id), "state",
              STR(api_raft_state(a)));
     v2_text_time(json_next(&w, "startTime"), (int64_t)a->started.wall_ns);
     json_begin_object(&w, "leaderInfo");
-    json_put(&w, "leader", leader != 0 ? HEX64(leader) : STR(""));
+    JSON_PUT(&w, "leader", leader != 0 ? HEX64(leader) : STR(""));
     append_uptime(json_next(&w, "uptime"), now_ns - a->led.mono_ns);
     v2_text_time(json_next(&w, "startTime"), (int64_t)a->led.wall_ns);
     json_end(&w);
@@ -60,13 +60,13 @@ static void put_follower(struct json_writer *w, const struct traffic_follower *f
     snprintf(id, sizeof(id), "%" PRIx64, f->id);
     json_begin_object(w, id);
     json_begin_object(w, "latency");
-    json_put_raw(w, "current", "%.6f", (double)f->last_ns / NS_PER_MS);
-    json_put_raw(w, "average", "%.6f", f->mean_ns / NS_PER_MS);
-    json_put_raw(w, "standardDeviation", "%.6f", traffic_deviation_ns(f) / NS_PER_MS);
-    json_put_raw(w, "minimum", "%.6f", (double)f->least_ns / NS_PER_MS);
-    json_put_raw(w, "maximum", "%.6f", (double)f->most_ns / NS_PER_MS);
+    JSON_PUT_RAW(w, "current", "%.6f", (double)f->last_ns / NS_PER_MS);
+    JSON_PUT_RAW(w, "average", "%.6f", f->mean_ns / NS_PER_MS);
+    JSON_PUT_RAW(w, "standardDeviation", "%.6f", traffic_deviation_ns(f) / NS_PER_MS);
+    JSON_PUT_RAW(w, "minimum", "%.6f", (double)f->least_ns / NS_PER_MS);
+    JSON_PUT_RAW(w, "maximum", "%.6f", (double)f->most_ns / NS_PER_MS);
     json_end(w);
-    json_put_object(w, "counts", "fail", U64(f->lost), "success", U64(f->sent));
+    JSON_PUT_OBJECT(w, "counts", "fail", U64(f->lost), "success", U64(f->sent));
     json_end(w);
 }
 
@@ -83,7 +83,7 @@ void v2_stats_leader(struct v2_call *call)
     struct json_writer w = json_begin(&reply.body, JSON_V2);
     size_t n;
     const struct pb_member *members = api_members(a, &call->arena, &n);
-    json_put(&w, "leader", HEX64(a->opt.self.id));
+    JSON_PUT(&w, "leader", HEX64(a->opt.self.id));
     json_begin_object(&w, "followers");
     for (size_t i = 0; i < n; i++) {
         if (members[i].id == a->opt.self.id)

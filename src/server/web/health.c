@@ -66,7 +66,7 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     if (*member_warning(a->member)) /* also on the side that has a quorum, and stays healthy */
         buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
-    json_write(&out.body, JSON_PROTO, "health", STR(healthy ? "true" : "false"), "reason",
+    JSON_WRITE(&out.body, JSON_PROTO, "health", STR(healthy ? "true" : "false"), "reason",
                BYTES(buf_slice(&reason)));
     buf_append_str(&out.body, healthy ? "" : "\n"); /* Go's http.Error ends in a newline */
     if (healthy)

@@ -25,7 +25,7 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     /* Clients parse the first three members as plain versions; so our name has a member of its
      * own. */
     struct json_writer w = json_begin(&out.body, JSON_PROTO);
-    json_put(&w, "etcdserver", STR(v), "etcdcluster", STR(cluster), "storage", STR(cluster), "moat",
+    JSON_PUT(&w, "etcdserver", STR(v), "etcdcluster", STR(cluster), "storage", STR(cluster), "moat",
              STR(MOAT_VERSION), "moat_cluster", HEX64(a->opt.cluster_id));
     if (rpc_http_trusts(req))
         buf_append_str(json_next(&w, NULL), ON_BEHALF_TRUSTED);
@@ -74,7 +74,7 @@ static void serve_vars(void *arg, struct rpc_http_request *req)
     const struct api *a = api_of(arg);
     struct rpc_http_reply out = {.content_type = "application/json; charset=utf-8"};
     buf_append_str(&out.body, "{\n\"raft.status\": ");
-    json_write(&out.body, JSON_GO, "id", HEX64(a->opt.self.id), "term",
+    JSON_WRITE(&out.body, JSON_GO, "id", HEX64(a->opt.self.id), "term",
                U64(consensus_term(a->consensus)), "commit", U64(consensus_committed(a->consensus)),
                "lead", HEX64(consensus_leader(a->consensus)), "raftState", STR(api_raft_state(a)),
                "applied", U64(consensus_applied(a->consensus)));

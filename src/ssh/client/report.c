@@ -110,9 +110,9 @@ void report_as_text(const struct tunnel *t, struct buf *out)
 static void member(const char *name, const char *text, struct json_writer *out)
 {
     if (text && *text)
-        json_put(out, name, STR(text));
+        JSON_PUT(out, name, STR(text));
     else
-        json_put_raw(out, name, "null");
+        JSON_PUT_RAW(out, name, "null");
 }
 
 static void host_as_json(const struct server_conn *u, struct json_writer *out)
@@ -120,15 +120,15 @@ static void host_as_json(const struct server_conn *u, struct json_writer *out)
     json_begin_object(out, NULL);
     member("host", u->host->alias, out);
     member("hostname", u->host->hostname, out);
-    json_put(out, "port", U64(u->host->port));
+    JSON_PUT(out, "port", U64(u->host->port));
     member("user", u->host->user, out);
     member("state", state_of_host(u), out);
     member("last_failure", u->failure, out);
     if (answers(u))
-        json_put_raw(out, "round_trip_ms", "%.3f", (double)u->round_trip_ns / NS_PER_MS);
+        JSON_PUT_RAW(out, "round_trip_ms", "%.3f", (double)u->round_trip_ns / NS_PER_MS);
     else
         member("round_trip_ms", NULL, out);
-    json_put(out, "since_s", U64(seconds_so(u)), "reconnects", U64(reconnects(u)));
+    JSON_PUT(out, "since_s", U64(seconds_so(u)), "reconnects", U64(reconnects(u)));
     json_end(out);
 }
 
@@ -143,7 +143,7 @@ static void forward_as_json(const struct forward *f, struct json_writer *out)
     member("target", target_of(f, text), out);
     member("state", state_of_forward(f), out);
     member("last_failure", f->failure, out);
-    json_put(out, "connections", U64(f->connections), "open", U64(open), "bytes_to_target",
+    JSON_PUT(out, "connections", U64(f->connections), "open", U64(open), "bytes_to_target",
              U64(bytes[0]), "bytes_back", U64(bytes[1]));
     json_end(out);
 }
@@ -151,7 +151,7 @@ static void forward_as_json(const struct forward *f, struct json_writer *out)
 void report_as_json(const struct tunnel *t, struct buf *out)
 {
     struct json_writer w = json_begin(out, JSON_PROTO);
-    json_put(&w, "pid", I64(getpid()));
+    JSON_PUT(&w, "pid", I64(getpid()));
     json_begin_array(&w, "hosts");
     for (size_t i = 0; i < t->opt.n_hosts; i++)
         host_as_json(&t->servers[i], &w);

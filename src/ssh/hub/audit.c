@@ -152,13 +152,13 @@ static void add_text(struct json_writer *json, const char *name, const char *tex
 {
     if (!text || !text[0])
         return;
-    json_put(json, name, BYTES(slice_of(text, strnlen(text, AUDIT_TEXT_MAX))));
+    JSON_PUT(json, name, BYTES(slice_of(text, strnlen(text, AUDIT_TEXT_MAX))));
 }
 
 static void add_count(struct json_writer *json, const char *name, uint64_t count)
 {
     if (count > 0)
-        json_put(json, name, U64(count));
+        JSON_PUT(json, name, U64(count));
 }
 
 static void describe(const struct audit *a, const struct kind *kind, const struct audit_event *e,
@@ -168,7 +168,7 @@ static void describe(const struct audit *a, const struct kind *kind, const struc
     uint64_t ms = a->env->clock->wall_ns(a->env->clock) / NS_PER_MS;
     time_t seconds = (time_t)(ms / 1000);
     (void)strftime(date, sizeof(date), "%FT%T", gmtime_r(&seconds, &(struct tm){0}));
-    json_put_raw(json, "time", "\"%s.%03" PRIu64 "Z\"", date, ms % 1000);
+    JSON_PUT_RAW(json, "time", "\"%s.%03" PRIu64 "Z\"", date, ms % 1000);
     add_text(json, "event", kind->name);
     add_count(json, "session", e->session);
     add_text(json, "from", e->from);
@@ -177,7 +177,7 @@ static void describe(const struct audit *a, const struct kind *kind, const struc
     add_text(json, "place", e->addr);
     add_text(json, "reason", e->reason);
     if (kind->has_totals)
-        json_put(json, "bytes_in", U64(e->bytes_in), "bytes_out", U64(e->bytes_out), "duration_ms",
+        JSON_PUT(json, "bytes_in", U64(e->bytes_in), "bytes_out", U64(e->bytes_out), "duration_ms",
                  U64(e->duration_ms));
     add_count(json, "omitted", a->omitted);
     add_count(json, "lost", a->lost);

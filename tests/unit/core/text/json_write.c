@@ -76,7 +76,7 @@ static void test_values_of_each_kind(void **state)
     (void)state;
     struct buf b = {0};
     buf_append_str(&b, "before ");
-    json_write(&b, JSON_GO, "s", STR("<"), "u", U64(UINT64_MAX), "i", I64(INT64_MIN), "z", I64(0),
+    JSON_WRITE(&b, JSON_GO, "s", STR("<"), "u", U64(UINT64_MAX), "i", I64(INT64_MIN), "z", I64(0),
                "h", HEX64(255), "t", BOOL(2), "f", BOOL(0));
     expect(&b, "before {\"s\":\"\\u003c\",\"u\":18446744073709551615,\"i\":-9223372036854775808,"
                "\"z\":0,\"h\":\"ff\",\"t\":true,\"f\":false}");
@@ -89,12 +89,12 @@ static void write_nested(struct json_writer *w)
     json_begin_array(w, "nil");
     json_end_or_null(w);
     json_begin_array(w, "list");
-    json_put_object(w, NULL, "a", U64(1));
+    JSON_PUT_OBJECT(w, NULL, "a", U64(1));
     json_begin_object(w, NULL);
     json_end(w);
     json_base64(json_next(w, NULL), SLICE_LIT("ab"));
     json_end_or_null(w);
-    json_put_raw(w, "raw", "%.1f", 1.5);
+    JSON_PUT_RAW(w, "raw", "%.1f", 1.5);
     json_finish_line(w);
 }
 
