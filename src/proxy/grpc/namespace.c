@@ -246,7 +246,7 @@ static const struct {
 
 enum namespace_rule namespace_rule(enum wire_method_id m)
 {
-    if (m == METHOD_SNAPSHOT || m == METHOD_TOP)
+    if (m == METHOD_SNAPSHOT || m == METHOD_TOP || m == METHOD_DIAGNOSE)
         return NAMESPACE_REFUSE;
     return rewrites[m].request || rewrites[m].response ? NAMESPACE_REWRITE : NAMESPACE_PASS;
 }

@@ -206,6 +206,7 @@ void serve_status(void *arg, struct rpc_call *call, struct slice message);
 void serve_member_list(void *arg, struct rpc_call *call, struct slice message);
 void serve_top(void *arg, struct rpc_call *call, struct slice message);
 void serve_usage(void *arg, struct rpc_call *call, struct slice message);
+void serve_diagnose(void *arg, struct rpc_call *call, struct slice message);
 void serve_health_check(void *arg, struct rpc_call *call, struct slice message);
 void serve_health_list(void *arg, struct rpc_call *call, struct slice message);
 void serve_health_watch(void *arg, struct rpc_call *call, struct slice message);

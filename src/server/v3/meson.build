@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'api.c',
   'auth.c',
   'cluster.c',
+  'diagnose.c',
   'election.c',
   'health_rpc.c',
   'inspect.c',

@@ -54,6 +54,7 @@ const struct rpc_method api_methods[METHOD_COUNT] = {
     SERVE(HEALTH_WATCH, serve_health_watch, &health_watch_ops),
     SERVE(TOP, serve_top),
     SERVE(USAGE, serve_usage),
+    SERVE(DIAGNOSE, serve_diagnose),
     SERVE(LEVEL_GET, serve_level_get),
     SERVE(LEVEL_RAISE, serve_level_raise),
     SERVE(CAMPAIGN, serve_campaign, &campaign_ops),

@@ -1,0 +1,48 @@
+/* machine - finds what is configured on this machine, and examines it for `moat doctor`.
+ *
+ * The sources are, in order: an explicit configuration file; otherwise the running moat and etcd
+ * servers in the caller's network namespace, and the configurations in the usual places that no
+ * running server uses. SSH files, hubs, tunnels, proxies, the client directory and the CA directory
+ * follow. Nothing is changed, and no server is contacted. Whatever the caller may not read is
+ * recorded as not checked. */
+#ifndef MOAT_DOCTOR_MACHINE_MACHINE_H
+#define MOAT_DOCTOR_MACHINE_MACHINE_H
+
+#include "core/diag/rule.h"
+
+struct machine_options {
+    const char *config_file; /* examine only the server that this file configures; may be NULL */
+    char *const *envp;       /* the caller's environment, for HOME and the XDG variables */
+    int64_t now_s;           /* Unix time */
+};
+
+/* A server whose settings were read. No string is NULL; "" means none. Paths are valid for the
+ * caller, also if the server runs in another directory or below another root. */
+struct machine_server {
+    char *name;  /* the member's name */
+    char *where; /* the source of its settings: a file, or "process 123" */
+    bool running;
+    bool etcd;         /* the program is etcd, not moat */
+    char *client_urls; /* comma-separated URLs at which a client on this machine reaches it */
+    char *peer_urls;   /* its advertised peer URLs, comma-separated */
+    char *cacert;      /* a file that verifies the server's certificate */
+    /* A certificate and key that the server should accept from a client, such as kubeadm's
+     * healthcheck-client.crt or the server's own. */
+    char *cert;
+    char *key;
+    bool compacts;       /* automatic compaction is configured */
+    int64_t quota_bytes; /* negative: no limit */
+};
+
+struct machine {
+    struct machine_server *servers;
+    size_t server_count;
+};
+
+/* Add the findings, and what was or was not checked, to report. Fills *out, which the caller frees
+ * with machine_fini. */
+void machine_examine(const struct machine_options *opt, struct machine *out,
+                     struct rule_report *report);
+void machine_fini(struct machine *m);
+
+#endif
