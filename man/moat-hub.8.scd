@@ -288,8 +288,12 @@ be just a port, if unambiguous.
 	List or draw which keys may connect to each target. The SVG drawing shows identically configured accounts
 	once.
 
-*hub status*
-	List sessions, tunnel endpoints and their owning keys.
+*hub status* [*-w*, *--write-out* *simple*|*json*]
+	List sessions, tunnel endpoints and their owning keys. Each key is shown with its fingerprint and its
+	comment in authorized\_keys, or its certificate's ID. Whoever can edit authorized\_keys chooses the comment.
+
+	The JSON object has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_.
+	An endpoint's list _sessions_ is empty while its owner is not connected.
 
 *hub connect* _ENDPOINT_
 	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
@@ -304,8 +308,16 @@ be just a port, if unambiguous.
 	Check the audit log's hash chain and print the last hash; exit with 1 if broken. An incomplete last line
 	in the audit log causes only a warning.
 
-*hub audit show* [_FILE_]
-	Verify the audit log and print its events.
+*hub audit show* [_FILE_] [*--since* _TIME_] [*--key* _KEY_] [*--follow*]
+	Verify the whole audit log and print its events.
+
+	*--since* selects recent events. _TIME_ is a duration (90m, 2d) or a time (2026-01-05,
+	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
+
+	*--key* selects one key's events, by fingerprint, public key file or comment. A comment also finds a key
+	that has been removed, from its first login with that comment.
+
+	*--follow* then prints each new event, also after the log is rotated.
 
 # LOGS
 

@@ -41,13 +41,19 @@ static void serve(struct slice requests)
     close(pair[0]);
 }
 
+static bool has_no_comment(void *arg, const struct audit_summary *event)
+{
+    (void)arg;
+    return event->comment.n == 0;
+}
+
 static void show(struct slice log)
 {
     char *text = NULL;
     size_t n = 0;
     FILE *in = fdopen(file_of(log), "r");
     FILE *out = open_memstream(&text, &n);
-    must(audit_read(&(struct audit_reading){"log", out, out}, in));
+    must(audit_read(&(struct audit_reading){"log", out, out, has_no_comment}, in));
     fclose(in);
     fclose(out);
     for (size_t i = 0; i < n; i++)

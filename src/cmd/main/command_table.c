@@ -386,6 +386,17 @@ static const struct flag hub_graph_flags[] = {
     {"svg", FLAG_BOOL, NULL, "the same as --format svg"},
 };
 
+static const struct flag hub_audit_show_flags[] = {
+    {"follow", FLAG_BOOL, NULL, "keep running, and print each new event"},
+    {"key", FLAG_STRING, NULL, "show only this key's events: a fingerprint, key file or comment"},
+    {"since", FLAG_STRING, NULL,
+     "show only events since a time (UTC) or for a duration: 2026-01-05T09:30, 2h"},
+};
+
+static const struct flag hub_status_flags[] = {
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
 static const struct flag hub_flags[] = {
     {"config", FLAG_STRING, NULL, "sshd_config file to read (default " SSHCONF_SERVER_FILE ")",
      'f'},
@@ -444,7 +455,8 @@ static const struct cmd commands[] = {
     {"hub", NULL, "run an SSH server for tunnels only", .is.text = about_hub,
      COMMAND_FLAGS(hub_flags), .is.reads = READS_NOTHING, .run = moat_hub},
     {"hub audit", NULL, "read the audit log of logins, forwards and denials"},
-    {"hub audit show", "[file]", "print the events of the audit log", .run = moat_hub_audit_show},
+    {"hub audit show", "[file]", "print the events of the audit log",
+     COMMAND_FLAGS(hub_audit_show_flags), .run = moat_hub_audit_show},
     {"hub audit verify", "[file]", "verify that the audit log has not been modified",
      .run = moat_hub_audit_verify},
     {"hub check", NULL, "find configuration lines that are invalid or have no effect",
@@ -460,7 +472,7 @@ static const struct cmd commands[] = {
      "release a reserved tunnel endpoint name, so that another key can use it",
      .run = moat_hub_release},
     {"hub status", NULL, "list the SSH sessions and tunnel endpoints of a running hub",
-     .run = moat_hub_status},
+     COMMAND_FLAGS(hub_status_flags), .run = moat_hub_status},
     {"hub who-can", "reach <endpoint>",
      "list the keys that may connect to a tunnel endpoint or address", COMMAND_FLAGS(hub_ask_flags),
      .run = moat_hub_who_can},

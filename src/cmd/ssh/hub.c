@@ -200,6 +200,11 @@ int moat_hub_release(struct cli *cli)
 
 int moat_hub_status(struct cli *cli)
 {
-    return cli->args.n == 0 ? admin_request(cli, "status", "")
-                            : cli_usage_error(cli, "hub status accepts no arguments");
+    const char *format = flag_string(&cli->flags, "write-out");
+    bool json = strcmp(format, "json") == 0;
+    if (cli->args.n > 0)
+        return cli_usage_error(cli, "hub status accepts no arguments");
+    if (!json && strcmp(format, "simple") != 0)
+        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    return admin_request(cli, json ? "status-json" : "status", "");
 }

@@ -2,41 +2,165 @@
  * (docs/internals/formats/audit.md). */
 #include "cmd/ssh/hub.h"
 #include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/cli/time_arg.h"
+#include "core/os/clock.h"
 #include "ssh/hub/audit.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-static int read_log(const struct cli *cli, bool shows)
+#define FOLLOW_MS 200 /* interval between checks for new lines */
+
+/* --since and --key, which an event must both match. */
+struct selection {
+    int64_t since_ms;
+    const char *key;         /* NULL selects all keys */
+    struct buf fingerprints; /* the keys that --key names, each followed by a zero byte */
+};
+
+static void selection_fini(struct selection *s)
+{
+    buf_fini(&s->fingerprints);
+}
+
+static bool has_fingerprint(const struct selection *s, struct slice key)
+{
+    for (struct slice rest = buf_slice(&s->fingerprints); rest.n > 0;)
+        if (slice_eq(slice_take_until(&rest, '\0'), key))
+            return true;
+    return false;
+}
+
+static bool is_selected(void *arg, const struct audit_summary *event)
+{
+    struct selection *s = arg;
+    int64_t at_ms = 0;
+    /* Only a login has the key's comment. It identifies a key that has since been removed. */
+    if (s->key && slice_is(event->comment, s->key) && !has_fingerprint(s, event->key)) {
+        buf_append_slice(&s->fingerprints, event->key);
+        buf_append_u8(&s->fingerprints, '\0');
+    }
+    if (time_arg_absolute(event->time, &at_ms) && at_ms < s->since_ms)
+        return false;
+    return !s->key || has_fingerprint(s, event->key);
+}
+
+static char *log_path(const struct cli *cli)
 {
     AUTO(hub_options_fini) struct hub_options opt = hub_options_of(cli);
-    AUTO(mem_free_at) char *usual = mem_printf("%s/" AUDIT_FILE, opt.state_dir);
-    struct audit_reading r = {.path = cli->args.n > 0 ? cli->args.v[0] : usual,
-                              .shown = shows ? stdout : NULL,
-                              .complaints = stderr};
-    FILE *file = fopen(r.path, "re");
-    bool readable = file && audit_read(&r, file);
+    return cli->args.n > 0 ? mem_strdup(cli->args.v[0])
+                           : mem_printf("%s/" AUDIT_FILE, opt.state_dir);
+}
+
+/* True if the file does not begin as it did when it was last seen, because it was emptied. The size
+ * alone would miss a file that has already grown again. */
+static bool was_emptied(FILE *file, char first[CHAIN_LOG_HASH_LEN])
+{
+    char now[CHAIN_LOG_HASH_LEN] = {0};
+    if (pread(fileno(file), now, sizeof(now), 0) != (ssize_t)sizeof(now))
+        now[0] = '\0';
+    bool changed = first[0] && memcmp(first, now, sizeof(now)) != 0;
+    memcpy(first, now, sizeof(now));
+    return changed;
+}
+
+static bool was_renamed(FILE *file, const char *path)
+{
+    struct stat ours;
+    struct stat named;
+    return fstat(fileno(file), &ours) == 0 && stat(path, &named) == 0 && named.st_size > 0 &&
+           (ours.st_dev != named.st_dev || ours.st_ino != named.st_ino);
+}
+
+static void begin_chain(struct audit_reading *r)
+{
+    r->lines = 0;
+    r->hash[0] = '\0';
+}
+
+/* Print new events, also across log rotation, until nothing reads standard output any more. Returns
+ * false, with errno set, if the log cannot be read. */
+static bool follow(struct audit_reading *r, FILE **file)
+{
+    char first[CHAIN_LOG_HASH_LEN] = {0};
+    struct pollfd output = {.fd = STDOUT_FILENO};
+    r->grows = true;
+    do {
+        if (was_emptied(*file, first)) {
+            rewind(*file);
+            begin_chain(r);
+        }
+        bool renamed = was_renamed(*file, r->path);
+        if (!audit_read(r, *file))
+            return false;
+        if (renamed) {
+            fclose(*file);
+            *file = fopen(r->path, "re");
+            begin_chain(r);
+            first[0] = '\0';
+        }
+    } while (*file && fflush(stdout) == 0 && poll(&output, 1, FOLLOW_MS) <= 0);
+    return *file != NULL;
+}
+
+static bool read_log(struct audit_reading *r, bool follows)
+{
+    FILE *file = fopen(r->path, "re");
+    /* A pipe cannot be rotated, and reading it already waits for new lines. */
+    bool readable = file && (follows && ftello(file) == 0 ? follow(r, &file) : audit_read(r, file));
     if (!readable)
         fprintf(
             stderr,
             "cannot read %s: %s; give the path of the audit log, or the hub's -f or --state-dir\n",
-            r.path, strerrordesc_np(errno));
+            r->path, strerrordesc_np(errno));
     if (file)
         fclose(file);
-    if (!readable || r.damaged > 0)
-        return 1;
-    if (!shows)
-        printf("ok: %s has %zu intact line%s%s%s\n", r.path, r.lines, r.lines == 1 ? "" : "s",
-               r.lines > 0 ? "; the last hash is " : "", r.hash);
-    return 0;
+    return readable && r->damaged == 0;
 }
 
 int moat_hub_audit_verify(struct cli *cli)
 {
-    return read_log(cli, false);
+    AUTO(mem_free_at) char *path = log_path(cli);
+    struct audit_reading r = {.path = path, .complaints = stderr};
+    if (!read_log(&r, false))
+        return 1;
+    printf("ok: %s has %zu intact line%s%s%s\n", r.path, r.lines, r.lines == 1 ? "" : "s",
+           r.lines > 0 ? "; the last hash is " : "", r.hash);
+    return 0;
 }
 
 int moat_hub_audit_show(struct cli *cli)
 {
-    return read_log(cli, true);
+    AUTO(mem_free_at) char *path = log_path(cli);
+    AUTO(selection_fini)
+    struct selection s = {.since_ms = INT64_MIN, .key = flag_given(&cli->flags, "key")};
+    struct audit_reading r = {
+        .path = path, .shown = stdout, .complaints = stderr, .selects = is_selected, .arg = &s};
+    char quoted[TEXT_QUOTED_MAX];
+    struct err err = {0};
+    struct clock clock;
+    os_clock_init(&clock);
+    if (flag_changed(&cli->flags, "since") &&
+        time_arg_parse(flag_string(&cli->flags, "since"),
+                       (int64_t)(clock.wall_ns(&clock) / NS_PER_MS), &s.since_ms, &err) != RC_OK)
+        return cli_usage_error(cli, "invalid --since: %s", err.text);
+    if (flag_changed(&cli->flags, "key") && !(s.key && *s.key))
+        return cli_usage_error(cli, "--key is empty; expected a fingerprint, key file or comment");
+    if (s.key)
+        hub_find_keys(cli, s.key, &s.fingerprints);
+    bool follows = flag_bool(&cli->flags, "follow");
+    if (follows)
+        setlinebuf(stdout);
+    if (!read_log(&r, follows))
+        return 1;
+    if (s.key && s.fingerprints.n == 0)
+        return cli_fail(1,
+                        "--key %s is not a fingerprint (SHA256:...) or a public key file, and no "
+                        "key in authorized_keys or in the audit log has that comment",
+                        text_quote(slice_str(s.key), quoted));
+    return 0;
 }

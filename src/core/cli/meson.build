@@ -9,4 +9,5 @@ lib = static_library(folder.underscorify(), files(
   'prompt.c',
   'screen.c',
   'table.c',
+  'time_arg.c',
 ), kwargs: folder_options)

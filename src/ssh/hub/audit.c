@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Five texts, in which a byte may take six. */
+/* An event has at most five texts, in which a byte may take six. */
 _Static_assert(5 * 6 * AUDIT_TEXT_MAX + 1024 <= AUDIT_LINE_MAX, "a line holds every event");
 
 static const struct kind {
@@ -174,6 +174,7 @@ static void describe(const struct audit *a, const struct kind *kind, const struc
     add_text(json, "from", e->from);
     add_text(json, "account", e->account);
     add_text(json, "key", e->key);
+    add_text(json, "comment", e->comment);
     add_text(json, "place", e->addr);
     add_text(json, "reason", e->reason);
     if (kind->has_totals)

@@ -52,6 +52,7 @@ struct audit_event { /* Strings may be NULL, and may contain any bytes. */
     const char *addr;   /* the address listened on or connected to */
     const char *reason; /* the rule that allowed the action, or the cause of a denial or close */
     uint64_t bytes_in, bytes_out, duration_ms; /* totals; "in" is from the client */
+    const char *comment; /* the key's comment; only in AUDIT_LOGIN, which has no `addr` */
 };
 
 struct audit;
@@ -63,10 +64,19 @@ MUST_USE enum rc audit_open(struct env *env, const char *path, struct audit **ou
 void audit_write(struct audit *a, const struct audit_event *e);
 void audit_close(struct audit *a);
 
+/* The fields by which a reader can select events. A field that the event lacks is empty. */
+struct audit_summary {
+    struct slice time, key, comment;
+};
+
 struct audit_reading {
     const char *path;
     FILE *shown;      /* receives each event as a human-readable line; may be NULL */
     FILE *complaints; /* receives a message for each damaged line */
+    /* Return true to show an event. NULL shows all. Every line is verified in either case. */
+    bool (*selects)(void *arg, const struct audit_summary *event);
+    void *arg;
+    bool grows; /* leave an incomplete last line unread, for the next call of audit_read */
     size_t lines, damaged;
     char hash[CHAIN_LOG_HASH_LEN + 1]; /* hash of the last line */
 };

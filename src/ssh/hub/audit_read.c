@@ -1,4 +1,5 @@
 /* Reads and verifies an audit log. The file's contents are not trusted. */
+#include "core/base/arena.h"
 #include "core/base/text.h"
 #include "core/text/json_lex.h"
 #include "ssh/hub/audit.h"
@@ -38,6 +39,28 @@ static void print_event(FILE *out, struct slice json)
     putc('\n', out);
 }
 
+static bool is_selected(const struct audit_reading *r, struct slice json)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf scratch = {0};
+    struct audit_summary event = {0};
+    struct json_lex l = {.all = json};
+    if (!r->selects)
+        return true;
+    for (bool first = true; json_each(&l, "{}", &first);) {
+        struct slice name = json_name(&l, &scratch);
+        struct slice *field = slice_is(name, "time")      ? &event.time
+                              : slice_is(name, "key")     ? &event.key
+                              : slice_is(name, "comment") ? &event.comment
+                                                          : NULL;
+        if (field)
+            *field = arena_copy(&arena, json_string(&l, &scratch));
+        else
+            json_skip(&l, &scratch);
+    }
+    return r->selects(r->arg, &event);
+}
+
 static void take_line(struct audit_reading *r, struct slice line)
 {
     struct slice json;
@@ -53,7 +76,7 @@ static void take_line(struct audit_reading *r, struct slice line)
         if (line.n >= CHAIN_LOG_HASH_LEN) /* so that what follows is checked by itself */
             memcpy(r->hash, line.p, CHAIN_LOG_HASH_LEN);
     }
-    if (r->shown)
+    if (r->shown && is_selected(r, json))
         print_event(r->shown, json);
 }
 
@@ -67,8 +90,11 @@ static bool has_wrong_end(struct audit_reading r, struct slice line)
 bool audit_read(struct audit_reading *r, FILE *file)
 {
     AUTO(buf_fini) struct buf line = {0};
+    off_t incomplete = 0; /* unlike line.n, this has no limit */
     for (int c; (c = getc(file)) != EOF;) {
+        incomplete++;
         if (c == '\n') {
+            incomplete = 0;
             take_line(r, buf_slice(&line));
             buf_clear(&line);
         } else if (line.n < AUDIT_LINE_MAX) {
@@ -77,6 +103,8 @@ bool audit_read(struct audit_reading *r, FILE *file)
     }
     if (ferror(file))
         return false;
+    if (r->grows)
+        return fseeko(file, -incomplete, SEEK_CUR) == 0;
     if (has_wrong_end(*r, buf_slice(&line)))
         take_line(r, buf_slice(&line));
     else if (line.n > 0)

@@ -4,7 +4,6 @@
 #include "core/base/text.h"
 #include "ssh/hub/inner.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 #define REQUEST_MAX 1024
@@ -76,35 +75,6 @@ static void serve_release(struct control *c, const char *name, struct err *err)
     listen_release(e, "an administrator released the tunnel endpoint");
 }
 
-static void serve_status(const struct hub *hub, struct buf *out)
-{
-    char addr[ADDRESS_TEXT_MAX];
-    buf_printf(out, "sessions %" PRIu64 ", logging in %u, endpoints %zu, channels %" PRIu64 "\n",
-               hub->counts.sessions, hub->preauth.n, hub->by_name.n, hub->counts.channels);
-    list_each (item, &hub->clients) {
-        const struct client_conn *cc = CONTAINER_OF(item, struct client_conn, link);
-        const struct ssh_facts *facts = ssh_session_facts(cc->session);
-        if (cc->ready)
-            buf_printf(out,
-                       "session %" PRIu64 " %s %s from %s for %" PRIu64
-                       " s, channels %u, bytes in %" PRIu64 " out %" PRIu64 "\n",
-                       cc->number, cc->account->name, cc->tenant->key,
-                       address_format(&cc->from, addr), hub_ms_since(hub, cc->since_ns) / 1000,
-                       facts->channels, facts->bytes_in, facts->bytes_out);
-    }
-    list_each (item, &hub->endpoints) {
-        const struct endpoint *e = CONTAINER_OF(item, struct endpoint, link);
-        buf_printf(out, "endpoint %s/%s %s %s, %s", e->is.account,
-                   address_format(&e->is.name, addr), e->is.owner,
-                   e->is.published ? "published" : "virtual",
-                   list_empty(&e->claims) ? "owner away" : "served by session");
-        list_each (claim, &e->claims)
-            buf_printf(out, " %" PRIu64,
-                       CONTAINER_OF(claim, struct claim, in_endpoint)->client_conn->number);
-        buf_append_u8(out, '\n');
-    }
-}
-
 static void serve_endpoints(const struct hub *hub, struct buf *out)
 {
     char addr[ADDRESS_TEXT_MAX];
@@ -155,13 +125,17 @@ static void serve(struct control *c)
     else if (strcmp(verb, "release") == 0 && name)
         serve_release(c, name, &err);
     else if (strcmp(verb, "status") == 0)
-        serve_status(c->hub, &c->answer);
+        status_text(c->hub, &c->answer);
+    else if (strcmp(verb, "status-json") == 0)
+        status_json(c->hub, &c->answer);
     else if (strcmp(verb, "endpoints") == 0)
         serve_endpoints(c->hub, &c->answer);
     else if (strcmp(verb, "settings") == 0)
         serve_settings(c->hub, &c->answer);
     else
-        err_set(&err, RC_INVALID, "the hub does not support this control request");
+        err_set(&err, RC_INVALID,
+                "the running hub does not support this request; restart the hub to run the "
+                "installed version of moat");
     if (err.rc != RC_OK) {
         buf_clear(&c->answer);
         buf_printf(&c->answer, "%s\n", err.text);

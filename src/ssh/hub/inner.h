@@ -151,6 +151,7 @@ struct tenant {
     struct account *account;
     size_t refs;
     char key[SSH_FINGERPRINT_MAX];
+    char *comment; /* permit_login.comment of the key's latest authorization; NULL before that */
     struct permit_limits limits;
     uint32_t sessions, channels, names, sockets;
     /* bytes buffered for this key's forwarded connections, as of the last periodic check */
@@ -187,6 +188,7 @@ void accounts_close(struct hub *hub);
 struct tenant *tenant_hold(struct hub *hub, const char *account, const char *key);
 void tenant_drop(struct tenant *t);  /* Release a reference. Accepts NULL. */
 void tenant_limit(struct tenant *t); /* Load this key's limits from the current policy. */
+void tenant_set_comment(struct tenant *t, const struct permit_login *login);
 enum tenant_resource { TENANT_SESSION, TENANT_CHANNEL, TENANT_NAME };
 /* Return RC_LIMIT if this key has reached its limit of sessions, channels or tunnel endpoints. */
 MUST_USE enum rc tenant_has_room(const struct tenant *t, enum tenant_resource pending_listen,
@@ -439,6 +441,11 @@ void session_tick(struct client_conn *cc);
 MUST_USE enum rc hub_listeners_bind(struct hub *hub, struct err *err);
 MUST_USE enum rc hub_listeners_start(struct hub *hub, struct err *err);
 void hub_listeners_close(struct hub *hub);
+
+/* ---- status.c ---- */
+
+void status_text(const struct hub *hub, struct buf *out);
+void status_json(const struct hub *hub, struct buf *out);
 
 /* ---- control.c, metrics.c: the on_accept callbacks of their listeners ---- */
 

@@ -401,6 +401,7 @@ static void review_absent(void *arg, const struct name *name, bool taken)
 /* As if the owner came back from where it was. */
 void listen_review_absent(struct endpoint *e, const struct permit_login *login)
 {
+    tenant_set_comment(e->owner, login);
     (void)names_parse_line(buf_slice(&e->line), review_absent, &(struct absent){e, login});
 }
 

@@ -91,6 +91,7 @@ static void apply(struct client_conn *cc, struct permit_login *login)
     permit_login_fini(&cc->login);
     cc->login = *login;
     *login = (struct permit_login){0};
+    tenant_set_comment(cc->tenant, &cc->login);
     uint64_t alive_ms = r->client_alive_interval_s.value * 1000ull;
     ssh_session_rekey_after(cc->session, r->rekey_limit.bytes, r->rekey_limit.seconds);
     ssh_session_keep_alive(cc->session, alive_ms < UINT32_MAX ? (uint32_t)alive_ms : UINT32_MAX,

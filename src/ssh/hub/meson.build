@@ -21,6 +21,7 @@ lib = static_library(folder.underscorify(), files(
   'program.c',
   'publish.c',
   'session.c',
+  'status.c',
   'tenant.c',
   'update.c',
   'work.c',

@@ -82,8 +82,9 @@ static void on_ready(void *arg)
     hub->counts.logins++;
     HUB_INFO(&hub->log, "Accepted publickey for %s from %s port %u ssh2: %s", cc->account->name,
              cc->from.name, cc->from.port, cc->login.description);
-    client_conn_audit(
-        cc, (struct audit_event){AUDIT_LOGIN, .reason = sshconf_where(cc->login.at, where)});
+    client_conn_audit(cc, (struct audit_event){AUDIT_LOGIN,
+                                               .reason = sshconf_where(cc->login.at, where),
+                                               .comment = cc->login.comment});
     announce_keys(cc);
 }
 

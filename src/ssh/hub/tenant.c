@@ -142,7 +142,14 @@ void tenant_drop(struct tenant *t)
         return;
     map_remove(&t->account->hub->tenants, &t->node);
     account_drop(t->account);
+    free(t->comment);
     free(t);
+}
+
+void tenant_set_comment(struct tenant *t, const struct permit_login *login)
+{
+    free(t->comment);
+    t->comment = login->comment ? mem_strdup(login->comment) : NULL;
 }
 
 enum rc tenant_has_room(const struct tenant *t, enum tenant_resource resource, struct err *err)

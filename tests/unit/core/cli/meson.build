@@ -8,6 +8,7 @@ foreach name : [
   'input',
   'screen',
   'table',
+  'time_arg',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

@@ -1,0 +1,103 @@
+#include "core/cli/time_arg.h"
+
+#include "core/base/text.h"
+#include "core/base/value.h"
+
+#include <time.h>
+
+/* Consume the next byte if it is one of `any`. */
+static bool take(struct slice *s, const char *any)
+{
+    if (s->n == 0 || !slice_has_byte(slice_str(any), s->p[0]))
+        return false;
+    *s = slice_skip(*s, 1);
+    return true;
+}
+
+static bool take_digits(struct slice *s, size_t n, uint64_t max, int *out)
+{
+    uint64_t value = 0;
+    if (s->n < n || value_digits(slice_of(s->p, n), 10, max, &value) != RC_OK)
+        return false;
+    *s = slice_skip(*s, n);
+    *out = (int)value;
+    return true;
+}
+
+static bool take_date(struct slice *s, int64_t *out_ms)
+{
+    int year = 0;
+    int month = 0;
+    int day = 0;
+    if (!take_digits(s, 4, 9999, &year) || !take(s, "-") || !take_digits(s, 2, 12, &month) ||
+        !take(s, "-") || !take_digits(s, 2, 31, &day))
+        return false;
+    struct tm tm = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day};
+    *out_ms = (int64_t)timegm(&tm) * 1000;
+    /* timegm turns a day that does not exist, such as February 30, into another day. */
+    return tm.tm_mon == month - 1 && tm.tm_mday == day;
+}
+
+static bool take_time_of_day(struct slice *s, int64_t *out_ms)
+{
+    int hour = 0;
+    int minute = 0;
+    int second = 0;
+    int digit = 0;
+    if (!take_digits(s, 2, 23, &hour) || !take(s, ":") || !take_digits(s, 2, 59, &minute) ||
+        (take(s, ":") && !take_digits(s, 2, 60, &second)))
+        return false;
+    *out_ms = ((hour * 60 + minute) * 60 + second) * 1000LL;
+    if (take(s, ".,"))
+        for (int64_t worth_ms = 100; take_digits(s, 1, 9, &digit); worth_ms /= 10)
+            *out_ms += digit * worth_ms;
+    return true;
+}
+
+/* The zone must be the whole rest of the text. */
+static bool parse_zone(struct slice s, int64_t *ahead_ms)
+{
+    int hours = 0;
+    int minutes = 0;
+    s = text_trim_blanks(s);
+    if (s.n == 0 || slice_eq_fold(s, SLICE_LIT("Z")) || slice_eq_fold(s, SLICE_LIT("UTC")))
+        return true;
+    int64_t sign = s.p[0] == '-' ? -1 : 1;
+    if (!take(&s, "+-") || !take_digits(&s, 2, 23, &hours))
+        return false;
+    if ((take(&s, ":") || s.n > 0) && !take_digits(&s, 2, 59, &minutes))
+        return false;
+    *ahead_ms = sign * (hours * 60 + minutes) * 60000;
+    return s.n == 0;
+}
+
+bool time_arg_absolute(struct slice text, int64_t *out_ms)
+{
+    int64_t date_ms = 0;
+    int64_t day_ms = 0;
+    int64_t ahead_ms = 0;
+    if (!take_date(&text, &date_ms))
+        return false;
+    if (text.n > 0 &&
+        !(take(&text, "Tt ") && take_time_of_day(&text, &day_ms) && parse_zone(text, &ahead_ms)))
+        return false;
+    *out_ms = date_ms + day_ms - ahead_ms;
+    return true;
+}
+
+enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct err *err)
+{
+    struct slice s = text_trim(slice_str(text));
+    char quoted[TEXT_QUOTED_MAX];
+    int64_t ago_ns = 0;
+    if (time_arg_absolute(s, out_ms))
+        return RC_OK;
+    (void)take(&s, "-"); /* journalctl writes "one hour ago" as -1h */
+    if (value_duration(s, &ago_ns, NULL) != RC_OK || ago_ns < 0)
+        return err_set(err, RC_INVALID,
+                       "%s is not a time; expected a duration such as 90m or 2d, or a UTC time "
+                       "such as 2026-01-05, \"2026-01-05 09:30\" or 2026-01-05T09:30:00Z",
+                       text_quote(slice_str(text), quoted));
+    *out_ms = now_ms - ago_ns / 1000000;
+    return RC_OK;
+}

@@ -1,0 +1,16 @@
+/* time_arg - parses a point in time that a user gives on the command line. */
+#ifndef MOAT_CORE_CLI_TIME_ARG_H
+#define MOAT_CORE_CLI_TIME_ARG_H
+
+#include "core/base/err.h"
+#include "core/base/slice.h"
+
+/* Parse a duration before now_ms, such as 90m or 2d, or a time as time_arg_absolute does. Times are
+ * in milliseconds since 1970. On failure, err lists the accepted forms. */
+MUST_USE enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct err *err);
+
+/* Parse a date, optionally followed by "T" or a space, HH:MM[:SS[.FRACTION]] and a time zone ("Z"
+ * or an offset). This includes RFC 3339. A time without a zone is in UTC. */
+MUST_USE bool time_arg_absolute(struct slice text, int64_t *out_ms);
+
+#endif

@@ -1,0 +1,92 @@
+/* Describes the hub's sessions and tunnel endpoints for `moat hub status`, as text or as JSON. */
+#include "core/base/text.h"
+#include "core/text/json_write.h"
+#include "ssh/hub/inner.h"
+
+#include <inttypes.h>
+
+static uint64_t session_of(struct list *in_endpoint)
+{
+    return CONTAINER_OF(in_endpoint, struct claim, in_endpoint)->client_conn->number;
+}
+
+/* A key's owner can often choose its comment. The quotes keep it apart from the other fields. */
+static void append_key(const char *fingerprint, const char *comment, struct buf *out)
+{
+    char quoted[TEXT_QUOTED_MAX];
+    buf_append_str(out, fingerprint);
+    if (comment && *comment)
+        buf_printf(out, " %s", text_quote(slice_str(comment), quoted));
+}
+
+void status_text(const struct hub *hub, struct buf *out)
+{
+    char addr[ADDRESS_TEXT_MAX];
+    buf_printf(out, "sessions %" PRIu64 ", logging in %u, endpoints %zu, channels %" PRIu64 "\n",
+               hub->counts.sessions, hub->preauth.n, hub->by_name.n, hub->counts.channels);
+    list_each (item, &hub->clients) {
+        const struct client_conn *cc = CONTAINER_OF(item, struct client_conn, link);
+        const struct ssh_facts *facts = ssh_session_facts(cc->session);
+        if (!cc->ready)
+            continue;
+        buf_printf(out, "session %" PRIu64 " %s ", cc->number, cc->account->name);
+        append_key(cc->tenant->key, cc->login.comment, out);
+        buf_printf(
+            out, " from %s for %" PRIu64 " s, channels %u, bytes in %" PRIu64 " out %" PRIu64 "\n",
+            address_format(&cc->from, addr), hub_ms_since(hub, cc->since_ns) / 1000,
+            facts->channels, facts->bytes_in, facts->bytes_out);
+    }
+    list_each (item, &hub->endpoints) {
+        const struct endpoint *e = CONTAINER_OF(item, struct endpoint, link);
+        buf_printf(out, "endpoint %s/%s ", e->is.account, address_format(&e->is.name, addr));
+        append_key(e->is.owner, e->owner->comment, out);
+        buf_printf(out, " %s, %s", e->is.published ? "published" : "virtual",
+                   list_empty(&e->claims) ? "owner away" : "served by session");
+        list_each (claim, &e->claims)
+            buf_printf(out, " %" PRIu64, session_of(claim));
+        buf_append_u8(out, '\n');
+    }
+}
+
+static void put_session(const struct client_conn *cc, struct json_writer *w)
+{
+    const struct ssh_facts *facts = ssh_session_facts(cc->session);
+    char addr[ADDRESS_TEXT_MAX];
+    JSON_PUT_OBJECT(w, NULL, "session", U64(cc->number), "account", STR(cc->account->name), "key",
+                    STR(cc->tenant->key), "comment",
+                    STR(cc->login.comment ? cc->login.comment : ""), "from",
+                    STR(address_format(&cc->from, addr)), "duration_ms",
+                    U64(hub_ms_since(cc->hub, cc->since_ns)), "channels", U64(facts->channels),
+                    "bytes_in", U64(facts->bytes_in), "bytes_out", U64(facts->bytes_out));
+}
+
+static void put_endpoint(const struct endpoint *e, struct json_writer *w)
+{
+    char addr[ADDRESS_TEXT_MAX];
+    json_begin_object(w, NULL);
+    JSON_PUT(w, "account", STR(e->is.account), "address", STR(address_format(&e->is.name, addr)),
+             "key", STR(e->is.owner), "comment", STR(e->owner->comment ? e->owner->comment : ""),
+             "published", BOOL(e->is.published));
+    json_begin_array(w, "sessions");
+    list_each (claim, &e->claims)
+        json_put_value(w, NULL, U64(session_of(claim)));
+    json_end(w);
+    json_end(w);
+}
+
+void status_json(const struct hub *hub, struct buf *out)
+{
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    JSON_PUT(&w, "logging_in", U64(hub->preauth.n), "channels", U64(hub->counts.channels));
+    json_begin_array(&w, "sessions");
+    list_each (item, &hub->clients) {
+        const struct client_conn *cc = CONTAINER_OF(item, struct client_conn, link);
+        if (cc->ready)
+            put_session(cc, &w);
+    }
+    json_end(&w);
+    json_begin_array(&w, "endpoints");
+    list_each (item, &hub->endpoints)
+        put_endpoint(CONTAINER_OF(item, struct endpoint, link), &w);
+    json_finish_line(&w);
+}
