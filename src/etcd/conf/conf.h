@@ -237,6 +237,7 @@ struct conf {
     struct conf_strings trusted_proxies; /* user names of the trusted proxies */
 
     bool enable_grpc_gateway;
+    bool gateway_cert_auth;
     bool enable_v3alpha;
     bool enable_v2;                     /* the flag's value; `v2` is the effective setting */
     unsigned v2;                        /* listeners that serve v2, as enum conf_v2 bits */

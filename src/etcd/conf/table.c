@@ -276,12 +276,17 @@ const struct conf_flag conf_flags[] = {
      "alternative name",
      .choices = "cn|san-uri|san-email|san-dns", .since = "moat"},
     {"client-crl-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.crl),
-     "certificate revocation list (CRL) file for client certificates", .yaml = "", .since = "3.4"},
+     "certificate revocation list (CRL) file for client certificates",
+     .yaml = CLIENT_TLS "crl-file", .since = "3.4"},
     {"client-key-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.client_key),
      "private key file for --client-cert-file", .yaml = CLIENT_TLS "client-key-file",
      .since = "3.5"},
     {"cors", CONF_SECURITY, CONF_STRINGS, CONF_WORKS, "*", FIELD(cors),
      "comma-separated origins that may send cross-origin (CORS) requests", .since = "3.4"},
+    {"grpc-gateway-cert-auth", CONF_SECURITY, CONF_BOOL, CONF_WORKS, "false",
+     FIELD(gateway_cert_auth),
+     "run JSON requests without a token as the user that the client certificate names, except "
+     "requests from browsers", .since = "moat"},
     {"host-whitelist", CONF_SECURITY, CONF_STRINGS, CONF_WORKS, "*", FIELD(host_whitelist),
      "host names to accept in the Host header of plain HTTP requests", .since = "3.4"},
     {"key-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.key),
@@ -311,7 +316,8 @@ const struct conf_flag conf_flags[] = {
      "private key file for --peer-client-cert-file", .yaml = PEER_TLS "client-key-file",
      .since = "3.5"},
     {"peer-crl-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(peer_tls.crl),
-     "certificate revocation list (CRL) file for peer certificates", .yaml = "", .since = "3.4"},
+     "certificate revocation list (CRL) file for peer certificates",
+     .yaml = PEER_TLS "crl-file", .since = "3.4"},
     {"peer-identity", CONF_SECURITY, CONF_CHOICE, CONF_WORKS, "auto", FIELD(peer_identity),
      "how to prevent one member from impersonating another: san requires a certificate that is "
      "valid for the host of the member's peer URL; tofu pins the key that the member first used; "

@@ -1,0 +1,93 @@
+/* profile - the client directory: the settings, certificate and key with which one user reaches one
+ * cluster (docs/internals/formats/client-directory.md).
+ *
+ * Each file is replaced atomically. Writers lock the directory, and readers need no lock. New files
+ * belong to the directory's owner, also when root writes them. */
+#ifndef MOAT_SETUP_PROFILE_PROFILE_H
+#define MOAT_SETUP_PROFILE_PROFILE_H
+
+#include "core/base/arena.h"
+#include "core/base/err.h"
+
+#include <sys/types.h>
+
+#define PROFILE_SETTINGS_FILE "client.yaml"
+#define PROFILE_CERT_FILE     "cert.pem"
+#define PROFILE_KEY_FILE      "key.pem"
+#define PROFILE_SERVERS_FILE  "servers.pem"
+#define PROFILE_ENDPOINTS_MAX 256
+
+/* The contents of client.yaml. profile_read never leaves a string NULL; for writing, NULL means
+ * "". */
+struct profile_settings {
+    const char *cluster; /* the cluster's ID in hexadecimal */
+    const char *user;
+    const struct slice *endpoints; /* client URLs, at least one; NUL-terminated after reading */
+    size_t endpoints_n;
+    const char *ssh_url; /* optional: the value of --ssh-url with which to reach the endpoints */
+    const char *ca_dir;  /* optional: the CA directory that `moat init` created on this machine */
+};
+
+struct profile { /* {0} is empty */
+    struct profile_settings settings;
+    const char *dir; /* this and the following paths are absolute */
+    const char *cert;
+    const char *key;
+    const char *servers;
+    struct arena arena; /* owns all strings */
+};
+
+/* Read the client directory dir, or the default one (places_client_dir) if dir is NULL. Call
+ * profile_fini afterwards, even on failure. Returns RC_NOT_FOUND if there is no client.yaml, and
+ * another code if the directory is damaged or unreadable. The PEM files must be readable, but are
+ * not parsed. */
+MUST_USE enum rc profile_read(struct profile *p, const char *dir, struct err *err);
+void profile_fini(struct profile *p);
+
+/* Parse the text of client.yaml. The strings are allocated in arena. err gives only the reason. */
+MUST_USE enum rc profile_parse(struct slice text, struct arena *arena, struct profile_settings *out,
+                               struct err *err);
+
+/* Return true if url can be stored as an endpoint: an https URL without blanks or commas. */
+bool profile_endpoint_valid(struct slice url);
+
+/* What profile_write stores. */
+struct profile_contents {
+    struct profile_settings settings;
+    struct slice cert; /* PEM, as are key and servers */
+    struct slice key;
+    struct slice servers;
+    bool replace_user; /* replace the files of another user of the same cluster */
+    bool owned;        /* give a new or empty directory to uid and gid; only root can */
+    uid_t uid;
+    gid_t gid;
+};
+
+/* Check, without writing, that profile_write would not destroy anything. Before the enrolment,
+ * c->settings.cluster and c->settings.user are enough. Returns RC_FOREIGN if dir belongs to another
+ * cluster, RC_EXISTS if it belongs to another user of this cluster or holds other files with the
+ * same names, and another code if it cannot be written. A directory belongs to this cluster if it
+ * has the same cluster ID or trusts a CA of c->servers (the ID changes in a restore). */
+MUST_USE enum rc profile_check(const char *dir, const struct profile_contents *c, struct err *err);
+
+/* Create or replace the client directory. Fails like profile_check. An interrupted call can be
+ * repeated. */
+MUST_USE enum rc profile_write(const char *dir, const struct profile_contents *c, struct err *err);
+
+/* Replace the endpoints in client.yaml, and keep the other settings. Nothing is written if they are
+ * the same. Returns RC_FOREIGN if the directory now belongs to another cluster than p does. p is
+ * not updated. */
+MUST_USE enum rc profile_set_endpoints(const struct profile *p, const struct slice *v, size_t n,
+                                       struct err *err);
+
+/* Replace the certificate, provided that cert.pem still contains `old`; otherwise another process
+ * has replaced it, and RC_AGAIN is returned. */
+MUST_USE enum rc profile_set_cert(const struct profile *p, struct slice old, struct slice cert,
+                                  struct err *err);
+
+/* Return the CA directory that `moat init` created for this account: the one that the default
+ * client directory names, or else places_default_ca. Returns NULL if neither exists. The caller
+ * frees the result. */
+char *profile_find_ca(void);
+
+#endif

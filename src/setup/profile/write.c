@@ -1,0 +1,327 @@
+/* write - creates and updates the client directory.
+ *
+ * Root may write into a directory that another account owns. Files are therefore created relative
+ * to the open directory, and symbolic links in it are replaced, not followed. */
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "core/text/shell_quote.h"
+#include "core/x509/chain.h"
+#include "setup/profile/inner.h"
+#include "setup/profile/places.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LOCK_TRIES    500
+#define LOCK_PAUSE_US 10000
+
+struct locked_dir {
+    const char *path;
+    int fd;
+    struct stat st;
+};
+
+struct new_file {
+    const char *name;
+    struct slice bytes;
+    mode_t mode; /* for a file that does not exist yet */
+};
+
+static enum rc failed(const char *dir, const char *name, struct err *err)
+{
+    char text[128];
+    int error = errno;
+    return err_set(err, error == EEXIST ? RC_IO : rc_of_errno(error), "cannot write %s%s%s: %s",
+                   dir, *name ? "/" : "", name, strerror_r(error, text, sizeof(text)));
+}
+
+static enum rc lock_dir(struct locked_dir *d, const char *path, struct err *err)
+{
+    *d = (struct locked_dir){.path = path, .fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    if (d->fd < 0 || fstat(d->fd, &d->st) != 0)
+        return failed(path, "", err);
+    /* Some network file systems cannot lock a directory. Each file is still replaced atomically. */
+    for (int i = 0; flock(d->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; i++) {
+        if (i == LOCK_TRIES)
+            return err_set(err, RC_LOCKED, "cannot write %s: another process has locked it", path);
+        usleep(LOCK_PAUSE_US);
+    }
+    return RC_OK;
+}
+
+static void unlock_dir(struct locked_dir *d)
+{
+    if (d->fd >= 0)
+        close(d->fd);
+}
+
+/* A replaced file keeps its owner and mode, because an operator may have given a group access. */
+static bool set_access(const struct locked_dir *d, const struct new_file *f, int fd)
+{
+    struct stat old;
+    bool exists = fstatat(d->fd, f->name, &old, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(old.st_mode);
+    const struct stat *owner = exists ? &old : &d->st;
+    bool same_owner = fchown(fd, owner->st_uid, owner->st_gid) == 0;
+    bool exposed = exists && (old.st_mode & 0007) && !(f->mode & 0007);
+    return fchmod(fd, exists && same_owner && !exposed ? old.st_mode & 0666 : f->mode) == 0;
+}
+
+static enum rc write_part(const struct locked_dir *d, const struct new_file *f, struct err *err)
+{
+    AUTO(mem_free_at) char *part = mem_printf("%s.part", f->name);
+    unlinkat(d->fd, part, 0);
+    int fd = openat(d->fd, part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool ok =
+        fd >= 0 && set_access(d, f, fd) && fd_write_all(fd, f->bytes) == RC_OK && fsync(fd) == 0;
+    enum rc rc = ok ? RC_OK : failed(d->path, f->name, err);
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+/* All files are written before the first is renamed, so a full disk changes none. */
+static enum rc replace_files(const struct locked_dir *d, const struct new_file *files, size_t n,
+                             struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; rc == RC_OK && i < n; i++)
+        rc = write_part(d, &files[i], err);
+    for (size_t i = 0; i < n; i++) {
+        AUTO(mem_free_at) char *part = mem_printf("%s.part", files[i].name);
+        if (rc == RC_OK && !atomic_file_commit(d->fd, part, files[i].name))
+            rc = failed(d->path, files[i].name, err);
+        if (rc != RC_OK)
+            unlinkat(d->fd, part, 0);
+    }
+    return rc;
+}
+
+/* Checks */
+
+static bool trusts_same_ca(const char *dir, struct slice servers)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(pki_chain_fini) struct pki_chain old = {0};
+    AUTO(pki_chain_fini) struct pki_chain now = {0};
+    bool same = false;
+    if (servers.n == 0 || profile_read_file(dir, PROFILE_SERVERS_FILE, &text, NULL) != RC_OK ||
+        pki_chain_read(buf_slice(&text), &old, NULL) != RC_OK ||
+        pki_chain_read(servers, &now, NULL) != RC_OK)
+        return false;
+    for (size_t i = 0; i < old.n; i++) {
+        struct pki_key *key = pki_cert_key(old.v[i]);
+        for (size_t j = 0; key && j < now.n; j++)
+            same |= pki_cert_matches_key(now.v[j], key);
+        pki_key_free(key);
+    }
+    return same;
+}
+
+static enum rc occupied(const char *dir, enum rc rc, const char *reason, struct err *err)
+{
+    AUTO(mem_free_at) char *other = mem_printf("%s-2", dir);
+    AUTO(mem_free_at) char *word = shell_word(other);
+    return err_set(err, rc,
+                   "cannot use %s as the client directory: %s; to use another directory, run this "
+                   "and repeat the command: export MOAT_CLIENT_DIR=%s",
+                   dir, reason, word);
+}
+
+static enum rc check_no_strangers(const char *dir, const struct profile_contents *c,
+                                  struct err *err)
+{
+    const struct new_file files[] = {{PROFILE_CERT_FILE, c->cert, 0},
+                                     {PROFILE_KEY_FILE, c->key, 0},
+                                     {PROFILE_SERVERS_FILE, c->servers, 0}};
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        AUTO(secret_buf_fini) struct buf text = {0};
+        enum rc rc = profile_read_file(dir, files[i].name, &text, NULL);
+        if (rc == RC_NOT_FOUND || (rc == RC_OK && slice_eq(buf_slice(&text), files[i].bytes)))
+            continue;
+        AUTO(mem_free_at) char *why = mem_printf("it already contains a file %s", files[i].name);
+        return occupied(dir, RC_EXISTS, why, err);
+    }
+    return RC_OK;
+}
+
+static enum rc check_contents(const char *dir, const struct profile_contents *c, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct profile_settings *now = &c->settings;
+    struct profile_settings old;
+    struct err why = {0};
+    enum rc rc = profile_read_settings(dir, &arena, &old, &why);
+    if (rc == RC_NOT_FOUND)
+        return check_no_strangers(dir, c, err);
+    if (rc != RC_OK)
+        return occupied(dir, RC_EXISTS, why.text, err);
+    bool same_id = now->cluster && *now->cluster && strcmp(now->cluster, old.cluster) == 0;
+    if (!same_id && !trusts_same_ca(dir, c->servers)) {
+        AUTO(mem_free_at)
+        char *text = mem_printf("it belongs to another cluster, at %s", old.endpoints[0].p);
+        return occupied(dir, RC_FOREIGN, text, err);
+    }
+    if (c->replace_user || (now->user && strcmp(now->user, old.user) == 0))
+        return RC_OK;
+    AUTO(mem_free_at) char *text = mem_printf("it holds the key of the user \"%s\"", old.user);
+    return occupied(dir, RC_EXISTS, text, err);
+}
+
+/* Check the directory itself or, if it does not exist, its nearest parent that does. */
+static enum rc check_writable(const char *dir, struct err *err)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/", dir);
+    while (access(path, W_OK | X_OK) != 0) {
+        if (errno != ENOENT || strlen(path) <= 1)
+            return failed(dir, "", err);
+        path[strlen(path) - 1] = '\0';
+        char *slash = strrchr(path, '/');
+        if (!slash)
+            return failed(dir, "", err);
+        slash[1] = '\0';
+    }
+    return RC_OK;
+}
+
+enum rc profile_check(const char *dir, const struct profile_contents *c, struct err *err)
+{
+    AUTO(mem_free_at) char *path = places_absolute(dir);
+    enum rc rc = check_contents(path, c, err);
+    return rc == RC_OK ? check_writable(path, err) : rc;
+}
+
+/* Creation */
+
+static bool is_empty(const char *path)
+{
+    struct dirent **names;
+    int n = scandir(path, &names, NULL, NULL);
+    for (int i = 0; i < n; i++)
+        free(names[i]);
+    if (n >= 0)
+        free(names);
+    return n == 2;
+}
+
+/* Create the parents of another account's directory. The account must be able to pass through them,
+ * and those inside its own directories (such as ~/.config) must be its own. */
+static enum rc make_parents(const char *dir, const struct profile_contents *c, struct err *err)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/", dir);
+    bool inside = false;
+    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+        struct stat st;
+        *slash = '\0';
+        bool made = slash[1] && mkdir(path, 0700) == 0;
+        if (made && (inside ? lchown(path, c->uid, c->gid) : chmod(path, 0755)) != 0)
+            return failed(path, "", err);
+        bool exists = lstat(path, &st) == 0;
+        if (exists && S_ISLNK(st.st_mode) && st.st_uid != 0)
+            return err_set(err, RC_PERMISSION,
+                           "cannot write %s: %s is a symbolic link that root does not own; pass "
+                           "the real path to --dir",
+                           dir, path);
+        inside = exists && st.st_uid == c->uid;
+        *slash = '/';
+    }
+    return RC_OK;
+}
+
+static enum rc give_dir(struct locked_dir *d, const struct profile_contents *c, struct err *err)
+{
+    if (d->st.st_uid == c->uid)
+        return RC_OK;
+    if (!is_empty(d->path))
+        return err_set(err, RC_EXISTS,
+                       "cannot give %s to another account: the directory is not empty; pass a new "
+                       "directory to --dir",
+                       d->path);
+    if (fchown(d->fd, c->uid, c->gid) != 0 || fstat(d->fd, &d->st) != 0)
+        return failed(d->path, "", err);
+    return RC_OK;
+}
+
+/* Refuse settings that could not be read back. */
+static enum rc format_checked(const struct profile_settings *s, struct buf *out, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct profile_settings again;
+    struct err why = {0};
+    profile_format(s, out);
+    if (profile_parse(buf_slice(out), &arena, &again, &why) != RC_OK)
+        return err_set(err, RC_INVALID, "cannot write %s: %s", PROFILE_SETTINGS_FILE, why.text);
+    return RC_OK;
+}
+
+enum rc profile_write(const char *dir, const struct profile_contents *c, struct err *err)
+{
+    AUTO(mem_free_at) char *path = places_absolute(dir);
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    enum rc rc = format_checked(&c->settings, &text, err);
+    if (rc == RC_OK && c->owned)
+        rc = make_parents(path, c, err);
+    if (rc == RC_OK)
+        rc = atomic_file_make_dir(path, err);
+    if (rc == RC_OK)
+        rc = lock_dir(&d, path, err);
+    if (rc == RC_OK)
+        rc = check_contents(path, c, err);
+    if (rc == RC_OK && c->owned)
+        rc = give_dir(&d, c, err);
+    /* client.yaml comes first: it tells a repeated call whose files the others are. */
+    const struct new_file files[] = {{PROFILE_SETTINGS_FILE, buf_slice(&text), 0644},
+                                     {PROFILE_SERVERS_FILE, c->servers, 0644},
+                                     {PROFILE_KEY_FILE, c->key, 0600},
+                                     {PROFILE_CERT_FILE, c->cert, 0644}};
+    return rc == RC_OK ? replace_files(&d, files, ARRAY_LEN(files), err) : rc;
+}
+
+/* Updates */
+
+enum rc profile_set_endpoints(const struct profile *p, const struct slice *v, size_t n,
+                              struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf before = {0};
+    AUTO(buf_fini) struct buf after = {0};
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    struct profile_settings s;
+    enum rc rc = lock_dir(&d, p->dir, err);
+    if (rc == RC_OK)
+        rc = profile_read_settings(p->dir, &arena, &s, err);
+    if (rc != RC_OK)
+        return rc;
+    if (strcmp(s.cluster, p->settings.cluster) != 0)
+        return err_set(err, RC_FOREIGN, "%s now belongs to another cluster", p->dir);
+    profile_format(&s, &before);
+    s.endpoints = v;
+    s.endpoints_n = n;
+    rc = format_checked(&s, &after, err);
+    if (rc != RC_OK || slice_eq(buf_slice(&before), buf_slice(&after)))
+        return rc;
+    return replace_files(&d, &(struct new_file){PROFILE_SETTINGS_FILE, buf_slice(&after), 0644}, 1,
+                         err);
+}
+
+enum rc profile_set_cert(const struct profile *p, struct slice old, struct slice cert,
+                         struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    enum rc rc = lock_dir(&d, p->dir, err);
+    if (rc == RC_OK)
+        rc = profile_read_file(p->dir, PROFILE_CERT_FILE, &text, err);
+    if (rc != RC_OK)
+        return rc;
+    if (!slice_eq(buf_slice(&text), old))
+        return err_set(err, RC_AGAIN, "another process has replaced %s", p->cert);
+    return replace_files(&d, &(struct new_file){PROFILE_CERT_FILE, cert, 0644}, 1, err);
+}

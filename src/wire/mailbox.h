@@ -1,0 +1,16 @@
+/* mailbox - the keys through which a CA's attendant, members and clients exchange data.
+ *
+ * They are ordinary keys, so a user with rights on all keys can write anything to them. Every
+ * reader must verify what it finds. */
+#ifndef MOAT_WIRE_MAILBOX_H
+#define MOAT_WIRE_MAILBOX_H
+
+#define MAILBOX_PREFIX        "/_moat/"
+#define MAILBOX_INVITE_PREFIX MAILBOX_PREFIX "invite/" /* followed by an invitation's ID and "/"   \
+                                                        */
+#define MAILBOX_CERT_PREFIX MAILBOX_PREFIX "cert/"     /* followed by a user name; holds PEM */
+#define MAILBOX_CRL_PREFIX  MAILBOX_PREFIX "crl/"
+#define MAILBOX_CRL_CLIENTS MAILBOX_CRL_PREFIX "clients" /* the CA directory's crl.pem */
+#define MAILBOX_CRL_MEMBERS MAILBOX_CRL_PREFIX "members" /* its members-crl.pem */
+
+#endif
