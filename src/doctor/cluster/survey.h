@@ -1,0 +1,151 @@
+/* survey - asks all members of a moat or etcd cluster for their state, concurrently and under one
+ * deadline.
+ *
+ * The survey starts at the given endpoints and continues at the client URLs in their member lists.
+ * It needs no quorum, and only reads. It keeps its connections and logins from one run to the next.
+ * A password or token goes to the given endpoints, and to other URLs only over verified TLS.
+ *
+ * All text in the results comes from servers and must be escaped before it is shown. */
+#ifndef MOAT_DOCTOR_CLUSTER_SURVEY_H
+#define MOAT_DOCTOR_CLUSTER_SURVEY_H
+
+#include "etcd/client/client.h"
+#include "pki/doctor/tls.h"
+
+#define SURVEY_SERVERS_MAX 64u   /* URLs that one run contacts */
+#define SURVEY_TIMEOUT_MS  1400u /* default time limit of a run */
+
+struct survey_options { /* copied */
+    const struct slice *endpoints;
+    size_t endpoints_n;
+    /* The file names, skip_verify and domain are used. The files are read again for each new
+     * connection. */
+    struct tls_options tls;
+    bool secure; /* use TLS for endpoints without a scheme */
+    struct slice user;
+    struct slice password;
+    struct slice token;
+    /* 0 selects SURVEY_TIMEOUT_MS, which grows if the members that answer are slow. */
+    uint64_t timeout_ms;
+};
+
+enum survey_depth {
+    /* Status, member list, a linearizable read and /metrics. Cheap enough for every second. The
+     * fields marked "thorough" keep the values of the last thorough run. */
+    SURVEY_QUICK,
+    /* Also authentication, data hashes, the feature level and the members' own findings. The
+     * requests about users pass through the Raft log, so run this at most once a minute. */
+    SURVEY_THOROUGH,
+};
+
+enum survey_reach {
+    SURVEY_UNREACHABLE, /* no connection: refused, silent, or a TLS failure */
+    SURVEY_NOT_READY,   /* connected, but the server does not report its status */
+    SURVEY_ANSWERED,
+};
+
+enum survey_fact { SURVEY_UNKNOWN, SURVEY_NO, SURVEY_YES };
+
+/* What the server at one client URL reported. */
+struct survey_server {
+    const char *url;
+    bool given; /* one of the endpoints, as opposed to a URL from a member list */
+    enum survey_reach reach;
+    const char *cause; /* why reach is not SURVEY_ANSWERED; otherwise "" */
+
+    /* If the user may not call Status, `status` is filled in from /metrics and `status_denied` is
+     * set: term, errors and possibly leader are then 0. status.header is never NULL. */
+    struct pb_status_response status;
+    bool status_denied;
+    bool has_leader;
+    uint64_t id;                         /* the member ID; 0 if unknown */
+    struct pb_member_list_response list; /* empty if the server did not report it */
+    const struct pb_alarm_member *alarms;
+    size_t alarms_n;
+    enum survey_fact reads; /* a linearizable read succeeded, so the server has caught up */
+    uint64_t round_trip_ns; /* of Status; 0 if unknown */
+    struct slice metrics;   /* the text of /metrics; empty if unavailable */
+    uint64_t metrics_at_ns; /* when it arrived, by blocking_now_ns */
+    bool is_moat;
+    const char *release; /* "moat 0.3.0", "etcd 3.4.23", or "" */
+
+    /* The server's clock minus this machine's, give or take clock_error_ns. */
+    bool clock_known;
+    int64_t clock_offset_ns;
+    int64_t clock_error_ns;
+
+    /* The handshakes with the server; never NULL. link->tries[PROBE_TLS].chain is the certificate
+     * chain that it serves, or NULL. */
+    const struct doctor_link *link;
+    /* The earliest expiry in that chain, as Unix time; 0 if there is no chain. */
+    int64_t expires_s;
+
+    const char *login_error; /* why the login failed or was not tried; otherwise "" */
+    bool ignores_certificate; /* authentication is on, and the certificate names no user here */
+
+    /* Thorough. NULL if the server did not report it. */
+    const struct pb_hash_kv_response *hash; /* all servers hash the same revision */
+};
+
+/* A member of the cluster, with the best of the servers that were asked for it. */
+struct survey_member {
+    const struct pb_member *listed;
+    /* The server that answered as this member, or else the one at its first client URL. NULL if the
+     * member has never started, and so has no client URL. */
+    const struct survey_server *server;
+    bool answered;     /* `server` is this member, and has answered */
+    const char *cause; /* why not; otherwise "" */
+    uint64_t lag;      /* committed entries that the member has not applied */
+    /* Handshakes with its first peer URL, made only if some member is cut off; otherwise NULL. */
+    const struct doctor_link *peer_link;
+};
+
+struct survey_result {
+    const struct survey_server *servers; /* the given endpoints first */
+    size_t servers_n;
+    /* The member list of `reference`: the leader if it has answered, or else another server. Empty,
+     * and reference is NULL, if no server has reported a list. */
+    const struct survey_member *members;
+    size_t members_n;
+    const struct survey_server *reference;
+    uint64_t cluster_id;
+    bool has_leader;
+    uint64_t leader; /* 0 if there is none, or if the user may not know it */
+    size_t voters;
+    size_t voters_answering;
+    int64_t now_s;      /* this machine's clock, as Unix time */
+    uint64_t waited_ms; /* the time limit that applied */
+
+    /* The client's own files. Each is NULL if the options do not name it. */
+    const struct pem_file *cacert;
+    const struct pem_file *cert;
+    const struct pem_file *key;
+    bool skip_verify;
+
+    /* Thorough. Each pointer is NULL if the user may not see it, or if there was no answer. */
+    enum survey_fact auth;                          /* authentication is on */
+    const char *cert_user;                          /* the common name of the client certificate */
+    enum survey_fact cert_user_exists;              /* known only if it is used to log in */
+    const struct pb_auth_user_list_response *users; /* needs the role root */
+    const struct pb_range_response *learner_marks;  /* why learners are not to be promoted */
+    const struct pb_level_response *level;
+};
+
+struct survey;
+
+/* Create a survey without connecting yet. */
+struct survey *survey_new(struct blocking_loop *loop, const struct survey_options *opt);
+void survey_free(struct survey *s); /* accepts NULL */
+
+/* Ask all members, and wait for the answers. Other connections of the event loop are served
+ * meanwhile. The result is valid until the next run has *returned*, so callbacks may use the
+ * previous result during a run. Returns early, with what is known, if loop->stop_fd is readable. */
+const struct survey_result *survey_run(struct survey *s, enum survey_depth depth);
+
+/* Make one more unary call on the connection to a server that has answered in the last run, and
+ * wait for the response. Its contents are allocated in arena. */
+MUST_USE enum rc survey_call(struct survey *s, const struct survey_server *server,
+                             const struct client_request *request, struct arena *arena,
+                             void *response, struct client_status *status);
+
+#endif
