@@ -3,13 +3,13 @@
  * servers. */
 #include "cmd/ctl/agreement.h"
 #include "cmd/ctl/live_view.h"
-#include "cmd/ctl/metric.h"
 #include "cmd/ctl/print.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
 #include "core/text/json_write.h"
+#include "doctor/cluster/metric.h"
 #include "net/fetch/get.h"
 
 #include <inttypes.h>

@@ -20,7 +20,6 @@ lib = static_library(folder.underscorify(), files(
   'member.c',
   'member_id.c',
   'member_top.c',
-  'metric.c',
   'mirror.c',
   'misc.c',
   'password.c',

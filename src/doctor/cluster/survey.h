@@ -25,16 +25,19 @@ struct survey_options { /* copied */
     struct slice user;
     struct slice password;
     struct slice token;
+    /* NAME=PEER_URL,... as in --initial-cluster, or NULL. These members are assumed if no server
+     * reports a member list, because etcd does not answer clients before its first quorum. */
+    const char *initial_cluster;
     /* 0 selects SURVEY_TIMEOUT_MS, which grows if the members that answer are slow. */
     uint64_t timeout_ms;
 };
 
 enum survey_depth {
-    /* Status, member list, a linearizable read and /metrics. Cheap enough for every second. The
-     * fields marked "thorough" keep the values of the last thorough run. */
-    SURVEY_QUICK,
+    SURVEY_STATUS,  /* only the status and the member list */
+    SURVEY_METRICS, /* also /metrics, a linearizable read and the served certificates */
     /* Also authentication, data hashes, the feature level and the members' own findings. The
-     * requests about users pass through the Raft log, so run this at most once a minute. */
+     * requests about users pass through the Raft log, so run this at most once a minute. The
+     * fields marked "thorough" are empty after any other run. */
     SURVEY_THOROUGH,
 };
 
@@ -58,6 +61,7 @@ struct survey_server {
     struct pb_status_response status;
     bool status_denied;
     bool has_leader;
+    bool is_leader;
     uint64_t id;                         /* the member ID; 0 if unknown */
     struct pb_member_list_response list; /* empty if the server did not report it */
     const struct pb_alarm_member *alarms;
@@ -80,11 +84,13 @@ struct survey_server {
     /* The earliest expiry in that chain, as Unix time; 0 if there is no chain. */
     int64_t expires_s;
 
-    const char *login_error; /* why the login failed or was not tried; otherwise "" */
+    const char *login_error;  /* why the login failed or was not tried; otherwise "" */
     bool ignores_certificate; /* authentication is on, and the certificate names no user here */
 
     /* Thorough. NULL if the server did not report it. */
     const struct pb_hash_kv_response *hash; /* all servers hash the same revision */
+    const struct pb_diagnose_response *diagnosis;
+    bool idle; /* two status responses had the same applied index and revision */
 };
 
 /* A member of the cluster, with the best of the servers that were asked for it. */
@@ -96,15 +102,16 @@ struct survey_member {
     bool answered;     /* `server` is this member, and has answered */
     const char *cause; /* why not; otherwise "" */
     uint64_t lag;      /* committed entries that the member has not applied */
-    /* Handshakes with its first peer URL, made only if some member is cut off; otherwise NULL. */
+    /* Thorough: handshakes with its first peer URL if some member is cut off; otherwise NULL. */
     const struct doctor_link *peer_link;
 };
 
 struct survey_result {
     const struct survey_server *servers; /* the given endpoints first */
     size_t servers_n;
-    /* The member list of `reference`: the leader if it has answered, or else another server. Empty,
-     * and reference is NULL, if no server has reported a list. */
+    /* The member list of `reference`: the leader if it has answered, or else another server. If no
+     * server has reported a list in this run, reference is NULL and these are the last known
+     * members, if any. */
     const struct survey_member *members;
     size_t members_n;
     const struct survey_server *reference;
@@ -123,6 +130,7 @@ struct survey_result {
     bool skip_verify;
 
     /* Thorough. Each pointer is NULL if the user may not see it, or if there was no answer. */
+    int64_t hash_revision;
     enum survey_fact auth;                          /* authentication is on */
     const char *cert_user;                          /* the common name of the client certificate */
     enum survey_fact cert_user_exists;              /* known only if it is used to log in */
@@ -138,8 +146,8 @@ struct survey *survey_new(struct blocking_loop *loop, const struct survey_option
 void survey_free(struct survey *s); /* accepts NULL */
 
 /* Ask all members, and wait for the answers. Other connections of the event loop are served
- * meanwhile. The result is valid until the next run has *returned*, so callbacks may use the
- * previous result during a run. Returns early, with what is known, if loop->stop_fd is readable. */
+ * meanwhile. The result is valid until the next run begins. Returns early, with what is known, if
+ * loop->stop_fd is readable. */
 const struct survey_result *survey_run(struct survey *s, enum survey_depth depth);
 
 /* Make one more unary call on the connection to a server that has answered in the last run, and

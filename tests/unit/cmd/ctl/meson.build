@@ -12,7 +12,6 @@ foreach name : [
   'lock',
   'maintenance',
   'member',
-  'metric',
   'progress',
   'role',
   'snapshot',

@@ -1,4 +1,4 @@
-#include "cmd/ctl/metric.h"
+#include "doctor/cluster/metric.h"
 
 #include "core/base/buf.h"
 #include "net/fetch/get.h"

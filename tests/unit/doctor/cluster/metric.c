@@ -1,5 +1,5 @@
 /* One series is found in a page of metrics, by its whole name. */
-#include "cmd/ctl/metric.h"
+#include "doctor/cluster/metric.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* metric - reads values and histograms from a server's /metrics page. */
-#ifndef MOAT_CMD_CTL_METRIC_H
-#define MOAT_CMD_CTL_METRIC_H
+#ifndef MOAT_DOCTOR_CLUSTER_METRIC_H
+#define MOAT_DOCTOR_CLUSTER_METRIC_H
 
 #include "core/base/err.h"
 #include "core/base/slice.h"

@@ -1,0 +1,8 @@
+foreach name : [
+  'metric',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['doctor/cluster'], cmocka]),
+    kwargs: tap)
+endforeach
