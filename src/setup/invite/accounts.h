@@ -1,0 +1,30 @@
+/* accounts - the users and roles that a cluster with invitations needs. All functions block, and
+ * can be repeated after an interruption. */
+#ifndef MOAT_SETUP_INVITE_ACCOUNTS_H
+#define MOAT_SETUP_INVITE_ACCOUNTS_H
+
+#include "etcd/client/client.h"
+#include "setup/invite/fields.h"
+
+/* Create the users root and AUTHORITY_USER, without passwords and with the role root, and enable
+ * authentication. `moat init` calls this before the first member opens a port. */
+MUST_USE enum rc accounts_enable_auth(struct client *c, struct err *err);
+
+/* A pattern that ends in "*" is a prefix, and any other pattern is one key. */
+struct accounts_rights {
+    bool root;
+    struct texts read;
+    struct texts write; /* includes the right to read */
+};
+
+/* Create a user without a password, unless it exists, and add the rights to those that it has. The
+ * user may also read its renewed certificate. */
+MUST_USE enum rc accounts_add(struct client *c, const char *user,
+                              const struct accounts_rights *rights, struct err *err);
+
+/* Delete a user and the role that accounts_add made for it. Either may be missing. */
+MUST_USE enum rc accounts_remove(struct client *c, const char *user, struct err *err);
+
+MUST_USE enum rc accounts_find(struct client *c, const char *user, bool *exists, struct err *err);
+
+#endif
