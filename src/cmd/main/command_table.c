@@ -468,6 +468,8 @@ static const struct cmd commands[] = {
      COMMAND_FLAGS(hub_explain_flags), .run = moat_hub_explain},
     {"hub graph", NULL, "show which keys can connect to which tunnel endpoints and addresses",
      COMMAND_FLAGS(hub_graph_flags), .run = moat_hub_graph},
+    {"hub keygen", "<file>", "create an SSH key unless the file exists, and print the public key",
+     .run = moat_hub_keygen},
     {"hub release", "<endpoint>",
      "release a reserved tunnel endpoint name, so that another key can use it",
      .run = moat_hub_release},

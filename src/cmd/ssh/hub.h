@@ -25,6 +25,7 @@ int moat_hub_who_can(struct cli *cli);
 
 int moat_hub_connect(struct cli *cli);
 
+int moat_hub_keygen(struct cli *cli);
 int moat_hub_release(struct cli *cli);
 int moat_hub_status(struct cli *cli);
 

@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #define SYSTEM_STATE "/var/lib/moat-hub"
+/* The packaged service uses the default state directory, so that `moat hub status` needs no flag.
+ */
+#define SERVICE_CONFIG "/etc/moat/hub.conf"
 
 static const char *options_keep(struct hub_options *opt, char *text)
 {
@@ -62,7 +65,8 @@ static char *default_state(const char *file)
     uint32_t hash = hash_of(0, config);
     if (!is_systems(config) && can_have(beside))
         return mem_strdup(beside);
-    if (geteuid() == 0 && strcmp(config, SSHCONF_SERVER_FILE) == 0)
+    if (geteuid() == 0 &&
+        (strcmp(config, SSHCONF_SERVER_FILE) == 0 || strcmp(config, SERVICE_CONFIG) == 0))
         return mem_strdup(SYSTEM_STATE);
     if (geteuid() == 0)
         return mem_printf(SYSTEM_STATE "/%08x", hash);

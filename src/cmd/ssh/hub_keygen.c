@@ -1,0 +1,83 @@
+/* `moat hub keygen`: creates the keys of the packaged hub and tunnels, which must not depend on
+ * OpenSSH's ssh-keygen. The services run it before every start, so it never replaces a key. */
+#include "cmd/ssh/hub.h"
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "ssh/proto/private.h"
+
+#include <limits.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PUBLIC_MODE 0644
+
+static enum rc create_key(const char *path, const char *comment, struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf text = {0};
+    const char *slash = strrchr(path, '/');
+    AUTO(mem_free_at) char *dir = mem_printf("%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
+    struct pki_key *key;
+    enum rc rc = atomic_file_make_dir(dir, err);
+    if (rc == RC_OK)
+        rc = pki_key_new(PKI_ED25519, 0, &key, err);
+    if (rc != RC_OK)
+        return rc;
+    ssh_private_write(key, comment, &text);
+    pki_key_free(key);
+    return atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_SECRET, err);
+}
+
+static enum rc read_public_key(const char *path, struct buf *blob, struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf text = {0};
+    struct err why = {0};
+    if (atomic_file_read(path, &text, err) != RC_OK)
+        return err->rc;
+    if (ssh_private_public(buf_slice(&text), blob, &why) != RC_OK)
+        return err_set(err, why.rc, "cannot use %s: %s. To create a new key, remove the file.",
+                       path, why.text);
+    return RC_OK;
+}
+
+/* Keep a file that has this key, with its comment. Replace one that belongs to a removed key. */
+static enum rc write_public_key(const char *path, struct slice blob, const char *comment,
+                                struct buf *line, struct err *err)
+{
+    AUTO(buf_fini) struct buf stored = {0};
+    struct err ignored = {0};
+    if (atomic_file_read(path, line, &ignored) == RC_OK &&
+        ssh_line_read(buf_slice(line), &stored, &ignored) == RC_OK &&
+        slice_eq(buf_slice(&stored), blob))
+        return RC_OK;
+    buf_fini(line);
+    ssh_line_write(blob, comment, line);
+    buf_append_u8(line, '\n');
+    enum rc rc = atomic_file_write(path, buf_slice(line), ATOMIC_FILE_PUBLIC, err);
+    if (rc == RC_OK)
+        (void)chmod(path, PUBLIC_MODE); /* whatever the service's umask is */
+    return rc;
+}
+
+int moat_hub_keygen(struct cli *cli)
+{
+    AUTO(buf_fini) struct buf blob = {0};
+    AUTO(buf_fini) struct buf line = {0};
+    char host[HOST_NAME_MAX + 1] = "";
+    struct err err = {0};
+    struct stat st;
+    if (cli->args.n != 1 || !*cli->args.v[0] || strcmp(cli->args.v[0], "-") == 0)
+        return cli_usage_error(cli, "expected the name of one key file");
+    const char *path = cli->args.v[0];
+    AUTO(mem_free_at) char *public_path = mem_printf("%s.pub", path);
+    (void)gethostname(host, sizeof(host) - 1);
+    enum rc rc = lstat(path, &st) == 0 ? RC_OK : create_key(path, host, &err);
+    if (rc == RC_OK)
+        rc = read_public_key(path, &blob, &err);
+    if (rc == RC_OK)
+        rc = write_public_key(public_path, buf_slice(&blob), host, &line, &err);
+    if (rc != RC_OK)
+        return cli_fail(1, "%s", err.text);
+    cli_print(&line, stdout);
+    return 0;
+}
