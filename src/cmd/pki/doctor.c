@@ -1,9 +1,9 @@
 /* doctor - `moat doctor tls`. It reads certificate files and probes a server; src/pki/doctor
  * diagnoses the results. */
 #include "cmd/common/cmd.h"
-#include "cmd/pki/probe.h"
 #include "core/base/mem.h"
 #include "net/tls/tls.h"
+#include "pki/doctor/dial.h"
 #include "pki/doctor/report.h"
 #include "pki/doctor/tls.h"
 

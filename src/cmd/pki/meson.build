@@ -4,7 +4,6 @@ lib = static_library(folder.underscorify(), files(
   'export.c',
   'issue.c',
   'pki.c',
-  'probe.c',
   'revoke.c',
   'rotate.c',
   'show.c',

@@ -2,10 +2,10 @@
  * servers are ready for that step. */
 #include "pki/ca/rotate.h"
 #include "cmd/pki/pki.h"
-#include "cmd/pki/probe.h"
 #include "core/base/mem.h"
 #include "core/text/json_write.h"
 #include "pki/ca/revoke.h"
+#include "pki/doctor/dial.h"
 #include "pki/doctor/trust.h"
 
 #include <stdio.h>

@@ -24,6 +24,33 @@ enum rc metric_find(struct slice page, const char *name, double *value)
     return RC_NOT_FOUND;
 }
 
+int64_t metric_count(struct slice page, const char *name)
+{
+    double value = 0;
+    return metric_find(page, name, &value) == RC_OK && value > 0 && value < 9e18 ? (int64_t)value
+                                                                                 : 0;
+}
+
+struct slice metric_label(struct slice page, const char *name, const char *label)
+{
+    struct slice want = slice_str(name);
+    while (page.n > 0) {
+        struct slice line = slice_take_until(&page, '\n');
+        if (!slice_has_prefix(line, want) || line.n == want.n || line.p[want.n] != '{')
+            continue;
+        line = slice_skip(line, want.n + 1);
+        while (line.n > 0) {
+            struct slice key = slice_take_until(&line, '=');
+            (void)slice_take_until(&line, '"');
+            struct slice value = slice_take_until(&line, '"');
+            if (slice_is(key, label))
+                return value;
+            (void)slice_take_until(&line, ',');
+        }
+    }
+    return SLICE_LIT("");
+}
+
 /* Add a sample to the bucket of its bound; buckets stand in the order of the first labels. */
 static void add_bucket(struct metric_histogram *h, double upto, double count)
 {

@@ -15,11 +15,14 @@
 #define SURVEY_SERVERS_MAX 64u   /* URLs that one run contacts */
 #define SURVEY_TIMEOUT_MS  1400u /* default time limit of a run */
 
+/* A key with this prefix and a learner's ID in hexadecimal says that it is a learner on purpose. */
+#define SURVEY_LEARNER_PREFIX "/_moat/learner/"
+
 struct survey_options { /* copied */
     const struct slice *endpoints;
     size_t endpoints_n;
-    /* The file names, skip_verify and domain are used. The files are read again for each new
-     * connection. */
+    /* The file names, skip_verify and domain are used. Files that change are read
+     * again. */
     struct tls_options tls;
     bool secure; /* use TLS for endpoints without a scheme */
     struct slice user;
@@ -30,6 +33,7 @@ struct survey_options { /* copied */
     const char *initial_cluster;
     /* 0 selects SURVEY_TIMEOUT_MS, which grows if the members that answer are slow. */
     uint64_t timeout_ms;
+    bool skip_hash; /* do not compare hashes, for which each member reads its whole database */
 };
 
 enum survey_depth {
@@ -85,6 +89,7 @@ struct survey_server {
     int64_t expires_s;
 
     const char *login_error;  /* why the login failed or was not tried; otherwise "" */
+    bool login_refused;       /* the password or token is wrong */
     bool ignores_certificate; /* authentication is on, and the certificate names no user here */
 
     /* Thorough. NULL if the server did not report it. */
@@ -107,6 +112,7 @@ struct survey_member {
 };
 
 struct survey_result {
+    enum survey_depth depth;
     const struct survey_server *servers; /* the given endpoints first */
     size_t servers_n;
     /* The member list of `reference`: the leader if it has answered, or else another server. If no

@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'cert_rules.c',
+  'dial.c',
   'name.c',
   'probe.c',
   'report.c',

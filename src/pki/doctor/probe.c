@@ -17,6 +17,7 @@ struct probe_layer {
     struct layer layer;
     struct probe_options opt;
     struct probe *out;
+    struct probe discarded; /* replaces *out after probe_layer_abandon */
     SSL_CTX *ctx;
     SSL *ssl; /* on buffers in memory; NULL: plaintext */
     struct buf heard;
@@ -199,6 +200,7 @@ static void layer_close(struct layer *l, enum rc why)
         p->out->state = PROBE_CLOSED;
     SSL_free(p->ssl);
     SSL_CTX_free(p->ctx);
+    probe_fini(&p->discarded);
     buf_fini(&p->heard);
     free(p);
 }
@@ -248,6 +250,15 @@ struct layer *probe_layer_new(const struct probe_options *opt)
     if (opt->mode != PROBE_PLAIN)
         set_up(p);
     return &p->layer;
+}
+
+void probe_layer_abandon(struct layer *l)
+{
+    struct probe_layer *p = probe_layer_of(l);
+    p->out->state = PROBE_TIMED_OUT;
+    p->opt = (struct probe_options){0};
+    p->out = &p->discarded;
+    finish(p);
 }
 
 void probe_fini(struct probe *p)

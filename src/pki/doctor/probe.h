@@ -60,6 +60,9 @@ struct probe {
 };
 
 struct layer *probe_layer_new(const struct probe_options *opt);
+/* Stop waiting for the server: set the state to PROBE_TIMED_OUT and close the connection. The
+ * layer no longer uses anything that its options point to. */
+void probe_layer_abandon(struct layer *l);
 void probe_fini(struct probe *p);
 
 #endif

@@ -1,0 +1,354 @@
+#include "doctor/cluster/answers.h"
+
+#include "core/crypto/x509.h"
+#include "doctor/cluster/metric.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define DATE_YEAR_MAX 2200 /* keeps a server's time within the range of nanoseconds */
+
+/* ---- Parsing ---- */
+
+static uint64_t parse_number(struct slice text, int base)
+{
+    char digits[24] = {0};
+    if (text.n > 0 && text.n < sizeof(digits))
+        memcpy(digits, text.p, text.n);
+    return strtoull(digits, NULL, base);
+}
+
+bool answers_parse_alarm(struct slice text, struct pb_alarm_member *out)
+{
+    static const struct slice id = SLICE_INIT("memberID:");
+    struct pb_alarm_member alarm = {0};
+    while (text.n > 0) {
+        struct slice word = slice_take_until(&text, ' ');
+        if (slice_has_prefix(word, id))
+            alarm.member_id = parse_number(slice_skip(word, id.n), 10);
+        else if (slice_is(word, "alarm:NOSPACE"))
+            alarm.alarm = PB_ALARM_TYPE_NOSPACE;
+        else if (slice_is(word, "alarm:CORRUPT"))
+            alarm.alarm = PB_ALARM_TYPE_CORRUPT;
+        else if (word.n > 0)
+            return false;
+    }
+    *out = alarm;
+    return alarm.alarm != PB_ALARM_TYPE_NONE;
+}
+
+bool answers_parse_date(struct slice text, int64_t *out_s)
+{
+    char date[32] = {0};
+    struct tm tm = {0};
+    if (text.n == 0 || text.n >= sizeof(date))
+        return false;
+    memcpy(date, text.p, text.n);
+    const char *end = strptime(date, "%a, %d %b %Y %H:%M:%S GMT", &tm);
+    if (!end || *end || tm.tm_year < 70 || tm.tm_year + 1900 > DATE_YEAR_MAX)
+        return false;
+    *out_s = timegm(&tm);
+    return true;
+}
+
+/* ---- One server ---- */
+
+static const char *join(struct arena *arena, const char *a, struct slice b)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    buf_append_str(&text, a);
+    buf_append_slice(&text, b);
+    return arena_string(arena, buf_slice(&text));
+}
+
+static const char *explain(struct arena *arena, const struct client_status *status)
+{
+    return join(arena, "", buf_slice(status->explain.n > 0 ? &status->explain : &status->text));
+}
+
+/* The connection's errors begin with the address, which the reader already knows. */
+static const char *connection_error(const struct target *t)
+{
+    char *authority = fetch_endpoint_authority(&t->at);
+    const char *prefixes[] = {t->at.text, authority};
+    const char *text = t->failure.text;
+    for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
+        size_t n = strlen(prefixes[i]);
+        if (strncmp(text, prefixes[i], n) == 0 && strncmp(text + n, ": ", 2) == 0)
+            text += n + 2;
+    }
+    free(authority);
+    const char *hint = strstr(text, " (run `moat doctor");
+    return join(&t->shared->arena, "", slice_of(text, hint ? (size_t)(hint - text) : strlen(text)));
+}
+
+static void take_status(struct target *t, const struct pb_status_response *first,
+                        struct survey_server *out)
+{
+    const struct pb_status_response *again = t->questions[ASK_STATUS_AGAIN].response;
+    bool repeated = again && again->header;
+    out->status = repeated ? *again : *first;
+    out->idle = repeated && again->raft_applied_index == first->raft_applied_index &&
+                again->raft_index == again->raft_applied_index &&
+                again->header->revision == first->header->revision;
+    out->round_trip_ns = t->questions[repeated ? ASK_STATUS_AGAIN : ASK_STATUS].took_ns;
+    out->id = out->status.header->member_id;
+    out->has_leader = out->status.leader != 0;
+    out->is_leader = out->has_leader && out->status.leader == out->id;
+    /* Listing the alarms would need a quorum and add an entry to the log. */
+    struct pb_alarm_member *alarms =
+        arena_zalloc(&t->shared->arena, out->status.errors_n * sizeof(*alarms));
+    for (size_t i = 0; i < out->status.errors_n; i++)
+        out->alarms_n += answers_parse_alarm(out->status.errors[i], &alarms[out->alarms_n]);
+    out->alarms = alarms;
+}
+
+static void take_status_from_metrics(struct survey_server *out)
+{
+    struct slice page = out->metrics;
+    struct pb_status_response *status = &out->status;
+    out->status_denied = true;
+    out->id = parse_number(metric_label(page, "etcd_server_id", "server_id"), 16);
+    if (out->list.header) {
+        out->id = out->list.header->member_id;
+        status->header->cluster_id = out->list.header->cluster_id;
+    }
+    out->has_leader = metric_count(page, "etcd_server_has_leader") > 0;
+    out->is_leader = metric_count(page, "etcd_server_is_leader") > 0;
+    status->header->member_id = out->id;
+    status->header->revision = metric_count(page, "etcd_debugging_mvcc_current_revision");
+    status->leader = out->is_leader ? out->id : 0;
+    status->is_learner = metric_count(page, "etcd_server_is_learner") > 0;
+    status->version = metric_label(page, "etcd_server_version", "server_version");
+    status->db_size = metric_count(page, "etcd_mvcc_db_total_size_in_bytes");
+    status->db_size_in_use = metric_count(page, "etcd_mvcc_db_total_size_in_use_in_bytes");
+    status->raft_index = (uint64_t)metric_count(page, "etcd_server_proposals_committed_total");
+    status->raft_applied_index =
+        (uint64_t)metric_count(page, "etcd_server_proposals_applied_total");
+}
+
+static void take_reach(struct target *t, struct survey_server *out)
+{
+    const struct question *q = &t->questions[ASK_STATUS];
+    const struct pb_status_response *status = q->response;
+    out->reach = SURVEY_ANSWERED;
+    if (status && status->header) {
+        take_status(t, status, out);
+    } else if (question_is_denied(q) &&
+               metric_count(out->metrics, "process_start_time_seconds") > 0) {
+        take_status_from_metrics(out);
+    } else if (t->failure.rc != RC_OK || q->state != QUESTION_OVER) {
+        out->reach = SURVEY_UNREACHABLE;
+        out->cause = connection_error(t);
+    } else {
+        out->reach = SURVEY_NOT_READY;
+        out->status_denied = question_is_denied(q);
+        out->cause = explain(&t->shared->arena, &q->status);
+        out->id = parse_number(metric_label(out->metrics, "etcd_server_id", "server_id"), 16);
+    }
+    if (out->status.db_size_quota == 0) /* before etcd 3.6 */
+        out->status.db_size_quota = metric_count(out->metrics, "etcd_server_quota_backend_bytes");
+}
+
+static enum survey_fact read_outcome(const struct question *q)
+{
+    /* etcd checks the permission for a range after the linearizable read. */
+    if (q->response || (q->method == METHOD_RANGE && question_is_denied(q)))
+        return SURVEY_YES;
+    /* At the deadline, etcd resets the stream instead of sending a status. */
+    return q->status.code == GRPC_DEADLINE_EXCEEDED || q->status.code == GRPC_INTERNAL ||
+                   client_status_is(&q->status, ETCD_TIMEOUT)
+               ? SURVEY_NO
+               : SURVEY_UNKNOWN;
+}
+
+/* The server read its clock at some time during the request, and rounded down by up to step_ns. */
+static void take_clock(const struct target *t, int64_t server_ns, int64_t step_ns, uint64_t sent_ns,
+                       uint64_t took_ns, struct survey_server *out)
+{
+    struct clock *clock = io_loop_env(t->shared->loop)->clock;
+    uint64_t middle_ago_ns = blocking_now_ns() - sent_ns - took_ns / 2;
+    int64_t error_ns = (int64_t)(took_ns / 2) + step_ns / 2;
+    if (server_ns <= 0 || (out->clock_known && out->clock_error_ns <= error_ns))
+        return;
+    out->clock_known = true;
+    out->clock_offset_ns =
+        server_ns - (int64_t)(clock->wall_ns(clock) - middle_ago_ns) + step_ns / 2;
+    out->clock_error_ns = error_ns;
+}
+
+static void take_page(const struct target *t, struct survey_server *out)
+{
+    int64_t date_s;
+    if (!t->page || t->page->rc != RC_OK)
+        return;
+    if (answers_parse_date(fetch_request_header(t->page, "date"), &date_s))
+        take_clock(t, date_s * NS_PER_S, NS_PER_S, t->page_sent_ns, t->page_took_ns, out);
+    if (t->page->status != 200)
+        return;
+    out->metrics = buf_slice(&t->page->body);
+    out->metrics_at_ns = t->page_sent_ns + t->page_took_ns;
+}
+
+static void take_release(const struct target *t, struct survey_server *out)
+{
+    struct slice moat = metric_label(out->metrics, "moat_info", "version");
+    out->is_moat = moat.n > 0 || out->diagnosis;
+    if (moat.n > 0)
+        out->release = join(&t->shared->arena, "moat ", moat);
+    else if (out->metrics.n > 0 && out->status.version.n > 0)
+        out->release = join(&t->shared->arena, "etcd ", out->status.version);
+}
+
+static void take_login(struct target *t, struct survey_server *out)
+{
+    const struct survey_options *opt = t->shared->opt;
+    const struct question *login = &t->questions[ASK_LOGIN];
+    struct arena *arena = &t->shared->arena;
+    bool has_secret = opt->user.n > 0 || opt->token.n > 0;
+    for (enum question_id id = 0; id < ASK_COUNT; id++) {
+        const struct question *q = &t->questions[id];
+        out->ignores_certificate |= !has_secret && t->at.tls && opt->tls.cert && *opt->tls.cert &&
+                                    client_status_is(&q->status, ETCD_USER_EMPTY);
+        if (opt->token.n > 0 && client_status_is_stale(buf_slice(&q->status.text)))
+            out->login_error = join(arena, "", buf_slice(&q->status.text));
+    }
+    if (has_secret && !target_is_trusted(t))
+        out->login_error = "the server is not verified, so the password or token was not sent";
+    else if (t->shared->login_refusal.rc != RC_OK)
+        out->login_error = join(arena, t->shared->login_refusal.text, SLICE_LIT(""));
+    else if (login->state == QUESTION_OVER && !login->response && !t->auth_is_off)
+        out->login_error = explain(arena, &login->status);
+    out->login_refused = t->shared->login_refusal.rc != RC_OK ||
+                         (opt->token.n > 0 && target_is_trusted(t) && *out->login_error);
+}
+
+void answers_describe_server(struct target *t, struct survey_server *out)
+{
+    const struct question *diagnosis = &t->questions[ASK_DIAGNOSIS];
+    const struct pb_member_list_response *list = t->questions[ASK_MEMBERS].response;
+    const STACK_OF(X509) *chain = t->handshake.link.tries[PROBE_TLS].chain;
+    *out = (struct survey_server){.url = t->at.text,
+                                  .given = t->given,
+                                  .cause = "",
+                                  .status.header =
+                                      arena_zalloc(&t->shared->arena, sizeof(*out->status.header)),
+                                  .reads = read_outcome(&t->questions[ASK_READ]),
+                                  .release = "",
+                                  .link = &t->handshake.link,
+                                  .login_error = "",
+                                  .hash = t->questions[ASK_HASH].response,
+                                  .diagnosis = diagnosis->response};
+    if (list)
+        out->list = *list;
+    take_page(t, out);
+    if (out->diagnosis)
+        take_clock(t, out->diagnosis->time_ns, 0, diagnosis->sent_ns, diagnosis->took_ns, out);
+    take_reach(t, out);
+    take_release(t, out);
+    take_login(t, out);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        int64_t end_s = x509_seconds(X509_get0_notAfter(sk_X509_value(chain, i)));
+        out->expires_s = i == 0 || end_s < out->expires_s ? end_s : out->expires_s;
+    }
+}
+
+/* ---- The cluster ---- */
+
+static bool in_same_cluster(const struct survey_server *a, const struct survey_server *b)
+{
+    uint64_t x = a->status.header->cluster_id;
+    uint64_t y = b->status.header->cluster_id;
+    return x == y || x == 0 || y == 0;
+}
+
+/* The first server that has a list decides which cluster is meant. */
+static const struct survey_server *find_reference(const struct survey_result *r)
+{
+    const struct survey_server *best = NULL;
+    for (size_t i = 0; i < r->servers_n; i++) {
+        const struct survey_server *s = &r->servers[i];
+        if (s->list.members_n == 0)
+            continue;
+        if (!best || (in_same_cluster(best, s) && s->is_leader &&
+                      (!best->is_leader || s->status.raft_term > best->status.raft_term)))
+            best = s;
+    }
+    return best;
+}
+
+static bool has_client_url(const struct pb_member *m, const char *url)
+{
+    for (size_t i = 0; i < m->client_urls_n; i++)
+        if (slice_is(m->client_urls[i], url))
+            return true;
+    return false;
+}
+
+static void find_server(const struct survey_result *r, struct survey_member *m)
+{
+    int best = 0;
+    for (size_t i = 0; i < r->servers_n; i++) {
+        const struct survey_server *s = &r->servers[i];
+        bool is_it = s->id != 0 && s->id == m->listed->id &&
+                     (!r->reference || in_same_cluster(r->reference, s));
+        bool answers = is_it && s->reach == SURVEY_ANSWERED;
+        int score = 4 * answers + 2 * is_it + has_client_url(m->listed, s->url);
+        if (score <= best)
+            continue;
+        best = score;
+        m->server = s;
+        m->answered = answers;
+    }
+    if (m->answered)
+        m->cause = "";
+    else if (!m->server)
+        m->cause = m->listed->id != 0 ? "the member has never started" : "no client URL is known";
+    else if (m->server->reach == SURVEY_ANSWERED)
+        m->cause = "another server answers at its client URL";
+    else
+        m->cause = m->server->cause;
+}
+
+static void find_leader(struct survey_result *r)
+{
+    uint64_t term = 0;
+    for (size_t i = 0; i < r->servers_n; i++) {
+        const struct survey_server *s = &r->servers[i];
+        if (!s->has_leader || (r->reference && !in_same_cluster(r->reference, s)))
+            continue;
+        r->has_leader = true;
+        if (s->status.leader != 0 && (r->leader == 0 || s->status.raft_term > term)) {
+            r->leader = s->status.leader;
+            term = s->status.raft_term;
+        }
+    }
+}
+
+struct survey_member *answers_describe_cluster(const struct pb_member_list_response *known,
+                                               struct arena *arena, struct survey_result *out)
+{
+    uint64_t committed = 0;
+    out->reference = find_reference(out);
+    const struct pb_member_list_response *list = out->reference ? &out->reference->list : known;
+    size_t n = list->members_n < SURVEY_SERVERS_MAX ? list->members_n : SURVEY_SERVERS_MAX;
+    struct survey_member *members = arena_zalloc(arena, n * sizeof(*members));
+    for (size_t i = 0; i < n; i++) {
+        struct survey_member *m = &members[i];
+        m->listed = &list->members[i];
+        find_server(out, m);
+        out->voters += !m->listed->is_learner;
+        out->voters_answering += !m->listed->is_learner && m->answered;
+        if (m->answered && m->server->status.raft_index > committed)
+            committed = m->server->status.raft_index;
+    }
+    for (size_t i = 0; i < n; i++)
+        if (members[i].answered && members[i].server->status.raft_applied_index < committed)
+            members[i].lag = committed - members[i].server->status.raft_applied_index;
+    out->members = members;
+    out->members_n = n;
+    out->cluster_id = list->header ? list->header->cluster_id : 0;
+    find_leader(out);
+    return members;
+}
