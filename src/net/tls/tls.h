@@ -59,6 +59,9 @@ struct tls_options {    /* copied; files are PEM, and NULL or "" means no file *
      * must then be valid for the domain as well as for their host, because forged records can name
      * any host. NULL or "" disables the check. */
     const char *domain;
+    /* Accept certificates outside their validity period. This is for a short-lived client that
+     * cannot rely on its clock, and must reach a server to find out the time. */
+    bool ignore_dates;
 };
 
 struct tls;

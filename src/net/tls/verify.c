@@ -85,7 +85,7 @@ static struct finding check_dates(const struct candidate *c)
 {
     /* RFC 8446 6.2: a client hears "certificate expired" for one that is not valid yet, too. */
     int early = c->opt->server ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID;
-    for (int i = 0; i < sk_X509_num(c->path); i++) {
+    for (int i = 0; i < sk_X509_num(c->path) && !c->opt->ignore_dates; i++) {
         const X509 *x = sk_X509_value(c->path, i);
         if (X509_cmp_current_time(X509_get0_notAfter(x)) <= 0)
             return (struct finding){TLS_CAUSE_EXPIRED, X509_V_ERR_CERT_HAS_EXPIRED, i};
