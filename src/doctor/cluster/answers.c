@@ -109,23 +109,23 @@ static void take_status_from_metrics(struct survey_server *out)
     struct slice page = out->metrics;
     struct pb_status_response *status = &out->status;
     out->status_denied = true;
-    out->id = parse_number(metric_label(page, "etcd_server_id", "server_id"), 16);
+    out->id = parse_number(metric_find_label(page, "etcd_server_id", "server_id"), 16);
     if (out->list.header) {
         out->id = out->list.header->member_id;
         status->header->cluster_id = out->list.header->cluster_id;
     }
-    out->has_leader = metric_count(page, "etcd_server_has_leader") > 0;
-    out->is_leader = metric_count(page, "etcd_server_is_leader") > 0;
+    out->has_leader = metric_find_count(page, "etcd_server_has_leader") > 0;
+    out->is_leader = metric_find_count(page, "etcd_server_is_leader") > 0;
     status->header->member_id = out->id;
-    status->header->revision = metric_count(page, "etcd_debugging_mvcc_current_revision");
+    status->header->revision = metric_find_count(page, "etcd_debugging_mvcc_current_revision");
     status->leader = out->is_leader ? out->id : 0;
-    status->is_learner = metric_count(page, "etcd_server_is_learner") > 0;
-    status->version = metric_label(page, "etcd_server_version", "server_version");
-    status->db_size = metric_count(page, "etcd_mvcc_db_total_size_in_bytes");
-    status->db_size_in_use = metric_count(page, "etcd_mvcc_db_total_size_in_use_in_bytes");
-    status->raft_index = (uint64_t)metric_count(page, "etcd_server_proposals_committed_total");
+    status->is_learner = metric_find_count(page, "etcd_server_is_learner") > 0;
+    status->version = metric_find_label(page, "etcd_server_version", "server_version");
+    status->db_size = metric_find_count(page, "etcd_mvcc_db_total_size_in_bytes");
+    status->db_size_in_use = metric_find_count(page, "etcd_mvcc_db_total_size_in_use_in_bytes");
+    status->raft_index = (uint64_t)metric_find_count(page, "etcd_server_proposals_committed_total");
     status->raft_applied_index =
-        (uint64_t)metric_count(page, "etcd_server_proposals_applied_total");
+        (uint64_t)metric_find_count(page, "etcd_server_proposals_applied_total");
 }
 
 static void take_reach(struct target *t, struct survey_server *out)
@@ -136,7 +136,7 @@ static void take_reach(struct target *t, struct survey_server *out)
     if (status && status->header) {
         take_status(t, status, out);
     } else if (question_is_denied(q) &&
-               metric_count(out->metrics, "process_start_time_seconds") > 0) {
+               metric_find_count(out->metrics, "process_start_time_seconds") > 0) {
         take_status_from_metrics(out);
     } else if (t->failure.rc != RC_OK || q->state != QUESTION_OVER) {
         out->reach = SURVEY_UNREACHABLE;
@@ -145,10 +145,11 @@ static void take_reach(struct target *t, struct survey_server *out)
         out->reach = SURVEY_NOT_READY;
         out->status_denied = question_is_denied(q);
         out->cause = explain(&t->shared->arena, &q->status);
-        out->id = parse_number(metric_label(out->metrics, "etcd_server_id", "server_id"), 16);
+        out->id = parse_number(metric_find_label(out->metrics, "etcd_server_id", "server_id"), 16);
     }
     if (out->status.db_size_quota == 0) /* before etcd 3.6 */
-        out->status.db_size_quota = metric_count(out->metrics, "etcd_server_quota_backend_bytes");
+        out->status.db_size_quota =
+            metric_find_count(out->metrics, "etcd_server_quota_backend_bytes");
 }
 
 static enum survey_fact read_outcome(const struct question *q)
@@ -193,7 +194,7 @@ static void take_page(const struct target *t, struct survey_server *out)
 
 static void take_release(const struct target *t, struct survey_server *out)
 {
-    struct slice moat = metric_label(out->metrics, "moat_info", "version");
+    struct slice moat = metric_find_label(out->metrics, "moat_info", "version");
     out->is_moat = moat.n > 0 || out->diagnosis;
     if (moat.n > 0)
         out->release = join(&t->shared->arena, "moat ", moat);

@@ -24,14 +24,14 @@ enum rc metric_find(struct slice page, const char *name, double *value)
     return RC_NOT_FOUND;
 }
 
-int64_t metric_count(struct slice page, const char *name)
+int64_t metric_find_count(struct slice page, const char *name)
 {
     double value = 0;
     return metric_find(page, name, &value) == RC_OK && value > 0 && value < 9e18 ? (int64_t)value
                                                                                  : 0;
 }
 
-struct slice metric_label(struct slice page, const char *name, const char *label)
+struct slice metric_find_label(struct slice page, const char *name, const char *label)
 {
     struct slice want = slice_str(name);
     while (page.n > 0) {

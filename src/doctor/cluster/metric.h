@@ -14,10 +14,10 @@ MUST_USE enum rc metric_fetch(struct blocking_loop *loop, struct slice endpoint,
 MUST_USE enum rc metric_find(struct slice page, const char *name, double *value);
 
 /* Like metric_find, but return 0 if the series is missing or its value is out of range. */
-int64_t metric_count(struct slice page, const char *name);
+int64_t metric_find_count(struct slice page, const char *name);
 
 /* Get the value of a label in the first series of that name, or an empty slice. */
-struct slice metric_label(struct slice page, const char *name, const char *label);
+struct slice metric_find_label(struct slice page, const char *name, const char *label);
 
 #define METRIC_BUCKETS_MAX 64u
 

@@ -20,7 +20,7 @@ static bool has_page(const struct target *t)
 static bool is_etcd(const struct target *t)
 {
     return has_page(t) && t->page->rc == RC_OK && t->page->status == 200 &&
-           metric_label(buf_slice(&t->page->body), "moat_info", "version").n == 0;
+           metric_find_label(buf_slice(&t->page->body), "moat_info", "version").n == 0;
 }
 
 /* A linearizable member list needs no permission, so the server logs no denial for it. etcd 3.4
@@ -31,7 +31,7 @@ static void ask_read(struct target *t, const struct pb_status_response *status)
     if (status)
         has_leader = status->leader != 0 && !status->is_learner;
     else if (has_page(t))
-        has_leader = metric_count(buf_slice(&t->page->body), "etcd_server_has_leader") > 0;
+        has_leader = metric_find_count(buf_slice(&t->page->body), "etcd_server_has_leader") > 0;
     if (!has_leader)
         return;
     if (!status || !slice_has_prefix(status->version, SLICE_LIT("3.4.")) || status->db_size_quota)
