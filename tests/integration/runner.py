@@ -1,11 +1,14 @@
 """Runs the registered tests, each with a scratch directory, and prints a line for each."""
 
+import atexit
 import concurrent.futures
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import traceback
@@ -18,6 +21,16 @@ CLOSING_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")
 _printing = threading.Lock()
 
 
+def hide_client_directory():
+    """Keep `moat ctl` in tests away from the cluster that the developer's own client directory names."""
+    for name in ("MOAT_CLIENT_DIR", "XDG_CONFIG_HOME", "XDG_STATE_HOME"):
+        os.environ.pop(name, None)
+    if os.path.exists(os.path.expanduser("~/.config/moat/client.yaml")):
+        os.environ.setdefault("PYTHONUSERBASE", os.path.expanduser("~/.local"))
+        os.environ["HOME"] = tempfile.mkdtemp(prefix="moat-home-")
+        atexit.register(shutil.rmtree, os.environ["HOME"], ignore_errors=True)
+
+
 def isolate(wrapper=list):
     """Start this program again in a network namespace of its own, unless that has been done.
 
@@ -25,6 +38,7 @@ def isolate(wrapper=list):
     if os.environ.pop("MOAT_TESTS_RESTARTED", None) is None:
         os.environ["MOAT_TESTS_RESTARTED"] = "1"
         os.execv(ISOLATED, [ISOLATED, *wrapper(), sys.executable, *sys.argv])
+    hide_client_directory()
 
 
 def close(passed, failed, skipped):

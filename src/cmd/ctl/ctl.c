@@ -7,6 +7,7 @@
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/text/gotext.h"
+#include "setup/profile/renew.h"
 #include "ssh/client/bastion.h"
 
 #include <stdarg.h>
@@ -39,6 +40,37 @@ static int apply_environment(struct ctl *ctl)
     enum rc rc = environment_apply(&ctl_program, ctl->flags, environ, &warnings, &err);
     cli_print(&warnings, stderr);
     return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
+}
+
+static int apply_directory(struct ctl *ctl)
+{
+    struct err err = {0};
+    if (ctl->offline || cli_is_etcdctl(ctl->caller->name))
+        return EXIT_OK;
+    profile_use_fini(&ctl->directory);
+    if (profile_apply_flags(&ctl->directory, ctl->flags, "ETCDCTL_ENDPOINTS", &err) != RC_OK)
+        return cli_fail(EXIT_ERROR, "%s", err.text);
+    return EXIT_OK;
+}
+
+/* After a failure to connect, say once whether the client directory was used. */
+static void explain_directory(struct ctl *ctl, const char *failure)
+{
+    const struct profile_use *use = &ctl->directory;
+    struct err why = {0};
+    if (ctl->directory_explained)
+        return;
+    ctl->directory_explained = true;
+    if (use->endpoints || use->identity)
+        ctl_explain(ctl, "the %s from the client directory %s",
+                    !use->identity   ? "endpoints come"
+                    : use->endpoints ? "endpoints and the certificate come"
+                                     : "certificate comes",
+                    use->profile.dir);
+    else if (use->unused.rc != RC_OK)
+        ctl_explain(ctl, "%s", use->unused.text);
+    if (use->identity && renew_explain(&use->profile, failure, &why) != RC_OK)
+        ctl_explain(ctl, "%s", why.text);
 }
 
 static void print_settings(const struct ctl *ctl)
@@ -164,12 +196,16 @@ static int resolve_route(struct ctl *ctl)
     enum rc rc = bastion_open(ctl->loop.io, &opt, &err);
     if (rc == RC_OK)
         return EXIT_OK;
-    return cli_fail(rc == RC_INVALID ? EXIT_BAD_ARGS : EXIT_BAD_CONNECTION, "%s", err.text);
+    int code = cli_fail(rc == RC_INVALID ? EXIT_BAD_ARGS : EXIT_BAD_CONNECTION, "%s", err.text);
+    explain_directory(ctl, err.text);
+    return code;
 }
 
 int ctl_setup(struct ctl *ctl)
 {
     int code = apply_environment(ctl);
+    if (code == EXIT_OK)
+        code = apply_directory(ctl);
     if (code == EXIT_OK && flag_bool(ctl->flags, "debug"))
         print_settings(ctl);
     if (code == EXIT_OK)
@@ -191,8 +227,9 @@ const struct slice *ctl_endpoints(struct ctl *ctl, size_t *n)
 
 static void on_trouble(void *arg, const char *sentence)
 {
-    (void)arg;
-    fprintf(stderr, "warning: %s\nwarning: trying again\n", sentence);
+    fprintf(stderr, "warning: %s\n", sentence);
+    explain_directory(arg, sentence);
+    fprintf(stderr, "warning: trying again\n");
 }
 
 static uint64_t ms(const struct ctl *ctl, const char *name)
@@ -250,11 +287,14 @@ struct client *ctl_client_as(struct ctl *ctl, const struct slice *endpoints, siz
         .send_max = (size_t)flag_int(ctl->flags, "max-request-bytes"),
         .recv_max = (size_t)flag_int(ctl->flags, "max-recv-bytes"),
         .trouble = on_trouble,
+        .arg = ctl,
     };
     *code = n == 0 ? cli_fail(EXIT_BAD_CONNECTION, "etcdclient: no available endpoints")
                    : resolve_tls(who, &opt);
-    if (*code != EXIT_OK)
+    if (*code != EXIT_OK) {
+        explain_directory(ctl, "");
         return NULL;
+    }
     struct client *client = client_new(&ctl->loop, &opt);
     if (client_login(client, &ctl->status) == RC_OK)
         return client;
@@ -390,6 +430,9 @@ int ctl_main(int argc, char **argv, const struct ctl_caller *caller)
     }
     code = cli_close(&cli, code);
     client_free(ctl.client);
+    if (code == EXIT_OK && ctl.directory.identity)
+        renew_if_due(&ctl.directory.profile, &ctl.loop);
+    profile_use_fini(&ctl.directory);
     if (ctl.loop.stop_fd >= 0)
         close(ctl.loop.stop_fd);
     blocking_loop_fini(&ctl.loop);

@@ -8,6 +8,7 @@
 #include "core/cli/input.h"
 #include "etcd/client/client.h"
 #include "etcd/client/discover.h"
+#include "setup/profile/connect.h"
 
 /* etcdctl's exit codes (pkg/cobrautl/error.go). */
 enum ctl_exit {
@@ -40,6 +41,9 @@ struct ctl {
     struct flag_values *flags; /* flags, and the strings in args, are owned by cli */
     struct flag_args args;
     struct client_endpoints endpoints; /* set by ctl_setup */
+    struct profile_use directory;      /* the client directory; set by ctl_setup */
+    bool directory_explained;          /* the user has been told where the settings came from */
+    bool offline;                      /* the command works on files, and needs no server */
     enum ctl_format format;
     bool hex;
     bool value_only;    /* --print-value-only */
@@ -58,7 +62,8 @@ struct ctl {
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...) PRINTF(2, 3);
 
 /* Read the options and environment variables common to all commands, including the connection
- * settings. Returns EXIT_OK, or an exit code after printing the error. */
+ * settings. Under the name `moat ctl`, the client directory supplies those that are not set.
+ * Returns EXIT_OK, or an exit code after printing the error. */
 int ctl_setup(struct ctl *ctl);
 /* Call ctl_setup, then create an authenticated client in ctl->client. Returns EXIT_OK, or an exit
  * code after printing the error. */
@@ -206,6 +211,7 @@ int cmd_check_datascale(struct ctl *ctl);
 int cmd_make_mirror(struct ctl *ctl);
 int cmd_completion(struct ctl *ctl);
 int cmd_empty(struct ctl *ctl);
+int cmd_env(struct ctl *ctl);
 int cmd_options(struct ctl *ctl);
 int cmd_version(struct ctl *ctl);
 int cmd_help(struct ctl *ctl);

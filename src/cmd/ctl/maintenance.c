@@ -110,10 +110,11 @@ int cmd_defrag(struct ctl *ctl)
 {
     size_t n;
     bool failed = false;
+    ctl->offline = flag_changed(ctl->flags, "data-dir");
     int code = ctl_setup(ctl);
     if (code != EXIT_OK)
         return code;
-    if (flag_changed(ctl->flags, "data-dir"))
+    if (ctl->offline)
         return ctl->caller->offline(ctl->cli);
     const struct slice *endpoints = ctl_endpoints(ctl, &n);
     if (flag_bool(ctl->flags, "cluster"))

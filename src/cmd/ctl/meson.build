@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'ctl.c',
   'elect.c',
   'endpoint.c',
+  'env.c',
   'gojson.c',
   'inspect.c',
   'kv.c',

@@ -125,7 +125,7 @@ int cmd_snapshot_save(struct ctl *ctl)
     if (code != EXIT_OK)
         return code;
     const struct slice *endpoints = ctl_endpoints(ctl, &n);
-    if (n != 1) {
+    if (n != 1 && !ctl->directory.endpoints) { /* the directory's: the first that answers */
         struct buf list = {0};
         for (size_t i = 0; i < n; i++)
             buf_printf(&list, "%s%.*s", i ? " " : "", (int)endpoints[i].n,
@@ -152,6 +152,7 @@ int cmd_snapshot_save(struct ctl *ctl)
 
 int cmd_offline(struct ctl *ctl)
 {
+    ctl->offline = true;
     int code = ctl_setup(ctl);
     return code == EXIT_OK ? ctl->caller->offline(ctl->cli) : code;
 }

@@ -2,6 +2,7 @@
  * compares their hashes and, if the hashes differ, reports the first key that differs. */
 #include "cmd/common/cmd.h"
 #include "cmd/data/remote.h"
+#include "setup/profile/connect.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -172,13 +173,19 @@ static void close_side(struct side *s)
         remote_close(&s->remote);
 }
 
-int moat_verify(struct cli *cli)
+/* The value of a flag, which may come from the client directory, or NULL. */
+static const char *file_of(const struct flag_values *flags, const char *name)
+{
+    return *flag_string(flags, name) ? flag_string(flags, name) : flag_given(flags, name);
+}
+
+static int compare_servers(struct cli *cli)
 {
     const struct flag_values *flags = &cli->flags;
     const struct remote_options ours = {.user = flag_given(flags, "user"),
-                                        .tls = {.cacert = flag_given(flags, "cacert"),
-                                                .cert = flag_given(flags, "cert"),
-                                                .key = flag_given(flags, "key")}};
+                                        .tls = {.cacert = file_of(flags, "cacert"),
+                                                .cert = file_of(flags, "cert"),
+                                                .key = file_of(flags, "key")}};
     const struct remote_options theirs = {.user = flag_given(flags, "against-user"),
                                           .tls = {.cacert = flag_given(flags, "against-cacert"),
                                                   .cert = flag_given(flags, "against-cert"),
@@ -199,4 +206,14 @@ int moat_verify(struct cli *cli)
     close_side(&v.ours);
     close_side(&v.theirs);
     return result;
+}
+
+int moat_verify(struct cli *cli)
+{
+    AUTO(profile_use_fini) struct profile_use directory = {0};
+    struct err err = {0};
+    if (profile_apply_flags(&directory, &cli->flags, NULL, &err) == RC_OK)
+        return compare_servers(cli);
+    fprintf(stderr, "moat: %s\n", err.text);
+    return VERIFY_FAILED;
 }

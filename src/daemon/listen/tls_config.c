@@ -156,6 +156,7 @@ void tls_config_reload(struct tls_config *s)
     if (!s->tls && s->outgoing_count == 0)
         return;
     s->reload_wanted = true;
+    s->upkeep_wanted = true; /* the issuer may have been renewed */
     tls_rescan_request(&s->rescan);
 }
 

@@ -100,3 +100,23 @@ struct slice access_user(const struct rpc_access *a, const struct http_peer *pee
     return access_trusts(a, peer) && on_behalf_decode(request, scratch) ? buf_slice(scratch)
                                                                         : peer->name;
 }
+
+/* A browser presents its certificate for any page that it shows, so a hostile page could act as the
+ * user (cross-site request forgery). Pages can neither set nor remove these headers. */
+static bool is_from_browser(const struct http_request *request)
+{
+    static const char *const names[] = {"origin", "sec-fetch-site", "sec-fetch-mode",
+                                        "sec-fetch-dest", "sec-fetch-user"};
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (http_request_header(request, names[i]).p)
+            return true;
+    return false;
+}
+
+struct slice access_json_user(const struct rpc_access *a, const struct http_peer *peer,
+                              const struct http_request *request, struct buf *scratch)
+{
+    if (!a->json_as_name || is_from_browser(request))
+        return (struct slice){0};
+    return access_user(a, peer, request, scratch);
+}

@@ -32,4 +32,9 @@ bool access_trusts(const struct rpc_access *a, const struct http_peer *peer);
 struct slice access_user(const struct rpc_access *a, const struct http_peer *peer,
                          const struct http_request *request, struct buf *scratch);
 
+/* Like access_user, for a call through the JSON gateway. The name is empty unless json_as_name is
+ * set, and for a request from a browser. */
+struct slice access_json_user(const struct rpc_access *a, const struct http_peer *peer,
+                              const struct http_request *request, struct buf *scratch);
+
 #endif

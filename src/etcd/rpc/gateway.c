@@ -218,12 +218,15 @@ static bool open_call(struct gateway *g)
     client_versions_count(&g->server->clients, (struct slice){0}, rpc_method_streams(g->method));
     if (g->timeout_ns != NO_TIMEOUT)
         env_after(opt->env, &g->deadline, g->timeout_ns);
+    AUTO(buf_fini) struct buf scratch = {0};
+    struct slice name = access_json_user(&opt->access, http_conn_peer(conn), g->request, &scratch);
     g->call = opt->dispatch->open(opt->dispatch_arg,
                                   &(struct rpc_opening){.method = g->method,
                                                         .ops = &gateway_transport,
                                                         .transport = g,
                                                         .token = token_of(g->request, g->socket),
                                                         .peer = http_conn_peer(conn)->address,
+                                                        .name = name,
                                                         .origin = (uintptr_t)conn});
     if (g->answered) /* at once */
         gateway_close_call(g, GRPC_OK);

@@ -298,6 +298,9 @@ struct rpc_access {
     /* Accept a JSON call even if its client certificate names a user, and ignore that name. etcd
      * rejects such calls. */
     bool json_with_names;
+    /* A JSON call without a token runs as the user that its certificate names, unless a browser
+     * has sent it (--grpc-gateway-cert-auth). */
+    bool json_as_name;
 };
 
 /* Return true if the request comes from a trusted proxy (rpc_access.proxies). */

@@ -53,11 +53,18 @@ struct issuers {
     uint32_t n;
 };
 
+/* The published revocation lists that apply to a set of TLS settings (net/tls/published.h). */
+struct published_slot {
+    CRYPTO_RWLOCK *lock; /* needed because handshakes also run on worker threads */
+    struct published *set;
+};
+
 /* The certificates, keys, CAs and CRLs from one reading of the files. */
 struct credentials {
     SSL_CTX *ctx;
     struct pairs pairs;
-    X509_STORE *revoked; /* the revocation lists, or NULL */
+    X509_STORE *revoked;                    /* the revocation lists, or NULL */
+    const struct published_slot *published; /* part of the struct tls */
     struct issuers issuers;
     uint64_t generation; /* incremented by each reload */
     unsigned refs;       /* reference count: one for struct tls, and one for each handshake */
@@ -82,6 +89,7 @@ struct tls {
     unsigned char protocols[64]; /* in ALPN's wire format */
     unsigned protocols_n;
     struct credentials *credentials;
+    struct published_slot published;
     bool reading;       /* a worker is reading the files; stamp and credentials must not change */
     BIO_METHOD *method; /* the OpenSSL BIO method that all connections use */
     struct buf plain;   /* plaintext about to be encrypted; may contain passwords */
@@ -110,6 +118,10 @@ bool verify_resumed(struct handshake *s, STACK_OF(X509) *path);
  * true if the certificate is still accepted. */
 bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v);
 void verdict_fini(struct verdict *v);
+
+/* published.c */
+bool crl_revokes(X509_CRL *crl, X509 *x);
+bool published_revokes(const struct published_slot *slot, X509 *x);
 
 /* sessions.c: set up a server's session tickets. */
 void sessions_install(struct credentials *l);

@@ -8,6 +8,7 @@ lib = static_library(folder.underscorify(), files(
   'names.c',
   'own.c',
   'pairs.c',
+  'published.c',
   'sessions.c',
   'tls.c',
   'verify.c',

@@ -2,6 +2,7 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "net/tls/inner.h"
+#include "net/tls/published.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -167,6 +168,7 @@ void tls_reading_run(struct tls_reading *r)
     r->credentials = mem_zalloc(sizeof(*r->credentials));
     r->credentials->ctx = ctx;
     r->credentials->refs = 1;
+    r->credentials->published = &t->published;
     r->credentials->generation = t->credentials ? t->credentials->generation + 1 : 1;
     r->rc = load(t, r->credentials, &r->err);
 }
@@ -215,6 +217,8 @@ struct tls *tls_new(const struct tls_options *opt, struct err *err)
         t->words[5][n - 1] = '\0';
     encode_protocols(t);
     t->method = tls_bio_method();
+    t->published.lock = CRYPTO_THREAD_lock_new();
+    must(t->published.lock); /* only memory can be missing */
     t->refs = 1;
     list_init(&t->layers);
     if (tls_reload(t, err) == RC_OK)
@@ -230,6 +234,8 @@ void tls_unref(struct tls *t)
         return;
     if (t->credentials)
         credentials_unref(t->credentials);
+    published_free(t->published.set);
+    CRYPTO_THREAD_lock_free(t->published.lock);
     BIO_meth_free(t->method);
     secret_buf_fini(&t->plain);
     for (size_t i = 0; i < ARRAY_LEN(t->words); i++)

@@ -111,12 +111,10 @@ static bool is_revoked(const struct credentials *l, X509 *x)
     STACK_OF(X509_OBJECT) *all = l->revoked ? X509_STORE_get0_objects(l->revoked) : NULL;
     for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
         X509_CRL *crl = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(all, i));
-        X509_REVOKED *entry;
-        if (crl && X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_issuer_name(x)) == 0 &&
-            X509_CRL_get0_by_cert(crl, &entry, x) == 1)
+        if (crl && crl_revokes(crl, x))
             return true;
     }
-    return false;
+    return published_revokes(l->published, x);
 }
 
 static struct finding check_not_revoked(const struct candidate *c)
@@ -270,11 +268,12 @@ void verify_install(SSL_CTX *ctx, const struct tls_options *opt)
     SSL_CTX_set_cert_verify_callback(ctx, on_certificate, NULL);
 }
 
-/* A ticket is accepted only with the settings that issued it, so only time can have changed. */
+/* A ticket is accepted only with the settings that issued it, so only the time and the published
+ * revocation lists can have changed. */
 bool verify_resumed(struct handshake *s, STACK_OF(X509) *path)
 {
     const struct candidate c = {s->opt, s->credentials, NULL, path};
-    if (check_dates(&c).cause)
+    if (check_dates(&c).cause || check_not_revoked(&c).cause)
         return false;
     record(&s->verdict, &c, passed);
     return true;
@@ -286,10 +285,10 @@ static bool is_still_valid(const struct candidate *c, const struct verdict *v)
     X509 *top = sk_X509_value(c->path, sk_X509_num(c->path) - 1);
     if (!c->opt->skip_verify && time(NULL) >= v->expires_s)
         return false;
-    if (v->generation == c->credentials->generation)
-        return true;
     if (check_not_revoked(c).cause)
         return false;
+    if (v->generation == c->credentials->generation)
+        return true;
     return c->opt->skip_verify ||
            (paths_is_trusted(SSL_CTX_get_cert_store(c->credentials->ctx), top) &&
             !check_ca_not_rejected(c).cause);

@@ -19,14 +19,16 @@ void api_options_from_conf(const struct conf *c, struct services_options *out)
     opt->watch_progress_ns = (uint64_t)c->watch_progress_ns;
     opt->json = c->enable_grpc_gateway;
     opt->v3alpha = c->enable_v3alpha;
-    opt->access = (struct rpc_access){.cors = true,
-                                      .origins = (const char *const *)c->cors.v,
-                                      .origin_count = c->cors.n,
-                                      .hosts = (const char *const *)c->host_whitelist.v,
-                                      .host_count = c->host_whitelist.n,
-                                      .proxies = (const char *const *)c->trusted_proxies.v,
-                                      .proxy_count = c->trusted_proxies.n,
-                                      .json_with_names = c->implied_cert_auth};
+    opt->access =
+        (struct rpc_access){.cors = true,
+                            .origins = (const char *const *)c->cors.v,
+                            .origin_count = c->cors.n,
+                            .hosts = (const char *const *)c->host_whitelist.v,
+                            .host_count = c->host_whitelist.n,
+                            .proxies = (const char *const *)c->trusted_proxies.v,
+                            .proxy_count = c->trusted_proxies.n,
+                            .json_with_names = c->implied_cert_auth || c->gateway_cert_auth,
+                            .json_as_name = c->gateway_cert_auth};
     opt->apply_warn_ns = (uint64_t)(c->warning_apply_ns > 0 ? c->warning_apply_ns : 0);
     opt->request_warn_ns = (uint64_t)(c->warning_request_ns > 0 ? c->warning_request_ns : 0);
     opt->method_seconds = c->metrics == CONF_METRICS_EXTENSIVE;

@@ -10,6 +10,7 @@ lib = static_library(folder.underscorify(), files(
   'peer_transport.c',
   'pki_dir.c',
   'remote_members.c',
+  'revocations.c',
   'server.c',
   'services.c',
   'shared_ca.c',

@@ -30,6 +30,7 @@
 #include "server/run/installing.h"
 #include "server/run/jwt_load.h"
 #include "server/run/peer_transport.h"
+#include "server/run/revocations.h"
 
 #include <stdlib.h>
 
@@ -58,6 +59,7 @@ struct server {
     struct http_limits http_limits;
     struct tls_config clients; /* TLS */
     struct tls_config peers;
+    struct revocations revocations;
     struct listeners listeners;
     struct timer removed;     /* runs when this member was removed from the cluster */
     const char **client_urls; /* texts, for the member list */
@@ -113,6 +115,7 @@ static void on_turn(void *arg)
         io_loop_again(s->loop);
     peers_turn(s->peer_transport.peers);
     cluster_log_turn(&s->cluster_log);
+    revocations_turn(&s->revocations);
     announce_progress(s);
 }
 
@@ -305,6 +308,7 @@ static void write_metrics(void *arg, struct buf *out)
 {
     const struct server *s = arg;
     tls_config_metrics(&s->clients, &s->peers, out);
+    revocations_metrics(&s->revocations, out);
     if (s->peer_transport.peers)
         peers_metrics(s->peer_transport.peers, out);
     process_write_metrics(out);
@@ -400,8 +404,11 @@ static enum rc open_data(struct server *s, struct err *err)
     rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
     if (rc == RC_OK && !s->peer_transport.received) /* not at an install */
         rc = conflict_check(&s->first_start, s->member, err);
+    if (rc == RC_OK)
+        rc = tls_config_begin(&s->clients, err);
     if (rc != RC_OK)
         return rc;
+    revocations_follow(&s->revocations, state_kv(member_state(s->member)), &s->clients, &s->peers);
     open_others(s);
     cluster_log_follow(&s->cluster_log, s->member, s->env->log);
     io_loop_on_turn(s->loop, on_turn, s);
@@ -441,8 +448,6 @@ static enum rc start(void *arg, struct err *err)
         rc = first_start_prepare(&s->first_start, err);
     if (rc == RC_OK)
         rc = open_data(s, err);
-    if (rc == RC_OK)
-        rc = tls_config_begin(&s->clients, err);
     if (rc == RC_OK) /* before anybody can know that we run, and stop us */
         rc = daemon_catch_signals(&s->daemon, err);
     if (rc == RC_OK)
@@ -461,6 +466,7 @@ static void disconnect(struct server *s)
     s->peer_transport.peers = NULL; /* the member may still have something to say */
     io_loop_close_conns(s->loop);   /* a client that leaves the queue for a lock deletes its key */
     resident_end(&s->resident);
+    revocations_pause(&s->revocations);
 }
 
 /* In a worker: it takes long to remove a large file. */
@@ -554,6 +560,7 @@ static enum rc stop(void *arg, enum rc rc)
         member_stop(s->member);
     services_close(&s->services);
     jwt_free(s->jwt);
+    revocations_close(&s->revocations);
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);
     tls_free(s->peer_transport.tls);

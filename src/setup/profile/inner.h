@@ -4,6 +4,7 @@
 
 #include "core/base/buf.h"
 #include "setup/profile/profile.h"
+#include "wire/etcd.h"
 
 /* Append the text of client.yaml. */
 void profile_format(const struct profile_settings *s, struct buf *out);
@@ -15,5 +16,38 @@ MUST_USE enum rc profile_read_settings(const char *dir, struct arena *arena,
 /* Append the contents of dir/name, which must be a regular file. */
 MUST_USE enum rc profile_read_file(const char *dir, const char *name, struct buf *out,
                                    struct err *err);
+
+/* Set err to `why` and the way to repair the directory. Returns RC_CORRUPT. */
+enum rc profile_damaged(const struct profile *p, const struct err *why, struct err *err);
+
+struct url_list {
+    struct slice *v;
+    size_t n;
+};
+
+/* Return true if url names one of the https endpoints v. The scheme may be missing in url. */
+bool endpoints_contain(const struct slice *v, size_t n, struct slice url);
+
+/* Return the endpoints that a directory should have, given the member list that the endpoint
+ * `answered` has sent: one for each voting member, with the known ones first. If no member
+ * advertises any of the directory's endpoints, they lead through a proxy or NAT, and are kept. */
+struct url_list endpoints_update(const struct profile_settings *s, struct slice answered,
+                                 const struct pb_member_list_response *r, struct arena *arena);
+
+/* Return the client URLs of all members, or none if the cluster does not answer in time. Also
+ * update the directory's endpoints if it is writable. */
+struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms,
+                                  struct arena *arena);
+
+struct renewal_input { /* the texts are PEM */
+    struct slice cert;
+    struct slice servers;
+    struct slice offered; /* untrusted; may hold the certificates of several keys */
+    int64_t now_s;
+};
+
+/* Append the new contents of cert.pem to out. Returns RC_NOT_FOUND if no later certificate is
+ * offered for this key, and RC_INVALID, with the reason in err, if the offer is not valid. */
+MUST_USE enum rc renewal_choose(const struct renewal_input *in, struct buf *out, struct err *err);
 
 #endif

@@ -1,6 +1,11 @@
 lib = static_library(folder.underscorify(), files(
+  'connect.c',
+  'endpoints.c',
   'places.c',
   'profile.c',
+  'renew.c',
+  'renew_all.c',
+  'renewal_check.c',
   'settings.c',
   'write.c',
 ), kwargs: folder_options)

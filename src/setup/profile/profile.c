@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/text/shell_quote.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
 
@@ -73,10 +74,29 @@ enum rc profile_read(struct profile *p, const char *dir, struct err *err)
     const char *const files[] = {p->cert, p->key, p->servers};
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(files); i++) {
         struct err why = {0};
-        if (check_file(files[i], &why) != RC_OK)
+        if (check_file(files[i], &why) == RC_PERMISSION)
+            rc = err_set(err, RC_PERMISSION, "%s", why.text);
+        else if (why.rc != RC_OK)
             rc = err_set(err, RC_CORRUPT, "the client directory is incomplete: %s", why.text);
     }
     return rc;
+}
+
+enum rc profile_damaged(const struct profile *p, const struct err *why, struct err *err)
+{
+    if (why->rc == RC_PERMISSION)
+        return err_set(err, RC_CORRUPT, "%s; run the command as the owner of the client directory",
+                       why->text);
+    if (p->settings.endpoints_n == 0)
+        return err_set(err, RC_CORRUPT,
+                       "%s; correct the file, or move %s away and enrol again with `moat invite "
+                       "--user NAME` and `moat join`",
+                       why->text, p->dir);
+    AUTO(mem_free_at) char *user = shell_word(p->settings.user);
+    return err_set(err, RC_CORRUPT,
+                   "%s; restore the file, or enrol again: run `moat invite --user %s` on the "
+                   "machine with the CA, and then the printed `moat join` command here",
+                   why->text, user);
 }
 
 void profile_fini(struct profile *p)

@@ -1,0 +1,80 @@
+/* env - `moat ctl env` prints the client directory's settings as etcdctl's variables. */
+#include "cmd/ctl/print.h"
+#include "core/base/mem.h"
+#include "core/cli/environment.h"
+#include "core/text/json_write.h"
+#include "core/text/shell_quote.h"
+#include "setup/profile/places.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static char *value_of(const struct ctl *ctl, const char *flag)
+{
+    if (strcmp(flag, "endpoints") != 0) {
+        const char *path = flag_string(ctl->flags, flag);
+        return *path ? places_absolute(path) : mem_strdup("");
+    }
+    const struct flag_value *v = flag_strings(ctl->flags, flag);
+    struct buf list = {0};
+    for (size_t i = 0; i < v->list_n; i++)
+        buf_printf(&list, "%s%s", i ? "," : "", v->list[i]);
+    buf_append_u8(&list, '\0');
+    return (char *)list.p;
+}
+
+/* ETCDCTL_API is left out: 3 is the default since etcdctl 3.4, and 3.6 warns about the variable. */
+static void print_variables(const struct ctl *ctl, bool json)
+{
+    static const char *const flags[] = {"endpoints", "cacert", "cert", "key"};
+    struct buf out = {0};
+    struct json_writer w = json ? json_begin(&out, JSON_GO) : (struct json_writer){0};
+    for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
+        AUTO(buf_fini) struct buf name = {0};
+        AUTO(mem_free_at) char *value = value_of(ctl, flags[i]);
+        AUTO(mem_free_at) char *word = shell_word(value);
+        environment_name(&ctl_program, flags[i], &name);
+        buf_append_u8(&name, '\0');
+        if (json)
+            JSON_PUT(&w, (const char *)name.p, STR(value));
+        else
+            buf_printf(&out, "export %s=%s\n", name.p, word);
+    }
+    if (json)
+        json_finish_line(&w);
+    print_buf(&out);
+}
+
+static int no_directory(const struct profile_use *use)
+{
+    if (use->unused.rc != RC_OK)
+        return cli_fail(EXIT_ERROR, "%s", use->unused.text);
+    if (use->profile.settings.endpoints_n > 0 || !use->profile.dir)
+        return cli_fail(EXIT_ERROR, "there is no client directory for these endpoints");
+    return cli_fail(EXIT_ERROR,
+                    "there is no client directory in %s; run `moat invite --user NAME` on the "
+                    "machine with the CA, and then the printed `moat join` command here",
+                    use->profile.dir);
+}
+
+/* The ETCDCTL_ variables are not read: they may be this command's output for another directory. */
+int cmd_env(struct ctl *ctl)
+{
+    const char *format = flag_string(ctl->flags, "write-out");
+    struct err err = {0};
+    if (ctl->args.n > 0)
+        return cli_fail(EXIT_BAD_ARGS, "env command does not accept any arguments");
+    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
+        return cli_fail(EXIT_BAD_FEATURE, "unsupported output format");
+    if (profile_apply_flags(&ctl->directory, ctl->flags, NULL, &err) != RC_OK)
+        return cli_fail(EXIT_ERROR, "%s", err.text);
+    if (!ctl->directory.applies)
+        return no_directory(&ctl->directory);
+    print_variables(ctl, strcmp(format, "json") == 0);
+    if (*flag_string(ctl->flags, "ssh-url")) {
+        ctl_explain(ctl, "these endpoints are reached through SSH, which the real etcdctl cannot "
+                         "do; forward their ports with `moat tunnel`");
+        ctl->directory.identity = false; /* no renewal: this command has no SSH session */
+    }
+    return EXIT_OK;
+}

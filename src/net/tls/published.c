@@ -1,0 +1,248 @@
+#include "net/tls/published.h"
+
+#include "core/base/mem.h"
+#include "core/base/must.h"
+#include "core/crypto/x509.h"
+#include "core/diag/pem_load.h"
+#include "net/tls/inner.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#define ISSUER_TEXT_MAX 256
+
+struct published {
+    STACK_OF(X509_CRL) *lists;
+};
+
+static const STACK_OF(X509_CRL) *lists_of(const struct published *p)
+{
+    return p ? p->lists : NULL;
+}
+
+static void add_list(STACK_OF(X509_CRL) *to, X509_CRL *crl)
+{
+    int added = X509_CRL_up_ref(crl) == 1 ? sk_X509_CRL_push(to, crl) : 0;
+    must(added > 0); /* only memory can be missing */
+}
+
+static struct published *copy_of(const STACK_OF(X509_CRL) *lists)
+{
+    struct published *p = mem_alloc(sizeof(*p));
+    p->lists = sk_X509_CRL_new_null();
+    must(p->lists);
+    for (int i = 0; i < sk_X509_CRL_num(lists); i++)
+        add_list(p->lists, sk_X509_CRL_value(lists, i));
+    return p;
+}
+
+enum rc published_read(const char *path, struct published **out, struct err *err)
+{
+    AUTO(pem_file_fini) struct pem_file f = {0};
+    pem_file_read(&f, path, ROLE_CRL);
+    if (f.error == ENOENT)
+        return RC_NOT_FOUND;
+    if (pem_load_check_file(&f, err) != RC_OK)
+        return RC_CORRUPT;
+    *out = copy_of(f.crls);
+    return RC_OK;
+}
+
+void published_write(const struct published *p, struct buf *out)
+{
+    BIO *bio = BIO_new(BIO_s_mem());
+    char *text;
+    must(bio);
+    for (int i = 0; i < sk_X509_CRL_num(lists_of(p)); i++) {
+        int written = PEM_write_bio_X509_CRL(bio, sk_X509_CRL_value(p->lists, i));
+        must(written == 1);
+    }
+    long n = BIO_get_mem_data(bio, &text);
+    buf_append(out, text, (size_t)n);
+    BIO_free(bio);
+}
+
+void published_free(struct published *p)
+{
+    if (p)
+        sk_X509_CRL_pop_free(p->lists, X509_CRL_free);
+    free(p);
+}
+
+/* ---- Accepting lists ---- */
+
+static bool number_of(const X509_CRL *crl, uint64_t *out)
+{
+    ASN1_INTEGER *number = X509_CRL_get_ext_d2i(crl, NID_crl_number, NULL, NULL);
+    bool found = number && ASN1_INTEGER_get_uint64(out, number) == 1;
+    ASN1_INTEGER_free(number);
+    return found;
+}
+
+static bool has_signed(X509 *ca, X509_CRL *crl)
+{
+    EVP_PKEY *key = X509_get0_pubkey(ca);
+    return key && X509_NAME_cmp(X509_get_subject_name(ca), X509_CRL_get_issuer(crl)) == 0 &&
+           X509_check_ca(ca) != 0 && (X509_get_key_usage(ca) & KU_CRL_SIGN) &&
+           X509_CRL_verify(crl, key) == 1;
+}
+
+static X509 *signer_of(X509_CRL *crl, const STACK_OF(X509) *cas)
+{
+    for (int i = 0; i < sk_X509_num(cas); i++)
+        if (has_signed(sk_X509_value(cas, i), crl))
+            return sk_X509_value(cas, i);
+    return NULL;
+}
+
+/* Raise *highest to the numbers of the CA's lists. Returns true if the CA has a numbered list. */
+static bool find_highest(X509 *ca, const STACK_OF(X509_CRL) *lists, uint64_t *highest)
+{
+    bool found = false;
+    for (int i = 0; i < sk_X509_CRL_num(lists); i++) {
+        uint64_t number;
+        X509_CRL *crl = sk_X509_CRL_value(lists, i);
+        if (!number_of(crl, &number) || !has_signed(ca, crl))
+            continue;
+        found = true;
+        *highest = number > *highest ? number : *highest;
+    }
+    return found;
+}
+
+struct merge {
+    struct published *set; /* a copy, to which the accepted lists are applied */
+    bool changed;
+    struct pem_file cas;
+    struct pem_file configured;
+};
+
+static enum rc merge_list(struct merge *m, X509_CRL *crl, struct err *err)
+{
+    char issuer[ISSUER_TEXT_MAX];
+    uint64_t number, in_use = 0;
+    X509 *ca = signer_of(crl, m->cas.certs);
+    x509_name(X509_CRL_get_issuer(crl), issuer, sizeof(issuer));
+    if (!ca)
+        return err_set(err, RC_PERMISSION, "the list of \"%s\" is not signed by a CA in %s", issuer,
+                       m->cas.path);
+    /* A delta list has only the latest revocations, so it cannot replace a complete list. */
+    if (!number_of(crl, &number) || X509_CRL_get_ext_by_NID(crl, NID_delta_crl, -1) >= 0)
+        return err_set(err, RC_MALFORMED, "the list of \"%s\" has no CRL number or is a delta CRL",
+                       issuer);
+    bool known = find_highest(ca, m->set->lists, &in_use);
+    known |= find_highest(ca, m->configured.crls, &in_use);
+    if (known && number == in_use)
+        return RC_OK;
+    if (known && number < in_use)
+        return err_set(err, RC_EXISTS,
+                       "the list of \"%s\" has number %" PRIu64 ", but number %" PRIu64
+                       " is already in use",
+                       issuer, number, in_use);
+    for (int i = sk_X509_CRL_num(m->set->lists) - 1; i >= 0; i--)
+        if (has_signed(ca, sk_X509_CRL_value(m->set->lists, i)))
+            X509_CRL_free(sk_X509_CRL_delete(m->set->lists, i));
+    add_list(m->set->lists, crl);
+    m->changed = true;
+    return RC_OK;
+}
+
+enum rc published_merge(struct published **set, struct slice offered, const struct tls_options *opt,
+                        struct err *err)
+{
+    AUTO(pem_file_fini) struct pem_file text = {.path = "", .role = ROLE_CRL};
+    pem_file_parse(&text, offered);
+    int n = sk_X509_CRL_num(text.crls);
+    ERR_clear_error();
+    if (n <= 0 || n > PUBLISHED_LISTS_MAX)
+        return err_set(err, RC_MALFORMED, "the value does not consist of 1 to %d revocation lists",
+                       PUBLISHED_LISTS_MAX);
+    struct merge m = {.set = copy_of(lists_of(*set))};
+    pem_file_read(&m.cas, opt->cacert, ROLE_CACERT);
+    if (opt->clients.crl && *opt->clients.crl)
+        pem_file_read(&m.configured, opt->clients.crl, ROLE_CRL);
+    struct err worst = {0};
+    for (int i = 0; i < n; i++) {
+        struct err why = {0};
+        if (merge_list(&m, sk_X509_CRL_value(text.crls, i), &why) != RC_OK &&
+            worst.rc != RC_PERMISSION)
+            worst = why;
+    }
+    if (m.changed)
+        *set = m.set;
+    else
+        published_free(m.set);
+    pem_file_fini(&m.cas);
+    pem_file_fini(&m.configured);
+    ERR_clear_error();
+    return worst.rc == RC_OK ? RC_OK : err_set(err, worst.rc, "%s", worst.text);
+}
+
+/* ---- Using lists ---- */
+
+void published_use(struct tls *t, const struct published *p)
+{
+    struct published *copy = copy_of(lists_of(p));
+    int locked = CRYPTO_THREAD_write_lock(t->published.lock);
+    must(locked == 1);
+    struct published *old = t->published.set;
+    t->published.set = copy;
+    CRYPTO_THREAD_unlock(t->published.lock);
+    published_free(old);
+}
+
+bool crl_revokes(X509_CRL *crl, X509 *x)
+{
+    X509_REVOKED *entry;
+    return X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_issuer_name(x)) == 0 &&
+           X509_CRL_get0_by_cert(crl, &entry, x) == 1;
+}
+
+bool published_revokes(const struct published_slot *slot, X509 *x)
+{
+    bool revoked = false;
+    int locked = CRYPTO_THREAD_read_lock(slot->lock);
+    must(locked == 1);
+    for (int i = 0; !revoked && i < sk_X509_CRL_num(lists_of(slot->set)); i++)
+        revoked = crl_revokes(sk_X509_CRL_value(slot->set->lists, i), x);
+    CRYPTO_THREAD_unlock(slot->lock);
+    return revoked;
+}
+
+/* Return true if no other list of the same issuer has a higher number, and none before it has the
+ * same number. */
+static bool is_newest(const STACK_OF(X509_CRL) *lists, int at, uint64_t number)
+{
+    for (int i = 0; i < sk_X509_CRL_num(lists); i++) {
+        const X509_CRL *other = sk_X509_CRL_value(lists, i);
+        uint64_t its;
+        if (X509_CRL_cmp(other, sk_X509_CRL_value(lists, at)) == 0 && number_of(other, &its) &&
+            (its > number || (its == number && i < at)))
+            return false;
+    }
+    return true;
+}
+
+void published_numbers(const struct tls *t,
+                       void (*fn)(void *arg, const char *issuer, uint64_t number), void *arg)
+{
+    struct published *all = copy_of(lists_of(t->published.set));
+    X509_STORE *file = t->credentials->revoked;
+    const STACK_OF(X509_OBJECT) *objects = file ? X509_STORE_get0_objects(file) : NULL;
+    for (int i = 0; i < sk_X509_OBJECT_num(objects); i++)
+        add_list(all->lists, X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(objects, i)));
+    for (int i = 0; i < sk_X509_CRL_num(all->lists); i++) {
+        const X509_CRL *crl = sk_X509_CRL_value(all->lists, i);
+        char issuer[ISSUER_TEXT_MAX];
+        uint64_t number;
+        if (!number_of(crl, &number) || !is_newest(all->lists, i, number))
+            continue;
+        x509_name(X509_CRL_get_issuer(crl), issuer, sizeof(issuer));
+        fn(arg, issuer, number);
+    }
+    published_free(all);
+    ERR_clear_error();
+}

@@ -1,0 +1,77 @@
+/* endpoints - compares endpoints, and derives a client directory's endpoints from a member list. */
+#include "core/base/ip.h"
+#include "net/fetch/endpoint.h"
+#include "setup/profile/inner.h"
+
+#include <strings.h>
+
+static bool is_same_host(const char *a, const char *b)
+{
+    uint8_t x[16], y[16];
+    size_t n = ip_parse(a, x);
+    return n > 0 ? ip_parse(b, y) == n && memcmp(x, y, n) == 0 : strcasecmp(a, b) == 0;
+}
+
+bool endpoints_contain(const struct slice *v, size_t n, struct slice url)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint wanted;
+    bool found = false;
+    fetch_endpoint_parse(url, &wanted);
+    for (size_t i = 0; i < n && !found && wanted.host && (wanted.tls || wanted.bare); i++) {
+        AUTO(fetch_endpoint_fini) struct fetch_endpoint known;
+        fetch_endpoint_parse(v[i], &known);
+        found = known.host && is_same_host(known.host, wanted.host) &&
+                strcmp(known.port, wanted.port) == 0;
+    }
+    return found;
+}
+
+static bool is_loopback(struct slice url)
+{
+    static const uint8_t v6[16] = {[15] = 1};
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint e;
+    uint8_t ip[16];
+    fetch_endpoint_parse(url, &e);
+    size_t n = e.host ? ip_parse(e.host, ip) : 0;
+    return (n == 4 && ip[0] == 127) || (n == 16 && memcmp(ip, v6, n) == 0) ||
+           (e.host && strcasecmp(e.host, "localhost") == 0);
+}
+
+static bool is_advertised(const struct pb_member_list_response *r, struct slice url)
+{
+    for (size_t i = 0; i < r->members_n; i++)
+        if (endpoints_contain(r->members[i].client_urls, r->members[i].client_urls_n, url))
+            return true;
+    return false;
+}
+
+static void add_member(struct url_list *list, const struct pb_member *m, bool local)
+{
+    for (size_t i = 0; i < m->client_urls_n; i++)
+        if (endpoints_contain(list->v, list->n, m->client_urls[i]))
+            return;
+    for (size_t i = 0; i < m->client_urls_n && list->n < PROFILE_ENDPOINTS_MAX; i++) {
+        if (profile_endpoint_valid(m->client_urls[i]) &&
+            (local || !is_loopback(m->client_urls[i]))) {
+            list->v[list->n++] = m->client_urls[i];
+            return;
+        }
+    }
+}
+
+struct url_list endpoints_update(const struct profile_settings *s, struct slice answered,
+                                 const struct pb_member_list_response *r, struct arena *arena)
+{
+    struct url_list list = {arena_alloc(arena, PROFILE_ENDPOINTS_MAX * sizeof(struct slice)), 0};
+    bool local = is_loopback(answered);
+    bool direct = false;
+    for (size_t i = 0; i < s->endpoints_n; i++)
+        direct |= is_advertised(r, s->endpoints[i]);
+    for (size_t i = 0; i < s->endpoints_n; i++)
+        if (!direct || slice_eq(s->endpoints[i], answered) || is_advertised(r, s->endpoints[i]))
+            list.v[list.n++] = s->endpoints[i];
+    for (size_t i = 0; direct && i < r->members_n; i++)
+        if (!r->members[i].is_learner)
+            add_member(&list, &r->members[i], local);
+    return list;
+}

@@ -1,0 +1,357 @@
+#include "setup/profile/renew.h"
+
+#include "core/base/mem.h"
+#include "core/text/shell_quote.h"
+#include "core/x509/cert.h"
+#include "etcd/client/client.h"
+#include "setup/profile/inner.h"
+#include "ssh/client/bastion.h"
+#include "wire/mailbox.h"
+
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#define DATE_TEXT_MAX 32
+#define DIAL_MS_MIN   300u
+
+/* One conversation with the cluster. */
+struct visit {
+    const struct profile *profile;
+    struct blocking_loop *loop;
+    struct arena *arena; /* for the responses */
+    uint64_t deadline_ns;
+    struct client *client; /* for `url` */
+    struct slice url;
+    struct client_status status;
+    struct err trouble;   /* why the current endpoint has failed */
+    struct slice offered; /* the value of the user's key; p is NULL if there is none */
+    bool denied;          /* the user may not read that key */
+    bool current;         /* the endpoint has a quorum, so its answers are up to date */
+    struct pb_member_list_response members; /* valid if `current` is set */
+};
+
+static void visit_fini(struct visit *v)
+{
+    client_free(v->client);
+    client_status_fini(&v->status);
+}
+
+static const char *date_text(int64_t at_s, char out[DATE_TEXT_MAX])
+{
+    struct tm tm;
+    if (!gmtime_r(&(time_t){(time_t)at_s}, &tm) || strftime(out, DATE_TEXT_MAX, "%F", &tm) == 0)
+        snprintf(out, DATE_TEXT_MAX, "an unknown date");
+    return out;
+}
+
+/* ---- The certificate ---- */
+
+static enum rc life_of(struct slice pem, struct pki_life *out, struct err *err)
+{
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    struct pki_cert *cert = NULL;
+    enum rc rc = pki_cert_read(pem, &cert, err);
+    if (rc == RC_OK)
+        rc = pki_cert_template(cert, &t, err);
+    pki_cert_free(cert);
+    *out = t.life;
+    return rc;
+}
+
+static enum rc read_cert(const struct profile *p, struct buf *pem, struct pki_life *life,
+                         struct err *err)
+{
+    struct err why = {0}, where = {0};
+    if (profile_read_file(p->dir, PROFILE_CERT_FILE, pem, &where) == RC_OK &&
+        life_of(buf_slice(pem), life, &why) != RC_OK)
+        err_set(&where, RC_CORRUPT, "%s is damaged: %s", p->cert, why.text);
+    return where.rc == RC_OK ? RC_OK : profile_damaged(p, &where, err);
+}
+
+/* A certificate with a short validity period is due after half of it. */
+static int64_t due_s(const struct pki_life *life)
+{
+    int64_t half_s = (life->to_s - life->from_s) / 2;
+    return life->from_s + (half_s < RENEW_AGE_S ? half_s : RENEW_AGE_S);
+}
+
+static enum rc enrol_again(const struct profile *p, const char *cause, struct err *err)
+{
+    AUTO(mem_free_at) char *user = shell_word(p->settings.user);
+    return err_set(err, RC_PERMISSION,
+                   "the certificate in %s %s; to enrol again, run `moat invite --user %s` on the "
+                   "machine with the CA, and then the printed `moat join` command here",
+                   p->dir, cause, user);
+}
+
+static enum rc check_dates(const struct profile *p, const struct pki_life *life, struct err *err)
+{
+    char date[DATE_TEXT_MAX], today[DATE_TEXT_MAX];
+    int64_t now_s = time(NULL);
+    if (now_s <= life->to_s)
+        return RC_OK;
+    AUTO(mem_free_at)
+    char *cause = mem_printf("expired on %s (this machine's date is %s)",
+                             date_text(life->to_s, date), date_text(now_s, today));
+    return enrol_again(p, cause, err);
+}
+
+enum rc renew_explain(const struct profile *p, const char *failure, struct err *err)
+{
+    AUTO(buf_fini) struct buf pem = {0};
+    struct pki_life life;
+    if (strstr(failure, "remote error: tls: revoked certificate"))
+        return enrol_again(p, "has been revoked", err);
+    enum rc rc = read_cert(p, &pem, &life, err);
+    return rc == RC_OK ? check_dates(p, &life, err) : rc;
+}
+
+/* ---- Calls ---- */
+
+static void on_trouble(void *arg, const char *sentence)
+{
+    struct visit *v = arg;
+    err_set(&v->trouble, RC_CLOSED, "%s", sentence);
+}
+
+/* Unlike client_unary, this gives up at the first failure: there may be other endpoints to try. */
+static enum rc call(struct visit *v, const struct client_request *request, void *response)
+{
+    struct client_unary *u = client_unary_begin(v->client, request);
+    enum rc rc;
+    v->trouble = (struct err){0};
+    while ((rc = client_unary_next(u, v->arena, response, &v->status)) == RC_AGAIN &&
+           v->trouble.rc == RC_OK)
+        blocking_loop_wait(v->loop, request->deadline_ns, -1);
+    client_unary_free(u);
+    if (rc != RC_OK && v->trouble.rc == RC_OK) {
+        AUTO(buf_fini) struct buf text = {0};
+        client_status_print(&v->status, &text);
+        buf_append_u8(&text, '\0');
+        err_set(&v->trouble, rc, "%s: %s", v->url.p, text.p);
+    }
+    return rc;
+}
+
+static enum rc read_offer(struct visit *v, bool serializable, uint64_t deadline_ns)
+{
+    AUTO(mem_free_at) char *key = mem_printf(MAILBOX_CERT_PREFIX "%s", v->profile->settings.user);
+    const struct pb_range_request request = {.key = slice_str(key), .serializable = serializable};
+    struct pb_range_response response;
+    enum rc rc = call(v, &(struct client_request){METHOD_RANGE, &request, deadline_ns}, &response);
+    if (rc == RC_OK && response.kvs_n > 0)
+        v->offered = response.kvs[0].value;
+    v->denied = rc != RC_OK && rc != RC_AGAIN && v->status.code == GRPC_PERMISSION_DENIED;
+    return v->denied ? RC_OK : rc;
+}
+
+/* A serializable read works without a quorum. Returns RC_AGAIN if the endpoint does not answer. */
+static enum rc try_endpoint(struct visit *v, struct slice url, uint64_t ms, struct err *err)
+{
+    const struct profile *p = v->profile;
+    const struct tls_options files = {.cacert = p->servers, .cert = p->cert, .key = p->key};
+    const struct pb_member_list_request ask = {.linearizable = true};
+    uint64_t deadline_ns = blocking_deadline(ms);
+    struct err why = {0};
+    struct tls *tls = client_tls_new(&files, &why);
+    if (!tls)
+        return profile_damaged(p, &why, err);
+    client_free(v->client);
+    v->client = client_new(v->loop, &(struct client_options){.endpoints = &url,
+                                                             .endpoints_n = 1,
+                                                             .tls = tls,
+                                                             .secure = true,
+                                                             .trouble = on_trouble,
+                                                             .arg = v});
+    v->url = url;
+    if (read_offer(v, true, deadline_ns) != RC_OK)
+        return renew_explain(p, v->trouble.text, err) == RC_OK ? RC_AGAIN : RC_PERMISSION;
+    v->current = call(v, &(struct client_request){METHOD_MEMBER_LIST, &ask, deadline_ns},
+                      &v->members) == RC_OK;
+    if (v->current) /* the first read may have missed a renewal that was just published */
+        (void)read_offer(v, false, deadline_ns);
+    return RC_OK;
+}
+
+static uint64_t ms_left(const struct visit *v)
+{
+    uint64_t now_ns = blocking_now_ns();
+    return now_ns < v->deadline_ns ? (v->deadline_ns - now_ns) / NS_PER_MS : 0;
+}
+
+/* Ask the endpoints in turn, until one with a quorum has answered. */
+static enum rc ask_cluster(struct visit *v, struct err *err)
+{
+    const struct profile_settings *s = &v->profile->settings;
+    struct err first = {0};
+    bool answered = false;
+    for (size_t i = 0; i < s->endpoints_n && !v->current && (i == 0 || ms_left(v) > 0); i++) {
+        uint64_t share_ms = ms_left(v) / (s->endpoints_n - i);
+        enum rc rc =
+            try_endpoint(v, s->endpoints[i], share_ms > DIAL_MS_MIN ? share_ms : DIAL_MS_MIN, err);
+        if (rc != RC_OK && rc != RC_AGAIN)
+            return rc;
+        answered |= rc == RC_OK;
+        /* A rejection says more than a member that is down. */
+        if (first.rc == RC_OK || strstr(v->trouble.text, "tls: "))
+            first = v->trouble;
+    }
+    if (answered)
+        return RC_OK;
+    return err_set(err, RC_TIMEOUT,
+                   "cannot renew %s: no member of the cluster answered (%s); to find the cause, "
+                   "run `moat doctor`",
+                   v->profile->dir, first.text);
+}
+
+/* Returns true if other endpoints were stored. Only a member list that a quorum has confirmed is
+ * used. A read-only directory is not an error, because its endpoints have just worked. */
+static bool refresh_endpoints(const struct visit *v)
+{
+    const struct profile_settings *s = &v->profile->settings;
+    if (!v->current)
+        return false;
+    struct url_list now = endpoints_update(s, v->url, &v->members, v->arena);
+    bool changed = now.n != s->endpoints_n;
+    for (size_t i = 0; !changed && i < now.n; i++)
+        changed = !slice_eq(now.v[i], s->endpoints[i]);
+    return changed && profile_set_endpoints(v->profile, now.v, now.n, NULL) == RC_OK;
+}
+
+struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms, struct arena *arena)
+{
+    struct blocking_loop loop = {.stop_fd = -1};
+    struct visit v = {p, &loop, arena, blocking_deadline(timeout_ms)};
+    struct url_list urls = {arena_alloc(arena, PROFILE_ENDPOINTS_MAX * sizeof(struct slice)), 0};
+    if (blocking_loop_init(&loop, &(struct err){0}) == RC_OK && ask_cluster(&v, NULL) == RC_OK)
+        refresh_endpoints(&v);
+    for (size_t i = 0; v.current && i < v.members.members_n; i++) {
+        const struct pb_member *m = &v.members.members[i];
+        for (size_t j = 0; j < m->client_urls_n && urls.n < PROFILE_ENDPOINTS_MAX; j++)
+            if (profile_endpoint_valid(m->client_urls[j]))
+                urls.v[urls.n++] = m->client_urls[j];
+    }
+    visit_fini(&v);
+    blocking_loop_fini(&loop);
+    return urls;
+}
+
+/* ---- Renewal ---- */
+
+/* Store the published certificate if it is a renewal, and update *life. Returns RC_NOT_FOUND if it
+ * is none; `rejected` then has the reason if the published certificate is invalid. */
+static enum rc take_offer(const struct visit *v, struct slice own, struct pki_life *life,
+                          struct err *rejected, struct err *err)
+{
+    AUTO(buf_fini) struct buf servers = {0};
+    AUTO(buf_fini) struct buf chosen = {0};
+    if (!v->offered.p)
+        return RC_NOT_FOUND;
+    if (profile_read_file(v->profile->dir, PROFILE_SERVERS_FILE, &servers, err) != RC_OK)
+        return RC_CORRUPT;
+    const struct renewal_input in = {own, buf_slice(&servers), v->offered, time(NULL)};
+    if (renewal_choose(&in, &chosen, rejected) != RC_OK)
+        return RC_NOT_FOUND;
+    struct err why = {0};
+    enum rc rc = profile_set_cert(v->profile, own, buf_slice(&chosen), &why);
+    if (rc != RC_OK && rc != RC_AGAIN) /* RC_AGAIN: another process was faster */
+        return err_set(err, RC_IO, "%s", why.text);
+    return life_of(buf_slice(&chosen), life, err);
+}
+
+static void describe(const struct profile *p, const struct pki_life *life,
+                     const struct err *rejected, struct renew_result *out)
+{
+    char due[DATE_TEXT_MAX], until[DATE_TEXT_MAX];
+    struct err line = {0};
+    date_text(due_s(life), due);
+    date_text(life->to_s, until);
+    if (out->state == RENEW_RENEWED)
+        err_set(&line, RC_END, "%s: renewed the certificate; it is valid until %s", p->dir, until);
+    else if (rejected->rc != RC_OK)
+        err_set(&line, RC_END,
+                "%s: ignored the certificate in the key " MAILBOX_CERT_PREFIX "%s, because %s; the "
+                "current certificate is valid until %s",
+                p->dir, p->settings.user, rejected->text, until);
+    else if (out->due)
+        err_set(&line, RC_END,
+                "%s: the certificate has been due for renewal since %s, but no renewal has been "
+                "published; it is valid until %s. Run `moat pki attend` on the machine with the CA",
+                p->dir, due, until);
+    else
+        err_set(&line, RC_END, "%s: the certificate is valid until %s; its renewal is due on %s",
+                p->dir, until, due);
+    snprintf(out->text, sizeof(out->text), "%s", line.text);
+}
+
+static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms,
+                        struct renew_result *out, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf own = {0};
+    AUTO(visit_fini) struct visit v = {p, loop, &arena, blocking_deadline(timeout_ms)};
+    struct pki_life life;
+    struct err rejected = {0};
+    enum rc rc = read_cert(p, &own, &life, err);
+    if (rc == RC_OK)
+        rc = check_dates(p, &life, err);
+    if (rc == RC_OK)
+        rc = ask_cluster(&v, err);
+    if (rc != RC_OK)
+        return rc;
+    bool changed = refresh_endpoints(&v);
+    if (v.denied)
+        return enrol_again(p,
+                           "cannot be renewed: its user was deleted, or may not read its key "
+                           "under " MAILBOX_CERT_PREFIX,
+                           err);
+    rc = take_offer(&v, buf_slice(&own), &life, &rejected, err);
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
+        return rc;
+    int64_t late_s = time(NULL) - due_s(&life);
+    *out = (struct renew_result){.state = rc == RC_OK              ? RENEW_RENEWED
+                                          : late_s > RENEW_GRACE_S ? RENEW_OVERDUE
+                                                                   : RENEW_CURRENT,
+                                 .due = late_s >= 0,
+                                 .endpoints_changed = changed,
+                                 .until_s = life.to_s};
+    describe(p, &life, &rejected, out);
+    return RC_OK;
+}
+
+enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out, struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    struct blocking_loop loop = {.stop_fd = -1};
+    struct err why = {0};
+    enum rc rc = profile_read(&p, dir, &why);
+    if (rc == RC_NOT_FOUND)
+        return err_set(err, rc,
+                       "there is no client directory to renew (%s); `moat join TOKEN` creates one",
+                       why.text);
+    if (rc != RC_OK)
+        return profile_damaged(&p, &why, err);
+    const struct bastion_options ssh = {
+        .url.url = *p.settings.ssh_url ? p.settings.ssh_url : NULL,
+        .try_names = true,
+        .unattended = true,
+    };
+    rc = blocking_loop_init(&loop, err);
+    if (rc == RC_OK)
+        rc = bastion_open(loop.io, &ssh, err);
+    if (rc == RC_OK)
+        rc = renew_on(&p, &loop, timeout_ms, out, err);
+    blocking_loop_fini(&loop);
+    return rc;
+}
+
+void renew_if_due(const struct profile *p, struct blocking_loop *loop)
+{
+    AUTO(buf_fini) struct buf pem = {0};
+    struct pki_life life;
+    struct renew_result result;
+    if (read_cert(p, &pem, &life, NULL) == RC_OK && time(NULL) >= due_s(&life) &&
+        access(p->dir, W_OK) == 0)
+        (void)renew_on(p, loop, RENEW_BRIEF_MS, &result, NULL);
+}
