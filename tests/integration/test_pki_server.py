@@ -51,7 +51,7 @@ def try_defaults(scratch, hosts, url):
     wait_until_ready(server)
     server.logs("put hello world")
     words = shlex.split(re.search(r"try +\S+ ctl (.*)", server.log())[1])
-    same(words[:2], ["--endpoints", url])
+    same(words[:4], ["--endpoints", url, "--cacert", ca.file("issued/etcd-1/servers.pem")])
     check("tls.url_not_covered" not in server.log(), server.log())
     own = {"YOURS.pem": ca.file("issued/root/cert.pem"),
            "YOUR-KEY.pem": ca.file("issued/root/key.pem")}
@@ -90,3 +90,11 @@ def other_profile(scratch):
     ca("init")
     ca("issue", "etcd-1", "--profile", "peer", "--host", "127.0.0.1")
     has(member(scratch, ca).sentence(), ca.file("issued/etcd-1"), "--profile member", "--cert-file")
+
+
+@test("--pki on a path that is no member's directory says what the path is, and which one to pass")
+def wrong_directory(scratch):
+    ca = issued(scratch, "127.0.0.1")
+    for path, cause in ((scratch.sub("typo"), "does not exist"), (ca.file("issued"), "has no cert.pem"),
+                        (ca.file("issued/etcd-1/cert.pem"), "is a file"), (ca.file(""), "is a CA directory")):
+        has(scratch.server("--pki", path).sentence(), f"cannot use --pki {path}", cause, "issued/NAME")

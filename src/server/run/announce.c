@@ -45,8 +45,8 @@ static void announce_to_people(const struct announce *a)
     AUTO(mem_free_at) char *endpoint = shell_word(url_to_try(a->conf, first, url));
     printf("  try      %s ctl --endpoints %s ", program, endpoint);
     if (first->tls && *a->conf->pki && first->tls->own.cert) {
-        AUTO(mem_free_at) char *members = mem_printf("%s/members.pem", a->conf->pki);
-        AUTO(mem_free_at) char *ca = shell_word(members);
+        AUTO(mem_free_at) char *servers = mem_printf("%s/servers.pem", a->conf->pki);
+        AUTO(mem_free_at) char *ca = shell_word(servers);
         printf("--cacert %s --cert YOURS.pem --key YOUR-KEY.pem ", ca);
     } else if (first->tls && first->tls->own.cert) {
         AUTO(mem_free_at) char *cert = shell_word(first->tls->own.cert);

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CLIENT_PORT 2379
@@ -23,10 +24,35 @@ static bool read_certificate(const char *dir, struct pki_template *out)
     return read;
 }
 
-static bool lacks_members_file(const char *dir)
+static bool lacks_file(const char *dir, const char *name)
 {
-    AUTO(mem_free_at) char *path = mem_printf("%s/members.pem", dir);
-    return access(path, F_OK) != 0 && errno == ENOENT;
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
+    return access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
+/* A directory that lacks only its certificate is accepted: the server may have an earlier one. */
+static enum rc check_is_issued(const struct conf *conf, struct err *err)
+{
+    const char *dir = conf->pki;
+    struct stat st;
+    if (!lacks_file(dir, "cert.pem"))
+        return RC_OK;
+    if (!lacks_file(dir, "record"))
+        return err_set(err, RC_INVALID,
+                       "cannot use --pki %s: this is a CA directory, which a server must not "
+                       "read. Pass the member's own directory, %s/issued/NAME, or a copy of it",
+                       dir, dir);
+    if (!lacks_file(dir, "members.pem") || !lacks_file(dir, "ca.pem") ||
+        !slice_has_prefix(slice_str(conf->peer_tls.ca), slice_str(dir)))
+        return RC_OK;
+    return err_set(err, RC_NOT_FOUND,
+                   "cannot use --pki %s: %s. Pass the directory issued/NAME that this command "
+                   "creates in the CA directory, or a copy of it: moat pki issue NAME --profile "
+                   "member --host HOST",
+                   dir,
+                   stat(dir, &st) != 0   ? "the directory does not exist"
+                   : S_ISDIR(st.st_mode) ? "the directory has no cert.pem"
+                                         : "it is a file, not a directory");
 }
 
 static void append_url(struct buf *list, const char *host)
@@ -82,12 +108,13 @@ enum rc pki_dir_apply(struct conf *conf, struct err *err)
     struct pki_template issuer = {0};
     struct pki_list hosts = {0};
     const char *dir = conf->pki;
-    if (!*dir || (*conf->client_tls.cert && *conf->peer_tls.cert) ||
-        !read_certificate(dir, &issuer))
+    if (!*dir || (*conf->client_tls.cert && *conf->peer_tls.cert))
         return RC_OK;
+    if (!read_certificate(dir, &issuer))
+        return check_is_issued(conf, err);
     enum rc rc = RC_OK;
     pki_member_hosts(&issuer, &hosts);
-    if (!issuer.ca && lacks_members_file(dir))
+    if (!issuer.ca && lacks_file(dir, "members.pem"))
         rc = err_set(err, RC_INVALID,
                      "cannot use --pki %s: the directory was not issued with the member profile. "
                      "Issue one with `moat pki issue NAME --profile member --host HOST`, or pass "
