@@ -1,8 +1,11 @@
 #!/usr/bin/python3 -IS
-"""Stands in for systemctl and dpkg on the hosts of hosts.py.
+"""Stands in for systemctl, journalctl and dpkg on the hosts of hosts.py.
 
-  systemctl start|stop|restart|reload moat   runs ExecStart of debian/moat.service as its User
+  systemctl start|stop|restart|reload UNIT   runs ExecStart of the unit's file in debian/ as its User
+  systemctl enable|disable [--now] UNIT      notes it in /run/host/UNIT.enabled; a timer never fires
+  systemctl cat|is-active|is-enabled UNIT    only sets the exit status
   systemctl disable --now etcd               stops the process that /run/host/etcd.pid names
+  journalctl ...                             prints the end of the host's journal
   dpkg --install --force-confold FILE        installs FILE, a moat program, and restarts the service
 """
 
@@ -13,72 +16,101 @@ import shutil
 import signal
 import socket
 import sys
+from pathlib import Path
 
-UNIT = "/run/lab/checkout/debian/moat.service"
+DEBIAN = Path("/run/lab/checkout/debian")
 PROGRAM = "/run/host/moat"
 PID_FILE = "/run/host/{}.pid"
+ENABLED = "/run/host/{}.enabled"
+JOURNAL = f"/var/log/{socket.gethostname()}.journal"
 
 
-def setting(name):
-    with open(UNIT, encoding="utf-8") as file:
-        return re.search(f"^{name}=(.*)", file.read(), re.M)[1]
+def unit_file(unit):
+    name = re.sub(r"@.*\.", "@.", unit if "." in unit else unit + ".service")
+    return next((path for path in (DEBIAN / name, DEBIAN / "system" / name) if path.exists()), None)
 
 
-def running(name="moat"):
+def setting(unit, name):
+    return re.search(f"^{name}=(.*)", unit_file(unit).read_text("utf-8"), re.M)[1]
+
+
+def running(unit):
     """A pidfd of the service, or None."""
     try:
-        with open(PID_FILE.format(name), encoding="ascii") as file:
-            return os.pidfd_open(int(file.read()))
+        service = os.pidfd_open(int(Path(PID_FILE.format(unit)).read_text("ascii")))
     except (FileNotFoundError, ProcessLookupError):
         return None
+    return None if select.select([service], [], [], 0)[0] else service
 
 
-def start():
-    """Return when the server has sent READY=1, as for Type=notify."""
-    if running() is not None:
+def start(unit):
+    """Return when the service has sent READY=1, as for Type=notify."""
+    if unit.endswith(".timer") or running(unit) is not None:
         return
-    user = setting("User")
+    user = setting(unit, "User")
     command = ["setpriv", "--reuid", user, "--regid", user, "--clear-groups", PROGRAM]
-    journal = (os.POSIX_SPAWN_OPEN, 1, f"/var/log/{socket.gethostname()}.journal",
-               os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
+    command += [word for word in setting(unit, "ExecStart").split()[1:] if not word.startswith("$")]
+    journal = (os.POSIX_SPAWN_OPEN, 1, JOURNAL, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     files = [(os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0), journal, (os.POSIX_SPAWN_DUP2, 1, 2)]
     os.chdir("/")
-    os.umask(int(setting("UMask"), 8))
+    os.umask(int(setting(unit, "UMask"), 8))
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
-        notify.bind("\0notify")
-        pid = os.posix_spawnp(command[0], command + setting("ExecStart").split()[1:],
-                              {**os.environ, "NOTIFY_SOCKET": "@notify"}, file_actions=files, setsid=True)
+        notify.bind(f"\0notify-{unit}")
+        environment = {**os.environ, "HOME": f"/home/{user}", "NOTIFY_SOCKET": f"@notify-{unit}"}
+        pid = os.posix_spawnp(command[0], command, environment, file_actions=files, setsid=True)
+        Path(PID_FILE.format(unit)).write_text(str(pid), "ascii")
         if notify not in select.select([notify, os.pidfd_open(pid)], [], [])[0]:
-            sys.exit("Job for moat.service failed.")
-    with open(PID_FILE.format("moat"), "w", encoding="ascii") as file:
-        file.write(str(pid))
+            sys.exit(f"Job for {unit}.service failed.")
 
 
-def stop(name="moat"):
-    if (service := running(name)) is not None:
+def stop(unit):
+    if (service := running(unit)) is not None:
         signal.pidfd_send_signal(service, signal.SIGTERM)
         select.select([service], [], [])
-        os.unlink(PID_FILE.format(name))
+        os.unlink(PID_FILE.format(unit))
+
+
+def systemctl(*words):
+    unit = words[-1].removesuffix(".service")
+    enabled = Path(ENABLED.format(unit))
+    match words[:-1]:
+        case ["start"]:
+            start(unit)
+        case ["stop"]:
+            stop(unit)
+        case ["restart"]:
+            stop(unit)
+            start(unit)
+        case ["reload"]:
+            signal.pidfd_send_signal(running(unit), signal.SIGHUP)
+        case ["enable"] | ["enable", "--now"]:
+            enabled.touch()
+            if "--now" in words:
+                start(unit)
+        case ["disable"] | ["disable", "--now"]:
+            enabled.unlink(missing_ok=True)
+            if "--now" in words:
+                stop(unit)
+        case ["cat"]:
+            sys.exit(not unit_file(unit))
+        case ["is-active"]:
+            sys.exit(running(unit) is None)
+        case ["is-enabled"]:
+            sys.exit(not enabled.exists())
+        case _:
+            sys.exit(f"fake_systemd.py does not know this command: {sys.argv}")
 
 
 def main():
     match os.path.basename(sys.argv[0]), *sys.argv[1:]:
-        case "systemctl", "start", "moat":
-            start()
-        case "systemctl", "stop", "moat":
-            stop()
-        case "systemctl", "restart", "moat":
-            stop()
-            start()
-        case "systemctl", "reload", "moat":
-            signal.pidfd_send_signal(running(), signal.SIGHUP)
-        case "systemctl", "disable", "--now", "etcd":
-            stop("etcd")
+        case "systemctl", *words:
+            systemctl(*words)
+        case "journalctl", *_:
+            print(*Path(JOURNAL).read_text("utf-8", "replace").splitlines()[-10:], sep="\n")
         case "dpkg", "--install", "--force-confold", package:
             os.chmod(package, 0o755)
             os.replace(shutil.copy(package, PROGRAM + ".new"), PROGRAM)
-            stop()
-            start()
+            systemctl("restart", "moat")
         case _:
             sys.exit(f"fake_systemd.py does not know this command: {sys.argv}")
 

@@ -5,7 +5,7 @@
     site.shell.sh("ssh root@etcd-1 moat ctl put a 1")
 
 Each host has its own network, processes and moat directories. The hosts share the rest of /etc.
-fake_systemd.py stands in for systemctl and dpkg.
+fake_systemd.py stands in for systemctl, journalctl and dpkg.
 """
 
 import os
@@ -17,8 +17,8 @@ from harness import MOAT, same
 from howto import CHECKOUT, Shell
 from sshlab import HOST_KEY, OPENSSH, Lab
 
-OWN_DIRECTORIES = ("/etc/moat /etc/etcd /etc/prometheus /var/lib/moat /var/lib/etcd /var/backups "
-                   "/home/root /run/host")
+OWN_DIRECTORIES = ("/etc/moat /etc/etcd /etc/prometheus /var/lib/moat /var/lib/moat-ca /var/lib/etcd "
+                   "/var/backups /home/root /run/host")
 BOOT = f"""set -e
 hostname $1
 for directory in {OWN_DIRECTORIES}; do mount -t tmpfs -o mode=755 none $directory; done
@@ -43,14 +43,14 @@ class Site:
     process = True  # makes the runner print log() after a failure
 
     def __init__(self, scratch, *names, program=MOAT):
-        self.lab = lab = Lab(scratch, "moat", "prometheus")
+        self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres")
         self.names = names
         scratch.servers.append(self)
         lab.needs("nsenter", "runuser", "curl", "jq")
         shutil.copy(program, "/run/lab/installed")
-        for directory in OWN_DIRECTORIES.split():
+        for directory in [*OWN_DIRECTORIES.split(), "/run/systemd/system"]:
             os.makedirs(directory, exist_ok=True)
-        for name in ("systemctl", "dpkg"):
+        for name in ("systemctl", "journalctl", "dpkg"):
             os.symlink(CHECKOUT / "tests/integration/fake_systemd.py", "/run/lab/bin/" + name)
         self._configure_ssh()
         lab.write("/etc/pam.d/runuser", "auth sufficient pam_rootok.so\nsession required pam_permit.so\n")
@@ -62,9 +62,21 @@ class Site:
 
     def on(self, names, line):
         """Run a line on each of these hosts, at the same time."""
-        programs = [self.lab.start(f"ssh root@{name} {shlex.quote(line)}") for name in names]
+        programs = [self.start(name, line) for name in names]
         for program in programs:
             same(program.ends(), 0, f"{program.line}:\n{program.log()}")
+
+    def start(self, name, line):
+        """Start a line on a host, beside the test."""
+        return self.lab.start(f"ssh root@{name} {shlex.quote(line)}")
+
+    def run(self, name, line):
+        """Run a line on a host. Return (status, standard output, standard error)."""
+        return self.lab.run(f"ssh root@{name} {shlex.quote(line)}")
+
+    def sh(self, name, line):
+        """Run a line that must succeed on a host. Return its standard output."""
+        return self.lab.sh(f"ssh root@{name} {shlex.quote(line)}")
 
     def _configure_ssh(self):
         lab = self.lab
