@@ -15,6 +15,8 @@
 #define LOOK_NS (5ull * NS_PER_MS) /* between two checks of the probes */
 #define ASKERS  16u
 #define FOLDERS 3u
+/* The control sockets of the packaged moat-tunnel@NAME services. */
+#define SERVICE_SOCKETS "/run/moat-tunnel/*/control"
 
 enum { AS_TEXT = 't', AS_JSON = 'j', WELL = '+', UNWELL = '-' };
 
@@ -225,6 +227,8 @@ static void find_sockets(struct buf *paths)
         if (pattern)
             sshconf_files_glob(&disk, pattern, paths);
     }
+    if (geteuid() == 0)
+        sshconf_files_glob(&disk, SERVICE_SOCKETS, paths);
 }
 
 enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *well, struct err *err)
