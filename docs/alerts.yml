@@ -1,4 +1,5 @@
 # Prometheus alerting rules for moat. List this file in rule_files.
+# The rules expect the job names "moat" for members and "moat-hub" for hubs; see howto/monitoring.md.
 # Rules that do not use moat_* metrics also work with etcd.
 groups:
   - name: moat
@@ -33,6 +34,52 @@ groups:
         expr: moat_connection_buffers_bytes / moat_connection_buffers_limit_bytes > 0.8
         for: 5m
         annotations: {summary: "{{ $labels.instance }} uses over 80% of its connection buffer memory and will reject requests at the limit. Clients are sending too fast or reading too slowly."}
+
+  # A member renews its own certificate, so these rules normally see the member's issuer instead.
+  - name: moat-certificates
+    rules:
       - alert: MoatCertificateEnds
-        expr: moat_tls_certificate_expiry_seconds < 7 * 86400
+        expr: moat_tls_certificate_expiry_seconds < 7 * 86400 unless on (instance, endpoint, file) moat_tls_file_info{kind="crl"}
         annotations: {summary: "The certificate {{ $labels.file }} on {{ $labels.instance }} expires within a week. Renew it."}
+      - alert: MoatCertificateExpired
+        expr: moat_tls_certificate_expiry_seconds <= 0 unless on (instance, endpoint, file) moat_tls_file_info{kind="crl"}
+        annotations: {summary: "The certificate {{ $labels.file }} on {{ $labels.instance }} has expired, so new TLS connections fail. Run moat doctor on that machine."}
+      - alert: MoatIssuerExpires
+        expr: moat_tls_certificate_expiry_seconds < 30 * 86400 and on (instance, endpoint, file) moat_tls_file_info{kind="issuer"}
+        annotations: {summary: "The issuer {{ $labels.file }} on {{ $labels.instance }} expires within 30 days. After that, the member cannot renew its certificates. See docs/howto/certificates.md."}
+      - alert: MoatCAExpires
+        expr: moat_tls_certificate_expiry_seconds < 90 * 86400 and on (instance, endpoint, file) moat_tls_file_info{kind="ca"}
+        annotations: {summary: "The CA {{ $labels.file }} on {{ $labels.instance }} expires within 90 days. Rotate the CA; see docs/howto/certificates.md."}
+      - alert: MoatRevocationListExpires
+        expr: moat_tls_certificate_expiry_seconds < 7 * 86400 and on (instance, endpoint, file) moat_tls_file_info{kind="crl"}
+        for: 15m
+        annotations: {summary: "The revocation list {{ $labels.file }} on {{ $labels.instance }} expires within a week. Check that the service moat-ca is running on the CA's machine."}
+
+  - name: moat-hub
+    rules:
+      - alert: MoatHubDown
+        expr: up{job="moat-hub"} == 0
+        for: 1m
+        annotations: {summary: "The hub {{ $labels.instance }} is down or cannot be scraped."}
+      - alert: MoatHubRestarts
+        expr: changes(process_start_time_seconds{job="moat-hub"}[1h]) > 2
+        annotations: {summary: "The hub {{ $labels.instance }} has started more than twice within an hour."}
+      - alert: MoatHubTunnelDown
+        expr: moat_hub_endpoints > moat_hub_reverse_tunnels
+        for: 10m
+        annotations: {summary: "A tunnel endpoint on {{ $labels.instance }} has had no connected client for 10 minutes. Run moat hub status to see which, and moat hub release if it is no longer needed."}
+      - alert: MoatHubReloadFailed
+        expr: increase(moat_hub_reload_failures_total[15m]) > 0
+        annotations: {summary: "The hub {{ $labels.instance }} has rejected a changed configuration or policy, and still uses the previous one. Run moat hub check."}
+      - alert: MoatHubOverloaded
+        expr: rate(moat_hub_evictions_total[5m]) > 0
+        for: 10m
+        annotations: {summary: "The hub {{ $labels.instance }} closes connections before they log in, because there are more than MaxStartups."}
+      - alert: MoatHubLoginsFail
+        expr: rate(moat_hub_login_failures_total[5m]) > 1
+        for: 15m
+        annotations: {summary: "More than one login per second fails on the hub {{ $labels.instance }}. Run journalctl -u moat-hub to see the addresses and reasons."}
+      - alert: MoatHubDenials
+        expr: rate(moat_hub_denials_total[5m]) > 0
+        for: 15m
+        annotations: {summary: "The hub {{ $labels.instance }} keeps denying forwards of an authorized key. Run moat hub audit show --since 15m."}

@@ -5,7 +5,7 @@ import os
 import re
 import urllib.parse
 
-from harness import check, free_port, has, run, same, test, wait_for
+from harness import MOAT, check, free_port, has, run, same, test, wait_for
 from live import Live
 from setting import program
 
@@ -87,8 +87,91 @@ def alerts(scratch):
     check(len(asked) > 5, "it asks for", asked)
     peers = f"https://127.0.0.1:{free_port()}"  # what certificates have is there with TLS alone
     server = scratch.server("--peer-auto-tls", "--listen-peer-urls", peers)
-    served = set(re.findall(r"(?m)^(\w+)", fetch(server.url + "/metrics")))
-    same(asked - served, set())
+    port, key = free_port(), scratch.sub("host_key")
+    same(run([MOAT, "hub", "keygen", key])[0], 0)
+    hub = [MOAT, "hub", "-De", "-f", os.devnull, "-h", key, "-p", str(free_port()), "--metrics", str(port)]
+    with Live([*hub, "--state-dir", scratch.sub("hub")], cwd=scratch.path):
+        wait_for(lambda: fetch(f"http://localhost:{port}/metrics"), 30, "the hub's metrics")
+        pages = fetch(server.url + "/metrics") + fetch(f"http://localhost:{port}/metrics")
+    same(asked - set(re.findall(r"(?m)^(\w+)", pages)), set())
+
+
+def expiring(kind, days):
+    labels = 'instance="a",endpoint="client",file="f.pem"'
+    return {
+        f"moat_tls_certificate_expiry_seconds{{{labels}}}": f"{days * 86400}+0x30",
+        f'moat_tls_file_info{{{labels},kind="{kind}"}}': "1+0x30",
+    }
+
+
+# Series with a sample each minute, and all alerts that fire after half an hour.
+SITUATIONS = [
+    (expiring("certificate", 8), []),
+    (expiring("certificate", 6), ["MoatCertificateEnds"]),
+    (expiring("certificate", -1), ["MoatCertificateEnds", "MoatCertificateExpired"]),
+    (expiring("issuer", 31), []),
+    (expiring("issuer", 29), ["MoatIssuerExpires"]),
+    (expiring("ca", 91), []),
+    (expiring("ca", 89), ["MoatCAExpires"]),
+    (expiring("crl", 8), []),
+    (expiring("crl", -1), ["MoatRevocationListExpires"]),
+    ({'up{job="moat-hub"}': "1+0x10 0 1+0x20"}, []),
+    ({'up{job="moat-hub"}': "1+0x20 0+0x10"}, ["MoatHubDown"]),
+    ({'process_start_time_seconds{job="moat-hub"}': "1 2 3+0x30"}, []),
+    ({'process_start_time_seconds{job="moat-hub"}': "1 2 3 4+0x30"}, ["MoatHubRestarts"]),
+    ({"moat_hub_endpoints": "2+0x30", "moat_hub_reverse_tunnels": "2+0x25 1+0x5"}, []),
+    ({"moat_hub_endpoints": "2+0x30", "moat_hub_reverse_tunnels": "2+0x15 1+0x15"}, ["MoatHubTunnelDown"]),
+    ({"moat_hub_reload_failures_total": "0 1+0x30"}, []),
+    ({"moat_hub_reload_failures_total": "0+0x25 1+0x5"}, ["MoatHubReloadFailed"]),
+    ({"moat_hub_evictions_total": "0+0x27 500+0x3"}, []),
+    ({"moat_hub_evictions_total": "0+5x30"}, ["MoatHubOverloaded"]),
+    ({"moat_hub_login_failures_total": "0+30x30"}, []),
+    ({"moat_hub_login_failures_total": "0+90x30"}, ["MoatHubLoginsFail"]),
+    ({"moat_hub_denials_total": "0+0x27 9+0x3"}, []),
+    ({"moat_hub_denials_total": "0+1x30"}, ["MoatHubDenials"]),
+]
+
+
+@test("each alert for certificates and for the hub fires when it should, and only then")
+def alerts_fire(scratch):
+    with open(ALERTS, encoding="utf-8") as file:
+        rules = file.read().partition("- name: moat-certificates")[2]
+    same({name for _, names in SITUATIONS for name in names}, set(re.findall(r"alert: (\w+)", rules)))
+    cases = [
+        {
+            "name": str(series),
+            "interval": "1m",
+            "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [{
+                "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
+                "eval_time": "30m",
+                "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in names],
+            }],
+        }
+        for series, names in SITUATIONS
+    ]
+    with open(scratch.sub("cases.yml"), "w", encoding="utf-8") as file:
+        json.dump({"rule_files": [os.path.abspath(ALERTS)], "tests": cases}, file)
+    status, out, err = run([PROMTOOL, "test", "rules", scratch.sub("cases.yml")])
+    check(status == 0, out.decode(), err.decode())
+
+
+@test("moat_tls_file_info names the kind of each file whose expiry is reported")
+def file_kinds(scratch):
+    pki = scratch.sub("pki")
+    for words in ("init", "issue m --profile member --host 127.0.0.1"):
+        same(run([MOAT, "pki", *words.split(), "--dir", pki])[0], 0)
+    url = f"http://127.0.0.1:{free_port()}"
+    clients = f"https://127.0.0.1:{free_port()}"
+    member = ["--pki", pki + "/issued/m", "--listen-client-urls", clients, "--advertise-client-urls", clients]
+    for flags, wanted in ((member, {"issuer", "ca", "crl"}), (["--peer-auto-tls"], {"certificate"})):
+        peers = ["--listen-peer-urls", f"https://127.0.0.1:{free_port()}", "--listen-metrics-urls", url]
+        with Live([MOAT, "server", "--name", flags[0][2:], *flags, *peers], cwd=scratch.path):
+            wait_for(lambda: fetch(url + "/metrics"), 30, "the metrics")
+            page = fetch(url + "/metrics")
+        kinds = dict(re.findall(r'(?m)^moat_tls_file_info\{(.*),kind="(\w+)"\} 1$', page))
+        same(set(kinds.values()), wanted)
+        same(set(kinds), set(re.findall(r"(?m)^moat_tls_certificate_expiry_seconds\{(.*)\}", page)))
 
 
 @test("Prometheus scrapes it, and what alerts and dashboards ask for is there")

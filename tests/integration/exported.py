@@ -71,6 +71,8 @@ class Exported:
                 self.until(program, name, lambda _, n=name: n in self.moved, port=port)
         values = self.scrape(program, port)
         same({series: values[series] for series in constants}, constants, "the constants")
+        # The information is in the labels, and tests/clients/test_prometheus.py checks those.
+        constants |= {series: 1 for series in values if series.startswith("moat_tls_file_info")}
         age = time.time() - values["process_start_time_seconds"]
         check(-2 < age < 600, f"the process is {age} s old")
         empty = self.families - {kind.split()[0] for kind in self.kinds}

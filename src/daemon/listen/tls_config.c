@@ -389,6 +389,34 @@ void tls_config_close(struct tls_config *s)
     s->tls = NULL;
 }
 
+static const char *kind_of(const struct tls_config *s, const struct tls_expiry *end)
+{
+    const char *crl = s->opt.tls.clients.crl;
+    if (end->own)
+        return end->file == s->issuer ? "issuer" : "certificate";
+    return crl && strcmp(end->file, crl) == 0 ? "crl" : "ca";
+}
+
+/* Append a sample for each file: its kind, or else the time until it expires. */
+static void append_file_samples(const struct tls_config *s, bool kinds, struct buf *out)
+{
+    for (size_t i = 0; i < s->file_count; i++) {
+        const struct tls_expiry *end = &s->files[i].end;
+        int64_t now_s = (int64_t)(s->env->clock->wall_ns(s->env->clock) / NS_PER_S);
+        AUTO(buf_fini) struct buf labels = {0};
+        metric_label(&labels, "endpoint", slice_str(s->errors.endpoint));
+        buf_append_u8(&labels, ',');
+        metric_label(&labels, "file", slice_str(end->file));
+        if (kinds) {
+            buf_append_u8(&labels, ',');
+            metric_label(&labels, "kind", slice_str(kind_of(s, end)));
+        }
+        buf_append_u8(&labels, '\0');
+        metric_sample_signed(out, kinds ? "moat_tls_file_info" : "moat_tls_certificate_expiry_seconds",
+                             (char *)labels.p, kinds ? 1 : end->at_s - now_s);
+    }
+}
+
 void tls_config_metrics(const struct tls_config *clients, const struct tls_config *peers,
                         struct buf *out)
 {
@@ -397,19 +425,12 @@ void tls_config_metrics(const struct tls_config *clients, const struct tls_confi
         return;
     metric_family(out, "moat_tls_certificate_expiry_seconds", METRIC_GAUGE,
                   "Seconds until the certificate, CA or revocation list in a file expires.");
-    for (size_t i = 0; i < ARRAY_LEN(both); i++) {
-        const struct tls_config *s = both[i];
-        int64_t now_s = (int64_t)(clients->env->clock->wall_ns(clients->env->clock) / NS_PER_S);
-        for (size_t k = 0; k < s->file_count; k++) {
-            AUTO(buf_fini) struct buf labels = {0};
-            metric_label(&labels, "endpoint", slice_str(s->errors.endpoint));
-            buf_append_u8(&labels, ',');
-            metric_label(&labels, "file", slice_str(s->files[k].end.file));
-            buf_append_u8(&labels, '\0');
-            metric_sample_signed(out, "moat_tls_certificate_expiry_seconds", (char *)labels.p,
-                                 s->files[k].end.at_s - now_s);
-        }
-    }
+    for (size_t i = 0; i < ARRAY_LEN(both); i++)
+        append_file_samples(both[i], false, out);
+    metric_family(out, "moat_tls_file_info", METRIC_GAUGE,
+                  "Always 1. The label kind is certificate, issuer, ca or crl.");
+    for (size_t i = 0; i < ARRAY_LEN(both); i++)
+        append_file_samples(both[i], true, out);
     metric_family(out, "moat_tls_refused_total", METRIC_COUNTER,
                   "Connections rejected during the TLS handshake, by reason.");
     for (size_t i = 0; i < ARRAY_LEN(both); i++)
