@@ -412,7 +412,8 @@ static void append_file_samples(const struct tls_config *s, bool kinds, struct b
             metric_label(&labels, "kind", slice_str(kind_of(s, end)));
         }
         buf_append_u8(&labels, '\0');
-        metric_sample_signed(out, kinds ? "moat_tls_file_info" : "moat_tls_certificate_expiry_seconds",
+        metric_sample_signed(out,
+                             kinds ? "moat_tls_file_info" : "moat_tls_certificate_expiry_seconds",
                              (char *)labels.p, kinds ? 1 : end->at_s - now_s);
     }
 }

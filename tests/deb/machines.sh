@@ -1,0 +1,130 @@
+# shellcheck shell=sh disable=SC2154 # tests/deb/run sets $work
+# Small Debian machines for tests/deb/run. The machines a, b, c ... have the addresses 10.0.0.1,
+# 10.0.0.2, 10.0.0.3 ... on a bridge that leads nowhere else. Only apt uses this machine's network.
+#
+# A process of its own holds each network namespace, so a machine has its address as soon as it boots.
+# Checks run in subshells, so the number of each machine's first process is kept in a file.
+machines=
+holders=
+groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)
+group=$groups/moat-test-deb.$$
+path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+
+# Set $holder to a process in a new network namespace.
+new_network()
+{
+    unshare --net sleep infinity &
+    holder=$!
+    holders="$holders $holder"
+    soon grep -qx sleep "/proc/$holder/comm"
+}
+
+# create MACHINE... - make and boot the next machines.
+create()
+{
+    [ -n "$groups" ] || die "systemd needs a cgroup2 file system, and none is mounted."
+    if [ -z "$machines" ]; then
+        new_network
+        switch=$holder
+        nsenter --target $switch --net ip link add switch up type bridge
+    fi
+    for machine; do
+        machines="$machines $machine"
+        new_network
+        nsenter --target $switch --net ip link add "to-$machine" up master switch \
+            type veth peer eth0 netns $holder
+        nsenter --target $holder --net sh -c 'ip link set lo up && ip link set eth0 up &&
+            ip address add "$0/24" dev eth0' "10.0.0.$(echo "$machines" | wc -w)"
+        echo $holder >"$work/$machine.network"
+        rm -rf --one-file-system "${work:?}/$machine"
+        cp -a "$work/base" "$work/$machine"
+        echo "$machine" >"$work/$machine/etc/hostname"
+        printf '127.0.0.1 localhost\n::1 localhost\n127.0.1.1 %s\n' "$machine" >>"$work/$machine/etc/hosts"
+        switch_on "$machine"
+    done
+}
+
+switch_on()
+{
+    for machine; do
+        nsenter --target "$(cat "$work/$machine.network")" --net \
+            tests/deb/boot "$work/$machine" "$group/$machine" >"$work/$machine.pid"
+    done
+    for machine; do
+        on "$machine" timeout 120 systemctl is-system-running --wait >/dev/null ||
+            on "$machine" systemctl --failed
+    done
+}
+
+# Cut the power.
+switch_off()
+{
+    for machine; do
+        [ ! -s "$work/$machine.pid" ] || kill -9 "$(cat "$work/$machine.pid")" 2>/dev/null || true
+        await_off "$machine"
+    done
+}
+
+shut_down()
+{
+    for machine; do
+        on "$machine" systemctl --no-block poweroff || true # the command may be killed too
+        await_off "$machine"
+    done
+}
+
+await_off()
+{
+    rm -f "$work/$1.pid"
+    [ -d "$group/$1" ] || return 0
+    soon grep -qx 'populated 0' "$group/$1/cgroup.events"
+    find "$group/$1" -depth -type d -exec rmdir {} +
+}
+
+remove_machines()
+{
+    [ -n "$holders" ] || return 0
+    # shellcheck disable=SC2086 # lists of words
+    switch_off $machines && kill $holders
+    [ ! -d "$group" ] || rmdir "$group"
+    machines=
+    holders=
+}
+
+# enter MACHINE [NSENTER_OPTION] COMMAND...
+enter()
+{
+    first=$(cat "$work/$1.pid")
+    shift
+    nsenter --target "$first" --mount --pid --uts --ipc --cgroup --root --wdns=/ "$@"
+}
+
+# on MACHINE COMMAND... - run a command there, as root.
+on()
+(
+    { set +x; } 2>/dev/null
+    target=$1
+    shift
+    enter "$target" --net env -i PATH=$path HOME=/root "$@"
+)
+
+# online MACHINE COMMAND... - the same with this machine's network, for apt alone.
+online()
+(
+    { set +x; } 2>/dev/null
+    target=$1
+    shift
+    enter "$target" env -i PATH=$path HOME=/root DEBIAN_FRONTEND=noninteractive "$@"
+)
+
+# install MACHINE PACKAGE... - without input, so a question from dpkg fails the installation.
+# Downloads are kept for the other machines.
+install()
+{
+    archives=$work/$1/var/cache/apt/archives
+    cp -aln "$work/archives/." "$archives"
+    target=$1
+    shift
+    online "$target" apt-get -qq -y --no-install-recommends -o Dpkg::Use-Pty=0 install "$@" </dev/null
+    find "$archives" -name '*.deb' ! -name 'moat*' -exec cp -ln -t "$work/archives" {} +
+}
