@@ -24,6 +24,25 @@ TLS is used for https and unixs endpoints. *--cacert*, *--cert*, *--key* or *--i
 also enables TLS for unix endpoints and endpoints without a scheme. Without *--cacert*, the client trusts
 the system's CAs.
 
+# CLIENT DIRECTORY
+
+*moat-init*(1) and *moat-join*(1) write a client directory with a cluster's endpoints, its CAs, and a user's
+certificate and key. The directory is *$MOAT\_CLIENT\_DIR*, or else *$XDG\_CONFIG\_HOME*/moat, or else
+~/.config/moat. If it exists, it supplies *--endpoints*, *--cacert*, *--cert*, *--key* and *--ssh-url*. An
+option or its variable overrides the directory's value.
+
+The directory is not used in these cases, so its certificate is never presented to another cluster:
+
+- *--endpoints* names a server that is not in the directory's cluster, or an http URL.
+- *--discovery-srv* or *--seeds* is given.
+- The program is named *etcdctl*. Use *moat ctl env* to set its variables.
+
+If *--endpoints* names an https URL that the directory does not list, and there are no TLS options,
+*moat ctl* first asks the cluster for up to a second whether the URL belongs to a new member.
+
+If the certificate is due for renewal and the directory is writable, *moat ctl* tries for up to 1.5 seconds
+to fetch the renewed certificate after a successful command. The output and exit status do not change.
+
 # DNS DISCOVERY
 
 *--discovery-srv*=_DOMAIN_ reads https endpoints from the SRV records \_etcd-client-ssl.\_tcp._DOMAIN_,
@@ -199,6 +218,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 
 *snapshot save* <filename>
 	Saves a snapshot of a member's database to a file.
+	With the client directory's endpoints, *snapshot save* uses the first member that responds.
 
 *snapshot status* <filename>
 	Prints the hash, revision, key count and size of a snapshot file.
@@ -366,6 +386,11 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *completion* [bash|zsh|fish|powershell]
 	Prints a completion script for a shell.
 
+*env*
+	Prints the client directory's settings as variables for etcdctl.
+	The output consists of *export* commands for a POSIX shell or, with *-w json*, one object. *env* ignores
+	*ETCDCTL\_* variables that are already set.
+
 *options*
 	Lists the global options, which every command accepts.
 
@@ -501,6 +526,7 @@ moat ctl put greeting hello
 moat ctl watch --prefix jobs/ -- sh -c 'echo "$ETCD_WATCH_KEY"'
 moat ctl --ssh-url=etcd@etcdserver get greeting
 moat ctl endpoint status --cluster -w table
+eval "$(moat ctl env)" && etcdctl member list
 ```
 
 # SEE ALSO

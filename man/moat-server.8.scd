@@ -285,6 +285,9 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 *--cors*=_TEXT,…_
 	comma-separated origins that may send cross-origin (CORS) requests. Default: \*.
 
+*--grpc-gateway-cert-auth*=_true|false_
+	run JSON requests without a token as the user that the client certificate names, except requests from browsers. Default: false.
+
 *--host-whitelist*=_TEXT,…_
 	host names to accept in the Host header of plain HTTP requests. Default: \*.
 
@@ -510,8 +513,22 @@ _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 	The database and WAL, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
 	_DATA-DIR_/moat is then a symbolic link, and removing _DATA-DIR_/member erases the member.
 
+_DATA-DIR_/fixtures/client/crl.pem, _DATA-DIR_/fixtures/peer/crl.pem
+	The revocation lists that the server has accepted from the cluster.
+
 Only the server's user can access the data files; stop the server before copying them. To
 convert etcd's data directory, use *moat-import*(1).
+
+# REVOCATION LISTS
+
+With *--pki*, the server takes revocation lists from the keys /\_moat/crl/clients and /\_moat/crl/members,
+which *moat-pki*(1) writes. The server accepts a list only if a trusted CA has signed it, and its CRL number
+is higher than that of the CA's list in use. Accepted lists apply in addition to the files in the *--pki*
+directory. The server rejects a revoked certificate at once, and closes its open connections.
+
+The server stores accepted lists, so changing or deleting the keys does not undo a revocation. The event
+*tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored* reports
+a rejected value.
 
 # SIGNALS
 

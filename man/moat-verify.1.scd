@@ -23,7 +23,8 @@ first differing key. Compacting only one server changes its history hash, but no
 	Connect to *--against* through SSH, as in *moat-ctl*(1).
 
 *--user*, *--cacert*, *--cert*, *--key*
-	Credentials and TLS files for *--endpoint* (default: 127.0.0.1:2379).
+	Credentials and TLS files for *--endpoint* (default: 127.0.0.1:2379). The client directory supplies
+	the defaults for *--endpoint* and its TLS files, as in *moat-ctl*(1).
 
 # EXIT STATUS
 

@@ -49,9 +49,10 @@ class Client:
         """A certificate that expires in so many days, by default a renewal of ann's."""
         signer = (ca or self.site.ca).file("ca/tls-1/")
         request = str(self.dir.parent / "request.pem")
-        openssl("req", "-new", "-key", key or str(self.dir / "key.pem"), "-subj", f"/CN={name}", "-out", request)
-        return openssl("x509", "-req", "-in", request, "-CA", signer + "cert.pem", "-CAkey", signer + "key.pem",
-                       "-days", str(days), "-set_serial", str(days)).encode()
+        key = key or str(self.dir / "key.pem")
+        openssl("req", "-new", "-key", key, "-subj", f"/CN={name}", "-out", request)
+        return openssl("x509", "-req", "-in", request, "-days", str(days), "-set_serial", str(days),
+                       "-CA", signer + "cert.pem", "-CAkey", signer + "key.pem").encode()
 
     def go_to_day(self, days):
         """Move the clocks of the first member and of the client."""
@@ -61,7 +62,7 @@ class Client:
         self.site.cluster.start_member(self.site.first)
 
 
-BRIEFLY = ("--command-timeout", "300ms")
+BRIEFLY = ("--command-timeout", "1s")
 
 
 @test("ctl and verify need no flags, and --endpoints with some members needs no other flag")
@@ -97,8 +98,10 @@ def precedence(scratch):
     other = scratch.server(*client.site.ca.pair("other"))
     other.start()
     for urls in (other.url, f"{other.url},{client.urls[0]}"):
-        has(client.fails("ctl", *BRIEFLY, "--endpoints", urls, "get", "a"), "was not used, because " + other.url)
-    client.fails("ctl", *BRIEFLY, "--endpoints", other.url, "--cacert", str(client.dir / "servers.pem"), "get", "a")
+        has(client.fails("ctl", *BRIEFLY, "--endpoints", urls, "get", "a"),
+            "was not used, because " + other.url)
+    client.fails("ctl", *BRIEFLY, "--endpoints", other.url, "get", "a",
+                 ETCDCTL_CACERT=str(client.dir / "servers.pem"))
     other.logs("provide a certificate")
 
     link = Path(scratch.sub("etcdctl"))

@@ -82,7 +82,8 @@ class Site:
         connection.request("GET", "/metrics")
         page = connection.getresponse().read().decode()
         connection.close()
-        return int(re.search(r'^moat_tls_crl_number\{endpoint="client",issuer="[^"]+"\} (\d+)$', page, re.M)[1])
+        found = re.search(r'^moat_tls_crl_number\{endpoint="client",issuer="[^"]+"\} (\d+)$', page, re.M)
+        return int(found[1])
 
 
 def b64(text):
@@ -139,7 +140,12 @@ def stays_revoked(scratch):
     check(not site.accepts("ann"), "after an older list")
     site.cluster.client(site.first).delete(CLIENTS)
     site.first.stop()
+    shutil.rmtree(site.first.data)
+    site.cluster.start_member(site.first)
+    check(not site.accepts("ann"), "with only the copy in the --pki directory")
+    site.first.stop()
     shutil.rmtree(os.path.join(site.first.data, "moat"))
+    os.remove(os.path.join(site.first.pki, "published-client-crl.pem"))
     site.cluster.start_member(site.first)
     same(site.cluster.client(site.first).value(CLIENTS), None)
     same([site.accepts("ann"), site.accepts("bob")], [False, True])
@@ -212,6 +218,7 @@ def not_stored(scratch):
     check(not site.accepts("ann"), "ann")
     site.first.stop()
     stored.rmdir()
+    os.remove(os.path.join(site.first.pki, "published-client-crl.pem"))
     stored.write_bytes(crl[:100])
     site.cluster.start_member(site.first)
     check(not site.accepts("ann"), "ann after the restart")

@@ -410,7 +410,7 @@ const struct ctl_command ctl_commands[] = {
      "Prints the endpoints and the TLS files of the client directory, which `moat init` or\n"
      "`moat join` has written, as ETCDCTL_ variables. To set them in a shell, run:\n\n"
      "  eval \"$(moat ctl env)\"",
-     .run = cmd_env},
+     .is.own = true, .run = cmd_env},
     {"options", NULL, "Lists the global options, which every command accepts", GROUP_UTILITY,
      .run = cmd_options},
     {"help", "[command]", "Prints help about a command", GROUP_UTILITY, .run = cmd_help},

@@ -49,6 +49,7 @@ static void save(struct job *job)
     published_write(f->set, &text);
     if (atomic_file_make_dir(f->dir, &f->err) == RC_OK)
         f->err.rc = atomic_file_write(f->file, buf_slice(&text), ATOMIC_FILE_PUBLIC, &f->err);
+    (void)!atomic_file_write(f->copy, buf_slice(&text), ATOMIC_FILE_PUBLIC, NULL);
 }
 
 static void on_saved(struct job *job)
@@ -228,6 +229,18 @@ static void on_retry(struct timer *t)
 
 /* ---- The module ---- */
 
+static void merge_copy(struct revocation_feed *f)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct published *stored = f->set;
+    if (atomic_file_read(f->copy, &text, NULL) == RC_OK)
+        (void)!published_merge(&f->set, buf_slice(&text), &f->config->opt.tls, NULL);
+    if (f->set == stored)
+        return;
+    published_free(stored);
+    submit(f, save, on_saved);
+}
+
 static void open_feed(struct revocations *r, struct revocation_feed *f, struct tls_config *config,
                       const char *key)
 {
@@ -241,12 +254,13 @@ static void open_feed(struct revocations *r, struct revocation_feed *f, struct t
                                   .dir = mem_printf("%s/fixtures/%s", own->dir, own->kind),
                                   .retry.fire = on_retry};
     f->file = mem_printf("%s/crl.pem", f->dir);
+    f->copy = mem_printf("%s/published-%s-crl.pem", own->issuer, own->kind);
     enum rc rc = published_read(f->file, &f->set, &why);
-    if (rc == RC_OK)
-        use_set(f);
-    else if (rc != RC_NOT_FOUND)
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
         log_warn(r->env->log, "tls.crl_ignored", "file", STR(f->file), "why", STR(why.text),
                  "effect", STR("the list that the cluster holds replaces this file"));
+    merge_copy(f);
+    use_set(f);
 }
 
 static void drain(const struct revocations *r)
@@ -306,6 +320,7 @@ void revocations_close(struct revocations *r)
         published_free(f->set);
         free(f->dir);
         free(f->file);
+        free(f->copy);
     }
     *r = (struct revocations){0};
 }

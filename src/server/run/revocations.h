@@ -28,6 +28,9 @@ struct revocation_feed {
     struct slice key;
     char *dir; /* the directory of `file` */
     char *file;
+    /* A second copy in the --pki directory, if that is writable. It survives a restore into a new
+     * data directory. */
+    char *copy;
     struct published *set;
     int64_t seen;     /* the key's values up to this revision have been read */
     uint64_t history; /* the number of the key's revisions at that time */

@@ -1,5 +1,8 @@
 foreach name : [
+  'endpoints',
   'places',
+  'profile',
+  'renewal_check',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
