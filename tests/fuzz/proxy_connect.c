@@ -4,6 +4,7 @@
 #include "net/stream/proxy_connect.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/text/host_pattern.h"
 #include "ssh/client/url.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -74,6 +75,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *key;
     if (tunnel_url_parse(&(struct tunnel_url){url}, &arena, &parts, &key, NULL) == RC_OK)
         must(*parts.addr.name && *parts.addr.name != '-');
+    char name[ADDRESS_NAME_MAX];
+    if (host_pattern_expand("%h", url, name, NULL) == RC_OK)
+        must(*name && *name != '-' && !strpbrk(name, " \n\"'$`;&|<>()*?@,/\\"));
     if (tunnel_seed_parse(url, &seed, NULL) == RC_OK)
         must(seed.addr.is_path || seed.addr.port > 0);
     if (proxy_connect_parse(url, &proxy, NULL) != RC_OK)

@@ -1,5 +1,6 @@
 /* tunnel - converts the command line of `moat tunnel`, or of moat under the name ssh, into the
  * options of a tunnel. */
+#include "core/text/host_pattern.h"
 #include "ssh/client/tunnel.h"
 
 #include "cmd/common/cmd.h"
@@ -24,6 +25,7 @@ struct call {
     struct flag_values flags;
     struct tunnel_options opt;
     int parent; /* -f: a pipe to the process that waits until we are ready */
+    const char *seed_host; /* replaces %h in --ssh-url; NULL if there is none */
 };
 
 static void call_fini(struct call *c)
@@ -82,6 +84,22 @@ static int usage_error(const struct call *c, const char *why)
                c->name);
 }
 
+/* With %h in --ssh-url, the seeds' host is the SSH host, which reaches them as localhost. */
+static enum rc take_seed_host(struct call *c, struct address *seed, struct err *err)
+{
+    if (seed->is_path || !host_pattern_in_url(flag_string(&c->flags, "ssh-url")))
+        return RC_OK;
+    if (c->seed_host && strcmp(c->seed_host, seed->name) != 0)
+        return err_set(err, RC_INVALID,
+                       "--ssh-url has %%h, and --seeds names both %s and %s, but a tunnel has one "
+                       "SSH host: run one tunnel for each host",
+                       c->seed_host, seed->name);
+    c->seed_host = arena_string(&c->arena, slice_str(seed->name));
+    if (!address_host_is_localhost(seed->name))
+        snprintf(seed->name, sizeof(seed->name), "localhost");
+    return RC_OK;
+}
+
 /* Seeds are local forwards: each from its own port, or from behind the last one's. */
 static enum rc add_seeds(struct call *c, struct err *err)
 {
@@ -93,7 +111,7 @@ static enum rc add_seeds(struct call *c, struct err *err)
     for (size_t i = 0; i < seeds->list_n; i++) {
         char text[ADDRESS_TEXT_MAX];
         struct tunnel_seed seed;
-        if (tunnel_seed_parse(seeds->list[i], &seed, err) != RC_OK)
+        if (tunnel_seed_parse(seeds->list[i], &seed, err) != RC_OK || take_seed_host(c, &seed.addr, err) != RC_OK)
             return RC_INVALID;
         if (seed.addr.is_path && i >= listens->list_n)
             return err_set(err, RC_INVALID,
@@ -117,7 +135,7 @@ static enum rc resolve_first(struct call *c, struct sshconf_host **out, struct e
 {
     const struct tunnel_url url = {flag_given(&c->flags, "ssh-url"),
                                    flag_given(&c->flags, "ssh-hostkey"),
-                                   flag_given(&c->flags, "ssh-id")};
+                                   flag_given(&c->flags, "ssh-id"), c->seed_host};
     struct sshconf_switches *s = &c->switches;
     if (url.url && s->query.destination)
         return err_set(err, RC_INVALID,

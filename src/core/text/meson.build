@@ -2,6 +2,7 @@ lib = static_library(folder.underscorify(), files(
   'address.c',
   'edit_distance.c',
   'gotext.c',
+  'host_pattern.c',
   'host_url.c',
   'json_lex.c',
   'json_write.c',

@@ -2,9 +2,11 @@
 
 #include "core/base/mem.h"
 #include "net/dns/verify_host.h"
+#include "net/io/address.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 struct peer_san {
     struct layer layer;
@@ -153,13 +155,34 @@ static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sa
     return &d->layer;
 }
 
+/* The kernel sends to an address of this machine from that same address. Connecting a UDP socket
+ * sends nothing, and unlike getifaddrs it works where netlink sockets are forbidden. */
+static bool is_this_machine(const char *host)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
+    struct addrinfo *to;
+    struct io_sockaddr from = {.len = sizeof(from.un)};
+    char source[IO_PEER_TEXT_MAX] = "";
+    if (getaddrinfo(host, "9", &hints, &to) != 0)
+        return false;
+    int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
+        getsockname(fd, &from.any, &from.len) == 0)
+        io_sockaddr_host(&from, source);
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(to);
+    return *source && (io_sockaddr_is_loopback(&from) || strcmp(source, host) == 0);
+}
+
 struct layer *peer_san_verify(const struct peer_san_options *opt)
 {
     char host[INET6_ADDRSTRLEN + 1];
     struct tls_sans sans;
     tls_peer_sans(opt->peer, &sans);
     host_of(opt->who.address, host);
-    bool known = has_address(&sans, host) || sans.ip_n + sans.dns_n == 0;
+    bool known = has_address(&sans, host) || sans.ip_n + sans.dns_n == 0 ||
+ (opt->behind_sshd && is_this_machine(host));
     if (!known && sans.dns_n > 0)
         return ask_names(opt, &sans, host);
     if (!known) {

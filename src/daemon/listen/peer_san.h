@@ -19,6 +19,7 @@ struct peer_san_options {
     struct tls_errors *errors;
     const struct tls_peer *peer;
     struct http_peer who; /* who.address must stay valid until the connection closes */
+    bool behind_sshd; /* accept a connection from this machine whatever the certificate covers */
     listen_serve_fn *serve;
     void *arg;
 };

@@ -1,5 +1,7 @@
 #include "etcd/conf/options.h"
 
+#include "core/text/host_pattern.h"
+
 struct logger_options conf_options_log(const struct conf *conf)
 {
     const struct conf_rotation *r = &conf->log_rotation;
@@ -74,6 +76,7 @@ struct tls_config_options conf_options_peer_tls(const struct conf *conf, bool st
         listener_tls(conf, &conf->peer_tls, "peer", &conf->listen_peer_urls, strict);
     opt.peers = true;
     opt.any_address = conf->peer_tls.any_address;
+    opt.behind_sshd = host_pattern_in_url(conf->ssh_url);
     opt.advertised_urls = &conf->initial_advertise_peer_urls; /* members dial only these URLs */
     return opt;
 }

@@ -59,6 +59,11 @@ bool io_dial_is_looking_up(const struct io_dial *d)
     return d->lookup;
 }
 
+const char *io_dial_route_delay(const struct io_dial *d)
+{
+    return d->routed && d->loop->route->delay ? d->loop->route->delay(d->routed) : NULL;
+}
+
 void io_dial_cancel(struct io_dial *d)
 {
     let_go(d);
@@ -80,7 +85,11 @@ void dials_close(struct io_loop *loop)
 
 static void on_deadline(struct timer *t)
 {
-    fail(CONTAINER_OF(t, struct io_dial, deadline), RC_TIMEOUT, rc_text(RC_TIMEOUT));
+    struct io_dial *d = CONTAINER_OF(t, struct io_dial, deadline);
+    const char *delay = io_dial_route_delay(d);
+    char why[128];
+    snprintf(why, sizeof(why), "%s%s%s", rc_text(RC_TIMEOUT), delay ? ": " : "", delay ? delay : "");
+    fail(d, RC_TIMEOUT, why);
 }
 
 static void nobody_answers(struct io_dial *d)

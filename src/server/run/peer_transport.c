@@ -1,6 +1,7 @@
 #include "server/run/peer_transport.h"
 
 #include "core/base/mem.h"
+#include "core/text/host_pattern.h"
 #include "db/lmdb/image.h"
 #include "etcd/client/discover.h"
 #include "etcd/conf/options.h"
@@ -36,6 +37,12 @@ enum rc peer_transport_init(struct peer_transport *o, struct io_loop *loop, cons
         if (tunnel_seed_parse(conf->seeds.v[i], &seed, err) != RC_OK)
             return RC_INVALID;
     shared_ca_warn(conf, identity_kind(conf) != PEERS_IDENTITY_OFF, io_loop_env(loop)->log);
+    if (host_pattern_in_url(conf->ssh_url) && !conf->peer_tls.any_address &&
+        conf_peers_need_certificates(conf))
+        log_info(io_loop_env(loop)->log, "peer.over_ssh", "what",
+                 STR("--ssh-url has %h, so peers arrive through this machine's SSH server: the "
+                     "source address of a peer connection from this machine is not compared with "
+                     "the peer's certificate"));
     return peer_route_set(loop, conf, err);
 }
 

@@ -4,7 +4,11 @@
  * Each dial becomes a channel of one shared session, and the SSH host resolves the names and
  * addresses. The session is opened when a dial needs it, and again after it is lost. To the caller,
  * a lost session looks like a lost connection. Messages for the user go to the loop's log, or to
- * standard error if there is no log. */
+ * standard error if there is no log.
+ *
+ * If the URL's host contains %h (core/text/host_pattern.h), each dialed host is its own SSH host,
+ * with its own session and ssh_config settings. The channel then goes to the dialed port on
+ * localhost, or on the dialed host if localhost is refused. */
 #ifndef MOAT_SSH_CLIENT_BASTION_H
 #define MOAT_SSH_CLIENT_BASTION_H
 
@@ -15,6 +19,19 @@
 /* After the user's key or the host key is rejected, new connections through the SSH host fail
  * immediately for this long, because servers block clients that keep retrying. */
 #define BASTION_BACKOFF_MS 10000u
+/* After any other failure, the next login waits this long; the delay doubles with each failure. */
+#define BASTION_RETRY_MS_MIN 50u
+#define BASTION_RETRY_MS_MAX 1000u
+#define BASTION_LOG_MS       60000u /* a failure that persists is logged again after this long */
+#define BASTION_HOSTS_MAX    128u   /* maximum number of SSH hosts in use with %h */
+/* With %h, a session without connections is closed after one to two times this long. */
+#define BASTION_IDLE_MS 5000u
+/* upper limits for a server's ServerAliveInterval and ServerAliveCountMax */
+#define BASTION_PROBE_S_MAX 3u
+#define BASTION_PROBES_MAX  3u
+/* Unsent bytes that a session's socket may hold. Channels take turns only before the socket, so a
+ * heartbeat waits behind this much of a snapshot. */
+#define BASTION_UNSENT_MAX (32u << 10)
 
 struct bastion_options {   /* The strings need to be valid only during bastion_open. */
     struct tunnel_url url; /* the SSH host; if url.url is NULL, connections are made directly */
@@ -31,7 +48,7 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
     {"ssh-id", FLAG_STRING, NULL, "private key file (default: the SSH agent and ~/.ssh)"},         \
     {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
      "if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1"},                             \
-    {"ssh-url", FLAG_STRING, NULL, "connect through SSH host [user@]host[:port][?hostkey=KEY]"}
+    {"ssh-url", FLAG_STRING, NULL, "connect through SSH host [user@]host[:port]; %h is each endpoint's host"}
 #define BASTION_FLAGS                                                                              \
     {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"}, \
     SSH_URL_FLAGS
@@ -40,7 +57,7 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
 /* Build the options from the parsed flags of a command that includes BASTION_FLAGS. */
 struct bastion_options bastion_options_of(const struct flag_values *flags);
 
-/* Install a bastion on the loop, which then owns it. Unless opt->unattended is set, this runs the
+/* Install a bastion on the loop, which then owns it. Unless opt->unattended is set or the URL has %h, this runs the
  * loop until the first login has finished, and prints any details of a failure that do not fit in
  * err. Returns RC_INVALID for an invalid option. */
 MUST_USE enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt,

@@ -433,6 +433,13 @@ bool keyring_offer_sign(struct keyring_offer *o, size_t number, const char *algo
     return false;
 }
 
+void keyring_offer_unlock_first(struct keyring_offer *o)
+{
+    struct identity *id = numbered(o, 0);
+    if (id && id->path && in_agent(o, &id->key).n == 0)
+        (void)unlock(o, id->path, &id->flaw);
+}
+
 /* ---- After a denial ---- */
 
 /* Returns whether the key has a fault that we can see ourselves. */

@@ -15,6 +15,7 @@
 #include "ssh/proto/client.h"
 #include "ssh/proto/request.h"
 
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -366,6 +367,9 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
         snprintf(l->peer, sizeof(l->peer), "%.*s", (int)peer.n, (const char *)peer.p);
     l->dial = NULL;
     l->conn = c;
+    if (l->opt.unsent_max) /* a kernel that refuses only queues more */
+        (void)setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &l->opt.unsent_max,
+                         sizeof(l->opt.unsent_max));
     if (!l->opt.host->proxy_url)
         return log_in(l);
     return proxy_connect_new(&l->proxy, &l->addr,
@@ -456,7 +460,7 @@ static void jump(struct link *l)
 {
     static const struct ssh_session_ops ops = {on_jump_ready, on_jump_closed, .notice = on_notice};
     l->jump =
-        link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l});
+        link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l, l->opt.unsent_max});
 }
 
 /* ---- By a command ---- */

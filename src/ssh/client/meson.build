@@ -1,6 +1,8 @@
 lib = static_library(folder.underscorify(), files(
   'agent.c',
   'bastion.c',
+  'bastion_channel.c',
+  'bastion_host.c',
   'denial.c',
   'direct.c',
   'forward_conn.c',

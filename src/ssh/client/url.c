@@ -1,8 +1,11 @@
 #include "ssh/client/url.h"
 
 #include "core/base/mem.h"
+#include "core/text/host_pattern.h"
 #include "core/text/url_split.h"
 #include "ssh/client/hostkey.h"
+
+#include <stdio.h>
 
 #define SSH_PORT  22u
 #define PARAMETER SLICE_LIT("hostkey=")
@@ -28,13 +31,53 @@ static enum rc check_parts(const struct host_url *parts, struct err *err)
     return RC_OK;
 }
 
+struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *arena)
+{
+    return (struct tunnel_url){arena_string(arena, slice_str(url->url ? url->url : "")),
+                               arena_string(arena, slice_str(url->hostkey ? url->hostkey : "")),
+                               arena_string(arena, slice_str(url->id ? url->id : ""))};
+}
+
+/* The user name is percent-encoded, so %% becomes %25 there. */
+static enum rc split_url(const char *url, struct arena *arena, struct host_url *out,
+                         struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    const char *host = memrchr(url, '@', strcspn(url, "?"));
+    for (; host && url < host; url++) {
+        if (url[0] == '%' && url[1] == 'h')
+            return err_set(err, RC_INVALID, "%%h is allowed only in the host name");
+        buf_append_u8(&text, (uint8_t)*url);
+        if (url[0] == '%' && url[1] == '%') {
+            buf_append_str(&text, "25");
+            url++;
+        }
+    }
+    buf_append(&text, url, strlen(url) + 1);
+    return host_url_parse((const char *)text.p, arena, out, err);
+}
+
+/* Check the host's tokens, and replace them unless %h is among them. */
+static enum rc take_tokens(struct address *addr, struct err *err)
+{
+    char name[ADDRESS_NAME_MAX];
+    if (host_pattern_expand(addr->name, "h", name, err) != RC_OK)
+        return RC_INVALID;
+    if (host_pattern_has_host(addr->name))
+        return RC_OK;
+    if (host_pattern_has_host(name))
+        return err_set(err, RC_INVALID, "write %%h; %%%%h is needed only in a systemd unit");
+    snprintf(addr->name, sizeof(addr->name), "%s", name);
+    return RC_OK;
+}
+
 enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, struct host_url *out,
                          const char **hostkey, struct err *err)
 {
     struct err why = {0};
-    struct host_url parts;
-    if (host_url_parse(url->url ? url->url : "", arena, &parts, &why) != RC_OK ||
-        check_parts(&parts, &why) != RC_OK)
+    struct host_url parts = {.scheme = "", .password = "", .query = ""};
+    if (split_url(url->url ? url->url : "", arena, &parts, &why) != RC_OK ||
+        check_parts(&parts, &why) != RC_OK || take_tokens(&parts.addr, &why) != RC_OK)
         return err_set(err, RC_INVALID, "--ssh-url: %s; expected [USER@]HOST[:PORT][?hostkey=KEY]",
                        why.text);
     bool apart = is_given(url->hostkey);
@@ -57,12 +100,28 @@ static void take_identity(struct sshconf_host *host, struct arena *arena, const 
     host->identities_only = true;
 }
 
+static void take_keys(struct sshconf_host *host, struct arena *arena, const char *hostkey,
+                      const char *id)
+{
+    host->pinned_host_key = hostkey;
+    host->scan_identities = !is_given(id) && host->default_identities;
+    if (is_given(id))
+        take_identity(host, arena, id);
+}
+
 enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_query *more,
                            struct arena *arena, struct sshconf_host **out, struct err *err)
 {
     struct host_url parts = {.user = ""};
     const char *hostkey = NULL;
     if (tunnel_url_parse(url, arena, &parts, &hostkey, err) != RC_OK)
+        return RC_INVALID;
+    bool has_token = host_pattern_has_host(parts.addr.name);
+    if (has_token && !url->host)
+        return err_set(err, RC_INVALID,
+                       "--ssh-url: %%h has no host to be replaced with: give --seeds that are all on "
+                       "one host, or name the SSH host");
+    if (has_token && host_pattern_expand(parts.addr.name, url->host, parts.addr.name, err) != RC_OK)
         return RC_INVALID;
     AUTO(mem_free_at)
     char *destination = mem_printf("%s@%s", *parts.user ? parts.user : "root", parts.addr.name);
@@ -81,12 +140,34 @@ enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_qu
     sshconf_texts_add(&query.options, arena, "StrictHostKeyChecking=yes");
     sshconf_texts_add(&query.options, arena, "UpdateHostKeys=no");
     enum rc rc = sshconf_host_resolve(&query, arena, out, err);
+    if (rc == RC_OK)
+        take_keys(*out, arena, hostkey, url->id);
+    return rc;
+}
+
+enum rc tunnel_url_resolve_host(const struct tunnel_url *url, const char *name, bool batch,
+                                struct arena *arena, struct sshconf_host **out, struct err *err)
+{
+    struct host_url parts = {.user = ""};
+    const char *hostkey = NULL;
+    if (tunnel_url_parse(url, arena, &parts, &hostkey, err) != RC_OK)
+        return RC_INVALID;
+    AUTO(mem_free_at)
+    char *destination = mem_printf("%s%s%s", parts.user, *parts.user ? "@" : "", name);
+    AUTO(mem_free_at) char *port = mem_printf("Port=%u", parts.addr.port);
+    struct sshconf_query query = {.destination = destination};
+    if (parts.addr.port)
+        sshconf_texts_add(&query.options, arena, port);
+    if (batch)
+        sshconf_texts_add(&query.options, arena, "BatchMode=yes");
+    sshconf_texts_add(&query.options, arena, "UpdateHostKeys=no");
+    sshconf_texts_add(&query.options, arena, "ClearAllForwardings=yes");
+    enum rc rc = sshconf_host_resolve(&query, arena, out, err);
     if (rc != RC_OK)
         return rc;
-    (*out)->pinned_host_key = hostkey;
-    (*out)->scan_identities = !is_given(url->id) && (*out)->default_identities;
-    if (is_given(url->id))
-        take_identity(*out, arena, url->id);
+    if ((*out)->strict_host_key_checking == SSHCONF_ASK)
+        (*out)->strict_host_key_checking = SSHCONF_YES;
+    take_keys(*out, arena, hostkey, url->id);
     return RC_OK;
 }
 

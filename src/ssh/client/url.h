@@ -11,9 +11,13 @@ struct tunnel_url {      /* A field that was not given is NULL or "". */
     const char *hostkey; /* overrides the URL's hostkey; if neither is set, known_hosts is used */
     /* a private key file; the default is the agent and each ~/.ssh/id_* with a .pub file */
     const char *id;
+    const char *host; /* replaces %h in tunnel_url_resolve */
 };
 
-/* Parse the URL without applying defaults. *hostkey is set to the pinned host key in effect, or
+/* Copy url, hostkey and id into the arena; NULL becomes "". */
+struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *arena);
+
+/* Parse the URL without applying defaults. A host with %h is left as it is. *hostkey is set to the pinned host key in effect, or
  * NULL. */
 MUST_USE enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
                                   struct host_url *out, const char **hostkey, struct err *err);
@@ -21,10 +25,17 @@ MUST_USE enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *ar
 /* Resolve the ssh_config settings for the URL's host, and allocate the result in the arena. The
  * optional query `more` supplies further options and the ssh_config file; its destination is
  * ignored. No ssh_config is read unless `more` names one. An unknown host key is rejected unless an
- * option allows it. */
+ * option allows it. A URL with %h needs url->host. */
 MUST_USE enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_query *more,
                                     struct arena *arena, struct sshconf_host **out,
                                     struct err *err);
+
+/* Resolve the settings for one SSH host of a URL with %h; `name` is the expanded host. The user's
+ * and the system's ssh_config are read, and supply what the URL leaves open. This may block, and
+ * may run on any thread. `batch` disables prompts, also for jump hosts. */
+MUST_USE enum rc tunnel_url_resolve_host(const struct tunnel_url *url, const char *name, bool batch,
+                                         struct arena *arena, struct sshconf_host **out,
+                                         struct err *err);
 
 struct tunnel_seed {
     struct address addr; /* the etcd server's address, as seen from the SSH host */

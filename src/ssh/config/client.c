@@ -222,8 +222,11 @@ static enum rc read_all(struct reading *r, const char *file, struct err *err)
 
 static void meet_user(struct client_draft *d)
 {
-    /* NOLINTBEGIN(concurrency-mt-unsafe): at the start */
-    const struct passwd *account = getpwuid(getuid());
+    char room[CLIENT_ACCOUNT_MAX];
+    struct passwd entry;
+    struct passwd *account = NULL;
+    (void)getpwuid_r(getuid(), &entry, room, sizeof(room), &account);
+    /* NOLINTBEGIN(concurrency-mt-unsafe): nobody sets any */
     const char *home = getenv("HOME");
     const char *name = account ? account->pw_name : getenv("USER");
     /* NOLINTEND(concurrency-mt-unsafe) */

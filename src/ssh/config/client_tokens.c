@@ -124,8 +124,11 @@ static const char *home_of(const struct client_draft *d, const char *user)
 {
     if (!*user)
         return d->host.home;
-    const struct passwd *account = getpwnam(user); /* NOLINT(concurrency-mt-unsafe): at the start */
-    return account ? account->pw_dir : NULL;
+    char room[CLIENT_ACCOUNT_MAX];
+    struct passwd entry;
+    struct passwd *account = NULL;
+    (void)getpwnam_r(user, &entry, room, sizeof(room), &account);
+    return account ? arena_string(d->arena, slice_str(account->pw_dir)) : NULL;
 }
 
 static void append_value(const char *value, unsigned how, struct buf *out)

@@ -1,6 +1,7 @@
 foreach name : [
   'edit_distance',
   'gotext',
+  'host_pattern',
   'host_url',
   'json_lex',
   'json_write',

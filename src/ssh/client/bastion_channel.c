@@ -1,0 +1,148 @@
+/* Opens the channel of one dial.
+ *
+ * With %h, the SSH host is the machine that was dialed, and the server may listen on loopback or
+ * only on the dialed address. Loopback is tried first, because it needs no name lookup and no
+ * firewall or NAT drops it silently. The choice is remembered, because sshd logs every refusal. */
+#include "core/base/mem.h"
+#include "ssh/client/bastion_inner.h"
+#include "ssh/client/direct.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+void bastion_notice(const struct bastion *b, const char *host, const char *text)
+{
+    if (b->env->log)
+        log_warn(b->env->log, "ssh.notice", "host", STR(host), "what", STR(text));
+    else
+        fprintf(stderr, "%s\n", text);
+}
+
+void bastion_dial_fail(struct bastion_dial *d, enum rc rc, const char *why)
+{
+    d->opt.on_fail(d->opt.arg, rc, why);
+    free(d);
+}
+
+struct layer *bastion_dial_attach(struct bastion_dial *d)
+{
+    struct layer *layer = d->opt.on_connect(d->opt.arg, NULL, SLICE_LIT("ssh"));
+    free(d);
+    return layer;
+}
+
+/* ---- The choice of the target ---- */
+
+static bool has_two_targets(const struct bastion_dial *d)
+{
+    return d->host->bastion->per_host && !address_host_is_localhost(d->addr.name);
+}
+
+/* Return the entry for a port in own_name_ports, or NULL. Port 0 finds a free entry. */
+static uint16_t *find_port(struct bastion_host *h, uint16_t port)
+{
+    for (size_t i = 0; i < ARRAY_LEN(h->own_name_ports); i++)
+        if (h->own_name_ports[i] == port)
+            return &h->own_name_ports[i];
+    return NULL;
+}
+
+static void remember_target(struct bastion_dial *d, enum bastion_target target)
+{
+    uint16_t *entry = find_port(d->host, d->addr.port);
+    if (!entry)
+        entry = find_port(d->host, 0);
+    if (entry)
+        *entry = target == BASTION_OWN_NAME ? d->addr.port : 0;
+}
+
+/* ---- The channel ---- */
+
+static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct address *accepted,
+                               const char *note)
+{
+    struct bastion_dial *d = arg;
+    struct bastion *b = d->host->bastion;
+    (void)c;
+    (void)accepted;
+    if (has_two_targets(d)) {
+        remember_target(d, d->target); /* the user chose no loopback name, so there is no note */
+    } else if (note && !b->noted) {
+        AUTO(mem_free_at) char *line = mem_printf("note: %s", note);
+        bastion_notice(b, d->host->settings.host->hostname, line);
+        b->noted = true;
+    }
+    return bastion_dial_attach(d);
+}
+
+static void open_target(struct bastion_dial *d);
+
+/* Report the refusal that tells the user more. If one target was permitted, the SSH server's rules
+ * may be right, and the usual cause is that the server behind it is not running. */
+static void fail_both(struct bastion_dial *d, enum rc rc, const char *why)
+{
+    char addr[ADDRESS_TEXT_MAX];
+    bool is_loopback = d->target == BASTION_LOOPBACK;
+    bool reports_last = rc == d->failure.rc ? is_loopback : rc != RC_PERMISSION;
+    bool reports_loopback = reports_last == is_loopback;
+    AUTO(buf_fini) struct buf text = {0};
+    buf_printf(&text, "on %s: %s", d->host->name, reports_last ? why : d->failure.text);
+    address_format(&d->addr, addr);
+    if (rc != d->failure.rc && reports_loopback)
+        buf_printf(&text,
+                   "; if the server is running and listens only on %s, add permitopen=\"%s\" to "
+                   "this key's line in authorized_keys",
+                   addr, addr);
+    else if (rc == d->failure.rc && rc != RC_PERMISSION)
+        buf_printf(&text, " or %s", addr);
+    buf_append_u8(&text, '\0');
+    bastion_dial_fail(d, reports_last ? rc : d->failure.rc, (const char *)text.p);
+}
+
+static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
+{
+    struct bastion_dial *d = arg;
+    enum rc rc = refusal == SSH_REFUSAL_PROHIBITED ? RC_PERMISSION : RC_CLOSED;
+    (void)text;
+    d->opening = NULL;
+    if (!has_two_targets(d) || refusal == SSH_REFUSAL_LOST) {
+        bastion_dial_fail(d, rc, why);
+    } else if (d->failure.rc != RC_OK) {
+        fail_both(d, rc, why);
+    } else {
+        err_set(&d->failure, rc, "%s", why);
+        d->target = d->target == BASTION_LOOPBACK ? BASTION_OWN_NAME : BASTION_LOOPBACK;
+        open_target(d);
+    }
+}
+
+static void open_target(struct bastion_dial *d)
+{
+    struct address addr = d->addr;
+    if (d->target == BASTION_LOOPBACK)
+        snprintf(addr.name, sizeof(addr.name), "localhost");
+    d->opening = direct_open(
+        link_session(d->host->link),
+        &(struct direct_options){.addr = addr,
+                                 .names = d->host->bastion->try_names ? DIRECT_TRY : DIRECT_EXPLAIN,
+                                 .arg = d,
+                                 .opened = on_opened,
+                                 .refused = on_refused});
+}
+
+void bastion_dial_open(struct bastion_dial *d)
+{
+    bool loopback_first = has_two_targets(d) && !find_port(d->host, d->addr.port);
+    d->target = loopback_first ? BASTION_LOOPBACK : BASTION_OWN_NAME;
+    open_target(d);
+}
+
+void bastion_dial_cancel(struct bastion_dial *d)
+{
+    if (d->opening) {
+        direct_cancel(d->opening);
+        remember_target(d, BASTION_LOOPBACK); /* the other target may be dropped silently */
+    }
+    list_remove(&d->item);
+    free(d);
+}

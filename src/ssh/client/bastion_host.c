@@ -1,0 +1,295 @@
+/* The session to one SSH host. It is opened when a dial needs it, and again after it is lost. Hosts
+ * share nothing that can make one wait for another. */
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "ssh/client/bastion_inner.h"
+#include "ssh/proto/private.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static uint64_t now_ns(const struct bastion_host *h)
+{
+    return env_now_ns(h->bastion->env);
+}
+
+static const char *hostname_of(const struct bastion_host *h)
+{
+    return h->settings.host ? h->settings.host->hostname : h->name;
+}
+
+enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    for (size_t i = 0; i < lines.n; i++) {
+        uint8_t last = text.n > 0 ? text.p[text.n - 1] : ' ';
+        if (lines.p[i] == '\n')
+            buf_append_str(&text, last == '.' || last == ':' ? " " : "; ");
+        else if (lines.p[i] != ' ' || last != ' ')
+            buf_append_u8(&text, lines.p[i]);
+    }
+    return err_set(err, rc, "%.*s", (int)text.n, (const char *)text.p);
+}
+
+/* Open channels for the dials that are waiting, or fail them if there is no session. */
+static void release(struct bastion_host *h)
+{
+    struct list all;
+    list_init(&all);
+    list_move_all(&all, &h->waiting);
+    for (struct list *item; (item = list_pop(&all));) {
+        struct bastion_dial *d = CONTAINER_OF(item, struct bastion_dial, item);
+        if (h->link)
+            bastion_dial_open(d);
+        else
+            bastion_dial_fail(d, h->failure.rc, h->failure.text);
+    }
+}
+
+/* ---- Failures ---- */
+
+/* A command prints the error of its dial, so it shows only what does not fit there, and once. */
+static void log_failure(struct bastion_host *h, enum rc rc, const char *why)
+{
+    bool has_log = h->bastion->env->log;
+    bool is_due = has_log && now_ns(h) - h->logged_ns >= (uint64_t)BASTION_LOG_MS * NS_PER_MS;
+    if (rc == RC_CANCELED || (rc == h->logged_rc && !is_due) || (!has_log && rc != RC_FOREIGN))
+        return;
+    h->logged_rc = rc;
+    h->logged_ns = now_ns(h);
+    bastion_notice(h->bastion, hostname_of(h), why);
+}
+
+static void note_failure(struct bastion_host *h, enum rc rc, const char *why)
+{
+    h->failure = (struct err){0};
+    /* A starting server has no log on this loop. It reports the error, or logs its next login. */
+    bool is_quiet = h->bastion->per_host && h->bastion->unattended && !h->bastion->env->log;
+    if (rc == RC_FOREIGN && !is_quiet)
+        err_set(&h->failure, rc, "ssh: handshake failed: the key of %s is not trusted",
+                hostname_of(h));
+    else
+        bastion_join_lines(&h->failure, rc, slice_str(why));
+    if (!is_quiet)
+        log_failure(h, rc, why);
+    h->rejected = rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_INVALID;
+    uint64_t ms = h->rejected
+                      ? BASTION_BACKOFF_MS
+                      : backoff_next(&h->backoff, BASTION_RETRY_MS_MIN, BASTION_RETRY_MS_MAX);
+    h->retry_ns = now_ns(h) + ms * NS_PER_MS;
+}
+
+/* ---- The session ---- */
+
+static void on_ready(void *arg)
+{
+    struct bastion_host *h = arg;
+    h->failure = (struct err){0};
+    h->rejected = false;
+    h->logged_rc = RC_OK;
+    backoff_reset(&h->backoff);
+    release(h);
+}
+
+static void on_closed(void *arg, enum rc rc, const char *why)
+{
+    struct bastion_host *h = arg;
+    bool was_ready = link_session(h->link);
+    h->link = NULL;
+    note_failure(h, rc, why);
+    if (was_ready) /* the waiting dials get a new session */
+        env_after(h->bastion->env, &h->soon, 0);
+    else
+        release(h);
+}
+
+static void on_notice(void *arg, const char *line, bool show)
+{
+    const struct bastion_host *h = arg;
+    if (show)
+        bastion_notice(h->bastion, hostname_of(h), line);
+}
+
+void bastion_host_log_in(struct bastion_host *h)
+{
+    static const struct ssh_session_ops ops = {on_ready, on_closed, .notice = on_notice};
+    const struct bastion *b = h->bastion;
+    h->link = link_open(&(struct link_options){b->loop, h->settings.host, b->keyring, &ops, h,
+                                               .unsent_max = BASTION_UNSENT_MAX});
+}
+
+/* ---- The settings ---- */
+
+static bool is_unlocked(const char *path)
+{
+    AUTO(secret_buf_fini) struct buf text = {0};
+    struct pki_key *key = NULL;
+    bool usable = atomic_file_read(path, &text, NULL) == RC_OK &&
+                  ssh_private_read(buf_slice(&text), NULL, &key, NULL) == RC_OK;
+    pki_key_free(key);
+    return usable;
+}
+
+void bastion_settings_unattend(struct sshconf_host *host)
+{
+    host->batch_mode = true;
+    /* The loop stands still while an agent is asked, so a server asks none without need. */
+    if (host->identities_only && host->identity_files.n > 0 &&
+        is_unlocked(host->identity_files.at[0]))
+        host->agent = NULL;
+    /* An interval that suits terminals would leave a member cut off for minutes. */
+    if (host->alive_interval_s == 0 || host->alive_interval_s > BASTION_PROBE_S_MAX)
+        host->alive_interval_s = BASTION_PROBE_S_MAX;
+    if (host->alive_count_max == 0 || host->alive_count_max > BASTION_PROBES_MAX)
+        host->alive_count_max = BASTION_PROBES_MAX;
+}
+
+/* ssh_config can run commands and look up names, so it is read on a lookup thread. The thread may
+ * outlive the bastion, and has its own copy of everything that it uses. */
+struct resolution {
+    struct lookup lookup;
+    struct bastion_host *owner;
+    struct tunnel_url url;
+    const char *name;
+    bool unattended;
+    struct bastion_settings settings;
+    struct err err;
+};
+
+static void resolution_ask(struct lookup *l)
+{
+    struct resolution *r = CONTAINER_OF(l, struct resolution, lookup);
+    struct bastion_settings *s = &r->settings;
+    if (tunnel_url_resolve_host(&r->url, r->name, r->unattended, &s->arena, &s->host, &r->err) ==
+            RC_OK &&
+        r->unattended)
+        bastion_settings_unattend(s->host);
+}
+
+static void resolution_found(struct lookup *l)
+{
+    struct resolution *r = CONTAINER_OF(l, struct resolution, lookup);
+    struct bastion_host *h = r->owner;
+    h->resolving = NULL;
+    if (r->err.rc != RC_OK) {
+        AUTO(mem_free_at) char *why = mem_printf("ssh_config for %s: %s", h->name, r->err.text);
+        note_failure(h, RC_INVALID, why);
+        release(h);
+        return;
+    }
+    if (h->settings.host)
+        memcpy(r->settings.host->unsaved_key, h->settings.host->unsaved_key, SSH_FINGERPRINT_MAX);
+    arena_fini(&h->previous.arena);
+    h->previous = h->settings;
+    h->settings = r->settings;
+    r->settings = (struct bastion_settings){0};
+    h->resolved_ns = now_ns(h);
+    if (!h->bastion->draining)
+        bastion_host_log_in(h);
+}
+
+static void resolution_free(struct lookup *l)
+{
+    struct resolution *r = CONTAINER_OF(l, struct resolution, lookup);
+    arena_fini(&r->settings.arena);
+    free(r);
+}
+
+static void resolve_settings(struct bastion_host *h)
+{
+    static const struct lookup_kind kind = {resolution_ask, resolution_found, resolution_free};
+    const struct bastion *b = h->bastion;
+    struct resolution *r = mem_alloc(sizeof(*r));
+    *r = (struct resolution){.lookup = {&kind, {.is_job = true}},
+                             .owner = h,
+                             .unattended = b->unattended};
+    r->url = tunnel_url_copy(&b->url, &r->settings.arena);
+    r->name = arena_string(&r->settings.arena, slice_str(h->name));
+    h->resolving = &r->lookup;
+    lookup_begin(b->loop, &r->lookup);
+}
+
+/* A corrected ssh_config takes effect without a restart. */
+static bool needs_settings(const struct bastion_host *h)
+{
+    return h->bastion->per_host &&
+           (!h->settings.host ||
+            now_ns(h) - h->resolved_ns >= (uint64_t)BASTION_BACKOFF_MS * NS_PER_MS);
+}
+
+/* ---- Timers ---- */
+
+static void on_soon(struct timer *t)
+{
+    struct bastion_host *h = CONTAINER_OF(t, struct bastion_host, soon);
+    if (h->bastion->draining || list_empty(&h->waiting) || h->resolving)
+        return;
+    if (h->link) {
+        if (link_session(h->link))
+            release(h);
+    } else if (now_ns(h) < h->retry_ns) {
+        if (h->rejected)
+            release(h);
+        else
+            timer_start(h->bastion->env->timers, &h->soon, h->retry_ns);
+    } else if (needs_settings(h)) {
+        resolve_settings(h);
+    } else {
+        bastion_host_log_in(h);
+    }
+}
+
+/* Nothing reports the removal of a member, but its connections are closed and no new ones come. */
+static void on_idle(struct timer *t)
+{
+    struct bastion_host *h = CONTAINER_OF(t, struct bastion_host, idle);
+    const struct ssh_session *session = h->link ? link_session(h->link) : NULL;
+    bool in_use = h->used || !list_empty(&h->waiting) ||
+                  (session && ssh_session_facts(session)->channels > 0);
+    if (!in_use && !h->link && now_ns(h) >= h->retry_ns) {
+        bastion_host_free(h);
+        return;
+    }
+    if (!in_use && h->link)
+        link_close(h->link);
+    h->used = false;
+    env_after(h->bastion->env, &h->idle, (uint64_t)BASTION_IDLE_MS * NS_PER_MS);
+}
+
+/* ---- From outside ---- */
+
+struct bastion_host *bastion_host_new(struct bastion *b, const char *name)
+{
+    struct bastion_host *h = mem_alloc(sizeof(*h));
+    *h = (struct bastion_host){
+        .bastion = b, .soon.fire = on_soon, .idle.fire = on_idle};
+    snprintf(h->name, sizeof(h->name), "%s", name);
+    list_init(&h->waiting);
+    list_add_tail(&b->hosts, &h->item);
+    b->host_count++;
+    if (b->per_host)
+        env_after(b->env, &h->idle, (uint64_t)BASTION_IDLE_MS * NS_PER_MS);
+    return h;
+}
+
+void bastion_host_free(struct bastion_host *h)
+{
+    if (h->resolving)
+        lookup_cancel(h->resolving);
+    timer_stop(h->bastion->env->timers, &h->soon);
+    timer_stop(h->bastion->env->timers, &h->idle);
+    list_remove(&h->item);
+    h->bastion->host_count--;
+    arena_fini(&h->settings.arena);
+    arena_fini(&h->previous.arena);
+    free(h);
+}
+
+void bastion_host_dial(struct bastion_host *h, struct bastion_dial *d)
+{
+    d->host = h;
+    h->used = true;
+    list_add_tail(&h->waiting, &d->item);
+    env_after(h->bastion->env, &h->soon, 0);
+}

@@ -1,0 +1,105 @@
+/* bastion_inner - the definitions that the files of the bastion share. Private to this folder.
+ *
+ * bastion.c is the loop's route and chooses the SSH host for each dial. bastion_host.c keeps the
+ * session to one SSH host. bastion_channel.c opens a dial's channel on that session. */
+#ifndef MOAT_SSH_CLIENT_BASTION_INNER_H
+#define MOAT_SSH_CLIENT_BASTION_INNER_H
+
+#include "core/base/backoff.h"
+#include "net/io/dial.h"
+#include "ssh/client/bastion.h"
+#include "ssh/client/link.h"
+
+struct bastion {
+    struct io_route route;
+    struct io_loop *loop;
+    struct env *env;
+    struct arena arena;
+    struct tunnel_url url; /* the strings are in the arena */
+    struct host_url parts; /* of the URL */
+    bool per_host;         /* the URL contains %h */
+    bool try_names;
+    bool unattended;
+    bool draining;
+    bool noted; /* the user was told that another loopback name is used */
+    /* the words of --ssh-command, without the address and the host; empty for the built-in client */
+    struct sshconf_texts command;
+    struct keyring *keyring;
+    struct list hosts;
+    size_t host_count;
+    struct list deferred; /* dials that need no session: they fail, or run the command */
+    struct timer soon;    /* handles the deferred dials */
+};
+
+/* The addresses that the SSH host can be asked to connect to for a dial with %h. */
+enum bastion_target { BASTION_LOOPBACK, BASTION_OWN_NAME };
+
+struct bastion_dial {
+    struct list item; /* in the list where it waits, if any */
+    struct io_dial_options opt;
+    struct address addr;
+    char ssh_host[ADDRESS_NAME_MAX];
+    struct bastion_host *host; /* NULL for a deferred dial */
+    struct direct *opening;
+    enum bastion_target target; /* that is being tried */
+    /* Why the dial is impossible, or why its first target was refused. */
+    struct err failure;
+};
+
+/* ---- bastion_channel.c ---- */
+
+/* Each of these two ends the dial and frees it. */
+void bastion_dial_fail(struct bastion_dial *d, enum rc rc, const char *why);
+struct layer *bastion_dial_attach(struct bastion_dial *d);
+/* Open the dial's channel on the ready session of its host. */
+void bastion_dial_open(struct bastion_dial *d);
+void bastion_dial_cancel(struct bastion_dial *d);
+
+/* Show a text to the user: in the loop's log, or on standard error if there is no log. */
+void bastion_notice(const struct bastion *b, const char *host, const char *text);
+
+/* ---- bastion_host.c ---- */
+
+/* The resolved ssh_config settings of an SSH host. */
+struct bastion_settings {
+    struct arena arena;
+    struct sshconf_host *host; /* NULL if none were resolved */
+};
+
+struct bastion_host {
+    struct list item;
+    struct bastion *bastion;
+    char name[ADDRESS_NAME_MAX];
+    struct bastion_settings settings;
+    /* The settings before. A link to a jump host ends a moment after the link that used it. */
+    struct bastion_settings previous;
+    uint64_t resolved_ns;
+    struct lookup *resolving;
+    struct link *link;
+    struct list waiting; /* dials that wait for the session */
+    struct timer soon;   /* handles the waiting dials */
+    struct timer idle;
+    bool used;          /* since the idle timer was started */
+    struct err failure; /* of the last login */
+    bool rejected;      /* that failure lasts until somebody fixes it */
+    struct backoff backoff;
+    uint64_t retry_ns; /* no login starts before this time */
+    enum rc logged_rc; /* the last failure in the log */
+    uint64_t logged_ns;
+    /* The ports for which BASTION_OWN_NAME worked last; a member has a client and a peer port. */
+    uint16_t own_name_ports[4];
+};
+
+/* Add a host. With %h it frees itself once it is idle, and resolves its own settings; otherwise the
+ * caller sets them. */
+struct bastion_host *bastion_host_new(struct bastion *b, const char *name);
+void bastion_host_free(struct bastion_host *h); /* after its link has closed */
+/* Queue a dial, which is handled in a later loop iteration. */
+void bastion_host_dial(struct bastion_host *h, struct bastion_dial *d);
+void bastion_host_log_in(struct bastion_host *h);
+/* Adapt resolved settings to a program that has no user and must not wait. */
+void bastion_settings_unattend(struct sshconf_host *host);
+/* Set an error from a text of several lines. */
+enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines);
+
+#endif

@@ -1,0 +1,190 @@
+"""--ssh-url 'user@%h' against OpenSSH's sshd, and docs/howto/members-over-ssh.md as written."""
+
+import shutil
+from pathlib import Path
+
+from harness import check, has, same, test, wait_for
+from howto import Shell, blocks
+from sshlab import HOST_KEY, WAIT_S, Lab
+
+PAGE = "docs/howto/members-over-ssh.md"
+CTL = "moat ctl --dial-timeout 30s --command-timeout 30s"
+
+# ---- One machine with several addresses ----
+
+
+def machine(scratch):
+    """The hosts one and two (192.0.2.1, 192.0.2.2) and six (fd00::6) share an sshd and its host key."""
+    lab = Lab(scratch, "peer", "ann")
+    for address in ("192.0.2.1", "192.0.2.2", "fd00::6"):
+        lab.sh(f"ip address add {address} dev lo")
+    lab.write("/etc/hosts", "192.0.2.1 one\n192.0.2.2 two\n", mode="a")
+    lab.write("/etc/ssh/ssh_known_hosts", f"one,two,fd00::6,[two]:2222 {lab.host_key}\n")
+    return lab, lab.key("ann")
+
+
+def permit(lab, key, *places):
+    """Make the key the only one of the account, with these values of permitopen."""
+    options = "".join(f',permitopen="{place}"' for place in places)
+    lab.write(".ssh/authorized_keys", f"restrict,port-forwarding{options} {key}\n", "peer")
+
+
+def serve(lab, host, port, advertised=None):
+    """A single server whose client port listens on this address only."""
+    return lab.start(f"moat server --name s{port} --listen-client-urls http://{host}:{port} "
+                     f"--advertise-client-urls http://{advertised or host}:{port} "
+                     f"--listen-peer-urls http://127.0.0.1:{port + 1}").logs("ready to serve")
+
+
+def fails(lab, line, *parts):
+    status, out, err = lab.run(line, "ann")
+    check(status != 0, line, "succeeded:", out)
+    has(err, *parts)
+
+
+@test("%h reaches a server on loopback, on all addresses or on its own address, whatever permitopen names")
+def targets(scratch):
+    lab, key = machine(scratch)
+    lab.sshd()
+    for host, port in (("127.0.0.1", 2000), ("0.0.0.0", 2010), ("192.0.2.2", 2020), ("[fd00::6]", 2030)):
+        serve(lab, host, port, "two")
+    for endpoint, places in (("two:2000", []), ("two:2000", ["localhost:2000"]),
+                             ("two:2000", ["127.0.0.1:2000"]), ("two:2010", ["two:2010"]),
+                             ("two:2020", []), ("two:2020", ["two:2020"]),
+                             ("[fd00::6]:2030", ["[fd00::6]:2030"])):
+        permit(lab, key, *places)
+        same(lab.run(f"{CTL} --ssh-url peer@%h --endpoints '{endpoint}' put a 1", "ann"), (0, "OK\n", ""))
+
+    health = "moat ctl --ssh-url peer@%h endpoint health --endpoints"
+    permit(lab, key, "localhost:2020")
+    fails(lab, f"{health} two:2020", "on two: ", "Connection refused", 'add permitopen="two:2020"')
+    fails(lab, f"{health} two:2000", "on two: ", 'add permitopen="localhost:2000"')
+
+
+@test("%h works with a port, --cluster, --ssh-command, verify and tunnel; bad URLs and hosts are rejected")
+def commands(scratch):
+    lab, key = machine(scratch)
+    sshd = lab.sshd(port=2222)
+    serve(lab, "127.0.0.1", 2000, "two")
+    permit(lab, key, "localhost:2000")
+    ssh = "--ssh-url ssh://peer@%h:2222"
+    has(lab.sh(f"{CTL} {ssh} --endpoints two:2000 endpoint status --cluster", "ann"), "http://two:2000")
+    same(sshd.log().count("Accepted publickey"), 1)
+    same(lab.sh(f"{CTL} {ssh} --ssh-command ssh --endpoints two:2000 put a 1", "ann"), "OK\n")
+    lab.sh(f"moat verify {ssh} --against two:2000 --endpoints two:2000", "ann")
+    lab.start(f"moat tunnel {ssh} --seeds two:2000 --listen 81", "ann")
+    same(lab.sh(f"{CTL} --endpoints 127.0.0.1:81 get a"), "a\n1\n")
+
+    fails(lab, f"moat tunnel {ssh} --seeds one,two", "run one tunnel for each host")
+    fails(lab, f"moat tunnel {ssh} -W localhost:2000", "%h has no host")
+    for url, why in (("peer@%h-%p", "unknown token %p"), ("%h@two", "only in the host name"),
+                     ("peer@%%h", "only in a systemd unit")):
+        fails(lab, f"moat ctl --ssh-url {url} get a", why)
+    fails(lab, f"moat ctl {ssh} --ssh-id missing get a", "missing", "No such file")
+    fails(lab, f"moat ctl {ssh} --endpoints 'two*:2000' endpoint health", '"two*" cannot replace %h')
+    fails(lab, "moat ctl --ssh-url 'a%%b@%h:2222' --endpoints two:2000 endpoint health", "a%b@two")
+
+
+@test("with %h, ssh_config applies to each host, and a host that hangs delays no other")
+def configured(scratch):
+    lab, key = machine(scratch)
+    lab.sshd(port=2222)
+    serve(lab, "127.0.0.1", 2000, "two")
+    permit(lab, key)
+    lab.write(".ssh/config", 'Match host one exec "sleep 600 2>&-"\nHost mute\n  ProxyCommand sleep 600 2>&-\n'
+              "Host two\n  Port 2222\n  User peer\n", "ann")
+    every = "--ssh-url %h --endpoints one:2000,mute:2000,two:2000"
+    same(lab.sh(f"{CTL} {every} put a 1", "ann"), "OK\n")
+    fails(lab, "moat ctl --ssh-url %h --endpoints one:2000 endpoint health", "ssh_config is still being read")
+
+
+@test("a member logs why its logins fail, recovers without a restart, and still checks direct peers")
+def logins(scratch):
+    lab, key = machine(scratch)
+    sshd = lab.sshd()
+    lab.write("/etc/ssh/ssh_known_hosts", f"one {lab.host_key}\n")
+    lab.sh("moat pki init && moat pki issue root --profile client", "ann")
+    members = {}
+    for name, port in (("one", 2010), ("two", 2020)):
+        lab.sh(f"moat pki issue {name} --profile member --host {name}", "ann")
+        members[name] = lab.start(
+            f"moat server --name {name} --pki pki/issued/{name} --ssh-url peer@%h "
+            f"--listen-client-urls http://127.0.0.1:{port - 1} --advertise-client-urls http://{name}:{port - 1} "
+            f"--listen-peer-urls https://0.0.0.0:{port} --initial-advertise-peer-urls https://{name}:{port} "
+            "--initial-cluster one=https://one:2010,two=https://two:2020", "ann")
+    members["one"].logs("ssh.notice", "No ED25519 host key is known for two", "add this line to",
+                        "peer.over_ssh")
+    members["two"].logs("ssh.notice", "peer@one: Permission denied", "authorized_keys on one")
+    lab.write("/etc/ssh/ssh_known_hosts", f"one,two {lab.host_key}\n")
+    permit(lab, key, "localhost:2010", "localhost:2020")
+    wait_for(lambda: lab.run("moat ctl --endpoints 127.0.0.1:2009 put a 1")[0] == 0, 2 * WAIT_S, "a quorum")
+    same([member.log().count("ssh.notice") for member in members.values()], [1, 1])
+    same(sshd.log().count("Accepted publickey"), 2)
+
+    lab.sh("ip netns add far && ip link add near type veth peer name eth netns far && "
+           "ip address add 10.9.0.1/24 dev near && ip link set near up && "
+           "ip -n far address add 10.9.0.2/24 dev eth && ip -n far link set eth up")
+    lab.sh("moat pki issue other --profile peer --host 10.9.0.3", "ann")
+    curl = "curl -sk --cert /home/ann/pki/issued/other/cert.pem --key /home/ann/pki/issued/other/key.pem"
+    has(lab.sh(f"{curl} https://10.9.0.1:2010/version"), "etcdserver")
+    check(lab.run(f"ip netns exec far {curl} https://10.9.0.1:2010/version")[0] != 0, "a direct peer is let in")
+    members["one"].logs("not 10.9.0.2")
+
+
+# ---- Members behind NAT ----
+
+MASQUERADE = ("add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; }; "
+              "add rule ip nat out oifname wan masquerade")
+
+
+def behind_nat(lab, n):
+    """A shell on member n. Every member has the address 192.168.0.2, behind a router of its own."""
+    router, member = f"router{n}", f"m{n}"
+    lab.sh(f"""set -e
+        ip netns add {router}; ip netns add {member}; mkdir {member}
+        ip link add port{n} type veth peer name wan netns {router}; ip link set port{n} master internet up
+        ip -n {router} link add lan type veth peer name eth netns {member}
+        ip -n {router} address add 203.0.113.{n}/24 dev wan; ip -n {router} link set wan up
+        ip -n {router} address add 192.168.0.1/24 dev lan; ip -n {router} link set lan up
+        ip -n {member} address add 192.168.0.2/24 dev eth; ip -n {member} link set eth up
+        ip -n {member} link set lo up; ip -n {member} route add default via 192.168.0.1
+        nsenter --net=/run/netns/{router} sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
+        nsenter --net=/run/netns/{router} nft '{MASQUERADE}'""")
+    shell = Shell(lab, command=f"nsenter --net=/run/netns/{member} unshare --pid --kill-child bash", N=str(n))
+    shell.sh(f"cd {member}")
+    return shell
+
+
+def through_hub(scratch, start_hub):
+    lab = Lab(scratch)
+    lab.needs("useradd", "nft", "nsenter")
+    lab.write("/etc/hosts", "127.0.0.1 localhost\n203.0.113.100 hub\n")
+    lab.sh("ip link add internet type bridge && ip address add 203.0.113.100/24 dev internet && "
+           "ip link set internet up")
+    lab.write("/etc/ssh/sshd_config", "")
+    members = [behind_nat(lab, n) for n in (1, 2, 3)]
+    certificates, key, authorize, start, write = blocks(PAGE, "Connect members through a hub")
+    Shell(lab).run(certificates)
+    for n, member in enumerate(members, 1):
+        member.run(key)
+        member.sh(f"cp -r ../pki/issued/m{n} pki; cp -r ../pki/issued/root .; cp m{n}.pub ..")
+        shutil.copy(HOST_KEY + ".pub", f"/home/root/m{n}/hub.pub")
+    Shell(lab).run(authorize)
+    hub = start_hub(lab, *Path("/etc/ssh/sshd_config").read_text("ascii").splitlines())
+    for member in members:
+        member.run(start)
+    for member in members:
+        member.run(write)
+    has(hub.log(), "203.0.113.1", "203.0.113.2", "203.0.113.3")
+    check("192.168.0.2" not in hub.log(), "the hub sees the members' own address")
+    has(members[0].sh("moat ctl get greeting -w fields"), '"Version" : 3')
+
+
+@test("members-over-ssh: members behind NAT form a cluster through sshd")
+def nat_sshd(scratch):
+    through_hub(scratch, Lab.sshd)
+
+
+@test("members-over-ssh: members behind NAT form a cluster through moat hub")
+def nat_hub(scratch):
+    through_hub(scratch, Lab.hub)
