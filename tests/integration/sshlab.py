@@ -299,14 +299,17 @@ class Lab:
         path = "/etc/ssh/sshd_config" + (f".{port}" if port != 22 else "")
         return self.write(path, "\n".join([f"Port {port}", f"HostKey {HOST_KEY}", *lines, ""]))
 
-    def sshd(self, *lines, port=22):
-        """OpenSSH's server, with these settings."""
+    def sshd_command(self, *lines, port=22):
+        """The command that runs OpenSSH's server with these settings."""
         options = "-o PasswordAuthentication=no -o KbdInteractiveAuthentication=no"
         for part in ("session", "auth"):  # from 9.8 on it is several programs
             if os.path.exists(path := f"{OPENSSH}/usr/lib/openssh/sshd-{part}"):
                 options += f" -o Sshd{part}Path={path}"
-        line = f"{OPENSSH}/usr/sbin/sshd -D -e -f {self.config(lines, port)} {options}"
-        return self.start(line).logs("Server listening")
+        return f"{OPENSSH}/usr/sbin/sshd -D -e -f {self.config(lines, port)} {options}"
+
+    def sshd(self, *lines, port=22):
+        """OpenSSH's server, with these settings."""
+        return self.start(self.sshd_command(*lines, port=port)).logs("Server listening")
 
     def hub(self, *lines, port=22, options=""):
         """Ours."""
