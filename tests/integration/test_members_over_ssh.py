@@ -37,8 +37,12 @@ def serve(lab, host, port, advertised=None):
 
 
 def fails(lab, line, *parts):
-    status, out, err = lab.run(line, "ann")
-    check(status != 0, line, "succeeded:", out)
+    """moat ctl retries until its timeout, so the timeout grows only if the machine is too slow for it."""
+    for timeout in ("300ms", "3s", "30s"):
+        status, out, err = lab.run(line, "ann", ETCDCTL_COMMAND_TIMEOUT=timeout)
+        check(status != 0, line, "succeeded:", out)
+        if all(part in err for part in parts):
+            break
     has(err, *parts)
 
 
@@ -71,7 +75,7 @@ def commands(scratch):
     has(lab.sh(f"{CTL} {ssh} --endpoints two:2000 endpoint status --cluster", "ann"), "http://two:2000")
     same(sshd.log().count("Accepted publickey"), 1)
     same(lab.sh(f"{CTL} {ssh} --ssh-command ssh --endpoints two:2000 put a 1", "ann"), "OK\n")
-    lab.sh(f"moat verify {ssh} --against two:2000 --endpoints two:2000", "ann")
+    lab.sh(f"moat verify {ssh} --against two:2000 --endpoint 127.0.0.1:2000", "ann")
     lab.start(f"moat tunnel {ssh} --seeds two:2000 --listen 81", "ann")
     same(lab.sh(f"{CTL} --endpoints 127.0.0.1:81 get a"), "a\n1\n")
 
@@ -91,10 +95,10 @@ def configured(scratch):
     lab.sshd(port=2222)
     serve(lab, "127.0.0.1", 2000, "two")
     permit(lab, key)
-    lab.write(".ssh/config", 'Match host one exec "sleep 600 2>&-"\nHost mute\n  ProxyCommand sleep 600 2>&-\n'
-              "Host two\n  Port 2222\n  User peer\n", "ann")
+    lab.write(".ssh/config", 'Match host one exec "exec sleep 600 2>&-"\n'
+              "Host mute\n  ProxyCommand sleep 600 2>&-\nHost two\n  Port 2222\n  User peer\n", "ann")
     every = "--ssh-url %h --endpoints one:2000,mute:2000,two:2000"
-    same(lab.sh(f"{CTL} {every} put a 1", "ann"), "OK\n")
+    same(lab.sh(f"{CTL} --dial-timeout 500ms {every} put a 1", "ann"), "OK\n")
     fails(lab, "moat ctl --ssh-url %h --endpoints one:2000 endpoint health", "ssh_config is still being read")
 
 
@@ -103,7 +107,7 @@ def logins(scratch):
     lab, key = machine(scratch)
     sshd = lab.sshd()
     lab.write("/etc/ssh/ssh_known_hosts", f"one {lab.host_key}\n")
-    lab.sh("moat pki init && moat pki issue root --profile client", "ann")
+    lab.sh("moat pki init", "ann")
     members = {}
     for name, port in (("one", 2010), ("two", 2020)):
         lab.sh(f"moat pki issue {name} --profile member --host {name}", "ann")
@@ -124,11 +128,11 @@ def logins(scratch):
     lab.sh("ip netns add far && ip link add near type veth peer name eth netns far && "
            "ip address add 10.9.0.1/24 dev near && ip link set near up && "
            "ip -n far address add 10.9.0.2/24 dev eth && ip -n far link set eth up")
-    lab.sh("moat pki issue other --profile peer --host 10.9.0.3", "ann")
-    curl = "curl -sk --cert /home/ann/pki/issued/other/cert.pem --key /home/ann/pki/issued/other/key.pem"
+    files = "/home/ann/two.etcd/fixtures/peer"
+    curl = f"curl -sk --cert {files}/cert.pem --key {files}/key.pem"
     has(lab.sh(f"{curl} https://10.9.0.1:2010/version"), "etcdserver")
     check(lab.run(f"ip netns exec far {curl} https://10.9.0.1:2010/version")[0] != 0, "a direct peer is let in")
-    members["one"].logs("not 10.9.0.2")
+    members["one"].logs("rejected connection on peer endpoint", "10.9.0.2")
 
 
 # ---- Members behind NAT ----

@@ -1,7 +1,7 @@
 /* tunnel - converts the command line of `moat tunnel`, or of moat under the name ssh, into the
  * options of a tunnel. */
-#include "core/text/host_pattern.h"
 #include "ssh/client/tunnel.h"
+#include "core/text/host_pattern.h"
 
 #include "cmd/common/cmd.h"
 #include "core/base/mem.h"
@@ -24,7 +24,7 @@ struct call {
     struct sshconf_switches switches;
     struct flag_values flags;
     struct tunnel_options opt;
-    int parent; /* -f: a pipe to the process that waits until we are ready */
+    int parent;            /* -f: a pipe to the process that waits until we are ready */
     const char *seed_host; /* replaces %h in --ssh-url; NULL if there is none */
 };
 
@@ -111,7 +111,8 @@ static enum rc add_seeds(struct call *c, struct err *err)
     for (size_t i = 0; i < seeds->list_n; i++) {
         char text[ADDRESS_TEXT_MAX];
         struct tunnel_seed seed;
-        if (tunnel_seed_parse(seeds->list[i], &seed, err) != RC_OK || take_seed_host(c, &seed.addr, err) != RC_OK)
+        if (tunnel_seed_parse(seeds->list[i], &seed, err) != RC_OK ||
+            take_seed_host(c, &seed.addr, err) != RC_OK)
             return RC_INVALID;
         if (seed.addr.is_path && i >= listens->list_n)
             return err_set(err, RC_INVALID,

@@ -182,7 +182,7 @@ struct layer *peer_san_verify(const struct peer_san_options *opt)
     tls_peer_sans(opt->peer, &sans);
     host_of(opt->who.address, host);
     bool known = has_address(&sans, host) || sans.ip_n + sans.dns_n == 0 ||
- (opt->behind_sshd && is_this_machine(host));
+                 (opt->behind_sshd && is_this_machine(host));
     if (!known && sans.dns_n > 0)
         return ask_names(opt, &sans, host);
     if (!known) {

@@ -38,7 +38,7 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
                                                       .errors = &s->errors,
                                                       .peer = peer,
                                                       .who = who,
-.behind_sshd = s->opt.behind_sshd,
+                                                      .behind_sshd = s->opt.behind_sshd,
                                                       .serve = a.serve,
                                                       .arg = a.arg});
 }

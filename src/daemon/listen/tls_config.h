@@ -28,11 +28,11 @@ struct tls_config_options {
     struct auto_tls_options auto_tls;
     bool peers;       /* the settings are for peer listeners, not client listeners */
     bool any_address; /* do not check a peer's address against its certificate */
-    /* Peers arrive through this machine's SSH server, which hides their addresses, so the address of
-     * a connection from this machine is not checked. */
+    /* Peers arrive through this machine's SSH server, which hides their addresses, so the address
+     * of a connection from this machine is not checked. */
     bool behind_sshd;
-    bool proxy;       /* report a verified client's name even without tls.clients.ask */
-    bool strict;      /* a world-readable private key is an error, not a warning */
+    bool proxy;  /* report a verified client's name even without tls.clients.ask */
+    bool strict; /* a world-readable private key is an error, not a warning */
     /* A warning is logged for each of these URLs that the certificate does not cover. Any of the
      * lists may be NULL. */
     const struct conf_urls *advertised_urls;

@@ -88,7 +88,8 @@ static void on_deadline(struct timer *t)
     struct io_dial *d = CONTAINER_OF(t, struct io_dial, deadline);
     const char *delay = io_dial_route_delay(d);
     char why[128];
-    snprintf(why, sizeof(why), "%s%s%s", rc_text(RC_TIMEOUT), delay ? ": " : "", delay ? delay : "");
+    snprintf(why, sizeof(why), "%s%s%s", rc_text(RC_TIMEOUT), delay ? ": " : "",
+             delay ? delay : "");
     fail(d, RC_TIMEOUT, why);
 }
 

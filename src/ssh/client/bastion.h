@@ -57,9 +57,9 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
 /* Build the options from the parsed flags of a command that includes BASTION_FLAGS. */
 struct bastion_options bastion_options_of(const struct flag_values *flags);
 
-/* Install a bastion on the loop, which then owns it. Unless opt->unattended is set or the URL has %h, this runs the
- * loop until the first login has finished, and prints any details of a failure that do not fit in
- * err. Returns RC_INVALID for an invalid option. */
+/* Install a bastion on the loop, which then owns it. Unless opt->unattended is set or the URL has
+ * %h, this runs the loop until the first login has finished, and prints any details of a failure
+ * that do not fit in err. Returns RC_INVALID for an invalid option. */
 MUST_USE enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt,
                               struct err *err);
 

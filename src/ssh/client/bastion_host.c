@@ -201,9 +201,8 @@ static void resolve_settings(struct bastion_host *h)
     static const struct lookup_kind kind = {resolution_ask, resolution_found, resolution_free};
     const struct bastion *b = h->bastion;
     struct resolution *r = mem_alloc(sizeof(*r));
-    *r = (struct resolution){.lookup = {&kind, {.is_job = true}},
-                             .owner = h,
-                             .unattended = b->unattended};
+    *r = (struct resolution){
+        .lookup = {&kind, {.is_job = true}}, .owner = h, .unattended = b->unattended};
     r->url = tunnel_url_copy(&b->url, &r->settings.arena);
     r->name = arena_string(&r->settings.arena, slice_str(h->name));
     h->resolving = &r->lookup;
@@ -262,8 +261,7 @@ static void on_idle(struct timer *t)
 struct bastion_host *bastion_host_new(struct bastion *b, const char *name)
 {
     struct bastion_host *h = mem_alloc(sizeof(*h));
-    *h = (struct bastion_host){
-        .bastion = b, .soon.fire = on_soon, .idle.fire = on_idle};
+    *h = (struct bastion_host){.bastion = b, .soon.fire = on_soon, .idle.fire = on_idle};
     snprintf(h->name, sizeof(h->name), "%s", name);
     list_init(&h->waiting);
     list_add_tail(&b->hosts, &h->item);

@@ -22,7 +22,8 @@ struct bastion {
     bool unattended;
     bool draining;
     bool noted; /* the user was told that another loopback name is used */
-    /* the words of --ssh-command, without the address and the host; empty for the built-in client */
+    /* the words of --ssh-command, without the address and the host; empty for the built-in client
+     */
     struct sshconf_texts command;
     struct keyring *keyring;
     struct list hosts;

@@ -39,7 +39,8 @@ struct slice keyring_offer_key(struct keyring_offer *o, size_t number);
 bool keyring_offer_sign(struct keyring_offer *o, size_t number, const char *algorithm,
                         struct slice data, struct buf *out);
 
-/* Ask for the passphrase of the first key now, if the key needs one and the agent does not hold it. */
+/* Ask for the passphrase of the first key now, if the key needs one and the agent does not hold it.
+ */
 void keyring_offer_unlock_first(struct keyring_offer *o);
 
 /* Append the explanation that follows "Permission denied", without a final newline: which keys were

@@ -459,8 +459,8 @@ static void on_jump_closed(void *arg, enum rc rc, const char *why)
 static void jump(struct link *l)
 {
     static const struct ssh_session_ops ops = {on_jump_ready, on_jump_closed, .notice = on_notice};
-    l->jump =
-        link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops, l, l->opt.unsent_max});
+    l->jump = link_open(&(struct link_options){l->opt.loop, l->opt.host->jump, l->opt.keyring, &ops,
+                                               l, l->opt.unsent_max});
 }
 
 /* ---- By a command ---- */

@@ -31,7 +31,8 @@ struct link_options {
      * ready to print and may have several lines, with OpenSSH's message first. */
     const struct ssh_session_ops *ops;
     void *arg;
-    uint32_t unsent_max; /* limit on the unsent bytes in the socket (TCP_NOTSENT_LOWAT); 0 for none */
+    uint32_t
+        unsent_max; /* limit on the unsent bytes in the socket (TCP_NOTSENT_LOWAT); 0 for none */
 };
 
 struct link *link_open(const struct link_options *opt);

@@ -118,9 +118,10 @@ enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_qu
         return RC_INVALID;
     bool has_token = host_pattern_has_host(parts.addr.name);
     if (has_token && !url->host)
-        return err_set(err, RC_INVALID,
-                       "--ssh-url: %%h has no host to be replaced with: give --seeds that are all on "
-                       "one host, or name the SSH host");
+        return err_set(
+            err, RC_INVALID,
+            "--ssh-url: %%h has no host to be replaced with: give --seeds that are all on "
+            "one host, or name the SSH host");
     if (has_token && host_pattern_expand(parts.addr.name, url->host, parts.addr.name, err) != RC_OK)
         return RC_INVALID;
     AUTO(mem_free_at)

@@ -17,8 +17,8 @@ struct tunnel_url {      /* A field that was not given is NULL or "". */
 /* Copy url, hostkey and id into the arena; NULL becomes "". */
 struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *arena);
 
-/* Parse the URL without applying defaults. A host with %h is left as it is. *hostkey is set to the pinned host key in effect, or
- * NULL. */
+/* Parse the URL without applying defaults. A host with %h is left as it is. *hostkey is set to the
+ * pinned host key in effect, or NULL. */
 MUST_USE enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena,
                                   struct host_url *out, const char **hostkey, struct err *err);
 
