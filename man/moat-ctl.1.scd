@@ -67,6 +67,22 @@ OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. I
 loopback name, moat uses another and reports the substitution. With *--ssh-try-loopback-names=false*, a
 denied name is an error, and moat reports which loopback name the SSH host allows.
 
+## One SSH host for each endpoint
+
+In the host of *--ssh-url*, *%h* is the host of each endpoint, and *%%* is a percent sign. With
+*--ssh-url 'ann@%h'* or *--ssh-url 'ssh://ann@%h:2222'*, a connection to https://etcd-2:2379 logs in at
+etcd-2. Each host has one SSH session. TLS still verifies the endpoint's name.
+
+- The SSH host connects to the endpoint's port on localhost. If that is denied or refused, it connects to
+  the endpoint's own address. With *--ssh-command*, only localhost is tried.
+- ~/.ssh/config and /etc/ssh/ssh\_config apply to each host, and supply what the URL and the flags leave
+  open. The default user is the local user. Forwards in these files are ignored.
+- An unknown host key is rejected, unless *StrictHostKeyChecking* accepts it. *--ssh-hostkey* applies to
+  all hosts.
+- The host must be an IP address, or a name of letters, digits, dots, hyphens and underscores.
+- The logins count towards *--dial-timeout*. If the key has a passphrase, add the key to ssh-agent, or name
+  it with *--ssh-id* to be asked before the first login.
+
 With *--ssh-command*, moat runs the given SSH program with *-W* for each connection. *--ssh-command* may
 include options; that program verifies the host key. *--ssh-command* never substitutes loopback names.
 
@@ -481,7 +497,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1 (default: true)
 
 *--ssh-url*=_TEXT_
-	connect through SSH host [user@]host[:port][?hostkey=KEY]
+	connect through SSH host [user@]host[:port][?hostkey=KEY]; %h: each endpoint's host
 
 *--user*=_TEXT_
 	log in as name[:password]; prompts if the password is omitted

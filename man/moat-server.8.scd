@@ -22,9 +22,6 @@ Each flag *--some-flag* can also be set as *ETCD\_SOME\_FLAG*; setting both is a
 variables cause a warning. All flags of etcd 3.4 to 3.7 are recognized:
 an unsupported flag prevents startup, and a flag without effect is logged.
 
-*--ssh-url* sends only this member's outgoing connections through SSH. The other members need their own
-route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
-
 # OPTIONS
 
 ## Member
@@ -245,7 +242,7 @@ route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*.
 	if the SSH server refuses to forward to one loopback name (localhost, 127.0.0.1 or ::1), try the other two. Default: true.
 
 *--ssh-url*=_TEXT_
-	SSH server through which this member connects to all other members, as [user@]host[:port][?hostkey=KEY].
+	SSH server through which this member connects to all other members, as [user@]host[:port][?hostkey=KEY]; with user@%h, log in at each member's own host.
 
 *--strict-reconfig-check*=_true|false_
 	reject membership changes that would cause a loss of quorum. Default: true.
@@ -529,6 +526,25 @@ directory. The server rejects a revoked certificate at once, and closes its open
 The server stores accepted lists, so changing or deleting the keys does not undo a revocation. The event
 *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored* reports
 a rejected value.
+
+# MEMBERS OVER SSH
+
+*--ssh-url* sends this member's outgoing connections to other members through SSH. The other members need
+their own route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*. A discovery service is
+contacted directly.
+
+With *--ssh-url 'user@%h'* on all members, the member logs in at each peer's own host, so only the SSH port
+must be open between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, write *%%h*.
+
+- Peers arrive through this machine's SSH server, which hides their addresses. The member therefore does not
+  compare the source address of a connection from this machine with the peer's certificate. Connections
+  from other machines are still compared, and *--peer-identity* applies to all connections.
+- moat.service cannot read home directories. Keep the key and known\_hosts in /etc.
+- Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and
+  *IdentitiesOnly yes*. Otherwise the server asks ssh-agent, if there is one, and pauses until the agent answers.
+- *ServerAliveInterval* and *ServerAliveCountMax* are at most 3, so a dead link is noticed within 12 s.
+- A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. Corrected keys,
+  known\_hosts and ssh\_config take effect without a restart.
 
 # SIGNALS
 

@@ -117,7 +117,8 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 
 *--ssh-url* _URL_, *--ssh-hostkey*, *--ssh-id*
 	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and configuration
-	files are read only with *-F*.
+	files are read only with *-F*. *%h* is the host of *--seeds*, which must all be on one host; the SSH host
+	then connects to their ports on localhost.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
 	Forward to these servers, as seen from the SSH host. Each *--seeds* server gets a port on 127.0.0.1: its

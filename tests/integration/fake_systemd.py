@@ -5,6 +5,7 @@
   systemctl enable|disable [--now] UNIT      notes it in /run/host/UNIT.enabled; a timer never fires
   systemctl cat|is-active|is-enabled UNIT    only sets the exit status
   systemctl disable --now etcd               stops the process that /run/host/etcd.pid names
+  systemctl reload ssh                       reloads sshd, the first process of the host
   journalctl ...                             prints the end of the host's journal
   dpkg --install --force-confold FILE        installs FILE, a moat program, and restarts the service
 """
@@ -81,6 +82,8 @@ def systemctl(*words):
         case ["restart"]:
             stop(unit)
             start(unit)
+        case ["reload"] if unit == "ssh":
+            os.kill(1, signal.SIGHUP)
         case ["reload"]:
             signal.pidfd_send_signal(running(unit), signal.SIGHUP)
         case ["enable"] | ["enable", "--now"]:

@@ -240,7 +240,7 @@ const struct conf_flag conf_flags[] = {
      .since = "moat"},
     {"ssh-url", CONF_CLUSTER, CONF_STRING, CONF_WORKS, "", FIELD(ssh_url),
      "SSH server through which this member connects to all other members, as "
-     "[user@]host[:port][?hostkey=KEY]",
+     "[user@]host[:port][?hostkey=KEY]; with user@%h, log in at each member's own host",
      .since = "moat"},
     {"strict-reconfig-check", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "true",
      FIELD(strict_reconfig_check), "reject membership changes that would cause a loss of quorum",
