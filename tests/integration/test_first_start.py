@@ -150,7 +150,7 @@ class Packaged(Server):
 
 def how_to():
     """The commands that the guide runs on the hosts, step by step. test_howto.py runs the whole page."""
-    steps = blocks("docs/howto/secure-cluster.md", HOW_TO)
+    steps = blocks("docs/howto/manual-cluster.md", HOW_TO)
     save, load = [re.findall(r"^ *ssh root@\S+ (.*)", step.text, re.M) for step in steps]
     return save, load, ["systemctl restart moat"], ["moat ctl endpoint health"]
 
@@ -168,7 +168,7 @@ def follow(block, member, endpoints):
         succeed("env", "ETCDCTL_ENDPOINTS=" + endpoints, "sh", "-c", line)
 
 
-@test("packaged single servers become one cluster as secure-cluster.md says, with or without data")
+@test("packaged single servers become one cluster as manual-cluster.md says, with or without data")
 def packaged(scratch):
     save, load, restart, verify = how_to()
     for has_data in (False, True):

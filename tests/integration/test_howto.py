@@ -11,8 +11,8 @@ from howto import CHECKOUT, Shell, blocks
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
 PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
-SECURE, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MONITORING, MIGRATE = (
-    f"docs/howto/{name}.md" for name in ("secure-cluster", "users-and-roles", "certificates",
+MANUAL, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MONITORING, MIGRATE = (
+    f"docs/howto/{name}.md" for name in ("manual-cluster", "users-and-roles", "certificates",
     "backup-and-restore", "replace-a-member", "upgrade", "monitoring", "migrate-from-etcd"))
 PEERS = "/run/lab/peers"
 
@@ -20,7 +20,7 @@ PEERS = "/run/lab/peers"
 def secure_cluster(scratch, *others, **options):
     """Three members, and other hosts. site.shell keeps the variables of the page."""
     site = Site(scratch, *MEMBERS, *others, **options)
-    site.shell.follow(SECURE, "Create the cluster")
+    site.shell.follow(MANUAL, "Create the cluster")
     return site
 
 
@@ -53,20 +53,20 @@ def requires_certificates(site):
             site.shell.fails(f"curl -sf --cacert pki/servers.pem {url}/version")
 
 
-@test("secure-cluster: the data of a single server becomes the data of the cluster")
+@test("manual-cluster: the data of a single server becomes the data of the cluster")
 def from_single_servers(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS, "systemctl start moat && moat ctl --command-timeout 30s put owner $(hostname)")
-    site.shell.follow(SECURE, "From single servers to a cluster", "Create the cluster")
+    site.shell.follow(MANUAL, "From single servers to a cluster", "Create the cluster")
     same([value(site, host, "owner") for host in MEMBERS], ["etcd-1"] * 3)
     same(voters(site), list(MEMBERS))
 
 
-@test("secure-cluster, users-and-roles, monitoring: each client has only the access that it needs")
+@test("manual-cluster, users-and-roles, monitoring: each client has only the access that it needs")
 def users_and_monitoring(scratch):
     site = Site(scratch, *MEMBERS, "monitor")
     site.on(MEMBERS, "systemctl start moat")
-    site.shell.follow(SECURE, "Create the cluster")
+    site.shell.follow(MANUAL, "Create the cluster")
     requires_certificates(site)
 
     reader = Shell(site.lab)
@@ -143,7 +143,7 @@ def replace(scratch):
     site.on(["etcd-4"], "systemctl start moat")
     site.on(["etcd-3"], "systemctl stop moat")
     reader = Shell(site.lab)
-    reader.follow(REPLACE, "Before you start", "Remove the old member", "Add the new member")
+    reader.follow(MANUAL, "Replace a member", "Remove the old member", "Add the new member")
     same(voters(site), ["etcd-1", "etcd-2", "etcd-4"])
     same(value(site, "etcd-4", "greeting"), "hello")
     site.on(["etcd-1", "etcd-2", "etcd-4"],
@@ -157,10 +157,13 @@ def replace(scratch):
 
     site.on(["etcd-2", "etcd-4"], "systemctl stop moat")
     reader = Shell(site.lab)
-    reader.follow(REPLACE, "Before you start", "Recover from the loss of a quorum")
+    reader.follow(MANUAL, "Replace a member")
+    reader.follow(REPLACE, "Recover from the loss of a quorum")
+    reader.sh("HOSTS=$NEWEST ETCDCTL_ENDPOINTS=https://$NEWEST:2379")
+    reader.sh("until moat ctl endpoint health; do sleep 1; done")
     same(voters(site), ["etcd-1"])
     reader.sh("NEW=etcd-2")
-    reader.follow(REPLACE, "Add the new member")
+    reader.follow(MANUAL, "Add the new member")
     same((voters(site), value(site, "etcd-2", "greeting")), (["etcd-1", "etcd-2"], "hello"))
 
 
