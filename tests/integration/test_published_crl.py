@@ -9,11 +9,12 @@ import shutil
 import signal
 import socket
 import ssl
+import time
 from pathlib import Path
 
 from cluster import Cluster
-from harness import check, free_port, has, same, test, wait_for
-from test_pki import Pki, openssl
+from harness import check, free_port, has, plain_environment, same, test, wait_for
+from test_pki import Pki, later, openssl
 
 CLIENTS, MEMBERS = b"/_moat/crl/clients", b"/_moat/crl/members"
 WAIT_S = 30
@@ -240,6 +241,21 @@ def by_snapshot(scratch):
     site.cluster.start_member(late)
     late.logs("server.state_installed")
     same([site.accepts("ann", late), site.accepts("bob", late)], [False, True])
+
+
+@test("an expired list in the --pki directory is not reported once a newer one has been published")
+def superseded(scratch):
+    site = Site(scratch, 1)
+    printed = openssl("crl", "-in", site.ca.file("crl.pem"), "-noout", "-nextupdate")
+    days = int(ssl.cert_time_to_seconds(printed.strip().partition("=")[2]) - time.time()) // 86400 + 2
+    site.ca("revoke", "ann", env={**plain_environment(), **later(days - 5)})
+    site.put(CLIENTS, Path(site.ca.file("crl.pem")).read_bytes())
+    site.first.logs("tls.crl_updated")
+    site.first.stop()
+    site.first.environment = later(days)
+    site.cluster.start_member(site.first)
+    site.first.logs(f"tls.expired  endpoint=peer  file={site.first.pki}/members-crl.pem")
+    check(f"file={site.first.pki}/crl.pem" not in site.first.log(), site.first.log())
 
 
 @test("a reload uses a renewed issuer")

@@ -161,6 +161,12 @@ void tls_config_reload(struct tls_config *s)
     tls_rescan_request(&s->rescan);
 }
 
+void tls_config_check_expiry(struct tls_config *s)
+{
+    record_expiry(s);
+    check_expiry(s);
+}
+
 static void warn_not_renewed(struct tls_config *s, const struct err *why)
 {
     log_warn(s->env->log, "tls.renewal_failed", "endpoint", STR(s->errors.endpoint), "why",
@@ -283,7 +289,8 @@ static enum rc load(struct tls_config *s, struct err *err)
     s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     env_after(s->env, &s->check, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     record_expiry(s);
-    check_expiry(s);
+    if (!s->issuer) /* a published list may be about to supersede an expired file */
+        check_expiry(s);
     cert_warnings_served(s);
     return RC_OK;
 }

@@ -95,6 +95,9 @@ void tls_config_watch(struct tls_config *s, struct tls *outgoing);
 /* Reload the listeners' TLS files on a worker thread, even if they appear unchanged. If loading
  * fails, the old settings stay in use and a warning is logged. */
 void tls_config_reload(struct tls_config *s);
+/* Update the expiry times and warn about them, after the published revocation lists have been
+ * loaded or have changed (net/tls/published.h). */
+void tls_config_check_expiry(struct tls_config *s);
 /* Append the certificate expiry and handshake failure metrics of the client and peer listeners to
  * out. Settings that do not use TLS are skipped. */
 void tls_config_metrics(const struct tls_config *clients, const struct tls_config *peers,

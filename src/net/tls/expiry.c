@@ -34,6 +34,21 @@ static struct tls_expiry last_of(X509_STORE *store)
     return last;
 }
 
+/* A published list supersedes the file's older list, which then need not be renewed. */
+static struct tls_expiry last_crl(const struct tls *t)
+{
+    struct tls_expiry last = last_of(t->credentials->revoked);
+    const STACK_OF(X509_CRL) *lists = published_lists(t->published.set);
+    for (int i = 0; i < sk_X509_CRL_num(lists); i++) {
+        const X509_CRL *crl = sk_X509_CRL_value(lists, i);
+        struct tls_expiry end =
+            end_of(X509_CRL_get0_lastUpdate(crl), X509_CRL_get0_nextUpdate(crl));
+        if (end.at_s > last.at_s)
+            last = end;
+    }
+    return last;
+}
+
 /* Of what is in one file, that which ends first counts. */
 static void add(struct tls_expiry *out, size_t *n, struct tls_expiry end, const char *file)
 {
@@ -60,6 +75,6 @@ size_t tls_expiries(const struct tls *t, struct tls_expiry out[TLS_EXPIRIES_MAX]
         add(out, &n, end, l->pairs.v[i].file);
     }
     add(out, &n, last_of(*t->opt.cacert ? SSL_CTX_get_cert_store(l->ctx) : NULL), t->opt.cacert);
-    add(out, &n, last_of(l->revoked), t->opt.clients.crl);
+    add(out, &n, last_crl(t), t->opt.clients.crl);
     return n;
 }

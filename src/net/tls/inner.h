@@ -120,6 +120,7 @@ bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v);
 void verdict_fini(struct verdict *v);
 
 /* published.c */
+const STACK_OF(X509_CRL) *published_lists(const struct published *p); /* NULL if p is NULL */
 bool crl_revokes(X509_CRL *crl, X509 *x);
 bool published_revokes(const struct published_slot *slot, X509 *x);
 

@@ -18,7 +18,7 @@ struct published {
     STACK_OF(X509_CRL) *lists;
 };
 
-static const STACK_OF(X509_CRL) *lists_of(const struct published *p)
+const STACK_OF(X509_CRL) *published_lists(const struct published *p)
 {
     return p ? p->lists : NULL;
 }
@@ -56,7 +56,7 @@ void published_write(const struct published *p, struct buf *out)
     BIO *bio = BIO_new(BIO_s_mem());
     char *text;
     must(bio);
-    for (int i = 0; i < sk_X509_CRL_num(lists_of(p)); i++) {
+    for (int i = 0; i < sk_X509_CRL_num(published_lists(p)); i++) {
         int written = PEM_write_bio_X509_CRL(bio, sk_X509_CRL_value(p->lists, i));
         must(written == 1);
     }
@@ -160,7 +160,7 @@ enum rc published_merge(struct published **set, struct slice offered, const stru
     if (n <= 0 || n > PUBLISHED_LISTS_MAX)
         return err_set(err, RC_MALFORMED, "the value does not consist of 1 to %d revocation lists",
                        PUBLISHED_LISTS_MAX);
-    struct merge m = {.set = copy_of(lists_of(*set))};
+    struct merge m = {.set = copy_of(published_lists(*set))};
     pem_file_read(&m.cas, opt->cacert, ROLE_CACERT);
     if (opt->clients.crl && *opt->clients.crl)
         pem_file_read(&m.configured, opt->clients.crl, ROLE_CRL);
@@ -185,7 +185,7 @@ enum rc published_merge(struct published **set, struct slice offered, const stru
 
 void published_use(struct tls *t, const struct published *p)
 {
-    struct published *copy = copy_of(lists_of(p));
+    struct published *copy = copy_of(published_lists(p));
     int locked = CRYPTO_THREAD_write_lock(t->published.lock);
     must(locked == 1);
     struct published *old = t->published.set;
@@ -206,7 +206,7 @@ bool published_revokes(const struct published_slot *slot, X509 *x)
     bool revoked = false;
     int locked = CRYPTO_THREAD_read_lock(slot->lock);
     must(locked == 1);
-    for (int i = 0; !revoked && i < sk_X509_CRL_num(lists_of(slot->set)); i++)
+    for (int i = 0; !revoked && i < sk_X509_CRL_num(published_lists(slot->set)); i++)
         revoked = crl_revokes(sk_X509_CRL_value(slot->set->lists, i), x);
     CRYPTO_THREAD_unlock(slot->lock);
     return revoked;
@@ -229,7 +229,7 @@ static bool is_newest(const STACK_OF(X509_CRL) *lists, int at, uint64_t number)
 void published_numbers(const struct tls *t,
                        void (*fn)(void *arg, const char *issuer, uint64_t number), void *arg)
 {
-    struct published *all = copy_of(lists_of(t->published.set));
+    struct published *all = copy_of(published_lists(t->published.set));
     X509_STORE *file = t->credentials->revoked;
     const STACK_OF(X509_OBJECT) *objects = file ? X509_STORE_get0_objects(file) : NULL;
     for (int i = 0; i < sk_X509_OBJECT_num(objects); i++)

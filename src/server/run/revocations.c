@@ -141,6 +141,7 @@ static void on_merged(struct job *job)
     published_free(f->set);
     f->set = f->merged;
     published_numbers(f->config->tls, log_number, &(struct update){f, use_set(f)});
+    tls_config_check_expiry(f->config);
     submit(f, save, on_saved);
 }
 
@@ -288,6 +289,9 @@ void revocations_follow(struct revocations *r, struct kv *kv, struct tls_config 
     }
     on_check(&r->check);
     drain(r);
+    for (size_t i = 0; i < ARRAY_LEN(r->feeds); i++)
+        if (r->feeds[i].config)
+            tls_config_check_expiry(r->feeds[i].config);
 }
 
 void revocations_turn(struct revocations *r)
