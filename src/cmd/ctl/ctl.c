@@ -33,7 +33,7 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
 
 /* Settings */
 
-static int apply_environment(struct ctl *ctl)
+int ctl_apply_environment(struct ctl *ctl)
 {
     struct buf warnings = {0};
     struct err err = {0};
@@ -173,6 +173,12 @@ static int resolve_endpoints(struct ctl *ctl)
     return EXIT_OK;
 }
 
+int ctl_resolve_endpoints(struct ctl *ctl)
+{
+    int code = resolve_endpoints(ctl);
+    return code == EXIT_OK ? reject_missing(ctl) : code;
+}
+
 static int resolve_format(struct ctl *ctl)
 {
     static const char *const names[] = {
@@ -203,15 +209,13 @@ static int resolve_route(struct ctl *ctl)
 
 int ctl_setup(struct ctl *ctl)
 {
-    int code = apply_environment(ctl);
+    int code = ctl_apply_environment(ctl);
     if (code == EXIT_OK)
         code = apply_directory(ctl);
     if (code == EXIT_OK && flag_bool(ctl->flags, "debug"))
         print_settings(ctl);
     if (code == EXIT_OK)
-        code = resolve_endpoints(ctl);
-    if (code == EXIT_OK)
-        code = reject_missing(ctl);
+        code = ctl_resolve_endpoints(ctl);
     if (code == EXIT_OK)
         code = resolve_format(ctl);
     return code == EXIT_OK ? resolve_route(ctl) : code;
@@ -320,7 +324,7 @@ static const char *required_domain(const struct ctl *ctl)
                                       !flag_bool(ctl->flags, "insecure-discovery"));
 }
 
-static struct credentials credentials_from_flags(const struct ctl *ctl)
+struct credentials ctl_credentials(const struct ctl *ctl)
 {
     return (struct credentials){
         .user = slice_str(flag_string(ctl->flags, "user")),
@@ -337,14 +341,14 @@ static struct credentials credentials_from_flags(const struct ctl *ctl)
 
 struct tls *ctl_page_tls(const struct ctl *ctl, struct err *err)
 {
-    struct credentials who = credentials_from_flags(ctl);
+    struct credentials who = ctl_credentials(ctl);
     who.tls.protocols = "http/1.1";
     return client_tls_new(&who.tls, err);
 }
 
 struct client *ctl_client(struct ctl *ctl, const struct slice *endpoints, size_t n, int *code)
 {
-    struct credentials who = credentials_from_flags(ctl);
+    struct credentials who = ctl_credentials(ctl);
     *code = ctl_split_user(ctl, "Password: ", &who);
     return *code == EXIT_OK ? ctl_client_as(ctl, endpoints, n, &who, code) : NULL;
 }

@@ -65,6 +65,9 @@ void ctl_explain(const struct ctl *ctl, const char *fmt, ...) PRINTF(2, 3);
  * settings. Under the name `moat ctl`, the client directory supplies those that are not set.
  * Returns EXIT_OK, or an exit code after printing the error. */
 int ctl_setup(struct ctl *ctl);
+/* Two of the steps of ctl_setup, with the same results. */
+int ctl_apply_environment(struct ctl *ctl);
+int ctl_resolve_endpoints(struct ctl *ctl);
 /* Call ctl_setup, then create an authenticated client in ctl->client. Returns EXIT_OK, or an exit
  * code after printing the error. */
 int ctl_connect(struct ctl *ctl);
@@ -85,6 +88,7 @@ struct credentials {
     bool secure;            /* use TLS even if an endpoint has no scheme */
 };
 
+struct credentials ctl_credentials(const struct ctl *ctl); /* from the flags */
 /* Like ctl_client, but with the given credentials. */
 struct client *ctl_client_as(struct ctl *ctl, const struct slice *endpoints, size_t n,
                              const struct credentials *who, int *code);
@@ -131,7 +135,7 @@ int ctl_del_request(struct ctl *ctl, struct pb_delete_range_request *out);
 int ctl_consistency(const char *text, bool *serializable);
 
 /* Prompt for a password on the terminal, without echo. In a script, read a line from standard input
- * instead. */
+ * instead; prompt may then be NULL. */
 int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out);
 /* Read a password from the next line of standard input, which must contain one word. */
 int ctl_read_password(struct ctl *ctl, struct slice *out);

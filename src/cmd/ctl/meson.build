@@ -29,6 +29,7 @@ lib = static_library(folder.underscorify(), files(
   'progress.c',
   'role.c',
   'snapshot.c',
+  'survey_options.c',
   'txn.c',
   'user.c',
   'watch.c',

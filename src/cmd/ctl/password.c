@@ -41,7 +41,8 @@ int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out)
     char text[PASSWORD_MAX + 1];
     size_t n = 0;
     if (!isatty(STDIN_FILENO)) {
-        printf("%s\n", prompt);
+        if (prompt)
+            printf("%s\n", prompt);
         return read_piped(ctl, out);
     }
     enum rc rc = prompt_secret(prompt, text, sizeof(text), &n);

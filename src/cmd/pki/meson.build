@@ -1,6 +1,5 @@
 lib = static_library(folder.underscorify(), files(
   'check.c',
-  'doctor.c',
   'export.c',
   'issue.c',
   'pki.c',

@@ -199,8 +199,9 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
                                   : cli_unknown_command(cli, "");
         return false;
     }
-    if (rc == RC_OK &&
-        (command_is_parent(cli->program, cli->command) || flag_bool(&cli->flags, "help"))) {
+    bool runs = !command_is_parent(cli->program, cli->command) ||
+                (cli->command && cli->command->runs_alone);
+    if (rc == RC_OK && (!runs || flag_bool(&cli->flags, "help"))) {
         show_help(cli, cli->command);
         return false;
     }

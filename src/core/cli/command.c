@@ -140,7 +140,8 @@ void command_flags(const struct program *p, const struct command *c, struct flag
 {
     static const struct flag help = {"help", FLAG_BOOL, NULL, NULL, 'h'};
     for (const struct command *at = c; at; at = command_parent(p, at))
-        flag_values_add(values, at->flags, at->flags_n);
+        if (at == c || !at->runs_alone)
+            flag_values_add(values, at->flags, at->flags_n);
     flag_values_add(values, p->flags, p->flags_n);
     flag_values_add(values, &help, 1);
 }

@@ -27,6 +27,8 @@ struct command {
     /* Set if the command exists only in moat, not in the etcd program that moat replaces. Such a
      * command cannot be abbreviated, and is not suggested when moat runs as etcdctl. */
     bool own;
+    /* The command has subcommands, but also runs without one. They do not inherit its options. */
+    bool runs_alone;
 };
 
 /* Sets the options of a command in a row of a command table. The row's struct command member must

@@ -74,6 +74,8 @@ void help_usage(const struct program *p, const char *name, const struct command 
     struct flag_values own = {.one_dash = p->one_dash};
     struct flag_values common = {.one_dash = p->one_dash};
     buf_printf(out, "Usage:\n  %s%s%s", name, space, path);
+    if (c && c->runs_alone)
+        buf_printf(out, " [flags]\n  %s %s", name, path);
     if (parent) {
         buf_append_str(out, " [command]\n");
         subcommands(p, c, out);
@@ -84,7 +86,8 @@ void help_usage(const struct program *p, const char *name, const struct command 
     if (c)
         flag_values_add(&own, c->flags, c->flags_n);
     for (const struct command *above = c; above && (above = command_parent(p, above));)
-        flag_values_add(&common, above->flags, above->flags_n);
+        if (!above->runs_alone)
+            flag_values_add(&common, above->flags, above->flags_n);
     if (!p->flags_apart)
         flag_values_add(c ? &common : &own, p->flags, p->flags_n);
     if (c || !p->flags_apart)

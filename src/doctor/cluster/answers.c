@@ -243,6 +243,8 @@ void answers_describe_server(struct target *t, struct survey_server *out)
                                   .diagnosis = diagnosis->response};
     if (list)
         out->list = *list;
+    out->serves_v2 = t->v2_page && t->v2_page->status != 0 &&
+                     fetch_request_header(t->v2_page, "x-etcd-cluster-id").n > 0;
     take_page(t, out);
     if (out->diagnosis)
         take_clock(t, out->diagnosis->time_ns, 0, diagnosis->sent_ns, diagnosis->took_ns, out);

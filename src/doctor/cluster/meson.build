@@ -1,9 +1,16 @@
 lib = static_library(folder.underscorify(), files(
+  'access_rules.c',
   'answers.c',
+  'data_rules.c',
   'handshake.c',
+  'member_rules.c',
   'membership.c',
   'metric.c',
+  'peer_refusal.c',
   'questions.c',
+  'rules.c',
+  'security_rules.c',
   'survey.c',
   'target.c',
+  'words.c',
 ), kwargs: folder_options)

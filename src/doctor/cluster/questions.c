@@ -54,6 +54,10 @@ void questions_ask_server(struct target *t, enum survey_depth depth)
     if (depth == SURVEY_THOROUGH && !is_logging_in(t) && !question_is_denied(status) &&
         has_page(t) && !is_etcd(t))
         target_ask(t, ASK_DIAGNOSIS, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0});
+    if (depth == SURVEY_THOROUGH &&
+        (is_etcd(t) || question_is_denied(status) ||
+         (is_over(t, ASK_DIAGNOSIS) && !t->questions[ASK_DIAGNOSIS].response)))
+        target_fetch_v2(t);
 }
 
 bool questions_has_read(const struct target *t)

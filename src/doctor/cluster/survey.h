@@ -95,7 +95,8 @@ struct survey_server {
     /* Thorough. NULL if the server did not report it. */
     const struct pb_hash_kv_response *hash; /* all servers hash the same revision */
     const struct pb_diagnose_response *diagnosis;
-    bool idle; /* two status responses had the same applied index and revision */
+    bool serves_v2; /* asked only if the server does not report its own findings */
+    bool idle;      /* two status responses had the same applied index and revision */
 };
 
 /* A member of the cluster, with the best of the servers that were asked for it. */

@@ -33,12 +33,18 @@ static void disconnect(struct target *t)
     fetch_request_close_idle(&t->idle_pages);
 }
 
+static void free_pages(struct target *t)
+{
+    fetch_request_free(t->page);
+    fetch_request_free(t->v2_page);
+    t->page = t->v2_page = NULL;
+}
+
 static void forget_run(struct target *t)
 {
     for (enum question_id id = 0; id < ASK_COUNT; id++)
         target_forget(t, id);
-    fetch_request_free(t->page);
-    t->page = NULL;
+    free_pages(t);
     t->page_took_ns = 0;
     t->failure = (struct err){0};
 }
@@ -226,17 +232,28 @@ static void collect_or_repeat(struct target *t, struct question *q)
 
 /* ---- A run ---- */
 
+static struct fetch_request *fetch(struct target *t, const char *path)
+{
+    return fetch_request_new(t->shared->loop, &t->at,
+                             &(struct fetch_request_options){.method = "GET",
+                                                             .target = slice_str(path),
+                                                             .response_max = FETCH_GET_MAX,
+                                                             .tls = t->shared->page_tls,
+                                                             .kept = &t->idle_pages});
+}
+
 void target_fetch_metrics(struct target *t)
 {
     if (t->page || !t->connected)
         return;
     t->page_sent_ns = blocking_now_ns();
-    t->page = fetch_request_new(t->shared->loop, &t->at,
-                                &(struct fetch_request_options){.method = "GET",
-                                                                .target = SLICE_LIT("/metrics"),
-                                                                .response_max = FETCH_GET_MAX,
-                                                                .tls = t->shared->page_tls,
-                                                                .kept = &t->idle_pages});
+    t->page = fetch(t, "/metrics");
+}
+
+void target_fetch_v2(struct target *t)
+{
+    if (!t->v2_page && t->connected)
+        t->v2_page = fetch(t, "/v2/keys/moat-doctor");
 }
 
 void target_advance(struct target *t)
@@ -259,7 +276,7 @@ bool target_is_waiting(const struct target *t)
         if (t->questions[id].state == QUESTION_OPEN)
             return true;
     return (!t->connected && t->failure.rc == RC_OK) || (t->page && t->page->rc == RC_AGAIN) ||
-           t->handshake.dial;
+           (t->v2_page && t->v2_page->rc == RC_AGAIN) || t->handshake.dial;
 }
 
 void target_end(struct target *t)
@@ -282,7 +299,6 @@ void target_end(struct target *t)
         return;
     /* The server may have vanished without closing the connection. */
     err_set(&t->failure, RC_TIMEOUT, "no answer");
-    fetch_request_free(t->page);
-    t->page = NULL;
+    free_pages(t);
     disconnect(t);
 }

@@ -72,6 +72,7 @@ struct target {
     struct err failure; /* of the connection */
     struct question questions[ASK_COUNT];
     struct fetch_request *page; /* /metrics */
+    struct fetch_request *v2_page;
     uint64_t page_sent_ns;
     uint64_t page_took_ns; /* 0 until the response has begun */
 };
@@ -91,6 +92,7 @@ void target_ask(struct target *t, enum question_id id, enum wire_method_id metho
                 const void *request);
 void target_forget(struct target *t, enum question_id id); /* allows asking again */
 void target_fetch_metrics(struct target *t);
+void target_fetch_v2(struct target *t); /* reads a key that does not exist */
 
 /* Return true if the password or token may be sent to this server. */
 bool target_is_trusted(const struct target *t);

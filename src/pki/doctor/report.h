@@ -10,7 +10,22 @@
 void doctor_print(const struct rule_report *r, struct buf *out);
 
 /* Append a JSON object whose "findings" array has one object per finding, with the keys "id",
- * "severity", "where", "cause", "rule" and "fix". The severity is "error" or "warning". */
+ * "severity", "where", "cause", "rule" and "fix". The severity is "error" or "warning". "cis" is
+ * added if the rule is a control of the CIS Kubernetes Benchmark. */
 void doctor_print_json(const struct rule_report *r, struct buf *out);
+
+/* How `moat doctor` has reached the cluster. */
+struct doctor_connection {
+    const char *source; /* where the settings came from; "" if there are none */
+    const struct slice *endpoints;
+    size_t endpoints_n;
+};
+
+/* Append the findings, errors first, then what was and was not checked, and a verdict. */
+void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c,
+                          struct buf *out);
+/* Like doctor_print_json, with the further keys "checked", "not_checked" and "connection". */
+void doctor_print_summary_json(const struct rule_report *r, const struct doctor_connection *c,
+                               struct buf *out);
 
 #endif

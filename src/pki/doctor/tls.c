@@ -384,7 +384,7 @@ void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out)
         (void)rule_apply(link_rules, ARRAY_LEN(link_rules), 1, &subject, c->link->url, out);
     }
     if (c->link && c->link->secure && sk_X509_num(c->link->tries[PROBE_TLS].chain) > 0) {
-        shown.where = "the server's certificate";
+        shown.where = DOCTOR_SERVED_CHAIN;
         shown.chain = c->link->tries[PROBE_TLS].chain;
         shown.server = true;
         shown.host = c->host;

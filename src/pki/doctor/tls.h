@@ -10,6 +10,9 @@
 #include "core/diag/rule.h"
 #include "pki/doctor/probe.h"
 
+/* The place of findings about the certificates that the probed server presented. */
+#define DOCTOR_SERVED_CHAIN "the server's certificate"
+
 struct doctor_link {
     const char *url;
     bool secure; /* a client would use TLS for this URL */

@@ -1,0 +1,221 @@
+/* Rules about reaching the servers from this machine: TLS, the endpoints and the login. */
+#include "core/base/mem.h"
+#include "doctor/cluster/inner.h"
+#include "doctor/cluster/membership.h"
+#include "doctor/cluster/metric.h"
+
+#include <inttypes.h>
+
+/* ---- TLS ---- */
+
+static bool is_reported(const struct exam *e, const struct rule_finding *f)
+{
+    for (size_t i = 0; i < e->report->n; i++)
+        if (strcmp(e->report->v[i].rule->id, f->rule->id) == 0 &&
+            strcmp(e->report->v[i].cause, f->cause) == 0)
+            return true;
+    return false;
+}
+
+static bool is_about_server(const struct rule_finding *f, const struct survey_server *s)
+{
+    return strcmp(f->where, DOCTOR_SERVED_CHAIN) == 0 || strcmp(f->where, s->url) == 0;
+}
+
+/* Return true if a finding of `moat doctor tls` belongs in this report. */
+static bool is_relevant(const struct exam *e, const struct survey_server *s,
+                        const struct rule_finding *f)
+{
+    const struct survey_member *m = exam_member_at(e, s);
+    const char *id = f->rule->id;
+    if (strcmp(id, "link-unreachable") == 0 || strcmp(id, "link-silent") == 0)
+        return false; /* the rules about members know more */
+    if (s->reach == SURVEY_UNREACHABLE)
+        return strcmp(id, "link-unprotected") != 0;
+    /* The connection works, so only what will stop working is of interest. */
+    return strncmp(id, "cert-", 5) == 0 &&
+           !(is_about_server(f, s) && m && exam_knows_settings(e, m));
+}
+
+/* Returns true if TLS explains why the server did not answer. */
+static bool examine_tls(const struct exam *e, const struct survey_server *s, X509_STORE **system)
+{
+    const struct survey_result *r = e->r;
+    struct rule_report found = {0};
+    struct fetch_endpoint at;
+    bool explained = false;
+    if (!s->link->url || (s->reach != SURVEY_UNREACHABLE && !(e->about & THOROUGH)))
+        return false;
+    if (!*system && !r->cacert && s->link->tries[PROBE_TLS].chain && s->reach == SURVEY_UNREACHABLE)
+        *system = pem_file_system_cas_new();
+    fetch_endpoint_parse(slice_str(s->url), &at);
+    doctor_examine_tls(&(struct doctor_case){.cert = s->link->secure ? r->cert : NULL,
+                                             .key = s->link->secure ? r->key : NULL,
+                                             .cacert = s->link->secure ? r->cacert : NULL,
+                                             .link = s->link,
+                                             .host = at.host,
+                                             .system = *system,
+                                             .now_s = r->now_s},
+                       &found);
+    for (size_t i = 0; i < found.n; i++) {
+        const struct rule_finding *f = &found.v[i];
+        bool served = strcmp(f->where, DOCTOR_SERVED_CHAIN) == 0;
+        if (!is_relevant(e, s, f))
+            continue;
+        explained |= !f->rule->warning && s->reach == SURVEY_UNREACHABLE;
+        if (!is_reported(e, f))
+            rule_report_add(e->report, f->rule, served ? s->url : f->where, f->cause, f->fix);
+    }
+    rule_report_fini(&found);
+    fetch_endpoint_fini(&at);
+    return explained;
+}
+
+/* ---- One cluster ---- */
+
+/* Two single servers with equal flags differ in nothing but their processes. */
+static bool are_twins(const struct survey_server *a, const struct survey_server *b)
+{
+    const struct survey_server *both[] = {a, b};
+    double started[2];
+    for (size_t i = 0; i < ARRAY_LEN(both); i++) {
+        char id[24];
+        WORD(id, "%" PRIx64, a->id);
+        /* Behind a proxy, the metrics may be those of another process than the status. */
+        if (both[i]->id != a->id ||
+            !slice_is(metric_find_label(both[i]->metrics, "etcd_server_id", "server_id"), id) ||
+            metric_find(both[i]->metrics, "process_start_time_seconds", &started[i]) != RC_OK)
+            return false;
+    }
+    return started[0] != started[1];
+}
+
+static bool differ(const struct survey_server *a, const struct survey_server *b, struct buf *why)
+{
+    if (a->reach != SURVEY_ANSWERED || b->reach != SURVEY_ANSWERED)
+        return false;
+    /* A member's client URL that leads to another cluster has a rule of its own. */
+    if (!(a->given && b->given) && a->status.header->cluster_id != b->status.header->cluster_id)
+        return false;
+    if (!(a->given && b->given) && a->id == b->id)
+        return false;
+    if (!membership_differs(&(struct membership){&a->status, &a->list},
+                            &(struct membership){&b->status, &b->list}, why) &&
+        are_twins(a, b))
+        buf_printf(why, "are different servers with the same member ID (%" PRIx64 ")", a->id);
+    return why->n > 0;
+}
+
+static bool is_split(const void *subject, struct rule_values *w)
+{
+    const struct exam *e = ((const struct subject *)subject)->e;
+    const struct survey_server *servers = e->r->servers;
+    AUTO(buf_fini) struct buf why = {0};
+    for (size_t b = 1; b < e->r->servers_n; b++)
+        for (size_t a = 0; a < b; a++) {
+            if (!differ(&servers[a], &servers[b], &why))
+                continue;
+            WORD(w->got, "%s and %s %s", servers[a].url, servers[b].url,
+                 say_text(e, buf_slice(&why)));
+            WORD(w->who, "%s", servers[a].url);
+            return true;
+        }
+    return false;
+}
+
+static const struct diag_rule split_rules[] = {
+    {"endpoints-split", is_split, "the endpoints do not belong to the same cluster: {got}",
+     "all endpoints must be members of one cluster; otherwise clients see different data",
+     "list only the members of one cluster as endpoints, such as {who}; to join single servers "
+     "into one cluster, follow \"From single servers to a cluster\" in "
+     "docs/howto/secure-cluster.md",
+     STATE},
+};
+
+/* ---- Each endpoint ---- */
+
+static bool is_stray(const struct subject *s, struct rule_values *w)
+{
+    WORD(w->got, "%s", s->server->cause);
+    /* An unknown endpoint may be another address of a member that is down. */
+    return s->server->given && !exam_member_at(s->e, s->server) && !s->e->member_trouble &&
+           !exam_is_stopped(s->e, s->server->url);
+}
+
+static bool is_dead(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    if (s->server->reach != SURVEY_UNREACHABLE || !is_stray(s, w))
+        return false;
+    struct slice url = slice_str(s->server->url);
+    const struct pb_member listed = {.peer_urls = &url, .peer_urls_n = 1};
+    if (s->e->r->reference)
+        w->fix =
+            mem_printf("%s member list  # use these client URLs as the endpoints", say_ctl(s->e));
+    else if (url_is_loopback(url))
+        w->fix = mem_strdup("start the server, or correct the endpoint");
+    else
+        w->fix = mem_printf(
+            "%s  # examines the server's machine; or correct the endpoint",
+            say_on_host(s->e, &(struct survey_member){.listed = &listed}, "moat doctor"));
+    return true;
+}
+
+static bool is_not_ready(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return s->server->reach == SURVEY_NOT_READY && !s->server->status_denied && is_stray(s, w);
+}
+
+static bool has_dead_url(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct survey_member *m = exam_member_at(s->e, s->server);
+    if (!m || !m->answered || s->server->reach != SURVEY_UNREACHABLE)
+        return false;
+    WORD(w->who, "%s", say_name(s->e, m->listed));
+    WORD(w->got, "%s", s->server->cause);
+    WORD(w->want, "%s", m->server->url);
+    /* Through a tunnel or from another machine, a loopback URL says nothing. */
+    return s->server->given ||
+           url_is_loopback(slice_str(m->server->url)) == url_is_loopback(slice_str(s->server->url));
+}
+
+static const struct diag_rule endpoint_rules[] = {
+    {"endpoint-unreachable", is_dead, "no server answers at this endpoint: {got}",
+     "every endpoint must be the client URL of a running member", "{fix}", STATE},
+    {"endpoint-not-ready", is_not_ready,
+     "the server accepts connections, but does not report its status: {got}",
+     "a member serves clients only after it has reached a quorum and caught up",
+     "start the other members, and run `moat doctor` on each of their machines", STATE},
+    {"client-url-dead", has_dead_url,
+     "member {who} advertises this client URL, but answers only at {want}: {got}",
+     "clients that read the member list connect to the advertised client URLs",
+     "on member {who}, set --advertise-client-urls to {want}, or add {file} to "
+     "--listen-client-urls and open its port",
+     STATE, .warning = true},
+};
+
+void examine_access(struct exam *e)
+{
+    const struct survey_result *r = e->r;
+    bool *refuses = arena_zalloc(e->texts, r->servers_n * sizeof(*refuses));
+    X509_STORE *system = NULL;
+    e->refuses_client = refuses;
+    e->split = !rule_apply(split_rules, ARRAY_LEN(split_rules), e->about, &(struct subject){.e = e},
+                           "the endpoints", e->report);
+    for (size_t i = 0; i < r->servers_n; i++)
+        refuses[i] = examine_tls(e, &r->servers[i], &system);
+    if (system)
+        pem_file_system_cas_free(system);
+}
+
+void examine_endpoints(struct exam *e)
+{
+    for (size_t i = 0; i < e->r->servers_n; i++) {
+        const struct survey_server *s = &e->r->servers[i];
+        if (!e->refuses_client[i] && !(e->split && !s->given))
+            (void)rule_apply(endpoint_rules, ARRAY_LEN(endpoint_rules), e->about,
+                             &(struct subject){e, NULL, s}, s->url, e->report);
+    }
+}

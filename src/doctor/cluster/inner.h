@@ -1,0 +1,82 @@
+/* inner - what the rules about a cluster share: their subject, and the words for their findings. */
+#ifndef MOAT_DOCTOR_CLUSTER_INNER_H
+#define MOAT_DOCTOR_CLUSTER_INNER_H
+
+#include "doctor/cluster/rules.h"
+
+#include <stdio.h>
+
+#define WORD(to, ...) snprintf((to), sizeof(to), __VA_ARGS__)
+
+/* The values of diag_rule.about. */
+#define STATE    CLUSTER_RULE_STATE
+#define THOROUGH 1u
+
+struct exam {
+    const struct survey_result *r;
+    const struct cluster_context *context;
+    struct rule_report *report;
+    struct arena *texts; /* holds the results of the say_ functions */
+    unsigned about;      /* the rules that the survey's depth allows */
+    size_t earlier_n;    /* the findings about this machine, at the start of the report */
+    bool has_quorum;
+    /* Set by earlier rules, so that later ones do not report the consequences. */
+    bool split;          /* the endpoints are in different clusters, or have different histories */
+    bool member_trouble; /* a finding, here or about this machine, concerns the members */
+    const bool *refuses_client; /* for each server: a TLS finding explains why it did not answer */
+};
+
+/* The subject of every rule. member and server are NULL in rules about the whole cluster. */
+struct subject {
+    const struct exam *e;
+    const struct survey_member *member;
+    const struct survey_server *server;
+};
+
+/* ---- The stages of cluster_examine, in order ---- */
+
+void examine_access(struct exam *e);       /* access_rules.c */
+void examine_availability(struct exam *e); /* member_rules.c */
+void examine_endpoints(struct exam *e);    /* access_rules.c */
+void examine_data(struct exam *e);         /* data_rules.c */
+void examine_security(struct exam *e);     /* security_rules.c */
+
+/* ---- peer_refusal.c ---- */
+
+/* Return why the other members and m reject each other's connections, or NULL if that is not known.
+ * *fix is then what to do. */
+const char *peer_refusal(const struct exam *e, const struct survey_member *m, const char **fix);
+/* Return the member's connection to the member with this ID, or NULL if it did not report it. */
+const struct pb_peer_link *peer_link_of(const struct survey_member *m, uint64_t id);
+
+/* ---- words.c. Text from servers is escaped, so it cannot end a shell comment. ---- */
+
+const char *say(const struct exam *e, const char *format, ...) PRINTF(2, 3);
+const char *say_text(const struct exam *e, struct slice text);
+const char *say_quoted(const struct exam *e, struct slice word);            /* for the shell */
+const char *say_name(const struct exam *e, const struct pb_member *m);      /* or else its ID */
+const char *say_place(const struct exam *e, const struct survey_member *m); /* "member NAME" */
+const char *say_cluster(const struct exam *e);
+const char *say_size(const struct exam *e, int64_t bytes);
+/* A `moat ctl` command, without its subcommand, that reaches the cluster. */
+const char *say_ctl(const struct exam *e);
+/* A command that runs `command` on the member's machine. */
+const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command);
+/* The same for a fix that the member has suggested, which may be a command or a sentence. */
+const char *say_fix_on_host(const struct exam *e, const struct survey_member *m, const char *fix);
+/* The command that replaces a member whose data is lost or wrong. */
+const char *say_replace(const struct exam *e, const struct survey_member *m);
+
+bool url_is_loopback(struct slice url); /* also true for a Unix socket */
+/* Return the server on this machine that is this member, or NULL. */
+const struct machine_server *exam_local_server(const struct exam *e, const struct survey_member *m);
+/* Return true if the member's settings have been examined, by itself or on this machine. */
+bool exam_knows_settings(const struct exam *e, const struct survey_member *m);
+/* Return the member that a server is, or at whose client URL it is, or NULL. */
+const struct survey_member *exam_member_at(const struct exam *e, const struct survey_server *s);
+bool exam_has_finding(const struct exam *e, const char *id);
+/* Return true if the report says already that the server at this client URL is not running. */
+bool exam_is_stopped(const struct exam *e, const char *url);
+bool exam_is_etcd(const struct exam *e);
+
+#endif
