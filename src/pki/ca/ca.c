@@ -190,6 +190,40 @@ const struct issued *ca_find(const struct ca_dir *a, const char *name)
     return issued_find(&a->issued, name);
 }
 
+struct pki_key *issued_key(const struct issued *i)
+{
+    struct pki_cert *cert = NULL;
+    if (!i->cert || pki_cert_read(slice_str(i->cert), &cert, NULL) != RC_OK)
+        return NULL;
+    struct pki_key *key = pki_cert_key(cert);
+    pki_cert_free(cert);
+    return key;
+}
+
+bool issued_has_key(const struct issued *i, const struct pki_key *key)
+{
+    struct pki_key *own = issued_key(i);
+    bool same = own && pki_key_same(own, key);
+    pki_key_free(own);
+    return same;
+}
+
+const struct issued *ca_find_for_key(const struct ca_dir *a, const char *name,
+                                     const struct pki_key *key)
+{
+    for (size_t i = a->issued.n; i-- > 0;) {
+        const struct issued *is = &a->issued.v[i];
+        if (is->name && strcmp(is->name, name) == 0 && issued_has_key(is, key))
+            return is;
+    }
+    return NULL;
+}
+
+bool ca_is_valid(const struct ca_dir *a, const struct issued *i)
+{
+    return i && !i->revoked_s && i->until_s > a->now_s;
+}
+
 const struct ca *ca_issuer_of(const struct ca_dir *a, const struct issued *i)
 {
     return find_ca(a, i->ca);

@@ -123,6 +123,15 @@ const struct ca *ca_issuer_of(const struct ca_dir *a, const struct issued *i);
 /* Return the newest certificate issued for a name, or NULL if there is none. */
 const struct issued *issued_find(const struct issued_list *list, const char *name);
 const struct issued *ca_find(const struct ca_dir *a, const char *name);
+/* Return the newest certificate of a name that has this public key, or NULL if there is none. */
+const struct issued *ca_find_for_key(const struct ca_dir *a, const char *name,
+                                     const struct pki_key *key);
+
+/* Return the public key of a certificate, or NULL if it has none. The caller frees the key. */
+struct pki_key *issued_key(const struct issued *i);
+bool issued_has_key(const struct issued *i, const struct pki_key *key);
+/* Return whether the certificate is neither revoked nor expired. */
+bool ca_is_valid(const struct ca_dir *a, const struct issued *i);
 
 /* Append an event to the CA's record file and apply it to the state in memory. This invalidates all
  * pointers to struct issued. */

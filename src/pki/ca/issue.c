@@ -7,6 +7,7 @@
 #include "core/x509/member.h"
 #include "pki/ca/names.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -86,6 +87,18 @@ static enum rc read_hosts(const struct issue_request *r, struct pki_list *out, s
         rc = check_host(&out->v[i], err);
     }
     return rc;
+}
+
+/* A permitted domain includes its subdomains (RFC 5280 4.2.1.10). An excluded name with a leading
+ * dot matches only the subdomains, in OpenSSL and in Go. */
+static void exclude_subdomains(struct pki_template *issuer)
+{
+    for (size_t i = 0; i < issuer->permitted.n; i++) {
+        const struct pki_item *host = &issuer->permitted.v[i];
+        AUTO(mem_free_at) char *below = mem_printf(".%s", host->text);
+        if (host->kind == PKI_DNS && strcmp(host->text, "localhost") != 0)
+            pki_list_add(&issuer->excluded, PKI_DNS, slice_str(below));
+    }
 }
 
 static const struct ca *signer(const struct ca_dir *a, const struct rules_profile *profile)
@@ -225,11 +238,12 @@ static enum rc record_certificate(struct ca_dir *a, const char *name,
     event_serial(slice_of(t.serial, t.serial_n), serial);
     pki_cert_write(cert, &pem);
     buf_append_u8(&pem, '\0');
-    if (rc == RC_OK)
+    bool has_files = key || strcmp(profile->name, RULES_INVITATION) != 0;
+    if (rc == RC_OK && has_files)
         rc = atomic_file_make_dir(dir, err);
     if (rc == RC_OK)
         rc = issue_check_room(a, err);
-    if (rc == RC_OK && !ca_is_writable_dir(dir))
+    if (rc == RC_OK && has_files && !ca_is_writable_dir(dir))
         rc = err_set(err, RC_IO,
                      "cannot write to %s: if the directory now belongs to another user, move the "
                      "directory elsewhere",
@@ -315,15 +329,65 @@ enum rc ca_issue(struct ca_dir *a, const struct issue_request *r, bool *made, st
     return rc;
 }
 
+/* ---- For a key that is kept elsewhere ---- */
+
+/* The key of an earlier certificate must not stay next to a certificate that it does not match. */
+static void put_other_key_aside(const struct ca_dir *a, const char *name, const struct pki_key *key)
+{
+    AUTO(mem_free_at) char *path = ca_path(a, "issued/%s/key.pem", name);
+    AUTO(mem_free_at) char *aside = ca_path(a, "issued/%s/key.old", name);
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct pki_key *old = NULL;
+    if (atomic_file_read(path, &pem, NULL) == RC_OK &&
+        pki_key_read(buf_slice(&pem), NULL, &old, NULL) == RC_OK && !pki_key_same(old, key))
+        (void)rename(path, aside);
+    pki_key_free(old);
+}
+
+enum rc ca_issue_for_key(struct ca_dir *a, const struct issue_request *r, const struct pki_key *key,
+                         int64_t life_s, struct err *err)
+{
+    const struct rules_profile *found = NULL;
+    enum rc rc = rules_find(&a->rules, r->profile, &found, err);
+    if (rc != RC_OK)
+        return rc;
+    struct rules_profile profile = *found;
+    struct pki_list hosts = {0};
+    struct pki_template t = {0};
+    struct pki_cert *cert = NULL;
+    profile.life_s = life_s ? life_s : profile.life_s;
+    rc = read_hosts(r, &hosts, err);
+    if (rc == RC_OK)
+        rc = follow_profile(r->name, &profile, &hosts, &t, err);
+    exclude_subdomains(&t);
+    if (rc == RC_OK)
+        rc = set_life(a, &profile, &t.life, err);
+    if (rc == RC_OK && profile.issuer)
+        rc = try_issuer(a, r->name, &profile, &hosts, key, err);
+    if (rc == RC_OK)
+        rc = sign_or_explain(a, signer(a, &profile), &t, key, &cert, err);
+    if (rc == RC_OK) {
+        put_other_key_aside(a, r->name, key);
+        rc = record_certificate(a, r->name, &profile, cert, NULL, err);
+    }
+    pki_cert_free(cert);
+    pki_template_fini(&t);
+    pki_list_fini(&hosts);
+    return rc;
+}
+
 /* ---- The same again ---- */
 
+/* *exact: it is an issuer that does not cover subdomains. */
 static enum rc read_old(const struct issued *is, struct pki_cert **cert, struct pki_list *hosts,
-                        struct err *err)
+                        bool *exact, struct err *err)
 {
     struct pki_template t = {0};
     enum rc rc = pki_cert_read(slice_str(is->cert), cert, err);
     if (rc == RC_OK)
         rc = pki_cert_template(*cert, &t, err);
+    for (size_t i = 0; i < t.excluded.n; i++)
+        *exact = *exact || t.excluded.v[i].text[0] == '.';
     if (t.ca) {
         pki_member_hosts(&t, hosts);
     } else {
@@ -343,6 +407,7 @@ enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *e
     struct pki_key *key = NULL;
     struct pki_list hosts = {0};
     struct pki_template t = {0};
+    bool exact = false;
     if (!is)
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
@@ -351,9 +416,11 @@ enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *e
                        "the certificate of %s was revoked: issue a new certificate", name);
     enum rc rc = rules_find(&a->rules, is->profile, &profile, err);
     if (rc == RC_OK)
-        rc = read_old(is, &old, &hosts, err);
+        rc = read_old(is, &old, &hosts, &exact, err);
     if (rc == RC_OK)
         rc = follow_profile(name, profile, &hosts, &t, err);
+    if (exact)
+        exclude_subdomains(&t);
     if (rc == RC_OK)
         rc = set_life(a, profile, &t.life, err);
     if (rc == RC_OK && new_key)

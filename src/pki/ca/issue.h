@@ -29,6 +29,13 @@ struct issue_request {
 MUST_USE enum rc ca_issue(struct ca_dir *a, const struct issue_request *r, bool *made,
                           struct err *err);
 
+/* Issue a certificate for a public key whose private key stays with its owner. The caller has
+ * verified that the requester holds that key. r->replace is ignored, and other certificates of the
+ * name stay valid. A member's issuer covers exactly r->hosts, without their subdomains. life_s
+ * overrides the profile's lifetime, unless it is 0. Fails like ca_issue. */
+MUST_USE enum rc ca_issue_for_key(struct ca_dir *a, const struct issue_request *r,
+                                  const struct pki_key *key, int64_t life_s, struct err *err);
+
 /* Reissue a name's certificate with the lifetime that its profile now specifies. Unless new_key is
  * set, the public key stays the same, and the private key need not be in the directory. */
 MUST_USE enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *err);

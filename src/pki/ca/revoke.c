@@ -47,6 +47,19 @@ enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err 
     return rc;
 }
 
+enum rc ca_revoke_key(struct ca_dir *a, const char *name, const struct pki_key *key,
+                      struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < a->issued.n && rc == RC_OK; i++) {
+        const struct issued *is = &a->issued.v[i];
+        if (is->name && strcmp(is->name, name) == 0 && !is->revoked_s && is->until_s > a->now_s &&
+            issued_has_key(is, key))
+            rc = revoke_one(a, is, err);
+    }
+    return rc;
+}
+
 /* People copy it from where it is hexadecimal, with 0x, with colons, or plain. */
 static enum rc read_serial(const char *text, char out[EVENT_SERIAL_LEN + 1], struct err *err)
 {
@@ -164,6 +177,14 @@ static bool is_due(const struct ca_dir *a, const struct ca *ca)
 {
     return ca->crl_outdated || ca->crl_until_s - a->now_s < a->rules.crl_life_s / 2 ||
            ca_check_crl(a, ca, NULL) != RC_OK;
+}
+
+bool ca_crls_are_due(const struct ca_dir *a)
+{
+    for (size_t i = 0; i < a->cas_n; i++)
+        if (!a->cas[i].retired && is_due(a, &a->cas[i]))
+            return true;
+    return false;
 }
 
 /* One whose key was put away has revoked all that it will, until that is back. It holds up no

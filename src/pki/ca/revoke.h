@@ -24,6 +24,13 @@ MUST_USE enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struc
  * revoked a certificate that has not expired. */
 bool ca_crl_is_outdated(const struct ca_dir *a, const struct ca *ca);
 
+/* Revoke the valid certificates of a name that have this public key, if there are any. */
+MUST_USE enum rc ca_revoke_key(struct ca_dir *a, const char *name, const struct pki_key *key,
+                               struct err *err);
+
+/* Return whether ca_finish would renew a CRL. */
+bool ca_crls_are_due(const struct ca_dir *a);
+
 /* Generate a new CRL for every CA now, and update all derived files. */
 MUST_USE enum rc ca_renew_crls(struct ca_dir *a, struct err *err);
 

@@ -29,6 +29,11 @@ const char rules_initial[] =
     "  # etcd's grpc-proxy wants a certificate without a common name.\n"
     "  proxy: {use: [server, client], life: 365d, common-name: no}\n";
 
+static const struct rules_profile built_in[] = {
+    {.name = (char[]){RULES_ENROLLED}, .usages = TO(PKI_CLIENT_AUTH), .life_s = 825 * 86400L},
+    {.name = (char[]){RULES_INVITATION}, .usages = TO(PKI_CLIENT_AUTH), .life_s = LIFE_MIN},
+};
+
 struct reader {
     const char *path;
     struct rules *out;
@@ -233,9 +238,10 @@ enum rc rules_find(const struct rules *p, const char *name, const struct rules_p
                    struct err *err)
 {
     AUTO(buf_fini) struct buf known = {0};
-    for (size_t i = 0; i < p->n; i++) {
-        if (strcmp(p->v[i].name, name) == 0) {
-            *out = &p->v[i];
+    for (size_t i = 0; i < p->n + ARRAY_LEN(built_in); i++) {
+        const struct rules_profile *profile = i < p->n ? &p->v[i] : &built_in[i - p->n];
+        if (strcmp(profile->name, name) == 0) {
+            *out = profile;
             return RC_OK;
         }
     }

@@ -28,6 +28,11 @@ struct rules {
     size_t n;
 };
 
+/* Profiles that exist even if policy.yaml does not define them: for the clients that `moat init`
+ * and `moat join` enrol, and for the certificates in tokens. */
+#define RULES_ENROLLED   "enrolled"
+#define RULES_INVITATION "invitation"
+
 extern const char rules_initial[]; /* contents of policy.yaml in a new directory */
 
 /* Parse the text of policy.yaml. path is used only in error messages, which begin with the file

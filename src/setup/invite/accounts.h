@@ -6,6 +6,9 @@
 #include "etcd/client/client.h"
 #include "setup/invite/fields.h"
 
+/* The user of a token has this name, followed by the invitation's ID. */
+#define ACCOUNTS_INVITATION_PREFIX "invite-"
+
 /* Create the users root and AUTHORITY_USER, without passwords and with the role root, and enable
  * authentication. `moat init` calls this before the first member opens a port. */
 MUST_USE enum rc accounts_enable_auth(struct client *c, struct err *err);

@@ -57,6 +57,12 @@ MUST_USE enum rc attendant_invite_founders(struct attendant *a, unsigned members
 MUST_USE enum rc attendant_cancel(struct attendant *a, const char *id, bool *published,
                                   struct err *err);
 
+/* Report the progress that has not been reported yet. attendant_step also does this. */
+MUST_USE enum rc attendant_report_progress(struct attendant *a, struct err *err);
+
+/* Only renew and publish revocation lists and certificates, and serve no invitation. */
+MUST_USE enum rc attendant_publish(struct attendant *a, struct err *err);
+
 /* Do everything that is due, once. A failure is returned, and not reported as an event. */
 MUST_USE enum rc attendant_step(struct attendant *a, struct err *err);
 

@@ -45,12 +45,15 @@ struct invitation { /* no string of a loaded invitation is NULL */
     bool prepared;     /* the token's user exists, and a member to replace is removed */
     bool cancelled;
     /* The accepted request, and when it came. */
+    const char *request_text; /* as it was in the mailbox */
     struct message_request request;
     int64_t used_s;
     uint64_t member_id;
     int64_t silent_since_s;  /* since when the new member has been unreachable; 0 if it is not */
     const char *refused;     /* the ID of the last request that was refused or undone */
     const char *refusal;     /* the reason */
+    bool name_taken;
+    const char *waits_for; /* why the cluster cannot add the member yet */
     struct texts history;    /* sentences for the operator, oldest first */
     int64_t history_dropped; /* number of earlier sentences that are no longer stored */
 };
@@ -69,6 +72,9 @@ struct invitation *invitations_find(const struct invitations *list, const char *
 /* Write or delete an invitation's file. The caller holds the attendants' lock. */
 MUST_USE enum rc invitation_save(const char *dir, const struct invitation *i, struct err *err);
 void invitation_delete(const char *dir, const struct invitation *i);
+
+/* Copy an invitation, with its strings in the arena. */
+void invitation_copy(const struct invitation *i, struct arena *arena, struct invitation *out);
 
 /* Return whether the invitation needs no attendant any more. */
 bool invitation_is_finished(const struct invitation *i);

@@ -6,10 +6,10 @@
 #ifndef MOAT_SETUP_INVITE_MESSAGE_H
 #define MOAT_SETUP_INVITE_MESSAGE_H
 
+#include "core/x509/key.h"
 #include "setup/invite/fields.h"
 #include "setup/invite/token.h"
 
-#define MESSAGE_PREFIX    "/_moat/invite/" /* followed by ID/request, ID/answer or ID/receipt */
 #define MESSAGE_BYTES_MAX (1u << 20)
 #define MESSAGE_ID_LEN    32u
 
@@ -38,11 +38,12 @@ enum answer_state {
     ANSWER_STATES
 };
 
-/* The fields after `note` are set from ANSWER_GRANTED on. Unused strings are "". */
+/* The fields from `user` on are set once the request is granted. Unused strings are "". */
 struct message_answer {
     const char *request; /* the ID of the request that is answered (message_id) */
     unsigned state;      /* enum answer_state */
     const char *note;    /* a sentence about the state; for a refusal, the cause and what to do */
+    bool name_taken;     /* the request was refused only because of the member's name */
     const char *user;
     const char *client_cert; /* the client directory's cert.pem */
     const char *servers;     /* servers.pem */
@@ -75,6 +76,14 @@ void message_write(const struct token *t, enum message_kind kind, const void *me
  * RC_PERMISSION if no holder of the token wrote it, and RC_MALFORMED if it cannot be parsed. */
 MUST_USE enum rc message_read(const struct token *t, enum message_kind kind, struct slice text,
                               struct arena *arena, void *out);
+
+/* Return whether two requests have the same client key, and whether they also ask for the same. */
+bool message_same_key(const struct message_request *a, const struct message_request *b);
+bool message_same_request(const struct message_request *a, const struct message_request *b);
+
+/* Return the key of a certificate request, or NULL if the request is not signed with that key. The
+ * caller frees the key. */
+struct pki_key *message_csr_key(const char *csr);
 
 /* Compute the ID of a written message. */
 void message_id(struct slice text, char out[MESSAGE_ID_LEN + 1]);

@@ -58,7 +58,7 @@ MUST_USE enum rc newcomer_send_request(struct newcomer *n, const struct newcomer
  *
  * RC_TIMEOUT     at the deadline; call again. If the cluster cannot be reached, err says so. If no
  *                answer has come yet, err says which command to run where. Otherwise err is empty.
- * RC_INVALID     the answer is ANSWER_REFUSED, and err has its note
+ * RC_INVALID     the answer is ANSWER_REFUSED, and err has its note; *out is set
  * RC_PERMISSION  the invitation has expired or was cancelled meanwhile */
 MUST_USE enum rc newcomer_await_answer(struct newcomer *n, uint64_t deadline_ns,
                                        struct message_answer *out, struct err *err);

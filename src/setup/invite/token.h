@@ -59,6 +59,10 @@ void token_write(const struct token *t, struct buf *out);
 /* Set t->id, which is derived from t->seed. */
 void token_derive_id(struct token *t);
 
+/* Append a CA certificate as PEM for each anchor, with which a client can verify the servers.
+ * Returns RC_MALFORMED if an anchor is damaged. */
+MUST_USE enum rc token_write_trusted(const struct token *t, struct buf *out, struct err *err);
+
 /* Append the invitation's private key as PEM. Free out with secret_buf_fini. */
 void token_write_key(const struct token *t, struct buf *out);
 

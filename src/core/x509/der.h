@@ -1,0 +1,17 @@
+/* der - certificates and public keys in their binary encoding, where PEM would be too long. */
+#ifndef MOAT_CORE_X509_DER_H
+#define MOAT_CORE_X509_DER_H
+
+#include "core/x509/cert.h"
+
+void pki_der_write_cert(const struct pki_cert *cert, struct buf *out);
+
+/* Append the public part of a key as a SubjectPublicKeyInfo (RFC 5280 4.1.2.7). */
+void pki_der_write_public_key(const struct pki_key *key, struct buf *out);
+/* Parse a SubjectPublicKeyInfo. Returns NULL if it is damaged. The caller frees the key. */
+struct pki_key *pki_der_read_public_key(struct slice der);
+
+/* Append DER bytes as a PEM block with a label such as "CERTIFICATE" (RFC 7468). */
+void pki_der_write_pem(const char *label, struct slice der, struct buf *out);
+
+#endif

@@ -1,0 +1,150 @@
+#include "pki/ca/merge.h"
+
+#include "core/base/mem.h"
+#include "core/x509/crl.h"
+#include "pki/ca/names.h"
+#include "pki/ca/revoke.h"
+
+#include <stdlib.h>
+
+static const struct issued *find_serial(const struct ca_dir *a, const char *serial)
+{
+    for (size_t i = 0; i < a->issued.n; i++)
+        if (strcmp(a->issued.v[i].serial, serial) == 0)
+            return &a->issued.v[i];
+    return NULL;
+}
+
+static void record(struct merge *m, struct event *e)
+{
+    m->lacks = true;
+    if (m->write && m->rc == RC_OK)
+        m->rc = ca_log_event(m->ca, e, m->err);
+}
+
+/* ---- Certificates ---- */
+
+static const struct ca *find_issuer(const struct ca_dir *a, const struct pki_cert *cert,
+                                    const struct pki_template *t)
+{
+    for (size_t i = 0; i < a->cas_n; i++) {
+        const struct ca *ca = &a->cas[i];
+        if (!ca->retired && ca->role == (t->ca ? CA_ROLE_MEMBERS : CA_ROLE_TLS) &&
+            pki_chain_verify(&ca->chain, cert, t->ca ? 0 : TO(PKI_CLIENT_AUTH), a->now_s, NULL) ==
+                RC_OK)
+            return ca;
+    }
+    return NULL;
+}
+
+/* The CAs' own certificates verify too, and servers' certificates are not renewed unattended. */
+static bool is_published_kind(const struct pki_template *t, struct slice name)
+{
+    const char *own = pki_list_find(&t->subject, PKI_COMMON_NAME);
+    return own && slice_is(name, own) && names_check(own, NULL) == RC_OK &&
+           (t->ca ? t->permitted.n > 0 && t->path_len == 0 : t->names.n == 0);
+}
+
+static void merge_certificate(struct merge *m, struct slice name, const struct pki_cert *cert)
+{
+    AUTO(buf_fini) struct buf pem = {0};
+    struct pki_template t = {0};
+    char serial[EVENT_SERIAL_LEN + 1];
+    if (pki_cert_template(cert, &t, NULL) != RC_OK)
+        return;
+    event_serial(slice_of(t.serial, t.serial_n), serial);
+    const struct ca *by = is_published_kind(&t, name) && !find_serial(m->ca, serial)
+                              ? find_issuer(m->ca, cert, &t)
+                              : NULL;
+    if (by) {
+        pki_cert_write(cert, &pem);
+        buf_append_u8(&pem, '\0');
+        record(m, &(struct event){.kind = EVENT_ISSUE,
+                                  .name = pki_list_find(&t.subject, PKI_COMMON_NAME),
+                                  .profile = t.ca ? "member" : RULES_ENROLLED,
+                                  .ca = by->id,
+                                  .serial = serial,
+                                  .until_s = t.life.to_s,
+                                  .cert = (const char *)pem.p});
+    }
+    pki_template_fini(&t);
+}
+
+void merge_certificates(struct merge *m, struct slice name, struct slice pem)
+{
+    struct pki_chain certs = {0};
+    if (pki_chain_read(pem, &certs, NULL) != RC_OK)
+        return;
+    for (size_t i = certs.n; i-- > 0;) /* the newest is first */
+        merge_certificate(m, name, certs.v[i]);
+    pki_chain_fini(&certs);
+}
+
+/* ---- CRLs ---- */
+
+static bool lists(const struct pki_crl *crl, const char *serial)
+{
+    char text[EVENT_SERIAL_LEN + 1];
+    for (size_t i = 0; i < crl->n; i++) {
+        event_serial(slice_of(crl->v[i].serial.p, crl->v[i].serial.n), text);
+        if (strcmp(text, serial) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_own(const struct ca_dir *a, enum ca_role role, struct slice pem)
+{
+    AUTO(buf_fini) struct buf own = {0};
+    return ca_append_crls(a, role, &own, NULL) == RC_OK && slice_eq(buf_slice(&own), pem);
+}
+
+static bool suffices(const struct ca_dir *a, const struct ca *signer, const struct pki_crl *crl)
+{
+    for (size_t i = 0; i < a->cas_n; i++) /* during a rotation, there is a CRL for each CA */
+        if (a->cas[i].role == signer->role && !a->cas[i].retired && &a->cas[i] != signer)
+            return false;
+    for (size_t i = 0; i < a->issued.n; i++) {
+        const struct issued *is = &a->issued.v[i];
+        if (is->revoked_s && ca_issuer_of(a, is) == signer &&
+            (is->until_s == 0 || is->until_s > a->now_s) && !lists(crl, is->serial))
+            return false;
+    }
+    return crl->number >= signer->crl_number && crl->life.to_s - a->now_s >= a->rules.crl_life_s / 2;
+}
+
+bool merge_crl_suffices(const struct ca_dir *a, enum ca_role role, struct slice pem)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct ca *signer = ca_signer(a, role);
+    struct pki_crl crl;
+    return signer && !is_own(a, role, pem) &&
+           pki_crl_read_signed(pem, signer->chain.v[0], &arena, &crl) && suffices(a, signer, &crl);
+}
+
+void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct ca *signer = ca_signer(m->ca, role);
+    struct pki_crl crl;
+    if (!signer || is_own(m->ca, role, pem) ||
+        !pki_crl_read_signed(pem, signer->chain.v[0], &arena, &crl))
+        return;
+    for (size_t i = 0; i < crl.n; i++) {
+        char serial[EVENT_SERIAL_LEN + 1];
+        event_serial(slice_of(crl.v[i].serial.p, crl.v[i].serial.n), serial);
+        const struct issued *is = find_serial(m->ca, serial);
+        if (!is || !is->revoked_s)
+            record(m, &(struct event){.kind = EVENT_REVOKE,
+                                      .name = is ? is->name : NULL,
+                                      .ca = is ? is->ca : signer->id,
+                                      .serial = serial,
+                                      .until_s = is ? is->until_s : 0});
+    }
+    /* The directory's CRL file then has a lower number than the record, so it is generated again. */
+    if (crl.number >= signer->crl_number && !suffices(m->ca, signer, &crl))
+        record(m, &(struct event){.kind = EVENT_CRL,
+                                  .ca = signer->id,
+                                  .until_s = crl.life.to_s,
+                                  .number = crl.number + 1});
+}

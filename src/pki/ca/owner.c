@@ -1,0 +1,62 @@
+#include "pki/ca/owner.h"
+
+#include "core/base/mem.h"
+
+#include <pwd.h>
+#include <stdlib.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define NOGROUP      65534
+#define ACCOUNT_TEXT 4096 /* buffer size for the strings of an account */
+
+/* The C library's setgroups would change all threads. In a user namespace that forbids the call,
+ * the groups give no access to other accounts' files. */
+static void set_groups(int n, const gid_t *groups)
+{
+#ifdef SYS_setgroups32
+    (void)syscall(SYS_setgroups32, n, groups);
+#else
+    (void)syscall(SYS_setgroups, n, groups);
+#endif
+}
+
+/* The directory's own group may be root's. */
+static gid_t group_of(const struct stat *dir)
+{
+    char text[ACCOUNT_TEXT];
+    struct passwd entry;
+    struct passwd *found = NULL;
+    if (getpwuid_r(dir->st_uid, &entry, text, sizeof(text), &found) == 0 && found)
+        return found->pw_gid;
+    return dir->st_gid != 0 ? dir->st_gid : NOGROUP;
+}
+
+struct ca_owner ca_owner_enter(const char *dir)
+{
+    struct stat st;
+    /* With an invalid ID, setfsuid only returns the current one. */
+    if (geteuid() != 0 || setfsuid((uid_t)-1) != 0 || stat(dir, &st) != 0 || st.st_uid == 0)
+        return (struct ca_owner){0};
+    int n = getgroups(0, NULL);
+    n = n > 0 ? n : 0;
+    struct ca_owner o = {.entered = true, .groups = mem_calloc((size_t)n + 1, sizeof(gid_t))};
+    o.groups_n = getgroups(n, o.groups);
+    o.gid = (gid_t)setfsgid(group_of(&st));
+    set_groups(0, NULL);
+    (void)setfsuid(st.st_uid);
+    return o;
+}
+
+void ca_owner_leave(struct ca_owner *o)
+{
+    if (!o->entered)
+        return;
+    (void)setfsuid(0);
+    (void)setfsgid(o->gid);
+    set_groups(o->groups_n > 0 ? o->groups_n : 0, o->groups);
+    free(o->groups);
+    *o = (struct ca_owner){0};
+}

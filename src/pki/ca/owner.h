@@ -1,0 +1,27 @@
+/* owner - lets root work in another account's CA directory as that account.
+ *
+ * The account can put symbolic links into its directory, which root must not follow with its own
+ * rights, and it could not replace files that root creates there. Only the calling thread's access
+ * to files changes. */
+#ifndef MOAT_PKI_CA_OWNER_H
+#define MOAT_PKI_CA_OWNER_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+/* The file that marks the CA directory of a cluster (setup/invite/authority.h). */
+#define CA_CLUSTER_FILE "cluster"
+
+struct ca_owner { /* {0} has not entered */
+    bool entered;
+    gid_t gid; /* the groups to return to */
+    gid_t *groups;
+    int groups_n;
+};
+
+/* Access files as the owner of dir. Does nothing unless the thread accesses them as root, and dir
+ * exists and belongs to another account. */
+struct ca_owner ca_owner_enter(const char *dir);
+void ca_owner_leave(struct ca_owner *o);
+
+#endif

@@ -1,0 +1,213 @@
+#include "setup/invite/authority.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
+#include "core/text/shell_quote.h"
+#include "pki/ca/create.h"
+#include "pki/ca/issue.h"
+#include "pki/ca/names.h"
+#include "pki/ca/revoke.h"
+#include "setup/invite/inner.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define CA_LIFE_S (3650 * 86400L)
+
+static const struct field cluster_fields[] = {
+    {"cluster", FIELD_TEXT, offsetof(struct cluster_file, id)},
+    {"first", FIELD_TEXT, offsetof(struct cluster_file, first)},
+    {"endpoints", FIELD_TEXTS, offsetof(struct cluster_file, endpoints)},
+    {"founded", FIELD_BOOL, offsetof(struct cluster_file, founded)},
+    {0},
+};
+
+/* ---- The file `cluster` ---- */
+
+static bool is_complete(const struct cluster_file *f)
+{
+    struct address address;
+    for (size_t i = 0; i < f->endpoints.n; i++)
+        if (grant_parse_url(f->endpoints.v[i], &address, NULL) != RC_OK)
+            return false;
+    return f->endpoints.n > 0 && strlen(f->id) == TOKEN_CLUSTER_LEN &&
+           strspn(f->id, "0123456789abcdef") == TOKEN_CLUSTER_LEN;
+}
+
+enum rc cluster_file_read(const char *dir, struct arena *arena, struct cluster_file *out,
+                          struct err *err)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/" CA_CLUSTER_FILE, dir);
+    AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
+    AUTO(buf_fini) struct buf text = {0};
+    struct err why = {0};
+    enum rc rc = atomic_file_read(path, &text, &why);
+    if (rc == RC_NOT_FOUND && access(record, F_OK) == 0)
+        return err_set(err, rc,
+                       "the CA in %s does not belong to a cluster that `moat init` created: issue "
+                       "its certificates with `moat pki issue`",
+                       dir);
+    if (rc == RC_NOT_FOUND)
+        return err_set(err, rc,
+                       "there is no CA in %s: run the command on the machine where `moat init` was "
+                       "run, or create a cluster with `moat init`",
+                       dir);
+    if (rc == RC_PERMISSION)
+        return err_set(err, rc, "%s: run the command as root, or as the owner of %s", why.text, dir);
+    if (rc != RC_OK)
+        return err_set(err, rc, "%s", why.text);
+    if (fields_read(cluster_fields, text_trim_blanks(buf_slice(&text)), arena, out) != RC_OK ||
+        !is_complete(out))
+        return err_set(err, RC_CORRUPT,
+                       "%s is damaged: it must be a JSON object with \"cluster\" and a list of "
+                       "https \"endpoints\"; restore the file from your copy of the CA directory",
+                       path);
+    return RC_OK;
+}
+
+enum rc cluster_file_write(const struct ca_dir *ca, const struct cluster_file *f, struct err *err)
+{
+    AUTO(mem_free_at) char *path = ca_path(ca, CA_CLUSTER_FILE);
+    AUTO(buf_fini) struct buf text = {0};
+    fields_write(cluster_fields, f, &text);
+    buf_append_u8(&text, '\n');
+    return atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_PUBLIC, err);
+}
+
+/* ---- Opening ---- */
+
+enum rc authority_open(struct ca_dir *ca, const char *dir, const char *passphrase, struct err *err)
+{
+    enum rc rc = ca_open(ca, dir, CHAIN_LOG_WRITE, calls_now_s(), err);
+    return rc == RC_OK ? ca_unlock(ca, passphrase, err) : rc;
+}
+
+enum rc authority_close(struct ca_dir *ca, enum rc rc, struct err *err)
+{
+    if (rc == RC_OK)
+        rc = ca_finish(ca, err);
+    ca_close(ca);
+    return rc;
+}
+
+bool authority_exists(const char *dir)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/" CA_CLUSTER_FILE, dir);
+    return access(path, F_OK) == 0;
+}
+
+bool authority_needs_passphrase(const char *dir)
+{
+    AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(dir);
+    struct ca_dir ca;
+    bool needs = ca_open(&ca, dir, CHAIN_LOG_READ, calls_now_s(), NULL) == RC_OK &&
+                 ca_unlock(&ca, NULL, NULL) == RC_PERMISSION;
+    ca_close(&ca);
+    return needs;
+}
+
+enum rc authority_check_name(enum token_kind kind, const char *name, struct err *err)
+{
+    const size_t member_max = NAMES_MAX - strlen(ADMIN_SUFFIX);
+    enum rc rc = names_check(name, err);
+    if (rc != RC_OK)
+        return rc;
+    if (strcmp(name, AUTHORITY_USER) == 0 || (kind == TOKEN_MEMBER && strcmp(name, "root") == 0) ||
+        slice_has_prefix(slice_str(name), SLICE_LIT(ACCOUNTS_INVITATION_PREFIX)))
+        return err_set(err, RC_INVALID, "the name \"%s\" is reserved: choose another name", name);
+    if (kind == TOKEN_MEMBER && strlen(name) > member_max)
+        return err_set(err, RC_INVALID,
+                       "the name \"%s\" is too long: a member's name has at most %zu characters",
+                       name, member_max);
+    return RC_OK;
+}
+
+/* ---- Creating ---- */
+
+/* A CA directory serves one cluster. Without the file `cluster`, no member has used it yet. */
+static enum rc check_same_cluster(const struct ca_dir *ca, const struct authority_options *opt,
+                                  struct err *err)
+{
+    AUTO(mem_free_at) char *word = shell_word(opt->dir);
+    const struct issued *own = ca_find_for_key(ca, opt->name, opt->issuer_key);
+    if (own && own->revoked_s)
+        return err_set(err, RC_EXISTS,
+                       "the member %s was revoked by the CA in %s. To add this machine to that "
+                       "cluster again, run: moat invite --member --ca-dir %s",
+                       opt->name, opt->dir, word);
+    if (own || !authority_exists(opt->dir))
+        return RC_OK;
+    return err_set(err, RC_EXISTS,
+                   "%s is the CA of an existing cluster. To create another cluster, move that "
+                   "directory away or add --ca-dir. To add a member to the existing cluster, run: "
+                   "moat invite --member --ca-dir %s",
+                   opt->dir, word);
+}
+
+static enum rc write_first_cluster_file(const struct ca_dir *ca,
+                                        const struct authority_options *opt, struct err *err)
+{
+    char id[MESSAGE_ID_LEN + 1];
+    message_id(slice_str(ca->cas[0].pem), id);
+    id[TOKEN_CLUSTER_LEN] = '\0';
+    const struct cluster_file f = {.id = id, .first = opt->name, .endpoints = {&opt->client_url, 1}};
+    return cluster_file_write(ca, &f, err);
+}
+
+static enum rc issue_first(struct ca_dir *ca, const struct authority_options *opt,
+                           const struct grant *g, struct err *err)
+{
+    const struct issue_request own = {.name = AUTHORITY_USER, .profile = RULES_ENROLLED};
+    bool made = false;
+    enum rc rc = ca_unlock(ca, opt->passphrase, err);
+    if (rc == RC_OK)
+        rc = check_same_cluster(ca, opt, err);
+    if (rc == RC_OK && !ca_find(ca, AUTHORITY_USER))
+        rc = ca_issue(ca, &own, &made, err);
+    /* Repeating `moat init` must not undo a revocation. */
+    const struct issued *root = ca_find_for_key(ca, g->user, g->client_key);
+    if (rc == RC_OK && !(root && root->revoked_s))
+        rc = grant_issue(ca, g, err);
+    if (rc == RC_OK && !authority_exists(opt->dir))
+        rc = write_first_cluster_file(ca, opt, err);
+    return rc == RC_OK ? ca_finish(ca, err) : rc;
+}
+
+enum rc authority_create(const struct authority_options *opt, struct authority_first *out,
+                         struct err *err)
+{
+    AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(opt->dir);
+    const struct create_options create = {
+        .life_s = CA_LIFE_S, .permitted = &(struct pki_list){0}, .passphrase = opt->passphrase};
+    const struct grant g = {"root", opt->client_key, opt->name, opt->issuer_key, opt->peer_url};
+    struct ca_dir ca = {.record.fd = -1};
+    struct cluster_file cluster = {0};
+    bool made = false;
+    *out = (struct authority_first){.answer = {.request = "", .state = ANSWER_VOTER, .note = ""}};
+    enum rc rc = authority_check_name(TOKEN_MEMBER, opt->name, err);
+    if (rc == RC_OK)
+        rc = grant_check_urls(opt->peer_url, opt->client_url, "", err);
+    if (rc == RC_OK)
+        rc = ca_create(&ca, opt->dir, calls_now_s(), &create, &made, err);
+    if (rc == RC_OK)
+        rc = issue_first(&ca, opt, &g, err);
+    if (rc == RC_OK)
+        rc = grant_describe(&ca, &g, &out->arena, &out->answer, err);
+    ca_close(&ca);
+    if (rc == RC_OK)
+        rc = cluster_file_read(opt->dir, &out->arena, &cluster, err);
+    if (rc != RC_OK)
+        return rc;
+    AUTO(mem_free_at) char *initial = mem_printf("%s=%s", opt->name, opt->peer_url);
+    out->answer.initial_cluster = arena_string(&out->arena, slice_str(initial));
+    snprintf(out->cluster, sizeof(out->cluster), "%s", cluster.id);
+    return RC_OK;
+}
+
+void authority_first_fini(struct authority_first *first)
+{
+    arena_fini(&first->arena);
+    *first = (struct authority_first){0};
+}

@@ -1,0 +1,160 @@
+/* inner - what the files of the CA's side share. All functions except the public ones expect that
+ * the caller has entered the directory as its owner (pki/ca/owner.h). */
+#ifndef MOAT_SETUP_INVITE_INNER_H
+#define MOAT_SETUP_INVITE_INNER_H
+
+#include "core/text/address.h"
+#include "pki/ca/ca.h"
+#include "pki/ca/owner.h"
+#include "setup/invite/attendant.h"
+#include "setup/invite/authority.h"
+#include "setup/invite/calls.h"
+#include "setup/invite/identity.h"
+
+#define MEMBER_PROFILE "member"
+#define ADMIN_SUFFIX   "-admin" /* after a member's name, gives the name of its user */
+
+/* ---- authority.c ---- */
+
+struct cluster_file {
+    const char *id;
+    const char *first;      /* the name of the member that `moat init` created */
+    struct texts endpoints; /* the client URLs of the voters */
+    bool founded;           /* the cluster has had as many members as `moat init` was asked for */
+};
+MUST_USE enum rc cluster_file_read(const char *dir, struct arena *arena, struct cluster_file *out,
+                                   struct err *err);
+/* The CA directory must be open for writing. */
+MUST_USE enum rc cluster_file_write(const struct ca_dir *ca, const struct cluster_file *f,
+                                    struct err *err);
+
+/* Open the CA directory for writing and read its keys. authority_close then writes the derived
+ * files if rc is RC_OK, and releases the lock. Make no request to the cluster in between. */
+MUST_USE enum rc authority_open(struct ca_dir *ca, const char *dir, const char *passphrase,
+                                struct err *err);
+MUST_USE enum rc authority_close(struct ca_dir *ca, enum rc rc, struct err *err);
+
+/* ---- grant.c ---- */
+
+/* The certificates of one newcomer. The member's fields are NULL for a user. */
+struct grant {
+    const char *user;
+    const struct pki_key *client_key;
+    const char *member;
+    const struct pki_key *issuer_key;
+    const char *peer_url;
+};
+
+/* Parse "https://HOST:PORT". */
+MUST_USE enum rc grant_parse_url(const char *url, struct address *out, struct err *err);
+/* Check a member's URLs. bound_host is the only host that it may use, or "". */
+MUST_USE enum rc grant_check_urls(const char *peer_url, const char *client_url,
+                                  const char *bound_host, struct err *err);
+/* Issue the certificates, except those that are already issued and valid. */
+MUST_USE enum rc grant_issue(struct ca_dir *ca, const struct grant *g, struct err *err);
+MUST_USE enum rc grant_revoke(struct ca_dir *ca, const struct grant *g, struct err *err);
+/* Set the user and the files of an answer, in the arena. */
+MUST_USE enum rc grant_describe(const struct ca_dir *ca, const struct grant *g, struct arena *arena,
+                                struct message_answer *out, struct err *err);
+/* Append a certificate and the intermediate CAs above it, as PEM. */
+void grant_append_chain(const struct ca_dir *ca, const struct issued *i, struct buf *out);
+
+/* ---- step.c ---- */
+
+struct attendant {
+    struct attendant_options opt;
+    struct blocking_loop loop;
+    struct identity identity;
+    struct client *client;   /* NULL until the first step, and after a failure */
+    struct buf client_basis; /* what the client was made from, without the key */
+    size_t first_endpoint;
+    struct err connect_error;
+    struct buf published; /* identifies the CA's record and the cluster's keys when they agreed */
+    int64_t renewed_s;    /* when the CA directory was last checked for renewals */
+    off_t renewed_bytes;  /* the size of its record then */
+    size_t voters;
+    size_t learners;
+    struct invitations known; /* as last reported */
+    struct arena kept; /* what attendant_invite returned */
+    enum rc trouble;          /* the failure that was last reported */
+};
+
+/* One turn of an attendant. */
+struct step {
+    struct attendant *a;
+    struct err *err;
+    struct ca_owner owner;
+    struct calls calls; /* its arena holds everything that lasts for the step */
+    int64_t now_s;
+    struct cluster_file cluster;
+    struct pb_member_list_response members;
+    int lock_fd; /* -1 unless the step holds the attendants' lock */
+    struct invitations list;
+};
+
+/* Call step_end afterwards, even on failure. */
+MUST_USE enum rc step_begin(struct step *s, struct attendant *a, struct err *err);
+enum rc step_end(struct step *s, enum rc rc); /* returns rc */
+/* Renew what is due in the CA directory, connect, and list the members. */
+MUST_USE enum rc step_connect(struct step *s);
+MUST_USE enum rc step_list_members(struct step *s);
+/* Take the attendants' lock and load the invitations. Returns RC_LOCKED if another attendant keeps
+ * the lock, at once and without a message unless `wait` is set. */
+MUST_USE enum rc step_lock(struct step *s, bool wait);
+MUST_USE enum rc step_open_ca(struct step *s, struct ca_dir *ca);
+MUST_USE enum rc step_read_ca(struct step *s, struct ca_dir *ca); /* without the lock and keys */
+MUST_USE enum rc step_save_cluster(struct step *s);
+
+const char *step_printf(struct step *s, const char *fmt, ...) PRINTF(2, 3);
+/* Add a sentence to the invitation's history, and save the invitation. */
+MUST_USE enum rc step_note(struct step *s, struct invitation *i, const char *fmt, ...) PRINTF(3, 4);
+void step_report(const struct step *s, const char *fmt, ...) PRINTF(2, 3); /* ATTENDANT_PUBLISHED */
+
+/* ---- members.c ---- */
+
+const struct pb_member *members_with_id(const struct step *s, uint64_t id);
+const struct pb_member *members_with_name(const struct step *s, const char *name);
+const struct pb_member *members_with_url(const struct step *s, const char *peer_url);
+/* Find out whether the member that answers the attendant has a connection to this member. */
+MUST_USE enum rc members_is_connected(struct step *s, uint64_t id, bool *out);
+/* Return why the cluster has no connection to a member, or "". */
+const char *members_link_error(struct step *s, uint64_t id);
+const char *members_initial_cluster(struct step *s, const struct invitation *newcomer);
+
+/* Add the newcomer as a learner, unless that was done. Returns RC_AGAIN, with the reason in
+ * *waits_for, if the cluster cannot add a member now. */
+MUST_USE enum rc members_add_learner(struct step *s, struct invitation *i, const char **waits_for);
+MUST_USE enum rc members_remove(struct step *s, uint64_t id);
+MUST_USE enum rc members_unmark(struct step *s, uint64_t id);
+/* Return the member with this name or hexadecimal ID, or NULL. */
+const struct pb_member *members_find_replaced(struct step *s, const char *name);
+/* Return RC_EXISTS if that member is alive. */
+MUST_USE enum rc members_check_lost(struct step *s, const char *name);
+/* Promote the newcomers that have caught up, as far as their terms allow. */
+MUST_USE enum rc members_promote(struct step *s);
+
+/* ---- review.c ---- */
+
+/* Check a request against the invitation's terms, the cluster and the CA directory. Returns
+ * RC_INVALID, or RC_EXISTS for a name that is taken, with the reason in `refusal`. */
+MUST_USE enum rc review_request(struct step *s, const struct invitation *i,
+                                const struct message_request *r, struct err *refusal);
+/* Check the terms of a new invitation. */
+MUST_USE enum rc review_terms(struct step *s, const struct invitation_terms *terms);
+
+/* ---- admit.c ---- */
+
+/* Advance every invitation as far as possible. The step holds the lock. */
+MUST_USE enum rc admit_all(struct step *s);
+MUST_USE enum rc admit_one(struct step *s, struct invitation *i); /* promotes no member */
+/* Create the token's user, and remove the member that the invitation replaces. */
+MUST_USE enum rc admit_prepare(struct step *s, struct invitation *i);
+
+/* ---- publish.c ---- */
+
+/* Renew the certificates and revocation lists that are due. This does not need the cluster. */
+MUST_USE enum rc publish_renew(struct step *s);
+/* Make the cluster's keys agree with the CA directory. */
+MUST_USE enum rc publish_all(struct step *s);
+
+#endif

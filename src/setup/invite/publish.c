@@ -1,0 +1,294 @@
+/* publish - renews certificates and revocation lists, and keeps them in the cluster's keys.
+ *
+ * No lock is needed: the keys are read before the CA directory, and each is written only if it has
+ * not changed since. An older value therefore never replaces a newer one. */
+#include "core/base/mem.h"
+#include "core/base/wr.h"
+#include "pki/ca/issue.h"
+#include "pki/ca/merge.h"
+#include "pki/ca/revoke.h"
+#include "setup/invite/inner.h"
+#include "setup/profile/renew.h"
+#include "wire/mailbox.h"
+
+#include <sys/stat.h>
+
+#define CHECK_S      60  /* how often an unchanged CA directory is checked for renewals */
+#define ATTEMPTS_MAX 5u  /* to publish while others write to the same keys */
+#define PUBLISHED    MAILBOX_PREFIX "c" /* begins the keys of certificates and of CRLs */
+
+static const char *const crl_keys[CA_ROLE_COUNT] = {MAILBOX_CRL_CLIENTS, MAILBOX_CRL_MEMBERS};
+
+/* The record only grows, so its size identifies its contents. */
+static off_t record_bytes(struct step *s)
+{
+    struct stat st;
+    return stat(step_printf(s, "%s/record", s->a->opt.dir), &st) == 0 ? st.st_size : 0;
+}
+
+static bool has_profile(const struct issued *i, const char *profile)
+{
+    return i->profile && strcmp(i->profile, profile) == 0;
+}
+
+/* A user that has joined from several machines has several keys, each with a current certificate.
+ * It is the newest one for that key. */
+static bool is_current(const struct ca_dir *ca, const struct issued *i)
+{
+    if (!i->name || !i->cert || !ca_is_valid(ca, i) || strcmp(i->name, AUTHORITY_USER) == 0 ||
+        !(has_profile(i, RULES_ENROLLED) || has_profile(i, MEMBER_PROFILE)))
+        return false;
+    if (!i->replaced)
+        return true;
+    struct pki_key *key = issued_key(i);
+    bool newest = key && ca_find_for_key(ca, i->name, key) == i;
+    pki_key_free(key);
+    return newest;
+}
+
+/* ---- Renewing ---- */
+
+/* A certificate from the future was issued while the clock was wrong. One that policy.yaml makes
+ * short-lived is renewed after a third of its lifetime. */
+static bool is_due(const struct ca_dir *ca, const struct issued *i)
+{
+    const struct ca *by = ca_issuer_of(ca, i);
+    struct pki_cert *cert = NULL;
+    struct pki_template t = {0};
+    if (pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK)
+        (void)!pki_cert_template(cert, &t, NULL);
+    int64_t age_s = ca->now_s - t.life.from_s;
+    int64_t life_s = t.life.to_s - t.life.from_s;
+    pki_template_fini(&t);
+    pki_cert_free(cert);
+    if (by != ca_signer(ca, CA_ROLE_TLS) || age_s < 0)
+        return true;
+    return i->until_s < by->until_s && (age_s >= RENEW_AGE_S || age_s >= life_s / 3);
+}
+
+static const struct issued *find_due(const struct ca_dir *ca, size_t from)
+{
+    for (size_t k = from; k < ca->issued.n; k++) {
+        const struct issued *i = &ca->issued.v[k];
+        if (has_profile(i, RULES_ENROLLED) && is_current(ca, i) && is_due(ca, i))
+            return i;
+    }
+    return NULL;
+}
+
+static bool own_is_due(struct step *s, const struct ca_dir *ca)
+{
+    const struct issued *own = ca_find(ca, AUTHORITY_USER);
+    struct stat st;
+    return !ca_is_valid(ca, own) || is_due(ca, own) ||
+           stat(step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", ca->dir), &st) != 0;
+}
+
+static enum rc renew_own(struct step *s, struct ca_dir *ca)
+{
+    const struct issue_request r = {
+        .name = AUTHORITY_USER, .profile = RULES_ENROLLED, .replace = true};
+    bool made = false;
+    enum rc rc = ca_issue(ca, &r, &made, s->err);
+    if (rc == RC_OK)
+        step_report(s, "Renewed the attendant's own certificate.");
+    return rc;
+}
+
+/* Each renewal moves later certificates up, never down, so the search can continue from the same
+ * position. `left` ends the loop even if a new certificate is due at once. */
+static enum rc renew_clients(struct step *s, struct ca_dir *ca)
+{
+    enum rc rc = RC_OK;
+    const struct issued *i = find_due(ca, 0);
+    for (size_t left = ca->issued.n; i && left > 0 && rc == RC_OK; left--) {
+        const struct issue_request r = {.name = i->name, .profile = RULES_ENROLLED};
+        size_t next = (size_t)(i - ca->issued.v) + 1;
+        struct pki_key *key = issued_key(i);
+        rc = key ? ca_issue_for_key(ca, &r, key, 0, s->err) : RC_OK;
+        pki_key_free(key);
+        if (rc == RC_OK)
+            step_report(s, "Renewed the certificate of %s.", r.name);
+        i = find_due(ca, next);
+    }
+    return rc;
+}
+
+enum rc publish_renew(struct step *s)
+{
+    struct attendant *a = s->a;
+    struct ca_dir ca;
+    off_t bytes = record_bytes(s);
+    if (bytes == a->renewed_bytes && s->now_s >= a->renewed_s && s->now_s < a->renewed_s + CHECK_S)
+        return RC_OK;
+    enum rc rc = step_read_ca(s, &ca);
+    bool due = rc == RC_OK && (ca_crls_are_due(&ca) || own_is_due(s, &ca) || find_due(&ca, 0));
+    ca_close(&ca);
+    if (due) {
+        rc = step_open_ca(s, &ca);
+        if (rc == RC_OK && own_is_due(s, &ca))
+            rc = renew_own(s, &ca);
+        if (rc == RC_OK)
+            rc = renew_clients(s, &ca);
+        rc = authority_close(&ca, rc, s->err);
+    }
+    if (rc == RC_OK) {
+        a->renewed_s = s->now_s;
+        a->renewed_bytes = bytes;
+    }
+    return rc;
+}
+
+/* ---- What the keys should hold ---- */
+
+struct change {
+    const char *key;
+    struct slice value; /* empty to delete the key */
+    struct pb_key_value old;
+};
+
+static void want(struct step *s, const struct pb_range_response *keys, const char *key,
+                 struct slice value, struct buf *changes)
+{
+    struct change c = {key, arena_copy(&s->calls.arena, value), calls_find(keys, key)};
+    if (!slice_eq(c.old.value, value))
+        buf_append(changes, &c, sizeof(c));
+}
+
+static void want_certificates(struct step *s, const struct ca_dir *ca,
+                              const struct pb_range_response *keys, struct buf *changes)
+{
+    AUTO(buf_fini) struct buf pem = {0};
+    for (size_t k = ca->issued.n; k-- > 0;) {
+        const struct issued *i = &ca->issued.v[k];
+        if (is_current(ca, i))
+            grant_append_chain(ca, i, &pem);
+        if (!i->name || (k > 0 && ca->issued.v[k - 1].replaced))
+            continue; /* the name has an older certificate */
+        if (!has_profile(i, RULES_INVITATION))
+            want(s, keys, step_printf(s, MAILBOX_CERT_PREFIX "%s", i->name), buf_slice(&pem), changes);
+        buf_clear(&pem);
+    }
+}
+
+static enum rc find_changes(struct step *s, const struct ca_dir *ca,
+                            const struct pb_range_response *keys, struct buf *changes)
+{
+    enum rc rc = RC_OK;
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
+        AUTO(buf_fini) struct buf pem = {0};
+        rc = ca_append_crls(ca, r, &pem, s->err);
+        if (rc == RC_OK && !merge_crl_suffices(ca, r, calls_find(keys, crl_keys[r]).value))
+            want(s, keys, crl_keys[r], buf_slice(&pem), changes);
+    }
+    want_certificates(s, ca, keys, changes);
+    return rc;
+}
+
+/* The directory may be an older copy, which lacks what the cluster has from the original. With
+ * `write` unset, only find out whether that is so. */
+static enum rc merge(struct step *s, struct ca_dir *ca, const struct pb_range_response *keys,
+                     bool write, bool *lacks)
+{
+    struct merge m = {.ca = ca, .write = write, .err = s->err};
+    const struct slice prefix = SLICE_LIT(MAILBOX_CERT_PREFIX);
+    for (size_t k = 0; k < keys->kvs_n; k++) {
+        const struct pb_key_value *kv = &keys->kvs[k];
+        if (slice_has_prefix(kv->key, prefix) &&
+            !slice_has_prefix(slice_skip(kv->key, prefix.n), SLICE_LIT(ACCOUNTS_INVITATION_PREFIX)))
+            merge_certificates(&m, slice_skip(kv->key, prefix.n), kv->value);
+    }
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++)
+        merge_crl(&m, r, calls_find(keys, crl_keys[r]).value);
+    *lacks = m.lacks;
+    return m.rc;
+}
+
+static enum rc plan(struct step *s, const struct pb_range_response *keys, struct buf *changes)
+{
+    struct ca_dir ca;
+    bool lacks = false;
+    enum rc rc = step_read_ca(s, &ca);
+    if (rc == RC_OK)
+        rc = merge(s, &ca, keys, false, &lacks);
+    if (rc == RC_OK && (lacks || ca_crls_are_due(&ca))) {
+        ca_close(&ca);
+        rc = step_open_ca(s, &ca);
+        if (rc == RC_OK)
+            rc = merge(s, &ca, keys, true, &lacks);
+        if (rc == RC_OK)
+            rc = ca_finish(&ca, s->err);
+        if (rc == RC_OK && lacks)
+            step_report(s, "%s was an older copy, and was updated from the cluster.", ca.dir);
+    }
+    if (rc == RC_OK)
+        rc = find_changes(s, &ca, keys, changes);
+    ca_close(&ca);
+    return rc;
+}
+
+/* ---- Publishing ---- */
+
+static enum rc apply(struct step *s, const struct change *c, bool *written)
+{
+    enum rc rc = RC_OK;
+    if (c->value.n == 0)
+        rc = calls_delete(&s->calls, c->key, false);
+    else
+        rc = calls_put_if(&s->calls, c->key, c->value, c->old.mod_revision, written);
+    if (rc == RC_OK && *written && c->value.n > 0)
+        step_report(s, "Published %s.", c->key);
+    return calls_explain(&s->calls, rc, step_printf(s, "write %s", c->key), s->err);
+}
+
+/* Returns RC_AGAIN if a key has changed since it was read. */
+static enum rc publish_once(struct step *s, bool *changed)
+{
+    AUTO(buf_fini) struct buf changes = {0};
+    struct pb_range_response keys = {0};
+    bool complete = true;
+    enum rc rc = calls_get_prefix(&s->calls, PUBLISHED, false, &keys);
+    rc = rc == RC_OK ? plan(s, &keys, &changes)
+                     : calls_explain(&s->calls, rc, "read the published certificates", s->err);
+    for (size_t at = 0; at < changes.n && rc == RC_OK; at += sizeof(struct change)) {
+        struct change c;
+        bool written = true;
+        memcpy(&c, changes.p + at, sizeof(c));
+        rc = apply(s, &c, &written);
+        complete = complete && written;
+    }
+    *changed = changes.n > 0;
+    return rc == RC_OK && !complete ? RC_AGAIN : rc;
+}
+
+static enum rc describe_state(struct step *s, struct buf *out)
+{
+    struct pb_range_response keys = {0};
+    enum rc rc = calls_get_prefix(&s->calls, PUBLISHED, true, &keys);
+    buf_append_u64(out, (uint64_t)record_bytes(s));
+    buf_append_u64(out, (uint64_t)s->a->renewed_s);
+    for (size_t k = 0; k < keys.kvs_n && rc == RC_OK; k++)
+        buf_append_u64(out, (uint64_t)keys.kvs[k].mod_revision);
+    return calls_explain(&s->calls, rc, "read the published certificates", s->err);
+}
+
+enum rc publish_all(struct step *s)
+{
+    AUTO(buf_fini) struct buf state = {0};
+    bool changed = false;
+    enum rc rc = describe_state(s, &state);
+    if (rc != RC_OK || slice_eq(buf_slice(&state), buf_slice(&s->a->published)))
+        return rc;
+    buf_clear(&s->a->published);
+    rc = RC_AGAIN;
+    for (unsigned i = 0; i < ATTEMPTS_MAX && rc == RC_AGAIN; i++)
+        rc = publish_once(s, &changed);
+    if (rc == RC_OK && !changed)
+        buf_append_slice(&s->a->published, buf_slice(&state));
+    if (rc != RC_AGAIN)
+        return rc;
+    return err_set(s->err, RC_LOCKED,
+                   "cannot publish, because another client keeps changing the keys below "
+                   "%s: stop that client",
+                   MAILBOX_PREFIX);
+}

@@ -1,0 +1,287 @@
+/* step - what every turn of an attendant needs: the CA directory, a connection, and the lock. */
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
+#include "setup/invite/inner.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define DIAL_MS      1000u /* before the next endpoint is tried */
+#define LOCK_WAIT_MS 60000u
+#define LOCK_POLL_MS 10u
+#define HISTORY_MAX  64u /* sentences that an invitation keeps */
+
+/* A process that is suspended with Ctrl-Z while it holds the lock would stop all attendants. */
+static void mask_suspension(int how)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGTSTP);
+    pthread_sigmask(how, &set, NULL);
+}
+
+enum rc step_begin(struct step *s, struct attendant *a, struct err *err)
+{
+    *s = (struct step){.a = a,
+                       .err = err,
+                       .owner = ca_owner_enter(a->opt.dir),
+                       .now_s = calls_now_s(),
+                       .lock_fd = -1};
+    mask_suspension(SIG_BLOCK);
+    return cluster_file_read(a->opt.dir, &s->calls.arena, &s->cluster, err);
+}
+
+enum rc step_end(struct step *s, enum rc rc)
+{
+    if (rc == RC_TIMEOUT) { /* the member may hang with its connection open */
+        client_free(s->a->client);
+        s->a->client = NULL;
+        s->a->first_endpoint++;
+    }
+    if (s->lock_fd >= 0)
+        close(s->lock_fd);
+    invitations_fini(&s->list);
+    arena_wipe(&s->calls.arena);
+    calls_fini(&s->calls);
+    ca_owner_leave(&s->owner);
+    mask_suspension(SIG_UNBLOCK);
+    return rc;
+}
+
+/* ---- The CA directory ---- */
+
+enum rc step_open_ca(struct step *s, struct ca_dir *ca)
+{
+    return authority_open(ca, s->a->opt.dir, s->a->opt.passphrase, s->err);
+}
+
+enum rc step_read_ca(struct step *s, struct ca_dir *ca)
+{
+    return ca_open(ca, s->a->opt.dir, CHAIN_LOG_READ, calls_now_s(), s->err);
+}
+
+enum rc step_save_cluster(struct step *s)
+{
+    struct ca_dir ca;
+    struct cluster_file stored = {0};
+    enum rc rc = ca_open(&ca, s->a->opt.dir, CHAIN_LOG_WRITE, s->now_s, s->err);
+    if (rc == RC_OK)
+        rc = cluster_file_read(s->a->opt.dir, &s->calls.arena, &stored, s->err);
+    s->cluster.founded = s->cluster.founded || stored.founded;
+    if (rc == RC_OK)
+        rc = cluster_file_write(&ca, &s->cluster, s->err);
+    ca_close(&ca);
+    return rc;
+}
+
+enum rc step_lock(struct step *s, bool wait)
+{
+    const char *dir = step_printf(s, "%s/invitations", s->a->opt.dir);
+    const char *path = step_printf(s, "%s/lock", dir);
+    uint64_t deadline_ns = blocking_deadline(LOCK_WAIT_MS);
+    enum rc rc = access(dir, F_OK) == 0 ? RC_OK : atomic_file_make_dir(dir, s->err);
+    int fd = rc == RC_OK ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd < 0) {
+        rc = rc == RC_OK ? rc_of_errno(errno) : rc;
+        return err_set(s->err, rc, "cannot open %s: %s", path, rc_text(rc));
+    }
+    while (rc == RC_OK && flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        if (errno != EWOULDBLOCK)
+            rc = err_set(s->err, RC_IO, "cannot lock %s: %s", path, rc_text(rc_of_errno(errno)));
+        else if (!wait)
+            rc = RC_LOCKED;
+        else if (blocking_now_ns() >= deadline_ns)
+            rc = err_set(s->err, RC_LOCKED,
+                         "another process has locked %s for %u s: continue or end that process",
+                         path, LOCK_WAIT_MS / 1000);
+        else
+            rc = calls_pause(&s->a->loop, blocking_deadline(LOCK_POLL_MS));
+    }
+    if (rc != RC_OK) {
+        close(fd);
+        return rc;
+    }
+    s->lock_fd = fd;
+    s->now_s = calls_now_s();
+    return invitations_load(s->a->opt.dir, &s->list, s->err);
+}
+
+/* ---- The connection ---- */
+
+static void on_trouble(void *arg, const char *sentence)
+{
+    struct attendant *a = arg;
+    a->connect_error = (struct err){0};
+    err_set(&a->connect_error, RC_TIMEOUT, "%s", sentence);
+}
+
+static enum rc open_client(struct step *s, struct slice cert, struct slice servers)
+{
+    struct attendant *a = s->a;
+    AUTO(secret_buf_fini) struct buf key = {0};
+    const struct texts *urls = &s->cluster.endpoints;
+    struct slice *endpoints = arena_alloc(&s->calls.arena, urls->n * sizeof(*endpoints));
+    for (size_t i = 0; i < urls->n; i++)
+        endpoints[i] = slice_str(urls->v[(a->first_endpoint + i) % urls->n]);
+    client_free(a->client);
+    a->client = NULL;
+    identity_close(&a->identity);
+    enum rc rc = atomic_file_read(
+        step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", a->opt.dir), &key, s->err);
+    if (rc == RC_OK)
+        rc = identity_open(&a->identity, (struct slice[]){cert, buf_slice(&key), servers}, s->err);
+    if (rc != RC_OK)
+        return rc;
+    const struct tls_options files = identity_options(&a->identity);
+    const struct client_options opt = {.endpoints = endpoints,
+                                       .endpoints_n = urls->n,
+                                       .tls = client_tls_new(&files, s->err),
+                                       .dial_timeout_ms = DIAL_MS,
+                                       .trouble = on_trouble,
+                                       .arg = a};
+    if (opt.tls)
+        a->client = client_new(&a->loop, &opt);
+    return opt.tls ? RC_OK : RC_INVALID;
+}
+
+/* The client is made again when the certificate, the trusted CAs or the endpoints have changed. */
+static enum rc update_client(struct step *s)
+{
+    struct attendant *a = s->a;
+    AUTO(buf_fini) struct buf basis = {0};
+    enum rc rc = atomic_file_read(
+        step_printf(s, "%s/issued/" AUTHORITY_USER "/cert.pem", a->opt.dir), &basis, s->err);
+    size_t cert_n = basis.n;
+    if (rc == RC_OK)
+        rc = atomic_file_read(step_printf(s, "%s/servers.pem", a->opt.dir), &basis, s->err);
+    size_t servers_n = basis.n - cert_n;
+    for (size_t i = 0; i < s->cluster.endpoints.n; i++)
+        buf_append_str(&basis, s->cluster.endpoints.v[i]);
+    if (rc == RC_OK && (!a->client || !slice_eq(buf_slice(&basis), buf_slice(&a->client_basis)))) {
+        rc = open_client(s, slice_of(basis.p, cert_n), slice_of(basis.p + cert_n, servers_n));
+        buf_clear(&a->client_basis);
+        buf_append_slice(&a->client_basis, buf_slice(&basis));
+    }
+    s->calls.client = a->client;
+    return rc;
+}
+
+static enum rc explain_unreachable(struct step *s)
+{
+    const struct err *why = &s->a->connect_error;
+    const struct texts *urls = &s->cluster.endpoints;
+    if (!*why->text)
+        return err_set(s->err, RC_TIMEOUT,
+                       "the cluster at %s does not serve requests, probably because it has no "
+                       "quorum: start the members that are down, or run `moat doctor`",
+                       urls->v[s->a->first_endpoint % urls->n]);
+    return err_set(s->err, RC_TIMEOUT,
+                   "cannot reach the cluster (%.250s): start its members, or correct their URLs in "
+                   "%s/" CA_CLUSTER_FILE,
+                   why->text, s->a->opt.dir);
+}
+
+/* Learners do not serve the attendant. The URLs that are known keep their order, so the first
+ * member, which is usually on this machine, is tried first. */
+static enum rc update_endpoints(struct step *s)
+{
+    const struct texts old = s->cluster.endpoints;
+    struct arena *arena = &s->calls.arena;
+    struct texts current = {0};
+    struct texts ordered = {0};
+    struct address address;
+    for (size_t i = 0; i < s->members.members_n; i++) {
+        const struct pb_member *m = &s->members.members[i];
+        for (size_t k = 0; k < m->client_urls_n && !m->is_learner && current.n < TEXTS_MAX; k++) {
+            const char *url = arena_string(arena, m->client_urls[k]);
+            if (grant_parse_url(url, &address, NULL) == RC_OK && !texts_contain(current, url))
+                texts_add(&current, arena, url);
+        }
+    }
+    for (size_t i = 0; i < old.n; i++)
+        if (texts_contain(current, old.v[i]) && !texts_contain(ordered, old.v[i]))
+            texts_add(&ordered, arena, old.v[i]);
+    if (current.n == 0 || (ordered.n == old.n && ordered.n == current.n))
+        return RC_OK;
+    for (size_t i = 0; i < current.n; i++)
+        if (!texts_contain(ordered, current.v[i]))
+            texts_add(&ordered, arena, current.v[i]);
+    s->cluster.endpoints = ordered;
+    return step_save_cluster(s);
+}
+
+enum rc step_list_members(struct step *s)
+{
+    struct pb_member_list_response list = {0};
+    enum rc rc =
+        calls_run(&s->calls, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true}, &list);
+    if (rc == RC_TIMEOUT)
+        return explain_unreachable(s);
+    if (rc != RC_OK)
+        return calls_explain(&s->calls, rc, "list the cluster's members", s->err);
+    s->members = list;
+    s->a->connect_error = (struct err){0};
+    s->a->learners = 0;
+    for (size_t i = 0; i < list.members_n; i++)
+        s->a->learners += list.members[i].is_learner;
+    s->a->voters = list.members_n - s->a->learners;
+    return update_endpoints(s);
+}
+
+enum rc step_connect(struct step *s)
+{
+    enum rc rc = publish_renew(s);
+    if (rc == RC_OK)
+        rc = update_client(s);
+    return rc == RC_OK ? step_list_members(s) : rc;
+}
+
+/* ---- Sentences ---- */
+
+/* A sentence may quote a newcomer, so control characters are escaped. */
+static const char *keep_sentence(struct step *s, const char *fmt, va_list args) PRINTF(2, 0);
+static const char *keep_sentence(struct step *s, const char *fmt, va_list args)
+{
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
+    char shown[2 * ERR_TEXT_MAX];
+    text_show(slice_str(text), shown, sizeof(shown));
+    return arena_string(&s->calls.arena, slice_str(shown));
+}
+
+const char *step_printf(struct step *s, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
+    va_end(args);
+    return arena_string(&s->calls.arena, slice_str(text));
+}
+
+enum rc step_note(struct step *s, struct invitation *i, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    const char *text = keep_sentence(s, fmt, args);
+    va_end(args);
+    if (i->history.n >= HISTORY_MAX) {
+        i->history = (struct texts){i->history.v + 1, i->history.n - 1};
+        i->history_dropped++;
+    }
+    texts_add(&i->history, &s->calls.arena, text);
+    return invitation_save(s->a->opt.dir, i, s->err);
+}
+
+void step_report(const struct step *s, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
+    va_end(args);
+    if (s->a->opt.report)
+        s->a->opt.report(s->a->opt.arg, &(struct attendant_event){ATTENDANT_PUBLISHED, "", text});
+}
