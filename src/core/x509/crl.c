@@ -1,6 +1,7 @@
 #include "core/x509/crl.h"
 
 #include "core/base/must.h"
+#include "core/crypto/x509.h"
 #include "core/x509/inner.h"
 
 #include <openssl/err.h>
@@ -97,4 +98,35 @@ enum rc pki_crl_number(struct slice list, bool pem, const struct pki_cert *ca, u
         return err_set(err, RC_INVALID, "not a revocation list issued by this CA");
     *out = value;
     return RC_OK;
+}
+
+bool pki_crl_read_signed(struct slice pem, const struct pki_cert *ca, struct arena *arena,
+                         struct pki_crl *out)
+{
+    uint64_t number = 0;
+    if (pem.n == 0 || pki_crl_number(pem, true, ca, &number, NULL) != RC_OK)
+        return false;
+    BIO *bio = pki_reader(pem);
+    X509_CRL *crl = PEM_read_bio_X509_CRL(bio, NULL, NULL, NULL);
+    must(crl); /* it has just been parsed */
+    const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
+    const ASN1_TIME *next = X509_CRL_get0_nextUpdate(crl);
+    int n = entries ? sk_X509_REVOKED_num(entries) : 0;
+    struct pki_revoked *v = arena_zalloc(arena, ((size_t)n + 1) * sizeof(*v));
+    *out = (struct pki_crl){
+        .v = v,
+        .life = {x509_seconds(X509_CRL_get0_lastUpdate(crl)), next ? x509_seconds(next) : 0},
+        .number = number};
+    for (int i = 0; i < n; i++) {
+        const ASN1_INTEGER *serial =
+            X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, i));
+        size_t length = (size_t)ASN1_STRING_length(serial);
+        if (length == 0 || length > PKI_SERIAL_MAX)
+            continue;
+        memcpy(v[out->n].serial.p, ASN1_STRING_get0_data(serial), length);
+        v[out->n++].serial.n = length;
+    }
+    X509_CRL_free(crl);
+    BIO_free(bio);
+    return true;
 }

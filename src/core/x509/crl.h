@@ -2,6 +2,7 @@
 #ifndef MOAT_CORE_X509_CRL_H
 #define MOAT_CORE_X509_CRL_H
 
+#include "core/base/arena.h"
 #include "core/x509/cert.h"
 #include "core/x509/serial.h"
 
@@ -25,5 +26,10 @@ MUST_USE enum rc pki_crl_write(const struct pki_crl *crl, const struct pki_issue
  * no CRL number. */
 MUST_USE enum rc pki_crl_number(struct slice list, bool pem, const struct pki_cert *ca,
                                 uint64_t *out, struct err *err);
+
+/* Parse the first CRL of a PEM text, with its entries in the arena and without their times. Returns
+ * false unless the CA has signed it and it has a CRL number. */
+MUST_USE bool pki_crl_read_signed(struct slice pem, const struct pki_cert *ca, struct arena *arena,
+                                  struct pki_crl *out);
 
 #endif

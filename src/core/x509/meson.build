@@ -2,6 +2,7 @@ lib = static_library(folder.underscorify(), files(
   'cert.c',
   'chain.c',
   'crl.c',
+  'der.c',
   'extensions.c',
   'extras.c',
   'key.c',

@@ -110,7 +110,8 @@ static bool suffices(const struct ca_dir *a, const struct ca *signer, const stru
             (is->until_s == 0 || is->until_s > a->now_s) && !lists(crl, is->serial))
             return false;
     }
-    return crl->number >= signer->crl_number && crl->life.to_s - a->now_s >= a->rules.crl_life_s / 2;
+    return crl->number >= signer->crl_number &&
+           crl->life.to_s - a->now_s >= a->rules.crl_life_s / 2;
 }
 
 bool merge_crl_suffices(const struct ca_dir *a, enum ca_role role, struct slice pem)
@@ -141,7 +142,8 @@ void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
                                       .serial = serial,
                                       .until_s = is ? is->until_s : 0});
     }
-    /* The directory's CRL file then has a lower number than the record, so it is generated again. */
+    /* The directory's CRL file then has a lower number than the record, so it is generated again.
+     */
     if (crl.number >= signer->crl_number && !suffices(m->ca, signer, &crl))
         record(m, &(struct event){.kind = EVENT_CRL,
                                   .ca = signer->id,

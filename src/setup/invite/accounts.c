@@ -96,9 +96,9 @@ enum rc accounts_remove(struct client *client, const char *user, struct err *err
     AUTO(calls_fini) struct calls c = {.client = client};
     AUTO(mem_free_at) char *action = mem_printf("delete the user %s", user);
     AUTO(mem_free_at) char *role = role_of(user);
-    enum rc rc = calls_ensure(&c, METHOD_USER_DELETE,
-                              &(struct pb_auth_user_delete_request){slice_str(user)},
-                              ETCD_USER_NOT_FOUND);
+    enum rc rc =
+        calls_ensure(&c, METHOD_USER_DELETE, &(struct pb_auth_user_delete_request){slice_str(user)},
+                     ETCD_USER_NOT_FOUND);
     if (rc == RC_OK)
         rc = calls_ensure(&c, METHOD_ROLE_DELETE,
                           &(struct pb_auth_role_delete_request){slice_str(role)},

@@ -16,7 +16,7 @@
 struct visit {
     struct step *s;
     struct invitation *i;
-    struct token token;                       /* empty once the mailbox is deleted */
+    struct token token;                     /* empty once the mailbox is deleted */
     struct pb_key_value box[MESSAGE_KINDS]; /* the mailbox at the beginning of the step */
     enum rc rc;
 };
@@ -102,7 +102,8 @@ static enum rc remove_replaced(struct step *s, struct invitation *i)
     if (rc == RC_OK)
         rc = accounts_remove(s->calls.client, names[1], s->err);
     if (rc == RC_OK)
-        rc = step_note(s, i, "The member %s is removed, and its certificates are revoked.", names[0]);
+        rc = step_note(s, i, "The member %s is removed, and its certificates are revoked.",
+                       names[0]);
     /* The operator may be using root's key at this moment, so it is not revoked here. */
     if (rc == RC_OK && strcmp(names[0], s->cluster.first) == 0)
         rc = step_note(s, i,
@@ -165,13 +166,14 @@ static enum rc give_up_unreachable(struct step *s, struct invitation *i)
     (void)!grant_parse_url(i->request.peer_url, &peer, NULL);
     return begin_undoing(
         s, i,
-        step_printf(s,
-                    "the cluster could not reach the new member at %s for %d s%s%.100s%s, so the "
-                    "learner was removed. Check that its server runs and that the other members can "
-                    "connect to TCP port %u there, or choose another --address. Then run `moat join` "
-                    "again with the same token",
-                    address_format(&peer, address), ATTENDANT_UNREACHABLE_S, *why ? " (" : "", why,
-                    *why ? ")" : "", peer.port));
+        step_printf(
+            s,
+            "the cluster could not reach the new member at %s for %d s%s%.100s%s, so the "
+            "learner was removed. Check that its server runs and that the other members can "
+            "connect to TCP port %u there, or choose another --address. Then run `moat join` "
+            "again with the same token",
+            address_format(&peer, address), ATTENDANT_UNREACHABLE_S, *why ? " (" : "", why,
+            *why ? ")" : "", peer.port));
 }
 
 /* ---- The request ---- */
@@ -265,7 +267,8 @@ static enum rc watch_learner(struct step *s, struct invitation *i)
         i->silent_since_s = connected ? 0 : s->now_s;
         return invitation_save(s->a->opt.dir, i, s->err);
     }
-    return s->now_s - i->silent_since_s < ATTENDANT_UNREACHABLE_S ? RC_OK : give_up_unreachable(s, i);
+    return s->now_s - i->silent_since_s < ATTENDANT_UNREACHABLE_S ? RC_OK
+                                                                  : give_up_unreachable(s, i);
 }
 
 /* The member may also have been promoted by hand, or by an attendant that was then interrupted. */
@@ -424,8 +427,10 @@ static enum rc conclude(struct visit *v)
         return rc;
     if (i->state == INVITATION_OPEN) {
         i->state = i->cancelled ? INVITATION_CANCELLED : INVITATION_EXPIRED;
-        return step_note(s, i, i->cancelled ? "The invitation %s is cancelled."
-                                            : "The invitation %s has expired.", i->id);
+        return step_note(s, i,
+                         i->cancelled ? "The invitation %s is cancelled."
+                                      : "The invitation %s has expired.",
+                         i->id);
     }
     if (i->state == INVITATION_JOINING && !is_member(i)) {
         i->state = INVITATION_USED;

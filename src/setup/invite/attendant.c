@@ -167,11 +167,12 @@ static enum rc outcome(const struct attendant *a, struct texts ids, struct err *
                        "member is open. To create one, run: moat invite --member",
                        held->request.name);
     if (unused)
-        return err_set(err, RC_END,
-                       "the invitation %s %s before it was used. To create another, run: moat invite "
-                       "%s%s",
-                       unused->id, unused->state == INVITATION_EXPIRED ? "expired" : "was cancelled",
-                       unused->terms.kind == TOKEN_USER ? "--user " : "--member", unused->terms.user);
+        return err_set(
+            err, RC_END,
+            "the invitation %s %s before it was used. To create another, run: moat invite "
+            "%s%s",
+            unused->id, unused->state == INVITATION_EXPIRED ? "expired" : "was cancelled",
+            unused->terms.kind == TOKEN_USER ? "--user " : "--member", unused->terms.user);
     return ids.n > 0 ? RC_OK : RC_AGAIN;
 }
 

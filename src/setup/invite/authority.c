@@ -55,7 +55,8 @@ enum rc cluster_file_read(const char *dir, struct arena *arena, struct cluster_f
                        "run, or create a cluster with `moat init`",
                        dir);
     if (rc == RC_PERMISSION)
-        return err_set(err, rc, "%s: run the command as root, or as the owner of %s", why.text, dir);
+        return err_set(err, rc, "%s: run the command as root, or as the owner of %s", why.text,
+                       dir);
     if (rc != RC_OK)
         return err_set(err, rc, "%s", why.text);
     if (fields_read(cluster_fields, text_trim_blanks(buf_slice(&text)), arena, out) != RC_OK ||
@@ -152,7 +153,8 @@ static enum rc write_first_cluster_file(const struct ca_dir *ca,
     char id[MESSAGE_ID_LEN + 1];
     message_id(slice_str(ca->cas[0].pem), id);
     id[TOKEN_CLUSTER_LEN] = '\0';
-    const struct cluster_file f = {.id = id, .first = opt->name, .endpoints = {&opt->client_url, 1}};
+    const struct cluster_file f = {
+        .id = id, .first = opt->name, .endpoints = {&opt->client_url, 1}};
     return cluster_file_write(ca, &f, err);
 }
 

@@ -96,7 +96,8 @@ static enum rc explain_silence(const struct greeting *g, struct err *err)
     char at[EVENT_TIME_LEN + 1];
     for (size_t i = 0; i < t->endpoints_n; i++)
         buf_printf(&list, "%s%s (%.*s)", i ? ", " : "", t->endpoints[i],
-                   (int)(200 / t->endpoints_n), *g->to[i].why.text ? g->to[i].why.text : "no answer");
+                   (int)(200 / t->endpoints_n),
+                   *g->to[i].why.text ? g->to[i].why.text : "no answer");
     buf_append_u8(&list, '\0');
     event_time(t->expires_s, at);
     if (calls_now_s() > t->expires_s)
@@ -147,12 +148,9 @@ static enum outcome outcome_of(const struct fetch_request *r)
         const char *text;
         enum outcome outcome;
     } signs[] = {
-        {"tls: expired certificate", EXPIRED},
-        {"tls: revoked certificate", SPENT},
-        {"tls: unknown certificate", DISTRUSTED},
-        {"tls: bad certificate", DISTRUSTED},
-        {"the server's certificate is not", FOREIGN},
-        {"TLS handshake", FOREIGN},
+        {"tls: expired certificate", EXPIRED},        {"tls: revoked certificate", SPENT},
+        {"tls: unknown certificate", DISTRUSTED},     {"tls: bad certificate", DISTRUSTED},
+        {"the server's certificate is not", FOREIGN}, {"TLS handshake", FOREIGN},
     };
     if (r->rc == RC_OK)
         return ANSWERED;

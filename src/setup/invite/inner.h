@@ -75,7 +75,7 @@ struct attendant {
     size_t voters;
     size_t learners;
     struct invitations known; /* as last reported */
-    struct arena kept; /* what attendant_invite returned */
+    struct arena kept;        /* what attendant_invite returned */
     enum rc trouble;          /* the failure that was last reported */
 };
 

@@ -112,7 +112,8 @@ static const char *explain_refused_add(struct step *s)
 static enum rc add(struct step *s, const struct invitation *i, const char **waits_for)
 {
     struct slice url = slice_str(i->request.peer_url);
-    const struct pb_member_add_request r = {.peer_urls = &url, .peer_urls_n = 1, .is_learner = true};
+    const struct pb_member_add_request r = {
+        .peer_urls = &url, .peer_urls_n = 1, .is_learner = true};
     const struct invitation *starting = find_starting(s);
     if (starting) {
         *waits_for = step_printf(s, "%s must start first", starting->request.name);
@@ -123,7 +124,8 @@ static enum rc add(struct step *s, const struct invitation *i, const char **wait
         *waits_for = explain_refused_add(s);
         return RC_AGAIN;
     }
-    return rc == RC_OK ? step_list_members(s) : calls_explain(&s->calls, rc, "add a member", s->err);
+    return rc == RC_OK ? step_list_members(s)
+                       : calls_explain(&s->calls, rc, "add a member", s->err);
 }
 
 /* No member had the peer URL when the request was accepted, so a member that has it now was added
@@ -139,16 +141,18 @@ enum rc members_add_learner(struct step *s, struct invitation *i, const char **w
         return RC_AGAIN;
     }
     i->member_id = m->id;
-    rc = calls_put(&s->calls, mark_of(s, m->id), slice_str(i->terms.standby ? "standby" : "waiting"));
+    rc = calls_put(&s->calls, mark_of(s, m->id),
+                   slice_str(i->terms.standby ? "standby" : "waiting"));
     return calls_explain(&s->calls, rc, "mark the learner", s->err);
 }
 
 enum rc members_remove(struct step *s, uint64_t id)
 {
-    enum rc rc = calls_ensure(&s->calls, METHOD_MEMBER_REMOVE, &(struct pb_member_remove_request){id},
-                              ETCD_MEMBER_NOT_FOUND);
+    enum rc rc = calls_ensure(&s->calls, METHOD_MEMBER_REMOVE,
+                              &(struct pb_member_remove_request){id}, ETCD_MEMBER_NOT_FOUND);
     if (rc != RC_OK)
-        return calls_explain(&s->calls, rc, step_printf(s, "remove the member %" PRIx64, id), s->err);
+        return calls_explain(&s->calls, rc, step_printf(s, "remove the member %" PRIx64, id),
+                             s->err);
     rc = members_unmark(s, id);
     return rc == RC_OK ? step_list_members(s) : rc;
 }
@@ -188,10 +192,11 @@ static enum rc hold(struct step *s, struct invitation *i)
     if (i->state == INVITATION_HELD)
         return RC_OK;
     i->state = INVITATION_HELD;
-    return step_note(s, i,
-                     "%s has caught up. It stays a learner until one more member has joined, because "
-                     "an even number of voters tolerates no more failures than one voter fewer.",
-                     i->request.name);
+    return step_note(
+        s, i,
+        "%s has caught up. It stays a learner until one more member has joined, because "
+        "an even number of voters tolerates no more failures than one voter fewer.",
+        i->request.name);
 }
 
 static enum rc keep_as_standby(struct step *s, struct invitation *i)

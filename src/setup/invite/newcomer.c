@@ -17,7 +17,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define POLL_MS_MIN  20u /* the pause between reads of the mailbox grows from this to POLL_MS_MAX */
+#define POLL_MS_MIN 20u /* the pause between reads of the mailbox grows from this to POLL_MS_MAX   \
+                         */
 #define POLL_MS_MAX  500u
 #define DIAL_MS      3000u
 #define WRITES_MAX   10u /* attempts to write the request while others change the mailbox */

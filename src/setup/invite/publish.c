@@ -13,8 +13,8 @@
 
 #include <sys/stat.h>
 
-#define CHECK_S      60  /* how often an unchanged CA directory is checked for renewals */
-#define ATTEMPTS_MAX 5u  /* to publish while others write to the same keys */
+#define CHECK_S      60 /* how often an unchanged CA directory is checked for renewals */
+#define ATTEMPTS_MAX 5u /* to publish while others write to the same keys */
 #define PUBLISHED    MAILBOX_PREFIX "c" /* begins the keys of certificates and of CRLs */
 
 static const char *const crl_keys[CA_ROLE_COUNT] = {MAILBOX_CRL_CLIENTS, MAILBOX_CRL_MEMBERS};
@@ -166,7 +166,8 @@ static void want_certificates(struct step *s, const struct ca_dir *ca,
         if (!i->name || (k > 0 && ca->issued.v[k - 1].replaced))
             continue; /* the name has an older certificate */
         if (!has_profile(i, RULES_INVITATION))
-            want(s, keys, step_printf(s, MAILBOX_CERT_PREFIX "%s", i->name), buf_slice(&pem), changes);
+            want(s, keys, step_printf(s, MAILBOX_CERT_PREFIX "%s", i->name), buf_slice(&pem),
+                 changes);
         buf_clear(&pem);
     }
 }

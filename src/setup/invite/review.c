@@ -76,11 +76,12 @@ static enum rc check_name_is_free(struct step *s, const struct invitation *i, co
         rc = has_certificate(s, name, admin, &certified);
     if (rc != RC_OK || (!is_user && !certified))
         return rc;
-    return err_set(refusal, RC_EXISTS,
-                   "the name %s is taken by a user or by an earlier member's certificate: run `moat "
-                   "join` again with another --name. To reuse an earlier member's name, run on the "
-                   "CA's machine: moat invite --member --replace %s",
-                   name, name);
+    return err_set(
+        refusal, RC_EXISTS,
+        "the name %s is taken by a user or by an earlier member's certificate: run `moat "
+        "join` again with another --name. To reuse an earlier member's name, run on the "
+        "CA's machine: moat invite --member --replace %s",
+        name, name);
 }
 
 static enum rc check_url_is_free(struct step *s, const struct invitation *own, const char *url,
@@ -97,11 +98,12 @@ static enum rc check_url_is_free(struct step *s, const struct invitation *own, c
     }
     if (!holder)
         return RC_OK;
-    return err_set(refusal, RC_INVALID,
-                   "the member %s already has the peer URL %s: run `moat join` again with another "
-                   "--address or --peer-port. If that member is lost, run on the CA's machine: moat "
-                   "invite --member --replace %s",
-                   holder, url, holder);
+    return err_set(
+        refusal, RC_INVALID,
+        "the member %s already has the peer URL %s: run `moat join` again with another "
+        "--address or --peer-port. If that member is lost, run on the CA's machine: moat "
+        "invite --member --replace %s",
+        holder, url, holder);
 }
 
 enum rc review_request(struct step *s, const struct invitation *i, const struct message_request *r,
@@ -157,7 +159,8 @@ static enum rc check_user_certificates(struct step *s, const char *user)
     enum rc rc = step_read_ca(s, &ca);
     const struct issued *is = rc == RC_OK ? ca_find(&ca, user) : NULL;
     if (members_with_name(s, user))
-        rc = err_set(s->err, RC_EXISTS, "%s is the name of a member: choose another user name", user);
+        rc = err_set(s->err, RC_EXISTS, "%s is the name of a member: choose another user name",
+                     user);
     else if (ca_is_valid(&ca, is) && strcmp(is->profile, RULES_ENROLLED) != 0)
         rc = err_set(s->err, RC_EXISTS,
                      "%s already has a certificate with the profile %s: choose another user name, "
@@ -182,10 +185,11 @@ static enum rc review_user(struct step *s, const struct invitation_terms *t)
     rc = accounts_find(s->calls.client, t->user, &exists, s->err);
     if (rc != RC_OK || exists)
         return rc;
-    return err_set(s->err, RC_INVALID,
-                   "the new user %s would have no rights: add --read, --write or --root, as in: moat "
-                   "invite --user %s --write '/%s/*'",
-                   t->user, t->user, t->user);
+    return err_set(
+        s->err, RC_INVALID,
+        "the new user %s would have no rights: add --read, --write or --root, as in: moat "
+        "invite --user %s --write '/%s/*'",
+        t->user, t->user, t->user);
 }
 
 static enum rc explain_unknown_member(struct step *s, const char *name)

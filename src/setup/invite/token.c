@@ -312,7 +312,8 @@ enum rc token_write_trusted(const struct token *t, struct buf *out, struct err *
 void token_write_key(const struct token *t, struct buf *out)
 {
     /* RFC 8410 7: a PKCS#8 structure for Ed25519, which ends with the seed. */
-    static const uint8_t head[] = {0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20};
+    static const uint8_t head[] = {0x30, 0x2e, 2,    1,    0, 0x30, 5, 6,
+                                   3,    0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20};
     uint8_t der[sizeof(head) + TOKEN_SEED_BYTES];
     memcpy(der, head, sizeof(head));
     memcpy(der + sizeof(head), t->seed, TOKEN_SEED_BYTES);
