@@ -245,9 +245,14 @@ static enum rc read_tls(const struct flag_values *flags, struct arena *arena,
     if (rc == RC_OK)
         rc = conf_check_auto_tls(&tls, "client", years, &setup->notes, err);
     if (rc == RC_OK)
-        rc = conf_check_client_url(&tls, &l->url, false, &setup->notes, err);
+        rc = conf_check_client_url(&tls, &l->url, false, err);
     if (rc == RC_OK && setup->metrics_urls.n > 0)
-        rc = conf_check_client_url(&tls, &l->metrics_url, true, &setup->notes, err);
+        rc = conf_check_client_url(&tls, &l->metrics_url, true, err);
+    if (rc == RC_OK && setup->clients.enabled && *tls.crl && !*tls.ca)
+        conf_note(&setup->notes, LOG_WARN,
+                  "anyone can connect to %s: revocation lists are checked only with "
+                  "--trusted-ca-file",
+                  l->url.text);
     return rc;
 }
 

@@ -5,6 +5,7 @@
 #include "core/base/mem.h"
 #include "core/os/clock.h"
 #include "ssh/config/client_review.h"
+#include "ssh/config/findings.h"
 #include "ssh/config/words.h"
 #include "ssh/policy/login.h"
 
@@ -50,51 +51,6 @@ static void examination_fini(struct examination *e)
     arena_fini(&e->arena);
 }
 
-/* ---- Notes as findings ---- */
-
-/* Where a note turns from the cause to what should be done; its end, if it does not. */
-static const char *advice_of(const char *text)
-{
-    static const char *const verbs[] = {
-        " add ",    " append ", " ask ",     " block ",   " change ", " check ",   " chmod ",
-        " choose ", " chown ",  " combine ", " convert ", " create ", " fix ",     " give ",
-        " indent ", " list ",   " listen ",  " make ",    " merge ",  " move ",    " name ",
-        " omit ",   " put ",    " quote ",   " raise ",   " remove ", " replace ", " retype ",
-        " run ",    " save ",   " set ",     " shorten ", " sign ",   " to ",      " try ",
-        " type ",   " use ",    " write "};
-    for (const char *at = text; (at = strpbrk(at, ":;")); at++)
-        for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
-            if (slice_has_prefix(slice_str(at + 1), slice_str(verbs[i])))
-                return at;
-    return text + strlen(text);
-}
-
-static bool quote_note(const void *subject, struct rule_values *words)
-{
-    const struct sshconf_note *note = subject;
-    const char *advice = advice_of(note->text);
-    snprintf(words->got, sizeof(words->got), "%.*s", (int)(advice - note->text), note->text);
-    snprintf(words->want, sizeof(words->want), "%s",
-             *advice ? advice + 2 : "correct or remove the line");
-    return true;
-}
-
-static void report_notes(struct examination *e, const struct sshconf_notes *notes)
-{
-    static const struct diag_rule rules[] = {
-        {"ssh-unusable", quote_note, "{got}",
-         "an invalid setting prevents startup, and an invalid key line is ignored", "{want}",
-         TO(SSHCONF_DEAD)},
-        {"ssh-misleading", quote_note, "{got}",
-         "a configuration line should not weaken security or have an unexpected effect", "{want}",
-         TO(SSHCONF_WARNING), true},
-    };
-    char where[SSHCONF_WHERE_MAX];
-    for (const struct sshconf_note *n = notes->first; n; n = n->next)
-        (void)rule_apply(rules, ARRAY_LEN(rules), TO(n->severity), n, sshconf_where(n->at, where),
-                         &e->report);
-}
-
 /* ---- The files ---- */
 
 static bool read_lines(struct examination *e, enum kind kind, const struct sshconf_owner *owner,
@@ -130,7 +86,7 @@ static void examine_server(struct examination *e)
         sshconf_note(&e->notes, SSHCONF_DEAD, (struct sshconf_at){args.file}, "%s", why.text);
         return;
     }
-    report_notes(e, &e->server->notes);
+    sshconf_findings_add(&e->server->notes, &e->report);
     if (!e->for_hub && !e->paths[KEYS])
         sshconf_server_variants(e->server, &(struct sshconf_connection){0}, find_leaks_of_rules, e);
 }
@@ -241,7 +197,7 @@ static void examine(struct examination *e)
         sshconf_review_client(lines, e->command, &e->notes);
     if (read_lines(e, HOSTS, NULL, &lines))
         sshconf_review_known_hosts(lines, &e->notes);
-    report_notes(e, &e->notes);
+    sshconf_findings_add(&e->notes, &e->report);
 }
 
 /* ---- The command line ---- */

@@ -6,9 +6,9 @@
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/os/clock.h"
-#include "ssh/config/wrappers.h"
 #include "ssh/hub/admin.h"
 #include "ssh/hub/hub.h"
+#include "ssh/hub/review.h"
 #include "ssh/policy/graph.h"
 #include "ssh/policy/lockout.h"
 #include "ssh/proto/cert.h"
@@ -38,36 +38,6 @@ static void inquiry_fini(struct inquiry *q)
     permit_policy_fini(&q->policy);
     sshconf_server_free(q->server);
     hub_options_fini(&q->opt);
-}
-
-static void add_account(struct inquiry *q, const char *name, const struct permit_attempt *attempt)
-{
-    AUTO(permit_account_fini) struct permit_account account = {0};
-    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
-    if (permit_account_find(name, &account, NULL) != RC_OK)
-        return;
-    struct permit_keys *keys = permit_keys_new(q->server, &account, &files);
-    permit_survey_add_keys(&q->survey, keys, account.name, attempt);
-    permit_keys_free(keys);
-}
-
-/* Those that a hub would serve if the same user started it. */
-static void add_accounts(struct inquiry *q, const char *address, struct slice certificate)
-{
-    AUTO(buf_fini) struct buf names = {0};
-    struct clock clock;
-    os_clock_init(&clock);
-    struct permit_attempt attempt = {.key.blob = certificate,
-                                     .address = address,
-                                     .local_port =
-                                         q->server->n_listens > 0 ? q->server->listens[0].port : 0,
-                                     .now_s = clock.wall_ns(&clock) / 1000000000};
-    if (geteuid() == 0)
-        permit_account_names(&names);
-    else
-        add_account(q, NULL, &attempt);
-    for (size_t at = 0; at < names.n; at += strlen((const char *)names.p + at) + 1)
-        add_account(q, (const char *)names.p + at, &attempt);
 }
 
 /* The table parts values at commas, also in "Ciphers=a,b": what is no setting by itself goes back.
@@ -171,7 +141,8 @@ static enum rc load(const struct cli *cli, struct slice certificate, struct inqu
     if (rc != RC_OK)
         return rc;
     permit_survey_init(&q->survey, &q->policy, q->opt.args.strict);
-    add_accounts(q, from, certificate);
+    hub_review_add_accounts(&q->survey, q->server, NULL,
+                            (struct permit_attempt){.key.blob = certificate, .address = from});
     if (q->hub_runs)
         add_held(q);
     permit_survey_predict(&q->survey);
@@ -217,11 +188,7 @@ int moat_hub_check(struct cli *cli)
             cli, "hub check accepts no arguments: specify the files with -f and --policy");
     if (load(cli, (struct slice){0}, &q) != RC_OK || hub_check_host_keys(q.server, &q.err) != RC_OK)
         return fail_check(&q);
-    struct sshconf_at at;
-    if (permit_lockout_check(q.server, &at, &q.err) != RC_OK)
-        sshconf_note(&q.server->notes, SSHCONF_DEAD, at, "%s", q.err.text);
-    permit_survey_review(&q.survey);
-    sshconf_wrappers_review(SSHCONF_WRAPPERS_DIR, &q.server->notes);
+    hub_review_finish(&q.survey, q.server);
     print_notes(&q.server->notes, counts);
     print_notes(&q.survey.notes, counts);
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
@@ -347,7 +314,7 @@ void hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
     if (sshconf_server_read(&q.opt.args, &files, &q.server, &q.err) != RC_OK)
         return;
     permit_survey_init(&q.survey, &q.policy, q.opt.args.strict);
-    add_accounts(&q, NULL, (struct slice){0});
+    hub_review_add_accounts(&q.survey, q.server, NULL, (struct permit_attempt){0});
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
         if (strcmp(word, k->name) == 0)
             buf_append(out, k->login.fingerprint, strlen(k->login.fingerprint) + 1);

@@ -76,16 +76,3 @@ void cert_warnings_served(const struct tls_config *s)
     for (size_t i = 0; i < ARRAY_LEN(s->opt.listen_urls); i++)
         check_urls(s, s->opt.listen_urls[i], s->opt.advertised_urls);
 }
-
-void cert_warnings_outgoing(const struct tls_config *peers, const struct tls *outgoing)
-{
-    struct tls_own own;
-    if (!tls_own_get(outgoing, 0, &own))
-        return;
-    check_start(peers, &own);
-    int64_t past_s = now_s(peers) - own.to_s;
-    if (past_s >= 0)
-        log_warn(peers->env->log, "tls.expired", "endpoint", STR(peers->errors.endpoint), "file",
-                 STR(own.file), "days", U64((uint64_t)past_s / DAY_S), "help",
-                 STR("replace the file with a valid certificate"));
-}

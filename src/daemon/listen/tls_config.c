@@ -69,7 +69,7 @@ struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *pe
 
 /* Warn once at 30 days, 7 days and 1 day before a file expires, and once when it has expired. A
  * threshold longer than a quarter of the file's validity period is skipped. */
-static void warn_if_expiring(const struct tls_config *s, struct tls_config_file *f)
+static void warn_if_expiring(const struct tls_config *s, struct tls_config_file *f, bool silent)
 {
     static const unsigned steps[] = {0, 1, 7, 30};
     int64_t left_s = f->end.at_s - (int64_t)(s->env->clock->wall_ns(s->env->clock) / NS_PER_S);
@@ -77,7 +77,7 @@ static void warn_if_expiring(const struct tls_config *s, struct tls_config_file 
     for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
         if (left_s > (int64_t)steps[i] * 86400 || (int64_t)steps[i] * 86400 > f->end.life_s / 4)
             continue;
-        if (steps[i] < f->days)
+        if (steps[i] < f->days && !silent)
             log_warn(s->env->log, steps[i] ? "tls.expires_soon" : "tls.expired", "endpoint",
                      STR(s->errors.endpoint), "file", STR(f->end.file), "days", U64((uint64_t)days),
                      "help",
@@ -110,11 +110,11 @@ static void record_expiry(struct tls_config *s)
 }
 
 /* A self-signed certificate is skipped, because it is renewed automatically. */
-static void check_expiry(struct tls_config *s)
+static void check_expiry(struct tls_config *s, bool silent)
 {
     for (size_t i = 0; i < s->file_count; i++)
         if (!(s->files[i].end.own && s->own.cert && !s->issuer))
-            warn_if_expiring(s, &s->files[i]);
+            warn_if_expiring(s, &s->files[i], silent);
 }
 
 /* Returns true if new settings were loaded. */
@@ -148,7 +148,7 @@ static void adopt_served(struct tls_config *s, struct tls_reading *r)
     log_info(s->env->log, "tls.reloaded", "endpoint", STR(s->errors.endpoint), "certificate",
              STR(s->cert), "revoked-connections", U64(ended));
     record_expiry(s);
-    check_expiry(s);
+    check_expiry(s, false);
     cert_warnings_served(s);
 }
 
@@ -164,7 +164,7 @@ void tls_config_reload(struct tls_config *s)
 void tls_config_check_expiry(struct tls_config *s)
 {
     record_expiry(s);
-    check_expiry(s);
+    check_expiry(s, false);
 }
 
 static void warn_not_renewed(struct tls_config *s, const struct err *why)
@@ -253,7 +253,7 @@ static void on_check(struct timer *t)
         end_untrusted(s, s->tls);
     for (size_t i = 0; i < s->outgoing_count; i++)
         end_untrusted(s, s->outgoing[i]);
-    check_expiry(s);
+    check_expiry(s, false);
     env_after(s->env, t, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     s->upkeep_wanted = true;
     tls_rescan_request(&s->rescan);
@@ -289,9 +289,10 @@ static enum rc load(struct tls_config *s, struct err *err)
     s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     env_after(s->env, &s->check, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     record_expiry(s);
-    if (!s->issuer) /* a published list may be about to supersede an expired file */
-        check_expiry(s);
-    cert_warnings_served(s);
+    if (s->opt.reviewed || !s->issuer) /* a published list may be about to supersede a file */
+        check_expiry(s, s->opt.reviewed);
+    if (!s->opt.reviewed)
+        cert_warnings_served(s);
     return RC_OK;
 }
 
@@ -307,7 +308,7 @@ static enum rc check_mode(const struct tls_config *s, const char *left, struct e
                          "every user of this machine can read the private key %s: run `chmod o-rwx "
                          "%s`, or set --allow-loose-key-permissions",
                          key, key);
-        else
+        else if (!s->opt.reviewed)
             log_warn(s->env->log, "tls.loose_key", "file", STR(key), "why",
                      STR("every user of this machine can read this private key"));
     }
@@ -375,8 +376,6 @@ enum rc tls_config_outgoing(struct tls_config *peers, const struct tls_options *
     *out = tls_new(&tls, err);
     if (!*out)
         return err->rc;
-    if (own)
-        cert_warnings_outgoing(peers, *out);
     tls_config_watch(peers, *out);
     env_after(peers->env, &peers->outgoing_check, TLS_CONFIG_OUTGOING_S * (uint64_t)NS_PER_S);
     return RC_OK;

@@ -33,6 +33,9 @@ struct tls_config_options {
     bool behind_sshd;
     bool proxy;  /* report a verified client's name even without tls.clients.ask */
     bool strict; /* a world-readable private key is an error, not a warning */
+    /* The caller logs the warnings about the files as they are at the start (etcd/review), so only
+     * later changes are warned about. */
+    bool reviewed;
     /* A warning is logged for each of these URLs that the certificate does not cover. Any of the
      * lists may be NULL. */
     const struct conf_urls *advertised_urls;

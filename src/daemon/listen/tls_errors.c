@@ -162,9 +162,27 @@ static bool may_log(struct tls_errors *r)
     return count <= TLS_ERRORS_LINES_MAX;
 }
 
+static void remember(struct tls_errors *r, struct slice address, const struct tls_failure *f)
+{
+    struct tls_refusal now = {.at_ns = env_now_ns(r->env), .help = help_for(f)};
+    struct tls_refusal *slot = &r->recent[0];
+    snprintf(now.address, sizeof(now.address), "%.*s", (int)address.n, (const char *)address.p);
+    snprintf(now.why, sizeof(now.why), "%s", f->why);
+    snprintf(now.hosts, sizeof(now.hosts), "%.255s", f->shown ? f->shown->hosts : "");
+    for (struct tls_refusal *old = r->recent; old < r->recent + TLS_ERRORS_RECENT_MAX; old++) {
+        bool same = strcmp(old->why, now.why) == 0 && strcmp(old->hosts, now.hosts) == 0;
+        slot = same || old->at_ns < slot->at_ns ? old : slot;
+        if (same)
+            break;
+    }
+    *slot = now;
+}
+
 void tls_errors_add(struct tls_errors *r, struct slice address, const struct tls_failure *f)
 {
     r->counts[f->fault]++;
+    if (f->fault >= TLS_FAULT_PLAINTEXT)
+        remember(r, address, f);
     if (may_log(r))
         log_refusal(r, address, f);
 }

@@ -14,6 +14,17 @@
 /* maximum handshake failures logged per second; further ones are only counted */
 #define TLS_ERRORS_LINES_MAX 50u
 
+#define TLS_ERRORS_RECENT_MAX 8u
+
+/* A refused handshake, for moatpb.Inspect/Diagnose. */
+struct tls_refusal {
+    uint64_t at_ns;
+    char address[64];
+    char why[256];    /* "" in an unused entry */
+    char hosts[256];  /* of the certificate that was presented, separated by spaces */
+    const char *help; /* may be NULL */
+};
+
 struct tls_errors {
     struct env *env;
     const struct tls_clients *rules;
@@ -22,6 +33,7 @@ struct tls_errors {
     const char *suites;   /* name of the cipher suites flag; NULL: --cipher-suites */
     struct log_window window;
     uint64_t counts[TLS_FAULT_COUNT];
+    struct tls_refusal recent[TLS_ERRORS_RECENT_MAX]; /* the last one of each reason and hosts */
 };
 
 /* Count a failed handshake, and log it unless the rate limit is exceeded. */

@@ -1,6 +1,65 @@
 #include "doctor/machine/machine.h"
 
+#include "core/base/mem.h"
+#include "doctor/machine/inner.h"
+
 #include <stdlib.h>
+
+static void examine_program(struct scan *s, const struct program *p)
+{
+    s->out->service_count += p->kind != PROGRAM_SERVER && p->kind != PROGRAM_ATTENDANT;
+    if (p->kind == PROGRAM_SERVER || p->kind == PROGRAM_V2_PROXY) {
+        server_examine(s, p);
+        return;
+    }
+    if (p->kind == PROGRAM_GRPC_PROXY)
+        grpc_proxy_examine(s, p);
+    else if (p->kind == PROGRAM_HUB)
+        hub_examine(s, p);
+    else if (p->kind == PROGRAM_TUNNEL)
+        ssh_examine_tunnel(s, p);
+    if (p->origin.unit)
+        service_examine_stopped(s, p, p->origin.unit, NULL);
+}
+
+/* A running server or a service that uses the file knows its account and directory. */
+static void examine_file(struct scan *s, const char *path)
+{
+    AUTO(mem_free_at) char *wanted = realpath(path, NULL);
+    for (size_t i = 0; wanted && i < s->program_count; i++) {
+        const struct program *p = &s->programs[i];
+        AUTO(mem_free_at) char *file = origin_path(&p->origin, program_config_file(p));
+        AUTO(mem_free_at) char *real = file ? realpath(file, NULL) : NULL;
+        if (real && strcmp(real, wanted) == 0) {
+            server_examine(s, p);
+            return;
+        }
+    }
+    size_t at = s->program_count;
+    configs_add_file(s, path, false);
+    if (at < s->program_count)
+        server_examine(s, &s->programs[at]);
+}
+
+void machine_examine(const struct machine_options *opt, struct machine *out,
+                     struct rule_report *report)
+{
+    struct scan s = {.opt = opt, .report = report, .out = out};
+    *out = (struct machine){0};
+    programs_add_running(&s);
+    units_add_enabled(&s);
+    if (opt->config_file) {
+        examine_file(&s, opt->config_file);
+    } else {
+        configs_add_usual(&s);
+        for (size_t i = 0; i < s.program_count; i++)
+            examine_program(&s, &s.programs[i]);
+        enrolment_examine(&s);
+    }
+    for (size_t i = 0; i < s.program_count; i++)
+        origin_fini(&s.programs[i].origin);
+    free(s.programs);
+}
 
 void machine_fini(struct machine *m)
 {
@@ -10,6 +69,7 @@ void machine_fini(struct machine *m)
         free(s->where);
         free(s->client_urls);
         free(s->peer_urls);
+        free(s->initial_cluster);
         free(s->cacert);
         free(s->cert);
         free(s->key);

@@ -22,10 +22,11 @@ struct machine_server {
     char *name;  /* the member's name */
     char *where; /* the source of its settings: a file, or "process 123" */
     bool running;
-    bool etcd;         /* the program is etcd, not moat */
-    char *client_urls; /* comma-separated URLs at which a client on this machine reaches it */
-    char *peer_urls;   /* its advertised peer URLs, comma-separated */
-    char *cacert;      /* a file that verifies the server's certificate */
+    bool etcd;             /* the program is etcd, not moat */
+    char *client_urls;     /* comma-separated URLs at which a client on this machine reaches it */
+    char *peer_urls;       /* its advertised peer URLs, comma-separated */
+    char *initial_cluster; /* NAME=URL pairs, comma-separated */
+    char *cacert;          /* a file that verifies the server's certificate */
     /* A certificate and key that the server should accept from a client, such as kubeadm's
      * healthcheck-client.crt or the server's own. */
     char *cert;
@@ -37,6 +38,7 @@ struct machine_server {
 struct machine {
     struct machine_server *servers;
     size_t server_count;
+    size_t service_count; /* hubs, tunnels and proxies */
 };
 
 /* Add the findings, and what was or was not checked, to report. Fills *out, which the caller frees

@@ -1,3 +1,12 @@
 lib = static_library(folder.underscorify(), files(
+  'configs.c',
+  'enrolment.c',
+  'hub.c',
   'machine.c',
+  'programs.c',
+  'server.c',
+  'service.c',
+  'settings.c',
+  'ssh.c',
+  'units.c',
 ), kwargs: folder_options)

@@ -49,7 +49,8 @@ static struct tls_config_options listener_tls(const struct conf *conf, const str
                                      .auto_tls = {conf->data_dir, kind, urls,
                                                   conf->self_signed_years,
                                                   *conf->pki ? conf->pki : NULL},
-                                     .strict = strict};
+                                     .strict = strict,
+                                     .reviewed = true};
     opt.tls.cert = tls->cert;
     opt.tls.key = tls->key;
     opt.tls.clients.ask = tls->ask;

@@ -9,8 +9,7 @@
 /* The flags of one kind of URLs. */
 struct kind {
     const struct conf_tls *tls;
-    const char *cert; /* the names of its flags */
-    const char *ask;
+    const char *cert; /* the name of its flag */
 };
 
 static bool is_empty(const struct conf_tls *tls)
@@ -58,25 +57,6 @@ enum rc conf_check_tls_versions(const char *min, const char *max, size_t suite_c
     return RC_OK;
 }
 
-/* Plaintext URLs work beside certificates, which then do nothing for them. */
-static void note_plaintext(const struct conf *conf, struct conf_notes *notes,
-                           const struct kind *kind, const struct conf_url *url)
-{
-    if (*conf->pki && kind->tls == &conf->client_tls)
-        conf_note(notes, LOG_WARN, "scheme is HTTP while --pki is given: %s does not use TLS",
-                  url->text);
-    if (!is_empty(kind->tls))
-        conf_note(notes, LOG_WARN,
-                  "scheme is HTTP while key and cert files are present; ignoring key and cert "
-                  "files for %s (--%s)",
-                  url->text, kind->cert);
-    if (kind->tls->ask && !(conf->implied_cert_auth && kind->tls == &conf->client_tls))
-        conf_note(notes, LOG_WARN,
-                  "scheme is HTTP while --%s is enabled; ignoring client cert auth for this URL: "
-                  "%s",
-                  kind->ask, url->text);
-}
-
 static enum rc check_pair(const struct kind *kind, struct err *err)
 {
     const struct conf_tls *tls = kind->tls;
@@ -99,36 +79,18 @@ static enum rc check_allowed(const struct kind *kind, struct err *err)
                    tls->names.v[0], tls->hostnames.v[0]);
 }
 
-/* Said of a URL where clients are asked for no certificate. */
-static void note_unasked(struct conf_notes *notes, const struct kind *kind,
-                         const struct conf_url *url)
-{
-    const struct conf_tls *tls = kind->tls;
-    bool chooses = *tls->crl || tls->names.n > 0 || tls->hostnames.n > 0;
-    if (chooses && !tls->ask && !*tls->ca)
-        conf_note(notes, LOG_WARN,
-                  "anyone can connect to %s: allowed names and revocation lists are checked only "
-                  "with --%s",
-                  url->text, kind->ask);
-}
-
-static enum rc check_tls_url(const struct kind *kind, const struct conf_url *url,
-                             struct conf_notes *notes, struct err *err)
+static enum rc check_tls_url(const struct kind *kind, const struct conf_url *url, struct err *err)
 {
     if (is_bare(kind->tls))
         return err_set(err, RC_INVALID,
                        "cannot listen on TLS for %s: KeyFile and CertFile are not presented (--%s)",
                        url->text, kind->cert);
     enum rc rc = check_pair(kind, err);
-    if (rc == RC_OK)
-        rc = check_allowed(kind, err);
-    if (rc == RC_OK)
-        note_unasked(notes, kind, url);
-    return rc;
+    return rc == RC_OK ? check_allowed(kind, err) : rc;
 }
 
 enum rc conf_check_client_url(const struct conf_tls *tls, const struct conf_url *url, bool metrics,
-                              struct conf_notes *notes, struct err *err)
+                              struct err *err)
 {
     if (!conf_url_is_tls(url))
         return RC_OK;
@@ -142,22 +104,20 @@ enum rc conf_check_client_url(const struct conf_tls *tls, const struct conf_url 
                        "client TLS key/cert (--cert-file, --key-file) must be provided for "
                        "metrics secure url %s",
                        url->text);
-    return check_tls_url(&(struct kind){tls, "cert-file", "client-cert-auth"}, url, notes, err);
+    return check_tls_url(&(struct kind){tls, "cert-file"}, url, err);
 }
 
-static enum rc check_kind(const struct conf *conf, struct conf_notes *notes,
-                          const struct kind *kind, const struct conf_urls *urls, struct err *err)
+static enum rc check_kind(const struct conf *conf, const struct kind *kind,
+                          const struct conf_urls *urls, struct err *err)
 {
     bool metrics = urls == &conf->listen_metrics_urls;
     enum rc rc = RC_OK;
     for (size_t i = 0; rc == RC_OK && i < urls->n; i++) {
         const struct conf_url *url = &urls->v[i];
         if (metrics || (conf_url_is_tls(url) && urls == &conf->listen_client_urls))
-            rc = conf_check_client_url(kind->tls, url, metrics, notes, err);
+            rc = conf_check_client_url(kind->tls, url, metrics, err);
         else if (conf_url_is_tls(url))
-            rc = check_tls_url(kind, url, notes, err);
-        else
-            note_plaintext(conf, notes, kind, url);
+            rc = check_tls_url(kind, url, err);
     }
     return rc;
 }
@@ -180,12 +140,8 @@ static enum rc check_identity(const struct conf *conf, struct err *err)
 
 enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, struct err *err)
 {
-    const struct kind client = {&conf->client_tls, "cert-file", "client-cert-auth"};
-    const struct kind peer = {&conf->peer_tls, "peer-cert-file", "peer-client-cert-auth"};
-    if (conf->trusted_proxies.n > 0 && !conf->client_tls.ask)
-        conf_note(notes, LOG_WARN,
-                  "--trusted-proxy has no effect: certificates identify users only with "
-                  "--client-cert-auth");
+    const struct kind client = {&conf->client_tls, "cert-file"};
+    const struct kind peer = {&conf->peer_tls, "peer-cert-file"};
     enum rc rc = conf_check_tls_versions(conf->tls_min_version, conf->tls_max_version,
                                          conf->cipher_suites.n, err);
     if (rc == RC_OK)
@@ -193,14 +149,14 @@ enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, s
     if (rc == RC_OK)
         rc = conf_check_auto_tls(peer.tls, "peer", conf->self_signed_years, notes, err);
     if (rc == RC_OK && conf->proxy.mode == CONF_PROXY_OFF) /* no peer calls a proxy */
-        rc = check_kind(conf, notes, &peer, &conf->listen_peer_urls, err);
+        rc = check_kind(conf, &peer, &conf->listen_peer_urls, err);
     if (rc == RC_OK)
         rc = check_identity(conf, err);
     if (rc == RC_OK)
-        rc = check_kind(conf, notes, &client, &conf->listen_client_urls, err);
+        rc = check_kind(conf, &client, &conf->listen_client_urls, err);
     if (rc == RC_OK)
-        rc = check_kind(conf, notes, &client, &conf->listen_client_http_urls, err);
+        rc = check_kind(conf, &client, &conf->listen_client_http_urls, err);
     if (rc == RC_OK)
-        rc = check_kind(conf, notes, &client, &conf->listen_metrics_urls, err);
+        rc = check_kind(conf, &client, &conf->listen_metrics_urls, err);
     return rc;
 }

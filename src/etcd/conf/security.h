@@ -4,8 +4,8 @@
 
 #include "etcd/conf/conf.h"
 
-/* Reject the TLS settings that etcd rejects, with etcd's messages, and add a startup warning for
- * each setting that has no effect. */
+/* Reject the TLS settings that etcd rejects, with etcd's messages. etcd/review has the rules for
+ * settings that are accepted but unsafe. */
 MUST_USE enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes,
                                      struct err *err);
 
@@ -19,6 +19,6 @@ MUST_USE enum rc conf_check_auto_tls(const struct conf_tls *tls, const char *kin
                                      struct conf_notes *notes, struct err *err);
 /* Check that a client or metrics URL that uses TLS has a certificate and a key. */
 MUST_USE enum rc conf_check_client_url(const struct conf_tls *tls, const struct conf_url *url,
-                                       bool metrics, struct conf_notes *notes, struct err *err);
+                                       bool metrics, struct err *err);
 
 #endif

@@ -9,6 +9,7 @@
 #include "etcd/conf/source.h"
 #include "etcd/discovery/discovery.h"
 #include "etcd/discovery/peer_route.h"
+#include "etcd/review/review.h"
 #include "proxy/v2/proxy.h"
 
 #include <stdio.h>
@@ -220,6 +221,8 @@ static enum rc open_tls(struct proxy_daemon *d, struct err *err)
     enum rc rc = tls_config_open(&d->clients, d->daemon.loop, &clients, err);
     if (rc == RC_OK)
         rc = tls_config_open(&d->peers, d->daemon.loop, &peers, err);
+    if (rc == RC_OK)
+        review_log_own(d->conf, d->daemon.env);
     if (rc == RC_OK)
         rc = open_outgoing(d, (struct outgoing){own, trust}, &d->to_endpoints, err);
     if (rc == RC_OK && (own != peer || trust != peer || *domain))

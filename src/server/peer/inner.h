@@ -15,6 +15,7 @@
 #include "server/peer/transfer.h"
 
 #define PEERS_MAX            64u
+#define PEERS_REFUSALS_MAX   8u
 #define PEER_PING            0u    /* kind of the ping message, which the receiver echoes */
 #define PEER_HELLO_BYTES_MAX 4096u /* maximum size of a hello or its answer */
 /* etcd's text that starts the error message for a member of another cluster. */
@@ -47,6 +48,7 @@ struct peers {
     uint64_t led_ns; /* when entries or a heartbeat last came from the leader */
     /* The reason for the last rejected connection, kept so that it is logged only once. */
     char refusal[ERR_TEXT_MAX];
+    struct peers_refusal refusals[PEERS_REFUSALS_MAX]; /* the last one of each recent member */
 };
 
 /* Record the peer URLs that a member announced. */

@@ -200,6 +200,19 @@ struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st
     return receiver_new(p, address, certificate);
 }
 
+bool peers_link_at(const struct peers *p, size_t i, struct peers_link *out)
+{
+    if (i >= p->n)
+        return false;
+    uint64_t id = sender_id(p->senders[i]);
+    *out = (struct peers_link){
+        .id = id, .connected = sender_is_up(p->senders[i]), .heard = receivers_include(p, id)};
+    for (size_t k = 0; k < PEERS_REFUSALS_MAX; k++)
+        if (p->refusals[k].id == id)
+            out->refusal = &p->refusals[k];
+    return true;
+}
+
 uint64_t peers_rtt_ns(const struct peers *p, uint64_t id)
 {
     size_t at = find_sender(p, id);

@@ -8,6 +8,7 @@
 #define MOAT_SERVER_PEER_PEERS_H
 
 #include "db/member/member.h"
+#include "net/io/address.h"
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
 
@@ -90,6 +91,24 @@ struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st
 
 void peers_metrics(const struct peers *p, struct buf *out);
 
+/* The refusal of a member's connection after its hello. */
+struct peers_refusal {
+    uint64_t id;
+    uint64_t at_ns;
+    char address[IO_PEER_TEXT_MAX];
+    char why[ERR_TEXT_MAX];
+};
+
+/* The connections with one member. The pointers are valid until the event loop continues. */
+struct peers_link {
+    uint64_t id;
+    bool connected; /* the member has accepted the outgoing connection */
+    bool heard;     /* the member's incoming connection was accepted, and is open */
+    const struct peers_refusal *refusal; /* the last one, or NULL */
+};
+
+/* Describe the link with number i, counting from 0. Returns false if there is no such link. */
+bool peers_link_at(const struct peers *p, size_t i, struct peers_link *out);
 /* Return the last measured round-trip time to a member, or 0 if it is not connected. */
 uint64_t peers_rtt_ns(const struct peers *p, uint64_t id);
 /* Return the reason why a member is not connected, or "" if it is connected or no attempt was made

@@ -123,6 +123,19 @@ static void replace(struct receiver *by)
     }
 }
 
+static void remember_refusal(const struct receiver *i, uint64_t from, const char *why)
+{
+    struct peers *p = i->peers;
+    struct peers_refusal *slot = &p->refusals[0];
+    for (size_t k = 1; k < PEERS_REFUSALS_MAX && slot->id != from; k++)
+        if (p->refusals[k].id == from || p->refusals[k].at_ns < slot->at_ns)
+            slot = &p->refusals[k];
+    *slot = (struct peers_refusal){.id = from, .at_ns = env_now_ns(p->env)};
+    snprintf(slot->address, sizeof(slot->address), "%.*s", (int)i->address.n,
+             (const char *)i->address.p);
+    snprintf(slot->why, sizeof(slot->why), "%s", why);
+}
+
 /* A refused member tries again every second, so a repeated reason is not logged. Returns whether
  * a line was written. */
 static bool log_refusal(struct receiver *i, uint64_t from, const char *why)
@@ -180,6 +193,7 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
     if (a.refusal != PEER_ACCEPTED) {
+        remember_refusal(i, h.from, why.text);
         if (log_refusal(i, h.from, why.text))
             log_mismatch(p, &h);
         if (h.cluster != p->opt.cluster && p->opt.on_foreign)
@@ -396,6 +410,16 @@ void receivers_review(struct peers *p)
         else if (!i->over && i->from != 0 && !may_stay(i))
             end_connection(i);
     }
+}
+
+bool receivers_include(const struct peers *p, uint64_t id)
+{
+    list_each (item, &p->receivers) {
+        const struct receiver *i = CONTAINER_OF(item, struct receiver, link);
+        if (i->from == id && !i->for_state && !i->over)
+            return true;
+    }
+    return false;
 }
 
 void receivers_close(struct peers *p)

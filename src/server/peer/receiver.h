@@ -26,6 +26,8 @@ void receiver_reply(struct receiver *i, struct slice message);
 /* Close the connections of members that have left the cluster or failed an identity check, and
  * complete the handshakes whose identity checks have finished. */
 void receivers_review(struct peers *p);
+/* Return true if an accepted connection from this member is open. */
+bool receivers_include(const struct peers *p, uint64_t id);
 /* Close all incoming peer connections. */
 void receivers_close(struct peers *p);
 

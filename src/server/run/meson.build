@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'api_options.c',
   'cluster_log.c',
   'conflict.c',
+  'examiner.c',
   'first_start.c',
   'installing.c',
   'join.c',
@@ -13,6 +14,5 @@ lib = static_library(folder.underscorify(), files(
   'revocations.c',
   'server.c',
   'services.c',
-  'shared_ca.c',
   'standalone.c',
 ), kwargs: folder_options)

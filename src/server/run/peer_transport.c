@@ -10,7 +10,6 @@
 #include "net/tls/certificate.h"
 #include "server/datadir/install.h"
 #include "server/peer/sniff.h"
-#include "server/run/shared_ca.h"
 #include "ssh/client/bastion.h"
 
 #include <stdlib.h>
@@ -36,7 +35,6 @@ enum rc peer_transport_init(struct peer_transport *o, struct io_loop *loop, cons
     for (size_t i = 0; i < conf->seeds.n; i++)
         if (tunnel_seed_parse(conf->seeds.v[i], &seed, err) != RC_OK)
             return RC_INVALID;
-    shared_ca_warn(conf, identity_kind(conf) != PEERS_IDENTITY_OFF, io_loop_env(loop)->log);
     if (host_pattern_in_url(conf->ssh_url) && !conf->peer_tls.any_address &&
         conf_peers_need_certificates(conf))
         log_info(io_loop_env(loop)->log, "peer.over_ssh", "what",

@@ -26,6 +26,7 @@
 #include "server/run/api_options.h"
 #include "server/run/cluster_log.h"
 #include "server/run/conflict.h"
+#include "server/run/examiner.h"
 #include "server/run/first_start.h"
 #include "server/run/installing.h"
 #include "server/run/jwt_load.h"
@@ -50,6 +51,7 @@ struct server {
     struct member *member;
     struct peer_transport peer_transport;
     struct cluster_log cluster_log;
+    struct examiner examiner;
     struct services services;     /* closed while a snapshot is installed */
     struct installing installing; /* answers clients while the services are closed */
     struct jwt *jwt;              /* NULL: tokens are simple ones */
@@ -344,6 +346,7 @@ static void make_api(struct server *s)
                          .client_urls = s->client_urls,
                          .client_url_count = c->advertise_client_urls.n},
                 .budget = &s->budget,
+                .examiner = &s->examiner.api,
                 .spool_path = s->dir.spool,
                 .jwt = s->jwt,
                 .random = os_random},
@@ -440,6 +443,8 @@ static enum rc start(void *arg, struct err *err)
         rc = tls_config_open(&s->peers, s->loop, &peers, err);
     if (rc == RC_OK)
         rc = peer_transport_init(&s->peer_transport, s->loop, s->conf, err);
+    if (rc == RC_OK)
+        examiner_start(&s->examiner, s->env, &s->peer_transport, &s->peers, &s->services);
     if (rc == RC_OK)
         rc = first_start_inspect(&s->first_start, err);
     if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */
@@ -559,6 +564,7 @@ static enum rc stop(void *arg, enum rc rc)
     if (s->member)
         member_stop(s->member);
     services_close(&s->services);
+    examiner_fini(&s->examiner);
     jwt_free(s->jwt);
     revocations_close(&s->revocations);
     tls_config_close(&s->clients);

@@ -142,6 +142,7 @@ void api_free(struct api *a)
     api_stop_passwords(a);
     api_stop_maintenance(a);
     api_end_defrags(a, true);
+    api_stop_diagnoses(a);
     api_stop_views(a);
     api_stop_range_streams(a);
     range_cursors_fini(&a->cursors);

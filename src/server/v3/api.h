@@ -7,6 +7,7 @@
 #ifndef MOAT_SERVER_V3_API_H
 #define MOAT_SERVER_V3_API_H
 
+#include "core/diag/rule.h"
 #include "db/member/member.h"
 #include "etcd/rpc/rpc.h"
 
@@ -48,7 +49,8 @@
  * up. */
 #define API_LEASE_TTL_MIN 2
 /* Maximum number of leases; further grants are rejected. A lease uses about 200 bytes of memory. */
-#define API_LEASES_MAX 1000000u
+#define API_LEASES_MAX    1000000u
+#define API_DIAGNOSES_MAX 64u /* Maximum number of Diagnose requests in progress. */
 
 struct api;
 struct jwt;
@@ -72,6 +74,15 @@ struct api_member {
     size_t client_url_count;
 };
 
+/* Supplies the parts of a Diagnose response that come from outside the member. */
+struct api_examiner {
+    /* Start to examine the server's settings, unless that is under way. Call api_examined with the
+     * result, but not from this function. */
+    void (*begin)(struct api_examiner *e);
+    /* Fill in the settings and the peers. The response is encoded as soon as this returns. */
+    void (*describe)(struct api_examiner *e, struct arena *arena, struct pb_diagnose_response *out);
+};
+
 struct api_options {
     struct env *env;
     struct member *member;
@@ -91,6 +102,7 @@ struct api_options {
      * response. */
     uint64_t request_warn_ns;
     struct http_budget *budget;
+    struct api_examiner *examiner; /* may be NULL */
     /* Path prefix of the temporary files that hold responses for slow readers. If NULL, such
      * responses are kept in memory only. */
     const char *spool_path;
@@ -141,6 +153,9 @@ bool api_is_learner(const struct api *a); /* true if this member is a learner */
 struct http_handler *api_handler(struct api *a, enum rpc_protocols protocols);
 /* Call once per iteration of the event loop, before responses are sent. */
 void api_turn(struct api *a);
+
+/* Answer the Diagnose calls that wait for api_examiner.begin. */
+void api_examined(struct api *a, const struct rule_report *report);
 
 size_t api_open_calls(const struct api *a);
 

@@ -1,15 +1,57 @@
-/* The method Diagnose of moatpb.Inspect: what a member knows about itself, for `moat doctor`. */
+/* The method Diagnose of moatpb.Inspect: what a member knows about itself, for `moat doctor`.
+ *
+ * The member's files are examined on a worker thread. All calls that arrive meanwhile share the
+ * result. */
 #include "server/v3/inner.h"
 
-void serve_diagnose(void *arg, struct rpc_call *call, struct slice message)
+static void reply(struct api *a, struct rpc_call *call, const struct rule_report *report)
 {
-    struct api *a = arg;
-    (void)message;
     struct pb_response_header header = api_header(a);
     struct clock *clock = a->opt.env->clock;
     struct pb_diagnose_response out = {.header = &header,
                                        .name = slice_str(a->opt.self.name),
                                        .time_ns = (int64_t)clock->wall_ns(clock),
-                                       .quota_bytes = a->opt.quota_bytes};
+                                       .quota_bytes = a->opt.quota_bytes,
+                                       .findings_n = report->n};
+    out.findings = arena_zalloc(&call->arena, report->n * sizeof(*out.findings));
+    for (size_t i = 0; i < report->n; i++) {
+        const struct rule_finding *f = &report->v[i];
+        out.findings[i] = (struct pb_finding){.id = slice_str(f->rule->id),
+                                              .warning = f->rule->warning,
+                                              .where = slice_str(f->where),
+                                              .cause = slice_str(f->cause),
+                                              .rule = slice_str(f->rule->rule),
+                                              .fix = slice_str(f->fix),
+                                              .cis = slice_str(f->rule->cis ? f->rule->cis : "")};
+    }
+    if (a->opt.examiner)
+        a->opt.examiner->describe(a->opt.examiner, &call->arena, &out);
     api_reply(call, &wire_diagnose_response, &out);
+}
+
+void serve_diagnose(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct api *a = arg;
+    (void)message;
+    if (!a->opt.examiner) {
+        reply(a, call, &(struct rule_report){0});
+    } else if (a->diagnoses_n == API_DIAGNOSES_MAX) {
+        rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "moat: too many Diagnose requests",
+                 "this member is still reading its files: check the disks that hold them");
+    } else {
+        a->diagnoses[a->diagnoses_n++] = call;
+        a->opt.examiner->begin(a->opt.examiner);
+    }
+}
+
+void api_examined(struct api *a, const struct rule_report *report)
+{
+    while (a->diagnoses_n > 0)
+        reply(a, a->diagnoses[--a->diagnoses_n], report);
+}
+
+void api_stop_diagnoses(struct api *a)
+{
+    while (a->diagnoses_n > 0)
+        rpc_fail_etcd(a->diagnoses[--a->diagnoses_n], ETCD_STOPPED, NULL);
 }

@@ -31,6 +31,8 @@ struct api {
     struct list hashing; /* HashKV calls in progress */
     struct list moving;  /* MoveLeader calls in progress */
     size_t hashing_n;
+    struct rpc_call *diagnoses[API_DIAGNOSES_MAX]; /* Diagnose calls in progress */
+    size_t diagnoses_n;
     struct list views; /* Snapshot and Hash calls in progress */
     size_t views_n;
     uint64_t view_growth_max; /* API_VIEW_GROWTH_MAX, unless a test changes it */
@@ -207,6 +209,7 @@ void serve_member_list(void *arg, struct rpc_call *call, struct slice message);
 void serve_top(void *arg, struct rpc_call *call, struct slice message);
 void serve_usage(void *arg, struct rpc_call *call, struct slice message);
 void serve_diagnose(void *arg, struct rpc_call *call, struct slice message);
+void api_stop_diagnoses(struct api *a);
 void serve_health_check(void *arg, struct rpc_call *call, struct slice message);
 void serve_health_list(void *arg, struct rpc_call *call, struct slice message);
 void serve_health_watch(void *arg, struct rpc_call *call, struct slice message);

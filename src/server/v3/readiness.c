@@ -48,16 +48,20 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
                !list.linearizable;
     return is_method(call, METHOD_SNAPSHOT) || is_method(call, METHOD_HASH) ||
            is_method(call, METHOD_HASH_KV) || is_method(call, METHOD_TOP) ||
-           is_method(call, METHOD_USAGE);
+           is_method(call, METHOD_USAGE) || is_method(call, METHOD_DIAGNOSE);
 }
 
 /* gRPC's health service does not read the state. Status shows operators how far a restarted member
- * has come, that a new cluster has no leader, and why a member is in conflict. */
+ * has come, that a new cluster has no leader, and why a member is in conflict. Diagnose says why
+ * the members of a new cluster cannot connect. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
     if (is_method(call, METHOD_STATUS))
         return member_has_joined(a->member) || readiness_is_founding(a) ||
                *member_conflict(a->member);
+    if (is_method(call, METHOD_DIAGNOSE))
+        return readiness_is_founding(a) ||
+               (member_has_joined(a->member) && *member_conflict(a->member));
     return is_method(call, METHOD_HEALTH_CHECK) || is_method(call, METHOD_HEALTH_LIST) ||
            is_method(call, METHOD_HEALTH_WATCH);
 }

@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'client_tokens.c',
   'diagnostics.c',
   'files.c',
+  'findings.c',
   'forward.c',
   'known_hosts.c',
   'lines.c',

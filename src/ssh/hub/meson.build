@@ -20,6 +20,7 @@ lib = static_library(folder.underscorify(), files(
   'preauth.c',
   'program.c',
   'publish.c',
+  'review.c',
   'session.c',
   'status.c',
   'tenant.c',

@@ -89,47 +89,6 @@ static void a_peer_is_known_by_name_or_host(void **state)
                   "hostname=\"b\")");
 }
 
-static void plaintext_beside_certificates_is_noted(void **state)
-{
-    (void)state;
-    struct check check;
-    check_load(&check,
-               "--listen-client-urls http://127.0.0.1:1 --advertise-client-urls http://a:1 " PAIR
-               "--client-cert-auth",
-               NULL);
-    check_ok(&check);
-    assert_true(check_noted(&check.conf, LOG_WARN,
-                            "scheme is HTTP while key and cert files are present; ignoring key and "
-                            "cert files for http://127.0.0.1:1 (--cert-file)"));
-    assert_true(check_noted(&check.conf, LOG_WARN,
-                            "scheme is HTTP while --client-cert-auth is enabled; ignoring client "
-                            "cert auth for this URL: http://127.0.0.1:1"));
-    check_fini(&check);
-}
-
-/* As in etcd, but there nobody says so. */
-static void names_without_certificates_are_noted(void **state)
-{
-    (void)state;
-    static const char text[] = "anyone can connect to https://127.0.0.1:1: allowed names and "
-                               "revocation lists are checked only with --client-cert-auth";
-    static const struct {
-        const char *flags;
-        bool noted;
-    } cases[] = {{CLIENT PAIR, false},
-                 {CLIENT PAIR "--client-crl-file r", true},
-                 {CLIENT PAIR "--client-cert-allowed-hostname a", true},
-                 {CLIENT PAIR "--client-cert-allowed-hostname a --client-cert-auth", false},
-                 {CLIENT PAIR "--client-crl-file r --trusted-ca-file c", false}};
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct check check;
-        check_load(&check, cases[i].flags, NULL);
-        check_ok(&check);
-        assert_int_equal(check_noted(&check.conf, LOG_WARN, text), cases[i].noted);
-        check_fini(&check);
-    }
-}
-
 #define PEER "--listen-peer-urls https://127.0.0.1:1 --peer-cert-file c --peer-key-file k "
 
 static void a_member_is_bound_to_a_certificate_that_it_must_show(void **state)
@@ -155,8 +114,6 @@ int main(void)
         cmocka_unit_test(versions_and_ciphers_fit),
         cmocka_unit_test(what_nobody_named_is_https_with_auto_tls),
         cmocka_unit_test(a_peer_is_known_by_name_or_host),
-        cmocka_unit_test(plaintext_beside_certificates_is_noted),
-        cmocka_unit_test(names_without_certificates_are_noted),
         cmocka_unit_test(a_member_is_bound_to_a_certificate_that_it_must_show),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

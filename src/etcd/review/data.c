@@ -1,0 +1,150 @@
+/* The checks of the data directory. */
+#include "core/base/mem.h"
+#include "core/os/disk.h"
+#include "etcd/conf/cluster.h"
+#include "etcd/review/inner.h"
+
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+bool data_is_etcds(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const char *wal_dir = s->conf->wal_dir;
+    if (!s->r->data->convertible)
+        return false;
+    AUTO(mem_free_at) char *db = mem_printf("%s/member/snap/db", s->path);
+    AUTO(mem_free_at) char *wal = *wal_dir ? origin_path(s->r->origin, wal_dir) : NULL;
+    AUTO(mem_free_at) char *more = wal ? edit_shell(" --wal-dir %s", wal) : NULL;
+    AUTO(mem_free_at)
+    char *import =
+        edit_shell("moat import --snapshot %s --skip-hash-check --data-dir %s", db, s->path);
+    w->fix = mem_printf("%s%s  # for a cluster, restore one snapshot on every member instead",
+                        import, more ? more : "");
+    return true;
+}
+
+bool data_is_foreign(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    WORD(w->got, "%s", s->r->data->foreign.text);
+    return s->r->data->foreign.rc != RC_OK;
+}
+
+bool data_is_denied(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct origin *o = s->r->origin;
+    const char *const paths[] = {s->r->data->db, s->r->data->home, s->path};
+    size_t i = 0;
+    while (i < ARRAY_LEN(paths) && origin_may(o, paths[i], R_OK | W_OK))
+        i++;
+    /* A directory that has its data needs no new entries. */
+    if (i == ARRAY_LEN(paths) || (paths[i] == s->path && s->r->data->exists) ||
+        access(s->path, F_OK) != 0)
+        return false;
+    AUTO(mem_free_at) char *owner = mem_printf("%u:%u", (unsigned)o->uid, (unsigned)o->groups[0]);
+    origin_account(o, w->who, sizeof(w->who));
+    WORD(w->got, "%s", access(paths[i], F_OK) == 0 ? paths[i] : s->path);
+    w->fix = edit_shell("chown -R %s %s && chmod -R u+rwX %s", owner, s->path, s->path);
+    return true;
+}
+
+bool data_is_another_members(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    WORD(w->got, "%s", s->r->data->owner ? s->r->data->owner : "");
+    WORD(w->want, "%s", s->conf->name);
+    return s->r->data->owner;
+}
+
+/* The fix keeps the old data, and never overwrites an earlier copy. */
+bool data_is_alone(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct origin *o = s->r->origin;
+    struct buf fix = {0};
+    if (!s->r->data->alone || s->conf->member_count < 2 || s->conf->force_new_cluster)
+        return false;
+    AUTO(mem_free_at) char *aside = mem_printf("%s.single", s->r->data->home);
+    AUTO(mem_free_at) char *move = edit_shell("mv -T %s %s", s->r->data->home, aside);
+    WORD(w->want, "%zu", s->conf->member_count);
+    if (o->unit) {
+        edit_append_systemctl(&fix, o, "stop");
+        buf_printf(&fix, " && %s && ", move);
+        edit_append_systemctl(&fix, o, "start");
+    } else {
+        buf_printf(&fix, "%s%s", o->pid ? "stop the server, and run: " : "", move);
+    }
+    buf_printf(&fix,
+               "  # joins the cluster WITHOUT this server's keys; to keep them, see "
+               "docs/howto/secure-cluster.md%c",
+               '\0');
+    w->fix = (char *)fix.p;
+    return true;
+}
+
+static const struct conf_member *find_by_url(const struct conf *c)
+{
+    for (size_t i = 0; i < c->member_count; i++)
+        if (conf_url_same(&c->members[i].peer_urls.v[0], &c->initial_advertise_peer_urls.v[0]))
+            return &c->members[i];
+    return NULL;
+}
+
+static const struct conf_member *find_by_name(const struct conf *c)
+{
+    for (size_t i = 0; i < c->member_count; i++)
+        if (strcmp(c->members[i].name, c->name) == 0)
+            return &c->members[i];
+    return NULL;
+}
+
+/* etcd resolves host names before it compares URLs, so only moat's refusal can be predicted. */
+bool data_cannot_bootstrap(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct conf *c = s->conf;
+    struct err why = {0};
+    if (s->r->data->exists || s->r->origin->pid || s->r->origin->real_etcd || conf_discovers(c) ||
+        c->initial_cluster_state != CONF_CLUSTER_NEW ||
+        access(s->path, F_OK) != access(s->path, X_OK) || conf_check_bootstrap(c, &why) == RC_OK)
+        return false;
+    const struct conf_member *named = find_by_name(c);
+    const struct conf_member *located = find_by_url(c);
+    WORD(w->got, "%s", why.text);
+    if (located && !named)
+        return settings_fix(s, w, (const struct edit[]){{"name", located->name}, {0}});
+    if (named && !located && named->peer_urls.n == 1)
+        return settings_fix(s, w,
+                            (const struct edit[]){
+                                {"initial-advertise-peer-urls", named->peer_urls.v[0].text}, {0}});
+    w->fix = mem_printf("correct initial-cluster in %s", s->where);
+    return true;
+}
+
+bool data_is_exposed(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const char *db = s->r->data->db;
+    AUTO(mem_free_at) char *parent = os_disk_parent(db);
+    const char *const dirs[] = {s->path, s->r->data->home, parent};
+    struct stat st;
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
+        if (stat(dirs[i], &st) != 0 || !(st.st_mode & S_IXOTH))
+            return false;
+    WORD(w->got, "%s", db);
+    return stat(db, &st) == 0 && st.st_mode & S_IROTH;
+}
+
+bool data_lacks_space(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    struct statvfs st;
+    if (statvfs(s->path, &st) != 0 || st.f_blocks == 0)
+        return false;
+    uint64_t free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
+    WORD(w->got, "%llu", (unsigned long long)(free_bytes >> 20));
+    return free_bytes < REVIEW_SPACE_MIN;
+}

@@ -1,0 +1,12 @@
+lib = static_library(folder.underscorify(), files(
+  'data.c',
+  'edit.c',
+  'file_checks.c',
+  'files.c',
+  'findings.c',
+  'origin.c',
+  'reissue.c',
+  'review.c',
+  'rules.c',
+  'settings.c',
+), kwargs: folder_options)

@@ -1,0 +1,403 @@
+/* The checks of the settings themselves, and their fixes. */
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/crypto/ca_overlap.h"
+#include "core/os/disk.h"
+#include "etcd/review/inner.h"
+#include "net/io/address.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define KUBEADM_PROGRESS_NS 5000000000LL /* kubeadm's --watch-progress-notify-interval */
+#define EDITS(...)          ((const struct edit[]){__VA_ARGS__, {NULL, NULL}})
+#define NEW_CLUSTER         "`moat init` creates a cluster with mutual TLS and its own CA"
+
+/* ---- URLs ---- */
+
+bool url_is_wildcard(const struct conf_url *url)
+{
+    struct io_address a = {.kind = IO_ADDRESS_TCP};
+    WORD(a.host, "%s", url->host);
+    return !conf_url_is_socket(url) && io_address_is_any(&a);
+}
+
+static bool is_local(const struct conf_url *url)
+{
+    static const uint8_t loopback[16] = {[15] = 1};
+    uint8_t ip[16];
+    size_t n = ip_parse(url->host, ip);
+    return conf_url_is_socket(url) || io_host_is_localhost(url->host) || (n == 4 && ip[0] == 127) ||
+           (n == 16 && memcmp(ip, loopback, n) == 0);
+}
+
+static bool is_exposed(const struct conf_url *url)
+{
+    return !is_local(url);
+}
+
+static bool is_exposed_plaintext(const struct conf_url *url)
+{
+    return !is_local(url) && !conf_url_is_tls(url);
+}
+
+static const struct conf_url *find_in(const struct conf_urls *urls,
+                                      bool (*is)(const struct conf_url *url))
+{
+    for (size_t i = 0; i < urls->n; i++)
+        if (is(&urls->v[i]))
+            return &urls->v[i];
+    return NULL;
+}
+
+static const struct conf_url *find_url(const struct side *side,
+                                       bool (*is)(const struct conf_url *url))
+{
+    const struct conf_url *url = find_in(side->listen[0], is);
+    return url ? url : find_in(side->listen[1], is);
+}
+
+static const struct conf_url *find_exposed(const struct conf *conf)
+{
+    const struct side clients = {
+        .listen = {&conf->listen_client_urls, &conf->listen_client_http_urls}};
+    return find_url(&clients, is_exposed);
+}
+
+const struct conf_url *side_tls_url(const struct side *side)
+{
+    return find_url(side, conf_url_is_tls);
+}
+
+bool side_uses_pki(const struct subject *s)
+{
+    return s->conf && *s->conf->pki && !*s->side->tls->cert && !*s->side->tls->key;
+}
+
+bool settings_are_local(const struct conf *conf)
+{
+    return !find_exposed(conf);
+}
+
+bool settings_are_kubeadms(const struct review *r)
+{
+    return r->origin->manifest || strstr(r->conf->client_tls.ca, "/kubernetes/pki/") ||
+           (r->conf->watch_progress_ns == KUBEADM_PROGRESS_NS && r->conf->client_tls.ask);
+}
+
+/* Return the list with its plaintext URLs changed to TLS, or else moved to loopback. */
+static char *rewrite(const struct conf_urls *urls, bool tls)
+{
+    struct buf out = {0};
+    for (size_t i = 0; i < urls->n; i++) {
+        const struct conf_url *url = &urls->v[i];
+        const char *colon = strchr(url->text, ':');
+        AUTO(mem_free_at) char *text = NULL;
+        if (tls && !conf_url_is_tls(url))
+            text = mem_printf("%.*ss%s", (int)(colon - url->text), url->text, colon);
+        else if (!tls && url->scheme == CONF_HTTP)
+            text = mem_printf("http://127.0.0.1:%u", url->port);
+        const char *item = text ? text : url->text;
+        if (out.n == 0 || !memmem(out.p, out.n, item, strlen(item)))
+            buf_printf(&out, "%s%s", out.n ? "," : "", item);
+    }
+    buf_append_u8(&out, '\0');
+    return (char *)out.p;
+}
+
+/* ---- Fixes ---- */
+
+bool settings_fix(const struct subject *s, struct rule_values *w, const struct edit *edits)
+{
+    w->fix = edit_command(s->r->origin, s->conf->config_file, edits);
+    return true;
+}
+
+static bool advise(struct rule_values *w, const char *text)
+{
+    w->fix = mem_strdup(text);
+    return true;
+}
+
+static bool has_certificate(const struct subject *s)
+{
+    return *s->side->tls->cert || s->side->tls->automatic;
+}
+
+static bool may_have_peers(const struct conf *conf)
+{
+    return conf->member_count > 1 || *conf->discovery.url || *conf->discovery.token ||
+           *conf->discovery.domain;
+}
+
+/* Use TLS if there is a certificate, and otherwise stay on this machine. The peer URLs of a cluster
+ * are in its member list, so no change of one member's settings is enough for them. */
+static bool fix_urls(const struct subject *s, struct rule_values *w)
+{
+    const struct side *side = s->side;
+    if (side->peers && may_have_peers(s->conf))
+        return advise(w, "give each member --peer-cert-file, --peer-key-file and "
+                         "--peer-trusted-ca-file; then, one member at a time, run `moat ctl member "
+                         "update NAME --peer-urls https://HOST:PORT` and restart the member with "
+                         "that URL in --listen-peer-urls");
+    bool tls = has_certificate(s);
+    AUTO(mem_free_at) char *listen = rewrite(side->listen[0], tls);
+    AUTO(mem_free_at) char *http = rewrite(side->listen[1], tls);
+    AUTO(mem_free_at) char *advertised = rewrite(side->advertised, tls);
+    if (side->peers)
+        return settings_fix(s, w, EDITS({"listen-peer-urls", listen}));
+    return settings_fix(s, w,
+                        EDITS({"listen-client-urls", listen}, {"advertise-client-urls", advertised},
+                              {*http ? "listen-client-http-urls" : NULL, http}));
+}
+
+/* Return a file with one of these names in the directory of `beside`, as the server would name it,
+ * or NULL. */
+static char *find_beside(const struct subject *s, const char *beside, const char *const *names)
+{
+    AUTO(mem_free_at) char *dir = os_disk_parent(beside);
+    for (; *beside && *names; names++) {
+        char *named = mem_printf("%s/%s", dir, *names);
+        AUTO(mem_free_at) char *path = origin_path(s->r->origin, named);
+        if (path && access(path, F_OK) == 0)
+            return named;
+        free(named);
+    }
+    return NULL;
+}
+
+static bool fix_require_certificates(const struct subject *s, struct rule_values *w)
+{
+    static const char *const names[] = {"ca.pem", "ca.crt", NULL};
+    const struct conf_tls *tls = s->side->tls;
+    const char *ask = s->side->peers ? "peer-client-cert-auth" : "client-cert-auth";
+    const char *trust = s->side->peers ? "peer-trusted-ca-file" : "trusted-ca-file";
+    AUTO(mem_free_at) char *ca = find_beside(s, tls->cert, names);
+    if (*tls->ca || ca)
+        return settings_fix(s, w, EDITS({ask, "true"}, {*tls->ca ? NULL : trust, ca}));
+    w->fix = mem_printf("set --%s=true, and set --%s to the CA that issues the certificates", ask,
+                        trust);
+    return true;
+}
+
+/* ---- The server ---- */
+
+/* Correct a misspelled key, as the configuration reader reports it. */
+static char *fix_note(const struct subject *s)
+{
+    const char *text = strstr(s->note->text, ": unknown key ");
+    char given[64];
+    char meant[64];
+    if (text &&
+        sscanf(text, ": unknown key %63[a-z0-9_.-] is ignored (the nearest is %63[a-z0-9.-]", given,
+               meant) == 2) {
+        size_t section = strchr(given, '.') ? strcspn(given, ".") + 1 : 0;
+        AUTO(mem_free_at)
+        char *script = mem_printf("s/^\\( *\\)%s:/\\1%s:/", given + section,
+                                  strchr(meant, '.') ? strchr(meant, '.') + 1 : meant);
+        if (section ? strncmp(given, meant, section) == 0 : !strchr(meant, '.'))
+            return edit_shell("sed -i %s %s  # then restart the server", script, s->where);
+    }
+    return mem_strdup("correct or remove the setting, and restart the server");
+}
+
+/* Containers pass unrelated ETCD_ variables, and deployment tools pass tuning flags for etcd. */
+bool settings_note_matters(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const char *text = s->note->text;
+    if (s->note->level < LOG_WARN || strstr(text, " environment variable ") ||
+        strstr(text, " has no effect in moat: "))
+        return false;
+    WORD(w->got, "%s", text);
+    w->fix = fix_note(s);
+    return true;
+}
+
+bool settings_force_new_cluster(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return s->conf->force_new_cluster && settings_fix(s, w, EDITS({"force-new-cluster", "false"}));
+}
+
+bool settings_v2_open(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct conf_url *url = find_exposed(s->conf);
+    if (!url || !s->conf->enable_v2)
+        return false;
+    WORD(w->got, "%s", url->text);
+    return settings_fix(s, w, EDITS({"enable-v2", "false"}));
+}
+
+/* Kubernetes' API server compacts by itself. */
+bool settings_no_compaction(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    bool periodic = s->conf->auto_compaction_mode == CONF_COMPACT_PERIODIC;
+    return s->conf->auto_compaction == 0 && !settings_are_kubeadms(s->r) &&
+           settings_fix(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}));
+}
+
+bool settings_proxy_ignored(const void *subject, struct rule_values *w)
+{
+    struct subject s = *(const struct subject *)subject;
+    s.side = &(struct side){.tls = &s.conf->client_tls};
+    return s.conf->trusted_proxies.n > 0 && !s.conf->client_tls.ask &&
+           fix_require_certificates(&s, w);
+}
+
+bool settings_discovery_unverified(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return s->conf->discovery.skip_verify &&
+           settings_fix(s, w, EDITS({"discovery-insecure-skip-tls-verify", "false"}));
+}
+
+/* ---- The listeners of one side ---- */
+
+static bool name_url(const struct conf_url *url, struct rule_values *w)
+{
+    if (url)
+        WORD(w->got, "%s", url->text);
+    return url;
+}
+
+bool settings_plaintext(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return name_url(find_url(s->side, is_exposed_plaintext), w) && fix_urls(s, w);
+}
+
+bool settings_auto_tls(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct conf_tls *tls = s->side->tls;
+    const char *p = s->side->peers ? "peer-" : "";
+    if (!tls->automatic || *tls->cert || side_uses_pki(s) || !name_url(side_tls_url(s->side), w))
+        return false;
+    w->fix = mem_printf("get a certificate from a CA (`moat pki issue`), and replace --%sauto-tls "
+                        "with --%scert-file, --%skey-file and --%strusted-ca-file; " NEW_CLUSTER,
+                        p, p, p, p);
+    return true;
+}
+
+static bool requires_certificates(const struct side *side)
+{
+    return side->tls->ask || *side->tls->ca;
+}
+
+/* Self-signed peers have a rule of their own. */
+bool settings_no_certificates(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return !requires_certificates(s->side) && (!s->side->peers || *s->side->tls->cert) &&
+           name_url(side_tls_url(s->side), w) && fix_require_certificates(s, w);
+}
+
+bool settings_pki_without_users(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return side_uses_pki(s) && !s->side->tls->ask && side_tls_url(s->side) &&
+           fix_require_certificates(s, w);
+}
+
+/* etcd 3.7 reads only the DER form. */
+bool settings_no_crl(const void *subject, struct rule_values *w)
+{
+    static const char *const names[] = {"crl.der", "crl.pem", "../../crl.pem", NULL};
+    const struct subject *s = subject;
+    const struct conf_tls *tls = s->side->tls;
+    if (!requires_certificates(s->side) || *tls->crl || !side_tls_url(s->side))
+        return false;
+    AUTO(mem_free_at) char *crl = find_beside(s, tls->ca, names + !s->r->origin->real_etcd);
+    if (crl)
+        return settings_fix(s, w, EDITS({"client-crl-file", crl}));
+    return advise(w, "create a revocation list with the client CA (`moat pki crl` or `openssl ca "
+                     "-gencrl`), and set --client-crl-file to that file");
+}
+
+/* Is a peer limited by more than its CA? */
+static bool peers_are_limited(const struct conf *conf)
+{
+    bool bound = conf->peer_identity == CONF_PEER_AUTO ? *conf->pki != '\0'
+                                                       : conf->peer_identity != CONF_PEER_OFF;
+    return bound || conf->peer_tls.names.n > 0 || conf->peer_tls.hostnames.n > 0;
+}
+
+/* Members behind NAT or SSH need the setting, and are safe if they are limited otherwise. */
+bool settings_any_address(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return s->side->tls->any_address && side_tls_url(s->side) && !peers_are_limited(s->conf) &&
+           settings_fix(s, w, EDITS({"peer-skip-client-san-verification", "false"}));
+}
+
+static bool read_named(const struct subject *s, const char *named, struct buf *out)
+{
+    AUTO(mem_free_at) char *path = *named ? origin_path(s->r->origin, named) : NULL;
+    return path && origin_read(path, out) == 0;
+}
+
+bool settings_shared_ca(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct conf_tls *peers = &s->conf->peer_tls;
+    const struct conf_tls *clients = &s->conf->client_tls;
+    AUTO(buf_fini) struct buf peer_cas = {0};
+    AUTO(buf_fini) struct buf client_cas = {0};
+    if (peers_are_limited(s->conf) || !side_tls_url(s->side))
+        return false;
+    bool system = !*peers->ca && peers->ask && !*clients->ca && clients->ask;
+    if (!system &&
+        !(read_named(s, peers->ca, &peer_cas) && read_named(s, clients->ca, &client_cas) &&
+          ca_overlap(buf_slice(&peer_cas), buf_slice(&client_cas))))
+        return false;
+    if (!s->r->origin->real_etcd)
+        return settings_fix(s, w, EDITS({"peer-identity", "san"}));
+    return advise(w, "issue the members' certificates from a separate CA, and set "
+                     "--peer-trusted-ca-file to that CA; or give all members' certificates one "
+                     "common name, and set --peer-cert-allowed-cn to that name");
+}
+
+/* ---- One URL ---- */
+
+static bool describe_url(const struct subject *s, struct rule_values *w)
+{
+    WORD(w->who, "%s", s->side->peers ? "peer-" : "");
+    return name_url(s->url, w);
+}
+
+bool settings_http_with_pki(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return !conf_url_is_tls(s->url) && *s->conf->pki && !s->side->peers && describe_url(s, w) &&
+           fix_urls(s, w);
+}
+
+bool settings_http_with_files(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return !conf_url_is_tls(s->url) && (*s->side->tls->cert || *s->side->tls->key) &&
+           describe_url(s, w) && fix_urls(s, w);
+}
+
+bool settings_http_with_cert_auth(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    bool implied = s->conf->implied_cert_auth && !s->side->peers;
+    if (conf_url_is_tls(s->url) || !s->side->tls->ask || implied || !describe_url(s, w))
+        return false;
+    return has_certificate(s)
+               ? fix_urls(s, w)
+               : advise(w, "give the server a certificate and key, and use https; " NEW_CLUSTER);
+}
+
+bool settings_limits_unchecked(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct conf_tls *tls = s->side->tls;
+    bool limits = *tls->crl || tls->names.n > 0 || tls->hostnames.n > 0;
+    return conf_url_is_tls(s->url) && limits && !requires_certificates(s->side) &&
+           describe_url(s, w) && fix_require_certificates(s, w);
+}

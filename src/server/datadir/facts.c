@@ -1,0 +1,92 @@
+#include "server/datadir/facts.h"
+
+#include "core/base/mem.h"
+#include "core/os/disk.h"
+#include "db/wal/wal.h"
+#include "etcd/conf/cluster.h"
+#include "server/datadir/datadir.h"
+#include "server/datadir/ids.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* A member that has moved to another member's address has an ID that is not derived from it. */
+static const char *find_owner(const struct conf *conf, uint64_t id)
+{
+    for (size_t i = 0; i < conf->member_count; i++) {
+        const struct conf_member *m = &conf->members[i];
+        const char *urls[CONF_URLS_MAX];
+        for (size_t k = 0; k < m->peer_urls.n; k++)
+            urls[k] = m->peer_urls.v[k].text;
+        if (strcmp(m->name, conf->name) != 0 &&
+            !conf_url_same(&m->peer_urls.v[0], &conf->initial_advertise_peer_urls.v[0]) &&
+            ids_member(urls, m->peer_urls.n, conf_cluster_token(conf)) == id)
+            return m->name;
+    }
+    return NULL;
+}
+
+static void note_change(void *arg, const struct wal_entry *e)
+{
+    *(bool *)arg |= e->kind == WAL_CHANGE && e->index > 1;
+}
+
+/* Only a log that is complete from its first entry proves that no member was ever added. */
+static bool never_grew(struct wal_options options)
+{
+    struct wal_recovered found;
+    struct err unused = {0};
+    bool changed = false;
+    options.arg = &changed;
+    return wal_inspect(&options, 1, note_change, &found, &unused) == RC_OK && !changed &&
+           found.first_index <= 1;
+}
+
+static void read_identity(const struct conf *conf, const char *wal, bool read_log,
+                          struct review_data *out)
+{
+    struct disk disk;
+    struct env env = {.disk = &disk};
+    struct wal_options options = {.env = &env, .dir = wal};
+    os_disk_init(&disk);
+    if (wal_owner(&env, wal, &options.cluster_id, &options.member_id) != RC_OK)
+        return;
+    uint64_t founder = options.member_id;
+    out->exists = true;
+    out->owner = find_owner(conf, options.member_id);
+    out->alone = read_log && conf->member_count > 1 &&
+                 ids_cluster(&founder, 1) == options.cluster_id && never_grew(options);
+}
+
+bool facts_gather(const struct conf *conf, const struct origin *o, bool read_log,
+                  struct review_data *out)
+{
+    AUTO(mem_free_at) char *data = origin_path(o, conf->data_dir);
+    AUTO(mem_free_at) char *wal = *conf->wal_dir ? origin_path(o, conf->wal_dir) : mem_strdup("");
+    AUTO(datadir_fini) struct datadir dir = {0};
+    struct err why = {0};
+    *out = (struct review_data){0};
+    if (!data || !wal || (o->uid != geteuid() && access(data, R_OK | X_OK) != 0 && errno == EACCES))
+        return false;
+    enum rc rc = datadir_find_as(data, wal, conf->as_etcd, &dir, &why);
+    out->home = mem_strdup(dir.home);
+    out->db = mem_strdup(dir.db);
+    out->exists = access(dir.db, F_OK) == 0;
+    if (o->real_etcd)
+        return true;
+    if (rc != RC_OK) {
+        out->foreign = why;
+        out->convertible = layout_is_convertible(data);
+    } else {
+        read_identity(conf, dir.wal, read_log, out);
+    }
+    return true;
+}
+
+void facts_fini(struct review_data *d)
+{
+    free(d->home);
+    free(d->db);
+    *d = (struct review_data){0};
+}
