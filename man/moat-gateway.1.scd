@@ -43,6 +43,11 @@ connections. A TLS member may log the gateway's loop check as a failed handshake
 *--retry-delay* _DURATION_
 	How long an endpoint stays deactivated, unless no active endpoint remains (default: 1m).
 
+# SERVICE
+
+The Debian package has the disabled unit *moat-gateway.service*, which reads /etc/moat/gateway.env. See
+docs/reference/services.md.
+
 # EXAMPLES
 
 ```

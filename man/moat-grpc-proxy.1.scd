@@ -108,6 +108,11 @@ If the first responding member does not trust the proxy, the proxy exits with "c
 Name". After startup, the proxy logs and skips members that do not trust it, and endpoints that loop back
 to it.
 
+# SERVICE
+
+The Debian package has the disabled unit *moat-grpc-proxy.service*, which reads /etc/moat/grpc-proxy.env
+and listens on 127.0.0.1:23791. See docs/reference/services.md.
+
 # EXAMPLES
 
 ```

@@ -298,6 +298,10 @@ be just a port, if unambiguous.
 *hub connect* _ENDPOINT_
 	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
 
+*hub keygen* _FILE_
+	Create an Ed25519 key without a passphrase, unless _FILE_ exists. Write the public key to _FILE_.pub, and
+	print it. The key is in OpenSSH's format, and can be a host key or a client's key.
+
 *hub release* _ENDPOINT_
 	Free a tunnel endpoint for another key. Releasing a tunnel endpoint closes no sessions.
 
@@ -343,12 +347,30 @@ _hub.sandbox_; see SECURITY.md.
 The state directory contains the socket _control_ (mode 0600), _audit.log_, and _own/names_, which records
 each tunnel endpoint's key. The hub logs the state directory at startup.
 
-For root with /etc/ssh/sshd_config, the default state directory is /var/lib/moat-hub. Other hubs use
+For root with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
+/var/lib/moat-hub. Other hubs use
 _CONFIG_.state if writable and outside /etc and /usr, or else a subdirectory of /var/lib/moat-hub (root),
 ~/.local/state/moat-hub or /var/tmp.
 
 A second hub with the same _CONFIG_ uses a subdirectory of the first's state directory. Give each hub
 its own *--state-dir*, so that it finds its state after restarting.
+
+# SERVICE
+
+The Debian package has the disabled unit *moat-hub.service*, which listens on port 2200 and uses none of
+sshd's files. While the service runs, root's *hub* commands need no options. See docs/howto/hub.md.
+
+/etc/moat/hub.conf, /etc/moat/hub-policy.yaml
+	The configuration and the policy.
+
+/etc/moat/hub.env
+	Further options, such as *--metrics*.
+
+/etc/moat/hub/host_key
+	The host key, which the first start creates.
+
+/etc/moat/hub/keys/_ACCOUNT_
+	The authorized keys. The package provides the account _moat-tunnel_ for clients.
 
 # DIFFERENCES FROM SSHD
 

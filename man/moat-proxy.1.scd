@@ -62,6 +62,11 @@ _DATA-DIR_/proxy/cluster stores the peer URLs and overrides the flags; remove it
 As in etcd, an existing data directory determines whether a proxy or a member starts, regardless of
 *--proxy*. *moat proxy* rejects a member's directory.
 
+# SERVICE
+
+The Debian package has the disabled unit *moat-proxy.service*, which reads /etc/moat/proxy.yaml and
+listens on http://localhost:23792. See docs/reference/services.md.
+
 # SEE ALSO
 
 *moat*(1), docs/reference/v2-api.md

@@ -219,6 +219,20 @@ values, and trusts a host only if ssh does.
 
 The remote command's status, 255 on error, or 0 when SIGTERM, SIGINT or SIGHUP ends a tunnel with *-N*.
 
+# SERVICE
+
+The Debian package has the template unit *moat-tunnel@*_NAME_*.service*, which runs *moat tunnel -N* with
+the destination _NAME_. Root's *tunnel status* also lists these tunnels. See docs/howto/hub.md.
+
+/etc/moat/tunnels/_NAME_.conf
+	The tunnel's configuration. example.conf in the same directory is a commented sample.
+
+/etc/moat/tunnels/known_hosts
+	The host keys that the sample configuration trusts.
+
+/var/lib/moat-tunnel/_NAME_
+	The tunnel's home directory. The first start creates the key .ssh/id_ed25519 there.
+
 # EXAMPLES
 
 Offer a local web server on two hubs:

@@ -1,4 +1,5 @@
-# shellcheck shell=sh disable=SC2154 # tests/deb/run sets $work
+#!/bin/sh
+# shellcheck disable=SC2154 # tests/deb/run sets $work
 # Small Debian machines for tests/deb/run. The machines a, b, c ... have the addresses 10.0.0.1,
 # 10.0.0.2, 10.0.0.3 ... on a bridge that leads nowhere else. Only apt uses this machine's network.
 #
@@ -6,6 +7,7 @@
 # Checks run in subshells, so the number of each machine's first process is kept in a file.
 machines=
 holders=
+clock= # variables for libfaketime, which "on" passes to every command
 groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)
 group=$groups/moat-test-deb.$$
 path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -31,10 +33,10 @@ create()
     for machine; do
         machines="$machines $machine"
         new_network
-        nsenter --target $switch --net ip link add "to-$machine" up master switch \
+        nsenter --target "$switch" --net ip link add "to-$machine" up master switch \
             type veth peer eth0 netns $holder
-        nsenter --target $holder --net sh -c 'ip link set lo up && ip link set eth0 up &&
-            ip address add "$0/24" dev eth0' "10.0.0.$(echo "$machines" | wc -w)"
+        printf 'link set lo up\nlink set eth0 up\naddress add 10.0.0.%s/24 dev eth0\n' \
+            "$(echo "$machines" | wc -w)" | nsenter --target $holder --net ip -batch -
         echo $holder >"$work/$machine.network"
         rm -rf --one-file-system "${work:?}/$machine"
         cp -a "$work/base" "$work/$machine"
@@ -89,6 +91,7 @@ remove_machines()
     [ ! -d "$group" ] || rmdir "$group"
     machines=
     holders=
+    clock=
 }
 
 # enter MACHINE [NSENTER_OPTION] COMMAND...
@@ -105,7 +108,8 @@ on()
     { set +x; } 2>/dev/null
     target=$1
     shift
-    enter "$target" --net env -i PATH=$path HOME=/root "$@"
+    # shellcheck disable=SC2086 # a list of words
+    enter "$target" --net env -i PATH=$path HOME=/root $clock "$@"
 )
 
 # online MACHINE COMMAND... - the same with this machine's network, for apt alone.

@@ -1,4 +1,5 @@
-# shellcheck shell=sh disable=SC2154 # tests/deb/run sets $work
+#!/bin/sh
+# shellcheck disable=SC2154 # tests/deb/run sets $work
 # The job "services": the package's other units with their samples. Machine a runs sshd, the hub and
 # the proxies. Machine b offers its server through one tunnel, and machine a uses it through another.
 proxies="moat-proxy moat-gateway moat-grpc-proxy"
@@ -7,7 +8,7 @@ hub_keys=/etc/moat/hub/keys/moat-tunnel
 job()
 {
     create a b
-    check "only the server is enabled, also after the presets of a first boot" disabled
+    check "only the server is enabled, also by the presets that a first boot applies" disabled
     check "the hub starts as shipped, with its own key and port, and leaves sshd alone" hub
     check "a tunnel without a configuration, host key or authorized key says what it lacks" tunnel_setup
     check "two tunnels connect two machines through the hub" two_tunnels
@@ -22,6 +23,7 @@ job()
     check "removal stops all services, and installing again starts them" remove_all
     check "the attendant and the renewal say what to do on a machine without a CA" no_ca
     check "a purge leaves nothing" purge_all
+    check "make install SERVICES=yes gives the same services without the package" without_package
 }
 
 disabled()
@@ -29,8 +31,8 @@ disabled()
     install a /opt/moat.deb etcd-client curl openssh-server
     install b /opt/moat.deb
     on b systemctl is-active moat
-    on b systemctl preset-all
-    on b systemctl --global preset-all
+    on b sh -c 'cd /lib/systemd/system && systemctl preset moat*'
+    on b systemctl --global preset moat-renew.timer
     for machine in a b; do
         [ "$(on $machine find /etc/systemd -name 'moat*' -printf '%f')" = moat.service ]
         [ "$(on $machine systemctl list-units --plain --no-legend 'moat*' | cut -d ' ' -f 1)" = moat.service ]
@@ -58,8 +60,7 @@ hub()
     on a moat hub status
     says "0 errors" on a moat hub check
     says moat_hub_sessions on a curl -s http://localhost:2281/metrics
-    on a journalctl -u moat-hub -g hub.sandbox >"$work/journal"
-    not grep -e 'seccomp=false' "$work/journal"
+    says "seccomp=1 landlock=1" on a journalctl -u moat-hub # systemd's sandbox allows the hub's own
 }
 
 # configure_tunnel MACHINE NAME FORWARD
@@ -105,9 +106,9 @@ two_tunnels()
     on b moat ctl put machine b
     configure_tunnel a to-b 'LocalForward 8002 localhost:8001'
     on a sed -i 's/^StrictHostKeyChecking yes/StrictHostKeyChecking accept-new/' /etc/moat/tunnels/to-b.conf
-    not on a systemctl enable --now moat-tunnel@to-b
+    on a moat hub keygen /var/lib/moat-tunnel/to-b/.ssh/id_ed25519 # as in docs/howto/hub.md
     authorize 'permitopen="localhost:8001"' a /var/lib/moat-tunnel/to-b/.ssh/id_ed25519.pub
-    soon on a systemctl is-active moat-tunnel@to-b
+    on a systemctl enable --now moat-tunnel@to-b
     reaches_b
 }
 
@@ -256,4 +257,20 @@ purge_all()
         online $machine apt-get -qq -y purge moat
         nothing_left $machine
     done
+}
+
+# The purge has left moat's libraries installed.
+without_package()
+{
+    mkdir -p "$work/b/opt/checkout/build/src/cmd"
+    cp -r README.md SECURITY.md CHANGELOG.md debian docs man tools "$work/b/opt/checkout"
+    cp "$work/next/usr/bin/moat" "$work/b/opt/checkout/build/src/cmd"
+    on b env SERVICES=yes /opt/checkout/tools/install
+    on b systemctl start moat-hub moat-gateway
+    on b moat init --members 1
+    on b moat ctl put greeting hello
+    on b systemctl is-active moat moat-ca moat-renew@root.timer
+    on b systemctl disable --now moat moat-ca moat-hub moat-gateway moat-renew@root.timer
+    on b /opt/checkout/tools/install --remove
+    not on b sh -c 'find /usr/local -name "*moat*" | grep .'
 }

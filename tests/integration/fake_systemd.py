@@ -13,9 +13,11 @@
 import os
 import re
 import select
+import shlex
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 from pathlib import Path
 
@@ -31,8 +33,32 @@ def unit_file(unit):
     return next((path for path in (DEBIAN / name, DEBIAN / "system" / name) if path.exists()), None)
 
 
-def setting(unit, name):
-    return re.search(f"^{name}=(.*)", unit_file(unit).read_text("utf-8"), re.M)[1]
+def settings(unit, name):
+    text = unit_file(unit).read_text("utf-8").replace("%i", unit.partition("@")[2])
+    return re.findall(f"^{name}=(.*)", text, re.M)
+
+
+def environment_of(unit, user):
+    lines = [f"HOME=/home/{user}", *settings(unit, "Environment")]
+    for name in settings(unit, "EnvironmentFile"):
+        if os.path.exists(path := name.removeprefix("-")):
+            lines += shlex.split(Path(path).read_text("utf-8"), comments=True)
+    return {**os.environ, **dict(line.split("=", 1) for line in lines)}
+
+
+def command_of(line, user, environment):
+    line = re.sub(r" \$([A-Z]+)\b", lambda found: " " + environment.get(found[1], ""), line)
+    words = shlex.split(line.removeprefix("+").replace("$$", "$").replace("/usr/bin/moat", PROGRAM))
+    return ["setpriv", "--reuid", user, "--regid", user, "--clear-groups", *words]
+
+
+def make_directories(unit, user):
+    for kind, top in (("StateDirectory", "/var/lib"), ("RuntimeDirectory", "/run")):
+        for name in settings(unit, kind):
+            subprocess.run(["install", "-d", os.path.dirname(f"{top}/{name}")], check=True)
+            os.makedirs(f"{top}/{name}", 0o700, exist_ok=True)
+            if Path(top, name).owner() != user:
+                subprocess.run(["chown", "-R", user + ":", f"{top}/{name}"], check=True)
 
 
 def running(unit):
@@ -48,16 +74,19 @@ def start(unit):
     """Return when the service has sent READY=1, as for Type=notify."""
     if unit.endswith(".timer") or running(unit) is not None:
         return
-    user = setting(unit, "User")
-    command = ["setpriv", "--reuid", user, "--regid", user, "--clear-groups", PROGRAM]
-    command += [word for word in setting(unit, "ExecStart").split()[1:] if not word.startswith("$")]
+    user = (settings(unit, "User") or ["root"])[0]
+    environment = environment_of(unit, user)
+    make_directories(unit, user)
+    command = command_of(settings(unit, "ExecStart")[0], user, environment)
     journal = (os.POSIX_SPAWN_OPEN, 1, JOURNAL, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     files = [(os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0), journal, (os.POSIX_SPAWN_DUP2, 1, 2)]
     os.chdir("/")
-    os.umask(int(setting(unit, "UMask"), 8))
+    os.umask(int(settings(unit, "UMask")[0], 8))
+    for line in settings(unit, "ExecStartPre"):
+        subprocess.check_output(command_of(line, user, environment), env=environment)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
         notify.bind(f"\0notify-{unit}")
-        environment = {**os.environ, "HOME": f"/home/{user}", "NOTIFY_SOCKET": f"@notify-{unit}"}
+        environment["NOTIFY_SOCKET"] = f"@notify-{unit}"
         pid = os.posix_spawnp(command[0], command, environment, file_actions=files, setsid=True)
         Path(PID_FILE.format(unit)).write_text(str(pid), "ascii")
         if notify not in select.select([notify, os.pidfd_open(pid)], [], [])[0]:

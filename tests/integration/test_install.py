@@ -1,8 +1,7 @@
-"""What "make install" puts, and what the Debian package adds: its unit and its settings."""
+"""What "make install" puts, and what the Debian package adds: its links and the server's settings."""
 
 import os
 import re
-import shutil
 from pathlib import Path
 
 from certificates import Certificates
@@ -33,7 +32,6 @@ PROGRAM_FILES = {
 }
 INSTALLED = PROGRAM_FILES | MAN_PAGES | MAN_LINKS | {"share/doc/moat/" + name for name in DOCUMENTS}
 PACKAGES = {"moat-etcd": ["etcd", "etcdctl", "etcdutl", "etcd-ca"], "moat-cfssl": ["cfssl", "cfssljson"]}
-EXPOSURE_MAX = 2.0
 
 
 def files_below(place):
@@ -218,32 +216,27 @@ def same_names(package, wanted):
         same([name.split(".")[0] for name in found], wanted, folder)
 
 
-def unit(scratch):
-    """The unit file, with the program where it is here."""
-    if not shutil.which("systemd-analyze"):
-        raise LeftOut("there is no systemd-analyze here")
-    with open(os.path.join(CHECKOUT, "debian/moat.service"), encoding="utf-8") as f:
-        text = f.read()
-    path = scratch.sub("moat.service")
-    with open(path, "w", encoding="utf-8") as f:
-        f.write(text.replace("/usr/bin/moat", MOAT))
-    return path
-
-
-@test("systemd finds nothing wrong with the service")
-def unit_is_valid(scratch):
-    status, out, said = run(["systemd-analyze", "verify", "--man=no", unit(scratch)])
-    lines = [line for line in (out + said).decode().splitlines() if "moat" in line]
-    same((status, lines), (0, []))
-
-
-@test("the service is shut in: systemd's measure of exposure stays low")
-def unit_is_shut_in(scratch):
-    command = ["systemd-analyze", "security", "--offline=yes", "--no-pager", unit(scratch)]
-    _, out, said = run(command)
-    found = re.search(rb"exposure level for moat.service: ([0-9.]+)", out)
-    check(found, "no measure in:", out, said)
-    check(float(found[1]) <= EXPOSURE_MAX, "the exposure is", found[1])
+@test("make install SERVICES=yes adds the units and the samples, and replaces no configuration")
+def with_services(scratch):
+    stage = Path(scratch.sub("stage"))
+    places = {"PREFIX": "/usr/local", "DESTDIR": str(stage)}
+    debian = Path(CHECKOUT, "debian")
+    (stage / "etc/moat").mkdir(parents=True)
+    (stage / "etc/moat/hub.conf").write_text("Port 22\n", "ascii")
+    same(install(**places, SERVICES="yes")[0], 0)
+    samples = {"moat.yaml", *files_below(debian / "etc")}
+    same(files_below(stage / "etc/moat"), samples)
+    same((stage / "etc/moat/hub.conf").read_text("ascii"), "Port 22\n")
+    units = stage / "usr/local/lib/systemd/system"
+    same(files_below(units), {"moat.service", *files_below(debian / "system")})
+    has((units / "moat-hub.service").read_text("utf-8"), "ExecStart=/usr/local/bin/moat hub")
+    accounts = re.findall(r"(?m)^u (\S+)", (stage / "usr/local/lib/sysusers.d/moat.conf").read_text("ascii"))
+    same(accounts, re.findall(r"account (moat\S*) /", (debian / "moat.postinst").read_text("utf-8")))
+    same(install("--remove", **places)[0], 0)
+    same(files_below(stage), {"etc/moat/" + name for name in samples})
+    status, _, said = install(PREFIX=scratch.sub("elsewhere"), SERVICES="yes")
+    same((status, os.path.exists(scratch.sub("elsewhere"))), (1, False))
+    has(said.decode(), "SERVICES=yes needs PREFIX=/usr/local")
 
 
 @test("moat.yaml: reachable from this machine only, and each setting it shows is taken")

@@ -1,10 +1,67 @@
 """The package's services, as far as they can be tested without booting systemd (tests/deb does that)."""
 
+import hashlib
 import os
+import re
+import shutil
 import stat
 from pathlib import Path
 
-from harness import MOAT, check, has, run, same, test
+from harness import MOAT, LeftOut, check, has, run, same, test
+from hosts import Site
+from howto import CHECKOUT, Shell
+
+DEBIAN = CHECKOUT / "debian"
+EXPOSURE_MAX = 2.0
+EXPOSURE_EXCEPTIONS = {"moat-hub.service": 3.5}  # the hub starts as root
+
+
+def units(scratch):
+    """The paths of the system units, with the program where it is here. Templates become the instance x."""
+    if not shutil.which("systemd-analyze"):
+        raise LeftOut("there is no systemd-analyze here")
+    paths = []
+    for source in [DEBIAN / "moat.service", *sorted((DEBIAN / "system").iterdir())]:
+        paths.append(Path(scratch.sub(source.name.replace("@", "@x"))))
+        paths[-1].write_text(source.read_text("utf-8").replace("/usr/bin/moat", MOAT), "utf-8")
+    return paths
+
+
+@test("systemd finds nothing wrong with the units")
+def units_are_valid(scratch):
+    status, out, said = run(["systemd-analyze", "verify", "--man=no", *map(str, units(scratch))])
+    lines = [line for line in (out + said).decode().splitlines() if "moat" in line]
+    same((status, lines), (0, []))
+
+
+@test("every service is sandboxed: systemd's measure of exposure stays low")
+def exposure(scratch):
+    for path in [path for path in units(scratch) if path.suffix == ".service"]:
+        _, out, said = run(["systemd-analyze", "security", "--offline=yes", "--no-pager", str(path)])
+        found = re.search(rb"exposure level for \S+: ([0-9.]+)", out)
+        check(found, "no measure in:", out, said)
+        check(float(found[1]) <= EXPOSURE_EXCEPTIONS.get(path.name, EXPOSURE_MAX), path.name, "has", found[1])
+
+
+@test("the packaged moat.yaml does not change, so that an upgrade asks nothing about the one that init wrote")
+def stable_conffile(_scratch):
+    # To change the file, first make postinst create it, so that it is no longer a conffile.
+    same(hashlib.sha256((DEBIAN / "moat.yaml").read_bytes()).hexdigest()[:16], "079af5ddd3228f68")
+
+
+@test("hub.md and monitoring.md: the packaged hub and tunnel offer a port, and the hub serves metrics")
+def hub_and_tunnel(scratch):
+    site = Site(scratch, "hub")
+    site.lab.needs("useradd")
+    site.lab.sh("useradd -rU moat-tunnel && useradd -rU moat-hub")
+    site.lab.write("/etc/hosts", "127.0.0.1 localhost\n10.0.0.1 hub\n")
+    site.sh("hub", "cp -r /run/lab/checkout/debian/etc/* /etc/moat && mkdir -p /etc/moat/hub/keys")
+    site.sh("hub", "systemctl start moat && sed -i s/:80$/:2379/ /etc/moat/tunnels/example.conf")
+    shell = Shell(site.lab, command="ssh root@hub bash")
+    shell.follow("docs/howto/hub.md", "Run the hub as a service", "Run a tunnel as a service")
+    request = "printf 'GET /version HTTP/1.0\\r\\n\\r\\n'"
+    has(shell.sh(f"{request} | moat hub connect moat-tunnel/localhost:8001"), "etcdserver")
+    has(shell.sh("moat hub check"), "1 key, 0 errors, 0 warnings")
 
 
 def keygen(path):

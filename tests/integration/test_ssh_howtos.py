@@ -1,8 +1,5 @@
 """The README's example and the how-tos about SSH work as they are written."""
 
-import os
-import re
-import socket
 from pathlib import Path
 
 from harness import has, same, test, wait_for
@@ -32,37 +29,6 @@ def hub_tour(scratch):
     has(shell.sh("moat hub check -f hub.conf"), "0 errors, 0 warnings")
     shell.follow(HUB, "Review and stop")
     wait_for(lambda: not lab.sh("ss -Htln") and not lab.sh("ss -Hxl"), WAIT_S, "every listener to close")
-
-
-def start_unit(lab, name):
-    """Run the unit's ExecStart as its User, and wait for READY=1, as systemd does for Type=notify."""
-    text = Path(f"/etc/systemd/system/{name}.service").read_text("utf-8")
-    unit = dict(re.findall(r"^(\w+)=(.*)", text, re.M))
-    same(unit["Type"], "notify")
-    user = unit.get("User", "root")
-    lab.uids[user] = int(lab.sh(f"id -u {user}"))
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
-        notify.bind("\0" + name)
-        notify.settimeout(WAIT_S)
-        lab.start(unit["ExecStart"].removeprefix("/usr/bin/"), user, NOTIFY_SOCKET="@" + name)
-        while b"READY=1" not in notify.recv(4096):
-            pass
-
-
-@test("the units of hub.md start a hub and a tunnel that offers a port")
-def services(scratch):
-    lab = Lab(scratch)
-    lab.needs("useradd", "runuser")
-    os.makedirs("/etc/systemd/system")
-    lab.write("/etc/pam.d/runuser", "auth sufficient pam_rootok.so\nsession required pam_permit.so\n")
-    lab.service(80, b"web")
-    shell = Shell(lab)
-    shell.sh('systemctl() { echo "systemctl $*"; }')
-    for block in blocks(HUB, "Run the hub as a service", "Run a tunnel as a service"):
-        for name in re.findall(r"^systemctl enable --now (\S+)", shell.run(block), re.M):
-            start_unit(lab, name)
-    same(shell.sh("moat hub connect -f sshd_config tun/localhost:8001"), "web")
-    has(shell.sh("moat hub check -f sshd_config"), "1 key, 0 errors, 0 warnings")
 
 
 def etcd_over_ssh(scratch, uses_sshd):

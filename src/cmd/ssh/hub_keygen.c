@@ -53,6 +53,7 @@ static enum rc write_public_key(const char *path, struct slice blob, const char 
     buf_fini(line);
     ssh_line_write(blob, comment, line);
     buf_append_u8(line, '\n');
+    (void)unlink(path); /* root must not follow a link in a service's directory */
     enum rc rc = atomic_file_write(path, buf_slice(line), ATOMIC_FILE_PUBLIC, err);
     if (rc == RC_OK)
         (void)chmod(path, PUBLIC_MODE); /* whatever the service's umask is */
