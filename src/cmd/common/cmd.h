@@ -46,6 +46,8 @@ int moat_etcdutl(struct cli *cli);
 int moat_gateway_start(struct cli *cli);
 int moat_help(struct cli *cli);
 int moat_import(struct cli *cli);
+int moat_invite(struct cli *cli);
+int moat_pki_attend(struct cli *cli);
 int moat_pki_crl(struct cli *cli);
 int moat_pki_rotate(struct cli *cli);
 int moat_pki_export(struct cli *cli);

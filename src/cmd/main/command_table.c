@@ -83,6 +83,33 @@ static const struct flag import_flags[] = {
     BASTION_FLAGS,
 };
 
+static const char about_invite[] =
+    "Prints a token with which one machine joins the cluster, as a member or as a client, and waits\n"
+    "until `moat join` has used it. Run it where `moat init` created the CA. See moat-invite(1).";
+
+static const struct flag invite_flags[] = {
+    {"ca-dir", FLAG_STRING, NULL, "CA directory (default: the one that `moat init` created)"},
+    {"cancel", FLAG_STRING, NULL, "cancel the invitation with this ID"},
+    {"host", FLAG_STRING, NULL, "the only address or DNS name that the new member may use"},
+    {"list", FLAG_BOOL, NULL, "list the invitations, and who has used them"},
+    {"member", FLAG_BOOL, NULL, "invite a new member"},
+    {"no-wait", FLAG_BOOL, NULL, "print the token and exit; another attendant must be running"},
+    {"passphrase-file", FLAG_STRING, NULL,
+     "read the CA key's passphrase from this file (- for standard input), not a prompt"},
+    {"read", FLAG_STRINGS, NULL, "key that the user may read, or a prefix followed by *"},
+    {"replace", FLAG_STRING, NULL, "first remove this lost member and revoke its certificates"},
+    {"root", FLAG_BOOL, NULL, "give the user the role root"},
+    {"standby", FLAG_BOOL, NULL, "keep the new member a learner, which does not vote"},
+    {"user", FLAG_STRING, NULL, "invite a client that authenticates as this user"},
+    {"valid", FLAG_DURATION, "1h", "how long the token can be used"},
+    {"write", FLAG_STRINGS, NULL, "key that the user may read and write, or a prefix followed by *"},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
+
+static const char about_pki_attend[] =
+    "Runs until it is stopped. It answers `moat join`, renews client certificates and revocation\n"
+    "lists, and publishes them in the cluster. It needs the CA directory that `moat init` created.";
+
 static const char about_pki[] =
     "Manages a CA and the certificates it issues in one directory, with an editable\n"
     "issuance policy and a tamper-evident record of all operations. See moat-pki(1).";
@@ -140,7 +167,8 @@ static const struct flag pki_renew_flags[] = {
 static const char about_pki_revoke[] =
     "Revokes all certificates issued for a name, and writes a new certificate revocation list\n"
     "(CRL): members-crl.pem for a member's issuer, otherwise crl.pem. Copy it to all servers\n"
-    "(--client-crl-file, --peer-crl-file, or the --pki directory).";
+    "(--client-crl-file, --peer-crl-file, or the --pki directory). The CA of `moat init`\n"
+    "publishes it in the cluster instead.";
 
 static const struct flag pki_revoke_flags[] = {
     {"serial", FLAG_STRING, NULL,
@@ -481,8 +509,13 @@ static const struct cmd commands[] = {
     {"import", "--snapshot FILE | --from URL",
      "create a data directory from an etcd snapshot or a running server", .is.text = about_import,
      COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN, .run = moat_import},
+    {"invite", "--member | --user NAME | --list | --cancel ID",
+     "create a token for a new member or client", .is.text = about_invite,
+     COMMAND_FLAGS(invite_flags), .run = moat_invite},
     {"pki", NULL, "manage a CA: issue, renew and revoke certificates", .is.text = about_pki,
      COMMAND_FLAGS(pki_flags)},
+    {"pki attend", NULL, "serve invitations and renewals for the cluster of `moat init`",
+     .is.text = about_pki_attend, .run = moat_pki_attend},
     {"pki crl", NULL, "generate a new certificate revocation list (CRL)", .run = moat_pki_crl},
     {"pki export", "<name> --out FILE", "export a certificate and its key to a single file",
      .is.text = about_pki_export, COMMAND_FLAGS(pki_export_flags), .run = moat_pki_export},

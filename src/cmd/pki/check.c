@@ -215,6 +215,7 @@ int moat_pki_lint(struct cli *cli)
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     bool named = rc == RC_OK && what && ca_find(&p.a, what);
     if (what && !named && access(what, R_OK) == 0) {
+        ca_owner_leave(&p.owner);
         lint_file(&p, what, &report);
         rc = RC_OK;
     } else if (rc == RC_OK && what && !named) {

@@ -87,6 +87,7 @@ int moat_pki_export(struct cli *cli)
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK)
         rc = build_export(&p, cli->args.v[0], store, &out);
+    ca_owner_leave(&p.owner);
     if (rc == RC_OK && strcmp(to, "-") == 0)
         fwrite(out.p, 1, out.n, stdout);
     else if (rc == RC_OK)

@@ -41,11 +41,12 @@ static int refuse_without_profile(struct pki *p)
     AUTO(buf_fini) struct buf names = {0};
     enum rc rc = pki_open(p, CHAIN_LOG_READ);
     rules_names(&p->a.rules, &names);
+    AUTO(mem_free_at) char *dir = mem_strdup(p->dir);
     if (pki_end(p, rc) != 0)
         return 1;
     return cli_usage_error(p->cli,
                            "--profile is required; the profiles in %s/policy.yaml are: %.*s",
-                           p->dir, (int)names.n, (const char *)names.p);
+                           dir, (int)names.n, (const char *)names.p);
 }
 
 int moat_pki_issue(struct cli *cli)
@@ -109,7 +110,8 @@ static size_t find_due(const struct pki *p, const char **names)
     size_t n = 0;
     for (size_t i = 0; i < p->a.issued.n; i++) {
         const struct issued *is = &p->a.issued.v[i];
-        if (is->name && !is->replaced && !is->revoked_s && is_due(p, is))
+        if (is->name && !is->replaced && !is->revoked_s && is_due(p, is) &&
+            strcmp(is->profile, RULES_INVITATION) != 0)
             names[n++] = is->name;
     }
     return n;
@@ -144,7 +146,7 @@ static void print_renewed(const struct pki *p, struct buf *out)
     bool any = false;
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
         bool list = pki_list_is_new(p, r);
-        if (list && !p->json)
+        if (list && !p->json && !p->of_cluster)
             buf_printf(out, "%s/%s was updated: copy it to all %s\n", p->dir, ca_names[r].revoked,
                        r == CA_ROLE_MEMBERS ? "members" : "servers");
         any = any || list;
@@ -162,14 +164,15 @@ int moat_pki_renew(struct cli *cli)
     struct pki p;
     struct buf out = {0};
     int status = 0;
-    if (!pki_begin(&p, cli, 0, SIZE_MAX, &status))
-        return status;
     if (all == (cli->args.n > 0))
         return cli_usage_error(cli, "specify either certificate names or --all");
+    if (!pki_begin(&p, cli, 0, SIZE_MAX, &status))
+        return status;
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK) {
         rc = all ? renew_all(&p, &out)
                  : renew_these(&p, (const char *const *)cli->args.v, cli->args.n, &out);
+        p.publish = out.n > 0;
         print_renewed(&p, &out);
     }
     buf_fini(&out);

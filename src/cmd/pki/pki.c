@@ -8,9 +8,11 @@
 #include "core/text/json_write.h"
 #include "pki/ca/create.h"
 #include "pki/ca/names.h"
+#include "setup/invite/authority.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define LIFE_MIN_S     3600          /* of a CA, as of what it issues */
 #define CA_SOON_S      (90L * 86400) /* before its end a CA is called to mind */
@@ -29,13 +31,27 @@ static int refuse_arguments(const struct cli *cli, size_t args_max)
         cli->args.v[args_max]);
 }
 
+/* `moat invite` has --ca-dir, because --dir means the member's directory in `moat init`. */
+static void choose_directory(struct pki *p)
+{
+    struct flag_values *flags = &p->cli->flags;
+    bool invites = flag_find(flags, SLICE_LIT("ca-dir"));
+    bool creates = flag_find(flags, SLICE_LIT("ca-key"));
+    const char *flag = invites ? "ca-dir" : "dir";
+    if (!flag_changed(flags, flag) && !creates && (invites || access(p->dir, F_OK) != 0))
+        p->found = pki_find_cluster_ca();
+    p->dir = p->found ? p->found : p->dir;
+}
+
 bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max, int *status)
 {
     const char *format = flag_string(&cli->flags, "write-out");
+    const char *dir = flag_given(&cli->flags, "dir");
+    dir = dir ? dir : flag_given(&cli->flags, "ca-dir");
     struct clock clock;
     os_clock_init(&clock);
     *p = (struct pki){.cli = cli,
-                      .dir = flag_string(&cli->flags, "dir"),
+                      .dir = dir ? dir : "pki",
                       .now_s = (int64_t)(clock.wall_ns(&clock) / NS_PER_S),
                       .json = strcmp(format, "json") == 0,
                       .a.record.fd = -1};
@@ -45,8 +61,10 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
         *status = cli_usage_error(cli, "--dir is empty");
     else if (!p->json && strcmp(format, "simple") != 0)
         *status = cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
-    else
+    else {
+        choose_directory(p);
         return true;
+    }
     return false;
 }
 
@@ -57,10 +75,15 @@ int64_t pki_seconds(const struct cli *cli, const char *flag)
 
 int pki_end(struct pki *p, enum rc rc)
 {
+    bool has_news = p->of_cluster && (pki_list_is_new(p, CA_ROLE_TLS) ||
+                                      pki_list_is_new(p, CA_ROLE_MEMBERS) || (p->publish && rc == RC_OK));
+    bool unpublished = has_news && pki_publish_and_report(p) != RC_OK;
     ca_close(&p->a);
+    ca_owner_leave(&p->owner);
     secret_buf_fini(&p->passphrase);
+    mem_free_at(&p->found);
     if (rc == RC_OK)
-        return 0;
+        return unpublished && p->publish;
     fflush(stdout);
     fprintf(stderr, "moat: %s\n", p->err.text[0] ? p->err.text : rc_text(rc));
     return 1;
@@ -68,6 +91,7 @@ int pki_end(struct pki *p, enum rc rc)
 
 enum rc pki_open(struct pki *p, enum chain_log_mode mode)
 {
+    pki_enter(p);
     return ca_open(&p->a, p->dir, mode, p->now_s, &p->err);
 }
 
@@ -75,7 +99,7 @@ static enum rc unlock(struct pki *p)
 {
     struct err why = {0};
     enum rc rc = RC_OK;
-    if (!flag_changed(&p->cli->flags, "passphrase-file")) {
+    if (!flag_changed(&p->cli->flags, "passphrase-file") && p->passphrase.n == 0) {
         rc = pki_open(p, CHAIN_LOG_WRITE);
         if (rc != RC_OK)
             return rc;
@@ -84,7 +108,7 @@ static enum rc unlock(struct pki *p)
             return rc == RC_OK ? RC_OK : err_set(&p->err, rc, "%s", why.text);
         ca_close(&p->a); /* others need not wait while somebody is asked */
     }
-    rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
+    rc = p->passphrase.n > 0 ? RC_OK : pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
     if (rc == RC_OK)
         rc = pki_open(p, CHAIN_LOG_WRITE);
     return rc == RC_OK ? ca_unlock(&p->a, (const char *)p->passphrase.p, &p->err) : rc;
@@ -104,6 +128,7 @@ enum rc pki_unlock(struct pki *p)
     enum rc rc = unlock(p);
     if (rc != RC_OK)
         return rc;
+    p->of_cluster = authority_exists(p->dir);
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
         const struct ca *ca = ca_signer(&p->a, r);
         char day[EVENT_TIME_LEN + 1];
@@ -173,7 +198,11 @@ enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *ou
     const char *path = flag_given(&p->cli->flags, "passphrase-file");
     AUTO(secret_buf_fini) struct buf text = {0};
     if (path) {
+        bool entered = p->owner.entered;
+        ca_owner_leave(&p->owner);
         enum rc rc = atomic_file_read(path, &text, &p->err);
+        if (entered)
+            pki_enter(p);
         return rc == RC_OK ? take_line(p, buf_slice(&text), out) : rc;
     }
     enum rc rc = prompt_passphrase(p, prompt, out);
@@ -233,6 +262,7 @@ static enum rc create(struct pki *p, struct create_options *opt)
         opt->passphrase = (const char *)passphrase.p;
     }
     struct err why = {0};
+    pki_enter(p);
     if (rc == RC_OK)
         rc = ca_create(&p->a, p->dir, p->now_s, opt, &made, &why);
     if (rc == RC_PERMISSION && (opt->cert || p->a.cas_n > 0) && !opt->passphrase) {

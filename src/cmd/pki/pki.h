@@ -6,6 +6,7 @@
 #include "cmd/common/cmd.h"
 #include "core/text/json_write.h"
 #include "pki/ca/ca.h"
+#include "pki/ca/owner.h"
 
 /* what a passphrase protects, for the prompt of pki_passphrase */
 #define PKI_CA_KEY "the CA's key"
@@ -13,6 +14,10 @@
 struct pki {
     struct cli *cli;
     const char *dir;
+    char *found; /* the CA directory of `moat init`, if it is used because none was named */
+    struct ca_owner owner;
+    bool of_cluster; /* the directory belongs to a cluster; set by pki_unlock */
+    bool publish;    /* pki_end publishes even if there is no new CRL, and fails if it cannot */
     int64_t now_s;
     bool json;
     struct ca_dir a; /* set by pki_open or pki_unlock */
@@ -30,7 +35,7 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
 /* Return the value of a duration flag in seconds. */
 int64_t pki_seconds(const struct cli *cli, const char *flag);
 
-/* Close the CA directory, print p->err unless rc is RC_OK, and return the exit status. */
+/* Close the CA directory, publish changes in its cluster, print p->err unless rc is RC_OK, and return the exit status. */
 int pki_end(struct pki *p, enum rc rc);
 
 /* Open an existing CA directory. */
@@ -48,6 +53,27 @@ MUST_USE enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struc
 /* Return whether the CA of this role (clients and servers, or members) has generated a new CRL
  * since pki_unlock. */
 bool pki_list_is_new(const struct pki *p, enum ca_role role);
+
+/* ---- The CA of a cluster (cluster.c) ---- */
+
+/* Return the directory that `moat init` created for this account, or NULL. The caller frees it. */
+char *pki_find_cluster_ca(void);
+/* Fail unless p->dir belongs to a cluster. `flag` is the option that names the directory. */
+MUST_USE enum rc pki_require_cluster_ca(struct pki *p, const char *flag);
+
+/* As root, access files as the owner of a cluster's CA directory, until ca_owner_leave(&p->owner).
+ * pki_open calls this, so leave before using a file that the command line names. */
+void pki_enter(struct pki *p);
+
+/* Close the CA directory, and publish its CRLs and certificates. The second function also prints
+ * the outcome. */
+MUST_USE enum rc pki_publish(struct pki *p, struct err *err);
+MUST_USE enum rc pki_publish_and_report(struct pki *p);
+
+/* Set p->passphrase if the keys are encrypted, without opening the directory for writing. */
+MUST_USE enum rc pki_ask_passphrase_if_needed(struct pki *p);
+/* Block SIGINT and SIGTERM. Returns a descriptor that becomes readable when one arrives, or -1. */
+int pki_catch_signals(void);
 
 /* ---- Output ---- */
 

@@ -3,6 +3,7 @@
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/text/json_write.h"
+#include "setup/invite/authority.h"
 
 #include <stdio.h>
 
@@ -33,6 +34,8 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
             JSON_PUT(&w, "number", U64(ca->crl_number), "file", STR(path));
             pki_time(&w, "until", ca->crl_until_s);
             json_end(&w);
+        } else if (p->of_cluster) {
+            buf_printf(&out, "the revocation list %s is valid until %.10s\n", path, until);
         } else {
             buf_printf(&out, "the revocation list %s is valid until %.10s: copy it to all %s\n",
                        path, until,
@@ -44,6 +47,26 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
     if (p->json)
         json_finish_line(&w);
     cli_print(&out, stdout);
+}
+
+/* An older copy of the directory learns of newer names from the cluster. A member that has joined
+ * has a user too, whose key is on the same machine. */
+static enum rc revoke_name(struct pki *p, const char *name, size_t *count)
+{
+    AUTO(mem_free_at) char *admin = mem_printf("%s" AUTHORITY_ADMIN_SUFFIX, name);
+    size_t more = 0;
+    enum rc rc = RC_OK;
+    if (p->of_cluster && !ca_find(&p->a, name)) {
+        (void)!pki_publish(p, NULL);
+        rc = pki_unlock(p);
+    }
+    if (rc == RC_OK)
+        rc = ca_revoke(&p->a, name, count, &p->err);
+    if (rc == RC_OK && p->of_cluster && ca_find(&p->a, admin) &&
+        ca_issuer_of(&p->a, ca_find(&p->a, name))->role == CA_ROLE_MEMBERS)
+        rc = ca_revoke(&p->a, admin, &more, &p->err);
+    *count += more;
+    return rc;
 }
 
 int moat_pki_revoke(struct cli *cli)
@@ -58,7 +81,8 @@ int moat_pki_revoke(struct cli *cli)
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK)
         rc = serial ? ca_revoke_serial(&p.a, serial, &count, &p.err)
-                    : ca_revoke(&p.a, what, &count, &p.err);
+                    : revoke_name(&p, what, &count);
+    p.publish = true;
     if (rc == RC_OK) {
         rc = ca_finish(&p.a, &p.err);
         bool listed = true;
@@ -79,6 +103,7 @@ int moat_pki_crl(struct cli *cli)
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK)
         rc = ca_renew_crls(&p.a, &p.err);
+    p.publish = true;
     if (rc == RC_OK)
         print_lists(&p, 0, NULL);
     return pki_end(&p, rc);

@@ -148,6 +148,7 @@ static enum rc write_certificate(struct pki *p, const struct issued *is, const c
         fwrite(line.p, 1, line.n, stdout);
         return RC_OK;
     }
+    ca_owner_leave(&p->owner);
     enum rc rc = atomic_file_write(to, buf_slice(&line), ATOMIC_FILE_PUBLIC, &p->err);
     if (rc != RC_OK)
         return rc;

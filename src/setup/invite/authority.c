@@ -99,6 +99,14 @@ bool authority_exists(const char *dir)
     return access(path, F_OK) == 0;
 }
 
+enum rc authority_check(const char *dir, struct err *err)
+{
+    AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(dir);
+    AUTO(arena_fini) struct arena arena = {0};
+    struct cluster_file f;
+    return cluster_file_read(dir, &arena, &f, err);
+}
+
 bool authority_needs_passphrase(const char *dir)
 {
     AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(dir);
@@ -111,7 +119,7 @@ bool authority_needs_passphrase(const char *dir)
 
 enum rc authority_check_name(enum token_kind kind, const char *name, struct err *err)
 {
-    const size_t member_max = NAMES_MAX - strlen(ADMIN_SUFFIX);
+    const size_t member_max = NAMES_MAX - strlen(AUTHORITY_ADMIN_SUFFIX);
     enum rc rc = names_check(name, err);
     if (rc != RC_OK)
         return rc;

@@ -11,6 +11,8 @@
 
 /* The user as which the attendant connects. It has the role root. */
 #define AUTHORITY_USER "moat-ca"
+/* A member that joins gets a user with the role root, named as the member plus this suffix. */
+#define AUTHORITY_ADMIN_SUFFIX "-admin"
 
 struct authority_options {
     /* The CA directory. To give it to another account, create it empty with that owner first. */
@@ -42,6 +44,8 @@ void authority_first_fini(struct authority_first *first);
 
 /* Return whether dir is the CA directory of a cluster. */
 bool authority_exists(const char *dir);
+/* Like authority_exists, but err says why the directory cannot be used. */
+MUST_USE enum rc authority_check(const char *dir, struct err *err);
 /* Return whether the keys in the CA directory are encrypted with a passphrase. */
 bool authority_needs_passphrase(const char *dir);
 

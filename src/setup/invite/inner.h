@@ -12,7 +12,6 @@
 #include "setup/invite/identity.h"
 
 #define MEMBER_PROFILE "member"
-#define ADMIN_SUFFIX   "-admin" /* after a member's name, gives the name of its user */
 
 /* ---- authority.c ---- */
 

@@ -60,7 +60,7 @@ static bool is_promised(const struct step *s, const struct invitation *own, cons
 static enum rc check_name_is_free(struct step *s, const struct invitation *i, const char *name,
                                   struct err *refusal)
 {
-    const char *admin = step_printf(s, "%s" ADMIN_SUFFIX, name);
+    const char *admin = step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, name);
     bool certified = false;
     bool is_user = false;
     if (members_with_name(s, name) || is_promised(s, i, name, admin))

@@ -1,0 +1,109 @@
+/* cluster - what the `moat pki` commands do for a CA that `moat init` created: they find it without
+ * --dir, and publish its revocation lists and certificates in the cluster. */
+#include "cmd/pki/pki.h"
+#include "core/base/mem.h"
+#include "core/text/shell_quote.h"
+#include "setup/invite/attendant.h"
+#include "setup/invite/authority.h"
+#include "setup/profile/places.h"
+#include "setup/profile/profile.h"
+
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CA_ACCOUNT   "moat-ca" /* runs moat-ca.service */
+#define ACCOUNT_TEXT 4096      /* buffer size for the strings of an account */
+
+char *pki_find_cluster_ca(void)
+{
+    char *dir = profile_find_ca();
+    if (dir && (authority_exists(dir) || access(dir, X_OK) != 0))
+        return dir;
+    mem_free_at(&dir);
+    return NULL;
+}
+
+enum rc pki_require_cluster_ca(struct pki *p, const char *flag)
+{
+    if (flag_changed(&p->cli->flags, flag) || p->found || authority_exists(p->dir))
+        return authority_check(p->dir, &p->err);
+    if (geteuid() != 0 && access(PLACES_SYSTEM_CA, F_OK) == 0 && access(PLACES_SYSTEM_CA, X_OK) != 0)
+        return err_set(&p->err, RC_PERMISSION,
+                       "this account has no CA, and only root can use " PLACES_SYSTEM_CA
+                       ": run the command with sudo, or name the CA directory with --%s",
+                       flag);
+    return err_set(&p->err, RC_NOT_FOUND,
+                   "this account has no CA on this machine: run the command on the machine where "
+                   "`moat init` was run, or name the CA directory with --%s. To create a cluster, "
+                   "run: moat init",
+                   flag);
+}
+
+/* That account could delete the file that marks a cluster's CA, so its name counts too. Other
+ * directories may contain root's files from earlier commands, and are accessed as before. */
+void pki_enter(struct pki *p)
+{
+    char text[ACCOUNT_TEXT];
+    struct passwd entry;
+    struct passwd *account = NULL;
+    struct stat st;
+    if (p->owner.entered || geteuid() != 0 || stat(p->dir, &st) != 0 || st.st_uid == 0)
+        return;
+    (void)getpwnam_r(CA_ACCOUNT, &entry, text, sizeof(text), &account);
+    if (authority_exists(p->dir) || (account && account->pw_uid == st.st_uid))
+        p->owner = ca_owner_enter(p->dir);
+}
+
+enum rc pki_publish(struct pki *p, struct err *err)
+{
+    const struct attendant_options opt = {
+        .dir = p->dir, .passphrase = (const char *)p->passphrase.p, .stop_fd = -1};
+    struct attendant *a = NULL;
+    ca_close(&p->a);
+    enum rc rc = attendant_new(&opt, &a, err);
+    if (rc == RC_OK)
+        rc = attendant_publish(a, err);
+    attendant_free(a);
+    return rc;
+}
+
+enum rc pki_publish_and_report(struct pki *p)
+{
+    AUTO(mem_free_at) char *word = shell_word(p->dir);
+    struct err why = {0};
+    fflush(stdout);
+    enum rc rc = pki_publish(p, &why);
+    if (rc == RC_OK && !p->json)
+        printf("The revocation lists and certificates are published in the cluster, and all members "
+               "that are running apply them now.\n");
+    if (rc != RC_OK)
+        fprintf(stderr,
+                "moat: the change is stored in %s, but is not in effect in the cluster yet: %s\n"
+                "A running attendant publishes it when the cluster is back. Otherwise run then:\n"
+                "  moat pki crl --dir %s\n",
+                p->dir, why.text, word);
+    return rc;
+}
+
+enum rc pki_ask_passphrase_if_needed(struct pki *p)
+{
+    if (!flag_changed(&p->cli->flags, "passphrase-file") && !authority_needs_passphrase(p->dir))
+        return RC_OK;
+    return pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
+}
+
+int pki_catch_signals(void)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGTERM);
+    int fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (fd >= 0) /* otherwise the signals kill the process, which loses nothing */
+        pthread_sigmask(SIG_BLOCK, &set, NULL);
+    return fd;
+}

@@ -1,0 +1,262 @@
+/* invite - `moat invite`, which creates a token and attends until it has been used. */
+#include "cmd/pki/invitations.h"
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/text/shell_quote.h"
+#include "setup/invite/attendant.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <unistd.h>
+
+struct invite {
+    struct pki pki;
+    struct arena arena;
+    struct attendant *attendant;
+    const char *id; /* the invitation whose progress is shown; NULL until its token is printed */
+    int stop_fd;
+};
+
+/* ---- The command line ---- */
+
+static const char *find_misuse(const struct flag_values *f)
+{
+    bool member = flag_bool(f, "member") || flag_changed(f, "replace") || flag_bool(f, "standby");
+    bool user = flag_changed(f, "user");
+    int actions = member + user + flag_bool(f, "list") + flag_changed(f, "cancel");
+    if (!user && (flag_changed(f, "read") || flag_changed(f, "write") || flag_bool(f, "root")))
+        return "--read, --write and --root need --user NAME";
+    if (actions == 0)
+        return "specify what to invite with --member or --user NAME, or use --list or --cancel ID";
+    if (actions > 1)
+        return "use only one of --member (with --replace or --standby), --user, --list and --cancel";
+    if (!member && flag_changed(f, "host"))
+        return "--host needs --member";
+    if (flag_bool(f, "root") && (flag_changed(f, "read") || flag_changed(f, "write")))
+        return "--root grants all rights, so it cannot be used with --read or --write";
+    if (flag_duration(f, "valid") < (int64_t)NS_PER_S ||
+        flag_duration(f, "valid") / (int64_t)NS_PER_S > INVITATION_VALID_S_MAX)
+        return "--valid must be from 1s to 30d";
+    return NULL;
+}
+
+/* An unset shell variable must not make an invitation broader than intended. */
+static const char *find_empty(const struct flag_values *f)
+{
+    static const char *const texts[] = {"user", "host", "replace", "cancel", "ca-dir"};
+    static const char *const lists[] = {"read", "write"};
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        if (flag_changed(f, texts[i]) && text_trim(slice_str(flag_string(f, texts[i]))).n == 0)
+            return texts[i];
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+        if (flag_changed(f, lists[i]) && flag_strings(f, lists[i])->list_n == 0)
+            return lists[i];
+    return NULL;
+}
+
+static char *read_word(struct invite *v, const char *flag)
+{
+    return arena_string(&v->arena, text_trim(slice_str(flag_string(&v->pki.cli->flags, flag))));
+}
+
+static struct texts read_patterns(struct invite *v, const char *flag)
+{
+    const struct flag_value *given = flag_strings(&v->pki.cli->flags, flag);
+    const char **patterns = arena_alloc(&v->arena, (given->list_n + 1) * sizeof(*patterns));
+    for (size_t i = 0; i < given->list_n; i++)
+        patterns[i] = arena_string(&v->arena, text_trim(slice_str(given->list[i])));
+    return (struct texts){patterns, given->list_n};
+}
+
+static struct invitation_terms read_terms(struct invite *v)
+{
+    const struct flag_values *f = &v->pki.cli->flags;
+    char *host = read_word(v, "host");
+    size_t n = strlen(host);
+    if (n > 2 && host[0] == '[' && host[n - 1] == ']') {
+        host[n - 1] = '\0';
+        host++;
+    }
+    return (struct invitation_terms){
+        .kind = flag_changed(f, "user") ? TOKEN_USER : TOKEN_MEMBER,
+        .valid_s = pki_seconds(v->pki.cli, "valid"),
+        .user = read_word(v, "user"),
+        .rights = {flag_bool(f, "root"), read_patterns(v, "read"), read_patterns(v, "write")},
+        .host = host,
+        .replace = read_word(v, "replace"),
+        .standby = flag_bool(f, "standby")};
+}
+
+/* ---- Output ---- */
+
+/* With -w json, standard output has only the invitation. */
+static FILE *progress_stream(const struct invite *v)
+{
+    return v->pki.json ? stderr : stdout;
+}
+
+static void on_event(void *arg, const struct attendant_event *e)
+{
+    const struct invite *v = arg;
+    if (e->kind == ATTENDANT_TROUBLE)
+        fprintf(stderr, "moat: %s\n", e->text);
+    else if (e->kind == ATTENDANT_RECOVERED ||
+             (e->kind == ATTENDANT_PROGRESS && v->id && strcmp(e->invitation, v->id) == 0))
+        fprintf(progress_stream(v), "%s\n", e->text);
+    fflush(stdout);
+}
+
+static void print_token(const struct invite *v, const struct invitation *i)
+{
+    struct buf out = {0};
+    char until[EVENT_TIME_LEN + 1];
+    event_time(i->expires_s, until);
+    if (v->pki.json) {
+        struct json_writer w = {&out, JSON_PROTO};
+        invitations_put_json(&w, i, v->pki.now_s, true);
+        buf_append_u8(&out, '\n');
+    } else {
+        buf_printf(&out, "Invitation %s is for ", i->id);
+        invitations_describe(&i->terms, &out);
+        buf_printf(&out, ".\nRun this on that machine before %s. The token is a secret, and works "
+                         "once.\n\n  moat join %s\n\n", until, i->token);
+    }
+    cli_print(&out, stdout);
+    fflush(stdout);
+}
+
+static void print_how_to_continue(const struct invite *v, const char *situation)
+{
+    AUTO(mem_free_at) char *dir = shell_word(v->pki.dir);
+    fprintf(progress_stream(v),
+            "%s The token needs an attendant: moat-ca.service, a running `moat init`, or this "
+            "command:\n  moat pki attend --dir %s\n",
+            situation, dir);
+}
+
+static void print_members(const struct invite *v)
+{
+    size_t voters = 0;
+    size_t learners = 0;
+    attendant_count_members(v->attendant, &voters, &learners);
+    fprintf(progress_stream(v), "The cluster has %zu %s and %zu %s.\n", voters,
+            voters == 1 ? "voter" : "voters", learners, learners == 1 ? "learner" : "learners");
+    if (voters % 2 == 0)
+        fprintf(progress_stream(v),
+                "An even number of voters tolerates no more failures than one voter fewer. To add "
+                "another member, run: moat invite --member\n");
+}
+
+/* ---- The actions ---- */
+
+static enum rc open_attendant(struct invite *v)
+{
+    enum rc rc = pki_ask_passphrase_if_needed(&v->pki);
+    v->stop_fd = pki_catch_signals();
+    const struct attendant_options opt = {.dir = v->pki.dir,
+                                          .passphrase = (const char *)v->pki.passphrase.p,
+                                          .stop_fd = v->stop_fd,
+                                          .report = on_event,
+                                          .arg = v};
+    return rc == RC_OK ? attendant_new(&opt, &v->attendant, &v->pki.err) : rc;
+}
+
+static enum rc await_use(struct invite *v, const struct invitation *i)
+{
+    fprintf(progress_stream(v), "Waiting for the token to be used. Ctrl-C ends the wait, and the "
+                                "token stays valid.\n");
+    fflush(stdout);
+    enum rc rc = attendant_run(v->attendant, (struct texts){&i->id, 1}, BLOCKING_FOREVER, &v->pki.err);
+    if (rc == RC_OK && i->terms.kind == TOKEN_MEMBER)
+        print_members(v);
+    if (rc != RC_CANCELED)
+        return rc;
+    print_how_to_continue(v, "The wait was interrupted, and the invitation continues.");
+    return RC_OK;
+}
+
+static enum rc create(struct invite *v)
+{
+    const struct invitation_terms terms = read_terms(v);
+    struct invitation i;
+    enum rc rc = open_attendant(v);
+    if (rc == RC_OK)
+        rc = attendant_invite(v->attendant, &terms, &i, &v->pki.err);
+    if (rc != RC_OK)
+        return rc;
+    v->id = i.id;
+    rc = attendant_report_progress(v->attendant, &v->pki.err);
+    print_token(v, &i);
+    if (rc == RC_OK && !flag_bool(&v->pki.cli->flags, "no-wait"))
+        return await_use(v, &i);
+    if (!v->pki.json)
+        print_how_to_continue(v, "This command does not wait.");
+    return rc;
+}
+
+/* People also paste the token itself, or the name that `moat pki list` shows. */
+static const char *read_id(struct invite *v)
+{
+    AUTO(token_fini) struct token token = {0};
+    char *id = read_word(v, "cancel");
+    if (token_parse(slice_str(id), &token, NULL) == RC_OK)
+        return arena_string(&v->arena, slice_str(token.id));
+    if (strstr(id, TOKEN_PREFIX))
+        return TOKEN_PREFIX "..."; /* a damaged token is still a secret */
+    for (char *c = id; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+    size_t n = strlen(ACCOUNTS_INVITATION_PREFIX);
+    return strncmp(id, ACCOUNTS_INVITATION_PREFIX, n) == 0 ? id + n : id;
+}
+
+static enum rc cancel(struct invite *v)
+{
+    const char *id = read_id(v);
+    bool published = false;
+    enum rc rc = open_attendant(v);
+    if (rc == RC_OK)
+        rc = attendant_cancel(v->attendant, id, &published, &v->pki.err);
+    if (rc != RC_OK)
+        return rc;
+    struct buf out = {0};
+    if (v->pki.json)
+        JSON_WRITE(&out, JSON_PROTO, "id", STR(id), "cancelled", BOOL(true), "published",
+                   BOOL(published));
+    else
+        buf_printf(&out, "The invitation %s is cancelled, and its token grants nothing.%s", id,
+                   published ? ""
+                             : " The cluster was not reached: the next attendant that reaches it "
+                               "deletes the token's user and revokes its certificate.");
+    buf_append_u8(&out, '\n');
+    cli_print(&out, stdout);
+    return RC_OK;
+}
+
+int moat_invite(struct cli *cli)
+{
+    struct invite v = {.stop_fd = -1};
+    const char *misuse = find_misuse(&cli->flags);
+    const char *empty = find_empty(&cli->flags);
+    int status = 0;
+    if (cli->args.n > 0)
+        return cli_usage_error(cli,
+                               "unexpected argument \"%s\": name a user with --user, and put a "
+                               "pattern in quotation marks, as in --write '/service/*'",
+                               cli->args.v[0]);
+    if (empty)
+        return cli_usage_error(cli, "--%s is empty", empty);
+    if (misuse)
+        return cli_usage_error(cli, "%s", misuse);
+    if (!pki_begin(&v.pki, cli, 0, 0, &status))
+        return status;
+    enum rc rc = pki_require_cluster_ca(&v.pki, "ca-dir");
+    if (rc == RC_OK)
+        rc = flag_bool(&cli->flags, "list")        ? invitations_print(&v.pki)
+             : flag_changed(&cli->flags, "cancel") ? cancel(&v)
+                                                   : create(&v);
+    attendant_free(v.attendant);
+    arena_fini(&v.arena);
+    if (v.stop_fd >= 0)
+        close(v.stop_fd);
+    return pki_end(&v.pki, rc);
+}
