@@ -84,7 +84,8 @@ static const struct flag import_flags[] = {
 };
 
 static const char about_invite[] =
-    "Prints a token with which one machine joins the cluster, as a member or as a client, and waits\n"
+    "Prints a token with which one machine joins the cluster, as a member or as a client, and "
+    "waits\n"
     "until `moat join` has used it. Run it where `moat init` created the CA. See moat-invite(1).";
 
 static const struct flag invite_flags[] = {
@@ -102,7 +103,8 @@ static const struct flag invite_flags[] = {
     {"standby", FLAG_BOOL, NULL, "keep the new member a learner, which does not vote"},
     {"user", FLAG_STRING, NULL, "invite a client that authenticates as this user"},
     {"valid", FLAG_DURATION, "1h", "how long the token can be used"},
-    {"write", FLAG_STRINGS, NULL, "key that the user may read and write, or a prefix followed by *"},
+    {"write", FLAG_STRINGS, NULL,
+     "key that the user may read and write, or a prefix followed by *"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 

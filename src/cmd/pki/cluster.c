@@ -31,7 +31,8 @@ enum rc pki_require_cluster_ca(struct pki *p, const char *flag)
 {
     if (flag_changed(&p->cli->flags, flag) || p->found || authority_exists(p->dir))
         return authority_check(p->dir, &p->err);
-    if (geteuid() != 0 && access(PLACES_SYSTEM_CA, F_OK) == 0 && access(PLACES_SYSTEM_CA, X_OK) != 0)
+    if (geteuid() != 0 && access(PLACES_SYSTEM_CA, F_OK) == 0 &&
+        access(PLACES_SYSTEM_CA, X_OK) != 0)
         return err_set(&p->err, RC_PERMISSION,
                        "this account has no CA, and only root can use " PLACES_SYSTEM_CA
                        ": run the command with sudo, or name the CA directory with --%s",
@@ -78,8 +79,9 @@ enum rc pki_publish_and_report(struct pki *p)
     fflush(stdout);
     enum rc rc = pki_publish(p, &why);
     if (rc == RC_OK && !p->json)
-        printf("The revocation lists and certificates are published in the cluster, and all members "
-               "that are running apply them now.\n");
+        printf(
+            "The revocation lists and certificates are published in the cluster, and all members "
+            "that are running apply them now.\n");
     if (rc != RC_OK)
         fprintf(stderr,
                 "moat: the change is stored in %s, but is not in effect in the cluster yet: %s\n"

@@ -29,7 +29,8 @@ static const char *find_misuse(const struct flag_values *f)
     if (actions == 0)
         return "specify what to invite with --member or --user NAME, or use --list or --cancel ID";
     if (actions > 1)
-        return "use only one of --member (with --replace or --standby), --user, --list and --cancel";
+        return "use only one of --member (with --replace or --standby), --user, --list and "
+               "--cancel";
     if (!member && flag_changed(f, "host"))
         return "--host needs --member";
     if (flag_bool(f, "root") && (flag_changed(f, "read") || flag_changed(f, "write")))
@@ -118,8 +119,10 @@ static void print_token(const struct invite *v, const struct invitation *i)
     } else {
         buf_printf(&out, "Invitation %s is for ", i->id);
         invitations_describe(&i->terms, &out);
-        buf_printf(&out, ".\nRun this on that machine before %s. The token is a secret, and works "
-                         "once.\n\n  moat join %s\n\n", until, i->token);
+        buf_printf(&out,
+                   ".\nRun this on that machine before %s. The token is a secret, and works "
+                   "once.\n\n  moat join %s\n\n",
+                   until, i->token);
     }
     cli_print(&out, stdout);
     fflush(stdout);
@@ -166,7 +169,8 @@ static enum rc await_use(struct invite *v, const struct invitation *i)
     fprintf(progress_stream(v), "Waiting for the token to be used. Ctrl-C ends the wait, and the "
                                 "token stays valid.\n");
     fflush(stdout);
-    enum rc rc = attendant_run(v->attendant, (struct texts){&i->id, 1}, BLOCKING_FOREVER, &v->pki.err);
+    enum rc rc =
+        attendant_run(v->attendant, (struct texts){&i->id, 1}, BLOCKING_FOREVER, &v->pki.err);
     if (rc == RC_OK && i->terms.kind == TOKEN_MEMBER)
         print_members(v);
     if (rc != RC_CANCELED)

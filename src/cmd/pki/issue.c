@@ -45,8 +45,8 @@ static int refuse_without_profile(struct pki *p)
     if (pki_end(p, rc) != 0)
         return 1;
     return cli_usage_error(p->cli,
-                           "--profile is required; the profiles in %s/policy.yaml are: %.*s",
-                           dir, (int)names.n, (const char *)names.p);
+                           "--profile is required; the profiles in %s/policy.yaml are: %.*s", dir,
+                           (int)names.n, (const char *)names.p);
 }
 
 int moat_pki_issue(struct cli *cli)

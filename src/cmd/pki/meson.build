@@ -1,6 +1,10 @@
 lib = static_library(folder.underscorify(), files(
+  'attend.c',
   'check.c',
+  'cluster.c',
   'export.c',
+  'invitations.c',
+  'invite.c',
   'issue.c',
   'pki.c',
   'revoke.c',

@@ -75,8 +75,9 @@ int64_t pki_seconds(const struct cli *cli, const char *flag)
 
 int pki_end(struct pki *p, enum rc rc)
 {
-    bool has_news = p->of_cluster && (pki_list_is_new(p, CA_ROLE_TLS) ||
-                                      pki_list_is_new(p, CA_ROLE_MEMBERS) || (p->publish && rc == RC_OK));
+    bool has_news =
+        p->of_cluster && (pki_list_is_new(p, CA_ROLE_TLS) || pki_list_is_new(p, CA_ROLE_MEMBERS) ||
+                          (p->publish && rc == RC_OK));
     bool unpublished = has_news && pki_publish_and_report(p) != RC_OK;
     ca_close(&p->a);
     ca_owner_leave(&p->owner);

@@ -35,7 +35,8 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
 /* Return the value of a duration flag in seconds. */
 int64_t pki_seconds(const struct cli *cli, const char *flag);
 
-/* Close the CA directory, publish changes in its cluster, print p->err unless rc is RC_OK, and return the exit status. */
+/* Close the CA directory, publish changes in its cluster, print p->err unless rc is RC_OK, and
+ * return the exit status. */
 int pki_end(struct pki *p, enum rc rc);
 
 /* Open an existing CA directory. */

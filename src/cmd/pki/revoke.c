@@ -80,8 +80,8 @@ int moat_pki_revoke(struct cli *cli)
         return status;
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK)
-        rc = serial ? ca_revoke_serial(&p.a, serial, &count, &p.err)
-                    : revoke_name(&p, what, &count);
+        rc =
+            serial ? ca_revoke_serial(&p.a, serial, &count, &p.err) : revoke_name(&p, what, &count);
     p.publish = true;
     if (rc == RC_OK) {
         rc = ca_finish(&p.a, &p.err);

@@ -7,6 +7,7 @@
 #include "pki/ca/revoke.h"
 #include "pki/doctor/dial.h"
 #include "pki/doctor/trust.h"
+#include "setup/invite/authority.h"
 
 #include <stdio.h>
 
@@ -206,13 +207,56 @@ static enum rc run_next_step(struct pki *p, const struct rotation_check *w)
                      : rotation_end(&p->a, w->role, &p->err);
 }
 
+/* A cluster distributes CRLs and clients' certificates, but never which CAs to trust: whoever can
+ * write to its keys could otherwise add a CA. */
+static void print_next_for_cluster(const struct pki *p, const struct rotation_check *w,
+                                   struct buf *out)
+{
+    const struct rotation *r = &w->r;
+    bool members = w->role == CA_ROLE_MEMBERS;
+    unsigned n = 0;
+    if (r->next)
+        buf_printf(out, "The new CA %s is trusted in addition to %s, but does not sign yet.\n",
+                   r->next->id, r->signer->id);
+    else if (r->old)
+        buf_printf(out, "The new CA %s now signs, and %s is still trusted.\n", r->signer->id,
+                   r->old->id);
+    else
+        buf_printf(out, "%s is the only trusted CA, and signs all certificates.\n", r->signer->id);
+    if (r->old && !r->next && r->left > 0)
+        buf_printf(out, "%u. Run here: moat pki renew --all\n", ++n);
+    if (r->next || !r->old || members)
+        buf_printf(out,
+                   "%u. For each member NAME, copy %s/issued/NAME/*.pem into that member's "
+                   "directory `pki` (/etc/moat/pki).\n",
+                   ++n, p->dir);
+    if (r->next || !r->old)
+        buf_printf(out,
+                   "%u. Copy %s/servers.pem into every client directory (~/.config/moat), also on "
+                   "the members.\n",
+                   ++n, p->dir);
+    else if (!members)
+        buf_printf(
+            out,
+            "%u. On every client and member, run: moat join --renew\n   A client that has not "
+            "done so is locked out by the next step of the rotation.\n",
+            ++n);
+    if (r->next || r->old)
+        buf_printf(out,
+                   "%u. Run this command again, with the client and peer URLs of all members in "
+                   "--endpoints.\n",
+                   ++n);
+}
+
 /* What is to be done now, by whom. */
 static void print_next(const struct pki *p, const struct rotation_check *w, struct buf *out)
 {
     const struct rotation *r = &w->r;
     const struct ca_names *names = &ca_names[w->role];
     const char *servers = w->role == CA_ROLE_MEMBERS ? "members" : "servers";
-    if (r->next)
+    if (authority_exists(p->dir))
+        print_next_for_cluster(p, w, out);
+    else if (r->next)
         buf_printf(
             out,
             "The new CA %s is trusted in addition to %s, but does not sign yet. Copy %s/%s to all "

@@ -78,6 +78,12 @@ static void add_row(struct text_table *b, int64_t until_s, const char *state, co
 }
 
 /* What lives for a day is renewed daily, and not called to mind. */
+/* The certificates in tokens are shown by `moat invite --list`. */
+static bool is_listed(const struct issued *i)
+{
+    return i->name && !i->replaced && strcmp(i->profile, RULES_INVITATION) != 0;
+}
+
 static void add_rows(const struct pki *p, const struct issued_list *list, bool all,
                      struct text_table *box)
 {
@@ -85,7 +91,7 @@ static void add_rows(const struct pki *p, const struct issued_list *list, bool a
         const struct issued *is = &list->v[i];
         int64_t days = (is->until_s - p->now_s) / DAY_S;
         char left[32];
-        if (!all && (!is->name || is->replaced))
+        if (!all && !is_listed(is))
             continue;
         const char *state = pki_state(p, is);
         bool soon = days < SOON_DAYS && is->until_s - is->at_s >= SOON_DAYS * (int64_t)DAY_S;
@@ -128,7 +134,7 @@ static void list_for_scripts(const struct pki *p, bool all)
     json_end(&w);
     json_begin_array(&w, "issued");
     for (size_t i = 0; i < p->a.issued.n; i++)
-        if (all || (p->a.issued.v[i].name && !p->a.issued.v[i].replaced))
+        if (all || is_listed(&p->a.issued.v[i]))
             pki_issued_json(p, &p->a.issued.v[i], json_next(&w, NULL));
     json_end(&w);
     json_begin_array(&w, "ssh");

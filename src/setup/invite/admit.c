@@ -38,7 +38,8 @@ static bool is_member(const struct invitation *i)
 
 static const char *user_of(struct step *s, const struct invitation *i)
 {
-    return is_member(i) ? step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name) : i->terms.user;
+    return is_member(i) ? step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name)
+                        : i->terms.user;
 }
 
 static const char *id_of(struct step *s, struct slice request_text)
@@ -92,7 +93,8 @@ static enum rc revoke_names(struct step *s, const char *const *names, size_t n)
 
 static enum rc remove_replaced(struct step *s, struct invitation *i)
 {
-    const char *names[] = {i->terms.replace, step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->terms.replace)};
+    const char *names[] = {i->terms.replace,
+                           step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->terms.replace)};
     const struct pb_member *m = members_find_replaced(s, names[0]);
     enum rc rc = members_check_lost(s, names[0]);
     if (rc == RC_OK && m)
