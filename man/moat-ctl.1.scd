@@ -86,6 +86,26 @@ etcd-2. Each host has one SSH session. TLS still verifies the endpoint's name.
 With *--ssh-command*, moat runs the given SSH program with *-W* for each connection. *--ssh-command* may
 include options; that program verifies the host key. *--ssh-command* never substitutes loopback names.
 
+# STATUS PAGE
+
+*moat ctl web* prints a URL of the form http://127.0.0.1:_PORT_/_SECRET_/ to standard output, and serves
+a status page there until SIGINT or SIGTERM. The page shows whether the cluster serves requests, the
+cluster findings of *moat-doctor*(1), the members, ten minutes of rates, space by prefix, hot prefixes,
+slow watchers and the expiry of certificates. The page never shows values. A section that the user may
+not see, or that etcd does not report, says so.
+
+*web* also starts while the cluster is down. It asks every member for its status each second and for
+its metrics every 5 seconds. It updates findings about configuration once a minute, and does not compare
+the members' data. Sizes by prefix are updated at most every 10 seconds, and less often if the server
+needs longer to compute them. *--command-timeout*, if given, is the time that a member has to answer.
+
+The page listens only on 127.0.0.1 and answers only GET requests. A request must have the secret, which
+is 128 random bits and changes at each start, and a Host header of 127.0.0.1, localhost or [::1] with
+any port. The page has no scripts and loads nothing from other hosts.
+
+With *--out*, *web* writes the page once, without charts. The exit status is 0 if the page was written,
+whatever the state of the cluster.
+
 # COMMANDS
 
 ## Keys and leases
@@ -265,6 +285,13 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	- *--limit*: maximum number of lines in each list (at most 100)
 	- *--once*: with --cluster, print the status once, even on a terminal
 	- *--watch*: refresh every 2 seconds, or at the interval given; quit with q or Ctrl-C
+
+*web*
+	Serves a status page of the cluster to a browser.
+	See *STATUS PAGE*.
+
+	- *--out*: write the page to this file and exit (- for standard output)
+	- *--port*: port on 127.0.0.1 for the page (default: any free port)
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.

@@ -228,6 +228,11 @@ static const struct flag top_flags[] = {
      "refresh every 2 seconds, or at the interval given; quit with q or Ctrl-C"},
 };
 
+static const struct flag web_flags[] = {
+    {"out", FLAG_STRING, NULL, "write the page to this file and exit (- for standard output)"},
+    {"port", FLAG_INT, NULL, "port on 127.0.0.1 for the page (default: any free port)"},
+};
+
 const struct ctl_command ctl_commands[] = {
     {"get", "[options] <key> [range_end]", "Prints a key or a range of keys", GROUP_KV,
      COMMAND_FLAGS(get_flags), .run = cmd_get},
@@ -385,6 +390,11 @@ const struct ctl_command ctl_commands[] = {
      "authentication\n"
      "enabled, top requires the root role.",
      COMMAND_FLAGS(top_flags), .is.own = true, .run = cmd_top},
+    {"web", "[options]", "Serves a status page of the cluster to a browser", GROUP_CLUSTER,
+     "Serves a page with the cluster's health, load, space and certificates, and prints its URL.\n"
+     "The page is available only on this machine, and shows what your credentials may see, but\n"
+     "never values. It also works without a quorum, and with etcd. Stop with Ctrl-C.",
+     COMMAND_FLAGS(web_flags), .is.own = true, .run = cmd_web},
     {"level", "[raise <level>]", "Prints or raises the cluster's feature level", GROUP_CLUSTER,
      "Prints the cluster's feature level, the highest level that each member supports, and the\n"
      "protections that are off until the level is raised. An upgrade does not change the level, "

@@ -210,6 +210,7 @@ int cmd_role_revoke_permission(struct ctl *ctl);
 int cmd_level(struct ctl *ctl);
 int cmd_du(struct ctl *ctl);
 int cmd_top(struct ctl *ctl);
+int cmd_web(struct ctl *ctl);
 int cmd_check_perf(struct ctl *ctl);
 int cmd_check_datascale(struct ctl *ctl);
 int cmd_make_mirror(struct ctl *ctl);

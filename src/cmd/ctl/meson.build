@@ -33,5 +33,6 @@ lib = static_library(folder.underscorify(), files(
   'txn.c',
   'user.c',
   'watch.c',
+  'web.c',
   'words.c',
 ), c_args: '-fno-math-errno', kwargs: folder_options)

@@ -1,0 +1,111 @@
+/* web - the command `web`, which serves the cluster's status page, or writes the page to a file. */
+#include "cmd/ctl/print.h"
+#include "cmd/ctl/survey_options.h"
+#include "cmd/status/page.h"
+#include "cmd/status/sampler.h"
+#include "cmd/status/site.h"
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
+
+#include <signal.h>
+#include <stdio.h>
+
+/* The URL is printed when the first sample is complete, but no later than this. */
+#define ANNOUNCE_MS 600u
+
+struct announcement {
+    struct timer timer;
+    const struct site *site;
+};
+
+/* Standard output gets only the URL, for scripts. */
+static void announce(struct timer *timer)
+{
+    const struct announcement *a = CONTAINER_OF(timer, struct announcement, timer);
+    AUTO(buf_fini) struct buf url = {0};
+    site_url(a->site, &url);
+    printf("%.*s\n", (int)url.n, (const char *)url.p);
+    fflush(stdout);
+    fprintf(stderr, "Open this URL in a browser on this machine. Press Ctrl-C to stop.\n");
+}
+
+static void warn_if_unreachable(const struct view *v)
+{
+    if (v->answering > 0 || v->members_n == 0)
+        return;
+    char name[TEXT_QUOTED_MAX];
+    char cause[4 * TEXT_QUOTED_MAX];
+    text_show(v->members[0].name, name, sizeof(name));
+    text_show(v->members[0].cause, cause, sizeof(cause));
+    fprintf(stderr, "warning: no member answers: %s: %s\n", name, cause);
+}
+
+static int serve(struct ctl *ctl, struct sampler *sampler, uint16_t port)
+{
+    struct err err = {0};
+    struct site *site;
+    if (site_open(ctl->loop.io, port, sampler_view(sampler), &site, &err) != RC_OK)
+        return cli_fail(EXIT_ERROR,
+                        "cannot serve the status page: %s; choose another --port, or omit --port "
+                        "to get a free one",
+                        err.text);
+    /* A reader of the URL, such as head(1), may close the pipe. */
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)ctl_catch_stop(ctl);
+    struct announcement a = {.timer.fire = announce, .site = site};
+    timer_start(ctl->loop.timers, &a.timer, blocking_deadline(ANNOUNCE_MS));
+    bool running = sampler_next(sampler);
+    if (running && timer_active(&a.timer))
+        announce(&a.timer);
+    timer_stop(ctl->loop.timers, &a.timer);
+    warn_if_unreachable(sampler_view(sampler));
+    while (running)
+        running = sampler_next(sampler);
+    (void)ctl_take_stop(ctl);
+    site_close(site);
+    return EXIT_OK;
+}
+
+static int write_once(struct sampler *sampler, const char *path)
+{
+    const struct view *v = sampler_view(sampler);
+    AUTO(buf_fini) struct buf page = {0};
+    struct err err = {0};
+    if (sampler_next(sampler) && v->answering > 0)
+        (void)sampler_next(sampler); /* for the rates */
+    warn_if_unreachable(v);
+    page_render(v, PAGE_FILE, v->sampled_s, &page);
+    if (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0)
+        print_buf(&page);
+    else if (atomic_file_write(path, buf_slice(&page), ATOMIC_FILE_PUBLIC, &err) != RC_OK)
+        return cli_fail(EXIT_ERROR, "%s", err.text);
+    return EXIT_OK;
+}
+
+int cmd_web(struct ctl *ctl)
+{
+    const char *out = flag_given(ctl->flags, "out");
+    int64_t port = flag_int(ctl->flags, "port");
+    if (ctl->args.n > 0)
+        return cli_fail(EXIT_BAD_ARGS, "web command accepts no arguments; use --port PORT to "
+                                       "choose the port, or --out FILE to write a file");
+    if (port < 0 || port > UINT16_MAX)
+        return cli_fail(EXIT_BAD_ARGS, "--port must be between 0 and 65535");
+    if (out && !*out)
+        return cli_fail(EXIT_BAD_ARGS, "--out needs a file name, or - for standard output");
+    if (out && flag_changed(ctl->flags, "port"))
+        return cli_fail(EXIT_BAD_ARGS, "--out and --port cannot be used together: with --out, "
+                                       "the page is written and not served");
+    struct survey_options options;
+    int code = ctl_setup(ctl);
+    if (code == EXIT_OK)
+        code = ctl_survey_options(ctl, &options);
+    if (code != EXIT_OK)
+        return code;
+    struct cluster_context context;
+    ctl_cluster_context(ctl, &context);
+    struct sampler *sampler = sampler_new(&ctl->loop, &options, &context);
+    code = out ? write_once(sampler, out) : serve(ctl, sampler, (uint16_t)port);
+    sampler_free(sampler);
+    return code;
+}

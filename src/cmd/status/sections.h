@@ -1,0 +1,29 @@
+/* sections - the parts of the status page below the verdict. Each function appends one element. */
+#ifndef MOAT_CMD_STATUS_SECTIONS_H
+#define MOAT_CMD_STATUS_SECTIONS_H
+
+#include "cmd/status/verdict.h"
+#include "core/base/buf.h"
+
+/* Maximum bytes of escaped text. Together with the limits in view.h, they keep the page below
+ * PAGE_BYTES_MAX. */
+#define SECTION_NAME_MAX     100
+#define SECTION_KEY_MAX      200
+#define SECTION_SENTENCE_MAX 600
+#define SECTION_FIX_MAX      1200
+
+/* Return the class that gives an element the color of a level. */
+const char *section_class(enum verdict_level level);
+/* Append the symbol of a level. Each level has its own shape, so color is never the only signal. */
+void section_icon(enum verdict_level level, struct buf *out);
+/* Append the symbol as a data URL, for the browser's tab. */
+void section_icon_url(enum verdict_level level, struct buf *out);
+
+void section_findings(const struct view *v, struct buf *out); /* nothing if there are none */
+void section_members(const struct view *v, struct buf *out);
+void section_space(const struct view_space *s, struct buf *out);
+void section_hot_prefixes(const struct view_activity *a, struct buf *out);
+void section_watchers(const struct view_activity *a, struct buf *out);
+void section_certificates(const struct view *v, struct buf *out);
+
+#endif

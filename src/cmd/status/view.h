@@ -1,0 +1,127 @@
+/* view - everything that the status page shows, as plain data.
+ *
+ * The sampler fills a view, and the page is a function of a view. A view does not own its texts,
+ * which may contain any bytes. Measured values are negative if they are unknown. The lists have
+ * fixed sizes, which limit the size of the page. */
+#ifndef MOAT_CMD_STATUS_VIEW_H
+#define MOAT_CMD_STATUS_VIEW_H
+
+#include "cmd/status/series.h"
+#include "core/base/slice.h"
+
+#define VIEW_MEMBERS_MAX      16
+#define VIEW_FINDINGS_MAX     10
+#define VIEW_PREFIXES_MAX     6
+#define VIEW_WATCHERS_MAX     5
+#define VIEW_CERTIFICATES_MAX 12
+
+enum view_role {
+    VIEW_UNREACHABLE,
+    VIEW_NOT_STARTED, /* added to the cluster, but never started */
+    VIEW_NO_LEADER,   /* answers, but knows no leader */
+    VIEW_LEADER,
+    VIEW_FOLLOWER,
+    VIEW_LEARNER,
+};
+
+struct view_member {
+    struct slice name;
+    struct slice url;
+    enum view_role role;
+    struct slice cause; /* why the member is unreachable */
+    int64_t seen_s;     /* Unix time of the member's last answer; 0 if there was none */
+    struct slice release;
+    double lag; /* log entries that the member has not applied */
+    double sync_s;
+    double round_trip_s;
+    double db_bytes;
+};
+
+struct view_finding {
+    bool warning; /* otherwise an error */
+    struct slice where;
+    struct slice cause;
+    struct slice fix; /* may have several lines */
+};
+
+/* Whether the data of a section is available. */
+enum view_access {
+    VIEW_NO_ANSWER,
+    VIEW_AVAILABLE,
+    VIEW_DENIED,      /* this user lacks the permission */
+    VIEW_UNSUPPORTED, /* the server is etcd */
+};
+
+struct view_space {
+    /* Sizes of the member that is closest to its quota. */
+    double used_bytes;
+    double file_bytes;
+    double quota_bytes;
+    enum view_access access; /* to the fields below */
+    struct view_prefix_size {
+        struct slice prefix;
+        uint64_t keys;
+        uint64_t bytes;
+    } prefixes[VIEW_PREFIXES_MAX], total;
+    size_t prefixes_n;
+};
+
+struct view_activity {
+    enum view_access access;
+    struct view_hot_prefix {
+        struct slice prefix;
+        double per_second;
+    } hot[VIEW_PREFIXES_MAX];
+    size_t hot_n;
+    uint64_t watchers; /* on all members */
+    uint64_t watchers_slow;
+    struct view_watcher {
+        struct slice key;
+        bool range; /* the watcher also watches keys after `key` */
+        struct slice client;
+        struct slice member;
+        uint64_t behind; /* revisions */
+        bool stopped;    /* the client does not read its events */
+    } slow[VIEW_WATCHERS_MAX];
+    size_t slow_n;
+};
+
+struct view_certificate {
+    struct slice name;
+    const char *use; /* such as "Server" */
+    int64_t expires_s;
+    bool expiring; /* the certificate should have been renewed by now */
+};
+
+enum view_series { VIEW_WRITES, VIEW_READS, VIEW_SYNC, VIEW_USED, VIEW_SERIES_COUNT };
+
+struct view {
+    int64_t sampled_s; /* Unix time of the data; 0 until the first sample is complete */
+    uint64_t cluster_id;
+    /* These count all members, including those beyond VIEW_MEMBERS_MAX. */
+    size_t members_total;
+    size_t answering;
+    size_t unreachable; /* members that have started before and do not answer */
+    size_t voters;      /* 0 if the member list is unknown */
+    size_t voters_answering;
+    size_t voters_working; /* voters that answer and know a leader */
+    bool has_leader;
+    bool no_space; /* alarms */
+    bool corrupt;
+
+    struct view_member members[VIEW_MEMBERS_MAX];
+    size_t members_n;
+    struct view_finding findings[VIEW_FINDINGS_MAX];
+    size_t findings_n;
+    size_t errors; /* findings, including those beyond VIEW_FINDINGS_MAX */
+    size_t warnings;
+    bool examined; /* all rules have been checked, not only those about the present state */
+    struct view_space space;
+    struct view_activity activity;
+    struct view_certificate certificates[VIEW_CERTIFICATES_MAX];
+    size_t certificates_n;
+    bool tls;
+    struct series series[VIEW_SERIES_COUNT];
+};
+
+#endif
