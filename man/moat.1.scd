@@ -18,6 +18,12 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 
 # COMMANDS
 
+*init*
+	Create a secure cluster: *moat-init*(1).
+
+*join*
+	Join a cluster as a member or as a client: *moat-join*(1).
+
 *server*
 	Run a cluster member: *moat-server*(8).
 

@@ -30,6 +30,11 @@ def tokens_of(program, count):
     return tokens
 
 
+def suggested(text, start="moat "):
+    """The commands that a message offers, each on its own line."""
+    return [line.strip() for line in text.splitlines() if line.startswith("  " + start)]
+
+
 def roles(listed):
     """{name: "voter" or "learner"} from the output of `member list -w json`."""
     return {m.get("name", ""): "learner" if m.get("isLearner") else "voter"

@@ -1,6 +1,7 @@
 /* command_table - moat's own commands, with their options. */
 #include "cmd/common/cmd.h"
 #include "cmd/serve/grpc_proxy.h"
+#include "cmd/setup/commands.h"
 #include "cmd/ssh/hub.h"
 #include "ssh/client/bastion.h"
 
@@ -511,9 +512,13 @@ static const struct cmd commands[] = {
     {"import", "--snapshot FILE | --from URL",
      "create a data directory from an etcd snapshot or a running server", .is.text = about_import,
      COMMAND_FLAGS(import_flags), .is.reads = READS_KNOWN, .run = moat_import},
+    {"init", NULL, "create a secure cluster and start its first member",
+     .is.text = setup_init_about, COMMAND_FLAGS(setup_init_flags), .run = moat_init},
     {"invite", "--member | --user NAME | --list | --cancel ID",
      "create a token for a new member or client", .is.text = about_invite,
      COMMAND_FLAGS(invite_flags), .run = moat_invite},
+    {"join", "<token> | - | --renew", "join a cluster as a member or as a client",
+     .is.text = setup_join_about, COMMAND_FLAGS(setup_join_flags), .run = moat_join},
     {"pki", NULL, "manage a CA: issue, renew and revoke certificates", .is.text = about_pki,
      COMMAND_FLAGS(pki_flags)},
     {"pki attend", NULL, "serve invitations and renewals for the cluster of `moat init`",

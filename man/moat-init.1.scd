@@ -1,0 +1,141 @@
+moat-init(1)
+
+# NAME
+
+moat-init - create a secure cluster and start its first member
+
+# SYNOPSIS
+
+*moat init* [_OPTION_ ...]
+
+# DESCRIPTION
+
+*moat init* creates a CA, the first member, and a client certificate for the user _root_. It prints one
+*moat join* command for each other member, and waits until they have joined. See *moat-join*(1).
+
+The cluster requires mutual TLS from members and clients. Authentication is enabled before any port opens.
+The v2 API is off, revocation lists are in use, history is compacted after an hour, and certificates are
+renewed automatically. Afterwards *moat ctl* needs no options on this machine.
+
+Each step is recorded. If the command is interrupted, run it again to continue. On a finished member, the
+same command only starts the server.
+
+## With and without systemd
+
+If root runs the command without *--dir*, and systemd has the Debian package's units, *moat init* enables and
+starts _moat.service_, _moat-ca.service_ and _moat-renew@root.timer_. It exits when the cluster is complete.
+
+Otherwise the command stays in the foreground, and runs the server as its child. It also serves invitations
+and renews certificates, as *moat pki attend* and *moat join --renew* do. SIGINT and SIGTERM stop the server.
+The command can be the first process of a container; keep _DIR_ of *--dir* on a volume. As root without
+*--dir*, the server runs as the account _moat_ if that account exists.
+
+## Existing files
+
+The package's unchanged _moat.yaml_ is replaced, and kept as _moat.yaml.old_. A database that no client has
+written to is deleted. Any other configuration, key, CA or data is left alone, and the command fails with
+the next command to run.
+
+# OPTIONS
+
+*--members* _N_
+	The number of members, including this one, from 1 to 9. The default is 3. New members become voters
+	in pairs, so that the cluster never rests at two voters, unless _N_ is even.
+
+*--address* _HOST_
+	The IP address or host name by which members and clients reach this member. The default is the
+	machine's only address, preferring IPv4, and ignoring link-local addresses and the bridges of
+	containers and virtual machines. If there are several, the command lists them. If there is none, the
+	default is 127.0.0.1. The server listens on this address and on 127.0.0.1; for a host name, it listens on
+	all addresses.
+
+*--behind-nat*
+	Accept an *--address* that is not this machine's own but is forwarded to it, and listen on all
+	addresses. The forwarded ports must have the same numbers, and must also be reachable from this machine.
+
+*--name* _NAME_
+	The member's name. The default is derived from the host name.
+
+*--client-port* _PORT_, *--peer-port* _PORT_
+	The ports for clients and for the other members. The defaults are 2379 and 2380.
+
+*--dir* _DIR_
+	Keep the member's files and the CA in _DIR_. The system's service is not touched, even for root.
+
+*--ca-dir* _DIR_
+	Create the CA in _DIR_, for example on a removable disk. _moat-ca.service_ is then not enabled.
+
+*--passphrase*, *--passphrase-file* _FILE_
+	Encrypt the CA's keys with a passphrase from the terminal, or from the first line of _FILE_.
+	_moat-ca.service_ is then not enabled.
+
+*--adopt*
+	Keep the keys, leases, users and roles of the single server that ran in the data directory. That server
+	must have authentication disabled. Its clients need certificates afterwards, and v2 keys are no longer
+	served.
+
+*--valid* _TIME_
+	How long the tokens are valid. The default is 1h. After that, repeat the command for new tokens.
+
+*--no-wait*
+	Under systemd, exit after printing the tokens. _moat-ca.service_ then admits the other members.
+
+*--ssh-url* _URL_, *--ssh-id* _FILE_
+	Connect to the other members through SSH, for example *--ssh-url 'moat-peer@%h'*. Both options are written to
+	_moat.yaml_; see *moat-server*(8). The account that runs the server needs the key and the known hosts.
+
+# FILES
+
+[[ *File*
+:[ *Root*
+:[ *Other accounts, or --dir*
+|  Configuration
+:  /etc/moat/moat.yaml
+:  DIR/moat.yaml
+|  Progress of the setup
+:  /etc/moat/setup.json
+:  DIR/setup.json
+|  The member's issuer
+:  /etc/moat/pki
+:  DIR/pki
+|  The member's client directory
+:  /etc/moat/client
+:  DIR/client
+|  Data
+:  /var/lib/moat
+:  DIR/data
+|  Log
+:  journal, or standard error
+:  DIR/moat.log
+
+Without *--dir*, _DIR_ is _~/.local/state/moat/NAME_, or is below *XDG_STATE_HOME*.
+
+The CA is in _/var/lib/moat-ca_ for root, in _~/.local/state/moat/ca_ for other accounts, and in _DIR/ca_ with
+*--dir*. Keep a copy on another machine: without the CA, no member or client can be added or renewed.
+
+The member's client directory is copied to _~/.config/moat_, or to *MOAT_CLIENT_DIR*, where *moat ctl* finds it.
+A directory of another cluster is never overwritten.
+
+# EXIT STATUS
+
+0 on success, 1 on failure, and 2 for an invalid command line. In the foreground, the exit status is the server's.
+
+# EXAMPLES
+
+Three members on one machine, as an ordinary user, each in its own terminal:
+
+```
+moat init
+moat join moat1.AgRi...
+moat join moat1.Ag9x...
+```
+
+A single server in a container:
+
+```
+moat init --members 1 --dir /data --address etcd.example.com
+```
+
+# SEE ALSO
+
+*moat*(1), *moat-join*(1), *moat-invite*(1), *moat-server*(8), docs/howto/secure-cluster.md

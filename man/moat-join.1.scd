@@ -1,0 +1,110 @@
+moat-join(1)
+
+# NAME
+
+moat-join - join a cluster as a member or as a client
+
+# SYNOPSIS
+
+*moat join* [_OPTION_ ...] _TOKEN_|*-*
+
+*moat join --renew* [*--follow*] [*--dir* _DIR_]
+
+# DESCRIPTION
+
+*moat join* uses a token from *moat-init*(1) or *moat-invite*(1). The token decides whether this machine
+becomes a member or a client. With *-*, the token is read from standard input, which keeps it out of the
+process list and the shell's history. Line breaks and quotation marks in a token are ignored.
+
+The command generates its own keys, and sends only the public keys. A token works once. The clock, the ports,
+the directories and the free disk space are checked before the token is used.
+
+The request is answered by an attendant on the CA's machine: a waiting *moat init* or *moat invite*,
+_moat-ca.service_, or *moat pki attend*. If none is running, *moat join* says so and waits.
+
+If the command is interrupted, run it again to continue. On a finished member, the same command only starts
+the server, although its token is used.
+
+## A member
+
+The new member starts as a learner, and becomes a voter when it has caught up. Two kinds of members stay
+learners: a standby, and the second member of a new cluster until the third has caught up. The command says
+which applies, and does not wait for the third member.
+
+If the cluster cannot reach the new member's peer port for 30 seconds, it removes the member again. Open the
+port, and repeat the command. If the token has expired meanwhile, use a new one.
+
+The server runs under systemd or in the foreground, with the same files and the same rules for existing files
+as in *moat-init*(1). If the directory holds an earlier member that the cluster no longer has, its data is
+renamed to _moat.old_.
+
+A member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on its machine.
+
+## A client
+
+The command writes a client directory, _~/.config/moat_ or *MOAT_CLIENT_DIR* by default, with _cert.pem_,
+_key.pem_, _servers.pem_ and _client.yaml_. It prints the settings for etcdctl and Patroni. A directory of
+another user or cluster is never overwritten.
+
+Under systemd, the command enables a timer that renews the certificate. Otherwise it prints a line for
+*crontab*(5).
+
+## Renewal
+
+*moat join --renew* fetches renewed certificates and the current members' URLs into the default client
+directory, and into those that the account has written with *--dir*. The attendant renews a certificate when it
+is 90 days old. The key does not change.
+
+# OPTIONS
+
+*--dir* _DIR_
+	For a member, keep its files in _DIR_, and do not touch the system's service. For a client, write the
+	client directory to _DIR_. With *--renew*, renew only _DIR_.
+
+*--ssh-url* _URL_, *--ssh-id* _FILE_
+	Connect to the members through SSH, for example *--ssh-url 'moat-peer@%h'*. A member's server and
+	*moat ctl* then do the same.
+
+## For a member
+
+*--address* _HOST_
+	The IP address or host name by which members and clients reach this member. The default is the host that
+	*moat invite --host* named, or else the address from which this machine reaches the cluster.
+
+*--behind-nat*
+	Accept an *--address* that is forwarded to this machine, as in *moat-init*(1).
+
+*--name* _NAME_
+	The member's name. The default is derived from the host name, with -2, -3 and so on if it is taken.
+
+*--client-port* _PORT_, *--peer-port* _PORT_
+	The defaults are 2379 and 2380. If another member of the cluster uses them on this machine, the
+	defaults are 22379 and 22380, then 32379 and 32380, and so on. A port that any other program uses is an error.
+
+## For a client
+
+*--owner* _ACCOUNT_
+	As root, give the files to _ACCOUNT_. The default directory is then _.config/moat_ in its home directory.
+
+*--renew*
+	Renew instead of joining.
+
+*--follow*
+	With *--renew*, keep running, and renew whenever that is due.
+
+# EXIT STATUS
+
+0 on success, 1 on failure, and 2 for an invalid command line. In the foreground, the exit status is the server's.
+
+# EXAMPLES
+
+Enrol Patroni, with the token in a file:
+
+```
+moat join --owner postgres --dir /etc/patroni/moat - <token
+```
+
+# SEE ALSO
+
+*moat*(1), *moat-init*(1), *moat-invite*(1), *moat-ctl*(1), docs/howto/secure-cluster.md,
+docs/howto/replace-a-member.md

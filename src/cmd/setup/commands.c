@@ -1,0 +1,47 @@
+#include "cmd/setup/commands.h"
+
+const char setup_init_about[] =
+    "Creates a cluster with mutual TLS and authentication, and starts its first member. Prints a\n"
+    "`moat join` command for each other member, and waits until they have joined.\n\n"
+    "With the Debian package, as root, systemd runs the server. Otherwise the server runs until\n"
+    "this command is stopped. Repeat the command to continue after an interruption, or to start\n"
+    "the same member again. See moat-init(1).";
+
+const char setup_join_about[] =
+    "Joins a cluster with a token from `moat init` or `moat invite`; \"-\" reads the token from\n"
+    "standard input. A member's token sets up and starts a server. A user's token writes a\n"
+    "certificate, its key and the settings for clients.\n\n"
+    "Repeat the command to continue after an interruption, or to start the same member again.\n"
+    "See moat-join(1).";
+
+/* clang-format off */
+#define MEMBER_FLAGS                                                                               \
+    {"address", FLAG_STRING, NULL, "IP address or host name by which others reach this member"},   \
+    {"behind-nat", FLAG_BOOL, NULL, "accept an --address that is forwarded to this machine"},      \
+    {"client-port", FLAG_UINT, "2379", "port for clients"},                                        \
+    {"name", FLAG_STRING, NULL, "the member's name (default: from the host name)"},                \
+    {"peer-port", FLAG_UINT, "2380", "port for the other members"},                                \
+    {"ssh-id", FLAG_STRING, NULL, "private key file for --ssh-url (default: ~/.ssh)"},             \
+    {"ssh-url", FLAG_STRING, NULL, "connect to the members through SSH, such as user@%h"}
+/* clang-format on */
+
+const struct flag setup_init_flags[] = {
+    MEMBER_FLAGS,
+    {"adopt", FLAG_BOOL, NULL, "keep the data of the single server that ran here before"},
+    {"ca-dir", FLAG_STRING, NULL, "directory in which to create the CA"},
+    {"dir", FLAG_STRING, NULL, "keep all files in this directory, and use no system service"},
+    {"members", FLAG_UINT, "3", "number of members, including this one"},
+    {"no-wait", FLAG_BOOL, NULL, "under systemd, exit after printing the tokens"},
+    {"passphrase", FLAG_BOOL, NULL, "prompt for a passphrase and encrypt the CA's keys with it"},
+    {"passphrase-file", FLAG_STRING, NULL,
+     "read that passphrase from this file (- for standard input)"},
+    {"valid", FLAG_DURATION, "1h", "how long the tokens are valid"},
+};
+
+const struct flag setup_join_flags[] = {
+    MEMBER_FLAGS,
+    {"dir", FLAG_STRING, NULL, "keep all files in this directory, and use no system service"},
+    {"follow", FLAG_BOOL, NULL, "with --renew, keep running and renew whenever that is due"},
+    {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
+    {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},
+};

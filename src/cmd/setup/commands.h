@@ -1,0 +1,16 @@
+/* commands - the help texts, options and entry points of `moat init` and `moat join`. */
+#ifndef MOAT_CMD_SETUP_COMMANDS_H
+#define MOAT_CMD_SETUP_COMMANDS_H
+
+#include "core/cli/cli.h"
+
+extern const char setup_init_about[];
+extern const char setup_join_about[];
+extern const struct flag setup_init_flags[15];
+extern const struct flag setup_join_flags[11];
+
+/* Each returns the exit status. */
+int moat_init(struct cli *cli);
+int moat_join(struct cli *cli);
+
+#endif

@@ -1,0 +1,119 @@
+/* join - `moat join`: reads the token, and checks that the flags fit its kind. */
+#include "cmd/setup/child.h"
+#include "cmd/setup/commands.h"
+#include "cmd/setup/joining.h"
+#include "core/base/secret.h"
+#include "core/cli/input.h"
+#include "setup/profile/renew.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+static const char *const member_flags[] = {"address", "behind-nat", "client-port",
+                                           "name",    "peer-port",  NULL};
+
+static const char *first_given(const struct cli *cli, const char *const *flags)
+{
+    while (*flags && !flag_changed(&cli->flags, *flags))
+        flags++;
+    return *flags;
+}
+
+static void exit_quietly(int signum)
+{
+    (void)signum;
+    _exit(0);
+}
+
+static int renew(struct cli *cli)
+{
+    const char *dir = flag_string(&cli->flags, "dir");
+    const char *unfit = first_given(cli, member_flags);
+    unfit =
+        unfit ? unfit : first_given(cli, (const char *const[]){"owner", "ssh-id", "ssh-url", NULL});
+    if (cli->args.n > 0)
+        return cli_usage_error(cli, "--renew needs no token: it uses the existing certificate");
+    if (unfit)
+        return cli_usage_error(cli, "--%s cannot be used with --renew", unfit);
+    if (!flag_bool(&cli->flags, "follow"))
+        return renew_all(*dir ? dir : NULL, false).failed > 0;
+    /* Files are replaced atomically. Process 1 of a container has no default action for these. */
+    (void)signal(SIGTERM, exit_quietly);
+    (void)signal(SIGINT, exit_quietly);
+    renew_follow(*dir ? dir : NULL, -1);
+    return 0;
+}
+
+/* Stop at the token's last line, so that a terminal needs no end of file. */
+static enum rc read_input(struct joining *j, struct buf *text)
+{
+    struct input in = {0};
+    bool terminal = isatty(STDIN_FILENO);
+    enum rc rc = RC_OK;
+    if (terminal)
+        fputs("Paste the token, and press Enter:\n", stderr);
+    for (bool complete = false; rc == RC_OK && !complete && text->n <= TOKEN_TEXT_MAX;) {
+        AUTO(token_fini) struct token t = {0};
+        size_t before = text->n;
+        rc = input_line(&in, false, TOKEN_TEXT_MAX, text, &j->s.err);
+        complete = token_parse(buf_slice(text), &t, &(struct err){0}) == RC_OK ||
+                   (terminal && before > 0 && text->n == before);
+        buf_append_u8(text, '\n');
+    }
+    secret_wipe(&in, sizeof(in));
+    return rc == RC_INVALID ? rc : RC_OK; /* token_parse explains missing or too much input */
+}
+
+static enum rc read_token(struct joining *j)
+{
+    const struct flag_args *args = &j->s.cli->args;
+    AUTO(secret_buf_fini) struct buf text = {0};
+    bool from_input = args->n == 1 && strcmp(args->v[0], "-") == 0;
+    /* A token that was wrapped in a mail arrives as several arguments. */
+    for (size_t i = 0; !from_input && i < args->n; i++)
+        buf_printf(&text, "%s%s", i > 0 ? " " : "", args->v[i]);
+    enum rc rc = from_input ? read_input(j, &text) : RC_OK;
+    return rc == RC_OK ? token_parse(buf_slice(&text), &j->token, &j->s.err) : rc;
+}
+
+static enum rc check_flags(struct joining *j)
+{
+    struct setup *s = &j->s;
+    const char *unfit = first_given(s->cli, member_flags);
+    if (j->token.kind == TOKEN_USER && unfit) {
+        setup_advise(s, "Leave the flag out. For a member's token, run this where the CA is:");
+        setup_advise(s, "  moat invite --member");
+        return err_set(&s->err, RC_INVALID,
+                       "--%s is for a member, but this token enrols the client \"%s\"", unfit,
+                       j->token.name);
+    }
+    if (j->token.kind == TOKEN_MEMBER && flag_changed(&s->cli->flags, "owner")) {
+        setup_advise(s, "Leave the flag out. For a client's token, run this where the CA is:");
+        setup_advise(s, "  moat invite --user NAME --write '/PREFIX/*'");
+        return err_set(&s->err, RC_INVALID,
+                       "--owner is for a client, but this token adds a member to the cluster");
+    }
+    return RC_OK;
+}
+
+int moat_join(struct cli *cli)
+{
+    if (flag_bool(&cli->flags, "renew"))
+        return renew(cli);
+    if (flag_bool(&cli->flags, "follow"))
+        return cli_usage_error(cli, "--follow needs --renew");
+    if (cli->args.n == 0)
+        return cli_usage_error(cli,
+                               "the token is missing; `moat init` and `moat invite` print one");
+    struct joining j = {.s.cli = cli};
+    child_catch_signals();
+    enum rc rc = read_token(&j);
+    if (rc == RC_OK)
+        rc = check_flags(&j);
+    int status = rc != RC_OK                    ? setup_end(&j.s, rc)
+                 : j.token.kind == TOKEN_MEMBER ? join_member(&j)
+                                                : join_user(&j);
+    joining_disconnect(&j);
+    token_fini(&j.token);
+    return status;
+}

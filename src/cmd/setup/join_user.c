@@ -1,0 +1,287 @@
+/* join_user - `moat join` with a user's token: writes a client directory.
+ *
+ * The new key waits in the file .invitation-ID until its certificate has come. Afterwards that file
+ * only records that the token was used here, so that a repeated command succeeds. */
+#include "cmd/setup/joining.h"
+#include "cmd/setup/systemd.h"
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
+#include "core/text/json_write.h"
+#include "core/text/url_split.h"
+#include "setup/profile/places.h"
+#include "setup/profile/profile.h"
+#include "setup/profile/renew.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define USED_MARK "used\n"
+
+struct user_join {
+    struct joining *j;
+    struct setup *s;
+    const char *dir;
+    bool is_default; /* `moat ctl` of the owner finds dir without a variable */
+    struct account owner;
+    const char *pending_dir;
+    const char *pending; /* the file .invitation-ID */
+    int lock;
+    struct pki_key *key;
+    struct profile_contents contents;
+};
+
+/* ---- The directory ---- */
+
+static enum rc find_owner(struct user_join *c)
+{
+    struct setup *s = c->s;
+    const char *name = flag_given(&s->cli->flags, "owner");
+    struct account found;
+    if (!name)
+        return RC_OK;
+    if (!account_look_up(s, name, &found))
+        return err_set(&s->err, RC_NOT_FOUND,
+                       "there is no account \"%s\" on this machine; create it, or correct --owner",
+                       name);
+    if (found.uid == geteuid())
+        return RC_OK;
+    if (geteuid() != 0) {
+        setup_advise(s, "  sudo %s", setup_command(s, NULL, NULL));
+        return err_set(&s->err, RC_PERMISSION, "only root can write files for the account %s",
+                       name);
+    }
+    c->owner = found;
+    return RC_OK;
+}
+
+static enum rc choose_dir(struct user_join *c)
+{
+    struct setup *s = c->s;
+    const char *given = flag_string(&s->cli->flags, "dir");
+    AUTO(mem_free_at) char *own = places_client_dir();
+    AUTO(mem_free_at) char *state = places_state_dir();
+    const char *usual = c->owner.name ? setup_text(s, "%s/.config/moat", c->owner.home) : own;
+    struct err why = {0};
+    if (*given && text_check(slice_str(given), &why) != RC_OK)
+        return err_set(&s->err, RC_INVALID, "invalid --dir: %s", why.text);
+    if (!*given && (!usual || (c->owner.name && access(c->owner.home, F_OK) != 0))) {
+        setup_advise(s, "Choose a directory for the files:");
+        setup_advise(s, "  %s",
+                     setup_command(s, "dir", setup_text(s, "%s-client", c->j->token.name)));
+        return err_set(&s->err, RC_NOT_FOUND, "the account has no home directory");
+    }
+    AUTO(mem_free_at) char *dir = places_absolute(*given ? given : usual);
+    c->dir = setup_text(s, "%s", dir);
+    c->is_default = usual && strcmp(dir, usual) == 0;
+    /* Root keeps nothing in a directory of another account. */
+    c->pending_dir = c->owner.name ? setup_text(s, "%s", state ? state : "/root") : c->dir;
+    c->pending = setup_text(s, "%s/.invitation-%s", c->pending_dir, c->j->token.id);
+    c->contents =
+        (struct profile_contents){.settings = {.cluster = c->j->token.cluster,
+                                               .user = c->j->token.name,
+                                               .ssh_url = flag_string(&s->cli->flags, "ssh-url")},
+                                  .owned = c->owner.name,
+                                  .uid = c->owner.uid,
+                                  .gid = c->owner.gid};
+    return RC_OK;
+}
+
+static enum rc check_dir(struct user_join *c)
+{
+    struct setup *s = c->s;
+    AUTO(profile_fini) struct profile old = {0};
+    enum rc rc = RC_OK;
+    if (access(setup_text(s, "%s/moat.yaml", c->dir), F_OK) == 0)
+        rc = err_set(&s->err, RC_EXISTS,
+                     "%s is a server's directory, but this token enrols the client \"%s\"", c->dir,
+                     c->j->token.name);
+    if (rc == RC_OK)
+        rc = profile_check(c->dir, &c->contents, &s->err);
+    if (rc == RC_OK && profile_read(&old, c->dir, NULL) == RC_OK) /* root is enrolled again */
+        c->contents.settings.ca_dir = setup_text(s, "%s", old.settings.ca_dir);
+    if (rc == RC_OK)
+        return RC_OK;
+    setup_advise(s, "The token is still unused. To write the files to another directory, run:");
+    setup_advise(s, "  %s", setup_command(s, "dir", setup_text(s, "moat-%s", c->j->token.name)));
+    return rc;
+}
+
+/* ---- The key ---- */
+
+static enum rc pending_failed(struct user_join *c)
+{
+    enum rc rc = rc_of_errno(errno);
+    return err_set(&c->s->err, rc, "cannot write %s: %s", c->pending, rc_text(rc));
+}
+
+static enum rc overwrite_pending(struct user_join *c, struct slice text)
+{
+    bool done = lseek(c->lock, 0, SEEK_SET) == 0 && fd_write_all(c->lock, text) == RC_OK &&
+                ftruncate(c->lock, (off_t)text.n) == 0 && fsync(c->lock) == 0;
+    return done ? RC_OK : pending_failed(c);
+}
+
+static enum rc make_key(struct user_join *c)
+{
+    struct err *err = &c->s->err;
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    enum rc rc = atomic_file_make_dir(c->pending_dir, err);
+    if (rc != RC_OK)
+        return rc;
+    c->lock = open(c->pending, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (c->lock < 0)
+        return pending_failed(c);
+    if (flock(c->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return err_set(err, RC_LOCKED,
+                       "another `moat join` is already using this token for %s; let it finish",
+                       c->dir);
+    if (atomic_file_read(c->pending, &pem, NULL) == RC_OK &&
+        pki_key_read(buf_slice(&pem), NULL, &c->key, NULL) == RC_OK)
+        return RC_OK;
+    rc = pki_key_new(PKI_ECDSA, 256, &c->key, err);
+    if (rc != RC_OK)
+        return rc;
+    buf_clear(&pem);
+    pki_key_write(c->key, &pem);
+    return overwrite_pending(c, buf_slice(&pem));
+}
+
+/* With `marked`, an earlier command has finished. Otherwise it has at least stored the files. */
+static bool is_enrolled(struct user_join *c, bool marked)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    AUTO(secret_buf_fini) struct buf pending = {0};
+    AUTO(secret_buf_fini) struct buf key = {0};
+    if (atomic_file_read(c->pending, &pending, NULL) != RC_OK ||
+        profile_read(&p, c->dir, NULL) != RC_OK || strcmp(p.settings.user, c->j->token.name) != 0)
+        return false;
+    if (marked)
+        return slice_has_prefix(buf_slice(&pending), SLICE_LIT(USED_MARK));
+    return atomic_file_read(p.key, &key, NULL) == RC_OK &&
+           slice_eq(buf_slice(&key), buf_slice(&pending));
+}
+
+/* ---- The enrolment ---- */
+
+static enum rc store_answer(struct user_join *c, const struct message_answer *a)
+{
+    AUTO(secret_buf_fini) struct buf key = {0};
+    struct profile_contents contents = c->contents;
+    struct slice *endpoints = arena_alloc(&c->s->arena, a->endpoints.n * sizeof(*endpoints));
+    for (size_t i = 0; i < a->endpoints.n; i++)
+        endpoints[i] = slice_str(a->endpoints.v[i]);
+    pki_key_write(c->key, &key);
+    contents.settings.endpoints = endpoints;
+    contents.settings.endpoints_n = a->endpoints.n;
+    contents.cert = slice_str(a->client_cert);
+    contents.key = buf_slice(&key);
+    contents.servers = slice_str(a->servers);
+    return profile_write(c->dir, &contents, &c->s->err);
+}
+
+static enum rc enrol(struct user_join *c)
+{
+    struct joining *j = c->j;
+    const struct flag_values *flags = &c->s->cli->flags;
+    struct message_answer a;
+    enum rc rc = joining_connect(j, flag_string(flags, "ssh-url"), flag_string(flags, "ssh-id"));
+    if (rc == RC_OK)
+        rc = check_dir(c);
+    if (rc == RC_OK)
+        rc = make_key(c);
+    if (rc == RC_OK)
+        rc = newcomer_send_request(j->newcomer, &(struct newcomer_request){.client_key = c->key},
+                                   &c->s->err);
+    if (rc == RC_OK)
+        while ((rc = joining_await(j, &a)) == RC_AGAIN)
+            ;
+    if (rc == RC_OK)
+        rc = store_answer(c, &a);
+    if (rc == RC_OK) /* without the receipt, the token is withdrawn when it expires */
+        (void)!newcomer_send_receipt(j->newcomer, &(struct err){0});
+    if (rc == RC_PERMISSION && is_enrolled(c, false)) {
+        setup_forget(c->s);
+        rc = c->lock < 0 ? make_key(c) : RC_OK;
+    }
+    return rc == RC_OK ? overwrite_pending(c, SLICE_LIT(USED_MARK)) : rc;
+}
+
+/* The list of directories to renew is in the owner's home directory. */
+static void keep_renewed(struct user_join *c)
+{
+    if (c->owner.name) {
+        /* NOLINTBEGIN(concurrency-mt-unsafe): the connection and its threads have ended */
+        (void)setenv("HOME", c->owner.home, 1);
+        (void)unsetenv("XDG_STATE_HOME");
+        (void)unsetenv("XDG_CONFIG_HOME");
+        (void)unsetenv("MOAT_CLIENT_DIR");
+        /* NOLINTEND(concurrency-mt-unsafe) */
+    }
+    account_enter(&c->owner);
+    (void)!renew_remember(c->dir, &(struct err){0});
+    account_leave(&c->owner);
+    systemd_keep_renewed(c->s, c->owner.name ? &c->owner : NULL, c->dir);
+}
+
+static const char *yaml_text(struct setup *s, const char *text)
+{
+    AUTO(buf_fini) struct buf quoted = {0};
+    json_quote(&quoted, JSON_GO, slice_str(text));
+    return arena_string(&s->arena, buf_slice(&quoted));
+}
+
+static enum rc print_usage(struct user_join *c)
+{
+    struct setup *s = c->s;
+    AUTO(profile_fini) struct profile p = {0};
+    const char *hosts = "";
+    enum rc rc = profile_read(&p, c->dir, &s->err);
+    if (rc != RC_OK)
+        return rc;
+    for (size_t i = 0; i < p.settings.endpoints_n; i++) {
+        struct slice url = p.settings.endpoints[i];
+        (void)url_take_scheme(&url);
+        hosts = setup_text(s, "%s%s%s", hosts, i > 0 ? ", " : "",
+                           yaml_text(s, arena_string(&s->arena, url)));
+    }
+    const char *variable =
+        c->is_default ? "" : setup_text(s, "MOAT_CLIENT_DIR=%s ", setup_word(s, c->dir));
+    setup_say("The user %s is enrolled. %s has cert.pem, key.pem, servers.pem and client.yaml.",
+              p.settings.user, c->dir);
+    setup_say("Try it%s%s:  %smoat ctl member list", c->owner.name ? " as " : "",
+              c->owner.name ? c->owner.name : "", variable);
+    setup_say("For etcdctl:  eval \"$(%smoat ctl env)\"", variable);
+    setup_say("For Patroni:");
+    setup_say("  etcd3:");
+    setup_say("    protocol: https");
+    setup_say("    hosts: [%s]", hosts);
+    setup_say("    cacert: %s", yaml_text(s, p.servers));
+    setup_say("    cert: %s", yaml_text(s, p.cert));
+    setup_say("    key: %s", yaml_text(s, p.key));
+    return RC_OK;
+}
+
+int join_user(struct joining *j)
+{
+    struct user_join c = {.j = j, .s = &j->s, .lock = -1};
+    enum rc rc = find_owner(&c);
+    if (rc == RC_OK)
+        rc = choose_dir(&c);
+    if (rc == RC_OK && !is_enrolled(&c, true))
+        rc = enrol(&c);
+    joining_disconnect(j);
+    if (rc == RC_OK)
+        rc = print_usage(&c);
+    if (rc == RC_OK)
+        keep_renewed(&c);
+    if (c.lock >= 0)
+        close(c.lock);
+    pki_key_free(c.key);
+    return setup_end(c.s, rc);
+}

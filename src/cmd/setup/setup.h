@@ -1,0 +1,48 @@
+/* setup - the output of `moat init` and `moat join`: progress lines, and a failure with the
+ * commands that fix it. */
+#ifndef MOAT_CMD_SETUP_SETUP_H
+#define MOAT_CMD_SETUP_SETUP_H
+
+#include "core/base/arena.h"
+#include "core/cli/cli.h"
+
+struct setup {
+    struct cli *cli;
+    struct arena arena; /* holds every string that the functions of this folder return */
+    struct err err;
+    struct buf advice; /* lines that are printed after err */
+};
+
+/* Print the failure unless rc is RC_OK, free s, and return the exit status. */
+int setup_end(struct setup *s, enum rc rc);
+
+char *setup_text(struct setup *s, const char *fmt, ...) PRINTF(2, 3);
+/* Return the word, quoted for the shell if necessary. */
+const char *setup_word(struct setup *s, const char *word);
+
+/* Print a line on standard output at once. Control characters are escaped. */
+void setup_say(const char *fmt, ...) PRINTF(1, 2);
+
+/* Add a line to the advice that follows the error message. Control characters are escaped. */
+void setup_advise(struct setup *s, const char *fmt, ...) PRINTF(2, 3);
+/* Forget a failure that the caller has handled. */
+void setup_forget(struct setup *s);
+
+/* Return the command line that is running, with `flag` set to `value`. A NULL value adds a boolean
+ * flag, and a NULL flag changes nothing. */
+const char *setup_command(struct setup *s, const char *flag, const char *value);
+/* The same for a list of flags, each followed by its value. The list ends with a NULL flag. */
+const char *setup_command_with(struct setup *s, const char *const *pairs);
+
+/* Return "PATH.old", or "PATH.old2" and so on: the first of these names that does not exist. */
+const char *setup_free_path(struct setup *s, const char *path);
+
+/* Return the path of the running program. */
+const char *setup_program(struct setup *s);
+
+/* Describe how far a time, in seconds since 1970, is in the future: "an hour", "12 minutes". */
+const char *setup_time_until(struct setup *s, int64_t at_s);
+
+void setup_sleep_ms(unsigned ms);
+
+#endif

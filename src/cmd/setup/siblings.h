@@ -1,0 +1,26 @@
+/* siblings - the members that an ordinary user has set up on this machine without --dir. */
+#ifndef MOAT_CMD_SETUP_SIBLINGS_H
+#define MOAT_CMD_SETUP_SIBLINGS_H
+
+#include "cmd/setup/plan.h"
+
+struct sibling {
+    const char *dir_name; /* the name of its directory, for node_open */
+    struct plan plan;
+};
+
+struct siblings {
+    struct sibling *v; /* in the setup's arena */
+    size_t n;
+    int lock;
+};
+
+/* List the account's members; there are none for root and with --dir. Until siblings_close, other
+ * commands of the account wait here, so that no two choose the same name or ports. */
+void siblings_open(struct siblings *all, struct setup *s);
+void siblings_close(struct siblings *all); /* the list stays valid */
+
+/* Return the member that was set up with this invitation, or by `moat init` for "". */
+const struct sibling *siblings_find(const struct siblings *all, const char *invitation);
+
+#endif

@@ -1,0 +1,103 @@
+"""moat init and moat join are killed at a system call, and the same command continues.
+
+strace counts each kind of call apart. CI tries a sample; MOAT_SETUP_KILLS=1000 tries every call.
+"""
+
+import random
+import re
+import shutil
+
+from harness import check, has, knob, same, test, wait_for
+from invited import CA, STATE, Local, tokens_in, tokens_of
+
+RUNNING = "The server runs until"
+CALLS = "fsync,fdatasync,rename,renameat,mkdir,unlink,sendto,sendmsg,writev,clone,clone3"
+KILLS = knob("MOAT_SETUP_KILLS", 4)
+SEED = knob("MOAT_SETUP_SEED", 1)
+
+
+def trials(cluster):
+    """Prefixes for a command: the first records its calls, and each other kills it at one of them."""
+    cluster.lab.needs("strace")
+    yield f"strace -qq -o trace -e trace={CALLS}"
+    names = re.findall(r"^(\w+)\(", cluster.sh("cat trace"), re.M)
+    points = [(name, names[:i + 1].count(name)) for i, name in enumerate(names)]
+    check(len(points) > 10, points)
+    for name, count in random.Random(SEED).sample(points, min(KILLS, len(points))):
+        yield f"strace -qq -o /dev/null -e trace={name} -e inject={name}:signal=KILL:when={count}"
+
+
+def survivor(cluster, program, line):
+    """Wait until the traced command has died or finished. Return a finished command."""
+    wait_for(lambda: not program.alive() or RUNNING in program.log(), 60, program.line[:100])
+    if program.alive():
+        program.kill()
+    else:
+        same(program.ends(), -9, program.log())
+    return cluster.start(line)
+
+
+def reset(cluster):
+    for program in cluster.programs:
+        program.kill()
+    cluster.programs.clear()
+    wait_for(lambda: not cluster.sh("ss -Hltn"), 30, "the servers to exit")
+    for path in (STATE, "/home/ann/.config"):
+        shutil.rmtree(path)
+
+
+def is_complete(cluster, count):
+    same(list(cluster.roles().values()), ["voter"] * count)
+    has(cluster.sh("moat ctl auth status"), "Status: true")
+    wait_for(lambda: "invite-" not in cluster.sh("moat ctl user list"), 30, "the tokens to be withdrawn")
+    cluster.sh(f"moat ctl endpoint health --cluster && moat pki verify --dir {CA}")
+    same(cluster.sh(f"find {STATE} -name '*-by-setup' -o -name '*.next' -o -name 'moat.*old*'"), "")
+    same(len(cluster.sh(f"ls {STATE}").split()), count + 1)
+
+
+@test("an init that is killed anywhere, also while it admits a member, continues when it is repeated")
+def init_killed(scratch):
+    cluster = Local(scratch)
+    line = "moat init --members 2"
+    for count, prefix in enumerate(trials(cluster)):
+        init = cluster.start(f"{prefix} {line}")
+        wait_for(lambda p=init: not p.alive() or tokens_in(p.log()), 60, prefix)
+        tokens = tokens_in(init.log())
+        join = cluster.start(f"moat join {tokens[0]}") if tokens else None
+        init = survivor(cluster, init, line)
+        if join and not join.alive():  # it gives up if the cluster is down when it begins
+            join = cluster.start(join.line) if init.logs("is serving") else None
+        join = join or cluster.start(f"moat join {tokens_of(init, 1)[0]}")
+        wait_for(lambda p=join: not p.alive() or RUNNING in p.log(), 60, prefix)
+        if not join.alive():
+            cluster.start(join.line).logs(RUNNING)
+        init.logs(RUNNING)
+        is_complete(cluster, 2)
+        reset(cluster)
+    return f"{count} times"
+
+
+@test("a member's join that is killed anywhere continues when it is repeated")
+def join_killed(scratch):
+    cluster = Local(scratch)
+    for count, prefix in enumerate(trials(cluster)):
+        init = cluster.init(2)
+        line = f"moat join {cluster.tokens[0]}"
+        survivor(cluster, cluster.start(f"{prefix} {line}"), line).logs(RUNNING)
+        init.logs(RUNNING)
+        is_complete(cluster, 2)
+        reset(cluster)
+    return f"{count} times"
+
+
+@test("a client's join that is killed anywhere continues when it is repeated")
+def client_killed(scratch):
+    cluster = Local(scratch)
+    cluster.init(1)
+    for count, prefix in enumerate(trials(cluster)):
+        line = f"moat join --dir c{count} {cluster.invite(f'--user u{count} --write /a')}"
+        cluster.lab.run(f"{prefix} {line}", "ann")
+        cluster.sh(f"{line} && MOAT_CLIENT_DIR=c{count} moat ctl put /a 1")
+        same(cluster.sh(f"grep -rl 'PRIVATE KEY' c{count}"), f"c{count}/key.pem\n")
+    is_complete(cluster, 1)
+    return f"{count} times"
