@@ -98,12 +98,12 @@ def outages(scratch):
     cluster.start()
     web.shows("verdict", "Healthy. Can lose 1 member.")
     third.process.send_signal(signal.SIGSTOP)
-    web.shows(None, "Degraded. 1 member is unreachable.", r"m3 \S+ Unreachable .* Last answer")
+    web.shows(None, "Degraded. 1 member is unreachable.", "Error member m3:", r"m3 \S+ Unreachable .* Last answer")
     first.kill()  # the only endpoint
     web.shows(None, "No quorum. Writes fail.", r"m2 \S+ No leader")
     third.process.send_signal(signal.SIGCONT)
     cluster.start_member(first)
-    web.shows("verdict", "Healthy. Can lose 1 member.")
+    web.shows(None, "Healthy. Can lose 1 member.", "Warning .* authentication is off", "^(?!.*Error)")
     cluster.ctl(second)("member", "add", "m4", "--learner", "--peer-urls", f"http://127.0.0.1:{free_port()}")
     web.shows(None, "Healthy. Can lose 1 member.", "Not started")
 

@@ -108,7 +108,7 @@ void page_render(const struct view *v, enum page_mode mode, int64_t now_s, struc
     buf_append_str(out, "<main>\n");
     append_verdict(v, &verdict, out);
     if (v->sampled_s > 0) {
-        section_findings(v, out);
+        section_findings(v, mode == PAGE_LIVE, out);
         section_members(v, out);
         append_charts(v, mode, out);
         buf_append_str(out, "<div class=details>\n");

@@ -1,6 +1,7 @@
 #include "cmd/status/sections.h"
 
 #include "cmd/status/html.h"
+#include "cmd/status/page.h"
 #include "core/text/gotext.h"
 
 #define QUOTA_WARNING 0.8 /* share of the quota from which the bar is colored */
@@ -139,7 +140,7 @@ static void append_fix(struct slice fix, struct buf *out)
         buf_printf(out, "<pre>%.*s</pre>", (int)text.n, (const char *)text.p);
 }
 
-void section_findings(const struct view *v, struct buf *out)
+void section_findings(const struct view *v, bool live, struct buf *out)
 {
     size_t total = v->errors + v->warnings;
     if (v->findings_n == 0)
@@ -148,6 +149,8 @@ void section_findings(const struct view *v, struct buf *out)
     if (total > v->findings_n)
         buf_printf(out, "%zu of %zu; run <code>moat doctor</code> to see all", v->findings_n,
                    total);
+    if (live && v->warnings > 0)
+        buf_append_str(out, " <a href=\"" PAGE_PAUSED_QUERY "\">Show fixes</a>");
     end_title(out);
     buf_append_str(out, "<ul>\n");
     for (size_t i = 0; i < v->findings_n; i++) {
@@ -163,7 +166,8 @@ void section_findings(const struct view *v, struct buf *out)
         }
         html_text(f->cause, SECTION_SENTENCE_MAX, out);
         buf_append_str(out, "</p>");
-        append_fix(f->fix, out);
+        if (!live || !f->warning)
+            append_fix(f->fix, out);
         buf_append_str(out, "</div></li>\n");
     }
     buf_append_str(out, "</ul></section>\n");

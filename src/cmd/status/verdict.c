@@ -21,9 +21,12 @@ static struct verdict counted(const struct view *v, enum verdict_level level, co
     else if (v->voters == 1 && v->voters_answering == 1)
         snprintf(out.detail, sizeof(out.detail), "%s%sThe cluster has a single voting member.",
                  first, space);
+    else if (v->voters_answering == v->voters)
+        snprintf(out.detail, sizeof(out.detail), "%s%sAll %zu voting members answer.", first, space,
+                 v->voters);
     else
         snprintf(out.detail, sizeof(out.detail),
-                 "%s%s%zu of %zu voting member%s answer%s, and a quorum is %zu.", first, space,
+                 "%s%s%zu of %zu voting member%s answer%s, and a quorum needs %zu.", first, space,
                  v->voters_answering, v->voters, html_plural(v->voters),
                  v->voters_answering == 1 ? "s" : "", quorum(v));
     return out;

@@ -14,7 +14,7 @@ struct verdict {
     enum verdict_level level;
     const char *state;    /* "Healthy" */
     char consequence[80]; /* "Can lose 1 member." */
-    char detail[200];     /* "3 of 3 voting members answer, and a quorum is 2." */
+    char detail[200];     /* "All 3 voting members answer." */
 };
 
 struct verdict verdict_of(const struct view *v);

@@ -27,7 +27,7 @@ static inline void full_view(struct slice text, double number, struct view *v)
     }
     /* The longest fix that is still shown is the worst case, so the fixes get shorter. */
     for (size_t n = text.n; v->findings_n<VIEW_FINDINGS_MAX; n = n> 1200 ? 1200 : n)
-        v->findings[v->findings_n++] = (struct view_finding){true, text, text, {text.p, n}};
+        v->findings[v->findings_n++] = (struct view_finding){false, text, text, {text.p, n}};
     while (v->space.prefixes_n < VIEW_PREFIXES_MAX) {
         v->space.prefixes[v->space.prefixes_n++] = (struct view_prefix_size){text, 1u << 30, 1};
         v->activity.hot[v->activity.hot_n++] = (struct view_hot_prefix){text, number};

@@ -63,6 +63,18 @@ static void a_fix_is_shown_completely_or_not_at_all(void **state)
     assert_false(has("xxx"));
 }
 
+static void the_fix_of_a_warning_is_one_click_away(void **state)
+{
+    (void)state;
+    full_view(SLICE_LIT("a"), 1, &view);
+    view.findings[0] = (struct view_finding){.warning = true, .fix = SLICE_LIT("the command")};
+    view.warnings = 1;
+    render(PAGE_LIVE, 0);
+    assert_true(has("Show fixes") && !has("the command"));
+    render(PAGE_PAUSED, 0);
+    assert_true(has("<pre>the command</pre>"));
+}
+
 static void old_data_and_a_paused_page_give_no_verdict(void **state)
 {
     (void)state;
@@ -95,6 +107,7 @@ int main(void)
         cmocka_unit_test(the_largest_page_is_within_the_limit),
         cmocka_unit_test(no_text_becomes_markup),
         cmocka_unit_test(a_fix_is_shown_completely_or_not_at_all),
+        cmocka_unit_test(the_fix_of_a_warning_is_one_click_away),
         cmocka_unit_test(old_data_and_a_paused_page_give_no_verdict),
         cmocka_unit_test(no_problems_are_claimed_only_after_the_examination),
     };
