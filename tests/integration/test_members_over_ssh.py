@@ -1,10 +1,13 @@
 """--ssh-url 'user@%h' against OpenSSH's sshd, and docs/howto/members-over-ssh.md as written."""
 
+import json
 import shutil
 from pathlib import Path
 
 from harness import check, has, same, test, wait_for
+from hosts import Site
 from howto import Shell, blocks
+from invited import form, tokens_of
 from sshlab import HOST_KEY, WAIT_S, Lab
 
 PAGE = "docs/howto/members-over-ssh.md"
@@ -133,6 +136,120 @@ def logins(scratch):
     has(lab.sh(f"{curl} https://10.9.0.1:2010/version"), "etcdserver")
     check(lab.run(f"ip netns exec far {curl} https://10.9.0.1:2010/version")[0] != 0, "a direct peer is let in")
     members["one"].logs("rejected connection on peer endpoint", "10.9.0.2")
+
+
+# ---- Hosts with only port 22 open ----
+
+MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
+FIREWALL = ("add table inet only22; "
+            "add chain inet only22 in { type filter hook input priority 0; policy drop; }; "
+            "add rule inet only22 in iif lo accept; add rule inet only22 in tcp dport 22 accept; "
+            "add rule inet only22 in tcp sport 22 accept; add rule inet only22 in counter")
+# The page changes accounts and /etc/ssh, which the hosts of a Site share. Each host also gets its own key.
+OWN_FILES = f"""set -e
+for directory in /etc /home; do cp -a $directory /run/host; mount --bind /run/host$directory $directory; done
+rm {HOST_KEY} /etc/ssh/ssh_known_hosts
+ssh-keygen -q -t ed25519 -N '' -f {HOST_KEY}
+sed -i 's|^AuthorizedKeysFile.*|& .ssh/authorized_keys|' /etc/ssh/sshd_config
+mkdir /etc/ssh/ssh_config.d
+echo 'Include /etc/ssh/ssh_config.d/*.conf' >/etc/ssh/ssh_config
+"""
+
+
+def own_machines(scratch, *names):
+    site = Site(scratch, *names)
+    site.lab.needs("useradd", "nft", "ss", "pgrep")
+    site.on(names, OWN_FILES)
+    for name in names:
+        site.lab.write("/etc/ssh/ssh_known_hosts", f"{name} {site.sh(name, f'cat {HOST_KEY}.pub')}", mode="a")
+    return site
+
+
+def dropped(site, host):
+    """The number of packets that the host's firewall has dropped."""
+    return int(site.sh(host, "nft list table inet only22").split("counter packets ")[1].split()[0])
+
+
+def sessions(site, host, to):
+    """The number of SSH sessions that the host's member has open to an address."""
+    pid = site.sh(host, "cat /run/host/moat.pid")
+    return site.sh(host, f"ss -Htnp state established dst {to}:22").count(f"pid={pid},")
+
+
+def eventually(site, host, words):
+    """The output of moat ctl, once it succeeds."""
+    def attempt():
+        status, out, _ = site.run(host, f"moat ctl {words}")
+        return status == 0 and [out]
+
+    return wait_for(attempt, 2 * WAIT_S, f"moat ctl {words} on {host}")[0]
+
+
+def create(site):
+    """Follow "Create the cluster" with the tokens that init prints."""
+    first, *joins, use = blocks(PAGE, "Create the cluster")
+    init = site.start("etcd-1", first.text)
+    for host, block, token in zip(MEMBERS[1:], joins, tokens_of(init, 2)):
+        block.check_output(site.sh(host, block.text.replace("TOKEN", token)))
+    same(init.ends(), 0, init.log())
+    first.check_output(init.log())
+    use.check_output(site.sh("etcd-3", "set -e\n" + use.text))
+
+
+@test("members-over-ssh: with only port 22 open, a cluster forms, survives failures, grows and shrinks")
+def only_port_22(scratch):
+    site = own_machines(scratch, *MEMBERS, "etcd-4")
+    site.on(site.names, f"nft '{FIREWALL}'")
+    names, *preparation = blocks(PAGE, "Prepare the hosts")
+    for block in (names, *preparation):
+        site.shell.run(block)
+    create(site)
+    same([sessions(site, "etcd-1", f"10.0.0.{n}") for n in (2, 3)], [1, 1])
+    for port in (2379, 2380):
+        before = dropped(site, "etcd-1")
+        same(site.run("etcd-2", f"curl -m 0.2 https://etcd-1:{port}")[0], 28, "a timeout")
+        wait_for(lambda n=before: dropped(site, "etcd-1") > n, WAIT_S, "a dropped packet")
+
+    # sshd restarts and loses its sessions. The members restart with a log so short that snapshots are needed.
+    site.on(MEMBERS[:2], "printf 'snapshot-count: 10\\nsnapshot-catchup-entries: 10\\n' >>/etc/moat/moat.yaml"
+            " && systemctl restart moat")
+    eventually(site, "etcd-3", "endpoint health --cluster")
+    site.on(MEMBERS, "systemctl reload ssh && kill -9 $(pgrep -u moat-peer)")
+    eventually(site, "etcd-3", "endpoint health --cluster")
+
+    # etcd-3 drops all packets of the other hosts, which notice it without any signal.
+    site.sh("etcd-3", "nft add table ip lost && "
+            "nft 'add chain ip lost in { type filter hook input priority 0; }' && "
+            "nft add rule ip lost in iif eth ip saddr != 10.0.0.100 drop")
+    here = "--endpoints https://10.0.0.1:2379"
+    for number in range(40):
+        eventually(site, "etcd-1", f"{here} put lost {number}")
+    wait_for(lambda: "Timeout, server 10.0.0.3 not responding" in site.log("etcd-1"), WAIT_S, "the dead link")
+    site.sh("etcd-3", "nft delete table ip lost")
+    wait_for(lambda: "peer.state_received" in site.log("etcd-3"), WAIT_S, "a snapshot")
+    same(eventually(site, "etcd-3", "--endpoints https://10.0.0.3:2379 get lost"), "lost\n39\n")
+
+    site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
+    for block in preparation:
+        site.shell.run(block)
+    invite = site.start("etcd-1", "moat invite --member")
+    has(site.sh("etcd-4", f"moat join {tokens_of(invite, 1)[0]} --ssh-url moat-peer@%h"), "is a voter")
+    same(invite.ends(), 0, invite.log())
+    same(sessions(site, "etcd-1", "10.0.0.4"), 1)
+    listed = json.loads(eventually(site, "etcd-1", "member list -w json"))["members"]
+    eventually(site, "etcd-1", f"member remove {next(m['ID'] for m in listed if m['name'] == 'etcd-4'):x}")
+    wait_for(lambda: sessions(site, "etcd-1", "10.0.0.4") == 0, WAIT_S, "the end of the session")
+    same(sessions(site, "etcd-1", "10.0.0.2"), 1)
+
+
+@test("members-over-ssh: a running cluster switches to SSH")
+def switch(scratch):
+    site = own_machines(scratch, *MEMBERS)
+    form(site, *MEMBERS)
+    site.shell.follow(PAGE, "Prepare the hosts", "Switch a running cluster to SSH")
+    site.on(MEMBERS, f"nft '{FIREWALL}'")
+    for number, host in enumerate(MEMBERS, 1):
+        eventually(site, host, f"--endpoints https://10.0.0.{number}:2379 put a 1")
 
 
 # ---- Members behind NAT ----

@@ -48,7 +48,8 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
     {"ssh-id", FLAG_STRING, NULL, "private key file (default: the SSH agent and ~/.ssh)"},         \
     {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
      "if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1"},                             \
-    {"ssh-url", FLAG_STRING, NULL, "connect through SSH host [user@]host[:port][?hostkey=KEY]; %h: each endpoint's host"}
+    {"ssh-url", FLAG_STRING, NULL,                                                                 \
+     "connect through SSH host [user@]host[:port][?hostkey=KEY]; %h: each endpoint's host"}
 #define BASTION_FLAGS                                                                              \
     {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"}, \
     SSH_URL_FLAGS
