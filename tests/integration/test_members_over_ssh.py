@@ -1,6 +1,7 @@
 """--ssh-url 'user@%h' against OpenSSH's sshd, and docs/howto/members-over-ssh.md as written."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -116,7 +117,8 @@ def logins(scratch):
         lab.sh(f"moat pki issue {name} --profile member --host {name}", "ann")
         members[name] = lab.start(
             f"moat server --name {name} --pki pki/issued/{name} --ssh-url peer@%h "
-            f"--listen-client-urls http://127.0.0.1:{port - 1} --advertise-client-urls http://{name}:{port - 1} "
+            f"--listen-client-urls http://127.0.0.1:{port - 1} "
+            f"--advertise-client-urls http://{name}:{port - 1} "
             f"--listen-peer-urls https://0.0.0.0:{port} --initial-advertise-peer-urls https://{name}:{port} "
             "--initial-cluster one=https://one:2010,two=https://two:2020", "ann")
     members["one"].logs("ssh.notice", "No ED25519 host key is known for two", "add this line to",
@@ -134,7 +136,7 @@ def logins(scratch):
     files = "/home/ann/two.etcd/fixtures/peer"
     curl = f"curl -sk --cert {files}/cert.pem --key {files}/key.pem"
     has(lab.sh(f"{curl} https://10.9.0.1:2010/version"), "etcdserver")
-    check(lab.run(f"ip netns exec far {curl} https://10.9.0.1:2010/version")[0] != 0, "a direct peer is let in")
+    check(lab.run(f"ip netns exec far {curl} https://10.9.0.1:2010/version")[0] != 0, "it is let in")
     members["one"].logs("rejected connection on peer endpoint", "10.9.0.2")
 
 
@@ -158,7 +160,7 @@ echo 'Include /etc/ssh/ssh_config.d/*.conf' >/etc/ssh/ssh_config
 
 def own_machines(scratch, *names):
     site = Site(scratch, *names)
-    site.lab.needs("useradd", "nft", "ss", "pgrep")
+    site.lab.needs("useradd", "nft", "ss")
     site.on(names, OWN_FILES)
     for name in names:
         site.lab.write("/etc/ssh/ssh_known_hosts", f"{name} {site.sh(name, f'cat {HOST_KEY}.pub')}", mode="a")
@@ -214,7 +216,10 @@ def only_port_22(scratch):
     site.on(MEMBERS[:2], "printf 'snapshot-count: 10\\nsnapshot-catchup-entries: 10\\n' >>/etc/moat/moat.yaml"
             " && systemctl restart moat")
     eventually(site, "etcd-3", "endpoint health --cluster")
-    site.on(MEMBERS, "systemctl reload ssh && kill -9 $(pgrep -u moat-peer)")
+    for host in MEMBERS:
+        pids = re.findall(r"pid=(\d+)", site.sh(host, "ss -Htnp state established src :22 not dst 10.0.0.100"))
+        check(pids, host, "has no sessions")
+        site.run(host, f"systemctl reload ssh; kill -9 {' '.join(pids)}")
     eventually(site, "etcd-3", "endpoint health --cluster")
 
     # etcd-3 drops all packets of the other hosts, which notice it without any signal.

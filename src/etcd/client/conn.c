@@ -432,10 +432,8 @@ void client_conn_free(struct client_conn *c)
 
 const char *client_conn_missing(const struct client_conn *c)
 {
-    if (c->dial && io_dial_route_delay(c->dial))
-        return io_dial_route_delay(c->dial);
-    return c->dial && io_dial_is_looking_up(c->dial) ? "the DNS lookup has not finished"
-                                                     : "no answer";
+    const char *delay = c->dial ? io_dial_delay(c->dial) : NULL;
+    return delay ? delay : "no answer";
 }
 
 enum rc client_conn_state(const struct client_conn *c, struct err *err)

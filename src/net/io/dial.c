@@ -54,13 +54,10 @@ static void let_go(struct io_dial *d)
     free(d);
 }
 
-bool io_dial_is_looking_up(const struct io_dial *d)
+const char *io_dial_delay(const struct io_dial *d)
 {
-    return d->lookup;
-}
-
-const char *io_dial_route_delay(const struct io_dial *d)
-{
+    if (d->lookup)
+        return "the DNS lookup has not finished";
     return d->routed && d->loop->route->delay ? d->loop->route->delay(d->routed) : NULL;
 }
 
@@ -86,7 +83,7 @@ void dials_close(struct io_loop *loop)
 static void on_deadline(struct timer *t)
 {
     struct io_dial *d = CONTAINER_OF(t, struct io_dial, deadline);
-    const char *delay = io_dial_route_delay(d);
+    const char *delay = d->routed ? io_dial_delay(d) : NULL;
     char why[128];
     snprintf(why, sizeof(why), "%s%s%s", rc_text(RC_TIMEOUT), delay ? ": " : "",
              delay ? delay : "");

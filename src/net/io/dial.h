@@ -49,9 +49,8 @@ struct io_dial_options {       /* io_dial copies these options */
 };
 
 struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt);
-bool io_dial_is_looking_up(const struct io_dial *d); /* true until the name is resolved */
-/* Return what a dial through a struct io_route is waiting for, as a static text, or NULL. */
-const char *io_dial_route_delay(const struct io_dial *d);
+/* Return a static text if the dial waits for a name lookup or for its route, and otherwise NULL. */
+const char *io_dial_delay(const struct io_dial *d);
 /* Cancel a dial whose callback has not run yet. Neither callback is then called. */
 void io_dial_cancel(struct io_dial *d);
 
@@ -66,7 +65,7 @@ struct io_route {
     void (*drain)(struct io_route *r);
     /* Called when the loop is freed, after all dials and connections have ended. */
     void (*free)(struct io_route *r);
-    const char *(*delay)(const void *attempt); /* implements io_dial_route_delay; may be NULL */
+    const char *(*delay)(const void *attempt); /* implements io_dial_delay; may be NULL */
 };
 /* Make all later outgoing connections of this event loop use the given transport. May be called
  * once per loop. */

@@ -49,12 +49,18 @@ static void release(struct bastion_host *h)
 
 /* ---- Failures ---- */
 
+/* A starting server has no log on this loop. It reports the dial's error, or logs its next login. */
+static bool is_quiet(const struct bastion_host *h)
+{
+    return h->bastion->per_host && h->bastion->unattended && !h->bastion->env->log;
+}
+
 /* A command prints the error of its dial, so it shows only what does not fit there, and once. */
 static void log_failure(struct bastion_host *h, enum rc rc, const char *why)
 {
     bool has_log = h->bastion->env->log;
     bool is_due = has_log && now_ns(h) - h->logged_ns >= (uint64_t)BASTION_LOG_MS * NS_PER_MS;
-    if (rc == RC_CANCELED || (rc == h->logged_rc && !is_due) || (!has_log && rc != RC_FOREIGN))
+    if ((rc == h->logged_rc && !is_due) || (!has_log && rc != RC_FOREIGN) || is_quiet(h))
         return;
     h->logged_rc = rc;
     h->logged_ns = now_ns(h);
@@ -64,15 +70,11 @@ static void log_failure(struct bastion_host *h, enum rc rc, const char *why)
 static void note_failure(struct bastion_host *h, enum rc rc, const char *why)
 {
     h->failure = (struct err){0};
-    /* A starting server has no log on this loop. It reports the error, or logs its next login. */
-    bool is_quiet = h->bastion->per_host && h->bastion->unattended && !h->bastion->env->log;
-    if (rc == RC_FOREIGN && !is_quiet)
+    if (rc == RC_FOREIGN && !is_quiet(h))
         err_set(&h->failure, rc, "ssh: handshake failed: the key of %s is not trusted",
                 hostname_of(h));
     else
         bastion_join_lines(&h->failure, rc, slice_str(why));
-    if (!is_quiet)
-        log_failure(h, rc, why);
     h->rejected = rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_INVALID;
     uint64_t ms = h->rejected
                       ? BASTION_BACKOFF_MS
@@ -97,6 +99,9 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     struct bastion_host *h = arg;
     bool was_ready = link_session(h->link);
     h->link = NULL;
+    /* A session is also closed when the server restarts its connections after a snapshot. */
+    if (rc != RC_CANCELED && !(was_ready && rc == RC_CLOSED))
+        log_failure(h, rc, why);
     note_failure(h, rc, why);
     if (was_ready) /* the waiting dials get a new session */
         env_after(h->bastion->env, &h->soon, 0);
@@ -174,6 +179,7 @@ static void resolution_found(struct lookup *l)
     h->resolving = NULL;
     if (r->err.rc != RC_OK) {
         AUTO(mem_free_at) char *why = mem_printf("ssh_config for %s: %s", h->name, r->err.text);
+        log_failure(h, RC_INVALID, why);
         note_failure(h, RC_INVALID, why);
         release(h);
         return;
