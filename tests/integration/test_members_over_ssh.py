@@ -222,6 +222,16 @@ def only_port_22(scratch):
         site.run(host, f"systemctl reload ssh; kill -9 {' '.join(pids)}")
     eventually(site, "etcd-3", "endpoint health --cluster")
 
+    site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
+    for block in preparation:
+        site.shell.run(block)
+    invite = site.start("etcd-1", "moat invite --member")
+    has(site.sh("etcd-4", f"moat join {tokens_of(invite, 1)[0]} --ssh-url moat-peer@%h"), "is a voter")
+    same(invite.ends(), 0, invite.log())
+    same(sessions(site, "etcd-1", "10.0.0.4"), 1)
+    listed = json.loads(eventually(site, "etcd-1", "member list -w json"))["members"]
+    eventually(site, "etcd-1", f"member remove {next(m['ID'] for m in listed if m['name'] == 'etcd-4'):x}")
+
     # etcd-3 drops all packets of the other hosts, which notice it without any signal.
     site.sh("etcd-3", "nft add table ip lost && "
             "nft 'add chain ip lost in { type filter hook input priority 0; }' && "
@@ -234,15 +244,6 @@ def only_port_22(scratch):
     wait_for(lambda: "peer.state_received" in site.log("etcd-3"), WAIT_S, "a snapshot")
     same(eventually(site, "etcd-3", "--endpoints https://10.0.0.3:2379 get lost"), "lost\n39\n")
 
-    site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
-    for block in preparation:
-        site.shell.run(block)
-    invite = site.start("etcd-1", "moat invite --member")
-    has(site.sh("etcd-4", f"moat join {tokens_of(invite, 1)[0]} --ssh-url moat-peer@%h"), "is a voter")
-    same(invite.ends(), 0, invite.log())
-    same(sessions(site, "etcd-1", "10.0.0.4"), 1)
-    listed = json.loads(eventually(site, "etcd-1", "member list -w json"))["members"]
-    eventually(site, "etcd-1", f"member remove {next(m['ID'] for m in listed if m['name'] == 'etcd-4'):x}")
     wait_for(lambda: sessions(site, "etcd-1", "10.0.0.4") == 0, WAIT_S, "the end of the session")
     same(sessions(site, "etcd-1", "10.0.0.2"), 1)
 

@@ -49,7 +49,8 @@ static void release(struct bastion_host *h)
 
 /* ---- Failures ---- */
 
-/* A starting server has no log on this loop. It reports the dial's error, or logs its next login. */
+/* A starting server has no log on this loop. It reports the dial's error, or logs its next login.
+ */
 static bool is_quiet(const struct bastion_host *h)
 {
     return h->bastion->per_host && h->bastion->unattended && !h->bastion->env->log;
