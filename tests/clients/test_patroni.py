@@ -2,12 +2,16 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
+import textwrap
+from pathlib import Path
 
 import harness
 from cluster import Cluster
 from harness import check, free_port, has, plain_environment, run, same, test, wait_for
+from processes import kill_group
 from setting import DEBIAN, PACKAGES, program, python_module
 
 PATRONI, PATRONICTL = program("usr/bin/patroni"), program("usr/bin/patronictl")
@@ -304,3 +308,86 @@ def on_v2(scratch):
             two.wait_for_role("master", "primary")
             _, out, _ = run(["curl", "-s", etcd.url + "/v2/keys/service/test/leader"])
             same(json.loads(out)["node"]["value"], "two")
+
+
+class Invited:
+    """A server that `moat init` runs, and the client directory that `moat join` wrote for Patroni."""
+
+    def __init__(self, scratch):
+        self.scratch = scratch
+        self.directory = scratch.sub("patroni")
+        self.log_path = scratch.sub("init.log")
+        self.port = free_port()
+        with open(self.log_path, "wb") as log:
+            self.process = subprocess.Popen(
+                [harness.MOAT, "init", "--members", "1", "--dir", scratch.sub("member"), "--address",
+                 "127.0.0.1", "--client-port", str(self.port), "--peer-port", str(free_port())],
+                env=self.environment("admin"), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                start_new_session=True)
+        scratch.servers.append(self)
+        wait_for(lambda: "The server runs until" in self.log() or self.process.poll(), START_S_MAX, "init")
+
+    def environment(self, account):
+        """Without a PATH, no command can reach this machine's systemd."""
+        os.makedirs(self.scratch.sub(account), exist_ok=True)
+        return {"HOME": self.scratch.sub(account), "PATH": "/nonexistent"}
+
+    def moat(self, account, *words):
+        status, out, err = run([harness.MOAT, *words], env=self.environment(account))
+        same(status, 0, f"{words}: {(out + err).decode()}")
+        return out.decode()
+
+    def enrol(self, user, pattern, directory):
+        printed = self.moat("admin", "invite", "--no-wait", "--user", user, "--write", pattern)
+        return self.moat("postgres", "join", re.search(r"moat1\.\S+", printed)[0], "--dir", directory)
+
+    def etcdctl(self, version, words):
+        script = f'eval "$({harness.MOAT} ctl env)" && {harness.peer(version + "/etcdctl")} {words}'
+        _, out, err = run(["/bin/sh", "-c", script], env={"MOAT_CLIENT_DIR": self.directory})
+        return (out + err).decode()
+
+    def log(self):
+        return Path(self.log_path).read_text("utf-8", "replace")
+
+    def kill(self):
+        kill_group(self.process)
+
+
+@test("with only the files of moat join, across a later invitation and a renewal, and on its prefix only")
+def invited(scratch):
+    scratch.not_on("etcd-3.4", "has no invitations")
+    scratch.not_on("etcd-3.7", "has no invitations")
+    can_run()
+    server = Invited(scratch)
+    server.moat("admin", "ctl", "put", "/secret", "hidden")
+    printed = server.enrol("patroni", "/service/*", server.directory)
+    section = textwrap.dedent(re.search(r"^  etcd3:\n(    .*\n)+", printed, re.M)[0])
+    one = Node(scratch, "unused", "one")
+    settings = Path(one.configuration)
+    settings.write_text(settings.read_text("ascii").replace('etcd3: {hosts: "unused"}\n', section), "ascii")
+
+    def takes_a_setting(megabytes):
+        ctl(one, "edit-config", "--force", "--pg", f"work_mem={megabytes}MB")
+        wait_for(lambda: one.sql("show work_mem") == f"{megabytes}MB", START_S_MAX, "the new setting")
+
+    with one:
+        one.wait_for_role("master", "primary")
+        timeline = one.state()["timeline"]
+        server.enrol("other", "/other/*", scratch.sub("other"))
+        takes_a_setting(7)
+
+        certificate = Path(server.directory, "cert.pem")
+        before = certificate.read_bytes()
+        server.moat("admin", "pki", "renew", "patroni")
+        wait_for(lambda: "renewed" in server.moat("postgres", "join", "--renew"), START_S_MAX, "the renewal")
+        check(certificate.read_bytes() != before, "a new certificate")
+        takes_a_setting(8)
+        same(one.state()["timeline"], timeline)
+
+        for version in ("etcd-3.4", "etcd-3.7"):
+            same(server.etcdctl(version, "get /service/test/leader --print-value-only"), "one\n")
+            has(server.etcdctl(version, "get /secret"), "permission denied")
+        _, out, _ = run(["curl", "-s", "--cacert", "servers.pem", "--cert", "./cert.pem", "--key", "key.pem",
+                         "-d", '{"key":"L3NlY3JldA=="}', f"https://127.0.0.1:{server.port}/v3/kv/range"],
+                        cwd=server.directory)
+        has(out.decode(), "permission denied")

@@ -123,7 +123,8 @@ struct merge {
 static enum rc merge_list(struct merge *m, X509_CRL *crl, struct err *err)
 {
     char issuer[ISSUER_TEXT_MAX];
-    uint64_t number, in_use = 0;
+    uint64_t number;
+    uint64_t in_use = 0;
     X509 *ca = signer_of(crl, m->cas.certs);
     x509_name(X509_CRL_get_issuer(crl), issuer, sizeof(issuer));
     if (!ca)

@@ -7,7 +7,8 @@
 
 static bool is_same_host(const char *a, const char *b)
 {
-    uint8_t x[16], y[16];
+    uint8_t x[16];
+    uint8_t y[16];
     size_t n = ip_parse(a, x);
     return n > 0 ? ip_parse(b, y) == n && memcmp(x, y, n) == 0 : strcasecmp(a, b) == 0;
 }

@@ -27,7 +27,8 @@ static char *home_dir(void)
 {
     const char *home = environment_get("HOME");
     char strings[ACCOUNT_BYTES_MAX];
-    struct passwd entry, *found = NULL;
+    struct passwd entry;
+    struct passwd *found = NULL;
     if (home && *home)
         return places_absolute(home);
     if (getpwuid_r(geteuid(), &entry, strings, sizeof(strings), &found) != 0 || !found)

@@ -62,7 +62,8 @@ static enum rc life_of(struct slice pem, struct pki_life *out, struct err *err)
 static enum rc read_cert(const struct profile *p, struct buf *pem, struct pki_life *life,
                          struct err *err)
 {
-    struct err why = {0}, where = {0};
+    struct err why = {0};
+    struct err where = {0};
     if (profile_read_file(p->dir, PROFILE_CERT_FILE, pem, &where) == RC_OK &&
         life_of(buf_slice(pem), life, &why) != RC_OK)
         err_set(&where, RC_CORRUPT, "%s is damaged: %s", p->cert, why.text);
@@ -87,7 +88,8 @@ static enum rc enrol_again(const struct profile *p, const char *cause, struct er
 
 static enum rc check_dates(const struct profile *p, const struct pki_life *life, struct err *err)
 {
-    char date[DATE_TEXT_MAX], today[DATE_TEXT_MAX];
+    char date[DATE_TEXT_MAX];
+    char today[DATE_TEXT_MAX];
     int64_t now_s = time(NULL);
     if (now_s <= life->to_s)
         return RC_OK;
@@ -100,7 +102,7 @@ static enum rc check_dates(const struct profile *p, const struct pki_life *life,
 enum rc renew_explain(const struct profile *p, const char *failure, struct err *err)
 {
     AUTO(buf_fini) struct buf pem = {0};
-    struct pki_life life;
+    struct pki_life life = {0};
     if (strstr(failure, "remote error: tls: revoked certificate"))
         return enrol_again(p, "has been revoked", err);
     enum rc rc = read_cert(p, &pem, &life, err);
@@ -263,7 +265,8 @@ static enum rc take_offer(const struct visit *v, struct slice own, struct pki_li
 static void describe(const struct profile *p, const struct pki_life *life,
                      const struct err *rejected, struct renew_result *out)
 {
-    char due[DATE_TEXT_MAX], until[DATE_TEXT_MAX];
+    char due[DATE_TEXT_MAX];
+    char until[DATE_TEXT_MAX];
     struct err line = {0};
     date_text(due_s(life), due);
     date_text(life->to_s, until);
@@ -291,7 +294,7 @@ static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uin
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf own = {0};
     AUTO(visit_fini) struct visit v = {p, loop, &arena, blocking_deadline(timeout_ms)};
-    struct pki_life life;
+    struct pki_life life = {0};
     struct err rejected = {0};
     enum rc rc = read_cert(p, &own, &life, err);
     if (rc == RC_OK)
@@ -349,7 +352,7 @@ enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out
 void renew_if_due(const struct profile *p, struct blocking_loop *loop)
 {
     AUTO(buf_fini) struct buf pem = {0};
-    struct pki_life life;
+    struct pki_life life = {0};
     struct renew_result result;
     if (read_cert(p, &pem, &life, NULL) == RC_OK && time(NULL) >= due_s(&life) &&
         access(p->dir, W_OK) == 0)
