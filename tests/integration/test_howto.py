@@ -70,7 +70,7 @@ def users_and_monitoring(scratch):
     requires_certificates(site)
 
     reader = Shell(site.lab)
-    reader.follow(USERS)
+    reader.follow(USERS, "Enable authentication by hand", "Use a password")
     has(reader.fails("as_app get greeting"), "permission denied")
     has(reader.sh("ETCDCTL_USER=ann:$PASSWORD as_app get greeting"), "hello")
     has(reader.fails("ETCDCTL_USER=ann:$PASSWORD as_app put /app/color red"), "permission denied")
