@@ -28,7 +28,7 @@ the system's CAs.
 
 *moat-init*(1) and *moat-join*(1) write a client directory with a cluster's endpoints, its CAs, and a user's
 certificate and key. The directory is *$MOAT\_CLIENT\_DIR*, or else *$XDG\_CONFIG\_HOME*/moat, or else
-~/.config/moat. If it exists, it supplies *--endpoints*, *--cacert*, *--cert*, *--key* and *--ssh-url*. An
+~/.config/moat. If it exists, it supplies *--endpoints*, *--cacert*, *--cert*, *--key*, *--ssh-url* and *--ssh-id*. An
 option or its variable overrides the directory's value.
 
 The directory is not used in these cases, so its certificate is never presented to another cluster:

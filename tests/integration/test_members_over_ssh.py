@@ -8,7 +8,7 @@ from pathlib import Path
 from harness import check, has, same, test, wait_for
 from hosts import Site
 from howto import Shell, blocks
-from invited import form, tokens_of
+from invited import Local, form, tokens_of
 from sshlab import HOST_KEY, WAIT_S, Lab
 
 PAGE = "docs/howto/members-over-ssh.md"
@@ -140,6 +140,22 @@ def logins(scratch):
     members["one"].logs("rejected connection on peer endpoint", "10.9.0.2")
 
 
+@test("init and join pass --ssh-id on to the server, moat ctl, the renewal and invitations")
+def named_key(scratch):
+    cluster = Local(scratch, "peer")
+    lab = cluster.lab
+    lab.authorize("peer", lab.key("ann", "member"), "restrict,port-forwarding")
+    sshd = lab.sshd()
+    init = cluster.init(3, "--ssh-url peer@%h --ssh-id .ssh/member")
+    for program in [*map(cluster.start, re.findall("moat join moat1.*", init.log())), init]:
+        program.logs("The server runs until")
+    for line in ("moat ctl put a 1", "moat join --renew"):
+        before = sshd.log().count("Accepted publickey")
+        cluster.sh(line)
+        check(sshd.log().count("Accepted publickey") > before, line, "did not log in")
+    has(cluster.sh("moat invite --member --no-wait"), "--ssh-id /home/ann/.ssh/member\n")
+
+
 # ---- Hosts with only port 22 open ----
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
@@ -206,6 +222,7 @@ def only_port_22(scratch):
     for block in (names, *preparation):
         site.shell.run(block)
     create(site)
+    site.sh("etcd-2", "moat doctor")
     same([sessions(site, "etcd-1", f"10.0.0.{n}") for n in (2, 3)], [1, 1])
     for port in (2379, 2380):
         before = dropped(site, "etcd-1")
@@ -226,7 +243,8 @@ def only_port_22(scratch):
     for block in preparation:
         site.shell.run(block)
     invite = site.start("etcd-1", "moat invite --member")
-    has(site.sh("etcd-4", f"moat join {tokens_of(invite, 1)[0]} --ssh-url moat-peer@%h"), "is a voter")
+    tokens_of(invite, 1)
+    has(site.sh("etcd-4", re.search("moat join moat1.*", invite.log())[0]), "is a voter")
     same(invite.ends(), 0, invite.log())
     same(sessions(site, "etcd-1", "10.0.0.4"), 1)
     listed = json.loads(eventually(site, "etcd-1", "member list -w json"))["members"]

@@ -4,6 +4,8 @@
 #include "core/base/text.h"
 #include "core/text/shell_quote.h"
 #include "setup/invite/attendant.h"
+#include "setup/profile/places.h"
+#include "setup/profile/profile.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -107,6 +109,22 @@ static void on_event(void *arg, const struct attendant_event *e)
     fflush(stdout);
 }
 
+/* If `moat init` was given --ssh-url, a new member needs it too. init has left it in the client
+ * directory. */
+static void append_ssh_flags(const struct invite *v, struct buf *out)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    AUTO(mem_free_at) char *dir = places_absolute(v->pki.dir);
+    if (profile_read(&p, NULL, NULL) != RC_OK || strcmp(p.settings.ca_dir, dir) != 0)
+        return;
+    const char *const flags[][2] = {{"--ssh-url", p.settings.ssh_url},
+                                    {"--ssh-id", p.settings.ssh_id}};
+    for (size_t i = 0; i < ARRAY_LEN(flags) && *flags[i][1]; i++) {
+        AUTO(mem_free_at) char *word = shell_word(flags[i][1]);
+        buf_printf(out, " %s %s", flags[i][0], word);
+    }
+}
+
 static void print_token(const struct invite *v, const struct invitation *i)
 {
     struct buf out = {0};
@@ -121,8 +139,11 @@ static void print_token(const struct invite *v, const struct invitation *i)
         invitations_describe(&i->terms, &out);
         buf_printf(&out,
                    ".\nRun this on that machine before %s. The token is a secret, and works "
-                   "once.\n\n  moat join %s\n\n",
+                   "once.\n\n  moat join %s",
                    until, i->token);
+        if (i->terms.kind == TOKEN_MEMBER)
+            append_ssh_flags(v, &out);
+        buf_append_str(&out, "\n\n");
     }
     cli_print(&out, stdout);
     fflush(stdout);

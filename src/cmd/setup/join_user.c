@@ -82,10 +82,13 @@ static enum rc choose_dir(struct user_join *c)
     /* Root keeps nothing in a directory of another account. */
     c->pending_dir = c->owner.name ? setup_text(s, "%s", state ? state : "/root") : c->dir;
     c->pending = setup_text(s, "%s/.invitation-%s", c->pending_dir, c->j->token.id);
+    const char *ssh_id = flag_string(&s->cli->flags, "ssh-id");
+    AUTO(mem_free_at) char *key = *ssh_id ? places_absolute(ssh_id) : NULL;
     c->contents =
         (struct profile_contents){.settings = {.cluster = c->j->token.cluster,
                                                .user = c->j->token.name,
-                                               .ssh_url = flag_string(&s->cli->flags, "ssh-url")},
+                                               .ssh_url = flag_string(&s->cli->flags, "ssh-url"),
+                                               .ssh_id = key ? setup_text(s, "%s", key) : ""},
                                   .owned = c->owner.name,
                                   .uid = c->owner.uid,
                                   .gid = c->owner.gid};

@@ -195,6 +195,7 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
                                                            .endpoints = endpoints,
                                                            .endpoints_n = urls.n,
                                                            .ssh_url = n->plan.ssh_url,
+                                                           .ssh_id = n->plan.ssh_id,
                                                            .ca_dir = n->plan.ca_dir},
                                               .cert = slice_str(a->client_cert),
                                               .key = buf_slice(&key),

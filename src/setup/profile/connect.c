@@ -93,8 +93,10 @@ static void fill_all(struct profile_use *use, struct flag_values *flags, struct 
     }
     use->identity = strcmp(flag_string(flags, "cert"), p->cert) == 0;
     /* With --endpoint, the SSH flags are for another server (`moat verify`). */
-    if (urls->flag->type == FLAG_STRINGS)
+    if (urls->flag->type == FLAG_STRINGS && !is_set(flags, "ssh-url")) {
         fill_if_unset(flags, "ssh-url", p->settings.ssh_url);
+        fill_if_unset(flags, "ssh-id", p->settings.ssh_id);
+    }
     use->applies = true;
 }
 

@@ -19,9 +19,9 @@ struct profile_use { /* {0} is empty */
 };
 
 /* Fill in the flags that were not set from the default client directory. The command must have the
- * flags cacert, cert and key, and either endpoints or endpoint; ssh-url is filled in if it exists.
- * Call it after environment_apply. `variable` is the environment variable that may have set the
- * endpoints, or NULL. Call profile_use_fini afterwards, even on failure.
+ * flags cacert, cert and key, and either endpoints or endpoint; ssh-url and ssh-id are filled in if
+ * they exist. Call it after environment_apply. `variable` is the environment variable that may have
+ * set the endpoints, or NULL. Call profile_use_fini afterwards, even on failure.
  *
  * Having no directory is not an error. A damaged one is an error only if the command needs it. If
  * an https endpoint is not listed in the directory and the command has no TLS settings, this

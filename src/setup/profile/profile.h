@@ -25,6 +25,7 @@ struct profile_settings {
     const struct slice *endpoints; /* client URLs, at least one; NUL-terminated after reading */
     size_t endpoints_n;
     const char *ssh_url; /* optional: the value of --ssh-url with which to reach the endpoints */
+    const char *ssh_id;  /* optional: the value of --ssh-id that belongs to ssh_url */
     const char *ca_dir;  /* optional: the CA directory that `moat init` created on this machine */
 };
 

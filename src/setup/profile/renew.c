@@ -337,6 +337,7 @@ enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out
         return profile_damaged(&p, &why, err);
     const struct bastion_options ssh = {
         .url.url = *p.settings.ssh_url ? p.settings.ssh_url : NULL,
+        .url.id = p.settings.ssh_id,
         .try_names = true,
         .unattended = true,
     };

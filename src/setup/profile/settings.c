@@ -47,6 +47,8 @@ static enum rc take_pair(struct slice key, const struct yml_node *value, struct 
         return take_text(value, "user", arena, &s->user, err);
     if (slice_is(key, "ssh-url"))
         return take_text(value, "ssh-url", arena, &s->ssh_url, err);
+    if (slice_is(key, "ssh-id"))
+        return take_text(value, "ssh-id", arena, &s->ssh_id, err);
     if (slice_is(key, "ca-dir"))
         return take_text(value, "ca-dir", arena, &s->ca_dir, err);
     return slice_is(key, "endpoints") ? take_endpoints(value, arena, s, err) : RC_OK;
@@ -74,7 +76,8 @@ bool profile_endpoint_valid(struct slice url)
 enum rc profile_parse(struct slice text, struct arena *arena, struct profile_settings *out,
                       struct err *err)
 {
-    struct profile_settings s = {.cluster = "", .user = "", .ssh_url = "", .ca_dir = ""};
+    struct profile_settings s = {
+        .cluster = "", .user = "", .ssh_url = "", .ssh_id = "", .ca_dir = ""};
     struct yml_error error;
     const struct yml_node *root;
     if (!yml_check(text, SETTINGS_DEPTH_MAX, &error))
@@ -120,5 +123,6 @@ void profile_format(const struct profile_settings *s, struct buf *out)
     for (size_t i = 0; i < s->endpoints_n; i++)
         put_line(out, "  - ", s->endpoints[i]);
     put_line(out, "ssh-url: ", or_empty(s->ssh_url));
+    put_line(out, "ssh-id: ", or_empty(s->ssh_id));
     put_line(out, "ca-dir: ", or_empty(s->ca_dir));
 }

@@ -81,6 +81,7 @@ static void test_what_was_written_is_read_back(void **state)
     struct profile_contents c = contents("0123", "a \"b\": #<\xc3\xa9>\\", "key");
     (void)state;
     c.settings.ssh_url = "u@%h";
+    c.settings.ssh_id = "/etc/moat/ssh_key";
     assert_int_equal(profile_write("x/d", &c, NULL), RC_OK);
     assert_int_equal(stat_of("x/d").st_mode & 0777, 0700);
     assert_int_equal(stat_of("x/d/key.pem").st_mode & 0777, 0600);
@@ -100,6 +101,7 @@ static void test_what_was_written_is_read_back(void **state)
     assert_int_equal(p.settings.endpoints_n, 1);
     assert_true(slice_eq(p.settings.endpoints[0], urls[1]));
     assert_string_equal(p.settings.ssh_url, "u@%h");
+    assert_string_equal(p.settings.ssh_id, "/etc/moat/ssh_key");
     expect(p.cert, "new");
 }
 
