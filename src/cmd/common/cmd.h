@@ -39,6 +39,7 @@ int moat_doctor_print(const struct cli *cli, const struct rule_report *r);
 int moat_cfssl(struct cli *cli);
 int moat_cfssljson(struct cli *cli);
 int moat_ctl(struct cli *cli);
+int moat_doctor(struct cli *cli);
 int moat_doctor_ssh(struct cli *cli);
 int moat_doctor_tls(struct cli *cli);
 int moat_etcd_ca(struct cli *cli);

@@ -159,6 +159,7 @@ static enum rc choose_settings(struct ctl_connection *c, const struct machine_se
     if (by_server && !prefer_server)
         set_flag(ctl, "endpoints", server->client_urls);
     if (by_server) {
+        c->server = server;
         take_server_files(c, server);
         add_source(sources, "the server's settings in ", server->where);
     }

@@ -19,7 +19,8 @@ struct ctl_connection {
     struct survey_options survey;
     struct cluster_context context;
     const char *source; /* where the settings came from, such as "the client directory /a" */
-    bool guessed;       /* nothing named an endpoint, so the default is used */
+    const struct machine_server *server; /* whose endpoints are used, or NULL */
+    bool guessed;                        /* nothing named an endpoint, so the default is used */
     const char *ca_dir; /* the CA directory that the client directory names, or "" */
     struct err failure; /* why the settings cannot be used; the fields above are then not set */
     struct ctl *ctl;

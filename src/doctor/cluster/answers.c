@@ -230,17 +230,18 @@ void answers_describe_server(struct target *t, struct survey_server *out)
     const struct question *diagnosis = &t->questions[ASK_DIAGNOSIS];
     const struct pb_member_list_response *list = t->questions[ASK_MEMBERS].response;
     const STACK_OF(X509) *chain = t->handshake.link.tries[PROBE_TLS].chain;
-    *out = (struct survey_server){.url = t->at.text,
-                                  .given = t->given,
-                                  .cause = "",
-                                  .status.header =
-                                      arena_zalloc(&t->shared->arena, sizeof(*out->status.header)),
-                                  .reads = read_outcome(&t->questions[ASK_READ]),
-                                  .release = "",
-                                  .link = &t->handshake.link,
-                                  .login_error = "",
-                                  .hash = t->questions[ASK_HASH].response,
-                                  .diagnosis = diagnosis->response};
+    *out = (struct survey_server){
+        .url = t->at.text,
+        .given = t->given,
+        .cause = "",
+        .status.header = arena_zalloc(&t->shared->arena, sizeof(*out->status.header)),
+        .reads = read_outcome(&t->questions[ASK_READ]),
+        .list_error = explain(&t->shared->arena, &t->questions[ASK_MEMBERS].status),
+        .release = "",
+        .link = &t->handshake.link,
+        .login_error = "",
+        .hash = t->questions[ASK_HASH].response,
+        .diagnosis = diagnosis->response};
     if (list)
         out->list = *list;
     out->serves_v2 = t->v2_page && t->v2_page->status != 0 &&
@@ -307,7 +308,8 @@ static void find_server(const struct survey_result *r, struct survey_member *m)
     if (m->answered)
         m->cause = "";
     else if (!m->server)
-        m->cause = m->listed->id != 0 ? "the member has never started" : "no client URL is known";
+        m->cause =
+            m->listed->id != 0 ? "the member has never started" : "no answer at its peer URL";
     else if (m->server->reach == SURVEY_ANSWERED)
         m->cause = "another server answers at its client URL";
     else

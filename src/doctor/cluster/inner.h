@@ -12,6 +12,9 @@
 #define STATE    CLUSTER_RULE_STATE
 #define THOROUGH 1u
 
+#define PEER_REFUSED_RULE                                                                          \
+    "all members must accept each other's peer certificates and belong to one cluster"
+
 struct exam {
     const struct survey_result *r;
     const struct cluster_context *context;
@@ -36,7 +39,8 @@ struct subject {
 /* ---- The stages of cluster_examine, in order ---- */
 
 void examine_access(struct exam *e);       /* access_rules.c */
-void examine_availability(struct exam *e); /* member_rules.c */
+void examine_availability(struct exam *e); /* quorum_rules.c */
+void examine_members(struct exam *e);      /* member_rules.c; part of examine_availability */
 void examine_endpoints(struct exam *e);    /* access_rules.c */
 void examine_data(struct exam *e);         /* data_rules.c */
 void examine_security(struct exam *e);     /* security_rules.c */
@@ -46,6 +50,8 @@ void examine_security(struct exam *e);     /* security_rules.c */
 /* Return why the other members and m reject each other's connections, or NULL if that is not known.
  * *fix is then what to do. */
 const char *peer_refusal(const struct exam *e, const struct survey_member *m, const char **fix);
+/* Like peer_refusal, from a server's own report alone, for a cluster without a member list. */
+const char *peer_refusal_at(const struct exam *e, const struct survey_server *s, const char **fix);
 /* Return the member's connection to the member with this ID, or NULL if it did not report it. */
 const struct pb_peer_link *peer_link_of(const struct survey_member *m, uint64_t id);
 
@@ -66,6 +72,13 @@ const char *say_on_host(const struct exam *e, const struct survey_member *m, con
 const char *say_fix_on_host(const struct exam *e, const struct survey_member *m, const char *fix);
 /* The command that replaces a member whose data is lost or wrong. */
 const char *say_replace(const struct exam *e, const struct survey_member *m);
+/* The command that starts a member that is down, or that finds out why it does not answer. */
+const char *say_start(const struct exam *e, const struct survey_member *m);
+/* Why the member cannot connect to one of the others, or NULL if it does not report that. */
+const char *say_link_error(const struct exam *e, const struct survey_member *m);
+const char *say_open_peer_ports(const struct exam *e);
+
+/* ---- facts.c ---- */
 
 bool url_is_loopback(struct slice url); /* also true for a Unix socket */
 /* Return the server on this machine that is this member, or NULL. */
@@ -78,5 +91,10 @@ bool exam_has_finding(const struct exam *e, const char *id);
 /* Return true if the report says already that the server at this client URL is not running. */
 bool exam_is_stopped(const struct exam *e, const char *url);
 bool exam_is_etcd(const struct exam *e);
+/* Return the first error in any member's status that contains the text, or an empty slice. */
+struct slice exam_find_error(const struct survey_result *r, const char *part);
+bool exam_refuses_client(const struct exam *e, const struct survey_member *m);
+bool exam_port_is_closed(const struct survey_member *m); /* its machine refuses connections */
+bool exam_listens_for_peers(const struct survey_member *m);
 
 #endif

@@ -1,4 +1,4 @@
-/* Rules about availability: the quorum, and each member's part in it. */
+/* Rules about the members of a cluster that has a quorum. */
 #include "core/base/mem.h"
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/metric.h"
@@ -9,23 +9,6 @@
 #define LAG_ENTRIES_MAX 5000u
 /* Members that have run for less time may still be connecting to each other. */
 #define SETTLE_S 15
-
-/* ---- Facts ---- */
-
-static bool contains(struct slice text, const char *part)
-{
-    return text.n > 0 && memmem(text.p, text.n, part, strlen(part));
-}
-
-/* Return the first error in any member's status that contains the text, or an empty slice. */
-static struct slice find_error(const struct survey_result *r, const char *part)
-{
-    for (size_t i = 0; i < r->servers_n; i++)
-        for (size_t k = 0; k < r->servers[i].status.errors_n; k++)
-            if (contains(r->servers[i].status.errors[k], part))
-                return r->servers[i].status.errors[k];
-    return (struct slice){0};
-}
 
 /* Return true if a member that has answered is connected to m. */
 static bool is_seen_by_peers(const struct exam *e, const struct survey_member *m)
@@ -41,31 +24,6 @@ static bool is_seen_by_peers(const struct exam *e, const struct survey_member *m
     return false;
 }
 
-static bool refuses_client(const struct exam *e, const struct survey_member *m)
-{
-    return m->server && e->refuses_client[m->server - e->r->servers];
-}
-
-static bool is_refusing_connections(const struct survey_member *m)
-{
-    const struct doctor_link *link = m->peer_link;
-    const char *why = link ? link->tries[link->secure ? PROBE_TLS : PROBE_PLAIN].why : "";
-    return strcasestr(m->server ? m->cause : why, "refused") != NULL;
-}
-
-static bool listens_for_peers(const struct survey_member *m)
-{
-    return m->peer_link && (m->peer_link->tries[PROBE_TLS].reply != PROBE_REPLY_NONE ||
-                            m->peer_link->tries[PROBE_PLAIN].reply != PROBE_REPLY_NONE);
-}
-
-/* The member does not answer, and nothing shows that it runs. */
-static bool is_missing(const struct exam *e, const struct survey_member *m)
-{
-    return !m->answered && !refuses_client(e, m) && !listens_for_peers(m) &&
-           (!m->server || m->server->reach == SURVEY_UNREACHABLE);
-}
-
 /* Return the learner's mark, or an empty slice. */
 static struct slice mark_of(const struct exam *e, const struct survey_member *m)
 {
@@ -77,19 +35,13 @@ static struct slice mark_of(const struct exam *e, const struct survey_member *m)
     return (struct slice){0};
 }
 
-static const char *say_start(const struct exam *e, const struct survey_member *m)
-{
-    if (!is_refusing_connections(m))
-        return say_on_host(e, m, "moat doctor");
-    return say_on_host(e, m, exam_is_etcd(e) ? "systemctl start etcd" : "systemctl start moat");
-}
-
-/* ---- One member of a cluster that has a quorum ---- */
+/* ---- Each member ---- */
 
 static bool has_lost_data(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
-    if (find_error(s->e->r, say(s->e, "member %" PRIx64 " has lost data", s->member->listed->id))
+    if (exam_find_error(s->e->r,
+                        say(s->e, "member %" PRIx64 " has lost data", s->member->listed->id))
             .n == 0)
         return false;
     w->fix = mem_printf("%s  # only if its current data directory cannot be put back",
@@ -107,7 +59,6 @@ static bool is_refused_by_peers(const void *subject, struct rule_values *w)
     if (!cause)
         return false;
     WORD(w->got, "%s", cause);
-    WORD(w->want, "%s", s->e->has_quorum ? "" : ", so the cluster has no quorum");
     w->fix = mem_strdup(fix);
     return true;
 }
@@ -116,16 +67,22 @@ static bool has_never_started(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     const struct pb_member *m = s->member->listed;
-    if (s->member->answered || m->name.n > 0 || m->client_urls_n > 0)
+    if (s->member->answered || m->client_urls_n > 0)
         return false;
     WORD(w->got, "%s", m->peer_urls_n > 0 ? say_text(s->e, m->peer_urls[0]) : "");
     WORD(w->want, "%s",
-         listens_for_peers(s->member)
+         exam_listens_for_peers(s->member)
              ? "; the server at that URL has not joined, and may have founded its own cluster"
              : "");
-    w->fix = mem_printf("%s member remove %" PRIx64 "  # or start it with an empty data directory "
-                        "and --initial-cluster-state existing",
-                        say_ctl(s->e), m->id);
+    const char *remove = say(s->e, "%s member remove %" PRIx64, say_ctl(s->e), m->id);
+    /* Only a member of --initial-cluster has a name before its first start. */
+    if (m->name.n > 0)
+        w->fix =
+            mem_printf("%s  # if the member is not wanted: %s", say_start(s->e, s->member), remove);
+    else
+        w->fix = mem_printf("%s  # or start it with an empty data directory and "
+                            "--initial-cluster-state existing",
+                            remove);
     return true;
 }
 
@@ -150,7 +107,7 @@ static bool is_unreachable_from_here(const void *subject, struct rule_values *w)
     WORD(w->who, "%s", say_name(s->e, s->member->listed));
     /* Peers notice a silent failure only after some seconds, but a closed port at once. */
     return is_seen_by_peers(s->e, s->member) &&
-           (is_refusing_connections(s->member) || listens_for_peers(s->member));
+           (exam_port_is_closed(s->member) || exam_listens_for_peers(s->member));
 }
 
 static bool is_down(const void *subject, struct rule_values *w)
@@ -175,37 +132,14 @@ static bool is_not_ready(const void *subject, struct rule_values *w)
     return true;
 }
 
-static const char *first_link_error(const struct exam *e, const struct survey_member *m)
-{
-    for (size_t i = 0; i < e->r->members_n; i++) {
-        const struct pb_member *other = e->r->members[i].listed;
-        const struct pb_peer_link *link = peer_link_of(m, other->id);
-        if (link && !link->connected && link->error.n > 0)
-            return say(e, "%s cannot connect to %s: %s", say_name(e, m->listed), say_name(e, other),
-                       say_text(e, link->error));
-    }
-    return NULL;
-}
-
-static char *open_peer_ports(const struct exam *e)
-{
-    struct buf fix = {0};
-    buf_append_str(&fix, "make these peer URLs reachable from every member:");
-    for (size_t i = 0; i < e->r->members_n; i++)
-        if (e->r->members[i].listed->peer_urls_n > 0)
-            buf_printf(&fix, " %s", say_text(e, e->r->members[i].listed->peer_urls[0]));
-    buf_append_u8(&fix, 0);
-    return (char *)fix.p;
-}
-
 static bool is_isolated(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     if (!s->member->answered || s->server->has_leader)
         return false;
-    const char *error = first_link_error(s->e, s->member);
+    const char *error = say_link_error(s->e, s->member);
     WORD(w->got, "%s%s", error ? ": " : "", error ? error : "");
-    w->fix = open_peer_ports(s->e);
+    w->fix = mem_strdup(say_open_peer_ports(s->e));
     return true;
 }
 
@@ -243,7 +177,7 @@ static bool has_broken_link(const void *subject, struct rule_values *w)
             continue;
         WORD(w->who, "%s", say_name(s->e, other->listed));
         WORD(w->got, "%s", say_text(s->e, link->error));
-        w->fix = open_peer_ports(s->e);
+        w->fix = mem_strdup(say_open_peer_ports(s->e));
         return true;
     }
     return false;
@@ -258,21 +192,15 @@ static bool is_idle_learner(const void *subject, struct rule_values *w)
     return true;
 }
 
-#define REFUSED_RULE                                                                               \
-    {                                                                                              \
-        "peer-refused", is_refused_by_peers, "members refuse each other{want}: {got}",             \
-            "all members must accept each other's peer certificates and belong to one cluster",    \
-            "{fix}", STATE, .last = true                                                           \
-    }
-
 static const struct diag_rule member_rules[] = {
     {"member-data-lost", has_lost_data,
      "the member has lost data: its data directory is empty, restored or an older copy",
      "a member that has lost data must not vote or count towards the quorum", "{fix}", STATE,
      .last = true},
-    REFUSED_RULE,
+    {"peer-refused", is_refused_by_peers, "members refuse each other: {got}", PEER_REFUSED_RULE,
+     "{fix}", STATE, .last = true},
     {"member-not-started", has_never_started,
-     "the member was added with the peer URL {got}, but has never started{want}",
+     "the member is listed with the peer URL {got}, but has never started{want}",
      "an added voter counts towards the quorum even before it starts", "{fix}", STATE,
      .last = true},
     {"member-url-wrong", has_wrong_url,
@@ -307,90 +235,7 @@ static const struct diag_rule member_rules[] = {
      THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true},
 };
 
-static const struct diag_rule refused_rules[] = {REFUSED_RULE};
-
-/* ---- The whole cluster ---- */
-
-static bool has_two_histories(const void *subject, struct rule_values *w)
-{
-    const struct exam *e = ((const struct subject *)subject)->e;
-    struct slice text = find_error(e->r, " have different histories: ");
-    if (text.n == 0)
-        return false;
-    /* The member's message goes on to say what to do. */
-    const char *cause = say_text(e, text);
-    const char *advice = strstr(cause, " Stop the members");
-    WORD(w->got, "%.*s", (int)(advice ? (size_t)(advice - cause) - 1 : strlen(cause)), cause);
-    w->fix = mem_strdup(advice ? advice + 1 : "see docs/howto/troubleshooting.md");
-    return true;
-}
-
-static const struct diag_rule history_rules[] = {
-    {"history-conflict", has_two_histories, "a member reports that {got}",
-     "all members of a cluster must have the same history", "{fix}", STATE},
-};
-
-static bool lacks_voters(const void *subject, struct rule_values *w)
-{
-    const struct exam *e = ((const struct subject *)subject)->e;
-    AUTO(buf_fini) struct buf names = {0};
-    struct buf fix = {0};
-    const char *previous = "";
-    size_t running = e->r->voters;
-    for (size_t i = 0; i < e->r->members_n; i++) {
-        const struct survey_member *m = &e->r->members[i];
-        if (m->listed->is_learner || !is_missing(e, m))
-            continue;
-        const char *start = say_start(e, m);
-        buf_printf(&names, "%s%s (%s)", names.n ? ", " : "", say_name(e, m->listed), m->cause);
-        if (strcmp(start, previous) != 0)
-            buf_printf(&fix, "%s%s", fix.n ? "; " : "", start);
-        previous = start;
-        running--;
-    }
-    if (running > e->r->voters / 2) {
-        buf_fini(&fix);
-        return false;
-    }
-    WORD(w->who, "%zu of %zu voting members can be reached, and a quorum needs %zu", running,
-         e->r->voters, e->r->voters / 2 + 1);
-    WORD(w->got, "%s", say_text(e, buf_slice(&names)));
-    buf_append_str(&fix, "  # if they are lost for good, see \"Recover from the loss of a quorum\" "
-                         "in docs/howto/replace-a-member.md");
-    buf_append_u8(&fix, 0);
-    w->fix = (char *)fix.p;
-    return true;
-}
-
-static bool all_listen_for_peers(const struct survey_result *r)
-{
-    for (size_t i = 0; i < r->members_n; i++)
-        if (!listens_for_peers(&r->members[i]))
-            return false;
-    return true;
-}
-
-static bool lacks_leader(const void *subject, struct rule_values *w)
-{
-    const struct exam *e = ((const struct subject *)subject)->e;
-    const char *error = NULL;
-    for (size_t i = 0; !error && i < e->r->members_n; i++)
-        error = first_link_error(e, &e->r->members[i]);
-    WORD(w->who, "%s", e->r->has_leader ? "no quorum confirms the leader" : "there is no leader");
-    WORD(w->got, "%s%s", error ? ": " : "", error ? error : "");
-    if (!e->r->reference && !e->r->voters_answering && !all_listen_for_peers(e->r))
-        return false;
-    w->fix = open_peer_ports(e);
-    return true;
-}
-
-static const struct diag_rule quorum_rules[] = {
-    {"no-quorum", lacks_voters, "the cluster has no quorum: {who}; down: {got}",
-     "a cluster serves requests only while more than half of its voting members are running",
-     "{fix}", STATE, .last = true},
-    {"no-leader", lacks_leader, "{who}, although enough members for a quorum are running{got}",
-     "a quorum of the members must be able to reach each other to elect a leader", "{fix}", STATE},
-};
+/* ---- Their number ---- */
 
 static bool has_even_voters(const void *subject, struct rule_values *w)
 {
@@ -431,50 +276,22 @@ static const struct diag_rule size_rules[] = {
 static bool is_exempt(const struct exam *e, const struct survey_member *m)
 {
     const struct machine_server *local = exam_local_server(e, m);
-    bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->name.n == 0;
-    return refuses_client(e, m) || unmarked ||
-           (slice_is(mark_of(e, m), "waiting") && (m->answered || m->listed->name.n == 0)) ||
+    bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
+    return exam_refuses_client(e, m) || unmarked ||
+           (slice_is(mark_of(e, m), "waiting") && (m->answered || m->listed->client_urls_n == 0)) ||
            (local && !local->running && !m->answered && exam_has_finding(e, "server-stopped"));
 }
 
-static void examine_without_quorum(struct exam *e)
+void examine_members(struct exam *e)
 {
-    const struct survey_result *r = e->r;
-    bool visible = false;
-    for (size_t i = 0; i < r->members_n; i++) {
-        const struct survey_member *m = &r->members[i];
-        visible |=
-            !refuses_client(e, m) && !(m->server && m->server->status_denied && !m->answered);
-        if (!rule_apply(refused_rules, ARRAY_LEN(refused_rules), e->about,
-                        &(struct subject){e, m, m->server}, say_cluster(e), e->report))
-            return;
-    }
-    for (size_t i = 0; i < r->servers_n; i++)
-        visible = visible && !(e->refuses_client[i] && !r->reference);
-    if (visible)
-        (void)rule_apply(quorum_rules, ARRAY_LEN(quorum_rules), e->about, &(struct subject){.e = e},
-                         say_cluster(e), e->report);
-}
-
-void examine_availability(struct exam *e)
-{
-    const struct survey_result *r = e->r;
-    const struct subject cluster = {.e = e};
-    e->split |= !rule_apply(history_rules, ARRAY_LEN(history_rules), e->about, &cluster,
-                            say_cluster(e), e->report);
-    if (e->split || r->members_n == 0)
-        return;
     size_t before = e->report->n;
-    if (!e->has_quorum)
-        examine_without_quorum(e);
-    for (size_t i = 0; e->has_quorum && i < r->members_n; i++) {
-        const struct survey_member *m = &r->members[i];
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct survey_member *m = &e->r->members[i];
         if (!is_exempt(e, m))
             (void)rule_apply(member_rules, ARRAY_LEN(member_rules), e->about,
                              &(struct subject){e, m, m->server}, say_place(e, m), e->report);
     }
-    e->member_trouble = e->report->n > before;
-    if (e->has_quorum && !e->member_trouble)
-        (void)rule_apply(size_rules, ARRAY_LEN(size_rules), e->about, &cluster, say_cluster(e),
-                         e->report);
+    if (e->report->n == before)
+        (void)rule_apply(size_rules, ARRAY_LEN(size_rules), e->about, &(struct subject){.e = e},
+                         say_cluster(e), e->report);
 }

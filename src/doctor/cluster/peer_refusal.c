@@ -9,6 +9,10 @@
 #include <openssl/x509v3.h>
 #include <strings.h>
 
+#define ONE_CA_FIX                                                                                 \
+    "issue the peer certificates of %s and %s from one CA, and put that CA in the "                \
+    "--peer-trusted-ca-file of every member"
+
 const struct pb_peer_link *peer_link_of(const struct survey_member *m, uint64_t id)
 {
     const struct pb_diagnose_response *d = m->answered ? m->server->diagnosis : NULL;
@@ -30,17 +34,30 @@ static bool is_rejection(const char *error)
     return false;
 }
 
-static const char *reported(const struct exam *e, const struct survey_member *by,
-                            const struct survey_member *other, const char **fix)
+static const char *advise(const struct exam *e, const char *error, const char *name,
+                          const struct survey_member *other)
 {
-    const struct pb_peer_link *link = peer_link_of(by, other->listed->id);
-    const char *name = say_name(e, by->listed);
     const char *other_name = say_name(e, other->listed);
-    if (!link)
-        return NULL;
-    *fix = say(e, "%s  # then correct the peer settings that it reports",
-               say_on_host(e, other, "moat doctor"));
+    if (strcasestr(error, "unknown authority") || strcasestr(error, "unknown CA") ||
+        strcasestr(error, "local issuer"))
+        return say(e, ONE_CA_FIX, name, other_name);
+    if (strcasestr(error, "cluster ID mismatch"))
+        return say(e,
+                   "%s was first started with other --initial-* settings than %s; if its data is "
+                   "not needed, stop it, move its data directory away, and start it with "
+                   "--initial-cluster-state existing",
+                   other_name, name);
+    return say(e, "%s  # on the machine of %s; it checks that member's peer certificate",
+               say_on_host(e, other, "moat doctor"), other_name);
+}
+
+static const char *explain_link(const struct exam *e, const char *name,
+                                const struct pb_peer_link *link, const struct survey_member *other,
+                                const char **fix)
+{
+    const char *other_name = say_name(e, other->listed);
     const char *error = say_text(e, link->error);
+    *fix = advise(e, error, name, other);
     if (!link->connected && is_rejection(error))
         return say(e, "%s cannot connect to %s: %s", name, other_name, error);
     if (!link->refused || (link->connected && other->answered && other->server->has_leader))
@@ -49,6 +66,25 @@ static const char *reported(const struct exam *e, const struct survey_member *by
         *fix = say_text(e, link->refused->help);
     return say(e, "%s rejects the connections of %s: %s", name, other_name,
                say_text(e, link->refused->error));
+}
+
+static const char *reported(const struct exam *e, const struct survey_member *by,
+                            const struct survey_member *other, const char **fix)
+{
+    const struct pb_peer_link *link = peer_link_of(by, other->listed->id);
+    return link ? explain_link(e, say_name(e, by->listed), link, other, fix) : NULL;
+}
+
+const char *peer_refusal_at(const struct exam *e, const struct survey_server *s, const char **fix)
+{
+    const char *cause = NULL;
+    for (size_t i = 0; !cause && s->diagnosis && i < s->diagnosis->peers_n; i++) {
+        const struct pb_peer_link *link = &s->diagnosis->peers[i];
+        const struct pb_member listed = {.id = link->id, .name = link->name};
+        cause = explain_link(e, say_text(e, s->diagnosis->name), link,
+                             &(struct survey_member){.listed = &listed}, fix);
+    }
+    return cause;
 }
 
 /* ---- What the handshakes show ---- */
@@ -147,10 +183,7 @@ static const char *distrust(const struct exam *e, const struct survey_member *by
     const char *other_name = say_name(e, other->listed);
     cert_text_name(X509_get_issuer_name(top_of(client)), issuer, sizeof(issuer));
     cert_text_name(sk_X509_NAME_value(server->authorities, 0), trusted, sizeof(trusted));
-    *fix = say(e,
-               "issue the peer certificates of %s and %s from one CA, and put that CA in the "
-               "--peer-trusted-ca-file of every member",
-               name, other_name);
+    *fix = say(e, ONE_CA_FIX, name, other_name);
     return say(e, "the peer certificate of %s was issued by %s, but %s trusts %s%s", other_name,
                issuer, name, named ? "a different CA that is also named " : "", trusted);
 }

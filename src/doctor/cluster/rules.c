@@ -103,9 +103,10 @@ static void record_scope(const struct exam *e)
     bool clocks = false;
     if (!r->reference) {
         const struct survey_server *s = &r->servers[0];
-        bool denied = s->status_denied;
-        rule_report_skipped(e->report, "the cluster's members", "%s",
-                            denied ? say_why_hidden(e, s) : "no server reported a member list");
+        const char *why = "no server reported a member list";
+        if (s->status_denied)
+            why = *s->login_error ? s->login_error : "this needs a login; pass --user";
+        rule_report_skipped(e->report, "the cluster's members and data", "%s", why);
         return;
     }
     rule_report_checked(e->report,

@@ -68,6 +68,7 @@ struct survey_server {
     bool is_leader;
     uint64_t id;                         /* the member ID; 0 if unknown */
     struct pb_member_list_response list; /* empty if the server did not report it */
+    const char *list_error;              /* why not; otherwise "" */
     const struct pb_alarm_member *alarms;
     size_t alarms_n;
     enum survey_fact reads; /* a linearizable read succeeded, so the server has caught up */

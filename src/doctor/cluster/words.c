@@ -1,8 +1,6 @@
 /* The names, places and commands in findings about a cluster. */
-#include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
-#include "core/text/address.h"
 #include "core/text/gotext.h"
 #include "doctor/cluster/inner.h"
 
@@ -83,17 +81,6 @@ const char *say_ctl(const struct exam *e)
     return say(e, "moat ctl --endpoints %s%s", url, flags);
 }
 
-bool url_is_loopback(struct slice url)
-{
-    struct fetch_endpoint at;
-    uint8_t ip[16];
-    fetch_endpoint_parse(url, &at);
-    bool loopback = at.path || address_host_is_localhost(at.host) ||
-                    (ip_parse(at.host, ip) == 4 && ip[0] == 127);
-    fetch_endpoint_fini(&at);
-    return loopback;
-}
-
 const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command)
 {
     struct fetch_endpoint at;
@@ -127,71 +114,31 @@ const char *say_replace(const struct exam *e, const struct survey_member *m)
     return say(e, "%s member remove %" PRIx64, say_ctl(e), m->listed->id);
 }
 
-static bool list_has(struct slice list, struct slice item)
+const char *say_start(const struct exam *e, const struct survey_member *m)
 {
-    while (list.n > 0)
-        if (slice_eq(slice_take_until(&list, ','), item))
-            return true;
-    return false;
+    if (!exam_port_is_closed(m))
+        return say_on_host(e, m, "moat doctor");
+    return say_on_host(e, m, exam_is_etcd(e) ? "systemctl start etcd" : "systemctl start moat");
 }
 
-const struct machine_server *exam_local_server(const struct exam *e, const struct survey_member *m)
-{
-    const struct machine *machine = e->context->machine;
-    for (size_t i = 0; machine && m->listed->peer_urls_n > 0 && i < machine->server_count; i++) {
-        const struct machine_server *s = &machine->servers[i];
-        /* Every single server has the same default name and peer URL. */
-        bool elsewhere = url_is_loopback(m->listed->peer_urls[0]) && m->server &&
-                         !url_is_loopback(slice_str(m->server->url)) &&
-                         !list_has(slice_str(s->client_urls), slice_str(m->server->url));
-        if ((m->listed->name.n == 0 || slice_is(m->listed->name, s->name)) && !elsewhere &&
-            list_has(slice_str(s->peer_urls), m->listed->peer_urls[0]))
-            return s;
-    }
-    return NULL;
-}
-
-bool exam_knows_settings(const struct exam *e, const struct survey_member *m)
-{
-    return (m->server && m->server->diagnosis) || exam_local_server(e, m);
-}
-
-const struct survey_member *exam_member_at(const struct exam *e, const struct survey_server *s)
+const char *say_link_error(const struct exam *e, const struct survey_member *m)
 {
     for (size_t i = 0; i < e->r->members_n; i++) {
-        const struct survey_member *m = &e->r->members[i];
-        if (m->server == s || (s->id != 0 && s->id == m->listed->id))
-            return m;
-        for (size_t k = 0; k < m->listed->client_urls_n; k++)
-            if (slice_is(m->listed->client_urls[k], s->url))
-                return m;
+        const struct pb_member *other = e->r->members[i].listed;
+        const struct pb_peer_link *link = peer_link_of(m, other->id);
+        if (link && !link->connected && link->error.n > 0)
+            return say(e, "%s cannot connect to %s: %s", say_name(e, m->listed), say_name(e, other),
+                       say_text(e, link->error));
     }
     return NULL;
 }
 
-bool exam_has_finding(const struct exam *e, const char *id)
+const char *say_open_peer_ports(const struct exam *e)
 {
-    for (size_t i = 0; i < e->report->n; i++)
-        if (strcmp(e->report->v[i].rule->id, id) == 0)
-            return true;
-    return false;
-}
-
-bool exam_is_stopped(const struct exam *e, const char *url)
-{
-    const struct machine *machine = e->context->machine;
-    for (size_t i = 0; machine && i < machine->server_count; i++)
-        if (!machine->servers[i].running &&
-            list_has(slice_str(machine->servers[i].client_urls), slice_str(url)))
-            return exam_has_finding(e, "server-stopped");
-    return false;
-}
-
-bool exam_is_etcd(const struct exam *e)
-{
-    for (size_t i = 0; i < e->r->servers_n; i++)
-        if (*e->r->servers[i].release)
-            return !e->r->servers[i].is_moat;
-    const struct machine *machine = e->context->machine;
-    return machine && machine->server_count > 0 && machine->servers[0].etcd;
+    AUTO(buf_fini) struct buf fix = {0};
+    buf_append_str(&fix, "make these peer URLs reachable from every member:");
+    for (size_t i = 0; i < e->r->members_n; i++)
+        if (e->r->members[i].listed->peer_urls_n > 0)
+            buf_printf(&fix, " %s", say_text(e, e->r->members[i].listed->peer_urls[0]));
+    return arena_string(e->texts, buf_slice(&fix));
 }

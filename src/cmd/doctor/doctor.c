@@ -1,0 +1,173 @@
+/* doctor - `moat doctor` without a subcommand. It examines this machine (doctor/machine), surveys
+ * the cluster (doctor/cluster), and prints one report. */
+#include "cmd/common/cmd.h"
+#include "cmd/ctl/survey_options.h"
+#include "core/base/text.h"
+#include "core/os/clock.h"
+#include "pki/ca/ca.h"
+#include "pki/doctor/report.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+/* An election or a change of members passes in a moment. If a survey that took less than QUICK_MS
+ * has seen such a state, it is repeated once after PAUSE_MS. */
+#define QUICK_MS 200u
+#define PAUSE_MS 250u
+
+struct doctor {
+    struct rule_report report;
+    struct machine machine;
+    struct ctl_connection connection;
+    int64_t now_s;
+};
+
+/* Return the server whose settings lead to the cluster, or NULL. */
+static const struct machine_server *choose_server(const struct machine *m)
+{
+    const struct machine_server *chosen = NULL;
+    for (size_t i = 0; i < m->server_count; i++)
+        if (*m->servers[i].client_urls && (!chosen || (m->servers[i].running && !chosen->running)))
+            chosen = &m->servers[i];
+    return chosen;
+}
+
+/* The CA directory is the one that the client directory names, or the one that holds --cacert. */
+static bool open_ca(const struct doctor *d, struct arena *arena, struct ca_dir *ca)
+{
+    const char *dir = d->connection.ca_dir;
+    const char *cacert = d->connection.survey.tls.cacert;
+    const char *slash = strrchr(cacert, '/');
+    if (!*dir && slash)
+        dir = arena_string(arena, slice_of(cacert, (size_t)(slash - cacert)));
+    struct err err = {0};
+    return *dir && ca_open(ca, dir, CHAIN_LOG_READ, d->now_s, &err) == RC_OK;
+}
+
+static bool may_pass(const struct survey_result *r, const struct cluster_context *context)
+{
+    struct rule_report trial = {0};
+    bool passing = false;
+    cluster_examine(r, context, &trial);
+    for (size_t i = 0; i < trial.n; i++)
+        passing |= (trial.v[i].rule->about & (CLUSTER_RULE_STATE | CLUSTER_RULE_TRANSIENT)) != 0;
+    rule_report_fini(&trial);
+    return passing && r->reference;
+}
+
+static const struct survey_result *run_survey(struct doctor *d, struct survey *survey)
+{
+    struct ctl_connection *c = &d->connection;
+    uint64_t quick_ns = blocking_deadline(QUICK_MS);
+    const struct survey_result *r = survey_run(survey, SURVEY_THOROUGH);
+    if (blocking_now_ns() > quick_ns || !may_pass(r, &c->context))
+        return r;
+    uint64_t until_ns = blocking_deadline(PAUSE_MS);
+    while (blocking_now_ns() < until_ns)
+        (void)blocking_loop_wait(c->loop, until_ns, -1);
+    return survey_run(survey, SURVEY_THOROUGH);
+}
+
+static void report_no_cluster(struct doctor *d)
+{
+    static const struct diag_rule rule = {
+        "no-cluster",
+        .rule = "`moat doctor` needs a server on this machine, or the endpoints of one",
+        .warning = true};
+    static const char cause[] = "no server is configured or running on this machine, and no "
+                                "endpoints are set by flags, variables or a client directory";
+    if (d->machine.service_count > 0)
+        rule_report_skipped(&d->report, "a cluster", "%s; pass --endpoints", cause);
+    else
+        rule_report_add(&d->report, &rule, "this machine", cause,
+                        "moat doctor --endpoints https://HOST:2379  # or create a cluster with "
+                        "`moat init`, or get access to one with `moat join TOKEN`");
+}
+
+static void report_unusable_settings(struct doctor *d)
+{
+    static const struct diag_rule rule = {
+        "connection-failed",
+        .rule =
+            "the client directory, SRV records and SSH host that lead to the cluster must work"};
+    const char *why = d->connection.failure.text;
+    rule_report_skipped(&d->report, "the cluster", "%s", why);
+    /* The examination of this machine has reported a damaged client directory. */
+    if (d->connection.source || d->report.n == 0)
+        rule_report_add(&d->report, &rule, "the connection settings", why,
+                        "correct the settings; `moat ctl --debug endpoint status` prints them");
+}
+
+static void examine_cluster(struct doctor *d)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct ctl_connection *c = &d->connection;
+    struct ca_dir ca = {.record.fd = -1};
+    c->context.machine = &d->machine;
+    c->context.ca = open_ca(d, &arena, &ca) ? &ca : NULL;
+    c->survey.initial_cluster = c->server ? c->server->initial_cluster : NULL;
+    struct survey *survey = survey_new(c->loop, &c->survey);
+    const struct survey_result *r = run_survey(d, survey);
+    const struct probe *plain = &r->servers[0].link->tries[PROBE_PLAIN];
+    const struct probe *tls = &r->servers[0].link->tries[PROBE_TLS];
+    if (c->guessed && (plain->state == PROBE_UNREACHABLE || tls->state == PROBE_UNREACHABLE))
+        report_no_cluster(d);
+    else
+        cluster_examine(r, &c->context, &d->report);
+    survey_free(survey);
+    ca_close(&ca);
+    c->context.ca = NULL;
+}
+
+static void print_report(const struct cli *cli, const struct doctor *d)
+{
+    const struct ctl_connection *c = &d->connection;
+    const struct doctor_connection used = {.source = c->source ? c->source : "",
+                                           .endpoints = c->survey.endpoints,
+                                           .endpoints_n = c->survey.endpoints_n};
+    struct buf out = {0};
+    if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0)
+        doctor_print_summary_json(&d->report, &used, &out);
+    else
+        doctor_print_summary(&d->report, &used, &out);
+    cli_print(&out, stdout);
+}
+
+static bool has_empty_endpoint(const struct flag_values *flags)
+{
+    const struct flag_value *v = flag_strings(flags, "endpoints");
+    for (size_t i = 0; i < v->list_n; i++)
+        if (text_trim(slice_str(v->list[i])).n == 0)
+            return true;
+    return v->changed && v->list_n == 0;
+}
+
+int moat_doctor(struct cli *cli)
+{
+    const char *format = flag_string(&cli->flags, "write-out");
+    const char *config = flag_given(&cli->flags, "config-file");
+    struct clock clock;
+    os_clock_init(&clock);
+    struct doctor d = {.now_s = (int64_t)(clock.wall_ns(&clock) / NS_PER_S)};
+    int status = 2;
+    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
+        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (has_empty_endpoint(&cli->flags))
+        return cli_usage_error(cli, "--endpoints has an empty entry: use URL[,URL...]");
+    machine_examine(
+        &(struct machine_options){.config_file = config, .envp = environ, .now_s = d.now_s},
+        &d.machine, &d.report);
+    const struct machine_server *server = choose_server(&d.machine);
+    if (ctl_connection_open(&d.connection, &cli->flags, server, config != NULL)) {
+        if (d.connection.failure.rc != RC_OK)
+            report_unusable_settings(&d);
+        else
+            examine_cluster(&d);
+        print_report(cli, &d);
+        status = d.report.n > 0;
+    }
+    ctl_connection_close(&d.connection);
+    machine_fini(&d.machine);
+    rule_report_fini(&d.report);
+    return status;
+}

@@ -1,0 +1,116 @@
+/* Facts about members and servers that several rules need. */
+#include "core/base/ip.h"
+#include "core/text/address.h"
+#include "doctor/cluster/inner.h"
+
+bool url_is_loopback(struct slice url)
+{
+    struct fetch_endpoint at;
+    uint8_t ip[16];
+    fetch_endpoint_parse(url, &at);
+    bool loopback = at.path || address_host_is_localhost(at.host) ||
+                    (ip_parse(at.host, ip) == 4 && ip[0] == 127);
+    fetch_endpoint_fini(&at);
+    return loopback;
+}
+
+static bool list_has(struct slice list, struct slice item)
+{
+    while (list.n > 0)
+        if (slice_eq(slice_take_until(&list, ','), item))
+            return true;
+    return false;
+}
+
+const struct machine_server *exam_local_server(const struct exam *e, const struct survey_member *m)
+{
+    const struct machine *machine = e->context->machine;
+    for (size_t i = 0; machine && m->listed->peer_urls_n > 0 && i < machine->server_count; i++) {
+        const struct machine_server *s = &machine->servers[i];
+        /* Every single server has the same default name and peer URL. */
+        bool elsewhere = url_is_loopback(m->listed->peer_urls[0]) && m->server &&
+                         !url_is_loopback(slice_str(m->server->url)) &&
+                         !list_has(slice_str(s->client_urls), slice_str(m->server->url));
+        if ((m->listed->name.n == 0 || slice_is(m->listed->name, s->name)) && !elsewhere &&
+            list_has(slice_str(s->peer_urls), m->listed->peer_urls[0]))
+            return s;
+    }
+    return NULL;
+}
+
+bool exam_knows_settings(const struct exam *e, const struct survey_member *m)
+{
+    return (m->server && m->server->diagnosis) || exam_local_server(e, m);
+}
+
+const struct survey_member *exam_member_at(const struct exam *e, const struct survey_server *s)
+{
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct survey_member *m = &e->r->members[i];
+        if (m->server == s || (s->id != 0 && s->id == m->listed->id))
+            return m;
+        for (size_t k = 0; k < m->listed->client_urls_n; k++)
+            if (slice_is(m->listed->client_urls[k], s->url))
+                return m;
+    }
+    return NULL;
+}
+
+bool exam_has_finding(const struct exam *e, const char *id)
+{
+    for (size_t i = 0; i < e->report->n; i++)
+        if (strcmp(e->report->v[i].rule->id, id) == 0)
+            return true;
+    return false;
+}
+
+bool exam_is_stopped(const struct exam *e, const char *url)
+{
+    const struct machine *machine = e->context->machine;
+    for (size_t i = 0; machine && i < machine->server_count; i++)
+        if (!machine->servers[i].running &&
+            list_has(slice_str(machine->servers[i].client_urls), slice_str(url)))
+            return exam_has_finding(e, "server-stopped");
+    return false;
+}
+
+bool exam_is_etcd(const struct exam *e)
+{
+    for (size_t i = 0; i < e->r->servers_n; i++)
+        if (*e->r->servers[i].release)
+            return !e->r->servers[i].is_moat;
+    const struct machine *machine = e->context->machine;
+    return machine && machine->server_count > 0 && machine->servers[0].etcd;
+}
+
+static bool contains(struct slice text, const char *part)
+{
+    return text.n > 0 && memmem(text.p, text.n, part, strlen(part));
+}
+
+struct slice exam_find_error(const struct survey_result *r, const char *part)
+{
+    for (size_t i = 0; i < r->servers_n; i++)
+        for (size_t k = 0; k < r->servers[i].status.errors_n; k++)
+            if (contains(r->servers[i].status.errors[k], part))
+                return r->servers[i].status.errors[k];
+    return (struct slice){0};
+}
+
+bool exam_refuses_client(const struct exam *e, const struct survey_member *m)
+{
+    return m->server && e->refuses_client[m->server - e->r->servers];
+}
+
+bool exam_port_is_closed(const struct survey_member *m)
+{
+    const struct doctor_link *link = m->peer_link;
+    const char *why = link ? link->tries[link->secure ? PROBE_TLS : PROBE_PLAIN].why : "";
+    return strcasestr(m->server ? m->cause : why, "refused") != NULL;
+}
+
+bool exam_listens_for_peers(const struct survey_member *m)
+{
+    return m->peer_link && (m->peer_link->tries[PROBE_TLS].reply != PROBE_REPLY_NONE ||
+                            m->peer_link->tries[PROBE_PLAIN].reply != PROBE_REPLY_NONE);
+}

@@ -1,0 +1,175 @@
+/* Rules about a cluster that has no quorum. Only the first cause that is found is reported. */
+#include "core/base/mem.h"
+#include "doctor/cluster/inner.h"
+
+#define QUORUM_RULE                                                                                \
+    "a cluster serves requests only while more than half of its voting members are running"
+
+/* The member does not answer, and nothing shows that it runs. */
+static bool is_missing(const struct exam *e, const struct survey_member *m)
+{
+    return !m->answered && !exam_refuses_client(e, m) && !exam_listens_for_peers(m) &&
+           (!m->server || m->server->reach == SURVEY_UNREACHABLE);
+}
+
+static bool has_two_histories(const void *subject, struct rule_values *w)
+{
+    const struct exam *e = ((const struct subject *)subject)->e;
+    struct slice text = exam_find_error(e->r, " have different histories: ");
+    if (text.n == 0)
+        return false;
+    /* The member's message goes on to say what to do. */
+    const char *cause = say_text(e, text);
+    const char *advice = strstr(cause, " Stop the members");
+    WORD(w->got, "%.*s", (int)(advice ? (size_t)(advice - cause) - 1 : strlen(cause)), cause);
+    w->fix = mem_strdup(advice ? advice + 1 : "see docs/howto/troubleshooting.md");
+    return true;
+}
+
+static const struct diag_rule history_rules[] = {
+    {"history-conflict", has_two_histories, "a member reports that {got}",
+     "all members of a cluster must have the same history", "{fix}", STATE},
+};
+
+static bool lacks_voters(const void *subject, struct rule_values *w)
+{
+    const struct exam *e = ((const struct subject *)subject)->e;
+    AUTO(buf_fini) struct buf names = {0};
+    struct buf fix = {0};
+    const char *previous = "";
+    size_t running = e->r->voters;
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct survey_member *m = &e->r->members[i];
+        if (m->listed->is_learner || !is_missing(e, m))
+            continue;
+        const char *start = say_start(e, m);
+        buf_printf(&names, "%s%s (%s)", names.n ? ", " : "", say_name(e, m->listed), m->cause);
+        if (strcmp(start, previous) != 0)
+            buf_printf(&fix, "%s%s", fix.n ? "; " : "", start);
+        previous = start;
+        running--;
+    }
+    if (running > e->r->voters / 2) {
+        buf_fini(&fix);
+        return false;
+    }
+    WORD(w->who, "%zu of %zu voting members can be reached, and a quorum needs %zu", running,
+         e->r->voters, e->r->voters / 2 + 1);
+    WORD(w->got, "%s", say_text(e, buf_slice(&names)));
+    buf_append_str(&fix, "  # if they are lost for good, see \"Recover from the loss of a quorum\" "
+                         "in docs/howto/replace-a-member.md");
+    buf_append_u8(&fix, 0);
+    w->fix = (char *)fix.p;
+    return true;
+}
+
+static bool all_listen_for_peers(const struct survey_result *r)
+{
+    for (size_t i = 0; i < r->members_n; i++)
+        if (!exam_listens_for_peers(&r->members[i]))
+            return false;
+    return true;
+}
+
+static bool lacks_leader(const void *subject, struct rule_values *w)
+{
+    const struct exam *e = ((const struct subject *)subject)->e;
+    const char *error = NULL;
+    for (size_t i = 0; !error && i < e->r->members_n; i++)
+        error = say_link_error(e, &e->r->members[i]);
+    WORD(w->who, "%s", e->r->has_leader ? "no quorum confirms the leader" : "there is no leader");
+    WORD(w->got, "%s%s", error ? ": " : "", error ? error : "");
+    if (!e->r->reference && !e->r->voters_answering && !all_listen_for_peers(e->r))
+        return false;
+    w->fix = mem_strdup(say_open_peer_ports(e));
+    return true;
+}
+
+static const struct diag_rule quorum_rules[] = {
+    {"no-quorum", lacks_voters, "the cluster has no quorum: {who}; down: {got}", QUORUM_RULE,
+     "{fix}", STATE, .last = true},
+    {"no-leader", lacks_leader, "{who}, although enough members for a quorum are running{got}",
+     "a quorum of the members must be able to reach each other to elect a leader", "{fix}", STATE},
+};
+
+/* ---- Without a member list ---- */
+
+/* A moat member that has had no leader since its start does not list the members, but explains what
+ * it is waiting for. etcd may hide the list from a user who cannot log in without a quorum. */
+static bool is_waiting_for_quorum(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct survey_server *server = s->server;
+    const char *why = server->list_error;
+    const char *advice = strstr(why, "; start the missing");
+    bool explained = strncmp(why, "no quorum: ", strlen("no quorum: ")) == 0;
+    if (server->has_leader || (server->reach != SURVEY_ANSWERED && !explained))
+        return false;
+    why += explained ? strlen("no quorum: ") : 0;
+    if (explained)
+        WORD(w->got, "%.*s", (int)(advice ? (size_t)(advice - why) : strlen(why)), why);
+    else
+        WORD(w->got, "%s has no leader%s%s", server->url, server->is_moat ? ": " : "",
+             server->is_moat ? why : "");
+    return true;
+}
+
+static const struct diag_rule waiting_rules[] = {
+    {"no-quorum", is_waiting_for_quorum, "the cluster has no quorum: {got}", QUORUM_RULE,
+     "start the missing members, and run `moat doctor` on their machines; if they are lost for "
+     "good, see \"Recover from the loss of a quorum\" in docs/howto/replace-a-member.md",
+     STATE},
+};
+
+/* ---- In order ---- */
+
+static bool report_refusal(const struct exam *e)
+{
+    static const struct diag_rule rule = {"peer-refused", .rule = PEER_REFUSED_RULE,
+                                          .about = STATE};
+    const char *cause = NULL;
+    const char *fix = NULL;
+    for (size_t i = 0; !cause && i < e->r->members_n; i++)
+        cause = peer_refusal(e, &e->r->members[i], &fix);
+    for (size_t i = 0; !cause && i < e->r->servers_n; i++)
+        cause = peer_refusal_at(e, &e->r->servers[i], &fix);
+    if (cause)
+        rule_report_add(
+            e->report, &rule, say_cluster(e),
+            say(e, "members refuse each other, so the cluster has no quorum: %s", cause), fix);
+    return cause != NULL;
+}
+
+static void examine_without_quorum(const struct exam *e)
+{
+    const struct survey_result *r = e->r;
+    if (report_refusal(e))
+        return;
+    for (size_t i = 0; !r->reference && i < r->servers_n; i++) {
+        const struct survey_server *s = &r->servers[i];
+        if (!rule_apply(waiting_rules, ARRAY_LEN(waiting_rules), e->about,
+                        &(struct subject){e, NULL, s}, say_cluster(e), e->report))
+            return;
+    }
+    /* Nothing can be said about a cluster whose servers do not let this client in. */
+    for (size_t i = 0; !r->reference && i < r->servers_n; i++)
+        if (e->refuses_client[i] || r->servers[i].status_denied)
+            return;
+    if (r->members_n > 1 || r->reference || r->cluster_id != 0)
+        (void)rule_apply(quorum_rules, ARRAY_LEN(quorum_rules), e->about, &(struct subject){.e = e},
+                         say_cluster(e), e->report);
+}
+
+void examine_availability(struct exam *e)
+{
+    e->split |= !rule_apply(history_rules, ARRAY_LEN(history_rules), e->about,
+                            &(struct subject){.e = e}, say_cluster(e), e->report);
+    size_t before = e->report->n;
+    if (e->split)
+        return;
+    if (!e->has_quorum)
+        examine_without_quorum(e);
+    else if (e->r->members_n > 0 && e->r->members[0].listed->id != 0) /* not merely assumed */
+        examine_members(e);
+    e->member_trouble = e->report->n > before;
+}

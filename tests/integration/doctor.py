@@ -1,0 +1,75 @@
+"""Runs `moat doctor` from another machine's point of view, and pastes its fixes."""
+
+import json
+import os
+import subprocess
+
+from harness import MOAT, Failure, check, has, plain_environment, run, same, wait_for
+
+SETTLE_S_MAX = 9
+# What test servers on loopback report about their own settings, and every new cluster about itself.
+USUAL = {"auth-off", "compaction-off"}
+
+
+def environment(scratch, **more):
+    """A user without a client directory, who has the program under test as `moat`."""
+    directory = scratch.sub("doctor-bin")
+    if not os.path.exists(directory):
+        os.mkdir(directory)
+        os.symlink(MOAT, directory + "/moat")
+    own = {k: v for k, v in plain_environment().items() if not k.startswith("XDG_")}
+    return {**own, "HOME": scratch.sub("doctor-home"), "PATH": f"{directory}:{own['PATH']}", **more}
+
+
+class Doctor:
+    """The command with fixed flags. `inside` turns a command into one that runs in a namespace."""
+
+    def __init__(self, scratch, *flags, inside=list, ignored=frozenset(USUAL), **variables):
+        self.flags = [str(flag) for flag in flags]
+        self.inside = inside
+        self.ignored = ignored
+        self.environment = environment(scratch, **variables)
+        self.scratch = scratch
+        self.report = {}
+
+    def run(self, *words):
+        command = self.inside([MOAT, "doctor", *self.flags, *words])
+        status, out, err = run(command, env=self.environment, stdin=subprocess.DEVNULL)
+        check(status in (0, 1), "exit status", status, err.decode())
+        return status, out.decode()
+
+    def findings(self):
+        """The findings by identifier, without those about files of the machine that runs the tests."""
+        status, out = self.run("-w", "json")
+        self.report = json.loads(out)
+        same(status, int(bool(self.report["findings"])), "the exit status for:\n" + out)
+        found = {}
+        for finding in self.report["findings"]:
+            foreign = finding["where"].startswith("/") and self.scratch.path not in finding["where"]
+            if finding["id"] not in self.ignored and not foreign:
+                found.setdefault(finding["id"], []).append(finding)
+        return found
+
+    def finds(self, *wanted):
+        """Wait until there is exactly one finding for each identifier, and no other. Return the first."""
+
+        def attempt():
+            found = self.findings()
+            return sorted(key for key, value in found.items() for _ in value) == sorted(wanted) and [found]
+
+        try:
+            (found,) = wait_for(attempt, SETTLE_S_MAX, "")
+        except Failure:
+            raise Failure(f"wanted {wanted}, but got:\n{json.dumps(self.report, indent=1)}") from None
+        return found[wanted[0]][0] if wanted else None
+
+    def not_checked(self):
+        return "\n".join(f"{entry['what']}: {entry['why']}" for entry in self.report["not_checked"])
+
+    def paste(self, finding, *parts):
+        """Run a finding's fix in a shell, and return what it prints."""
+        has(finding["fix"], *parts)
+        command = self.inside(["bash", "-c", finding["fix"]])
+        status, out, err = run(command, env=self.environment, stdin=subprocess.DEVNULL)
+        same(status, 0, finding["fix"] + "\n" + (out + err).decode())
+        return out.decode()
