@@ -18,7 +18,7 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 # OPTIONS
 
 *--dir* _DIRECTORY_
-	The CA directory (default: pki).
+	The CA directory. The default is ./pki or, if that does not exist, the CA that *moat init* created.
 
 *--passphrase-file* _FILE_
 	Read the CA key's passphrase from _FILE_'s first line (*-* for standard input) instead of prompting.
@@ -48,8 +48,8 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	on its client URLs, because its JSON gateway also uses that certificate as a client.
 
 *pki list* [*--all*]
-	List certificates with their expiry and state. *--all* includes replaced certificates, which
-	remain valid until they expire or are revoked.
+	List certificates with their expiry and state. *--all* includes the certificates in tokens, and replaced
+	certificates, which remain valid until they expire or are revoked.
 
 *pki inspect* _NAME_
 	Show a certificate, or a CA such as *tls-1*.
@@ -64,6 +64,9 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Revoke every certificate issued to _NAME_, or one certificate by serial number, even one that this CA
 	issued outside moat. Then copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
+
+*pki attend*
+	Run the attendant of a cluster that *moat init* created, until SIGINT or SIGTERM. See CLUSTERS.
 
 *pki crl*
 	Create a certificate revocation list (CRL). Every command that uses the CA's key replaces a CRL that is
@@ -120,6 +123,31 @@ or else on 0.0.0.0. If the issuer certificate names a loopback host, the server 
 Clients accept a member's revoked intermediate CA until it expires (see SECURITY.md), so consider a
 shorter *life* for the profile *member*.
 
+# CLUSTERS
+
+The CA of a cluster that *moat init* created needs no files to be copied, except in a rotation. Its _attendant_ connects to
+the cluster as the user *moat-ca*, opens no port, and does the following:
+
+- It answers *moat join*, adds and promotes members, and deletes used and expired tokens. See *moat-invite*(1).
+- It renews the certificates that *moat init* and *moat join* gave to clients when they are 90 days old. They have the
+  profile *enrolled* and are valid for 825 days, unless policy.yaml defines that profile.
+- It renews its own certificate, even after it has expired, and the CRLs.
+- It publishes certificates below /\_moat/cert/ and CRLs below /\_moat/crl/, and restores these keys if they are changed.
+
+*pki attend* runs on any machine that has the CA directory and reaches the members' client URLs. It waits for a cluster
+that is down. Several attendants can use one directory at the same time. The log goes to standard error, as JSON with
+*-w json*. Its events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
+The Debian package runs it as moat-ca.service.
+
+*pki revoke*, *pki crl* and *pki renew* publish their result themselves. If the cluster cannot be reached, they say so and
+exit with 1; the change is stored, and the next attendant publishes it. Revoking a member also revokes its user
+_NAME_-admin. A member's issuer from *moat join* does not cover subdomains.
+
+An older copy of the CA directory can replace a lost one. It takes over the certificates and revocations that the
+original has published, after verifying their signatures.
+
+If the directory belongs to another account, root accesses it with that account's rights.
+
 # SSH
 
 *pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only that SSH
@@ -167,6 +195,9 @@ record
 crl.pem, crl.der
 	The CRL for servers.
 
+cluster, invitations/
+	The client URLs of the cluster that *moat init* created, and its invitations.
+
 ca/
 	The CAs' keys and certificates: tls-1, members-1, ssh-host-1 and ssh-user-1.
 
@@ -200,4 +231,4 @@ moat pki ssh user ann --principal deploy --key ~/.ssh/id_ed25519.pub
 
 # SEE ALSO
 
-*moat*(1), docs/howto/secure-cluster.md, docs/howto/certificates.md
+*moat*(1), *moat-init*(1), *moat-invite*(1), docs/howto/certificates.md, docs/howto/manual-certificates.md

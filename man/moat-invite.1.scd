@@ -1,0 +1,111 @@
+moat-invite(1)
+
+# NAME
+
+moat-invite - create a token with which a member or a client joins the cluster
+
+# SYNOPSIS
+
+*moat invite --member* [*--host* _HOST_] [*--replace* _NAME_] [*--standby*] [_OPTION_ ...]
+
+*moat invite --user* _NAME_ [*--read* _PATTERN_] [*--write* _PATTERN_] [*--root*] [_OPTION_ ...]
+
+*moat invite --list*
+
+*moat invite --cancel* _ID_
+
+# DESCRIPTION
+
+*moat invite* prints a *moat join* command with a token, and waits until the token has been used. Run it on the machine
+that has the CA, as the account that ran *moat init*. The cluster must be running.
+
+A token works once. Until then it is a secret: whoever has it gets what the invitation grants, and a member can read and
+change all data. The machine that joins generates its own keys, and sends only their public parts.
+
+While the command waits, it is the CA's _attendant_: it signs the newcomer's keys and adds the member or the user.
+Interrupting the wait loses nothing. The token then needs another attendant: moat-ca.service, a *moat init* in the
+foreground, or *moat pki attend*.
+
+# MEMBERS
+
+*--member*
+	Invite a member. It is added as a learner, and promoted to a voter when it has caught up. If the cluster cannot reach
+	its peer URL for 30 seconds, it is removed and its certificates are revoked; the token can then be used again.
+
+	The member's issuer covers the host of its peer URL and the loopback addresses. The member also gets the user
+	_NAME_-admin, with the role root. It cannot take the name of another member or of a user.
+
+*--host* _HOST_
+	Accept only a member whose peer URL has this IP address or DNS name.
+
+*--replace* _NAME_
+	Remove this member now, revoke its certificates and delete its user. The newcomer takes its name, unless *moat join*
+	is given *--name*. A member that is still connected to the cluster is not removed. _NAME_ may also be a member's ID,
+	or the name of a member that was already removed. Repeating the command prints the same token.
+
+*--standby*
+	Keep the member a learner. *moat ctl member promote* makes it a voter.
+
+While the cluster has fewer members than *moat init* was asked for, a learner is promoted only if the number of voters
+then becomes odd. The second member of three therefore stays a learner until the third has caught up.
+
+# USERS
+
+*--user* _NAME_
+	Invite a client that authenticates as this user. When the token is used, the user is created without a password, with
+	the role moat-user-_NAME_. _NAME_ has up to 64 letters, digits and the characters . \_ - @ and :.
+
+	Invite an existing user again for each further machine, or after its certificate has expired. The user keeps its
+	rights and its other certificates. If a key was stolen, first run *moat pki revoke* _NAME_.
+
+*--read* _PATTERN_, *--write* _PATTERN_
+	Allow reading, or reading and writing. A pattern that ends in \* is a prefix, and any other pattern is one key. Put
+	the pattern in quotation marks. For several patterns, repeat the option or separate them with commas.
+
+*--root*
+	Give the user the role root.
+
+# OPTIONS
+
+*--list*
+	List the invitations with their state, and who used them and when. Tokens are not shown. An invitation is listed until
+	30 days after its expiry. The states are *open*, *adding*, *joining*, *undoing*, *held* (the member waits for another
+	to be promoted with), *used*, *expired* and *cancelled*.
+
+*--cancel* _ID_
+	Cancel an invitation, given by its ID or its token. A newcomer that is still joining is removed. The token grants
+	nothing from then on, even if the cluster cannot be reached.
+
+*--valid* _TIME_
+	How long the token can be used, up to 30d (default: 1h).
+
+*--no-wait*
+	Exit after printing the token.
+
+*--ca-dir* _DIRECTORY_
+	The CA directory (default: the one that *moat init* created).
+
+*--passphrase-file* _FILE_
+	Read the CA key's passphrase from _FILE_'s first line (*-* for standard input) instead of prompting.
+
+*-w*, *--write-out* *simple*|*json*
+	With *json*, standard output has one object with *id*, *token*, *expires* and the invitation's terms, and progress
+	goes to standard error. *--list* prints an object with the array *invitations*.
+
+# EXIT STATUS
+
+0 if the token was used, or the wait was skipped or interrupted. 1 after an error, or if the token expired or was
+cancelled during the wait.
+
+# EXAMPLES
+
+```
+moat invite --user patroni --write '/service/*'
+moat invite --member --host 10.0.0.4
+moat invite --member --replace etcd-2
+```
+
+# SEE ALSO
+
+*moat-init*(1), *moat-join*(1), *moat-pki*(1), docs/howto/users-and-roles.md, docs/howto/replace-a-member.md,
+docs/howto/certificates.md
