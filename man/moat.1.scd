@@ -54,6 +54,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *proxy*
 	Run a proxy for the v2 API: *moat-proxy*(1).
 
+*invite*
+	Create a token with which a member or a client joins: *moat-invite*(1).
+
 *pki*
 	Issue, renew and revoke certificates: *moat-pki*(1).
 

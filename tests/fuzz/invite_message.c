@@ -12,7 +12,8 @@ union message {
     struct message_receipt receipt;
 };
 
-static void authenticate(const struct token *t, const char *label, struct slice json, struct buf *out)
+static void authenticate(const struct token *t, const char *label, struct slice json,
+                         struct buf *out)
 {
     uint8_t key[DIGEST_SHA256_LEN];
     uint8_t mac[DIGEST_SHA256_LEN];

@@ -12,7 +12,7 @@ from howto import CHECKOUT, Shell, blocks
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
 PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
 MANUAL, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MONITORING, MIGRATE = (
-    f"docs/howto/{name}.md" for name in ("manual-cluster", "users-and-roles", "certificates",
+    f"docs/howto/{name}.md" for name in ("manual-cluster", "users-and-roles", "manual-certificates",
     "backup-and-restore", "replace-a-member", "upgrade", "monitoring", "migrate-from-etcd"))
 PEERS = "/run/lab/peers"
 
@@ -90,7 +90,7 @@ def users_and_monitoring(scratch):
     has(site.shell.fails(f"{run} moat ctl {tls} --endpoints {targets[0]} get greeting"), "permission denied")
 
 
-@test("certificates: renewal, revocation and the rotation of both CAs keep the cluster usable")
+@test("manual-certificates: renewal, revocation and the rotation of both CAs keep the cluster usable")
 def certificates(scratch):
     site = secure_cluster(scratch)
     site.shell.sh("cp pki/policy.yaml policy; sed -i '/ client:/s/365d/40d/' pki/policy.yaml\n"

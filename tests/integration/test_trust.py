@@ -347,7 +347,7 @@ def advice(scratch):
 
 @test("the manual's recipe for revocation, run as written, locks the client out")
 def recipe(scratch):
-    steps = blocks("docs/howto/certificates.md", "Revocation without `--pki`")
+    steps = blocks("docs/howto/manual-certificates.md", "Revocation without `--pki`")
     copy, start, revoke = [step.text for step in steps]
 
     def shell(text):

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define DIAL_MS      1000u /* before the next endpoint is tried */
+#define LOCAL_URL    "https://127.0.0.1:2379"
 #define LOCK_WAIT_MS 60000u
 #define LOCK_POLL_MS 10u
 #define HISTORY_MAX  64u /* sentences that an invitation keeps */
@@ -120,11 +121,11 @@ static void on_trouble(void *arg, const char *sentence)
     err_set(&a->connect_error, RC_TIMEOUT, "%s", sentence);
 }
 
-static enum rc open_client(struct step *s, struct slice cert, struct slice servers)
+static enum rc open_client(struct step *s, const struct texts *urls, struct slice cert,
+                           struct slice servers)
 {
     struct attendant *a = s->a;
     AUTO(secret_buf_fini) struct buf key = {0};
-    const struct texts *urls = &s->cluster.endpoints;
     struct slice *endpoints = arena_alloc(&s->calls.arena, urls->n * sizeof(*endpoints));
     for (size_t i = 0; i < urls->n; i++)
         endpoints[i] = slice_str(urls->v[(a->first_endpoint + i) % urls->n]);
@@ -150,7 +151,7 @@ static enum rc open_client(struct step *s, struct slice cert, struct slice serve
 }
 
 /* The client is made again when the certificate, the trusted CAs or the endpoints have changed. */
-static enum rc update_client(struct step *s)
+static enum rc update_client(struct step *s, const struct texts *urls)
 {
     struct attendant *a = s->a;
     AUTO(buf_fini) struct buf basis = {0};
@@ -160,10 +161,10 @@ static enum rc update_client(struct step *s)
     if (rc == RC_OK)
         rc = atomic_file_read(step_printf(s, "%s/servers.pem", a->opt.dir), &basis, s->err);
     size_t servers_n = basis.n - cert_n;
-    for (size_t i = 0; i < s->cluster.endpoints.n; i++)
-        buf_append_str(&basis, s->cluster.endpoints.v[i]);
+    for (size_t i = 0; i < urls->n; i++)
+        buf_append_str(&basis, urls->v[i]);
     if (rc == RC_OK && (!a->client || !slice_eq(buf_slice(&basis), buf_slice(&a->client_basis)))) {
-        rc = open_client(s, slice_of(basis.p, cert_n), slice_of(basis.p + cert_n, servers_n));
+        rc = open_client(s, urls, slice_of(basis.p, cert_n), slice_of(basis.p + cert_n, servers_n));
         buf_clear(&a->client_basis);
         buf_append_slice(&a->client_basis, buf_slice(&basis));
     }
@@ -233,12 +234,35 @@ enum rc step_list_members(struct step *s)
     return update_endpoints(s);
 }
 
+/* A copy of the directory may have been restored on a member that it does not know of. Every
+ * member's certificate is also valid for the loopback address. */
+static enum rc try_this_machine(struct step *s)
+{
+    const char *url = LOCAL_URL;
+    if (texts_contain(s->cluster.endpoints, url))
+        return RC_TIMEOUT;
+    s->calls.timeout_ms = DIAL_MS;
+    enum rc rc = update_client(s, &(struct texts){&url, 1});
+    if (rc == RC_OK)
+        rc = step_list_members(s);
+    s->calls.timeout_ms = 0;
+    return rc;
+}
+
 enum rc step_connect(struct step *s)
 {
+    struct err *err = s->err;
+    struct err why = {0};
+    s->err = &why;
     enum rc rc = publish_renew(s);
     if (rc == RC_OK)
-        rc = update_client(s);
-    return rc == RC_OK ? step_list_members(s) : rc;
+        rc = update_client(s, &s->cluster.endpoints);
+    if (rc == RC_OK)
+        rc = step_list_members(s);
+    if (rc == RC_TIMEOUT)
+        rc = try_this_machine(s);
+    s->err = err;
+    return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
 /* ---- Sentences ---- */

@@ -4,6 +4,7 @@ foreach name : [
   'event',
   'issue',
   'lint',
+  'merge',
   'names',
   'revoke',
   'rotate',

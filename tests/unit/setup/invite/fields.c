@@ -53,10 +53,17 @@ static void test_wrong_values_are_refused(void **state)
 {
     (void)state;
     static const char *const wrong[] = {
-        "{\"text\":1}",     "{\"text\":\"a\\u0000\"}", "{\"list\":[1]}",
-        "{\"number\":-1}",  "{\"number\":9e18}",       "{\"id\":\"11112222333344445\"}",
-        "{\"id\":\"g\"}",   "{\"flag\":0}",            "{\"word\":\"three\"}",
-        "{} {}",            "[]",
+        "{\"text\":1}",
+        "{\"text\":\"a\\u0000\"}",
+        "{\"list\":[1]}",
+        "{\"number\":-1}",
+        "{\"number\":9e18}",
+        "{\"id\":\"11112222333344445\"}",
+        "{\"id\":\"g\"}",
+        "{\"flag\":0}",
+        "{\"word\":\"three\"}",
+        "{} {}",
+        "[]",
     };
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
         assert_int_equal(parse(slice_str(wrong[i]), NULL), RC_MALFORMED);

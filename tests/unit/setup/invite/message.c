@@ -15,7 +15,8 @@ static void test_an_answer_is_read_as_it_was_written(void **state)
     (void)state;
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf text = {0};
-    struct message_answer in = {.state = ANSWER_LEARNER, .note = "a \"b\"\n", .member_id = UINT64_MAX};
+    struct message_answer in = {
+        .state = ANSWER_LEARNER, .note = "a \"b\"\n", .member_id = UINT64_MAX};
     struct message_answer out;
     texts_add(&in.endpoints, &arena, "https://a:1");
     texts_add(&in.endpoints, &arena, "https://b:1");
@@ -43,8 +44,8 @@ static void test_a_changed_or_misplaced_message_is_refused(void **state)
     assert_int_equal(message_read(&token, MESSAGE_RECEIPT, buf_slice(&text), &arena, &receipt),
                      RC_PERMISSION);
     for (size_t i = 0; i < text.n; i++) {
-        assert_int_not_equal(message_read(&token, MESSAGE_ANSWER, slice_of(text.p, i), &arena, &out),
-                             RC_OK);
+        assert_int_not_equal(
+            message_read(&token, MESSAGE_ANSWER, slice_of(text.p, i), &arena, &out), RC_OK);
         text.p[i] ^= 1;
         assert_int_not_equal(message_read(&token, MESSAGE_ANSWER, buf_slice(&text), &arena, &out),
                              RC_OK);

@@ -1,0 +1,11 @@
+foreach name : [
+  'authority',
+  'fields',
+  'message',
+  'token',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['setup/invite'], cmocka]),
+    kwargs: tap)
+endforeach
