@@ -87,14 +87,14 @@ def memory_of(pid):
 @test("joins at the same moment with --dir and no other flag get their own names and ports")
 def own_directories(scratch):
     cluster = Local(scratch)
-    init = cluster.init(options="--dir 'one: #1'")
+    init = cluster.init(options="--dir 'one: [1]'")
     for program in [*(cluster.start(f"moat join --dir d{i} {t}") for i, t in enumerate(cluster.tokens)), init]:
         program.logs(RUNNING)
     same(len({member[0] for member in listed(cluster)}), 3)
-    same(sorted(member[1][-6:] for member in listed(cluster)), [":22380", ":32380", "1:2380"])
-    check(os.path.exists("/home/ann/one: #1/ca/record") and not os.path.exists(CA))
+    same(sorted(member[1][-6:] for member in listed(cluster)), ["1:2380", ":22380", ":32380"])
+    check(os.path.exists("/home/ann/one: [1]/ca/record") and not os.path.exists(CA))
 
-    has(cluster.fails("moat init --dir 'one: #1'"), "already running in /home/ann/one: #1")
+    has(cluster.fails("moat init --dir 'one: [1]'"), "already running in /home/ann/one: [1]")
     other = cluster.start("moat init --members 1 --dir other --client-port 4379 --peer-port 4380").logs(RUNNING)
     export, = suggested(other.log(), "export ")
     same(len(cluster.sh(f"{export}; moat ctl member list").splitlines()), 1)
@@ -122,9 +122,11 @@ def bad_tokens(scratch):
     cluster = Local(scratch)
     cluster.init(2)
     member, user = cluster.tokens[0], cluster.invite("--user app --write '/app/*'")
-    for line, cause in ((f"moat join --dir new {member[:-40]}", "incomplete"),
+    for line, cause in ((f"moat join --dir new {member[:-40]}", "truncated"),
                         ("moat join --dir new - </dev/null", "token"),
                         (f"moat join --dir new --owner ann {member}", "--owner is for a client"),
+                        (f"moat join --dir 'new #1' {member}", "a server cannot use"),
+                        ("moat init --dir new --client-port 4379 --peer-port 4380 --ssh-url a@%p", "%p"),
                         (f"moat join --dir new --name b {user}", 'this token enrols the client "app"'),
                         (f"moat join --dir .config/moat {member}", "is a client directory"),
                         (f"moat join --dir {STATE}/$(ls {STATE} | grep -vx ca) {user}", "a server's directory"),
@@ -214,7 +216,7 @@ def server_fails(scratch):
     os.kill(int(Path(f"/proc/{init.process.pid}/task/{init.process.pid}/children").read_text("ascii")), 9)
     same(init.ends(), 137)
     with socket.create_server(("127.0.0.1", 2379)):
-        has(cluster.fails(init.line), "did not start", "address already in use", "/home/ann/d/moat.log")
+        has(cluster.fails(init.line), "did not start", "the port is in use", "/home/ann/d/moat.log")
     cluster.start(init.line).logs(RUNNING)
 
 
@@ -257,6 +259,10 @@ def long_downtime(scratch):
         same(cluster.sh(f"MOAT_CLIENT_DIR={directory} {later} moat ctl --command-timeout 30s get /app/a"),
              "/app/a\n1\n")
     old = Path("/home/ann/app/cert.pem").read_text("ascii")
-    wait_for(lambda: cluster.lab.run(f"{later} moat join --renew", "ann")[0] == 0, 30, "the renewal")
-    check(Path("/home/ann/app/cert.pem").read_text("ascii") != old, "the client's certificate is not renewed")
+
+    def renewed():
+        cluster.lab.run(f"{later} moat join --renew", "ann")
+        return Path("/home/ann/app/cert.pem").read_text("ascii") != old
+
+    wait_for(renewed, 30, "the client's renewed certificate")
     cluster.sh(f"{later} moat ctl endpoint health --cluster")

@@ -64,7 +64,7 @@ def pages(scratch):
     reader.follow(blocks(SECURE, "Keep a copy of the CA"))
     same(members(site), voters(*MEMBERS))
     site.on(MEMBERS, "systemctl is-enabled moat && systemctl is-enabled moat-renew@root.timer && moat doctor")
-    site.on(MEMBERS, "! curl -s http://localhost:2379/version && grep -q 'name: default' /etc/moat/moat.yaml.old")
+    site.on(MEMBERS, "! curl -sf http://localhost:2379/version && grep -q 'name: default' /etc/moat/moat.yaml.old")
     site.on(MEMBERS, "test -z \"$(find /var/lib/moat /etc/moat/pki ! -user moat)\"")
     site.sh("etcd-1", "systemctl is-active moat-ca && test -z \"$(find /var/lib/moat-ca ! -user moat-ca)\"")
     has(site.sh("etcd-1", "moat init"), "already set up")

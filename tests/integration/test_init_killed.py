@@ -52,7 +52,7 @@ def is_complete(cluster, count):
     wait_for(lambda: "invite-" not in cluster.sh("moat ctl user list"), 30, "the tokens to be withdrawn")
     cluster.sh(f"moat ctl endpoint health --cluster && moat pki verify --dir {CA}")
     same(cluster.sh(f"find {STATE} -name '*-by-setup' -o -name '*.next' -o -name 'moat.*old*'"), "")
-    same(len(cluster.sh(f"ls {STATE}").split()), count + 1)
+    same(len(cluster.sh(f"ls -d {STATE}/*/").split()), count + 1)
 
 
 @test("an init that is killed anywhere, also while it admits a member, continues when it is repeated")

@@ -167,10 +167,13 @@ static enum rc plan_new_cluster(struct init *c)
         rc = preflight_check_ports(n);
     if (rc == RC_OK && n->plan.adopt)
         rc = first_store_open(&c->store, n);
+    bool had_ca_dir = rc != RC_OK || access(n->plan.ca_dir, F_OK) == 0;
     if (rc == RC_OK)
         rc = make_ca_dir(c);
     if (rc == RC_OK)
         rc = preflight_commit(n);
+    if (rc != RC_OK && !had_ca_dir)
+        (void)rmdir(n->plan.ca_dir);
     if (rc != RC_OK) {
         first_store_close(&c->store);
         preflight_undo(n);

@@ -3,9 +3,9 @@
 #include "cmd/setup/systemd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
-#include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
+#include "etcd/conf/value.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
 
@@ -25,7 +25,7 @@
 
 static enum rc advise_other_dir(struct node *n, enum rc rc)
 {
-    setup_advise(n->s, "Use a directory that this account can write to:");
+    setup_advise(n->s, "Use another directory:");
     setup_advise(n->s, "  %s", setup_command(n->s, "dir", "moat-member"));
     return rc;
 }
@@ -64,11 +64,13 @@ enum rc node_open(struct node *n, struct setup *s, const char *name)
     const char *given = flag_string(&s->cli->flags, "dir");
     struct err why = {0};
     *n = (struct node){.s = s, .lock = -1};
-    if (*given && text_check(slice_str(given), &why) != RC_OK)
-        return err_set(&s->err, RC_INVALID, "invalid --dir: %s", why.text);
     enum rc rc = places_init(&n->places, given, name, &s->err);
     if (rc != RC_OK)
         return rc;
+    if ((*given && conf_path_check(given, &why) != RC_OK) ||
+        conf_value_check(conf_flag_find(SLICE_LIT("data-dir")), n->places.data, &why) != RC_OK)
+        return advise_other_dir(n, err_set(&s->err, RC_INVALID, "a server cannot use \"%s\": %s",
+                                           *given ? given : n->places.dir, why.text));
     AUTO(mem_free_at) char *dir = os_disk_parent(n->places.config);
     n->dir = setup_text(s, "%s", dir);
     n->client_dir = setup_text(s, "%s/client", dir);

@@ -15,6 +15,7 @@ struct node {
     const char *dir;        /* the directory of moat.yaml */
     const char *client_dir; /* the member's own client directory, dir/client */
     const char *log;        /* the server's log file; NULL if it logs to standard error */
+    off_t log_start;        /* its size before the server was last started */
     struct account account; /* runs the server */
     bool managed;           /* systemd runs the server */
     bool created;           /* this command has created dir */

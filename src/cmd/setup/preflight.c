@@ -8,6 +8,7 @@
 #include "cmd/setup/systemd.h"
 #include "server/datadir/volume.h"
 #include "setup/profile/profile.h"
+#include "ssh/client/bastion.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -213,6 +214,33 @@ enum rc preflight_check_ports(struct node *n)
 
 /* ---- Taking the directories over ---- */
 
+/* This reads the settings and the key as the server will, without connecting. */
+static enum rc check_ssh(struct node *n)
+{
+    const struct plan *p = &n->plan;
+    const struct bastion_options ssh = {.url = {p->ssh_url, NULL, *p->ssh_id ? p->ssh_id : NULL},
+                                        .unattended = true};
+    struct blocking_loop loop;
+    if (!*p->ssh_url)
+        return *p->ssh_id ? err_set(&n->s->err, RC_INVALID, "--ssh-id needs --ssh-url") : RC_OK;
+    account_enter(&n->account);
+    bool unreadable = *p->ssh_id && euidaccess(p->ssh_id, R_OK) != 0 && errno == EACCES;
+    account_leave(&n->account);
+    if (unreadable && n->account.name) {
+        setup_advise(n->s, "Copy the key, and repeat the command with --ssh-id /etc/moat/ssh_key:");
+        setup_advise(n->s, "  install -o %s -m 600 %s /etc/moat/ssh_key", n->account.name,
+                     setup_word(n->s, p->ssh_id));
+        return err_set(&n->s->err, RC_PERMISSION, "the server's account %s cannot read %s",
+                       n->account.name, p->ssh_id);
+    }
+    enum rc rc = blocking_loop_init(&loop, &n->s->err);
+    if (rc != RC_OK)
+        return rc;
+    rc = bastion_open(loop.io, &ssh, &n->s->err);
+    blocking_loop_fini(&loop);
+    return rc;
+}
+
 enum rc preflight_clear_data(struct node *n)
 {
     enum store_state state = STORE_NONE;
@@ -239,6 +267,8 @@ enum rc preflight_commit(struct node *n)
 {
     struct setup *s = n->s;
     const char *data = n->places.data;
+    if (check_ssh(n) != RC_OK)
+        return s->err.rc;
     if (!store_exists(n) && volume_check(data, data, &s->err) != RC_OK) {
         setup_advise(s, "Free some space and repeat the command, or use --dir on another disk.");
         return RC_NO_SPACE;

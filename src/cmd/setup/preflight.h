@@ -20,8 +20,8 @@ MUST_USE enum rc preflight_clear_data(struct node *n);
 /* Fail if a member that has been set up has no data. It must not start again without it. */
 MUST_USE enum rc preflight_require_data(struct node *n);
 
-/* Create the data directory, check its free space, and store the plan as PLAN_BEGUN. Unless the
- * plan adopts the data, this includes preflight_clear_data. */
+/* Check the SSH settings and the free space, create the data directory, and store the plan as
+ * PLAN_BEGUN. Unless the plan adopts the data, this includes preflight_clear_data. */
 MUST_USE enum rc preflight_commit(struct node *n);
 
 /* After a refusal, start the package's server again if preflight_check_existing has stopped it. */

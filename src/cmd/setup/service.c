@@ -8,6 +8,7 @@
 #include "setup/profile/renew.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOG_TAIL_BYTES 4096
@@ -22,8 +23,9 @@ static void advise_log_file(struct node *n)
     if (fd < 0)
         return;
     off_t size = lseek(fd, 0, SEEK_END);
-    ssize_t got =
-        pread(fd, bytes, sizeof(bytes), size > LOG_TAIL_BYTES ? size - LOG_TAIL_BYTES : 0);
+    off_t start = n->log_start <= size ? n->log_start : 0; /* the file may have been rotated */
+    ssize_t got = pread(fd, bytes, sizeof(bytes),
+                        size - start > LOG_TAIL_BYTES ? size - LOG_TAIL_BYTES : start);
     close(fd);
     size_t end = got > 0 ? (size_t)got : 0;
     size_t from = end;
@@ -53,7 +55,9 @@ enum rc service_start(struct node *n)
         if (rc == RC_OK)
             rc = systemd_run(n->s, "start moat.service");
     } else if (!child_is_running()) {
+        struct stat log;
         store_await_unlocked(n);
+        n->log_start = n->log && stat(n->log, &log) == 0 ? log.st_size : 0;
         rc = child_start(n);
     }
     return rc == RC_OK ? RC_OK : advise_log(n, rc);
