@@ -10,6 +10,7 @@ import signal
 import socket
 import ssl
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cluster import Cluster
@@ -329,6 +330,25 @@ def gateway_identity(scratch):
     has(post(site, "/v3/kv/put", foreign, Authorization=token), '"revision"')
     has(post(site, "/v3/kv/put", own, Authorization=token), "permission denied")
     has(post(site, "/v3/kv/put", own, Authorization="stale.1"), "invalid auth token")
+
+
+@test("with --grpc-gateway-cert-auth, changes of other users do not fail a certificate's writes")
+def concurrent_changes(scratch):
+    site = with_users(scratch, "--grpc-gateway-cert-auth")
+    site.ca("issue", "root", "--profile", "client")
+
+    def repeat(name, path, body):
+        connection = site.connect(name, site.first)
+        for number in range(150):
+            connection.request("POST", path, json.dumps(body(number)))
+            has(connection.getresponse().read().decode(), '"header"')
+        connection.close()
+
+    with ThreadPoolExecutor() as pool:
+        changes = pool.submit(repeat, "root", "/v3/auth/role/add", lambda number: {"name": f"role{number}"})
+        repeat("ann", "/v3/kv/put", lambda _: {"key": b64("/ann/a")})
+        changes.result()
+    has(post(site, "/v3/kv/put", {"key": b64("/bob/a")}), "permission denied")
 
 
 @test("without --grpc-gateway-cert-auth, a certificate names no user in a JSON call")

@@ -131,6 +131,17 @@ static bool fits_with_name(struct api *a, const struct rpc_call *call, uint32_t 
     return size_is_allowed(a->member, &who, field, request);
 }
 
+/* A write fails if any user or role changes before it is applied, so that the client logs in again.
+ * A client with only a certificate has no login to repeat, and every invitation is such a change.
+ * Its write is therefore never outdated; it is still checked against the permissions that are in
+ * force when it is applied. Without --grpc-gateway-cert-auth, etcd's behaviour is kept. */
+static void exempt_certificate(const struct api *a, const struct rpc_call *call,
+                               struct auth_who *who)
+{
+    if (a->opt.access.json_as_name && !call->token.p && who->revision != 0)
+        who->revision = UINT64_MAX;
+}
+
 /* Propose the client's request unchanged, in its user's name. The call then waits for
  * write_done. */
 void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
@@ -138,6 +149,7 @@ void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, s
 {
     struct auth_who who;
     enum etcd_error e = access_caller(a, call, &who);
+    exempt_certificate(a, call, &who);
     if (e != ETCD_OK)
         access_deny(a, call, e, NULL);
     else if (!fits_with_name(a, call, field, request))
