@@ -229,6 +229,15 @@ def only_port_22(scratch):
         same(site.run("etcd-2", f"curl -m 0.2 https://etcd-1:{port}")[0], 28, "a timeout")
         wait_for(lambda n=before: dropped(site, "etcd-1") > n, WAIT_S, "a dropped packet")
 
+    site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
+    for block in preparation:
+        site.shell.run(block)
+    invite = site.start("etcd-1", "moat invite --member")
+    tokens_of(invite, 1)
+    has(site.sh("etcd-4", re.search("moat join moat1.*", invite.log())[0]), "is a voter")
+    same(invite.ends(), 0, invite.log())
+    same(sessions(site, "etcd-1", "10.0.0.4"), 1)
+
     # sshd restarts and loses its sessions. The members restart with a log so short that snapshots are needed.
     site.on(MEMBERS[:2], "printf 'snapshot-count: 10\\nsnapshot-catchup-entries: 10\\n' >>/etc/moat/moat.yaml"
             " && systemctl restart moat")
@@ -239,14 +248,6 @@ def only_port_22(scratch):
         site.run(host, f"systemctl reload ssh; kill -9 {' '.join(pids)}")
     eventually(site, "etcd-3", "endpoint health --cluster")
 
-    site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
-    for block in preparation:
-        site.shell.run(block)
-    invite = site.start("etcd-1", "moat invite --member")
-    tokens_of(invite, 1)
-    has(site.sh("etcd-4", re.search("moat join moat1.*", invite.log())[0]), "is a voter")
-    same(invite.ends(), 0, invite.log())
-    same(sessions(site, "etcd-1", "10.0.0.4"), 1)
     listed = json.loads(eventually(site, "etcd-1", "member list -w json"))["members"]
     eventually(site, "etcd-1", f"member remove {next(m['ID'] for m in listed if m['name'] == 'etcd-4'):x}")
 
@@ -255,12 +256,18 @@ def only_port_22(scratch):
             "nft 'add chain ip lost in { type filter hook input priority 0; }' && "
             "nft add rule ip lost in iif eth ip saddr != 10.0.0.100 drop")
     here = "--endpoints https://10.0.0.1:2379"
-    for number in range(40):
-        eventually(site, "etcd-1", f"{here} put lost {number}")
+    enough = {host: site.log(host).count("saved snapshot") + 3 for host in MEMBERS[:2]}
+
+    def trimmed():
+        site.run("etcd-1", f"for n in 1 2 3 4 5; do moat ctl {here} put filler $n; done")
+        return all(site.log(host).count("saved snapshot") >= count for host, count in enough.items())
+
+    wait_for(trimmed, 4 * WAIT_S, "a log that has moved on")
+    eventually(site, "etcd-1", f"{here} put lost 1")
     wait_for(lambda: "Timeout, server 10.0.0.3 not responding" in site.log("etcd-1"), WAIT_S, "the dead link")
     site.sh("etcd-3", "nft delete table ip lost")
     wait_for(lambda: "peer.state_received" in site.log("etcd-3"), WAIT_S, "a snapshot")
-    same(eventually(site, "etcd-3", "--endpoints https://10.0.0.3:2379 get lost"), "lost\n39\n")
+    same(eventually(site, "etcd-3", "--endpoints https://10.0.0.3:2379 get lost"), "lost\n1\n")
 
     wait_for(lambda: sessions(site, "etcd-1", "10.0.0.4") == 0, WAIT_S, "the end of the session")
     same(sessions(site, "etcd-1", "10.0.0.2"), 1)
