@@ -154,6 +154,7 @@ def named_key(scratch):
         cluster.sh(line)
         check(sshd.log().count("Accepted publickey") > before, line, "did not log in")
     has(cluster.sh("moat invite --member --no-wait"), "--ssh-id /home/ann/.ssh/member\n")
+    cluster.sh("chmod 0 .ssh/member && moat join --renew")  # as in the sandbox of moat-renew@root.service
 
 
 # ---- Hosts with only port 22 open ----

@@ -1,6 +1,7 @@
 #include "setup/profile/renew.h"
 
 #include "core/base/mem.h"
+#include "core/text/host_pattern.h"
 #include "core/text/shell_quote.h"
 #include "core/x509/cert.h"
 #include "etcd/client/client.h"
@@ -323,10 +324,28 @@ static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uin
     return RC_OK;
 }
 
+/* ssh_url is "" for direct connections. */
+static enum rc renew_by(const struct profile *p, const char *ssh_url, uint64_t timeout_ms,
+                        struct renew_result *out, struct err *err)
+{
+    struct blocking_loop loop = {.stop_fd = -1};
+    const struct bastion_options ssh = {
+        .url = {.url = *ssh_url ? ssh_url : NULL, .id = p->settings.ssh_id},
+        .try_names = true,
+        .unattended = true,
+    };
+    enum rc rc = blocking_loop_init(&loop, err);
+    if (rc == RC_OK)
+        rc = bastion_open(loop.io, &ssh, err);
+    if (rc == RC_OK)
+        rc = renew_on(p, &loop, timeout_ms, out, err);
+    blocking_loop_fini(&loop);
+    return rc;
+}
+
 enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out, struct err *err)
 {
     AUTO(profile_fini) struct profile p = {0};
-    struct blocking_loop loop = {.stop_fd = -1};
     struct err why = {0};
     enum rc rc = profile_read(&p, dir, &why);
     if (rc == RC_NOT_FOUND)
@@ -335,19 +354,14 @@ enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out
                        why.text);
     if (rc != RC_OK)
         return profile_damaged(&p, &why, err);
-    const struct bastion_options ssh = {
-        .url.url = *p.settings.ssh_url ? p.settings.ssh_url : NULL,
-        .url.id = p.settings.ssh_id,
-        .try_names = true,
-        .unattended = true,
-    };
-    rc = blocking_loop_init(&loop, err);
-    if (rc == RC_OK)
-        rc = bastion_open(loop.io, &ssh, err);
-    if (rc == RC_OK)
-        rc = renew_on(&p, &loop, timeout_ms, out, err);
-    blocking_loop_fini(&loop);
-    return rc;
+    rc = renew_by(&p, p.settings.ssh_url, timeout_ms, out, &why);
+    /* A member's SSH key belongs to the server's account, and the sandbox of moat-renew@root hides
+     * it even from root. The member on this machine can be reached without SSH. With %h the
+     * endpoints are the members' true addresses, and mutual TLS protects either route. */
+    if (rc != RC_OK && host_pattern_in_url(p.settings.ssh_url) &&
+        renew_by(&p, "", timeout_ms, out, &(struct err){0}) == RC_OK)
+        return RC_OK;
+    return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
 void renew_if_due(const struct profile *p, struct blocking_loop *loop)

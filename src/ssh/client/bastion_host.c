@@ -49,7 +49,8 @@ static void release(struct bastion_host *h)
 
 /* ---- Failures ---- */
 
-/* A starting server has no log on this loop. It reports the dial's error, or logs its next login.
+/* An unattended program without a log, such as a server at its start, reports only the dial's
+ * error.
  */
 static bool is_quiet(const struct bastion_host *h)
 {
@@ -113,7 +114,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
 static void on_notice(void *arg, const char *line, bool show)
 {
     const struct bastion_host *h = arg;
-    if (show)
+    if (show && !is_quiet(h))
         bastion_notice(h->bastion, hostname_of(h), line);
 }
 
