@@ -54,6 +54,7 @@ then becomes odd. The second member of three therefore stays a learner until the
 *--user* _NAME_
 	Invite a client that authenticates as this user. When the token is used, the user is created without a password, with
 	the role moat-user-_NAME_. _NAME_ has up to 64 letters, digits and the characters . \_ - @ and :.
+	Without *--read*, *--write* or *--root*, a new user can read only metrics, and the command warns about that.
 
 	Invite an existing user again for each further machine, or after its certificate has expired. The user keeps its
 	rights and its other certificates. If a key was stolen, first run *moat pki revoke* _NAME_.

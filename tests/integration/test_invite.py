@@ -60,7 +60,7 @@ def mistakes(scratch):
     (member,) = cluster.roles()
     for options, cause in (
             ("", "--member or --user"), ("--member --user a", "only one of"), ("--write /a", "need --user"),
-            ("--user a --write /a /b", "quotation marks"), ("--user a", "no rights"),
+            ("--user a --write /a /b", "quotation marks"),
             ("--user 'a b' --root", "not a valid name"), ("--user moat-ca --root", "reserved"),
             (f"--user {member} --root", "name of a member"), ("--user old --root", "moat pki revoke old"),
             ("--user a --read '/a/*/b'", "only at the end"), ("--user a --write ''", "--write is empty"),
@@ -71,6 +71,7 @@ def mistakes(scratch):
         check(status != 0, options)
         has(err, cause)
     has(cluster.sh("moat invite --list"), "no invitations")
+    has(cluster.sh("moat invite --no-wait --user a 2>&1"), "no rights on keys", "--write '/a/*'", "moat join")
     made = json.loads(cluster.sh("moat invite --user ' Ann@example.org\r' --root --no-wait -w json"))
     same((made["user"], made["state"], made["token"][:6]), ("Ann@example.org", "open", "moat1."))
 

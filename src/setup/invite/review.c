@@ -183,13 +183,17 @@ static enum rc review_user(struct step *s, const struct invitation_terms *t)
     if (rc != RC_OK || t->rights.root || t->rights.read.n + t->rights.write.n > 0)
         return rc;
     rc = accounts_find(s->calls.client, t->user, &exists, s->err);
-    if (rc != RC_OK || exists)
+    if (rc != RC_OK || exists || !s->a->opt.report)
         return rc;
-    return err_set(
-        s->err, RC_INVALID,
-        "the new user %s would have no rights: add --read, --write or --root, as in: moat "
-        "invite --user %s --write '/%s/*'",
-        t->user, t->user, t->user);
+    /* This suits Prometheus or a proxy, but is often an oversight. */
+    const char *warning =
+        step_printf(s,
+                    "warning: the new user %s will have no rights on keys, and can read only "
+                    "metrics. To grant rights, use --read, --write or --root, as in: moat "
+                    "invite --user %s --write '/%s/*'",
+                    t->user, t->user, t->user);
+    s->a->opt.report(s->a->opt.arg, &(struct attendant_event){ATTENDANT_TROUBLE, "", warning});
+    return RC_OK;
 }
 
 static enum rc explain_unknown_member(struct step *s, const char *name)
