@@ -14,6 +14,7 @@ job()
     check "Debian's etcdctl works with the files that join wrote" real_etcdctl
     check "Patroni runs PostgreSQL with the files that join wrote" patroni
     check "a revocation reaches all members" revocation
+    check "the gateway and the gRPC proxy serve this cluster as their samples say" secure_proxies
     check "an ordinary user's certificate is renewed by a user unit" user_timer
     check "moat doctor finds nothing on any member" doctor
     check "the CA's key is on no other machine and in no snapshot" ca_key
@@ -159,6 +160,27 @@ revocation()
     not on a sh -c 'find /var/lib/moat-ca ! -user moat-ca | grep .'
 }
 
+secure_proxies()
+{
+    on b systemctl start moat-gateway
+    # shellcheck disable=SC2016 # for the inner shell
+    on b sh -ec 'eval "$(moat ctl env)"; ETCDCTL_ENDPOINTS=https://127.0.0.1:23790 etcdctl put from/gateway hello'
+    enrol b "--user proxy" --dir /etc/moat/proxy --owner moat-proxy
+    echo 'trusted-proxy: proxy' | on b tee -a /etc/moat/moat.yaml
+    on b systemctl restart moat
+    on b sed -i 's/^#\(OPTIONS="--cacert\)/\1/' /etc/moat/grpc-proxy.env
+    on b systemctl start moat-grpc-proxy
+    on b moat ctl user add reader:password
+    on b moat ctl user grant-role reader root
+    says hello on b etcdctl --endpoints 127.0.0.1:23791 --user reader:password get from/gateway
+    not on b etcdctl --endpoints 127.0.0.1:23791 get from/gateway
+    on b systemctl start moat-renew@moat-proxy
+    on b moat ctl user delete reader
+    on b systemctl stop moat-gateway moat-grpc-proxy
+    on b sed -i '/^trusted-proxy/d' /etc/moat/moat.yaml
+    on b systemctl restart moat
+}
+
 as_ann()
 {
     on d runuser -u ann -- env XDG_RUNTIME_DIR=/run/user/1000 "$@"
@@ -270,7 +292,7 @@ renewals()
     # No alert of docs/alerts.yml fires: every TLS file is valid for more than a week.
     on a sh -c 'cd /root/.config/moat && curl -sf --cacert servers.pem --cert cert.pem --key key.pem \
         https://10.0.0.2:2379/metrics' | grep '^moat_tls_certificate_expiry_seconds' >"$work/expiry"
-    not sh -c 'awk "\$2 < 7 * 86400" "$0" | grep .' "$work/expiry"
+    awk '$2 < 7 * 86400 { print; exit 1 }' "$work/expiry"
 }
 
 replace_member()

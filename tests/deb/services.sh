@@ -57,6 +57,7 @@ hub()
     on a cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
     on a ssh -o StrictHostKeyChecking=accept-new 10.0.0.1 true
     says "Permission denied" on a ssh -o StrictHostKeyChecking=accept-new -p 2200 10.0.0.1 true
+    says "has no authorized key yet" on a journalctl -u moat-hub
     on a moat hub status
     says "0 errors" on a moat hub check
     says moat_hub_sessions on a curl -s http://localhost:2281/metrics

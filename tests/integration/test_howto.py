@@ -2,18 +2,16 @@
 
 import json
 import os
-import re
-import shutil
 
 from harness import LeftOut, check, has, peer, same, test, wait_for
 from hosts import Site
-from howto import CHECKOUT, Shell, blocks
+from howto import Shell, blocks
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
 PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
-MANUAL, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MONITORING, MIGRATE = (
+MANUAL, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MIGRATE = (
     f"docs/howto/{name}.md" for name in ("manual-cluster", "users-and-roles", "manual-certificates",
-    "backup-and-restore", "replace-a-member", "upgrade", "monitoring", "migrate-from-etcd"))
+    "backup-and-restore", "replace-a-member", "upgrade", "migrate-from-etcd"))
 PEERS = "/run/lab/peers"
 
 
@@ -62,9 +60,9 @@ def from_single_servers(scratch):
     same(voters(site), list(MEMBERS))
 
 
-@test("manual-cluster, users-and-roles, monitoring: each client has only the access that it needs")
-def users_and_monitoring(scratch):
-    site = Site(scratch, *MEMBERS, "monitor")
+@test("manual-cluster, users-and-roles: each client has only the access that it needs")
+def users(scratch):
+    site = Site(scratch, *MEMBERS)
     site.on(MEMBERS, "systemctl start moat")
     site.shell.follow(MANUAL, "Create the cluster")
     requires_certificates(site)
@@ -74,20 +72,6 @@ def users_and_monitoring(scratch):
     has(reader.fails("as_app get greeting"), "permission denied")
     has(reader.sh("ETCDCTL_USER=ann:$PASSWORD as_app get greeting"), "hello")
     has(reader.fails("ETCDCTL_USER=ann:$PASSWORD as_app put /app/color red"), "permission denied")
-
-    shutil.copy(CHECKOUT / "docs/alerts.yml", "/home/root")
-    Shell(site.lab).follow(MONITORING)
-    settings = blocks(MONITORING, language="yaml")[0].text
-    files = dict(re.findall(r"(\w+)_files?: \[?([^\]\n]+)", settings))
-    targets = re.search(r"targets: \[(.*)\]", settings)[1].split(", ")
-    same(targets, [host + ":2379" for host in MEMBERS])
-    scheme = re.search(r"scheme: (.*)", settings)[1]
-    run = "ssh root@monitor runuser -u prometheus --"
-    tls = f"--cacert {files['ca']} --cert {files['cert']} --key {files['key']}"
-    has(site.shell.sh(f"{run} cat {files['rule']}"), 'job="moat"')
-    for target in targets:
-        has(site.shell.sh(f"{run} curl -sSf {tls} {scheme}://{target}/metrics"), "etcd_server_has_leader")
-    has(site.shell.fails(f"{run} moat ctl {tls} --endpoints {targets[0]} get greeting"), "permission denied")
 
 
 @test("manual-certificates: renewal, revocation and the rotation of both CAs keep the cluster usable")

@@ -9,9 +9,11 @@ from pathlib import Path
 
 from harness import MOAT, LeftOut, check, has, run, same, test
 from hosts import Site
-from howto import CHECKOUT, Shell
+from howto import CHECKOUT, Shell, blocks
+from invited import form
 
 DEBIAN = CHECKOUT / "debian"
+MONITORING = "docs/howto/monitoring.md"
 EXPOSURE_MAX = 2.0
 EXPOSURE_EXCEPTIONS = {"moat-hub.service": 3.5}  # the hub starts as root
 
@@ -62,6 +64,32 @@ def hub_and_tunnel(scratch):
     request = "printf 'GET /version HTTP/1.0\\r\\n\\r\\n'"
     has(shell.sh(f"{request} | moat hub connect moat-tunnel/localhost:8001"), "etcdserver")
     has(shell.sh("moat hub check"), "1 key, 0 errors, 0 warnings")
+    shell.follow(MONITORING, "Monitor a hub")
+    job = blocks(MONITORING, "Monitor a hub", language="yaml")[0].text
+    name, target = re.search(r"(?s)job_name: (\S+).*targets: \[(.*)\]", job).groups()
+    has(site.lab.sh(f"curl -sSf {target}/metrics"), "moat_hub_endpoints 1")
+    has((CHECKOUT / "docs/alerts.yml").read_text("utf-8"), f'job="{name}"')
+
+
+@test("monitoring.md: Prometheus's files scrape every member of a cluster that init made, and read no key")
+def monitoring(scratch):
+    members = ("etcd-1", "etcd-2", "etcd-3")
+    site = Site(scratch, *members, "monitor")
+    form(site, *members)
+    site.shell.follow(MONITORING, "Scrape the metrics")
+    settings = blocks(MONITORING, "Scrape the metrics", language="yaml")[0].text
+    files = dict(re.findall(r"(\w+)_files?: \[?([^\]\n]+)", settings))
+    targets = re.search(r"targets: \[(.*)\]", settings)[1].split(", ")
+    scheme = re.search(r"scheme: (.*)", settings)[1]
+    listed = site.sh("etcd-1", "moat ctl member list")
+    same(sorted(re.findall(r"(\S+:2379),", listed)), [f"{scheme}://{target}" for target in targets])
+    rules = CHECKOUT / files["rule"].removeprefix("/usr/share/doc/moat/")
+    has(rules.read_text("utf-8"), 'job="moat"')
+    user = "ssh root@monitor runuser -u prometheus --"
+    tls = f"--cacert {files['ca']} --cert {files['cert']} --key {files['key']}"
+    for target in targets:
+        has(site.shell.sh(f"{user} curl -sSf {tls} {scheme}://{target}/metrics"), "etcd_server_has_leader")
+    has(site.shell.fails(f"{user} moat ctl {tls} --endpoints {targets[0]} get a"), "permission denied")
 
 
 def keygen(path):
