@@ -27,7 +27,7 @@ def await_published(cluster, key, path):
     wait_for(lambda: value_of(cluster, key) == Path(path).read_text("ascii"), WAIT_S, key)
 
 
-@test("attend: the service waits for its cluster, restores what was overwritten, and stops on SIGTERM")
+@test("the service waits for its cluster, restores what was overwritten, and stops on SIGTERM")
 def service(scratch):
     cluster = Unattended(scratch)
     attendant = cluster.attend()
@@ -54,7 +54,7 @@ def service(scratch):
     cluster.stop(attendant)
 
 
-@test("attend: after years, it renews its own certificate and the lists; after 90 days, each key of a user")
+@test("after years, it renews its own certificate and the lists; after 90 days, each key of a user")
 def renewal(scratch):
     cluster = Unattended(scratch)
     attendant = cluster.attend()
@@ -77,7 +77,7 @@ def renewal(scratch):
     has(attendant.log(), "Renewed the attendant's own certificate")
 
 
-@test("attend: a revocation reaches every member without an attendant, also from an old copy of the CA")
+@test("a revocation reaches every member without an attendant, also from an old copy of the CA")
 def revocation(scratch):
     cluster = Local(scratch)
     init = cluster.init(3)
@@ -115,7 +115,7 @@ def memory_of(pid):
                 yield memory.read(end - start)
 
 
-@test("attend: the CA's keys are in no server, log or snapshot, and no lasting private key travels")
+@test("the CA's keys are in no server, log or snapshot, and no lasting private key travels")
 def keys_stay(scratch):
     cluster = Local(scratch).form()
     cluster.enrol("--user app --root", "--dir app")
@@ -140,7 +140,7 @@ def keys_stay(scratch):
         check(not any(secret in data for data in memory_of(pid) for secret in secrets), "the server", pid)
 
 
-@test("attend: root works in another account's CA directory with that account's rights")
+@test("root works in another account's CA directory with that account's rights")
 def as_owner(scratch):
     cluster = Unattended(scratch)
     lab = cluster.lab
@@ -159,7 +159,7 @@ def as_owner(scratch):
     same(Path("/etc/precious").read_text("ascii"), "root's")
 
 
-@test("attend: a CA with a passphrase serves invitations while invite waits")
+@test("a CA with a passphrase serves invitations while invite waits")
 def passphrase(scratch):
     cluster = Local(scratch)
     cluster.lab.write("phrase", "correct horse\n", "ann")

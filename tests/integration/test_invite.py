@@ -19,7 +19,7 @@ def await_cleanup(cluster):
     wait_for(lambda: not leftovers(cluster), WAIT_S, "the deletion of the tokens' users and keys")
 
 
-@test("invite: a user gets exactly its rights, and the used token is worthless")
+@test("a user gets exactly its rights, and the used token is worthless")
 def user(scratch):
     cluster = Unattended(scratch)
     invite = cluster.start("moat invite --ca-dir ca --user app --write '/app/*' --read /motd --read '/pub/*'")
@@ -49,7 +49,7 @@ def user(scratch):
     wait_for(lambda: value_of(cluster, "/_moat/cert/app").count("BEGIN") == 2, WAIT_S, "both certificates")
 
 
-@test("invite: mistakes on the command line are explained, and create nothing")
+@test("mistakes on the command line are explained, and create nothing")
 def mistakes(scratch):
     cluster = Local(scratch)
     has(cluster.fails("moat invite --member"), "no CA on this machine", "moat init", "--ca-dir")
@@ -76,7 +76,7 @@ def mistakes(scratch):
     same((made["user"], made["state"], made["token"][:6]), ("Ann@example.org", "open", "moat1."))
 
 
-@test("invite: an expired, cancelled or foreign token and a wrong clock each get their message")
+@test("an expired, cancelled or foreign token and a wrong clock each get their message")
 def bad_tokens(scratch):
     cluster = Unattended(scratch)
     token = cluster.invite("--user app --root")
@@ -101,7 +101,7 @@ def bad_tokens(scratch):
     has(cluster.fails(f"moat join --dir app {token}"), "from another cluster")
 
 
-@test("invite: a request gets only what the invitation grants, whatever is in the mailbox")
+@test("a request gets only what the invitation grants, whatever is in the mailbox")
 def requests(scratch):
     cluster = Unattended(scratch)
     (first,) = cluster.roles()
@@ -138,7 +138,7 @@ def requests(scratch):
     same((states(cluster)["b"], states(cluster)["b-admin"], leftovers(cluster)), ("revoked", "revoked", []))
 
 
-@test("invite: an unreachable newcomer is removed and revoked, and the token can be used again")
+@test("an unreachable newcomer is removed and revoked, and the token can be used again")
 def unreachable(scratch):
     cluster = Unattended(scratch)
     invite = cluster.start("moat invite --ca-dir ca --member --standby")
@@ -162,7 +162,7 @@ def unreachable(scratch):
     has(cluster.sh("moat ctl get /_moat/learner/ --prefix"), "standby")
 
 
-@test("invite: the second of three members stays a learner until a third has caught up")
+@test("the second of three members stays a learner until a third has caught up")
 def founders(scratch):
     cluster = Local(scratch)
     init = cluster.init(3)
@@ -177,7 +177,7 @@ def founders(scratch):
     same(len(json.loads(Path(CA + "/cluster").read_text("ascii"))["endpoints"]), 3)
 
 
-@test("invite: --replace removes only a lost member, revokes its certificates and passes on its name")
+@test("--replace removes only a lost member, revokes its certificates and passes on its name")
 def replace(scratch):
     cluster = Local(scratch)
     cluster.init(3)
@@ -196,7 +196,7 @@ def replace(scratch):
     same(states(cluster, CA)["b"], "good")
 
 
-@test("invite: attendants that are killed at any write are continued by the next, with one certificate")
+@test("attendants that are killed at any write are continued by the next, with one certificate")
 def killed(scratch):
     cluster = Unattended(scratch)
     cluster.lab.needs("strace")

@@ -61,8 +61,10 @@ void pki_enter(struct pki *p)
 
 enum rc pki_publish(struct pki *p, struct err *err)
 {
-    const struct attendant_options opt = {
-        .dir = p->dir, .passphrase = (const char *)p->passphrase.p, .stop_fd = -1};
+    const struct attendant_options opt = {.dir = p->dir,
+                                          .passphrase = (const char *)p->passphrase.p,
+                                          .verified = true,
+                                          .stop_fd = -1};
     struct attendant *a = NULL;
     ca_close(&p->a);
     enum rc rc = attendant_new(&opt, &a, err);

@@ -10,7 +10,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define KEPT_S (30 * 86400L) /* how long after its expiry a finished invitation is listed */
+#define QUIET_WAIT_S 3             /* a shorter wait to add a member is not reported */
+#define KEPT_S       (30 * 86400L) /* how long after its expiry a finished invitation is listed */
 
 /* An unfinished invitation during one step. */
 struct visit {
@@ -72,7 +73,7 @@ static enum rc act_on_grant(struct step *s, const struct invitation *i, enum gra
     if (action == DESCRIBE)
         ca_close(&ca);
     else
-        rc = authority_close(&ca, rc, s->err);
+        rc = step_close_ca(s, &ca, rc);
     pki_key_free(client_key);
     pki_key_free(issuer_key);
     return rc;
@@ -86,7 +87,7 @@ static enum rc revoke_names(struct step *s, const char *const *names, size_t n)
     for (size_t k = 0; k < n && rc == RC_OK; k++)
         if (ca_find(&ca, names[k]))
             rc = ca_revoke(&ca, names[k], &count, s->err);
-    return authority_close(&ca, rc, s->err);
+    return step_close_ca(s, &ca, rc);
 }
 
 /* ---- Preparing ---- */
@@ -233,7 +234,7 @@ static enum rc add(struct step *s, struct invitation *i)
     const char *waits_for = "";
     enum rc rc = is_member(i) ? members_add_learner(s, i, &waits_for) : RC_OK;
     if (rc == RC_AGAIN) {
-        if (strcmp(waits_for, i->waits_for) == 0)
+        if (strcmp(waits_for, i->waits_for) == 0 || s->now_s - i->used_s < QUIET_WAIT_S)
             return RC_OK;
         i->waits_for = waits_for;
         return step_note(s, i, "%s waits: %s", i->request.name, waits_for);

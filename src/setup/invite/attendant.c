@@ -1,11 +1,13 @@
 #include "setup/invite/attendant.h"
 
 #include "core/base/mem.h"
+#include "core/base/secret.h"
 #include "setup/invite/inner.h"
 
 #include <stdlib.h>
 
-/* The pause between steps: while a newcomer is joining, while a token is open, and otherwise. */
+/* The pause between steps: for BUSY_S after a request, while a token is open, and otherwise. */
+#define BUSY_S  5
 #define BUSY_MS 50u
 #define OPEN_MS 200u
 #define IDLE_MS 1000u
@@ -24,8 +26,8 @@ static enum rc check_directory(struct attendant *a, struct err *err)
     enum rc rc = step_begin(&s, a, err);
     if (rc == RC_OK)
         rc = step_read_ca(&s, &ca);
-    if (rc == RC_OK)
-        rc = ca_unlock(&ca, a->opt.passphrase, err);
+    if (rc == RC_OK && !a->opt.verified)
+        rc = step_unlock_ca(&s, &ca);
     ca_close(&ca);
     if (rc == RC_OK)
         rc = invitations_load(a->opt.dir, &a->known, err);
@@ -54,6 +56,9 @@ void attendant_free(struct attendant *a)
     client_free(a->client);
     blocking_loop_fini(&a->loop);
     identity_close(&a->identity);
+    for (size_t i = 0; i < a->keys_n; i++)
+        secret_buf_fini(&a->keys[i]);
+    free(a->keys);
     buf_fini(&a->client_basis);
     buf_fini(&a->published);
     invitations_fini(&a->known);
@@ -125,11 +130,12 @@ enum rc attendant_step(struct attendant *a, struct err *err)
 static uint64_t pause_ms(const struct attendant *a)
 {
     uint64_t ms = IDLE_MS;
+    int64_t now_s = calls_now_s();
     for (size_t k = 0; k < a->known.n && a->trouble == RC_OK; k++) {
         const struct invitation *i = &a->known.v[k];
-        if (i->state > INVITATION_OPEN && i->state < INVITATION_HELD && !*i->waits_for)
+        if (i->state > INVITATION_OPEN && !invitation_is_finished(i) && now_s - i->used_s < BUSY_S)
             return BUSY_MS;
-        ms = *i->token || i->state == INVITATION_ADDING ? OPEN_MS : ms;
+        ms = *i->token || i->state < INVITATION_HELD ? OPEN_MS : ms;
     }
     return ms;
 }

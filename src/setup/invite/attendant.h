@@ -28,7 +28,8 @@ struct attendant_event { /* valid during the callback */
 struct attendant_options { /* the strings must outlive the attendant */
     const char *dir;
     const char *passphrase; /* NULL if the CA's keys are not encrypted */
-    int stop_fd;            /* calls return RC_CANCELED while it is readable; -1 for none */
+    bool verified; /* the caller has just used the passphrase, so it is not checked again */
+    int stop_fd;   /* calls return RC_CANCELED while it is readable; -1 for none */
     void (*report)(void *arg, const struct attendant_event *event); /* may be NULL */
     void *arg;
 };

@@ -77,21 +77,7 @@ enum rc cluster_file_write(const struct ca_dir *ca, const struct cluster_file *f
     return atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_PUBLIC, err);
 }
 
-/* ---- Opening ---- */
-
-enum rc authority_open(struct ca_dir *ca, const char *dir, const char *passphrase, struct err *err)
-{
-    enum rc rc = ca_open(ca, dir, CHAIN_LOG_WRITE, calls_now_s(), err);
-    return rc == RC_OK ? ca_unlock(ca, passphrase, err) : rc;
-}
-
-enum rc authority_close(struct ca_dir *ca, enum rc rc, struct err *err)
-{
-    if (rc == RC_OK)
-        rc = ca_finish(ca, err);
-    ca_close(ca);
-    return rc;
-}
+/* ---- Checks ---- */
 
 bool authority_exists(const char *dir)
 {

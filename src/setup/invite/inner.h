@@ -27,12 +27,6 @@ MUST_USE enum rc cluster_file_read(const char *dir, struct arena *arena, struct 
 MUST_USE enum rc cluster_file_write(const struct ca_dir *ca, const struct cluster_file *f,
                                     struct err *err);
 
-/* Open the CA directory for writing and read its keys. authority_close then writes the derived
- * files if rc is RC_OK, and releases the lock. Make no request to the cluster in between. */
-MUST_USE enum rc authority_open(struct ca_dir *ca, const char *dir, const char *passphrase,
-                                struct err *err);
-MUST_USE enum rc authority_close(struct ca_dir *ca, enum rc rc, struct err *err);
-
 /* ---- grant.c ---- */
 
 /* The certificates of one newcomer. The member's fields are NULL for a user. */
@@ -66,6 +60,8 @@ struct attendant {
     struct identity identity;
     struct client *client;   /* NULL until the first step, and after a failure */
     struct buf client_basis; /* what the client was made from, without the key */
+    struct buf *keys; /* the decrypted keys of a CA with a passphrase, as PEM; by index of the CA */
+    size_t keys_n;
     size_t first_endpoint;
     struct err connect_error;
     struct buf published; /* identifies the CA's record and the cluster's keys when they agreed */
@@ -100,7 +96,11 @@ MUST_USE enum rc step_list_members(struct step *s);
 /* Take the attendants' lock and load the invitations. Returns RC_LOCKED if another attendant keeps
  * the lock, at once and without a message unless `wait` is set. */
 MUST_USE enum rc step_lock(struct step *s, bool wait);
+/* Open the CA directory for writing and read its keys. step_close_ca then writes the derived files
+ * if rc is RC_OK, and releases the lock. Make no request to the cluster in between. */
 MUST_USE enum rc step_open_ca(struct step *s, struct ca_dir *ca);
+MUST_USE enum rc step_close_ca(struct step *s, struct ca_dir *ca, enum rc rc);
+MUST_USE enum rc step_unlock_ca(struct step *s, struct ca_dir *ca);
 MUST_USE enum rc step_read_ca(struct step *s, struct ca_dir *ca); /* without the lock and keys */
 MUST_USE enum rc step_save_cluster(struct step *s);
 

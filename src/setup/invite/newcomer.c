@@ -17,9 +17,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define POLL_MS_MIN 20u /* the pause between reads of the mailbox grows from this to POLL_MS_MAX   \
-                         */
+#define POLL_MS_MIN                                                                                \
+    20u /* the pause between reads of the mailbox grows from this to POLL_MS_MAX                   \
+         */
 #define POLL_MS_MAX  500u
+#define DELETION_MS  1000u /* how long the attendant is given to act on the receipt */
 #define DIAL_MS      3000u
 #define WRITES_MAX   10u /* attempts to write the request while others change the mailbox */
 #define ACCOUNT_TEXT 4096
@@ -362,6 +364,20 @@ enum rc newcomer_await_answer(struct newcomer *n, uint64_t deadline_ns, struct m
     }
 }
 
+/* Usually the token is thus worthless by the time that `moat join` reports success. */
+static void await_deletion(struct newcomer *n)
+{
+    uint64_t deadline_ns = blocking_deadline(DELETION_MS);
+    enum rc rc = RC_OK;
+    while (rc == RC_OK && blocking_now_ns() < deadline_ns) {
+        AUTO(calls_fini) struct calls c = {.timeout_ms = POLL_MS_MAX};
+        struct contents box;
+        rc = calls_pause(n->loop, blocking_deadline(POLL_MS_MIN));
+        if (rc == RC_OK)
+            rc = read_mailbox(n, &c, &box);
+    }
+}
+
 enum rc newcomer_send_receipt(struct newcomer *n, struct err *err)
 {
     AUTO(calls_fini) struct calls c = {.client = n->client};
@@ -370,7 +386,9 @@ enum rc newcomer_send_receipt(struct newcomer *n, struct err *err)
     struct err why = {0};
     message_write(n->token, MESSAGE_RECEIPT, &(struct message_receipt){n->request_id}, &text);
     enum rc rc = calls_put(&c, key, buf_slice(&text));
-    if (rc != RC_OK)
+    if (rc == RC_OK)
+        await_deletion(n);
+    else
         rc = explain(n, &c, rc, &why);
     /* If the token no longer works, the receipt has nothing left to do. */
     return rc == RC_OK || rc == RC_PERMISSION ? RC_OK : err_set(err, rc, "%s", why.text);

@@ -92,7 +92,7 @@ static enum rc make_token(struct step *s, struct invitation *i)
         rc = add_anchors(&ca, &t, s->err);
     if (rc == RC_OK)
         rc = add_certificate(s, &ca, terms->valid_s, &t);
-    rc = authority_close(&ca, rc, s->err);
+    rc = step_close_ca(s, &ca, rc);
     if (rc != RC_OK)
         return rc;
     token_write(&t, &text);

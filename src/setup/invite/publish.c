@@ -130,7 +130,7 @@ enum rc publish_renew(struct step *s)
             rc = renew_own(s, &ca);
         if (rc == RC_OK)
             rc = renew_clients(s, &ca);
-        rc = authority_close(&ca, rc, s->err);
+        rc = step_close_ca(s, &ca, rc);
     }
     if (rc == RC_OK) {
         a->renewed_s = s->now_s;

@@ -3,6 +3,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
 
 #include <errno.h>
@@ -56,9 +57,51 @@ enum rc step_end(struct step *s, enum rc rc)
 
 /* ---- The CA directory ---- */
 
+static bool use_decrypted_keys(const struct attendant *a, struct ca_dir *ca)
+{
+    bool all = a->keys_n == ca->cas_n;
+    for (size_t i = 0; i < ca->cas_n && all; i++) {
+        struct ca *one = &ca->cas[i];
+        all =
+            one->retired || (pki_key_read(buf_slice(&a->keys[i]), NULL, &one->key, NULL) == RC_OK &&
+                             pki_cert_matches_key(one->chain.v[0], one->key));
+    }
+    return all;
+}
+
+/* Decrypting a key is slow by design. Keeping the result reveals no more than keeping the
+ * passphrase does. */
+enum rc step_unlock_ca(struct step *s, struct ca_dir *ca)
+{
+    struct attendant *a = s->a;
+    if (use_decrypted_keys(a, ca))
+        return RC_OK;
+    enum rc rc = ca_unlock(ca, a->opt.passphrase, s->err);
+    if (rc != RC_OK || !a->opt.passphrase)
+        return rc;
+    while (a->keys_n > 0)
+        secret_buf_fini(&a->keys[--a->keys_n]);
+    a->keys = mem_realloc(a->keys, ca->cas_n * sizeof(*a->keys));
+    for (; a->keys_n < ca->cas_n; a->keys_n++) {
+        a->keys[a->keys_n] = (struct buf){0};
+        if (ca->cas[a->keys_n].key)
+            pki_key_write(ca->cas[a->keys_n].key, &a->keys[a->keys_n]);
+    }
+    return RC_OK;
+}
+
 enum rc step_open_ca(struct step *s, struct ca_dir *ca)
 {
-    return authority_open(ca, s->a->opt.dir, s->a->opt.passphrase, s->err);
+    enum rc rc = ca_open(ca, s->a->opt.dir, CHAIN_LOG_WRITE, calls_now_s(), s->err);
+    return rc == RC_OK ? step_unlock_ca(s, ca) : rc;
+}
+
+enum rc step_close_ca(struct step *s, struct ca_dir *ca, enum rc rc)
+{
+    if (rc == RC_OK)
+        rc = ca_finish(ca, s->err);
+    ca_close(ca);
+    return rc;
 }
 
 enum rc step_read_ca(struct step *s, struct ca_dir *ca)

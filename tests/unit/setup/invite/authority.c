@@ -95,8 +95,11 @@ static void test_an_issuer_covers_no_other_host_even_after_a_renewal(void **stat
         assert_false(covers(&f, "b.example.org"));
         assert_false(covers(&f, "example.com"));
         assert_false(covers(&f, "10.0.0.1"));
-        lab_ok(authority_open(&ca, "pki", NULL, &err), &err);
-        lab_ok(authority_close(&ca, ca_renew(&ca, "a", false, &err), &err), &err);
+        lab_ok(ca_open(&ca, "pki", CHAIN_LOG_WRITE, calls_now_s(), &err), &err);
+        lab_ok(ca_unlock(&ca, NULL, &err), &err);
+        lab_ok(ca_renew(&ca, "a", false, &err), &err);
+        lab_ok(ca_update_files(&ca, &err), &err);
+        ca_close(&ca);
     }
 }
 
