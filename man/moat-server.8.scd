@@ -22,6 +22,11 @@ Each flag *--some-flag* can also be set as *ETCD\_SOME\_FLAG*; setting both is a
 variables cause a warning. All flags of etcd 3.4 to 3.7 are recognized:
 an unsupported flag prevents startup, and a flag without effect is logged.
 
+At startup, the server checks its settings and files with the rules of *moat-doctor*(1). Each warning has the
+rule's *id* and a *fix*. Its event is *config.problem*, unless the rule has an event of its own, such as
+*tls.expired*. A missing revocation list, a readable CA key and missing compaction are not logged under
+the name *etcd* or with kubeadm's flags.
+
 # OPTIONS
 
 ## Member

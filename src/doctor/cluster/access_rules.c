@@ -12,7 +12,8 @@ static bool is_reported(const struct exam *e, const struct rule_finding *f)
 {
     for (size_t i = 0; i < e->report->n; i++)
         if (strcmp(e->report->v[i].rule->id, f->rule->id) == 0 &&
-            strcmp(e->report->v[i].cause, f->cause) == 0)
+            (strcmp(e->report->v[i].cause, f->cause) == 0 ||
+             strcmp(e->report->v[i].where, f->where) == 0))
             return true;
     return false;
 }

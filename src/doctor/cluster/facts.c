@@ -2,6 +2,7 @@
 #include "core/base/ip.h"
 #include "core/text/address.h"
 #include "doctor/cluster/inner.h"
+#include "net/io/address.h"
 
 bool url_is_loopback(struct slice url)
 {
@@ -12,6 +13,15 @@ bool url_is_loopback(struct slice url)
                     (ip_parse(at.host, ip) == 4 && ip[0] == 127);
     fetch_endpoint_fini(&at);
     return loopback;
+}
+
+static bool url_is_own(const char *url)
+{
+    struct fetch_endpoint at;
+    fetch_endpoint_parse(slice_str(url), &at);
+    bool own = !at.path && io_host_is_own(at.host);
+    fetch_endpoint_fini(&at);
+    return own;
 }
 
 static bool list_has(struct slice list, struct slice item)
@@ -30,6 +40,7 @@ const struct machine_server *exam_local_server(const struct exam *e, const struc
         /* Every single server has the same default name and peer URL. */
         bool elsewhere = url_is_loopback(m->listed->peer_urls[0]) && m->server &&
                          !url_is_loopback(slice_str(m->server->url)) &&
+                         !url_is_own(m->server->url) &&
                          !list_has(slice_str(s->client_urls), slice_str(m->server->url));
         if ((m->listed->name.n == 0 || slice_is(m->listed->name, s->name)) && !elsewhere &&
             list_has(slice_str(s->peer_urls), m->listed->peer_urls[0]))

@@ -3,10 +3,12 @@
 #include "core/text/yaml.h"
 #include "doctor/machine/inner.h"
 #include "setup/profile/places.h"
+#include "setup/profile/profile.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DEBIAN_ETCD_FILE "/etc/default/etcd"
@@ -21,11 +23,18 @@ static void append_variables(struct origin *o, const char *text)
     origin_append_variables(o, &o->env, slice_str(text));
 }
 
-void configs_add_file(struct scan *s, const char *path, bool expected)
+/* The server is assumed to run as the owner of the file `owned`. */
+static void add_file(struct scan *s, const char *path, const char *owned, bool expected)
 {
     struct program p = {.expected = expected};
+    struct stat st;
     origin_init(&p.origin);
-    for (char *const *entry = s->opt->envp; entry && *entry; entry++)
+    if (stat(owned, &st) == 0) {
+        p.origin.uid = st.st_uid;
+        p.origin.groups[0] = st.st_gid;
+    }
+    bool own = p.origin.uid == geteuid();
+    for (char *const *entry = s->opt->envp; own && entry && *entry; entry++)
         if (strncmp(*entry, "ETCD_", strlen("ETCD_")) != 0)
             origin_append(&p.origin, &p.origin.env, slice_str(*entry));
     append(&p.origin, "moat");
@@ -36,11 +45,16 @@ void configs_add_file(struct scan *s, const char *path, bool expected)
     program_add(s, &p);
 }
 
+void configs_add_file(struct scan *s, const char *path, bool expected)
+{
+    add_file(s, path, path, expected);
+}
+
 /* ---- This account's members ---- */
 
 static void add_member_in(struct scan *s, const char *dir, const char *name)
 {
-    AUTO(mem_free_at) char *config = mem_printf("%s/%s/moat.yaml", dir, name);
+    AUTO(mem_free_at) char *config = mem_printf("%s%s%s/moat.yaml", dir, *name ? "/" : "", name);
     if (access(config, F_OK) == 0)
         configs_add_file(s, config, true);
 }
@@ -56,6 +70,11 @@ static void add_own_members(struct scan *s)
         free(names[i]);
     }
     free(names);
+    AUTO(mem_free_at) char *ca = profile_find_ca(); /* `moat init --dir D` creates D/ca */
+    if (ca && slice_has_suffix(slice_str(ca), SLICE_LIT("/ca"))) {
+        *strrchr(ca, '/') = '\0';
+        add_member_in(s, ca, "");
+    }
 }
 
 /* ---- The system's ---- */
@@ -71,7 +90,8 @@ static void add_moat(struct scan *s)
         p.expected = enrolled;
         program_add(s, &p);
     }
-    configs_add_file(s, PLACES_SYSTEM_CONFIG, enrolled);
+    add_file(s, PLACES_SYSTEM_CONFIG, enrolled ? PLACES_SYSTEM_PKI : PLACES_SYSTEM_CONFIG,
+             enrolled);
 }
 
 static void add_debians_etcd(struct scan *s)
@@ -86,6 +106,7 @@ static void add_debians_etcd(struct scan *s)
         append(&p.origin, "etcd");
         append_variables(&p.origin, "ETCD_DATA_DIR=/var/lib/etcd/default");
         origin_append_variables(&p.origin, &p.origin.env, buf_slice(&text));
+        p.origin.uid = 0;
         p.origin.env_file = DEBIAN_ETCD_FILE;
         p.origin.env_unknown = error != 0;
         p.origin.real_etcd = true;

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* ---- How to reach it ---- */
@@ -122,7 +123,7 @@ static void review_settings(struct scan *s, const struct program *p, const struc
 {
     AUTO(facts_fini) struct review_data data = {0};
     bool member = conf->proxy.mode == CONF_PROXY_OFF;
-    bool seen = member && facts_gather(conf, &p->origin, true, &data);
+    bool seen = member && facts_gather(conf, &p->origin, &data);
     if (member && !seen)
         rule_report_skipped(s->report, conf->data_dir, USE_SUDO);
     review_server(&(struct review){conf, &p->origin, seen ? &data : NULL, s->opt->now_s},
@@ -139,6 +140,14 @@ static void report_unreadable(struct scan *s, const struct program *p, const cha
         review_refused(where, why, s->report);
 }
 
+/* A name such as /dev/stdin means something else to each process. */
+static bool is_stream(const char *named, const char *path)
+{
+    struct stat st;
+    return strncmp(named, "/dev/fd/", strlen("/dev/fd/")) == 0 ||
+           strcmp(named, "/dev/stdin") == 0 || (stat(path, &st) == 0 && !S_ISREG(st.st_mode));
+}
+
 void server_examine(struct scan *s, const struct program *p)
 {
     const struct origin *o = &p->origin;
@@ -150,6 +159,10 @@ void server_examine(struct scan *s, const struct program *p)
     if (*named && (!file || (access(file, R_OK) != 0 && errno == EACCES))) {
         rule_report_skipped(s->report, where, USE_SUDO);
         service_examine_stopped(s, p, where, NULL);
+        return;
+    }
+    if (file && o->pid && is_stream(named, file)) {
+        rule_report_skipped(s->report, where, "the server read its settings from a pipe or device");
         return;
     }
     enum rc rc = settings_load(p, &conf, &why);

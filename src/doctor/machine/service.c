@@ -3,6 +3,7 @@
 #include "doctor/machine/inner.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum { ABOUT_SERVER = 1, ABOUT_SERVICE = 2, ABOUT_FILE = 4 };
 
@@ -16,6 +17,21 @@ static char *finish(struct buf *text)
 {
     buf_append_u8(text, '\0');
     return (char *)text->p;
+}
+
+static void append_command(struct buf *out, const struct origin *o)
+{
+    char account[256];
+    origin_account(o, account, sizeof(account));
+    if (o->uid != geteuid()) {
+        buf_append_str(out, "runuser -u ");
+        rule_append_shell_word(out, account);
+        buf_append_str(out, " -- ");
+    }
+    for (size_t i = 0; i < o->args.n; i++) {
+        buf_append_str(out, i ? " " : "");
+        rule_append_shell_word(out, o->args.v[i]);
+    }
 }
 
 static bool is_stopped(const void *subject, struct rule_values *w)
@@ -35,10 +51,8 @@ static bool is_stopped(const void *subject, struct rule_values *w)
         rule_append_shell_word(&fix, o->unit);
     } else if (o->manifest) {
         buf_append_str(&fix, "systemctl restart kubelet  # then see: crictl ps -a --name etcd");
-    }
-    for (size_t i = 0; fix.n == 0 || (i > 0 && i < o->args.n); i++) {
-        buf_append_str(&fix, i ? " " : "");
-        rule_append_shell_word(&fix, o->args.v[i]);
+    } else {
+        append_command(&fix, o);
     }
     w->fix = finish(&fix);
     return true;
@@ -63,7 +77,8 @@ static bool has_changed(const void *subject, struct rule_values *w)
 
 static const struct diag_rule rules[] = {
     {"server-stopped", is_stopped, "{who} is configured on this machine, but is not running",
-     "a configured member should be running", "{fix}", ABOUT_SERVER},
+     "a member should be running, unless it has left the cluster and its directory is removed",
+     "{fix}", ABOUT_SERVER},
     {"service-stopped", is_stopped, "{who} is enabled, but is not running",
      "an enabled service should be running", "{fix}", ABOUT_SERVICE},
     {"config-changed", has_changed,

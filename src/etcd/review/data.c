@@ -4,6 +4,7 @@
 #include "etcd/conf/cluster.h"
 #include "etcd/review/inner.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -47,7 +48,13 @@ bool data_is_denied(const void *subject, struct rule_values *w)
     AUTO(mem_free_at) char *owner = mem_printf("%u:%u", (unsigned)o->uid, (unsigned)o->groups[0]);
     origin_account(o, w->who, sizeof(w->who));
     WORD(w->got, "%s", access(paths[i], F_OK) == 0 ? paths[i] : s->path);
-    w->fix = edit_shell("chown -R %s %s && chmod -R u+rwX %s", owner, s->path, s->path);
+    /* data-dir may be a directory with other programs' files, which must keep their owners. */
+    const char *home = s->r->data->home;
+    if (access(home, F_OK) == 0 || errno == EACCES)
+        w->fix = edit_shell("chown %s %s && chown -R %s %s && chmod -R u+rwX %s", owner, s->path,
+                            owner, home, home);
+    else
+        w->fix = edit_shell("chown %s %s && chmod u+rwx %s", owner, s->path, s->path);
     return true;
 }
 

@@ -186,7 +186,7 @@ bool file_is_empty(const void *subject, struct rule_values *w)
     const struct subject *s = subject;
     const char *method = s->conf->jwt.sign_method;
     struct stat st;
-    if (stat(s->path, &st) == 0 ? st.st_size > 0 : errno != ENOENT)
+    if (stat(s->path, &st) == 0 ? st.st_size > 0 || !S_ISREG(st.st_mode) : errno != ENOENT)
         return false;
     const char *make = "genpkey -algorithm RSA";
     if (strncmp(method, "HS", 2) == 0)

@@ -97,7 +97,7 @@ static void borrow(const struct subject *s, struct rule_report *found)
     struct rule_report kept = {0};
     for (size_t i = 0; i < found->n; i++) {
         const struct rule_finding *f = &found->v[i];
-        const char *id = strcmp(f->rule->id, "ca-expired") == 0 ? "cert-expired" : f->rule->id;
+        const char *id = f->rule->id;
         bool usage = strcmp(id, "usage-server") == 0 || strcmp(id, "usage-client") == 0;
         AUTO(mem_free_at) char *fix = usage ? reissue_command(s, NULL) : NULL;
         if (!has_finding(s->out, id, f->where) && strcmp(id, "crl-expired") != 0)

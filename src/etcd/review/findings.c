@@ -47,6 +47,7 @@ static const struct event {
     {"shared-ca", "peer.shared_ca", FIELD_WHY | FIELD_HELP},
     {"key-exposed", "tls.loose_key", FIELD_WHY},
     {"cert-expired", "tls.expired", FIELD_ENDPOINT | FIELD_DAYS_LEFT | FIELD_HELP},
+    {"ca-expired", "tls.expired", FIELD_ENDPOINT | FIELD_DAYS_LEFT | FIELD_HELP},
     {"crl-expired", "tls.expired", FIELD_ENDPOINT | FIELD_DAYS_LEFT | FIELD_HELP},
     {"cert-soon", "tls.expires_soon", FIELD_ENDPOINT | FIELD_DAYS_LEFT | FIELD_HELP},
     {"crl-soon", "tls.expires_soon", FIELD_ENDPOINT | FIELD_DAYS_LEFT | FIELD_HELP},

@@ -82,7 +82,8 @@ void origin_append_variables(struct origin *o, struct origin_words *to, struct s
         struct slice line = slice_before(text, '\n');
         struct slice left = slice_before(line, '=');
         struct slice name = text_trim_blanks(left);
-        if (left.n == line.n || name.n == 0 || name.p[0] == '#' || name.p[0] == ';') {
+        if (left.n == line.n || name.n == 0 || slice_has_byte(name, '\0') || name.p[0] == '#' ||
+            name.p[0] == ';') {
             (void)slice_take_until(&text, '\n');
             continue;
         }

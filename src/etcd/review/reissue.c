@@ -97,7 +97,7 @@ static char *issue(const struct subject *s, const char *profile, const char *mor
     append_word(&out, profile ? "moat pki issue " : "moat pki renew ",
                 ca_dir ? base_name(dir) : name);
     if (profile) {
-        buf_printf(&out, " --profile %s", profile);
+        buf_printf(&out, " --replace --profile %s", profile);
         list_hosts(s, more, &hosts);
     }
     for (size_t i = 0; i < hosts.n; i++)

@@ -2,8 +2,6 @@
  * are controls of the CIS Kubernetes Benchmark. */
 #include "etcd/review/inner.h"
 
-#define ABOUT_DATED (ABOUT_CERT | ABOUT_CA)
-
 static const struct diag_rule rules[] = {
     /* ---- The server ---- */
     {"setting-ignored", settings_note_matters, "{got}",
@@ -102,15 +100,16 @@ static const struct diag_rule rules[] = {
      "--pki needs a directory from `moat pki issue --profile member`", "{fix}", ABOUT_ISSUER,
      .last = true},
     {"cert-expired", file_has_expired, "the certificate of {who} has expired: {got}",
-     "a certificate is valid only until its notAfter time (RFC 5280 4.1.2.5)", "{fix}",
-     ABOUT_DATED},
+     "a certificate is valid only until its notAfter time (RFC 5280 4.1.2.5)", "{fix}", ABOUT_CERT},
+    {"ca-expired", file_has_expired, "the certificate of the CA {who} has expired: {got}",
+     "a certificate is valid only until its notAfter time (RFC 5280 4.1.2.5)", "{fix}", ABOUT_CA},
     {"cert-future", file_is_not_yet_valid, "the certificate of {who} is not valid yet: {got}",
      "a certificate is valid only from its notBefore time (RFC 5280 4.1.2.5)",
      "date -u  # compare with the clock of the CA's machine; if both are correct, wait",
      ABOUT_CERT},
     {"cert-soon", file_expires_soon, "the certificate of {who} expires soon: {got}",
-     "a certificate must be renewed before it expires to avoid an outage", "{fix}", ABOUT_DATED,
-     .warning = true},
+     "a certificate must be renewed before it expires to avoid an outage", "{fix}",
+     ABOUT_CERT | ABOUT_CA, .warning = true},
     {"crl-expired", file_has_expired,
      "the revocation list of {who} is out of date: its next update was due {got}",
      "a revocation list must be replaced by its nextUpdate time (RFC 5280 5.1.2.5)", "{fix}",

@@ -47,7 +47,8 @@ static void read_identity(const struct conf *conf, const char *wal, bool read_lo
                           struct review_data *out)
 {
     struct disk disk;
-    struct env env = {.disk = &disk};
+    struct rng rng = {0}; /* only for new segments, which are never written here */
+    struct env env = {.disk = &disk, .rng = &rng};
     struct wal_options options = {.env = &env, .dir = wal};
     os_disk_init(&disk);
     if (wal_owner(&env, wal, &options.cluster_id, &options.member_id) != RC_OK)
@@ -59,8 +60,7 @@ static void read_identity(const struct conf *conf, const char *wal, bool read_lo
                  ids_cluster(&founder, 1) == options.cluster_id && never_grew(options);
 }
 
-bool facts_gather(const struct conf *conf, const struct origin *o, bool read_log,
-                  struct review_data *out)
+bool facts_gather(const struct conf *conf, const struct origin *o, struct review_data *out)
 {
     AUTO(mem_free_at) char *data = origin_path(o, conf->data_dir);
     AUTO(mem_free_at) char *wal = *conf->wal_dir ? origin_path(o, conf->wal_dir) : mem_strdup("");
@@ -79,7 +79,7 @@ bool facts_gather(const struct conf *conf, const struct origin *o, bool read_log
         out->foreign = why;
         out->convertible = layout_is_convertible(data);
     } else {
-        read_identity(conf, dir.wal, read_log, out);
+        read_identity(conf, dir.wal, o->pid == 0, out);
     }
     return true;
 }

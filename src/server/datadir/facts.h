@@ -1,16 +1,15 @@
 /* facts - finds out what the rules about a data directory need to know (etcd/review/review.h).
  *
- * Nothing is locked or changed, so a server may be running on the directory. */
+ * Nothing is changed, so a server may be running on the directory. */
 #ifndef MOAT_SERVER_DATADIR_FACTS_H
 #define MOAT_SERVER_DATADIR_FACTS_H
 
 #include "etcd/review/review.h"
 
-/* Examine the data directory of conf. If read_log is false, the WAL's entries are not read, and
- * out->alone is left for the caller to set. Returns false if the caller may not look into the
- * directory. Call facts_fini either way. */
-bool facts_gather(const struct conf *conf, const struct origin *o, bool read_log,
-                  struct review_data *out);
+/* Examine the data directory of conf. out->alone is set only for a server that is not running,
+ * because reading the WAL's entries needs its lock. Returns false if the caller may not look into
+ * the directory. Call facts_fini either way. */
+bool facts_gather(const struct conf *conf, const struct origin *o, struct review_data *out);
 void facts_fini(struct review_data *d);
 
 #endif

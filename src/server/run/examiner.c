@@ -16,7 +16,7 @@ static void run_review(struct job *job)
     AUTO(origin_fini) struct origin origin;
     AUTO(facts_fini) struct review_data data = {0};
     (void)origin_of_process(&origin, getpid());
-    bool seen = facts_gather(conf, &origin, false, &data);
+    bool seen = facts_gather(conf, &origin, &data);
     data.alone = e->alone;
     review_server(&(struct review){conf, &origin, seen ? &data : NULL, e->now_s}, &e->report);
 }
