@@ -8,6 +8,7 @@
 #define QUOTA_BAD     0.95
 #define BYTES_MAX     1e18
 
+#define NO_PREFIX "Keys without a slash"
 #define CIRCLE "M10 0a10 10 0 1 0 .01 0z"
 
 static const struct {
@@ -286,10 +287,10 @@ static void append_quota_bar(const struct view_space *s, struct buf *out)
                bar_width(s->file_bytes, s->quota_bytes), bar_width(s->used_bytes, s->quota_bytes));
 }
 
-static void append_prefix_size(const struct view_prefix_size *p, uint64_t total_bytes,
+static void append_prefix_size(const struct view_prefix_size *p, const struct view_space *s,
                                struct buf *out)
 {
-    begin_prefix_row(p->prefix, "Other keys", bar_width((double)p->bytes, (double)total_bytes),
+    begin_prefix_row(p->prefix, s->prefixes_n > 0 ? "Other keys" : NO_PREFIX, bar_width((double)p->bytes, (double)s->total.bytes),
                      out);
     buf_append_str(out, "<td class=n>");
     html_count(p->keys, out);
@@ -317,12 +318,12 @@ void section_space(const struct view_space *s, struct buf *out)
                         "<th class=n>Keys</th><th class=n>Size</th></tr></thead><tbody>\n");
     for (size_t i = 0; i < s->prefixes_n; i++) {
         const struct view_prefix_size *p = &s->prefixes[i];
-        append_prefix_size(p, s->total.bytes, out);
+        append_prefix_size(p, s, out);
         rest.keys -= p->keys < rest.keys ? p->keys : rest.keys;
         rest.bytes -= p->bytes < rest.bytes ? p->bytes : rest.bytes;
     }
     if (rest.keys > 0)
-        append_prefix_size(&rest, s->total.bytes, out);
+        append_prefix_size(&rest, s, out);
     end_table(out);
 }
 
@@ -344,7 +345,7 @@ void section_hot_prefixes(const struct view_activity *a, struct buf *out)
     buf_append_str(out, "<table class=list><thead><tr><th>Prefix</th>"
                         "<th class=n>Changes/s</th></tr></thead><tbody>\n");
     for (size_t i = 0; i < a->hot_n; i++) {
-        begin_prefix_row(a->hot[i].prefix, "Keys without a slash",
+        begin_prefix_row(a->hot[i].prefix, NO_PREFIX,
                          bar_width(a->hot[i].per_second, total), out);
         buf_append_str(out, "<td class=n>");
         html_measure(a->hot[i].per_second, out);
