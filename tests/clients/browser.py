@@ -13,6 +13,8 @@ import setting
 
 ANSWER_S_MAX = 60
 DESKTOP, PHONE = (1280, 800), (360, 740)
+FONTS = """<fontconfig><cachedir prefix="xdg">fontconfig</cachedir><dir>{debian}/usr/share/fonts</dir>
+<include ignore_missing="yes">/etc/fonts/fonts.conf</include></fontconfig>"""
 FLAGS = [
     "--headless",
     "--remote-debugging-pipe",
@@ -30,16 +32,18 @@ FLAGS = [
 
 
 class Browser:
-    """One tab. `problems` has what its console reported, such as violations of the content security policy."""
+    """One tab. `problems` has what its console reported, such as violations of the page's CSP."""
 
     def __init__(self, scratch):
         program = setting.program("usr/lib/chromium/chromium")
         libraries = glob.glob(f"{setting.DEBIAN}/usr/lib/*-linux-*") + glob.glob(
             f"{setting.DEBIAN}/usr/lib/*-linux-*/pulseaudio"
         )
-        environment = {**os.environ, "HOME": scratch.path, "LD_LIBRARY_PATH": ":".join(libraries)}
-        environment["XDG_DATA_DIRS"] = f"{setting.DEBIAN}/usr/share:/usr/share"
-        environment["XDG_DATA_HOME"] = f"{setting.DEBIAN}/usr/share"  # for the unpacked fonts
+        with open(scratch.sub("fonts.conf"), "w", encoding="utf-8") as file:
+            file.write(FONTS.format(debian=setting.DEBIAN))
+        environment = {k: v for k, v in os.environ.items() if not k.startswith(("XDG_", "DBUS_"))}
+        environment.update(HOME=scratch.path, TMPDIR=scratch.path, LD_LIBRARY_PATH=":".join(libraries))
+        environment["FONTCONFIG_FILE"] = scratch.sub("fonts.conf")
         with open(scratch.sub("chromium.log"), "ab") as log:
             # Chromium reads commands from descriptor 3, and answers on 4.
             self.process = subprocess.Popen(
@@ -118,7 +122,7 @@ class Browser:
             self._receive()
 
     def abandon_reload(self):
-        """Wait for the next reload to begin, and stop it. Chromium runs no expression while it waits for one."""
+        """Wait for the next reload to begin, and stop it. Chromium evaluates nothing during a reload."""
         before = len(self.requests)
         while not any(url.startswith("http") for url in self.requests[before:]):
             self._receive()

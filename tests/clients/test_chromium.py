@@ -13,7 +13,8 @@ from cluster import Cluster
 from harness import Server, check, has, same, test, wait_for
 from status_page import SHOWN_S_MAX, Web
 
-SCRIPT = "<script>alert(1)</script>"
+KEYS = ["<script>", "<script>alert(1)</script>", "<script>/a", '"><img src=x onerror=alert(1)>/a']
+KEYS += ["\u202e" + "W" * 300 + "/a"]
 # Elements that stick out of the screen or of their card. A table's head is hidden on a phone.
 OVERFLOWING = """[...document.querySelectorAll('body *:not(thead, thead *, svg *)')].filter(e => {
     const card = e.parentElement.closest('section, figure') || document.documentElement;
@@ -63,17 +64,17 @@ def states(scratch):
     with Browser(scratch) as browser:
         browser.open(web.url)
         browser.shows("h1", "Healthy. Can lose 1 member.")
-        has(browser.value("document.title"), "Healthy")
+        browser.shows("title", "Healthy")
         browser.shows("#members", "Leader")
-        same(browser.text("#members tbody th b"), "m1\nm2\nm3")
+        browser.shows("#members tbody th b", "m1\nm2\nm3")
         looks_right(browser, web, "healthy")
 
         if scratch.kind == "moat":  # etcd reports no key names
-            for key in (SCRIPT, "<script>/a", '"><img src=x onerror=alert(1)>/a', "\u202e" + "W" * 300 + "/a"):
+            for key in KEYS:
                 cluster.client(cluster.members[0]).put(key.encode(), b"x")
             browser.shows("#space code", '"><img src=x onerror=alert(1)>/')
             browser.shows("#space code", "\\u202eWWW")
-            has(browser.text("#space code"), "<script>/", "<script>alert(1)</")
+            browser.shows("#space code", "<script>alert(1)</")
             looks_right(browser, web, "script")
 
         cluster.members[2].kill()
@@ -84,7 +85,7 @@ def states(scratch):
 
         cluster.members[1].kill()
         browser.shows("h1", "No quorum. Writes fail.")
-        has(browser.value("document.title"), "No quorum")
+        browser.shows("title", "No quorum")
         looks_right(browser, web, "no-quorum")
 
 

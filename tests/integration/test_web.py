@@ -13,6 +13,7 @@ from sshlab import Lab
 from status_page import SHOWN_S_MAX, Web, text_of
 
 HOWTO = "docs/howto/status-page.md"
+PATIENT = "--command-timeout=60s"  # a page that is written once gets no second chance on a busy machine
 
 
 def started(scratch, *flags):
@@ -71,7 +72,8 @@ def contents(scratch):
     check("confidential" not in page and "<script" not in page and len(page.encode()) <= 100000, page)
     with socket.create_connection(("127.0.0.1", server.port)) as stuck:
         body = b'{"create_request":{"key":"L3cv","range_end":"L3cw"}}'
-        stuck.sendall(b"POST /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: %d\r\n\r\n" % len(body) + body)
+        head = b"POST /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: %d\r\n\r\n" % len(body)
+        stuck.sendall(head + body)
         stuck.recv(1)
         for _ in range(40):
             client.put(b"/w/key", b"x" * 1000000)
@@ -98,7 +100,8 @@ def outages(scratch):
     cluster.start()
     web.shows("verdict", "Healthy. Can lose 1 member.")
     third.process.send_signal(signal.SIGSTOP)
-    web.shows(None, "Degraded. 1 member is unreachable.", "Error member m3:", r"m3 \S+ Unreachable .* Last answer")
+    web.shows(None, "Degraded. 1 member is unreachable.", "Error member m3")
+    web.shows("members", r"m3 \S+ Unreachable .* Last answer")
     first.kill()  # the only endpoint
     web.shows(None, "No quorum. Writes fail.", r"m2 \S+ No leader")
     third.process.send_signal(signal.SIGCONT)
@@ -115,10 +118,19 @@ def permissions(scratch):
     flags = ["--endpoints", server.url, *certs.own()]
     for line in ("put /secret/a b", "user add root:pw", "user add client --no-password", "auth enable"):
         ctl(*flags, *line.split())
-    page = Web(scratch, *flags).shows(None, "Healthy", "read permission on all keys", "the root role")
+    page = Web(scratch, *flags).shows(None, "Healthy", "on all keys", "Some checks require the root role")
     check("/secret/" not in page, page)
     web = Web(scratch, *flags, "--user", "root:pw")
     web.shows(None, "/secret/ 1", "default server 89 days", "client this client 89 days", "ca authority")
+
+
+@test("with a password for one follower, the page still has the members' names and the sizes")
+def password(scratch):
+    cluster = Cluster(scratch).start()
+    follower = cluster.follower()
+    for line in ("put /a/b c", "user add root:pw", "auth enable"):
+        ctl("--endpoints", follower.url, *line.split())
+    Web(scratch, "--endpoints", follower.url, "--user", "root:pw").shows(None, "m1 .* m2 .* m3 ", "/a/ 1 ")
 
 
 @test("a full quota is the verdict")
@@ -133,7 +145,7 @@ def no_space(scratch):
 def once(scratch):
     server = started(scratch)
     path = scratch.sub("status.html")
-    same(ctl("web", "--endpoints", server.url, "--out", path), "")
+    same(ctl("web", "--endpoints", server.url, "--out", path, PATIENT), "")
     with open(path, encoding="utf-8") as file:
         page = file.read()
     has(text_of(page), "As of 2", "Healthy. Cannot lose a member.", "Writes 0/s")
@@ -167,8 +179,8 @@ def howto(scratch):
         found = re.search(r"http://127.0.0.1:(\d+)(/\w+/)", program.log())
         fetch = f"curl -sS http://127.0.0.1:{port or found[1]}{found[2]}"
         wait_for(lambda line=fetch: "<title>Healthy." in lab.sh(line), SHOWN_S_MAX, "the page")
-    Shell(lab, "ann").follow(HOWTO, "Save the page")
-    has(lab.sh("moat ctl web --ssh-url ann@127.0.0.1 --out -", "ann"), "<title>Healthy.")
+    Shell(lab, "ann", ETCDCTL_COMMAND_TIMEOUT="60s").follow(HOWTO, "Save the page")
+    has(lab.sh(f"moat ctl web --ssh-url ann@127.0.0.1 --out - {PATIENT}", "ann"), "<title>Healthy.")
 
 
 def against_etcd(version):

@@ -75,10 +75,20 @@ static void show_usage(const struct pb_usage_response *usage, struct arena *text
         s->prefixes[i].prefix = arena_copy(texts, s->prefixes[i].prefix);
 }
 
+/* Over plain HTTP, the survey logs in only at the given endpoints. */
+static const struct survey_server *server_for_usage(const struct survey_result *r)
+{
+    for (size_t i = 0; i < r->members_n; i++)
+        if (r->members[i].answered && r->members[i].server->given &&
+            !r->members[i].listed->is_learner)
+            return r->members[i].server;
+    return r->reference;
+}
+
 static void update_space(struct inspector *in, const struct round *round, struct view_space *s)
 {
     const struct pb_usage_request request = {.descend = true, .limit = USAGE_GROUPS};
-    const struct survey_server *server = round->result->reference;
+    const struct survey_server *server = server_for_usage(round->result);
     struct inspector_call *call = &in->usage_call;
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_usage_response usage;

@@ -67,6 +67,8 @@ static void append_finding_counts(const struct view *v, struct buf *out)
         buf_printf(out, "%s %zu warning%s", v->errors > 0 ? " and" : "", v->warnings,
                    html_plural(v->warnings));
     buf_append_str(out, v->errors + v->warnings > 0 ? " found." : " No problems found.");
+    if (v->activity.access == VIEW_DENIED)
+        buf_append_str(out, " Some checks require the root role.");
 }
 
 static void append_verdict(const struct view *v, const struct verdict *verdict, struct buf *out)

@@ -9,7 +9,7 @@
 #define BYTES_MAX     1e18
 
 #define NO_PREFIX "Keys without a slash"
-#define CIRCLE "M10 0a10 10 0 1 0 .01 0z"
+#define CIRCLE    "M10 0a10 10 0 1 0 .01 0z"
 
 static const struct {
     const char *class;
@@ -290,8 +290,8 @@ static void append_quota_bar(const struct view_space *s, struct buf *out)
 static void append_prefix_size(const struct view_prefix_size *p, const struct view_space *s,
                                struct buf *out)
 {
-    begin_prefix_row(p->prefix, s->prefixes_n > 0 ? "Other keys" : NO_PREFIX, bar_width((double)p->bytes, (double)s->total.bytes),
-                     out);
+    begin_prefix_row(p->prefix, s->prefixes_n > 0 ? "Other keys" : NO_PREFIX,
+                     bar_width((double)p->bytes, (double)s->total.bytes), out);
     buf_append_str(out, "<td class=n>");
     html_count(p->keys, out);
     buf_append_str(out, "</td><td class=n>");
@@ -345,8 +345,7 @@ void section_hot_prefixes(const struct view_activity *a, struct buf *out)
     buf_append_str(out, "<table class=list><thead><tr><th>Prefix</th>"
                         "<th class=n>Changes/s</th></tr></thead><tbody>\n");
     for (size_t i = 0; i < a->hot_n; i++) {
-        begin_prefix_row(a->hot[i].prefix, NO_PREFIX,
-                         bar_width(a->hot[i].per_second, total), out);
+        begin_prefix_row(a->hot[i].prefix, NO_PREFIX, bar_width(a->hot[i].per_second, total), out);
         buf_append_str(out, "<td class=n>");
         html_measure(a->hot[i].per_second, out);
         buf_append_str(out, "</td></tr>\n");

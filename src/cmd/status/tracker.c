@@ -10,7 +10,8 @@
 #define PERCENTILE 0.99
 #define DAY_S      86400
 
-/* Return how fast the counter has grown, less `own` events, or -1 if that is unknown. */
+/* Return how fast the counter has grown, less `own` events, or -1 if that is unknown. An own
+ * event may be counted one interval late, so twice as many still count as none. */
 static double counter_rate(struct tracker_counter *c, double value, double own, uint64_t now_ns)
 {
     const struct tracker_counter before = *c;
@@ -19,7 +20,7 @@ static double counter_rate(struct tracker_counter *c, double value, double own, 
         || now_ns - before.at_ns > (uint64_t)TRACKER_GAP_S * NS_PER_S)
         return -1;
     double events = value - before.value - own;
-    return events > 0 ? events * NS_PER_S / (double)(now_ns - before.at_ns) : 0;
+    return events > own ? events * NS_PER_S / (double)(now_ns - before.at_ns) : 0;
 }
 
 static size_t shown_members(const struct survey_result *r)
@@ -129,11 +130,18 @@ static enum view_role role_of(const struct survey_server *s, bool learner)
     return s->is_leader ? VIEW_LEADER : learner ? VIEW_LEARNER : VIEW_FOLLOWER;
 }
 
-static struct slice name_of(const struct pb_member *m, struct arena *arena)
+/* A server that the survey has not logged in to may omit the names, so all lists are searched. */
+static struct slice name_of(const struct survey_result *r, const struct pb_member *m,
+                            struct arena *arena)
 {
     char id[24];
+    struct slice name = m->name;
+    for (size_t i = 0; name.n == 0 && i < r->servers_n; i++)
+        for (size_t k = 0; k < r->servers[i].list.members_n; k++)
+            if (r->servers[i].list.members[k].id == m->id)
+                name = r->servers[i].list.members[k].name;
     snprintf(id, sizeof(id), "%" PRIx64, m->id);
-    return arena_copy(arena, m->name.n > 0 ? m->name : slice_str(id));
+    return arena_copy(arena, name.n > 0 ? name : slice_str(id));
 }
 
 static void note_space(const struct tracker_member *slot, const struct pb_status_response *status,
@@ -157,7 +165,8 @@ static void add_member(struct tracker *t, const struct survey_result *r,
     struct tracker_member *slot = slot_of(t, r, m->listed->id);
     const struct survey_server *s = m->server;
     struct view_member *row = &v->members[v->members_n++];
-    *row = (struct view_member){.name = name_of(m->listed, &t->texts),
+    *row = (struct view_member){.id = m->listed->id,
+                                .name = name_of(r, m->listed, &t->texts),
                                 .url = keep(t, s ? s->url : ""),
                                 .role = s ? VIEW_UNREACHABLE : VIEW_NOT_STARTED,
                                 .cause = keep(t, m->cause),
@@ -279,15 +288,15 @@ static const X509 *by_expiry(const STACK_OF(X509) *certs, bool first)
 }
 
 static void add_served_certificate(struct tracker *t, const struct survey_result *r,
-                                   struct slice name, struct view *v)
+                                   const struct view_member *row, struct view *v)
 {
     for (size_t i = 0; i < shown_members(r); i++) {
         const struct survey_member *m = &r->members[i];
-        if (!m->server || !slice_eq(m->listed->name, name))
+        if (!m->server || m->listed->id != row->id)
             continue;
         const X509 *x = by_expiry(m->server->link->tries[PROBE_TLS].chain, true);
         if (x)
-            add_certificate(x, arena_copy(&t->certificate_texts, name), "server", v);
+            add_certificate(x, arena_copy(&t->certificate_texts, row->name), "server", v);
         return;
     }
 }
@@ -300,7 +309,7 @@ static void list_certificates(struct tracker *t, const struct survey_result *r, 
     arena_fini(&t->certificate_texts);
     v->certificates_n = 0;
     for (size_t i = 0; i < v->members_n && i + 2 < VIEW_CERTIFICATES_MAX; i++)
-        add_served_certificate(t, r, v->members[i].name, v);
+        add_served_certificate(t, r, &v->members[i], v);
     if (own)
         add_own_certificate(t, own, "this client", v);
     if (ca)

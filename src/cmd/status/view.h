@@ -25,6 +25,7 @@ enum view_role {
 };
 
 struct view_member {
+    uint64_t id; /* 0 for an endpoint whose member is unknown */
     struct slice name;
     struct slice url;
     enum view_role role;

@@ -22,8 +22,8 @@ static inline void full_view(struct slice text, double number, struct view *v)
     v->space.total = (struct view_prefix_size){.keys = UINT64_MAX, .bytes = UINT64_MAX};
     while (v->members_n < VIEW_MEMBERS_MAX) {
         enum view_role role = v->members_n == 0 ? VIEW_LEADER : VIEW_UNREACHABLE;
-        v->members[v->members_n++] =
-            (struct view_member){text, text, role, text, 1, text, number, number, number, number};
+        v->members[v->members_n++] = (struct view_member){1,    text,   text,   role,   text,  1,
+                                                          text, number, number, number, number};
     }
     /* The longest fix that is still shown is the worst case, so the fixes get shorter. */
     for (size_t n = text.n; v->findings_n<VIEW_FINDINGS_MAX; n = n> 1200 ? 1200 : n)
