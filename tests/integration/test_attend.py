@@ -190,6 +190,7 @@ def how_to(scratch):
             step.check_output(output)
 
     follow(blocks(PAGE, "Check the renewals", "Withdraw a token", "Revoke a user"))
+    site.sh("etcd-1", "rm -r app")
     choose, *phases = blocks(PAGE, "Rotate a CA")
     follow([choose, *phases])
     follow([choose._replace(text=choose.text.replace("CA=\n", "CA=--members\n")), *phases])

@@ -263,7 +263,9 @@ static enum rc make_plan(struct placing *c, struct plan *p)
                        .ssh_id = "",
                        .ca_dir = is_of_cluster(c, was) ? was->ca_dir : ""};
     enum rc rc = plan_apply_flags(c->s, p);
-    if (rc == RC_OK && !p->name && is_gone(c, was) && !name_is_taken(c, was->name))
+    if (rc == RC_OK && !p->name && *t->name) /* the name of the member that is replaced */
+        p->name = t->name;
+    else if (rc == RC_OK && !p->name && is_gone(c, was) && !name_is_taken(c, was->name))
         p->name = was->name;
     else if (rc == RC_OK)
         rc = choose_name(c, NULL, &p->name);

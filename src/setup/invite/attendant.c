@@ -11,6 +11,9 @@
 #define BUSY_MS 50u
 #define OPEN_MS 200u
 #define IDLE_MS 1000u
+/* How long a member's receipt is awaited after it has joined. Its `moat join` may have been killed,
+ * and the token then works only for the same keys until it expires. */
+#define RECEIPT_MS 10000u
 
 static void report(const struct attendant *a, enum attendant_event_kind kind, const char *id,
                    const char *text)
@@ -150,6 +153,16 @@ static bool may_bring_partner(const struct attendant *a)
     return false;
 }
 
+static bool all_are_used(const struct attendant *a, struct texts ids)
+{
+    for (size_t k = 0; k < ids.n; k++) {
+        const struct invitation *i = invitations_find(&a->known, ids.v[k]);
+        if (!i || i->state != INVITATION_USED)
+            return false;
+    }
+    return ids.n > 0;
+}
+
 /* Returns RC_AGAIN while there is something to wait for. */
 static enum rc outcome(const struct attendant *a, struct texts ids, struct err *err)
 {
@@ -193,13 +206,16 @@ static void report_trouble(struct attendant *a, enum rc rc, const struct err *wh
 
 enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t deadline_ns, struct err *err)
 {
+    uint64_t receipts_ns = BLOCKING_FOREVER;
     for (;;) {
         struct err why = {0};
         enum rc rc = attendant_step(a, &why);
         if (rc == RC_CANCELED)
             return rc;
         report_trouble(a, rc, &why);
-        rc = outcome(a, ids, err);
+        if (receipts_ns == BLOCKING_FOREVER && all_are_used(a, ids))
+            receipts_ns = blocking_deadline(RECEIPT_MS);
+        rc = blocking_now_ns() >= receipts_ns ? RC_OK : outcome(a, ids, err);
         if (rc == RC_OK) /* another attendant may have promoted a member since it was counted */
             (void)!attendant_publish(a, NULL);
         if (rc != RC_AGAIN)
