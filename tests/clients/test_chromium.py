@@ -95,7 +95,7 @@ def updates(scratch):
     with Browser(scratch) as browser:
         browser.screen(PHONE)
         browser.open(web.url)
-        browser.shows("#verdict", "found.")
+        browser.shows("#warnings", "authentication is off")
         browser.next_load()
         browser.value("scrollTo(0, 150)")
         for _ in range(2):

@@ -100,13 +100,13 @@ def outages(scratch):
     cluster.start()
     web.shows("verdict", "Healthy. Can lose 1 member.")
     third.process.send_signal(signal.SIGSTOP)
-    web.shows(None, "Degraded. 1 member is unreachable.", "Error member m3")
+    web.shows(None, "Degraded. 1 member is unreachable.", "Errors member m3")
     web.shows("members", r"m3 \S+ Unreachable .* Last answer")
     first.kill()  # the only endpoint
     web.shows(None, "No quorum. Writes fail.", r"m2 \S+ No leader")
     third.process.send_signal(signal.SIGCONT)
     cluster.start_member(first)
-    web.shows(None, "Healthy. Can lose 1 member.", "Warning .* authentication is off", "^(?!.*Error)")
+    web.shows(None, "Healthy. Can lose 1 member.", "Warnings .* authentication is off", "^(?!.*Error)")
     cluster.ctl(second)("member", "add", "m4", "--learner", "--peer-urls", f"http://127.0.0.1:{free_port()}")
     web.shows(None, "Healthy. Can lose 1 member.", "Not started")
 
@@ -138,7 +138,8 @@ def no_space(scratch):
     server = started(scratch, "--quota-backend-bytes", "2000000")
     while run([MOAT, "ctl", "--endpoints", server.url, "put", "a"], input=b"x" * 500000)[0] == 0:
         pass
-    Web(scratch, "--endpoints", server.url).shows(None, "Out of space. Writes fail.", "of 2.0 MB quota")
+    space = ["of 2.0 MB quota", "Keys without a slash 1 500 kB", r"Old revisions and overhead [\d.]+ .B"]
+    Web(scratch, "--endpoints", server.url).shows(None, "Out of space. Writes fail.", *space)
 
 
 @test("--out writes the page once, and mistakes get a message")

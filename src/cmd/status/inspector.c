@@ -67,6 +67,7 @@ static void show_usage(const struct pb_usage_response *usage, struct arena *text
 {
     arena_fini(texts);
     s->total = size_of((struct slice){0}, usage->total);
+    s->has_history = usage->total && usage->total->revisions > usage->total->keys;
     s->prefixes_n = 0;
     rank_prefix(s, size_of(usage->prefix, usage->direct));
     for (size_t i = 0; i < usage->groups_n; i++)

@@ -61,12 +61,13 @@ static void append_header(const struct view *v, enum page_mode mode, struct buf 
 
 static void append_finding_counts(const struct view *v, struct buf *out)
 {
+    buf_append_str(out, v->errors + v->warnings > 0 ? " Found" : " No problems found");
     if (v->errors > 0)
         buf_printf(out, " %zu error%s", v->errors, html_plural(v->errors));
     if (v->warnings > 0)
         buf_printf(out, "%s %zu warning%s", v->errors > 0 ? " and" : "", v->warnings,
                    html_plural(v->warnings));
-    buf_append_str(out, v->errors + v->warnings > 0 ? " found." : " No problems found.");
+    buf_append_u8(out, '.');
     if (v->activity.access == VIEW_DENIED)
         buf_append_str(out, " Some checks require the root role.");
 }
@@ -110,8 +111,9 @@ void page_render(const struct view *v, enum page_mode mode, int64_t now_s, struc
     buf_append_str(out, "<main>\n");
     append_verdict(v, &verdict, out);
     if (v->sampled_s > 0) {
-        section_findings(v, mode == PAGE_LIVE, out);
+        section_errors(v, out);
         section_members(v, out);
+        section_warnings(v, mode == PAGE_LIVE, out);
         append_charts(v, mode, out);
         buf_append_str(out, "<div class=details>\n");
         section_space(&v->space, out);

@@ -141,37 +141,65 @@ static void append_fix(struct slice fix, struct buf *out)
         buf_printf(out, "<pre>%.*s</pre>", (int)text.n, (const char *)text.p);
 }
 
-void section_findings(const struct view *v, bool live, struct buf *out)
+/* Count the warnings before index `end` that have this cause. */
+static size_t count_alike(const struct view *v, struct slice cause, size_t end)
 {
-    size_t total = v->errors + v->warnings;
-    if (v->findings_n == 0)
+    size_t n = 0;
+    for (size_t i = 0; i < end; i++)
+        n += v->findings[i].warning && slice_eq(v->findings[i].cause, cause);
+    return n;
+}
+
+/* `places` is the number of findings that this entry stands for. */
+static void append_finding(const struct view_finding *f, size_t places, bool brief, struct buf *out)
+{
+    buf_append_str(out, "<li>");
+    section_icon(f->warning ? VERDICT_WARNING : VERDICT_BAD, out);
+    buf_append_str(out, "<div><p><b>");
+    if (places > 1)
+        buf_printf(out, "%zu places", places);
+    else
+        append_element("bdi", f->where, SECTION_KEY_MAX, out);
+    buf_append_str(out, ":</b> ");
+    html_text(f->cause, SECTION_SENTENCE_MAX, out);
+    buf_append_str(out, "</p>");
+    if (!brief)
+        append_fix(f->fix, out);
+    buf_append_str(out, "</div></li>\n");
+}
+
+static void append_findings(const struct view *v, bool warnings, bool brief, struct buf *out)
+{
+    size_t total = warnings ? v->warnings : v->errors;
+    size_t listed = 0;
+    if (total == 0)
         return;
-    begin("findings", "Findings", out);
-    if (total > v->findings_n)
-        buf_printf(out, "%zu of %zu; run <code>moat doctor</code> to see all", v->findings_n,
-                   total);
-    if (live && v->warnings > 0)
+    for (size_t i = 0; i < v->findings_n; i++)
+        listed += v->findings[i].warning == warnings;
+    begin(warnings ? "warnings" : "errors", warnings ? "Warnings" : "Errors", out);
+    if (total > listed)
+        buf_printf(out, "%zu of %zu; run <code>moat doctor</code> to see all", listed, total);
+    if (brief)
         buf_append_str(out, " <a href=\"" PAGE_PAUSED_QUERY "\">Show fixes</a>");
     end_title(out);
-    buf_append_str(out, "<ul>\n");
+    buf_printf(out, "<ul class=\"findings %s\">\n",
+               section_class(warnings ? VERDICT_WARNING : VERDICT_BAD));
     for (size_t i = 0; i < v->findings_n; i++) {
         const struct view_finding *f = &v->findings[i];
-        buf_append_str(out, "<li>");
-        append_label(f->warning ? VERDICT_WARNING : VERDICT_BAD, f->warning ? "Warning" : "Error",
-                     out);
-        buf_append_str(out, " <div><p>");
-        if (f->where.n > 0) {
-            buf_append_str(out, "<b>");
-            append_element("bdi", f->where, SECTION_KEY_MAX, out);
-            buf_append_str(out, ":</b> ");
-        }
-        html_text(f->cause, SECTION_SENTENCE_MAX, out);
-        buf_append_str(out, "</p>");
-        if (!live || !f->warning)
-            append_fix(f->fix, out);
-        buf_append_str(out, "</div></li>\n");
+        if (f->warning == warnings && !(brief && count_alike(v, f->cause, i) > 0))
+            append_finding(f, brief ? count_alike(v, f->cause, v->findings_n) : 1, brief, out);
     }
     buf_append_str(out, "</ul></section>\n");
+}
+
+void section_errors(const struct view *v, struct buf *out)
+{
+    append_findings(v, false, false, out);
+}
+
+void section_warnings(const struct view *v, bool live, struct buf *out)
+{
+    append_findings(v, true, live, out);
 }
 
 /* ---- Members ---- */
@@ -310,7 +338,7 @@ void section_space(const struct view_space *s, struct buf *out)
     append_quota_bar(s, out);
     if (s->access == VIEW_UNSUPPORTED)
         note = "etcd does not report sizes by prefix.";
-    if (note || s->total.keys == 0) {
+    if (note || (s->total.keys == 0 && !s->has_history)) {
         end_with_note(note ? note : "The cluster has no keys.", out);
         return;
     }
@@ -324,6 +352,12 @@ void section_space(const struct view_space *s, struct buf *out)
     }
     if (rest.keys > 0)
         append_prefix_size(&rest, s, out);
+    if (s->has_history && s->used_bytes > (double)s->total.bytes) {
+        buf_append_str(out,
+                       "<tr class=dim><td colspan=2>Old revisions and overhead</td><td class=n>");
+        append_size(s->used_bytes - (double)s->total.bytes, out);
+        buf_append_str(out, "</td></tr>\n");
+    }
     end_table(out);
 }
 

@@ -19,9 +19,11 @@ void section_icon(enum verdict_level level, struct buf *out);
 /* Append the symbol as a data URL, for the browser's tab. */
 void section_icon_url(enum verdict_level level, struct buf *out);
 
-/* Appends nothing if there are no findings. Warnings can stay for weeks, so a live page has only
- * their causes, and a link to the paused page for their fixes. */
-void section_findings(const struct view *v, bool live, struct buf *out);
+/* These two append nothing if there are no such findings. Warnings can stay for weeks, so a live
+ * page has each cause only once, and a link to the paused page for the places and fixes. */
+void section_errors(const struct view *v, struct buf *out);
+void section_warnings(const struct view *v, bool live, struct buf *out);
+
 void section_members(const struct view *v, struct buf *out);
 void section_space(const struct view_space *s, struct buf *out);
 void section_hot_prefixes(const struct view_activity *a, struct buf *out);

@@ -60,9 +60,10 @@ static const char verdict[] =
     "@keyframes show{to{visibility:visible}}\n"
     "@keyframes hide{to{visibility:hidden}}\n"
     "@keyframes fade{to{opacity:.45;filter:grayscale(1)}}\n"
-    "#findings li{display:grid;grid-template-columns:7rem 1fr;padding:.625rem 0;"
+    ".findings li{display:grid;grid-template-columns:auto 1fr;padding:.5rem 0;"
     "border-top:1px solid var(--line)}\n"
-    "#findings li:last-child{padding-bottom:0}\n"
+    ".findings li:last-child{padding-bottom:0}\n"
+    ".findings .icon{margin-top:.22em}\n"
     "pre{margin-top:.375rem;padding:.375rem .625rem;border-radius:.375rem;"
     "background:var(--soft)}\n";
 
@@ -132,8 +133,7 @@ static const char narrow[] =
     "main,.details,.stack,.charts{gap:.75rem}\n"
     "figure{padding:.75rem}\n"
     "#verdict{padding:1rem}\n"
-    "h1 strong{display:block}\n"
-    "#findings li{grid-template-columns:1fr}}\n";
+    "h1 strong{display:block}}\n";
 
 void style_sheet(struct buf *out)
 {

@@ -26,8 +26,8 @@ static struct verdict counted(const struct view *v, enum verdict_level level, co
                  v->voters);
     else
         snprintf(out.detail, sizeof(out.detail),
-                 "%s%s%zu of %zu voting member%s answer%s, and a quorum needs %zu.", first, space,
-                 v->voters_answering, v->voters, html_plural(v->voters),
+                 "%s%sOnly %zu of %zu voting member%s answer%s, and a quorum needs %zu.", first,
+                 space, v->voters_answering, v->voters, html_plural(v->voters),
                  v->voters_answering == 1 ? "s" : "", quorum(v));
     return out;
 }

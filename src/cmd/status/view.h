@@ -65,6 +65,7 @@ struct view_space {
         uint64_t bytes;
     } prefixes[VIEW_PREFIXES_MAX], total;
     size_t prefixes_n;
+    bool has_history; /* compaction would free old revisions */
 };
 
 struct view_activity {

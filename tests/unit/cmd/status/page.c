@@ -68,9 +68,10 @@ static void the_fix_of_a_warning_is_one_click_away(void **state)
     (void)state;
     full_view(SLICE_LIT("a"), 1, &view);
     view.findings[0] = (struct view_finding){.warning = true, .fix = SLICE_LIT("the command")};
-    view.warnings = 1;
+    view.findings[1] = view.findings[0];
+    view.warnings = 2;
     render(PAGE_LIVE, 0);
-    assert_true(has("Show fixes") && !has("the command"));
+    assert_true(has("Show fixes") && has("2 places:") && !has("the command"));
     render(PAGE_PAUSED, 0);
     assert_true(has("<pre>the command</pre>"));
 }
