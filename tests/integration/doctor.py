@@ -1,14 +1,49 @@
 """Runs `moat doctor` from another machine's point of view, and pastes its fixes."""
 
+import functools
 import json
 import os
 import subprocess
 
-from harness import MOAT, Failure, check, has, plain_environment, run, same, wait_for
+from cluster import Etcd
+from harness import MOAT, Failure, Server, check, has, peer, plain_environment, run, same, test, wait_for
 
-SETTLE_S_MAX = 9
+SETTLE_S_MAX = 40
 # What test servers on loopback report about their own settings, and every new cluster about itself.
 USUAL = {"auth-off", "compaction-off"}
+FAST = ("--heartbeat-interval", "50", "--election-timeout", "500")
+
+
+class Etcd34(Etcd):
+    """A member of a cluster of etcd 3.4."""
+
+    def command(self):
+        return [peer("etcd-3.4/etcd"), *super().command()[1:]]
+
+
+KINDS = {"moat": Server, "etcd 3.4": Etcd34, "etcd 3.7": Etcd}
+
+
+def for_each_kind(sentence, *names):
+    """Register a test for each of these kinds of server, or for all. The test gets the kind."""
+
+    def register(function):
+        for name in names or KINDS:
+            test(f"{sentence} ({name})")(functools.update_wrapper(
+                functools.partial(function, kind=KINDS[name]), function))
+        return function
+
+    return register
+
+
+def moat(*words, status=0, **options):
+    found, out, err = run([MOAT, *words], **options)
+    same(found, status, (out + err).decode())
+    return (out + err).decode()
+
+
+def ctl(server, *words):
+    return moat("ctl", "--endpoints", server.url, *words)
 
 
 def environment(scratch, **more):

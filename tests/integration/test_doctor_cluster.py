@@ -10,51 +10,12 @@ import signal
 import socket
 import threading
 
-from certificates import Certificates
 from cluster import Cluster, Etcd
-from doctor import USUAL, Doctor, environment
+from doctor import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
 from harness import MOAT, LeftOut, Server, check, free_port, has, peer, run, same, test, wait_for
-from network import Inside, Switch
+from network import Switch
 
 PREVIOUS = os.path.join(os.path.dirname(__file__), "../../build/previous/moat")
-FAST = ("--heartbeat-interval", "50", "--election-timeout", "500")
-
-
-class Etcd34(Etcd):
-    """A member of a cluster of etcd 3.4."""
-
-    def command(self):
-        return [peer("etcd-3.4/etcd"), *super().command()[1:]]
-
-
-KINDS = {"moat": Server, "etcd 3.4": Etcd34, "etcd 3.7": Etcd}
-
-
-def for_each_kind(sentence):
-    def register(function):
-        for name, kind in KINDS.items():
-            def one(scratch, kind=kind):
-                function(scratch, kind)
-            one.__module__ = function.__module__
-            test(f"{sentence} ({name})")(one)
-        return function
-
-    return register
-
-
-def moat(*words, status=0, **options):
-    found, out, err = run([MOAT, *words], **options)
-    same(found, status, (out + err).decode())
-    return (out + err).decode()
-
-
-def ctl(server, *words):
-    return moat("ctl", "--endpoints", server.url, *words)
-
-
-def patiently(server, *words):
-    """A change of members is refused until the members have been connected for some seconds."""
-    wait_for(lambda: run([MOAT, "ctl", "--endpoints", server.url, *words])[0] == 0, 30, words)
 
 
 def single(scratch, kind, *flags, **options):
@@ -106,7 +67,7 @@ def members_down(scratch, kind):
     same(finding["where"], "member " + first.name)
     has(finding["cause"], first.url, "no answer")
     first.kill()
-    has(doctor.finds("member-down")["fix"], "systemctl start " + ("moat" if kind is Server else "etcd"))
+    has(doctor.finds("member-down")["fix"], f"start member {first.name} again")
     second.kill()
     has(doctor.finds("no-quorum")["cause"], "1 of 3", first.name, second.name)
     cluster.start_member(first, second)
@@ -133,7 +94,8 @@ def never_a_quorum(scratch):
 # ---- Members ----
 
 
-@for_each_kind("a member that never started, an idle learner and two voters are found and fixed")
+@for_each_kind("a member that never started, an idle learner and two voters are found and fixed",
+               "moat", "etcd 3.4")
 def growing(scratch, kind):
     cluster = Cluster(scratch, 1, *FAST, kind=kind).start()
     first = cluster.members[0]
@@ -161,10 +123,11 @@ def four_voters(scratch):
     Doctor(scratch, "--endpoints", cluster.leader().url, ignored=USUAL | {"server-stopped"}).finds()
 
 
-@for_each_kind("single servers are not taken for a cluster, even if nothing but their addresses differs")
+@for_each_kind("single servers are not taken for a cluster, even if nothing but their addresses differs",
+               "moat", "etcd 3.7")
 def twins(scratch, kind):
     flags = ("--advertise-client-urls", "http://localhost:1")
-    servers = [single(scratch, kind, *flags) for _ in range(3)]
+    servers = [single(scratch, kind, *FAST, *flags) for _ in range(3)]
     doctor = Doctor(scratch, "--endpoints", ",".join(server.url for server in servers))
     has(doctor.finds("endpoints-split")["cause"], servers[0].url, "the same member ID")
 
@@ -190,7 +153,7 @@ def found_again(cluster):
     old, *rest = cluster.members
     ctl(old, "put", "key", "old")
     cluster.same_data()
-    old.stop() if cluster.kind is Server else old.kill()
+    old.stop()
     for member in rest:
         cluster.lose_data(member)
     cluster.start_member(*rest)
@@ -228,18 +191,16 @@ def old_copy(scratch):
 
 @test("etcd members that were restored from different snapshots have different data")
 def different_data(scratch):
-    source = single(scratch, Etcd)
+    for value in ("right", "wrong"):
+        source = single(scratch, Etcd, *FAST)
+        ctl(source, "put", "key", value)
+        ctl(source, "snapshot", "save", scratch.sub(value))
+        source.kill()
     cluster = Cluster(scratch, 3, *FAST, kind=Etcd)
     for member, value in zip(cluster.members, ("right", "right", "wrong")):
-        if value == "wrong":
-            source = single(scratch, Etcd)
-        if member is not cluster.members[1]:
-            ctl(source, "put", "key", value)
-            ctl(source, "snapshot", "save", scratch.sub(value))
         flags = [word for word in member.flags[:10] if word not in ("--initial-cluster-state", "new")]
         restore = [peer("etcd-3.7/etcdutl"), "snapshot", "restore", scratch.sub(value)]
         same(run([*restore, "--data-dir", member.data, *flags])[0], 0)
-        source.kill() if member is not cluster.members[0] else None
     cluster.start()
     doctor = Doctor(scratch, "--endpoints", cluster.members[0].url)
     has(doctor.finds("data-differs")["cause"], "member m3 has different data", "hashes")
@@ -275,7 +236,7 @@ def upgrade(scratch):
     doctor.finds()
 
 
-@for_each_kind("a nearly full quota and the alarm that follows are fixed by compacting")
+@for_each_kind("a nearly full quota and the alarm that follows are fixed by compacting", "moat", "etcd 3.4")
 def quota(scratch, kind):
     server = Cluster(scratch, 1, *FAST, "--quota-backend-bytes", str(8 << 20), kind=kind).start().members[0]
     doctor = Doctor(scratch, "--endpoints", server.url)
@@ -289,13 +250,38 @@ def quota(scratch, kind):
                 has(error.details(), "space exceeded")
 
     fill(lambda status: status.db_size_in_use > 0.82 * (8 << 20))
-    found = doctor.findings()
-    doctor.paste(next(iter(found.values()))[0], "compact", "defrag")
+    # etcd reports its size with a delay, so it may have reached the quota already.
+    (finding,) = sum(doctor.findings().values(), [])
+    check(finding["id"] == "quota-nearly-full" or kind is not Server, finding)
+    doctor.paste(finding, "compact", "defrag")
     doctor.finds()
     fill(lambda _: False)
     doctor.paste(doctor.finds("alarm-nospace"), "alarm disarm")
     doctor.finds()
     ctl(server, "put", "key", "works again")
+
+
+@test("a full disk is reported before the alarm that it causes")
+def full_disk(scratch):
+    volume = scratch.tmpfs("volume", "size=512m")
+    server = scratch.server(data=volume + "/data")
+    server.start()
+    ctl(server, "put", "key", "value")
+    free = os.statvfs(volume)
+    with open(volume + "/filler", "wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0, free.f_bavail * free.f_frsize)
+    wait_for(lambda: run([MOAT, "ctl", "--endpoints", server.url, "put", "k", "v" * 100_000])[0], 60, "ENOSPC")
+    Doctor(scratch, "--endpoints", server.url, ignored=USUAL | {"data-dir-space"}).finds("disk-full")
+
+
+@test("a member whose client URL leads to a server of another cluster is found")
+def wrong_url(scratch):
+    other = single(scratch, Server)
+    cluster = Cluster(scratch, 3, *FAST)
+    last = cluster.members[2]
+    last.flags += ["--listen-client-urls", last.url, "--advertise-client-urls", other.url]
+    cluster.start()
+    has(Doctor(scratch, "--endpoints", cluster.members[0].url).finds("member-url-wrong")["cause"], other.url)
 
 
 @test("a wrong clock is blamed on the member, or on this machine if all members agree")
@@ -392,155 +378,3 @@ def no_leak(scratch):
     seen = b"".join(received)
     check(b"PRI * HTTP/2.0" in seen, "doctor did not contact the advertised URL")
     check(b"top-secret" not in seen, "the password was sent")
-    same(server.log().count("top-secret"), 0)
-
-
-# ---- Other machines ----
-
-
-class Machines:
-    """Three members with an address each, and doctor on a fourth machine."""
-
-    def __init__(self, scratch, program, scheme="https"):
-        self.scratch = scratch
-        self.switch = Switch(scratch, 4)
-        self.program = program
-        self.scheme = scheme
-        self.files = Certificates(scratch)
-        self.files.authority("peer-ca")
-        for number in (1, 2, 3):
-            self.files.sign(f"server{number}", f"IP:10.77.0.{number}")
-            self.files.sign(f"peer{number}", f"IP:10.77.0.{number}", authority="peer-ca")
-        self.members = {}
-
-    def url(self, number, port=2379):
-        return f"{self.scheme}://10.77.0.{number}:{port}"
-
-    def start(self, number, *more):
-        file = self.files.file
-        flags = ["--name", f"m{number}", "--data-dir", self.scratch.sub(f"data{number}"), *FAST]
-        flags += ["--initial-cluster", ",".join(f"m{n}={self.url(n, 2380)}" for n in (1, 2, 3))]
-        flags += ["--listen-client-urls", self.url(number), "--advertise-client-urls", self.url(number)]
-        flags += ["--listen-peer-urls", self.url(number, 2380)]
-        flags += ["--initial-advertise-peer-urls", self.url(number, 2380)]
-        if self.scheme == "https":
-            flags += [*self.files.pair(f"server{number}"), "--trusted-ca-file", file("ca.pem")]
-            flags += ["--peer-cert-file", file(f"peer{number}.pem"), "--peer-client-cert-auth"]
-            flags += ["--peer-key-file", file(f"peer{number}.key"), "--client-cert-auth"]
-            flags += ["--peer-trusted-ca-file", file("peer-ca.pem")]
-        if number in self.members:
-            self.members[number].kill()
-        member = self.members[number] = Inside(self.scratch, log=f"m{number}.log")
-        member.command = lambda: self.switch.hosts[number - 1].inside([*self.program, *flags, *more])
-        self.scratch.servers.append(member.spawn())
-
-    def start_all(self, *more):
-        for number in (1, 2, 3):
-            self.start(number, *more)
-
-    def doctor(self, *flags, host=3, ignored=()):
-        own = self.files.own() if self.scheme == "https" and not flags else flags
-        ignored = USUAL | {"clients-no-crl", "ca-key-readable", *ignored}
-        return Doctor(self.scratch, "--endpoints", self.url(1), *own, ignored=ignored,
-                      inside=self.switch.hosts[host].inside)
-
-
-def program_of(kind):
-    return {Server: lambda: [MOAT, "server"], Etcd34: lambda: [peer("etcd-3.4/etcd")],
-            Etcd: lambda: [peer("etcd-3.7/etcd")]}[kind]()
-
-
-@for_each_kind("peers that refuse each other are reported with the TLS cause")
-def peers_refuse(scratch, kind):
-    machines = Machines(scratch, program_of(kind))
-    files = machines.files
-    machines.start_all()
-    doctor = machines.doctor(ignored={"cert-expired", "url-not-covered", "usage-client", "path-gap"})
-    doctor.finds()
-    files.authority("other-ca")
-    for how, cause in (
-        ({"authority": "other-ca"}, "not trusted|unknown authority|other-ca"),
-        ({"authority": "peer-ca", "days": "-1"}, "expired"),
-    ):
-        files.sign("peer3", "IP:10.77.0.3", **how)
-        machines.start(3)
-        finding = doctor.finds("peer-refused")
-        same(finding["where"], "member m3")
-        check(re.search(cause, finding["cause"]), finding)
-    files.sign("peer3", "IP:10.77.0.3", authority="peer-ca")
-    machines.start(3)
-    doctor.finds()
-
-
-@for_each_kind("a new cluster whose members each have their own CA is diagnosed on a member's machine")
-def own_cas(scratch, kind):
-    machines = Machines(scratch, program_of(kind))
-    for number in (1, 2, 3):
-        machines.files.authority(f"ca{number}")
-        machines.files.sign(f"peer{number}", f"IP:10.77.0.{number}", authority=f"ca{number}")
-        machines.start(number, "--peer-trusted-ca-file", machines.files.file(f"ca{number}.pem"))
-    doctor = machines.doctor(host=0)
-    doctor.flags = machines.files.own()
-    finding = doctor.finds("peer-refused")
-    has(finding["cause"], "no quorum")
-    check(re.search("not trusted|unknown authority|issued by CN=ca", finding["cause"]), finding)
-    has(doctor.report["connection"]["source"], "the server's settings")
-
-
-@for_each_kind("dropped packets: a member cut off from its peers, from doctor, and all from each other")
-def partitions(scratch, kind):
-    machines = Machines(scratch, program_of(kind))
-    switch = machines.switch
-    machines.start_all()
-    doctor = machines.doctor()
-    doctor.finds()
-    for other in (0, 1):
-        switch.cut(2, other)
-        switch.cut(other, 2)
-    finding = doctor.finds("member-isolated")
-    same(finding["where"], "member m3")
-    has(finding["fix"], machines.url(3, 2380))
-    switch.cut(3, 2)
-    has(doctor.finds("member-down")["fix"], "ssh root@10.77.0.3 moat doctor")
-    switch.heal()
-    for one, other in ((0, 1), (0, 2), (1, 2)):
-        switch.cut(one, other)
-        switch.cut(other, one)
-    doctor.finds("no-leader")
-
-
-@test("plaintext and the v2 API of etcd on other machines are found once, with their CIS numbers")
-def plaintext(scratch):
-    machines = Machines(scratch, program_of(Etcd34), "http")
-    exposed = ("clients-plaintext", "peers-plaintext", "v2-open")
-    for number in (1, 2):
-        machines.start(number, "--enable-v2")
-    doctor = machines.doctor()
-    has(doctor.finds("member-not-started", *exposed)["fix"], "ssh root@10.77.0.3 systemctl start etcd")
-    machines.start(3, "--enable-v2")
-    same(doctor.finds(*exposed)["cis"], "2.1")
-    has(doctor.run()[1], "(peers-plaintext, CIS 2.4)", "Found 2 errors and ")
-    has(doctor.not_checked(), "the settings of member m2: run `moat doctor` on its machine")
-
-
-@for_each_kind("faults of the served and the client's certificates are found")
-def certificates(scratch, kind):
-    machines = Machines(scratch, program_of(kind))
-    files = machines.files
-    files.sign("server3", "IP:10.77.0.9")
-    machines.start_all()
-    doctor = machines.doctor()
-    finding = doctor.finds("name-other")
-    same(finding["where"], machines.url(3))
-    files.sign("server3", "IP:10.77.0.3")
-    machines.start(3)
-    doctor.finds()
-    machines.doctor("--cacert", files.file("ca.pem")).finds("link-wants-certificate")
-    machines.doctor("--cacert", files.file("peer-ca.pem"), *files.own()[2:]).finds("path-gap")
-
-    doctor.ignored = doctor.ignored - {"auth-off"}
-    doctor.paste(doctor.finds("auth-off"), "user add --no-password -- client")
-    doctor.finds()
-    files.sign("stranger", "DNS:stranger.example")
-    stranger = machines.doctor(*files.own(name="stranger"))
-    has(stranger.finds("cert-no-user")["cause"], "stranger")

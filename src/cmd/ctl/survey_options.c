@@ -158,6 +158,8 @@ static enum rc choose_settings(struct ctl_connection *c, const struct machine_se
     by_server = by_server && !use->endpoints;
     if (by_server && !prefer_server)
         set_flag(ctl, "endpoints", server->client_urls);
+    c->context.inferred = !named && !use->applies && !*flag_string(ctl->flags, "cacert") &&
+                          !*flag_string(ctl->flags, "cert");
     if (by_server) {
         c->server = server;
         take_server_files(c, server);
@@ -193,9 +195,10 @@ bool ctl_connection_open(struct ctl_connection *c, const struct flag_values *giv
         err_set(&c->failure, RC_NOT_FOUND, "no endpoints were found");
         return true;
     }
-    bool borrowed = c->context.borrowed_certificate;
+    const struct cluster_context chosen = c->context;
     ctl_cluster_context(ctl, &c->context);
-    c->context.borrowed_certificate = borrowed;
+    c->context.borrowed_certificate = chosen.borrowed_certificate;
+    c->context.inferred = chosen.inferred;
     c->source = sources.n > 0 ? arena_string(&ctl->arena, buf_slice(&sources)) : "the defaults";
     if (ctl->directory.applies)
         c->ca_dir = ctl->directory.profile.settings.ca_dir;

@@ -110,10 +110,12 @@ static void examine_cluster(struct doctor *d)
     const struct survey_result *r = run_survey(d, survey);
     const struct probe *plain = &r->servers[0].link->tries[PROBE_PLAIN];
     const struct probe *tls = &r->servers[0].link->tries[PROBE_TLS];
-    if (c->guessed && (plain->state == PROBE_UNREACHABLE || tls->state == PROBE_UNREACHABLE))
+    if (c->guessed && (plain->state == PROBE_UNREACHABLE || tls->state == PROBE_UNREACHABLE)) {
         report_no_cluster(d);
-    else
+        c->survey.endpoints_n = 0; /* the default is not worth reporting */
+    } else {
         cluster_examine(r, &c->context, &d->report);
+    }
     survey_free(survey);
     ca_close(&ca);
     c->context.ca = NULL;

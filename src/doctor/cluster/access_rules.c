@@ -38,6 +38,32 @@ static bool is_relevant(const struct exam *e, const struct survey_server *s,
            !(is_about_server(f, s) && m && exam_knows_settings(e, m));
 }
 
+/* The rules about settings and about the client directory have other words for the same faults. */
+static bool has_known_cause(const struct exam *e, const struct survey_server *s,
+                            const struct rule_finding *f)
+{
+    const struct survey_member *m = exam_member_at(e, s);
+    if (strncmp(f->rule->id, "name-", strlen("name-")) == 0 && m && exam_knows_settings(e, m))
+        return m->answered || exam_has_finding(e, "url-not-covered");
+    return is_reported(e, f) ||
+           (!is_about_server(f, s) && exam_has_finding(e, "client-cert-expired"));
+}
+
+static void add_tls_finding(const struct exam *e, const struct survey_server *s,
+                            const struct rule_finding *f)
+{
+    bool served = strcmp(f->where, DOCTOR_SERVED_CHAIN) == 0;
+    bool rejected = strcmp(f->rule->id, "link-refused") == 0;
+    if (has_known_cause(e, s, f))
+        return;
+    if (e->context->inferred && !(served && strncmp(f->rule->id, "cert-", strlen("cert-")) == 0))
+        rule_report_skipped(e->report, say(e, "the server at %s", s->url),
+                            "%s; pass --endpoints, --cacert, --cert and --key", f->cause);
+    else
+        rule_report_add(e->report, f->rule, served ? s->url : f->where, f->cause,
+                        rejected && e->context->invites ? say_invite_again(e) : f->fix);
+}
+
 /* Returns true if TLS explains why the server did not answer. */
 static bool examine_tls(const struct exam *e, const struct survey_server *s, X509_STORE **system)
 {
@@ -59,13 +85,10 @@ static bool examine_tls(const struct exam *e, const struct survey_server *s, X50
                                              .now_s = r->now_s},
                        &found);
     for (size_t i = 0; i < found.n; i++) {
-        const struct rule_finding *f = &found.v[i];
-        bool served = strcmp(f->where, DOCTOR_SERVED_CHAIN) == 0;
-        if (!is_relevant(e, s, f))
+        if (!is_relevant(e, s, &found.v[i]))
             continue;
-        explained |= !f->rule->warning && s->reach == SURVEY_UNREACHABLE;
-        if (!is_reported(e, f))
-            rule_report_add(e->report, f->rule, served ? s->url : f->where, f->cause, f->fix);
+        explained |= !found.v[i].rule->warning && s->reach == SURVEY_UNREACHABLE;
+        add_tls_finding(e, s, &found.v[i]);
     }
     rule_report_fini(&found);
     fetch_endpoint_fini(&at);
@@ -148,6 +171,13 @@ static bool is_dead(const void *subject, struct rule_values *w)
     const struct subject *s = subject;
     if (s->server->reach != SURVEY_UNREACHABLE || !is_stray(s, w))
         return false;
+    /* If no endpoint answers, the first one stands for all. */
+    if (!s->e->r->reference && exam_has_finding(s->e, "endpoint-unreachable"))
+        return false;
+    size_t dead = 0;
+    for (size_t i = 0; !s->e->r->reference && i < s->e->r->servers_n; i++)
+        dead += s->e->r->servers[i].reach == SURVEY_UNREACHABLE;
+    WORD(w->want, "%s", dead > 1 ? say(s->e, ", nor at %zu more", dead - 1) : "");
     struct slice url = slice_str(s->server->url);
     const struct pb_member listed = {.peer_urls = &url, .peer_urls_n = 1};
     if (s->e->r->reference)
@@ -183,7 +213,7 @@ static bool has_dead_url(const void *subject, struct rule_values *w)
 }
 
 static const struct diag_rule endpoint_rules[] = {
-    {"endpoint-unreachable", is_dead, "no server answers at this endpoint: {got}",
+    {"endpoint-unreachable", is_dead, "no server answers at this endpoint{want}: {got}",
      "every endpoint must be the client URL of a running member", "{fix}", STATE},
     {"endpoint-not-ready", is_not_ready,
      "the server accepts connections, but does not report its status: {got}",

@@ -76,6 +76,8 @@ const char *say_replace(const struct exam *e, const struct survey_member *m);
 const char *say_start(const struct exam *e, const struct survey_member *m);
 /* Why the member cannot connect to one of the others, or NULL if it does not report that. */
 const char *say_link_error(const struct exam *e, const struct survey_member *m);
+/* The command that gives the user of the client directory a new certificate. */
+const char *say_invite_again(const struct exam *e);
 const char *say_open_peer_ports(const struct exam *e);
 
 /* ---- facts.c ---- */

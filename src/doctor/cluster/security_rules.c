@@ -174,8 +174,11 @@ static bool lacks_own_user(const void *subject, struct rule_values *w)
     const char *user = say_quoted(e, slice_str(e->r->cert_user));
     WORD(w->who, "%s", e->r->cert_user);
     WORD(w->got, "%s", e->r->cert->path);
-    w->fix = mem_printf("%s --user root user add --no-password -- %s  # then grant it a role",
-                        say_ctl(e), user);
+    if (e->context->invites)
+        w->fix = mem_strdup(say_invite_again(e));
+    else
+        w->fix = mem_printf("%s --user root user add --no-password -- %s  # then grant it a role",
+                            say_ctl(e), user);
     return true;
 }
 
@@ -198,6 +201,13 @@ static const struct diag_rule user_rules[] = {
      "the common name of a client certificate must be the name of a user", "{fix}", THOROUGH},
 };
 
+/* An invitation's user is deleted a moment before its certificate is revoked. */
+static bool is_for_user(const struct issued *c)
+{
+    return c->name && c->profile && strncmp(c->name, "invite-", strlen("invite-")) != 0 &&
+           (strcmp(c->profile, "client") == 0 || strcmp(c->profile, RULES_ENROLLED) == 0);
+}
+
 static void examine_issued_certificates(const struct exam *e)
 {
     static const struct diag_rule rule = {
@@ -208,10 +218,8 @@ static void examine_issued_certificates(const struct exam *e)
         return;
     for (size_t i = 0; i < ca->issued.n; i++) {
         const struct issued *c = &ca->issued.v[i];
-        /* An invitation's user is deleted a moment before its certificate is revoked. */
-        if (!c->name || !c->profile || strcmp(c->profile, "client") != 0 || c->replaced ||
-            c->revoked_s != 0 || c->until_s < e->r->now_s || has_user(e->r, c->name) ||
-            strncmp(c->name, "invite-", strlen("invite-")) == 0)
+        if (!is_for_user(c) || c->replaced || c->revoked_s != 0 || c->until_s < e->r->now_s ||
+            has_user(e->r, c->name))
             continue;
         const char *name = say_quoted(e, slice_str(c->name));
         rule_report_add(

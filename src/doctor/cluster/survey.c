@@ -13,7 +13,7 @@
 
 /* On a slow link or machine, the time limit is this multiple of the time that connecting took, up
  * to the same multiple of SURVEY_TIMEOUT_MS. */
-#define SLOW_FACTOR 6u
+#define SLOW_FACTOR 4u
 /* How long the results of a handshake are reused, if it succeeded and if it failed. */
 #define HANDSHAKE_GOOD_NS (300 * (uint64_t)NS_PER_S)
 #define HANDSHAKE_BAD_NS  (10 * (uint64_t)NS_PER_S)
@@ -322,12 +322,12 @@ static void begin_run(struct survey *s, enum survey_depth depth)
                     &s->known_list) != RC_OK)
         s->known_list = (struct pb_member_list_response){0};
     drop_former_targets(s);
-    s->begun_ns = blocking_now_ns();
-    s->shared.deadline_ns =
-        blocking_deadline(s->opt.timeout_ms ? s->opt.timeout_ms : SURVEY_TIMEOUT_MS);
     for (size_t i = 0; i < s->targets_n; i++)
         target_begin(s->targets[i]);
     add_listed_targets(s, &s->known_list);
+    s->begun_ns = blocking_now_ns(); /* after the CAs have been loaded, which can be slow */
+    s->shared.deadline_ns =
+        blocking_deadline(s->opt.timeout_ms ? s->opt.timeout_ms : SURVEY_TIMEOUT_MS);
 }
 
 static void end_run(struct survey *s)

@@ -118,7 +118,19 @@ const char *say_start(const struct exam *e, const struct survey_member *m)
 {
     if (!exam_port_is_closed(m))
         return say_on_host(e, m, "moat doctor");
+    /* Several members on one machine cannot all be its one service. */
+    if (e->r->members_n > 1 && m->listed->peer_urls_n > 0 &&
+        url_is_loopback(m->listed->peer_urls[0]))
+        return say(e, "start %s again with the command that started it before", say_place(e, m));
     return say_on_host(e, m, exam_is_etcd(e) ? "systemctl start etcd" : "systemctl start moat");
+}
+
+const char *say_invite_again(const struct exam *e)
+{
+    return say(e,
+               "moat invite --user %s  # on the CA's machine, with the user's --read and --write "
+               "rights; then run the printed `moat join` here",
+               say_quoted(e, slice_str(e->r->cert_user)));
 }
 
 const char *say_link_error(const struct exam *e, const struct survey_member *m)
