@@ -64,7 +64,7 @@ then becomes odd. The second member of three therefore stays a learner until the
 	the pattern in quotation marks. For several patterns, repeat the option or separate them with commas.
 
 *--root*
-	Give the user the role root.
+	Give the user the role root. A new user without any rights can read only the metrics.
 
 # OPTIONS
 

@@ -232,8 +232,8 @@ static void print_next_for_cluster(const struct pki *p, const struct rotation_ch
                    ++n, p->dir);
     if (r->next || !r->old)
         buf_printf(out,
-                   "%u. Copy %s/servers.pem into every client directory (~/.config/moat), also on "
-                   "the members.\n",
+                   "%u. Copy %s/servers.pem into every client directory (~/.config/moat, and "
+                   "/etc/moat/client on the members).\n",
                    ++n, p->dir);
     else if (!members)
         buf_printf(
