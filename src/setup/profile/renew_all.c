@@ -123,7 +123,7 @@ static void renew_one(struct round *r, const char *dir)
         note_problem(r, RC_AGAIN, result.text);
     else if (result.state == RENEW_RENEWED || !r->quiet)
         printf("%s\n", result.text);
-    if (result.endpoints_changed && !r->quiet) {
+    if (result.endpoints_changed && !r->quiet && dir) {
         char shown[ERR_TEXT_MAX];
         text_show(slice_str(dir), shown, sizeof(shown));
         printf("%s: updated the endpoints from the member list\n", shown);
