@@ -2,19 +2,47 @@ moat-doctor(1)
 
 # NAME
 
-moat-doctor - diagnose TLS and SSH problems
+moat-doctor - find the problems of a machine and a cluster, and suggest fixes
 
 # SYNOPSIS
+
+*moat doctor* [_OPTION_ ...]
 
 *moat doctor* *tls*|*ssh* [_OPTION_ ...]
 
 # DESCRIPTION
 
-*moat doctor* reports each problem with its location, cause, violated rule and fix. *moat doctor* exits
-with 1 if it finds problems.
+*moat doctor* examines this machine, and then asks all members of the cluster at once. The servers may be
+moat or etcd 3.4 to 3.7. No quorum is needed, and nothing is changed.
 
-With *--write-out* *json* (*-w*), *moat doctor* prints the list _findings_. Each finding has a stable _id_,
-a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
+Each finding has a place, a cause, a rule with a stable ID, and a fix. Where a command can fix the problem, the fix is
+that command, ready to paste; text after *#* is a comment. A rule that is a control of the CIS Kubernetes Benchmark
+shows its number. Whatever the user may not read is listed under _Not checked_, and is not a finding.
+
+On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, the members in
+~/.local/state/moat, hubs, tunnels, proxies, the client directory and the CA directory. If there is no such server, it reads
+/etc/moat/moat.yaml, /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. A moat member on another machine reports
+the problems of its own settings to users with the role root.
+
+# OPTIONS
+
+*moat doctor* connects like *moat-ctl*(1), and accepts its connection options, such as *--endpoints*, *--cacert*, *--cert*,
+*--key*, *--user* and *--ssh-url*. The settings come from the options, the ETCDCTL\_ variables, the client directory, and
+lastly the server on this machine. The report says which were used.
+
+A password or token is sent to the endpoints, as by *moat ctl*. Other members receive it only over TLS with a verified certificate.
+Fixes never contain the password.
+
+*--config-file* _FILE_
+	Examine only the server that _FILE_ configures, and its cluster.
+
+*--command-timeout* _TIME_
+	Wait this long for the members. The default is 1.4 s, or up to four times that if connecting is slow.
+
+*-w*, *--write-out* *json*
+	Print one object with the list _findings_. Each finding has _id_, _severity_ (_error_ or _warning_), _where_, _cause_,
+	_rule_, _fix_, and possibly _cis_. Without a subcommand, the object also has the lists _checked_ and _not\_checked_
+	(_what_, _why_), and _connection_ (_source_, _endpoints_).
 
 # COMMANDS
 
@@ -23,7 +51,10 @@ a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
 	With *--endpoint*, also connect to that server and verify its certificate.
 
 	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*.
-	With *--server*, *--cert* and *--key* accept comma-separated lists.
+	With *--server*, *--cert* and *--key* accept comma-separated lists, and *--cert* may be a member's issuer.
+
+	Without *--server*, ETCDCTL\_ENDPOINTS, ETCDCTL\_CACERT, ETCDCTL\_CERT and ETCDCTL\_KEY replace missing options.
+	Without any option or variable, *doctor tls* checks the client directory and its endpoints.
 
 *doctor ssh* [*--user* _NAME_] [*--hub*] [_FILE_ ...] [-- ssh _ARGUMENT_ ...]
 	Find lines in OpenSSH's files that cannot work, such as misspelled or overridden keywords.
@@ -37,7 +68,244 @@ a _severity_ (_error_ or _warning_), _where_, _cause_, _rule_ and _fix_.
 	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Account-specific
 	login rules are checked only with *--user*, or for a file in its owner's ~/.ssh.
 
+# RULES
+
+## The cluster
+
+_no-cluster_ (warning)
+	No server, endpoints, hub, tunnel or proxy was found.
+
+_connection-failed_ (error)
+	The client directory, the SRV records or the SSH host cannot be used.
+
+_endpoint-unreachable_, _endpoint-foreign_, _endpoint-not-ready_ (error)
+	An endpoint does not answer, is not a client URL, or does not report its status.
+
+_endpoints-split_ (error)
+	The endpoints are not members of one cluster, even if their IDs are equal.
+
+_no-quorum_, _no-leader_ (error)
+	Too few voting members are running, or they cannot elect a leader.
+
+_peer-refused_ (error)
+	Members reject each other's certificates, schemes or cluster IDs.
+
+_history-conflict_, _data-differs_ (error)
+	Members have different histories, or different hashes or revisions.
+
+_member-down_, _member-not-started_, _member-not-ready_ (error)
+	A member does not answer, has never started, or does not serve requests yet.
+
+_member-data-lost_ (error)
+	A member's data directory is empty, restored or an older copy.
+
+_member-isolated_, _member-lag_ (error)
+	A member has no leader, its reads time out, or it lags by 5000 entries.
+
+_peer-link-down_ (warning)
+	Two followers cannot connect to each other.
+
+_member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
+	A running member cannot be reached at its advertised client URL.
+
+_learner-not-promoted_ (warning)
+	A learner is neither a standby nor waiting for *moat init* or *moat invite*. To keep another learner, put the key /\_moat/learner/_ID_ with the value _standby_.
+
+_voters-even_ (warning)
+	The number of voting members is even.
+
+_disk-full_, _alarm-nospace_, _alarm-corrupt_ (error)
+	A disk is full, or an alarm is raised.
+
+_quota-nearly-full_ (warning)
+	A member uses 80 % of its quota.
+
+_history-not-compacted_ (warning)
+	An etcd whose settings are unknown has 10000 revisions and was never compacted.
+
+_clock-skew_ (warning)
+	A clock differs from the median by more than 1 s.
+
+_releases-mixed_, _level-not-raised_ (warning)
+	An upgrade is unfinished.
+
+_auth-off_ (warning)
+	Authentication is off.
+
+_login-refused_ (error)
+	The password or token is wrong.
+
+_cert-ignored_ (error, CIS 2.2)
+	Authentication is on, but the server does not identify users by certificates. A root user without a password is then locked out.
+
+_cert-no-user_ (error or warning)
+	The client's certificate, or a valid one in the CA directory, names no user.
+
+_crl-not-published_, _crl-differs_ (error)
+	All or some members that use *--pki* lack the newest revocation list.
+
+The rules of *doctor tls* apply to the client's files and to the certificate at each client URL. For a member whose
+settings cannot be read, _clients-plaintext_, _peers-plaintext_, _clients-no-certificates_ and _v2-open_ are checked over the network.
+
+## A server's settings and files
+
+At its start, the server logs the same cause and fix for most of these rules. The rules of *doctor tls* apply to each TLS file.
+
+_config-refused_ (error)
+	The server would refuse the configuration.
+
+_setting-ignored_ (warning)
+	A key is unknown, or a setting has no effect or an implausible value.
+
+_force-new-cluster_ (error)
+	force-new-cluster is still set.
+
+_v2-open_ (warning)
+	enable-v2 is set, and a client URL is not on loopback.
+
+_compaction-off_ (warning)
+	Automatic compaction is off (not reported for kubeadm).
+
+_trusted-proxy-ignored_ (warning)
+	*--trusted-proxy* is set without *--client-cert-auth*.
+
+_discovery-skip-verify_ (warning)
+	Discovery servers are not verified.
+
+_clients-plaintext_ (error, CIS 2.1)
+	Clients are served without TLS beyond loopback.
+
+_peers-plaintext_ (error, CIS 2.4)
+	Peers are served without TLS beyond loopback.
+
+_clients-auto-tls_ (warning, CIS 2.3)
+	Clients get a self-signed certificate.
+
+_peers-auto-tls_ (warning, CIS 2.6)
+	Peers get a self-signed certificate.
+
+_clients-no-certificates_ (warning, CIS 2.2)
+	TLS without client certificates.
+
+_peers-no-certificates_ (error, CIS 2.5)
+	TLS without peer certificates.
+
+_pki-cert-auth-off_ (warning, CIS 2.2)
+	*--pki* is used with client-cert-auth off.
+
+_pki-wrong-profile_ (error)
+	The *--pki* directory was not issued with the member profile.
+
+_clients-no-crl_ (warning)
+	Client certificates are accepted without a revocation list.
+
+_peers-skip-verify_ (warning)
+	Peers' addresses are not verified, and nothing else limits peers.
+
+_shared-ca_ (warning)
+	One CA is trusted for both clients and peers.
+
+_http-with-pki_, _http-with-files_, _http-with-cert-auth_ (warning)
+	TLS settings do not apply to an http URL.
+
+_limits-unchecked_ (warning)
+	Allowed names or a revocation list are set, but no certificate is required.
+
+_file-denied_ (error)
+	The server's account cannot read a file.
+
+_ca-expired_, _cert-expired_, _cert-future_, _name-none_ (error)
+	A certificate has expired, is not valid yet, or has no SAN.
+
+_cert-soon_, _crl-soon_, _crl-expired_ (warning)
+	A certificate or revocation list expires soon, or the list is out of date.
+
+_url-not-covered_ (warning)
+	The certificate does not cover a served URL.
+
+_srv-domain-not-covered_ (error)
+	The peer certificate does not cover the domain of *--discovery-srv*.
+
+_key-exposed_ (error, CIS 1.1.21)
+	Every user can read a private key.
+
+_ca-key-readable_ (warning)
+	The server can read a CA's unencrypted key.
+
+_jwt-key-empty_ (error)
+	The JWT signing key is empty or missing.
+
+_data-dir-etcd_, _data-dir-foreign_ (error)
+	The data directory holds etcd's data, or two databases.
+
+_data-dir-owner_ (error, CIS 1.1.12)
+	The server's account cannot write to the data directory.
+
+_data-dir-other-member_ (error)
+	The data directory belongs to another member.
+
+_data-dir-conflict_ (error)
+	A single server's data directory is configured as a member of a cluster.
+
+_bootstrap-refused_ (error)
+	initial-cluster does not fit the member's name or peer URLs.
+
+_data-dir-exposed_ (warning, CIS 1.1.11)
+	Every user can read the database.
+
+_data-dir-space_ (warning)
+	Less than 256 MiB are free.
+
+## This machine
+
+_server-stopped_, _service-stopped_ (error)
+	A configured member or an enabled service is not running.
+
+_config-changed_ (warning)
+	The configuration file has changed since the server started.
+
+_proxy-plaintext_ (error)
+	The gRPC proxy serves clients without TLS beyond loopback.
+
+_ssh-key-missing_, _ssh-key-denied_, _ssh-key-exposed_, _ssh-key-unusable_ (error)
+	The SSH key of *--ssh-url* or of a tunnel cannot be used.
+
+_ssh-host-unknown_ (error)
+	*--ssh-url* has neither a host key nor a known_hosts file.
+
+_ssh-unusable_, _ssh-misleading_ (error or warning)
+	What *moat hub check* or *moat doctor ssh* reports about a hub's or tunnel's files.
+
+_client-dir-damaged_, _client-dir-exposed_, _client-cert-expired_ (error)
+	The client directory is incomplete or writable by others, or its certificate has expired.
+
+_client-renewal-overdue_ (warning)
+	The client certificate was not renewed.
+
+_ca-damaged_ (error)
+	*moat pki verify* finds a fault.
+
+_ca-unattended_ (warning)
+	No *moat pki attend* runs for the CA directory.
+
+# EXIT STATUS
+
+0 if there is no finding, 1 if there is an error or a warning, and 2 if the command line is invalid.
+
 # EXAMPLES
+
+Examine a cluster from another machine:
+
+```
+moat doctor --endpoints https://etcd-1:2379 --cacert servers.pem \\
+    --cert root.pem --key root.key
+```
+
+In a script, fail only for errors:
+
+```
+moat doctor -w json | jq -e 'all(.findings[]; .severity != "error")'
+```
 
 Diagnose why a server rejects a client certificate:
 
@@ -48,4 +316,4 @@ moat doctor tls --endpoint https://etcd-1:2379 --cacert servers.pem \\
 
 # SEE ALSO
 
-*moat*(1), docs/howto/troubleshooting.md
+*moat*(1), *moat-ctl*(1), docs/howto/troubleshooting.md

@@ -43,7 +43,7 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 	Recover from quorum loss: *moat-recover*(1).
 
 *doctor*
-	Diagnose TLS and SSH problems: *moat-doctor*(1).
+	Examine this machine and the cluster, and suggest fixes: *moat-doctor*(1).
 
 *gateway*
 	Run a TCP proxy for a cluster: *moat-gateway*(1).

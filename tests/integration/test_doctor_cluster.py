@@ -11,7 +11,7 @@ import socket
 import threading
 
 from cluster import Cluster, Etcd
-from doctor import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
+from diagnosis import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
 from harness import MOAT, LeftOut, Server, check, free_port, has, peer, run, same, test, wait_for
 from network import Switch
 
@@ -141,11 +141,12 @@ def aliases(scratch):
     has(finding["cause"], "different cluster IDs")
 
 
-@test("an advertised client URL at which nothing listens is found")
+@test("an advertised client URL at which nothing listens, and a peer URL as the endpoint, are found")
 def dead_url(scratch):
     wrong = f"http://127.0.0.1:{free_port()}"
     server = single(scratch, Server, "--advertise-client-urls", wrong)
     same(Doctor(scratch, "--endpoints", server.url).finds("client-url-dead")["where"], wrong)
+    has(Doctor(scratch, "--endpoints", server.peer_url).finds("endpoint-foreign")["fix"], "client URL")
 
 
 def found_again(cluster):
@@ -270,7 +271,8 @@ def full_disk(scratch):
     free = os.statvfs(volume)
     with open(volume + "/filler", "wb") as filler:
         os.posix_fallocate(filler.fileno(), 0, free.f_bavail * free.f_frsize)
-    wait_for(lambda: run([MOAT, "ctl", "--endpoints", server.url, "put", "k", "v" * 100_000])[0], 60, "ENOSPC")
+    put = [MOAT, "ctl", "--endpoints", server.url, "put", "k"]
+    wait_for(lambda: run(put, input=b"v" * 1_400_000)[0], 120, "a rejected write")
     Doctor(scratch, "--endpoints", server.url, ignored=USUAL | {"data-dir-space"}).finds("disk-full")
 
 
@@ -315,8 +317,8 @@ def hostile_name(scratch):
     doctor = Doctor(scratch, "--endpoints", cluster.leader().url)
     finding = doctor.finds("voters-even")
     check("\x1b" not in doctor.run()[1], "an escape character in the report")
-    command = ["bash", "-c", finding["fix"]]
-    wait_for(lambda: run(command, env=doctor.environment, cwd=scratch.path)[0] == 0, 30, "the removal")
+    has(finding["fix"], "touch pwned")
+    doctor.paste({"fix": f"cd {scratch.path}; moat() {{ :; }}; {finding['fix']}"})
     check(not os.path.exists(scratch.sub("pwned")), "the name ran as a command")
 
 
@@ -341,6 +343,9 @@ def users(scratch, kind):
     ann.finds()
     has(ann.not_checked(), "needs the role root")
     Doctor(scratch, "--endpoints", first.url, "--user", "ann:wrong", ignored=ignored).finds("login-refused")
+    follower = Doctor(scratch, "--endpoints", cluster.members[1].url, "--user", "root:" + password)
+    follower.finds()
+    has("\n".join(follower.report["checked"]), "member m2")
     cluster.members[2].kill()
     for each in (root, ann):
         each.finds("member-down")

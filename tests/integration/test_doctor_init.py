@@ -2,7 +2,7 @@
 
 import json
 
-from doctor import USUAL
+from diagnosis import USUAL
 from harness import has, same, test, wait_for
 from howto import Shell
 from invited import CA, STATE, Local
@@ -25,14 +25,14 @@ def finds(lab, line, *wanted, ignored=()):
         wait_for(attempt, WAIT_S, wanted)
     finally:
         same(sorted(finding["id"] for finding in seen), sorted(wanted), json.dumps(seen, indent=1))
-    return seen[0] if seen else None
+    return seen[0] if seen else {}
 
 
 @test("nothing is reported while init waits, right after it, for a limited user, or with a standby")
 def healthy(scratch):
     cluster = Local(scratch)
     init = cluster.init()
-    has(cluster.sh("moat doctor"), "No problems found.")
+    has(cluster.sh("moat doctor --command-timeout 30s"), "No problems found.")
     first = cluster.start(f"moat join {cluster.tokens[0]}")
     wait_for(lambda: list(cluster.roles().values()).count("learner") == 1 and "" not in cluster.roles(),
              WAIT_S, "the first learner")
@@ -41,7 +41,7 @@ def healthy(scratch):
         program.logs(RUNNING)
     has(cluster.sh("moat doctor --command-timeout 30s"), "the client directory /home/ann/.config/moat",
         "hashes of 3 members", "authentication (on)")
-    Shell(cluster.lab, "ann").follow("docs/howto/troubleshooting.md", "Start with moat doctor")
+    Shell(cluster.lab, "ann", ETCDCTL_COMMAND_TIMEOUT="30s").follow("docs/howto/troubleshooting.md", "Start with moat doctor")
     same(cluster.sh("moat doctor tls"), "nothing is wrong\n")
 
     cluster.enrol("--user app --write '/app/*'", "--dir app")
@@ -50,7 +50,7 @@ def healthy(scratch):
                   f"{cluster.invite('--member --standby')}").logs(RUNNING)
     for directory in ("app", ".config/moat"):
         cluster.sh(f"MOAT_CLIENT_DIR={directory} moat doctor --command-timeout 30s")
-    has(cluster.sh("MOAT_CLIENT_DIR=none moat doctor"), "Not checked", "requires a client certificate")
+    has(cluster.sh("MOAT_CLIENT_DIR=none moat doctor --command-timeout 30s"), "Not checked", "requires a client certificate")
 
     cluster.stop(first)
     cluster.start(finds(cluster.lab, "moat doctor", "server-stopped")["fix"])
@@ -73,7 +73,7 @@ def users(scratch):
     finds(lab, "moat doctor")
     finding = finds(lab, "MOAT_CLIENT_DIR=app moat doctor", "link-refused")
     has(finding["cause"] + finding["fix"], "revoked", "moat invite --user app")
-    has(cluster.sh(f"moat doctor --config-file {STATE}/*/moat.yaml"), "the server's settings in")
+    has(cluster.sh(f"moat doctor --command-timeout 30s --config-file {STATE}/*/moat.yaml"), "the server's settings in")
 
 
 def pki_member(lab, number, count, options=""):
@@ -87,7 +87,7 @@ def pki_member(lab, number, count, options=""):
 
 def pki_lab(scratch, count):
     lab = Lab(scratch, "ann")
-    lab.sh("moat pki init && moat pki issue root --profile client && moat pki issue app --profile client", "ann")
+    lab.sh("moat pki init && for user in root app; do moat pki issue $user --profile client; done", "ann")
     for number in range(2, 2 + count):
         lab.sh(f"moat pki issue m{number} --profile member --host 127.0.0.1 && cp -r pki/issued/m{number} .",
                "ann")
@@ -121,7 +121,8 @@ def locked_out(scratch):
     lab.sh(f"moat ctl {ROOT} user add root --no-password && moat ctl {ROOT} auth enable", "ann")
     finds(lab, f"moat doctor {ROOT}", "pki-cert-auth-off", ignored=BY_HAND)
     hidden = "unshare --user --map-current-user --pid --fork --mount-proc"
-    has(finds(lab, f"{hidden} moat doctor {ROOT}", "cert-ignored", ignored=BY_HAND)["fix"], "--client-cert-auth")
+    finding = finds(lab, f"{hidden} moat doctor {ROOT}", "cert-ignored", ignored=BY_HAND)
+    has(finding["fix"], "--client-cert-auth")
 
 
 @test("doctor tls accepts a member's issuer for its own hosts, and reads the ETCDCTL_ variables")

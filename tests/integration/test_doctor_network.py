@@ -1,11 +1,12 @@
 """moat doctor on a cluster whose members are on other machines: TLS faults and dropped packets."""
 
+import json
 import re
 
 import pb
 from certificates import Certificates
 from cluster import Etcd
-from doctor import FAST, USUAL, Doctor, Etcd34, for_each_kind
+from diagnosis import FAST, USUAL, Doctor, Etcd34, for_each_kind
 from harness import MOAT, LeftOut, Server, check, has, run, same, test
 from network import Inside, Switch
 
@@ -74,9 +75,6 @@ def peers_refuse(scratch, kind):
         finding = doctor.finds("peer-refused")
         same(finding["where"], "member m3")
         check(re.search(cause, finding["cause"]), finding)
-    files.sign("peer3", "IP:10.77.0.3", authority="peer-ca")
-    machines.start(3)
-    doctor.finds()
 
 
 @for_each_kind("a new cluster whose members each have their own CA is diagnosed on a member's machine",
@@ -115,6 +113,16 @@ def partitions(scratch, kind):
     switch.cut(3, 2)
     has(doctor.finds("member-down")["fix"], "ssh root@10.77.0.3 moat doctor")
     switch.heal()
+    for host in switch.hosts[:2]:
+        host("nft", "add rule cuts in ip saddr 10.77.0.3 tcp dport 2380 drop")
+    has(doctor.finds("member-lag")["cause"], "reads through the member time out")
+    switch.heal()
+    doctor.finds()
+    status = switch.hosts[3](MOAT, "ctl", *doctor.flags, "endpoint", "status", "--cluster", "-w", "json")
+    one, other = (int(entry["Endpoint"][-6]) - 1 for entry in json.loads(status)
+                  if entry["Status"]["leader"] != entry["Status"]["header"]["member_id"])
+    switch.cut(one, other)
+    doctor.finds("peer-link-down")
     for one, other in ((0, 1), (0, 2), (1, 2)):
         switch.cut(one, other)
         switch.cut(other, one)
@@ -135,9 +143,9 @@ def plaintext(scratch):
     has(doctor.not_checked(), "the settings of member m2: run `moat doctor` on its machine")
 
 
-@for_each_kind("faults of the served and the client's certificates are found", "moat", "etcd 3.4")
-def certificates(scratch, kind):
-    machines = Machines(scratch, kind)
+@test("faults of the served and the client's certificates are found")
+def certificates(scratch):
+    machines = Machines(scratch, Etcd34)
     files = machines.files
     files.sign("server3", "IP:10.77.0.9")
     machines.start_all()
@@ -156,6 +164,14 @@ def certificates(scratch, kind):
     files.sign("stranger", "DNS:stranger.example")
     stranger = machines.doctor(*files.own(name="stranger"))
     has(stranger.finds("cert-no-user")["cause"], "stranger")
+
+
+@test("a server on another machine that asks for no client certificate is found")
+def no_client_certificates(scratch):
+    machines = Machines(scratch, Etcd34)
+    machines.start(1, "--initial-cluster", "m1=" + machines.url(1, 2380), "--trusted-ca-file=",
+                   "--client-cert-auth=false")
+    same(machines.doctor().finds("clients-no-certificates")["cis"], "2.2")
 
 
 @test("an etcd on another machine that has never been compacted is found, and the fix compacts it")

@@ -166,6 +166,26 @@ static bool is_stray(const struct subject *s, struct rule_values *w)
            !exam_is_stopped(s->e, s->server->url);
 }
 
+static bool is_other_service(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct survey_server *server = s->server;
+    bool other = server->reach == SURVEY_NOT_READY
+                     ? strstr(server->cause, "unknown service") != NULL
+                     : server->reach == SURVEY_UNREACHABLE && !server->link->secure &&
+                           server->link->tries[PROBE_PLAIN].reply == PROBE_REPLY_EXPECTED;
+    return other && is_stray(s, w);
+}
+
+static bool lacks_port(const char *url)
+{
+    struct fetch_endpoint at;
+    fetch_endpoint_parse(slice_str(url), &at);
+    bool lacks = at.port && !*at.port;
+    fetch_endpoint_fini(&at);
+    return lacks;
+}
+
 static bool is_dead(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
@@ -180,7 +200,9 @@ static bool is_dead(const void *subject, struct rule_values *w)
     WORD(w->want, "%s", dead > 1 ? say(s->e, ", nor at %zu more", dead - 1) : "");
     struct slice url = slice_str(s->server->url);
     const struct pb_member listed = {.peer_urls = &url, .peer_urls_n = 1};
-    if (s->e->r->reference)
+    if (lacks_port(s->server->url))
+        w->fix = mem_printf("add the port to the endpoint: %s:2379", s->server->url);
+    else if (s->e->r->reference)
         w->fix =
             mem_printf("%s member list  # use these client URLs as the endpoints", say_ctl(s->e));
     else if (url_is_loopback(url))
@@ -213,6 +235,11 @@ static bool has_dead_url(const void *subject, struct rule_values *w)
 }
 
 static const struct diag_rule endpoint_rules[] = {
+    {"endpoint-foreign", is_other_service,
+     "the server at this endpoint does not serve etcd's v3 API: {got}",
+     "every endpoint must be the client URL of a running member",
+     "use the member's client URL (usually port 2379), not its peer or metrics URL", STATE,
+     .last = true},
     {"endpoint-unreachable", is_dead, "no server answers at this endpoint{want}: {got}",
      "every endpoint must be the client URL of a running member", "{fix}", STATE},
     {"endpoint-not-ready", is_not_ready,

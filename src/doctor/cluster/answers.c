@@ -267,16 +267,27 @@ static bool in_same_cluster(const struct survey_server *a, const struct survey_s
     return x == y || x == 0 || y == 0;
 }
 
+/* moat omits the names and peer URLs if the caller has not logged in. */
+static bool has_details(const struct survey_server *s)
+{
+    return s->list.members[0].peer_urls_n > 0;
+}
+
+static bool has_better_list(const struct survey_server *s, const struct survey_server *than)
+{
+    if (has_details(s) != has_details(than))
+        return has_details(s);
+    return s->is_leader && (!than->is_leader || s->status.raft_term > than->status.raft_term);
+}
+
 /* The first server that has a list decides which cluster is meant. */
 static const struct survey_server *find_reference(const struct survey_result *r)
 {
     const struct survey_server *best = NULL;
     for (size_t i = 0; i < r->servers_n; i++) {
         const struct survey_server *s = &r->servers[i];
-        if (s->list.members_n == 0)
-            continue;
-        if (!best || (in_same_cluster(best, s) && s->is_leader &&
-                      (!best->is_leader || s->status.raft_term > best->status.raft_term)))
+        if (s->list.members_n > 0 &&
+            (!best || (in_same_cluster(best, s) && has_better_list(s, best))))
             best = s;
     }
     return best;
@@ -298,7 +309,8 @@ static void find_server(const struct survey_result *r, struct survey_member *m)
         bool is_it = s->id != 0 && s->id == m->listed->id &&
                      (!r->reference || in_same_cluster(r->reference, s));
         bool answers = is_it && s->reach == SURVEY_ANSWERED;
-        int score = 4 * answers + 2 * is_it + has_client_url(m->listed, s->url);
+        int score = 8 * answers + 4 * (answers && !s->status_denied) + 2 * is_it +
+                    has_client_url(m->listed, s->url);
         if (score <= best)
             continue;
         best = score;

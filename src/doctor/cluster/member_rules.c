@@ -8,7 +8,7 @@
 /* etcd rejects requests when a member is this far behind (maxGapBetweenApplyAndCommitIndex). */
 #define LAG_ENTRIES_MAX 5000u
 /* Members that have run for less time may still be connecting to each other. */
-#define SETTLE_S 15
+#define SETTLE_S 10
 
 /* Return true if a member that has answered is connected to m. */
 static bool is_seen_by_peers(const struct exam *e, const struct survey_member *m)
@@ -149,11 +149,17 @@ static bool is_behind(const void *subject, struct rule_values *w)
     if (!s->member->answered || s->server->reads == SURVEY_YES ||
         (s->server->reads != SURVEY_NO && s->member->lag < LAG_ENTRIES_MAX))
         return false;
-    WORD(w->got, "%" PRIu64, s->member->lag);
-    WORD(w->want, "%s", s->server->reads == SURVEY_NO ? ", and reads through it time out" : "");
-    w->fix = mem_printf("%s member top --once  # shows whether its disk or link is slow; if the "
-                        "lag stays: %s",
-                        say_ctl(s->e), say_replace(s->e, s->member));
+    const char *error = say_link_error(s->e, s->member);
+    WORD(w->who, "%" PRIu64, s->member->lag);
+    WORD(w->want, "%s",
+         s->server->reads == SURVEY_NO ? "reads through the member time out, and " : "");
+    WORD(w->got, "%s%s", error ? ": " : "", error ? error : "");
+    if (error)
+        w->fix = mem_strdup(say_open_peer_ports(s->e));
+    else
+        w->fix = mem_printf("%s member top --once  # shows whether its disk or link is slow; if "
+                            "the lag stays: %s",
+                            say_ctl(s->e), say_replace(s->e, s->member));
     return true;
 }
 
@@ -223,7 +229,7 @@ static const struct diag_rule member_rules[] = {
      "the member has no leader, although the other members have one{got}",
      "every member must be able to reach the peer URLs of the others", "{fix}", STATE,
      .last = true},
-    {"member-lag", is_behind, "the member lags behind the leader by {got} entries{want}",
+    {"member-lag", is_behind, "{want}the member lags behind the leader by {who} entries{got}",
      "a member must keep up with the leader to serve reads and to take over", "{fix}", STATE,
      .last = true},
     {"peer-link-down", has_broken_link, "the member cannot connect to member {who}: {got}",

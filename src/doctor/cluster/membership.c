@@ -20,7 +20,9 @@ static const struct pb_member *find_self(const struct membership *m)
 
 static bool same_attributes(const struct pb_member *a, const struct pb_member *b)
 {
-    bool same = slice_eq(a->name, b->name) && a->client_urls_n == b->client_urls_n;
+    /* moat omits the names if the caller has not logged in. */
+    bool same = (a->name.n == 0 || b->name.n == 0 || slice_eq(a->name, b->name)) &&
+                a->client_urls_n == b->client_urls_n;
     for (size_t i = 0; same && i < a->client_urls_n; i++)
         same = slice_eq(a->client_urls[i], b->client_urls[i]);
     return same;

@@ -96,6 +96,21 @@ static void record_hashes(const struct exam *e)
                                 : "fewer than two members reported comparable hashes");
 }
 
+static void record_other_clusters(const struct exam *e)
+{
+    const struct machine *machine = e->context->machine;
+    for (size_t i = 0; machine && i < machine->server_count; i++) {
+        const struct machine_server *s = &machine->servers[i];
+        bool is_member = false;
+        for (size_t k = 0; k < e->r->members_n; k++)
+            is_member |= exam_local_server(e, &e->r->members[k]) == s;
+        if (!is_member && s->running && *s->client_urls && e->r->members[0].listed->peer_urls_n > 0)
+            rule_report_skipped(
+                e->report, say(e, "the cluster of the server %s (%s)", s->name, s->where),
+                "run moat doctor --endpoints %s", say_quoted(e, slice_str(s->client_urls)));
+    }
+}
+
 static void record_scope(const struct exam *e)
 {
     const struct survey_result *r = e->r;
@@ -122,6 +137,7 @@ static void record_scope(const struct exam *e)
     else
         rule_report_skipped(e->report, "the members' clocks", "no member reported its time");
     record_hashes(e);
+    record_other_clusters(e);
     if (r->auth != SURVEY_UNKNOWN)
         rule_report_checked(e->report, "authentication (%s)", r->auth == SURVEY_YES ? "on" : "off");
     else

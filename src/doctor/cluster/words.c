@@ -116,6 +116,8 @@ const char *say_replace(const struct exam *e, const struct survey_member *m)
 
 const char *say_start(const struct exam *e, const struct survey_member *m)
 {
+    if (!exam_port_is_closed(m) && !*say_on_host(e, m, ""))
+        return "ps -o pid,stat,args -C moat,etcd"; /* shows a process that is stopped or hung */
     if (!exam_port_is_closed(m))
         return say_on_host(e, m, "moat doctor");
     /* Several members on one machine cannot all be its one service. */

@@ -1,4 +1,5 @@
 foreach name : [
+  'answers',
   'metric',
 ]
   test(folder / name,

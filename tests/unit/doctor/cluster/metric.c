@@ -33,6 +33,25 @@ static void what_is_not_there_is_not_found(void **state)
     assert_int_equal(metric_find(SLICE_LIT(page), "odd", &v), RC_MALFORMED);
 }
 
+static void a_label_is_found_by_its_whole_name(void **state)
+{
+    (void)state;
+    const struct slice text = SLICE_LIT("information{v=\"0\"} 1\ninfo{av=\"1,v=\",v=\"2\"} 1\n");
+    assert_true(slice_is(metric_find_label(text, "info", "v"), "2"));
+    assert_int_equal(metric_find_label(text, "info", "w").n, 0);
+    for (size_t n = 0; n < text.n; n++)
+        assert_true(metric_find_label(slice_of(text.p, n), "info", "v").n <= 1);
+}
+
+static void a_count_that_is_out_of_range_is_zero(void **state)
+{
+    (void)state;
+    const struct slice text = SLICE_LIT("a 1.5e3\nb -1\nc NaN\nd 1e30\n");
+    assert_int_equal(metric_find_count(text, "a"), 1500);
+    for (const char *name = "b\0c\0d\0e\0"; *name; name += 2)
+        assert_int_equal(metric_find_count(text, name), 0);
+}
+
 #define TO_PEER(id, le) "rtt_bucket{To=\"" id "\",le=\"" le "\"} "
 
 static void a_quantile_is_estimated_as_by_prometheus(void **state)
@@ -76,6 +95,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_whole_name_counts),
         cmocka_unit_test(what_is_not_there_is_not_found),
+        cmocka_unit_test(a_label_is_found_by_its_whole_name),
+        cmocka_unit_test(a_count_that_is_out_of_range_is_zero),
         cmocka_unit_test(a_quantile_is_estimated_as_by_prometheus),
         cmocka_unit_test(nobody_there_is_a_sentence),
     };

@@ -96,7 +96,7 @@ class Doctor:
             (found,) = wait_for(attempt, SETTLE_S_MAX, "")
         except Failure:
             raise Failure(f"wanted {wanted}, but got:\n{json.dumps(self.report, indent=1)}") from None
-        return found[wanted[0]][0] if wanted else None
+        return found[wanted[0]][0] if wanted else {}
 
     def not_checked(self):
         return "\n".join(f"{entry['what']}: {entry['why']}" for entry in self.report["not_checked"])
