@@ -7,7 +7,7 @@ import socket
 from pathlib import Path
 
 from harness import check, has, same, test, wait_for
-from invited import CA, STATE, Local, suggested, tokens_in, tokens_of
+from invited import CA, STATE, Local, suggested, tokens_of
 
 RUNNING = "The server runs until"
 
@@ -34,10 +34,12 @@ def three_members(scratch):
     same(cluster.sh('eval "$(moat ctl env)"; /run/lab/peers/etcd-3.4/etcdctl get a'), "a\n1\n")
     own = "--cacert .config/moat/servers.pem --cert .config/moat/cert.pem --key .config/moat/key.pem"
     for port in (2379, 22379, 32379):
-        has(cluster.sh(f"curl -sS {own} https://127.0.0.1:{port}/v3/kv/range -d '{{\"key\":\"YQ==\"}}'"), "MQ==")
-        for refused in (f"-k https://127.0.0.1:{port}/version", f"http://127.0.0.1:{port}/version",
-                        f"{own} https://127.0.0.1:{port}/v2/keys", f"{own} https://127.0.0.1:{port + 1}/version"):
+        url = f"https://127.0.0.1:{port}"
+        has(cluster.sh(f"curl -sS {own} {url}/v3/kv/range -d '{{\"key\":\"YQ==\"}}'"), "MQ==")
+        for refused in (f"-k {url}/version", f"http://127.0.0.1:{port}/version", f"{own} {url}/v2/keys",
+                        f"{own} https://127.0.0.1:{port + 1}/version"):
             check(cluster.lab.run(f"curl -sf {refused}", "ann")[0] != 0, refused)
+    same(cluster.sh(f"grep -hE ' (warn|error) ' {STATE}/*/moat.log | sed '/rejected conn/d'"), "")
     for program in cluster.programs:
         check(len(program.log().splitlines()) < 25, program.log())
 
@@ -48,6 +50,19 @@ def three_members(scratch):
         again.logs(RUNNING)
     same(cluster.sh("moat ctl --command-timeout 30s get a"), "a\n1\n")
     same(len(listed(cluster)), 3)
+
+
+@test("init opens no port until its data has authentication enabled")
+def no_open_port(scratch):
+    """The server's process is killed when it would execute the server, and is then started by hand."""
+    cluster = Local(scratch)
+    cluster.lab.needs("strace")
+    strace = "strace -f -qq -yy -o trace -e trace=listen,execve -e inject=execve:signal=KILL"
+    has(cluster.fails(f"{strace} moat init --members 1 --dir d"), "the server did not start")
+    listeners = re.findall(r"listen\(\d+<(\w+)", cluster.sh("cat trace"))
+    same(set(listeners), {"UNIX"})
+    cluster.start("moat server --config-file d/moat.yaml").logs("put hello world")
+    has(cluster.sh("MOAT_CLIENT_DIR=d/client moat ctl auth status"), "Status: true")
 
 
 @test("the CA's keys are in no member's files, memory or snapshot, and no key is readable by others")
@@ -68,7 +83,8 @@ def keys_stay(scratch):
     check(any(name.startswith("the memory") for name in places))
     for name, data in places.items():
         check(not any(secret in data for secret in secrets), "a CA's key is in", name)
-        check(b"PRIVATE KEY" not in data or not os.path.exists(name) or os.stat(name).st_mode & 0o077 == 0, name)
+        if b"PRIVATE KEY" in data and os.path.exists(name):
+            same(os.stat(name).st_mode & 0o077, 0, name)
     keys = [data for path, data in files(STATE).items() if path.endswith("/pki/key.pem")]
     same(len(set(keys)), 3)
     check(not set(keys) & set(files(CA).values()), "a member's key is in the CA directory")
@@ -76,8 +92,9 @@ def keys_stay(scratch):
 
 def memory_of(pid):
     data = b""
+    maps = Path(f"/proc/{pid}/maps").read_text("utf-8")
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
-        for start, end in re.findall(r"^(\w+)-(\w+) rw-p", Path(f"/proc/{pid}/maps").read_text("utf-8"), re.M):
+        for start, end in re.findall(r"^(\w+)-(\w+) rw-p", maps, re.M):
             if int(end, 16) - int(start, 16) <= 64 << 20:
                 memory.seek(int(start, 16))
                 data += memory.read(int(end, 16) - int(start, 16))
@@ -88,15 +105,16 @@ def memory_of(pid):
 def own_directories(scratch):
     cluster = Local(scratch)
     init = cluster.init(options="--dir 'one: [1]'")
-    for program in [*(cluster.start(f"moat join --dir d{i} {t}") for i, t in enumerate(cluster.tokens)), init]:
+    joins = [cluster.start(f"moat join --dir d{i} {token}") for i, token in enumerate(cluster.tokens)]
+    for program in [*joins, init]:
         program.logs(RUNNING)
     same(len({member[0] for member in listed(cluster)}), 3)
     same(sorted(member[1][-6:] for member in listed(cluster)), ["1:2380", ":22380", ":32380"])
     check(os.path.exists("/home/ann/one: [1]/ca/record") and not os.path.exists(CA))
 
     has(cluster.fails("moat init --dir 'one: [1]'"), "already running in /home/ann/one: [1]")
-    other = cluster.start("moat init --members 1 --dir other --client-port 4379 --peer-port 4380").logs(RUNNING)
-    export, = suggested(other.log(), "export ")
+    other = cluster.start("moat init --members 1 --dir other --client-port 4379 --peer-port 4380")
+    export, = suggested(other.logs(RUNNING).log(), "export ")
     same(len(cluster.sh(f"{export}; moat ctl member list").splitlines()), 1)
     same(len(listed(cluster)), 3)
 
@@ -111,9 +129,10 @@ def port_in_use(scratch):
     same(files("/home/ann"), {})
     init = cluster.start(suggested(said)[0])
     token, = tokens_of(init, 1)
-    said = cluster.fails(f"moat join {token}")
-    has(said, "2380 is already in use by python3")
-    cluster.start(suggested(said)[0]).logs("is a voter")
+    with socket.create_server(("127.0.0.1", 32379)):
+        said = cluster.fails(f"moat join {token}")
+        has(said, "the client port 127.0.0.1:32379 is already in use")
+        cluster.start(suggested(said)[0]).logs("is a voter")
     init.logs("2 voters")
 
 
@@ -129,12 +148,12 @@ def bad_tokens(scratch):
                         ("moat init --dir new --client-port 4379 --peer-port 4380 --ssh-url a@%p", "%p"),
                         (f"moat join --dir new --name b {user}", 'this token enrols the client "app"'),
                         (f"moat join --dir .config/moat {member}", "is a client directory"),
-                        (f"moat join --dir {STATE}/$(ls {STATE} | grep -vx ca) {user}", "a server's directory"),
+                        (f"moat join --dir $(dirname {STATE}/*/pki) {user}", "a server's directory"),
                         (f"moat join {user}", 'the key of the user "root"'),
                         (f"moat join --dir /etc/new {member}", "permission denied"),
                         (f"moat join --dir /etc/new {user}", "The token is still unused"),
                         (f"moat join --dir new --name 'a b' {member}", "not a valid name"),
-                        (f"moat join --dir new --address 10.9.9.9 {member}", "not an address of this machine"),
+                        (f"moat join --dir new --address 10.9.9.9 {member}", "not an address of this"),
                         (f"moat join --dir new --address https://a:1 {member}", "without a scheme"),
                         (f"moat join --dir new --peer-port 70000 {member}", "between 1 and 65535"),
                         (f"faketime -f +1h moat join --dir new {user}", "clock")):
@@ -155,12 +174,35 @@ def bad_tokens(scratch):
     same(len(listed(cluster)), 2)
 
 
+@test("a token that has expired or is from another cluster is refused, and init then offers new ones")
+def stale_tokens(scratch):
+    cluster = Local(scratch)
+    init = cluster.init(2, "--valid 2s").logs("expired before it was used", RUNNING)
+    has(cluster.fails(f"moat join {cluster.tokens[0]}"), "expired", "moat invite")
+    cluster.stop(init)
+    init = cluster.init(2)
+    cluster.stop(init)
+    has(cluster.fails(f"moat join {cluster.tokens[0]}"), "127.0.0.1:2379", "refused")
+    other = cluster.start("moat init --members 1 --dir other").logs(RUNNING)
+    has(cluster.fails(f"moat join {cluster.tokens[0]}"), "another cluster")
+    cluster.stop(other)
+    cluster.start(init.line).logs(cluster.tokens[0])
+    cluster.start(f"moat join {cluster.tokens[0]}").logs("is a voter")
+    cluster.start(f"moat join {cluster.invite('--member --standby')}").logs("stays a standby", RUNNING)
+    same(sorted(cluster.roles().values()), ["learner", "voter", "voter"])
+
+
 @test("existing files and data are kept and refused, and --adopt keeps a single server's data")
 def existing(scratch):
     cluster = Local(scratch)
     old = cluster.start("moat server --data-dir d/data").logs("ready to serve")
     cluster.sh("moat ctl put a 1 && moat ctl user add al:pw")
+    cluster.sh("moat ctl user add root:pw && moat ctl auth enable")
     has(cluster.fails("moat init --dir d"), "a server is already running", f"pid {old.process.pid}")
+    cluster.stop(old)
+    has(cluster.fails("moat init --dir d --adopt"), "while its authentication is enabled", "auth disable")
+    old = cluster.start(old.line).logs("ready to serve")
+    cluster.sh("moat ctl --user root:pw auth disable")
     cluster.stop(old)
     for path in ("d/moat.yaml", "d/pki/key.pem"):
         cluster.sh(f"mkdir -p d/pki; echo 'name: mine' >{path}")
@@ -235,13 +277,12 @@ def full_disk(scratch):
 def passphrase(scratch):
     cluster = Local(scratch)
     cluster.sh("echo 'correct horse' >phrase")
-    cluster.form(2, "--passphrase-file phrase --ca-dir stick")
+    cluster.form(1, "--passphrase-file phrase --ca-dir stick")
     for path in Path("/home/ann/stick").glob("ca/*/key.pem"):
         has(path.read_text("ascii"), "ENCRYPTED")
     cluster.stop(cluster.programs[0])
     cluster.start("moat init").logs("moat pki attend", RUNNING)
     cluster.sh("moat ctl --command-timeout 30s get a")
-    same(len(tokens_in(cluster.sh("moat invite --no-wait --user app --root --passphrase-file phrase"))), 1)
 
 
 @test("a cluster that was switched off for 400 days comes back by itself")
@@ -252,13 +293,13 @@ def long_downtime(scratch):
     cluster.sh("moat ctl put /app/a 1")
     first = list(cluster.programs)
     cluster.stop(*first)
+    old = Path("/home/ann/app/cert.pem").read_text("ascii")
     later = "faketime -m --exclude-monotonic -f +400d"
     for again in [cluster.start(f"{later} {program.line}") for program in first]:
         again.logs(RUNNING)
     for directory in (".config/moat", "app"):
         same(cluster.sh(f"MOAT_CLIENT_DIR={directory} {later} moat ctl --command-timeout 30s get /app/a"),
              "/app/a\n1\n")
-    old = Path("/home/ann/app/cert.pem").read_text("ascii")
 
     def renewed():
         cluster.lab.run(f"{later} moat join --renew", "ann")

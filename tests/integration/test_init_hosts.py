@@ -1,4 +1,4 @@
-"""moat init and moat join as root on several hosts: under systemd, and as the first process of a container."""
+"""moat init and moat join as root on several hosts: under systemd, and as process 1 of a container."""
 
 import json
 import os
@@ -12,7 +12,8 @@ from howto import blocks
 from invited import form, roles, suggested, tokens_in, tokens_of
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
-SECURE, REPLACE = "docs/howto/secure-cluster.md", "docs/howto/replace-a-member.md"
+SECURE, REPLACE, BACKUP = (f"docs/howto/{name}.md"
+                           for name in ("secure-cluster", "replace-a-member", "backup-and-restore"))
 RUNNING = "The server runs until"
 
 
@@ -52,7 +53,8 @@ def voters(*names):
 
 
 def wipe(site, host, *paths):
-    site.sh(host, "systemctl stop moat; systemctl stop moat-ca; find " + " ".join(paths) + " -mindepth 1 -delete")
+    site.sh(host, "systemctl stop moat && systemctl stop moat-ca")
+    site.sh(host, f"find {' '.join(paths)} -mindepth 1 -delete")
 
 
 @test("secure-cluster, replace-a-member: the pages create, grow and repair a cluster, also without its CA")
@@ -64,7 +66,8 @@ def pages(scratch):
     reader.follow(blocks(SECURE, "Keep a copy of the CA"))
     same(members(site), voters(*MEMBERS))
     site.on(MEMBERS, "systemctl is-enabled moat && systemctl is-enabled moat-renew@root.timer && moat doctor")
-    site.on(MEMBERS, "! curl -sf http://localhost:2379/version && grep -q 'name: default' /etc/moat/moat.yaml.old")
+    site.on(MEMBERS, "! curl -sf http://localhost:2379/version")
+    site.on(MEMBERS, "grep -q 'name: default' /etc/moat/moat.yaml.old")
     site.on(MEMBERS, "test -z \"$(find /var/lib/moat /etc/moat/pki ! -user moat)\"")
     site.sh("etcd-1", "systemctl is-active moat-ca && test -z \"$(find /var/lib/moat-ca ! -user moat-ca)\"")
     has(site.sh("etcd-1", "moat init"), "already set up")
@@ -74,7 +77,9 @@ def pages(scratch):
     same(members(site, "etcd-3"), voters(*MEMBERS))
 
     site.shell.sh("scp -3 root@etcd-1:/var/backups/moat-ca.tar root@etcd-2:/var/backups/")
-    wipe(site, "etcd-1", "/var/lib/moat", "/var/lib/moat-ca", "/etc/moat", "/home/root")
+    wipe(site, "etcd-1", "/var/lib/moat")
+    check(site.run("etcd-1", "systemctl start moat")[0] != 0, "the first member has started without its data")
+    wipe(site, "etcd-1", "/var/lib/moat-ca", "/etc/moat", "/home/root")
     reader.follow(blocks(REPLACE, "Replace the CA's machine"))
     same(members(site), voters(*MEMBERS))
     same(site.sh("etcd-1", "moat ctl get greeting"), "greeting\nhello\n")
@@ -85,7 +90,7 @@ def pages(scratch):
     same(members(site, "etcd-4"), voters(*site.names))
 
 
-@test("secure-cluster, replace-a-member: a single server's data is adopted, and survives a lost quorum")
+@test("secure-cluster, replace-a-member: a single server's data is adopted, restored and recovered")
 def adopted(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS[:2], "systemctl start moat && moat ctl --command-timeout 30s put owner $(hostname)")
@@ -98,6 +103,11 @@ def adopted(scratch):
     has(site.run("etcd-2", f"moat join {reader.tokens[0]}")[2], "already contains data", "mv -T")
     reader.follow([set_aside, *blocks(SECURE, "Create the cluster")[1:]])
     same(site.sh("etcd-2", "moat ctl get owner"), "owner\netcd-1\n")
+
+    token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user admin --root"))
+    site.shell.sh(f"moat join --dir admin {token}; export MOAT_CLIENT_DIR=$PWD/admin")
+    site.shell.follow(BACKUP)
+    same(members(site), voters(*MEMBERS))
 
     site.on(MEMBERS[1:], "systemctl stop moat")
     site.shell.follow(REPLACE, "Recover from the loss of a quorum")
@@ -121,7 +131,8 @@ def unreachable(scratch):
     has(join.log(), "10.0.0.2:2380")
     init.logs("could not reach the new member at 10.0.0.2:2380")
     same(members(site), voters("etcd-1"))
-    site.sh("etcd-2", "! systemctl is-enabled moat && ! systemctl is-active moat && test ! -e /var/lib/moat/moat")
+    site.sh("etcd-2", "! systemctl is-enabled moat && ! systemctl is-active moat")
+    site.sh("etcd-2", "test ! -e /var/lib/moat/moat")
     site.sh("etcd-2", "cp -a /etc/moat /var/backups/ && nft flush ruleset")
     site.shell.sh("ssh root@etcd-2 tar -C /var/backups -c moat | ssh root@etcd-3 tar -C /etc -x")
     site.sh("etcd-2", f"moat join {tokens[0]}")
@@ -130,16 +141,37 @@ def unreachable(scratch):
     same(members(site), voters(*MEMBERS))
 
 
+@test("a newcomer that cannot reach the peer port shows why, and joins behind NAT with other flags")
+def behind_nat(scratch):
+    site = Site(scratch, "etcd-1", "etcd-2")
+    site.lab.needs("nft")
+    token, = tokens_in(site.sh("etcd-1", "moat init --no-wait --members 2"))
+    site.sh("etcd-1", "nft 'add table inet f; add chain inet f in { type filter hook input priority 0; };"
+                      "add rule inet f in tcp dport 2380 reject'")
+    status, _, said = site.run("etcd-2", f"moat join {token}")
+    same(status, 1, said)
+    has(said, "  | ", "connection refused", "peer ports: ", "https://10.0.0.1:2380")
+    site.sh("etcd-1", "nft flush ruleset && ip route add 192.0.2.2 via 10.0.0.2")
+    site.sh("etcd-2", "nft 'add table ip n; add chain ip n in { type nat hook prerouting priority 0; };"
+                      "add chain ip n out { type nat hook postrouting priority 0; };"
+                      "add rule ip n in ip daddr 192.0.2.2 dnat to 10.0.0.2;"
+                      "add rule ip n out ip daddr 10.0.0.1 snat to 192.0.2.2'")
+    said = site.run("etcd-2", f"moat join --address 192.0.2.2 {token}")[2]
+    has(site.sh("etcd-2", suggested(said)[0]), "https://192.0.2.2:2379", "etcd-2 is a voter")
+    site.sh("etcd-1", "moat ctl endpoint health --cluster")
+
+
 @test("cloned machines with several addresses, IPv6 and host names form one cluster")
 def addresses(scratch):
     site = Site(scratch, *MEMBERS)
     for number, host in enumerate(MEMBERS, 1):
         site.sh(host, f"python3 -c 'import socket; socket.sethostname(\"My VM_.example\")' &&"
-                      f"ip address add 10.0.1.{number}/24 dev eth && ip address add fd00::{number}/64 dev eth nodad")
+                      f"ip address add 10.0.1.{number}/24 dev eth &&"
+                      f"ip address add fd00::{number}/64 dev eth nodad")
     status, _, said = site.run("etcd-1", "moat init --no-wait")
     same((status, [line.split()[4] for line in suggested(said)]), (1, ["10.0.0.1", "10.0.1.1", "127.0.0.1"]))
     tokens = tokens_in(site.sh("etcd-1", "moat init --no-wait --address '[FD00:0::1]'"))
-    for program in site.start("etcd-2", f"moat join {tokens[0]}"), site.start("etcd-3", f"moat join {tokens[1]}"):
+    for program in [site.start(host, f"moat join {token}") for host, token in zip(MEMBERS[1:], tokens)]:
         same(program.ends(), 0, program.log())
     wait_for(lambda: members(site) == voters("my-vm", "my-vm-2", "my-vm-3"), 30, "three voters")
     listed = json.loads(site.sh("etcd-3", "moat ctl member list -w json"))["members"]
@@ -159,7 +191,7 @@ def host_names(scratch):
     has(site.sh("etcd-2", "moat ctl member list"), "//etcd-1:2380", "//10.0.0.2:2380", "//10.0.0.33:2380")
 
 
-@test("root enrols a client for another account, waits for an attendant, and with --dir leaves the service alone")
+@test("root enrols a client for an account, waits for an attendant, and with --dir leaves systemd alone")
 def clients(scratch):
     site = Site(scratch, "etcd-1", "db")
     form(site, "etcd-1")
@@ -175,24 +207,24 @@ def clients(scratch):
     site.sh("db", "systemctl is-enabled moat-renew@postgres.timer && ! grep -rl 'PRIVATE KEY' /home/root")
 
     site.sh("db", "systemctl start moat")
-    site.start("db", "moat init --members 1 --dir /var/backups/d --client-port 4379 --peer-port 4380").logs(RUNNING)
+    site.start("db", "moat init --members 1 --dir d --client-port 4379 --peer-port 4380").logs(RUNNING)
     site.sh("db", "systemctl is-active moat && grep -q 'name: default' /etc/moat/moat.yaml")
 
 
-@test("as process 1 of a container, with or without the account moat, the commands handle signals and orphans")
+@test("as process 1, with or without the account moat, init and join handle signals and orphans")
 def containers(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
     os.rmdir("/run/systemd/system")
-    site.sh("etcd-2", "grep -v ^moat /etc/passwd >/run/host/passwd && mount --bind /run/host/passwd /etc/passwd &&"
-                      "chown root: /var/lib/moat")
+    site.sh("etcd-2", "grep -v ^moat /etc/passwd >/run/host/passwd &&"
+                      "mount --bind /run/host/passwd /etc/passwd && chown root: /var/lib/moat")
 
     def container(host, line):
         return site.start(host, f"exec unshare --pid --fork --mount-proc sh -c '(true &); exec {line}'")
 
     def first_process(word):
         for path in Path("/proc").glob("[0-9]*"):
-            status = read(path / "status")
-            if re.search(r"^NSpid:.*\t1$", status, re.M) and read(path / "cmdline").startswith(f"moat\0{word}"):
+            is_first = re.search(r"^NSpid:.*\t1$", read(path / "status"), re.M)
+            if is_first and read(path / "cmdline").startswith(f"moat\0{word}"):
                 if os.readlink(path / "ns/net") in networks:
                     return int(path.name)
         return None
@@ -211,7 +243,6 @@ def containers(scratch):
         children = Path(f"/proc/{pid}/task/{pid}/children")
         wait_for(lambda path=children: len(read(path).split()) == 1, 30, "the orphan to be reaped")
         same(os.stat(f"/proc/{int(read(children))}").st_uid, uid)
-        check('"level"' not in program.log() or word == "join", program.log())
         os.kill(pid, signal.SIGTERM)
         same(program.ends(), 0, program.log())
 

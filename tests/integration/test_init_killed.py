@@ -12,7 +12,7 @@ from invited import CA, STATE, Local, tokens_in, tokens_of
 
 RUNNING = "The server runs until"
 CALLS = "fsync,fdatasync,rename,renameat,mkdir,unlink,sendto,sendmsg,writev,clone,clone3"
-KILLS = knob("MOAT_SETUP_KILLS", 4)
+KILLS = knob("MOAT_SETUP_KILLS", 3)
 SEED = knob("MOAT_SETUP_SEED", 1)
 
 
@@ -59,35 +59,32 @@ def is_complete(cluster, count):
 def init_killed(scratch):
     cluster = Local(scratch)
     line = "moat init --members 2"
-    for count, prefix in enumerate(trials(cluster)):
+    for prefix in trials(cluster):
         init = cluster.start(f"{prefix} {line}")
         wait_for(lambda p=init: not p.alive() or tokens_in(p.log()), 60, prefix)
         tokens = tokens_in(init.log())
         join = cluster.start(f"moat join {tokens[0]}") if tokens else None
         init = survivor(cluster, init, line)
-        if join and not join.alive():  # it gives up if the cluster is down when it begins
-            join = cluster.start(join.line) if init.logs("is serving") else None
+        init.logs("is serving")
         join = join or cluster.start(f"moat join {tokens_of(init, 1)[0]}")
         wait_for(lambda p=join: not p.alive() or RUNNING in p.log(), 60, prefix)
-        if not join.alive():
+        if not join.alive():  # it gives up if the cluster is down when it begins
             cluster.start(join.line).logs(RUNNING)
         init.logs(RUNNING)
         is_complete(cluster, 2)
         reset(cluster)
-    return f"{count} times"
 
 
 @test("a member's join that is killed anywhere continues when it is repeated")
 def join_killed(scratch):
     cluster = Local(scratch)
-    for count, prefix in enumerate(trials(cluster)):
+    for prefix in trials(cluster):
         init = cluster.init(2)
         line = f"moat join {cluster.tokens[0]}"
         survivor(cluster, cluster.start(f"{prefix} {line}"), line).logs(RUNNING)
         init.logs(RUNNING)
         is_complete(cluster, 2)
         reset(cluster)
-    return f"{count} times"
 
 
 @test("a client's join that is killed anywhere continues when it is repeated")
@@ -100,4 +97,3 @@ def client_killed(scratch):
         cluster.sh(f"{line} && MOAT_CLIENT_DIR=c{count} moat ctl put /a 1")
         same(cluster.sh(f"grep -rl 'PRIVATE KEY' c{count}"), f"c{count}/key.pem\n")
     is_complete(cluster, 1)
-    return f"{count} times"

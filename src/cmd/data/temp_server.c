@@ -59,9 +59,14 @@ enum rc temp_server_open(struct temp_server *s, struct conf *conf, struct err *e
 {
     int ends[2];
     *s = (struct temp_server){.dir = mem_strdup("/tmp/moat-XXXXXX"), .go = -1};
-    if (!mkdtemp(s->dir))
-        return err_set(err, rc_of_errno(errno), "cannot create a directory in /tmp: %s",
-                       rc_text(rc_of_errno(errno)));
+    if (!mkdtemp(s->dir)) {
+        /* A container with a read-only root file system still has /dev/shm. */
+        enum rc rc = rc_of_errno(errno);
+        free(s->dir);
+        s->dir = mem_strdup("/dev/shm/moat-XXXXXX");
+        if (!mkdtemp(s->dir))
+            return err_set(err, rc, "cannot create a directory in /tmp: %s", rc_text(rc));
+    }
     s->url = mem_printf("unix://%s/%s", s->dir, sockets[0]);
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_set(err, RC_NO_FDS, "cannot create a pipe: %s", rc_text(RC_NO_FDS));

@@ -56,7 +56,7 @@ static bool is_plain(const char *value)
     for (size_t i = 0; i < n; i++)
         if (!strchr(letters, value[i]) && (i == 0 || !strchr("0123456789.-_:,=[]@", value[i])))
             return false;
-    return n > strlen("false") && value[n - 1] != ':';
+    return (n > strlen("false") || strchr(value, '-')) && value[n - 1] != ':';
 }
 
 static void put(struct buf *out, const char *key, const char *value)
@@ -138,11 +138,9 @@ static void format(const struct node *n, const char *initial_cluster, struct buf
                         "2 GiB.\n#quota-backend-bytes: 8589934592\n");
     buf_printf(out, "# New members and standbys are learners.\nmax-learners: %d\n", LEARNERS_MAX);
     put_log(n, out);
-    buf_append_str(out, "\n# These settings matter only at the member's first start.\n");
-    if (initial_cluster)
-        buf_append_str(out, "initial-cluster-state: existing\n");
-    else if (!p->adopt)
-        put(out, "initial-cluster-token", p->cluster_token);
+    buf_append_str(out, "\n# These settings matter only if the member has no data. \"existing\" "
+                        "keeps it from starting\n# a new, empty cluster without authentication.\n"
+                        "initial-cluster-state: existing\n");
     put(out, "initial-cluster",
         initial_cluster ? initial_cluster
                         : setup_text(n->s, "%s=%s", p->name, plan_url(n->s, p, p->peer_port)));

@@ -399,11 +399,6 @@ static enum rc form_cluster(struct init *c)
     if (list.n > 0 && c->n.managed && flag_bool(&s->cli->flags, "no-wait"))
         return RC_OK;
     rc = list.n > 0 ? await_founders(c, &list) : attendant_step(c->attendant, &s->err);
-    if (rc == RC_END && !c->n.managed) {
-        setup_say("Warning: %s", s->err.text);
-        setup_forget(s);
-        return RC_OK;
-    }
     if (rc == RC_END)
         setup_advise(s, "For new tokens, run: %s", setup_command(s, NULL, NULL));
     if (rc == RC_OK)
@@ -440,6 +435,12 @@ static enum rc run(struct init *c)
         resume_attending(c);
     else
         rc = form_cluster(c);
+    /* A server in the foreground stays up, because it may already have clients and peers. */
+    if (rc != RC_OK && !c->n.managed && child_is_running()) {
+        setup_say("Warning: the cluster is not complete: %s", c->s.err.text);
+        setup_forget(&c->s);
+        rc = RC_OK;
+    }
     return rc == RC_OK ? service_stay(&c->n, c->attendant) : rc;
 }
 

@@ -95,6 +95,9 @@ static enum rc start_server(struct member_join *c, const char *granted)
         if (rc != RC_OK)
             service_stop(n);
     }
+    if (rc != RC_OK && !store_exists(n))
+        setup_advise(c->s, "The server must be able to connect to the members' peer ports: %s",
+                     tried);
     return rc;
 }
 
@@ -211,7 +214,7 @@ static enum rc settle_without_token(struct member_join *c)
     enum rc rc = renew_dir(n->client_dir, RENEW_TIMEOUT_MS, &result, &(struct err){0});
     if (rc == RC_PERMISSION)
         service_stop(n);
-    if (rc != RC_OK || !store_exists(n))
+    if (rc != RC_OK)
         return RC_PERMISSION;
     setup_forget(c->s);
     return node_save(n, PLAN_JOINED);
@@ -221,7 +224,7 @@ static enum rc settle_without_token(struct member_join *c)
 static enum rc resume_joining(struct member_join *c)
 {
     struct node *n = &c->n;
-    bool running = store_exists(n) && service_start(n) == RC_OK;
+    bool running = service_start(n) == RC_OK;
     enum rc rc;
     for (bool reported = false;; reported = true) {
         setup_forget(c->s);
@@ -273,7 +276,8 @@ static enum rc run(struct member_join *c)
     if (rc != RC_OK)
         return rc;
     bool resumes = n->s && strcmp(n->plan.invitation, c->j->token.id) == 0 &&
-                   n->plan.step >= PLAN_CONFIGURED && n->plan.step != PLAN_FAILED;
+                   (n->plan.step == PLAN_JOINED || n->plan.step == PLAN_DONE ||
+                    (n->plan.step == PLAN_CONFIGURED && store_exists(n)));
     rc = resumes ? plan_check_flags(c->s, n->places.config, &n->plan) : connect_to_cluster(c);
     if (rc == RC_OK && !resumes)
         rc = placement_choose(c->j, n, &c->replaced);

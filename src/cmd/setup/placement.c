@@ -10,7 +10,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define PORT_SLOTS 46 /* 2379, 22379 to 62379, then 22381 to 62381, and so on */
+#define PORT_SLOTS    46 /* 2379, 22379 to 62379, then 22381 to 62381, and so on */
+#define REMOVAL_S_MAX (2 * ATTENDANT_UNREACHABLE_S)
 
 struct placing {
     struct joining *j;
@@ -156,6 +157,9 @@ static void choose_ports(struct placing *c, struct plan *p)
     int slot = 0;
     if (is_given(c, "client-port") && is_given(c, "peer-port"))
         return;
+    /* If an earlier member has avoided the default ports, this one does too. */
+    if (!preflight_port_is_free(p, PLAN_PEER_PORT) || !preflight_port_is_free(p, PLAN_CLIENT_PORT))
+        slot = port_is_of_member(c, p, PLAN_PEER_PORT + slot_offset(1));
     while (slot < PORT_SLOTS - 1 && port_is_of_member(c, p, PLAN_PEER_PORT + slot_offset(slot)))
         slot++;
     if (!is_given(c, "client-port"))
@@ -198,7 +202,7 @@ static enum rc refuse_occupied(struct placing *c)
     struct node *n = c->n;
     const struct plan *p = &c->earlier;
     bool ours = is_of_cluster(c, p);
-    if (ours && p->step != PLAN_CONFIGURED && preflight_require_data(n) != RC_OK)
+    if (ours && preflight_require_data(n) != RC_OK)
         return RC_NOT_FOUND;
     if (ours) {
         setup_advise(s, "Use this token on another machine. To replace the member instead, run "
@@ -211,13 +215,41 @@ static enum rc refuse_occupied(struct placing *c)
                    p->name, ours ? "this" : "another");
 }
 
+/* Did an earlier join end before its server had any data? */
+static bool never_started(struct placing *c)
+{
+    const struct plan *p = &c->earlier;
+    return *p->invitation &&
+           (p->step == PLAN_BEGUN || (p->step == PLAN_CONFIGURED && !store_exists(c->n)));
+}
+
+/* A learner that an attempt with another token has left would take the name and the address. */
+static enum rc await_removal(struct placing *c)
+{
+    const struct plan *p = &c->earlier;
+    enum rc rc = RC_OK;
+    if (!*p->invitation || strcmp(p->invitation, c->j->token.id) == 0 ||
+        p->step > PLAN_CONFIGURED || !is_of_cluster(c, p))
+        return RC_OK;
+    for (int i = 0; i < REMOVAL_S_MAX && rc == RC_OK; i++) {
+        const struct pb_member *m = member_at(c, p, p->peer_port);
+        if (!m || !m->is_learner || m->name.n > 0)
+            break;
+        if (i == 0)
+            setup_say("Waiting up to %d s for the cluster to remove the earlier attempt.",
+                      ATTENDANT_UNREACHABLE_S);
+        setup_sleep_ms(1000);
+        rc = newcomer_list_members(c->j->newcomer, &c->s->arena, &c->members, &c->s->err);
+    }
+    return rc;
+}
+
 static enum rc check_earlier(struct placing *c)
 {
     const struct plan *p = &c->earlier;
-    bool unused = p->step == PLAN_FAILED || (p->step == PLAN_BEGUN && *p->invitation);
     if (p->step == PLAN_NONE)
         return preflight_check_existing(c->n);
-    if (!unused && !is_gone(c, p))
+    if (p->step != PLAN_FAILED && !never_started(c) && !is_gone(c, p))
         return refuse_occupied(c);
     service_stop(c->n);
     store_await_unlocked(c->n);
@@ -252,7 +284,7 @@ static enum rc make_plan(struct placing *c, struct plan *p)
     const struct plan *was = &c->earlier;
     const struct token *t = &c->j->token;
     /* The cluster may already have granted this request, so it is sent again as it was. */
-    if (was->step == PLAN_BEGUN && strcmp(was->invitation, t->id) == 0) {
+    if (never_started(c) && strcmp(was->invitation, t->id) == 0) {
         *p = *was;
         return plan_apply_flags(c->s, p);
     }
@@ -282,7 +314,9 @@ static enum rc place(struct placing *c, const char **replaced)
     if (rc != RC_OK)
         return rc;
     c->earlier = n->plan;
-    rc = make_plan(c, &plan);
+    rc = await_removal(c);
+    if (rc == RC_OK)
+        rc = make_plan(c, &plan);
     if (rc == RC_OK)
         rc = node_check_client_dir(n, c->j->token.cluster);
     if (rc != RC_OK)
