@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define WORDS_MAX        12
+#define ARGUMENTS_MAX    12
 #define OUTPUT_BYTES_MAX 16384 /* further output of a program is dropped */
 #define RENEW_ENV_DIR    "/etc/moat/renew"
 
@@ -27,13 +27,13 @@ static void read_output(int fd, struct buf *out)
 /* Run a command line of blank-separated words, and collect both of its outputs. */
 static bool run(struct setup *s, const char *line, struct buf *out)
 {
-    char *argv[WORDS_MAX + 1] = {0};
+    char *argv[ARGUMENTS_MAX + 1] = {0};
     struct slice rest = slice_str(line);
     posix_spawn_file_actions_t files;
     int ends[2];
     int status = -1;
     pid_t pid;
-    for (size_t i = 0; i < WORDS_MAX && (i == 0 || rest.n > 0); i++)
+    for (size_t i = 0; i < ARGUMENTS_MAX && (i == 0 || rest.n > 0); i++)
         argv[i] = arena_string(&s->arena, slice_take_until(&rest, ' '));
     if (pipe2(ends, O_CLOEXEC) != 0)
         return false;
