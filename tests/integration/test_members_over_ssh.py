@@ -124,7 +124,8 @@ def logins(scratch):
     members["one"].logs("ssh.notice", "No ED25519 host key is known for two", "add this line to",
                         "peer.over_ssh")
     members["two"].logs("ssh.notice", "peer@one: Permission denied", "authorized_keys on one")
-    lab.write("/etc/ssh/ssh_known_hosts", f"one,two {lab.host_key}\n")
+    lab.write("more_hosts", f"two {lab.host_key}\n", "ann")
+    lab.write(".ssh/config", "UserKnownHostsFile ~/more_hosts\n", "ann")
     permit(lab, key, "localhost:2010", "localhost:2020")
     wait_for(lambda: lab.run("moat ctl --endpoints 127.0.0.1:2009 put a 1")[0] == 0, 2 * WAIT_S, "a quorum")
     same([member.log().count("ssh.notice") for member in members.values()], [1, 1])
@@ -172,6 +173,7 @@ ssh-keygen -q -t ed25519 -N '' -f {HOST_KEY}
 sed -i 's|^AuthorizedKeysFile.*|& .ssh/authorized_keys|' /etc/ssh/sshd_config
 mkdir /etc/ssh/ssh_config.d
 echo 'Include /etc/ssh/ssh_config.d/*.conf' >/etc/ssh/ssh_config
+echo 'ServerAliveInterval 600' >>/etc/ssh/ssh_config  # which a server must not wait for
 """
 
 
@@ -244,7 +246,8 @@ def only_port_22(scratch):
             " && systemctl restart moat")
     eventually(site, "etcd-3", "endpoint health --cluster")
     for host in MEMBERS:
-        pids = re.findall(r"pid=(\d+)", site.sh(host, "ss -Htnp state established src :22 not dst 10.0.0.100"))
+        sockets = site.sh(host, "ss -Htnp state established src :22 not dst 10.0.0.100")
+        pids = re.findall(r"pid=(\d+)", sockets)
         check(pids, host, "has no sessions")
         site.run(host, f"systemctl reload ssh; kill -9 {' '.join(pids)}")
     eventually(site, "etcd-3", "endpoint health --cluster")

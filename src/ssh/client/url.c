@@ -75,7 +75,7 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
                          const char **hostkey, struct err *err)
 {
     struct err why = {0};
-    struct host_url parts = {.scheme = "", .password = "", .query = ""};
+    struct host_url parts = {.scheme = "", .user = "", .password = "", .query = ""};
     if (split_url(url->url ? url->url : "", arena, &parts, &why) != RC_OK ||
         check_parts(&parts, &why) != RC_OK || take_tokens(&parts.addr, &why) != RC_OK)
         return err_set(err, RC_INVALID, "--ssh-url: %s; expected [USER@]HOST[:PORT][?hostkey=KEY]",
