@@ -112,7 +112,9 @@ static double bar_width(double part, double whole)
 static void begin_prefix_row(struct slice prefix, const char *if_empty, double percent,
                              struct buf *out)
 {
-    buf_append_str(out, "<tr><td>");
+    buf_append_str(out, "<tr><td class=prefix title=\"");
+    html_text(prefix, SECTION_KEY_MAX, out); /* the cell shows only two lines */
+    buf_append_str(out, "\">");
     if (prefix.n > 0)
         append_element("code", prefix, SECTION_KEY_MAX, out);
     else

@@ -77,6 +77,8 @@ static const char tables[] =
     ".n{text-align:right;white-space:nowrap}\n"
     ".list .n{width:1%}\n"
     ".list small{display:block}\n"
+    ".prefix code{display:-webkit-box;-webkit-box-orient:vertical;-webkit-line-clamp:2;"
+    "overflow:hidden;padding-bottom:.125rem}\n"
     "#members table{table-layout:fixed;width:calc(100% + 2.25rem);margin:0 -1.125rem -.875rem}\n"
     "#members tr>:first-child{padding-left:1.125rem;width:31%}\n"
     "#members tr>:nth-child(2){width:15%}\n"
