@@ -124,6 +124,9 @@ def documents(scratch):
     link = re.compile(r"\[([^][]*)\]\(([^)#\s]*)[^)\s]*\)")
     broken = []
     for name in sorted(DOCUMENTS):
+        if name.endswith(".png"):
+            same((root / name).read_bytes() == Path(CHECKOUT, name).read_bytes(), True, name)
+            continue
         source, text = (Path(top, name).read_text("utf-8") for top in (CHECKOUT, root))
         same(link.sub(r"\1", text), link.sub(r"\1", source), name)
         if name.endswith(".md"):
