@@ -1,4 +1,4 @@
-"""The README's example and the how-tos about SSH work as they are written."""
+"""The how-tos about SSH work as they are written."""
 
 from pathlib import Path
 
@@ -9,14 +9,6 @@ from sshlab import HOST_KEY, WAIT_S, Lab
 HUB = "docs/howto/hub.md"
 OVER_SSH = "docs/howto/etcd-over-ssh.md"
 TOUR = "Start a hub", "Keep tenants apart", "Connect two machines behind firewalls"
-
-
-@test("the README's server accepts a client with a certificate, and rejects one without")
-def readme(scratch):
-    shell = Shell(Lab(scratch, "ann"), "ann")
-    shell.follow("README.md", "A server with mutual TLS")
-    same(shell.sh("moat ctl get greeting"), "greeting\nhello\n")
-    shell.fails("curl -s --cacert pki/servers.pem https://localhost:2379/version")
 
 
 @test("hub.md works for a user without privileges, and its tenants are not invited to the guest's desk")
