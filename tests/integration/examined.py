@@ -87,8 +87,9 @@ class Machine:
 
     def diagnose(self, url="http://127.0.0.1:2379", flags=""):
         """Call Inspect/Diagnose. Return the response, or the status message of a failure."""
-        headers = self.sh(f"""printf '\\0\\0\\0\\0\\0' | curl -s --http2-prior-knowledge --data-binary @- {flags} \
-            -H content-type:application/grpc -D - -o /run/ca/reply {url}/moatpb.Inspect/Diagnose""", "ann")
+        headers = self.sh(f"""printf '\\0\\0\\0\\0\\0' | curl -s --http2-prior-knowledge --data-binary @- \
+            -H content-type:application/grpc -D - -o /run/ca/reply {flags} \
+            {url}/moatpb.Inspect/Diagnose""", "ann")
         if "grpc-status: 0" not in headers:
             return headers
         return DIAGNOSIS.decode(Path("/run/ca/reply").read_bytes()[5:])

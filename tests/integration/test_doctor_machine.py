@@ -32,7 +32,8 @@ def not_checked(machine):
 def install_units(machine, *enabled):
     """The package's units and samples, on a machine that has booted systemd."""
     machine.sh("""mkdir -p /run/systemd/system /etc/systemd/system/multi-user.target.wants /etc/moat
-        cd /run/lab/checkout/debian && cp moat.service system/* /etc/systemd/system && cp -r etc/* /etc/moat""")
+        cd /run/lab/checkout/debian && cp moat.service system/* /etc/systemd/system &&
+        cp -r etc/* /etc/moat""")
     for name in enabled:
         machine.sh(f"ln -s x /etc/systemd/system/multi-user.target.wants/{name}.service")
 
@@ -43,7 +44,8 @@ def process(scratch):
     server = machine.serve(f"moat server {OPEN}", ETCD_ENABLE_V2="true")
     where = machine.finds("v2-open", "restart the server with: ETCD_ENABLE_V2=false", user="root")["where"]
     same(where, f"process {server.process.pid}")
-    flags = [machine.finds(name)["fix"].split("with: ")[1] for name in ("clients-plaintext", "compaction-off")]
+    flags = [machine.finds(name)["fix"].split("with: ")[1]
+             for name in ("clients-plaintext", "compaction-off")]
     server.kill()
     machine.serve(f"moat server {OPEN} {' '.join(flags)}")
     machine.lacks("clients-plaintext", "compaction-off", "v2-open")
@@ -155,6 +157,16 @@ def units(scratch):
     machine.lacks("server-stopped", user="root")
 
 
+@test("enabled services with the package's samples lack only their start")
+def samples(scratch):
+    machine = Machine(scratch)
+    enabled = ["moat-gateway", "moat-grpc-proxy", "moat-hub", "moat-proxy"]
+    install_units(machine, *enabled)
+    machine.findings(user="root")
+    same([(finding["id"], finding["where"]) for finding in machine.report["findings"]],
+         [("service-stopped", name + ".service") for name in enabled])
+
+
 @test("the key and known_hosts of --ssh-url are examined")
 def ssh_url(scratch):
     machine = Machine(scratch)
@@ -210,7 +222,8 @@ def proxies(scratch):
     machine.sign()
     machine.lab.start("moat grpc-proxy start --listen-addr 0.0.0.0:23790 --endpoints https://127.0.0.1:1 "
                       "--cacert tls/ca.pem --cert tls/server.pem --key tls/server.key", "ann")
-    machine.lab.start(f"moat proxy {OPEN} --initial-cluster a=http://127.0.0.1:1", "ann").logs("config.problem")
+    proxy = machine.lab.start(f"moat proxy {OPEN} --initial-cluster a=http://127.0.0.1:1", "ann")
+    proxy.logs("config.problem")
     machine.finds("proxy-plaintext", "--listen-addr=127.0.0.1:23790")
     machine.finds("clients-plaintext")
     machine.finds("cert-expired", "server.pem", **later(100))

@@ -58,7 +58,8 @@ def tls_settings(scratch):
         machine.cures(name, flags=FILE)
     same(about_the_file(machine), [])
     machine.serve()
-    check(machine.lab.run("curl -s --cacert tls/ca.pem https://127.0.0.1:2379/version", "ann")[0], "it is open")
+    status = machine.lab.run("curl -s --cacert tls/ca.pem https://127.0.0.1:2379/version", "ann")[0]
+    check(status != 0, "a client without a certificate is served")
 
 
 @test("self-signed certificates, unverified discovery and refused configurations are reported")
@@ -66,7 +67,7 @@ def without_commands(scratch):
     machine = with_certificates(scratch)
     for text, wanted, *parts in (
         ("client-transport-security:\n  auto-tls: true\n", "clients-auto-tls", '"2.3"'),
-        (PEERS.split("  cert")[0] + "  auto-tls: true\n", "peers-auto-tls", '"2.6"'),
+        (PEERS.split("  cert", maxsplit=1)[0] + "  auto-tls: true\n", "peers-auto-tls", '"2.6"'),
         ("discovery-config:\n  client:\n    secure:\n      insecure-skip-tls-verify: true\n",
          "discovery-skip-verify"),
         (SECURE.replace("  trusted-ca-file: tls/ca.pem\n  client-cert-auth: true\n", ""), "limits-unchecked"),
@@ -85,16 +86,17 @@ def files(scratch):
     machine.configure(QUIET + SECURE)
     same(about_the_file(machine), [])
     for days, wanted in ((85, ["cert-soon"]), (91, ["cert-expired"]), (-2, ["cert-future"]),
-                         (890, ["cert-expired", "cert-soon", "crl-soon"]), (901, ["ca-expired", "cert-expired", "crl-expired"])):
+                         (890, ["cert-expired", "cert-soon", "crl-soon"]),
+                         (901, ["ca-expired", "cert-expired", "crl-expired"])):
         same(about_the_file(machine, **{**later(0), "FAKETIME": f"{days:+}d"}), wanted, days)
     machine.sh("chmod 644 tls/server.key", "ann")
     same(machine.cures("key-exposed", flags=FILE)["cis"], "1.1.21")
     machine.sh("cp /run/ca/ca tls/ca.key", "ann")
     machine.sh(machine.finds("ca-key-readable", flags=FILE)["fix"], "ann", said="secret\nsecret\n")
     same(about_the_file(machine), [])
-    machine.sh("printf %s \"$(cat tls/server.pem)\" | cat - tls/ca.pem >joined && mv joined tls/server.pem", "ann")
+    machine.sh('cd tls; printf %s "$(cat server.pem)" | cat - ca.pem >joined && mv joined server.pem', "ann")
     machine.cures("file-joined", flags=FILE)
-    machine.sh("cp /run/ca/ca tls/server.key", "ann")
+    machine.sh("openssl genpkey -algorithm ED25519 -out tls/server.key", "ann")
     same(about_the_file(machine), ["pair-mismatch"])
     machine.sh("rm tls/server.key", "ann")
     same(about_the_file(machine), ["file-missing"])
@@ -121,7 +123,8 @@ def pki(scratch):
     machine = Machine(scratch)
     machine.sh("moat pki init && moat pki issue n1 --profile peer --host 127.0.0.1", "ann")
     machine.configure(QUIET + "pki: pki/issued/n1\nclient-transport-security:\n  client-cert-auth: false\n"
-                      "listen-client-urls: https://10.0.0.1:2379\nadvertise-client-urls: https://10.0.0.1:2379\n")
+                      "listen-client-urls: https://10.0.0.1:2379\n"
+                      "advertise-client-urls: https://10.0.0.1:2379\n")
     machine.cures("pki-wrong-profile", flags=FILE)
     machine.cures("pki-cert-auth-off", flags=FILE)
     same(about_the_file(machine), ["ca-key-readable"])
@@ -145,7 +148,8 @@ def jwt(scratch):
 @test("a data directory that does not fit the configuration is reported before the server starts")
 def data(scratch):
     machine = Machine(scratch)
-    member = "name: {}\nlisten-peer-urls: http://127.0.0.1:{}\ninitial-advertise-peer-urls: http://127.0.0.1:{}\n"
+    member = ("name: {}\nlisten-peer-urls: http://127.0.0.1:{}\n"
+              "initial-advertise-peer-urls: http://127.0.0.1:{}\n")
     machine.configure(QUIET)
     server = machine.serve()
     machine.sh("moat ctl put k v")
@@ -191,9 +195,10 @@ def same_words(scratch):
     machine.configure("data-dir: data\nlog-format: json\nenable-v2: true\nallow-loose-key-permissions: true\n"
                       + OPEN + PEERS + PEER_CA + "client-transport-security:\n" + PEER_CA)
     lines = [json.loads(line) for line in machine.serve().log().splitlines() if line.startswith("{")]
-    logged = {line["id"]: (line.get("cause", line.get("why")), line["fix"]) for line in lines if "fix" in line}
-    same(sorted(logged), ["ca-key-readable", "clients-plaintext", "compaction-off", "key-exposed", "shared-ca",
-                          "url-not-covered", "v2-open"])
+    logged = {line["id"]: (line.get("cause", line.get("why")), line["fix"])
+              for line in lines if "fix" in line}
+    same(sorted(logged), ["ca-key-readable", "clients-plaintext", "compaction-off", "key-exposed",
+                          "shared-ca", "url-not-covered", "v2-open"])
     same({finding.id: (finding.cause, finding.fix) for finding in machine.diagnose().findings}, logged)
     found = machine.findings()
     same({name: (found[name]["cause"], found[name]["fix"]) for name in logged}, logged)
@@ -216,7 +221,8 @@ def rpc(scratch):
     tokens = {}
     for name in ("root", "bob"):
         login = json.dumps({"name": name, "password": name[0]})
-        tokens[name] = json.loads(machine.sh(f"curl -s -d '{login}' 127.0.0.1:2379/v3/auth/authenticate"))["token"]
+        reply = machine.sh(f"curl -s -d '{login}' 127.0.0.1:2379/v3/auth/authenticate")
+        tokens[name] = json.loads(reply)["token"]
     has(machine.diagnose(flags=f"-H token:{tokens['bob']}"), "permission denied")
     same(machine.diagnose(flags=f"-H token:{tokens['root']}").name, "one")
 
@@ -230,14 +236,15 @@ def refusals(scratch):
         peer, client = f"https://127.0.0.1:700{number}", f"http://127.0.0.1:600{number}"
         return machine.lab.start(
             f"moat server --name {name} --listen-client-urls {client} --advertise-client-urls {client} "
-            f"--listen-peer-urls {peer} --initial-advertise-peer-urls {peer} --peer-trusted-ca-file tls/ca.pem "
+            f"--listen-peer-urls {peer} --initial-advertise-peer-urls {peer} "
+            "--peer-trusted-ca-file tls/ca.pem "
             f"--peer-cert-file tls/{certificate}.pem --peer-key-file tls/{certificate}.key {more} "
             "--initial-cluster a=https://127.0.0.1:7001,b=https://127.0.0.1:7002", "ann")
 
     start("a", 1, "server", "--peer-cert-allowed-cn server")
     second = start("b", 2, "other", "")
-    found = machine.diagnosis_when(lambda d: d.peers and d.peers[0].error and (d.peers[0].refused or d.refused),
-                                   "http://127.0.0.1:6001")
+    found = machine.diagnosis_when(
+        lambda d: d.peers and d.peers[0].error and (d.peers[0].refused or d.refused), "http://127.0.0.1:6001")
     check(not found.peers[0].connected, "connected")
     has((found.peers[0].refused or found.refused[0]).help, "allowed list")
     second.kill()

@@ -90,6 +90,7 @@ void service_examine_stopped(struct scan *s, const struct program *p, const char
                              const char *name)
 {
     bool server = p->kind == PROGRAM_SERVER;
+    where = server || !p->origin.unit ? where : p->origin.unit;
     (void)rule_apply(rules, ARRAY_LEN(rules), server ? ABOUT_SERVER : ABOUT_SERVICE,
                      &(struct subject){p, server ? name : NULL}, where, s->report);
 }
