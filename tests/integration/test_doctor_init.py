@@ -8,6 +8,7 @@ from howto import Shell
 from invited import CA, STATE, Local
 from sshlab import WAIT_S, Lab
 
+PATIENT = "moat doctor --command-timeout 30s"
 RUNNING = "The server runs until"
 READY = "ready to serve client requests"
 
@@ -32,25 +33,26 @@ def finds(lab, line, *wanted, ignored=()):
 def healthy(scratch):
     cluster = Local(scratch)
     init = cluster.init()
-    has(cluster.sh("moat doctor --command-timeout 30s"), "No problems found.")
+    has(cluster.sh(PATIENT), "No problems found.")
     first = cluster.start(f"moat join {cluster.tokens[0]}")
     wait_for(lambda: list(cluster.roles().values()).count("learner") == 1 and "" not in cluster.roles(),
              WAIT_S, "the first learner")
-    has(cluster.sh("moat doctor --command-timeout 30s"), "No problems found.")
+    has(cluster.sh(PATIENT), "No problems found.")
     for program in (cluster.start(f"moat join {cluster.tokens[1]}"), first, init):
         program.logs(RUNNING)
-    has(cluster.sh("moat doctor --command-timeout 30s"), "the client directory /home/ann/.config/moat",
+    has(cluster.sh(PATIENT), "the client directory /home/ann/.config/moat",
         "hashes of 3 members", "authentication (on)")
-    Shell(cluster.lab, "ann", ETCDCTL_COMMAND_TIMEOUT="30s").follow("docs/howto/troubleshooting.md", "Start with moat doctor")
+    shell = Shell(cluster.lab, "ann", ETCDCTL_COMMAND_TIMEOUT="30s")
+    shell.follow("docs/howto/troubleshooting.md", "Start with moat doctor")
     same(cluster.sh("moat doctor tls"), "nothing is wrong\n")
 
     cluster.enrol("--user app --write '/app/*'", "--dir app")
-    has(cluster.sh("MOAT_CLIENT_DIR=app moat doctor --command-timeout 30s"), "Not checked", "the role root")
+    has(cluster.sh(f"MOAT_CLIENT_DIR=app {PATIENT}"), "Not checked", "the role root")
     cluster.start(f"moat join --dir standby --client-port 4379 --peer-port 4380 --name spare "
                   f"{cluster.invite('--member --standby')}").logs(RUNNING)
     for directory in ("app", ".config/moat"):
-        cluster.sh(f"MOAT_CLIENT_DIR={directory} moat doctor --command-timeout 30s")
-    has(cluster.sh("MOAT_CLIENT_DIR=none moat doctor --command-timeout 30s"), "Not checked", "requires a client certificate")
+        cluster.sh(f"MOAT_CLIENT_DIR={directory} {PATIENT}")
+    has(cluster.sh(f"MOAT_CLIENT_DIR=none {PATIENT}"), "Not checked", "requires a client certificate")
 
     cluster.stop(first)
     cluster.start(finds(cluster.lab, "moat doctor", "server-stopped")["fix"])
@@ -61,7 +63,7 @@ def healthy(scratch):
 def users(scratch):
     cluster = Local(scratch).form(1)
     lab = cluster.lab
-    cluster.sh("moat doctor --command-timeout 30s")
+    cluster.sh(PATIENT)
     cluster.enrol("--user app --write '/app/*'", "--dir app")
     cluster.sh("moat ctl user delete app")
     has(finds(lab, "MOAT_CLIENT_DIR=app moat doctor", "cert-no-user")["fix"], "moat invite --user app")
@@ -73,7 +75,7 @@ def users(scratch):
     finds(lab, "moat doctor")
     finding = finds(lab, "MOAT_CLIENT_DIR=app moat doctor", "link-refused")
     has(finding["cause"] + finding["fix"], "revoked", "moat invite --user app")
-    has(cluster.sh(f"moat doctor --command-timeout 30s --config-file {STATE}/*/moat.yaml"), "the server's settings in")
+    has(cluster.sh(f"{PATIENT} --config-file {STATE}/*/moat.yaml"), "the server's settings in")
 
 
 def pki_member(lab, number, count, options=""):

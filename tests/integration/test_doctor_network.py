@@ -7,7 +7,7 @@ import pb
 from certificates import Certificates
 from cluster import Etcd
 from diagnosis import FAST, USUAL, Doctor, Etcd34, for_each_kind
-from harness import MOAT, LeftOut, Server, check, has, run, same, test
+from harness import MOAT, LeftOut, Server, check, has, run, same, test, wait_for
 from network import Inside, Switch
 
 
@@ -75,6 +75,21 @@ def peers_refuse(scratch, kind):
         finding = doctor.finds("peer-refused")
         same(finding["where"], "member m3")
         check(re.search(cause, finding["cause"]), finding)
+
+
+@test("a member that allows other names, or that has founded its own cluster, is refused by its peers")
+def wrong_member(scratch):
+    machines = Machines(scratch, Server)
+    for number in (1, 2):
+        machines.start(number)
+    doctor = machines.doctor()
+    doctor.finds("member-not-started")
+    for flags, cause in (
+        (["--peer-cert-allowed-cn", "nobody"], "certificate"),
+        (["--initial-cluster-token", "other", "--data-dir", scratch.sub("other")], "cluster ID mismatch"),
+    ):
+        machines.start(3, *flags)
+        wait_for(lambda cause=cause: cause in doctor.finds("peer-refused")["cause"], 30, cause)
 
 
 @for_each_kind("a new cluster whose members each have their own CA is diagnosed on a member's machine",

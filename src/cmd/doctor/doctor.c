@@ -1,11 +1,14 @@
 /* doctor - `moat doctor` without a subcommand. It examines this machine (doctor/machine), surveys
  * the cluster (doctor/cluster), and prints one report. */
+#include "cmd/doctor/doctor.h"
+
 #include "cmd/common/cmd.h"
 #include "cmd/ctl/survey_options.h"
 #include "core/base/text.h"
 #include "core/os/clock.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
+#include "ssh/client/bastion.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -14,6 +17,38 @@
  * has seen such a state, it is repeated once after PAUSE_MS. */
 #define QUICK_MS 200u
 #define PAUSE_MS 250u
+
+const char doctor_about[] =
+    "Examines this machine and the whole cluster, which may be moat's or etcd's, and prints the\n"
+    "cause, place and fix of each problem. Nothing is changed.\n\n"
+    "The cluster is found as by `moat ctl`: from the flags, the ETCDCTL_ variables or the client\n"
+    "directory. Without those, the settings of the server on this machine are used.\n\n"
+    "Exit status: 0 no problems, 1 problems found, 2 invalid command line.";
+
+/* The flags without a help text are accepted so that the options of `moat ctl` can be reused. */
+const struct flag doctor_flags[] = {
+    {"auth-jwt-token", FLAG_STRING, NULL, "authentication token, instead of --user"},
+    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},
+    {"cert", FLAG_STRING, NULL, "client certificate file for mutual TLS"},
+    {"command-timeout", FLAG_DURATION, NULL, "how long to wait for the members (default 1.4s)"},
+    {"config-file", FLAG_STRING, NULL, "examine the server that this file configures"},
+    {"dial-timeout", FLAG_DURATION, NULL, NULL},
+    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints", 'd'},
+    {"discovery-srv-name", FLAG_STRING, NULL, "suffix of the service name in the SRV records"},
+    {"discovery-srv-require-domain", FLAG_BOOL, "true", NULL},
+    {"endpoints", FLAG_STRINGS, NULL, "comma-separated server addresses"},
+    {"insecure-discovery", FLAG_BOOL, "true", NULL},
+    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify server certificates"},
+    {"insecure-transport", FLAG_BOOL, "true", NULL},
+    {"keepalive-time", FLAG_DURATION, NULL, NULL},
+    {"keepalive-timeout", FLAG_DURATION, NULL, NULL},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
+    {"password", FLAG_STRING, NULL, "password for --user"},
+    {"seeds", FLAG_STRINGS, NULL, NULL},
+    BASTION_FLAGS,
+    {"user", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted"},
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
+};
 
 struct doctor {
     struct rule_report report;

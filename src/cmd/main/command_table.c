@@ -1,5 +1,6 @@
 /* command_table - moat's own commands, with their options. */
 #include "cmd/common/cmd.h"
+#include "cmd/doctor/doctor.h"
 #include "cmd/serve/grpc_proxy.h"
 #include "cmd/setup/commands.h"
 #include "cmd/ssh/hub.h"
@@ -11,37 +12,6 @@ static const char about[] =
     "etcdctl, etcdutl, etcd-ca, cfssl, cfssljson and ssh, it behaves as the commands\n"
     "ctl, etcdutl, etcd-ca, cfssl, cfssljson and tunnel. The manual page moat(1) lists\n"
     "the page of each command, such as moat-server(8) and moat-ctl(1).";
-
-static const char about_doctor[] =
-    "Examines this machine and the whole cluster, which may be moat's or etcd's, and prints the\n"
-    "cause, place and fix of each problem. Nothing is changed.\n\n"
-    "The cluster is found as by `moat ctl`: from the flags, the ETCDCTL_ variables or the client\n"
-    "directory. Without those, the settings of the server on this machine are used.\n\n"
-    "Exit status: 0 no problems, 1 problems found, 2 invalid command line.";
-
-static const struct flag doctor_flags[] = {
-    {"auth-jwt-token", FLAG_STRING, NULL, "authentication token, instead of --user"},
-    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},
-    {"cert", FLAG_STRING, NULL, "client certificate file for mutual TLS"},
-    {"command-timeout", FLAG_DURATION, NULL, "how long to wait for the members (default 1.4s)"},
-    {"config-file", FLAG_STRING, NULL, "examine the server that this file configures"},
-    {"dial-timeout", FLAG_DURATION, NULL, NULL},
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints", 'd'},
-    {"discovery-srv-name", FLAG_STRING, NULL, "suffix of the service name in the SRV records"},
-    {"discovery-srv-require-domain", FLAG_BOOL, "true", NULL},
-    {"endpoints", FLAG_STRINGS, NULL, "comma-separated server addresses"},
-    {"insecure-discovery", FLAG_BOOL, "true", NULL},
-    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify server certificates"},
-    {"insecure-transport", FLAG_BOOL, "true", NULL},
-    {"keepalive-time", FLAG_DURATION, NULL, NULL},
-    {"keepalive-timeout", FLAG_DURATION, NULL, NULL},
-    {"key", FLAG_STRING, NULL, "private key file for --cert"},
-    {"password", FLAG_STRING, NULL, "password for --user"},
-    {"seeds", FLAG_STRINGS, NULL, NULL},
-    BASTION_FLAGS,
-    {"user", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted"},
-    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
-};
 
 static const char about_doctor_tls[] =
     "Diagnoses current and upcoming TLS failures, and prints the cause, rule and fix for each.\n\n"
@@ -496,7 +466,7 @@ static const struct cmd commands[] = {
     {"ctl", NULL, "run etcdctl commands against a server (`moat ctl help` lists them)",
      .is.reads = READS_NOTHING, .run = moat_ctl},
     {"doctor", NULL, "examine this machine and the cluster, and suggest fixes",
-     .is.text = about_doctor, COMMAND_FLAGS(doctor_flags), .is.runs_alone = true,
+     .is.text = doctor_about, COMMAND_FLAGS(doctor_flags), .is.runs_alone = true,
      .run = moat_doctor},
     {"doctor ssh", "[FILE ...] [-- ssh ARGUMENT ...]",
      "find broken lines and overly permissive tunnel keys in OpenSSH files",
