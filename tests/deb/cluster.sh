@@ -200,7 +200,10 @@ user_timer()
 
 doctor()
 {
-    for machine in $members; do soon on "$machine" moat doctor; done
+    for machine in $members; do
+        soon on "$machine" moat doctor
+        says "No problems found" on "$machine" moat doctor
+    done
 }
 
 # Print the numbers of the CAs' private keys in hexadecimal, and the first lines of their files.
@@ -300,7 +303,7 @@ replace_member()
     switch_off c
     enrol e "--member --replace c"
     soon healthy e 3
-    not says ", c, " on a moat ctl member list
+    not says 10.0.0.3 on a moat ctl member list
     [ "$(on e moat ctl get --print-value-only last)" = words ]
     switch_on c # the replaced machine can no longer use the cluster
     not on c moat ctl --endpoints https://10.0.0.1:2379 get last
