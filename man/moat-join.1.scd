@@ -46,7 +46,8 @@ The command writes a client directory, _~/.config/moat_ or *MOAT_CLIENT_DIR* by 
 _key.pem_, _servers.pem_ and _client.yaml_. It prints the settings for etcdctl and Patroni. A directory of
 another user or cluster is never overwritten.
 
-Under systemd, the command enables a timer that renews the certificate. Otherwise it prints a line for
+Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only
+while that user is logged in, unless *loginctl enable-linger* is set. Without a timer, the command prints a line for
 *crontab*(5).
 
 ## Renewal

@@ -215,6 +215,7 @@ def clients(scratch):
 def containers(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
     os.rmdir("/run/systemd/system")
+    site.sh("etcd-1", "mount -t tmpfs none /dev/shm && mount -t tmpfs -o ro none /tmp")
     site.sh("etcd-2", "grep -v ^moat /etc/passwd >/run/host/passwd &&"
                       "mount --bind /run/host/passwd /etc/passwd && chown root: /var/lib/moat")
 

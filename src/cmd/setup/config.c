@@ -56,7 +56,8 @@ static bool is_plain(const char *value)
     for (size_t i = 0; i < n; i++)
         if (!strchr(letters, value[i]) && (i == 0 || !strchr("0123456789.-_:,=[]@", value[i])))
             return false;
-    return (n > strlen("false") || strchr(value, '-')) && value[n - 1] != ':';
+    return (n > strlen("false") || strchr(value, '-')) &&
+           !slice_has_suffix(slice_str(value), SLICE_LIT(":"));
 }
 
 static void put(struct buf *out, const char *key, const char *value)

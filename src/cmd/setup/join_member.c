@@ -76,13 +76,13 @@ static const char *list_members(struct member_join *c, bool *removed)
 static enum rc start_server(struct member_join *c, const char *granted)
 {
     struct node *n = &c->n;
-    const char *tried = NULL;
+    const char *tried = "";
     bool removed;
     enum rc rc = RC_AGAIN;
     for (int i = 0; i < STARTS_MAX && rc != RC_OK; i++) {
         const char *members = list_members(c, &removed);
-        members = members ? members : granted;
-        if (tried && strcmp(tried, members) == 0)
+        members = members ? members : setup_text(c->s, "%s", granted);
+        if (i > 0 && strcmp(tried, members) == 0)
             break;
         tried = members;
         setup_forget(c->s);

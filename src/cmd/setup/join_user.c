@@ -276,7 +276,9 @@ int join_user(struct joining *j)
     enum rc rc = find_owner(&c);
     if (rc == RC_OK)
         rc = choose_dir(&c);
-    if (rc == RC_OK && !is_enrolled(&c, true))
+    if (!c.pending)
+        return setup_end(c.s, rc);
+    if (!is_enrolled(&c, true))
         rc = enrol(&c);
     joining_disconnect(j);
     if (rc == RC_OK)

@@ -183,15 +183,15 @@ enum rc placement_find(struct joining *j, struct node *n)
 
 static enum rc open_sibling(struct placing *c)
 {
-    const struct sibling *b = siblings_find(&c->siblings, c->j->token.id);
-    const char *name;
-    for (size_t i = 0; !b && !is_given(c, "name") && i < c->siblings.n; i++) {
+    const char *name = "";
+    for (size_t i = 0; i < c->siblings.n; i++) /* the same command, started at the same moment */
+        if (strcmp(c->siblings.v[i].plan.invitation, c->j->token.id) == 0)
+            return node_open(c->n, c->s, c->siblings.v[i].dir_name);
+    for (size_t i = 0; !is_given(c, "name") && i < c->siblings.n; i++) {
         const struct plan *p = &c->siblings.v[i].plan;
         if (is_gone(c, p) && (p->step == PLAN_FAILED || strcmp(p->name, c->j->token.name) == 0))
-            b = &c->siblings.v[i];
+            return node_open(c->n, c->s, c->siblings.v[i].dir_name);
     }
-    if (b)
-        return node_open(c->n, c->s, b->dir_name);
     enum rc rc = choose_name(c, NULL, &name);
     return rc == RC_OK ? node_open(c->n, c->s, name) : rc;
 }

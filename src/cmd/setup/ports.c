@@ -78,6 +78,7 @@ const char *ports_owner(struct setup *s, unsigned port)
     const char *wanted = find_socket(s, "/proc/net/tcp", port);
     glob_t fds;
     wanted = wanted ? wanted : find_socket(s, "/proc/net/tcp6", port);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): safe without GLOB_TILDE */
     if (!wanted || glob("/proc/[0-9]*/fd/*", GLOB_NOSORT, NULL, &fds) != 0)
         return NULL;
     for (size_t i = 0; i < fds.gl_pathc && !owner; i++) {

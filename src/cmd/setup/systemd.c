@@ -124,6 +124,10 @@ void systemd_keep_renewed(struct setup *s, const struct account *owner, const ch
     bool other = owner && owner->uid != geteuid();
     setup_say("To renew the certificate automatically, add this line with `crontab %s-e`:",
               other ? setup_text(s, "-u %s ", setup_word(s, owner->name)) : "");
-    setup_say("  @daily %s join --renew --dir %s >/dev/null", setup_word(s, setup_program(s)),
-              setup_word(s, dir));
+    AUTO(buf_fini) struct buf line = {0};
+    for (const char *at = setup_text(s, "%s join --renew --dir %s", setup_word(s, setup_program(s)),
+                                     setup_word(s, dir));
+         *at; at++)
+        buf_printf(&line, "%s%c", *at == '%' ? "\\" : "", *at); /* cron reads % as a line break */
+    setup_say("  @daily %s >/dev/null", arena_string(&s->arena, buf_slice(&line)));
 }
