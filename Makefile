@@ -89,7 +89,7 @@ soak: setup ## run the long tests: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5
 	@tests/integration/run --slow-disk
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
 
-install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x
+install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
 	@$(call ninja,$(program) $(if $(wildcard man/*.scd),man))
 	@tools/install
 
@@ -97,11 +97,11 @@ uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
 	@tools/install --remove
 
 deb: packages := deb
-deb: setup ## build Debian packages: moat (program and service) and moat-etcd (etcd's command names)
+deb: setup ## build Debian packages: moat (program and services) and moat-etcd (etcd's command names)
 	@tools/deb
 
 test-deb: packages := test-deb
-test-deb: setup ## test the Debian packages in a separate minimal Debian system; requires root
+test-deb: setup ## test the Debian packages on minimal Debian machines under systemd; requires root
 	@tools/deb
 	@tests/deb/run
 
