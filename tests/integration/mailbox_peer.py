@@ -124,7 +124,7 @@ class Newcomer:
         """Wait for an answer to the last request, in this state."""
         def found():
             answer = json.loads(value_of(self.cluster, f"/_moat/invite/{self.id}/answer")[65:] or "{}")
-            return answer if (answer.get("request"), answer.get("state")) == (self.request_id, state) else None
+            return answer.get("request") == self.request_id and answer["state"] == state and answer
 
         return wait_for(found, WAIT_S, f"the answer {state}")
 

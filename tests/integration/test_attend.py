@@ -10,7 +10,7 @@ from pathlib import Path
 from harness import check, has, same, test, wait_for
 from hosts import Site
 from howto import Shell, blocks
-from invited import CA, STATE, Local, form, tokens_in
+from invited import CA, STATE, Local, form, tokens_in, tokens_of
 from mailbox_peer import MOVED, Newcomer, Unattended, clock, value_of
 from sshlab import WAIT_S
 
@@ -131,8 +131,9 @@ def keys_stay(scratch):
         check(all(str(path).endswith("key.pem") or ".key" in str(path) for path in holders), key, holders)
         if str(key).startswith(CA):
             same(holders, [key])
-    servers = [int(pid) for program in cluster.programs for pid in
-               Path(f"/proc/{program.process.pid}/task/{program.process.pid}/children").read_text("ascii").split()]
+    parents = [program.process.pid for program in cluster.programs]
+    servers = [pid for parent in parents
+               for pid in Path(f"/proc/{parent}/task/{parent}/children").read_text("ascii").split()]
     same(len(servers), 3)
     secrets = [form_ for key in Path(CA, "ca").glob("*/key.pem") for part in secret_of(key)
                for form_ in (part, part[::-1])]
@@ -168,8 +169,8 @@ def passphrase(scratch):
     os.rename(CA, MOVED)
     has(cluster.fails("moat invite --ca-dir ca --member"), "--passphrase-file")
     has(cluster.fails("moat pki attend --dir ca --passphrase-file wrong"), "the passphrase is wrong")
-    invite = cluster.start("moat invite --ca-dir ca --passphrase-file phrase --user app --root").logs("Waiting")
-    cluster.sh(f"moat join --dir app {tokens_in(invite.log())[0]}")
+    invite = cluster.start("moat invite --ca-dir ca --passphrase-file phrase --user app --root")
+    cluster.sh(f"moat join --dir app {tokens_of(invite, 1)[0]}")
     same(invite.ends(), 0, invite.log())
     has(cluster.sh("moat pki revoke app --dir ca --passphrase-file - < phrase"), "published in the cluster")
 
@@ -177,10 +178,11 @@ def passphrase(scratch):
 @test("certificates: withdrawing a token, revoking a user and rotating both CAs work as written")
 def how_to(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
-    form(site, *site.names)
-    site.sh("etcd-1", "moat invite --user app --read /a --no-wait | grep -o 'moat1.*' | moat join --dir app -")
+    form(site, "etcd-1", "etcd-2", "etcd-3")
+    site.sh("etcd-1", "moat invite --user app --root --no-wait | grep -o 'moat1.*' | moat join --dir app -")
     site.lab.sh("scp .ssh/id_ed25519 root@etcd-1:/run/host/id")
-    site.lab.write("/etc/ssh/ssh_config", "IdentityFile /run/host/id\nIdentityFile ~/.ssh/id_ed25519\n", mode="a")
+    site.lab.write("/etc/ssh/ssh_config", "IdentityFile /run/host/id\nIdentityFile ~/.ssh/id_ed25519\n",
+                   mode="a")
 
     def follow(steps):
         script = "set -e\n" + "".join(step.text for step in steps)

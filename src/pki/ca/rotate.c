@@ -14,6 +14,12 @@ static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const 
            strcmp(i->ca, ca->id) == 0;
 }
 
+/* A token cannot be renewed, and must not hold up the end of a CA whose key has leaked. */
+static bool is_in_token(const struct issued *i)
+{
+    return i->profile && strcmp(i->profile, RULES_INVITATION) == 0;
+}
+
 void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation *out)
 {
     *out = (struct rotation){.signer = ca_signer(a, role)};
@@ -24,7 +30,7 @@ void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation 
         *(ca->signs ? &out->old : &out->next) = ca;
     }
     for (size_t i = 0; i < a->issued.n && out->old; i++)
-        out->left += depends_on_ca(a, &a->issued.v[i], out->old);
+        out->left += depends_on_ca(a, &a->issued.v[i], out->old) && !is_in_token(&a->issued.v[i]);
 }
 
 static bool is_taken(const struct ca_dir *a, const char *name)

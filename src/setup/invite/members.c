@@ -3,6 +3,7 @@
 #include "wire/mailbox.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 /* A newcomer is not reported as waiting for a partner that has come within this time. */
 #define PARTNER_S 5
@@ -241,11 +242,10 @@ enum rc members_promote(struct step *s)
 
 const struct pb_member *members_find_replaced(struct step *s, const char *name)
 {
-    const struct pb_member *found = members_with_name(s, name);
-    for (size_t i = 0; i < s->members.members_n && !found; i++)
-        if (strcasecmp(step_printf(s, "%" PRIx64, s->members.members[i].id), name) == 0)
-            found = &s->members.members[i];
-    return found;
+    const struct pb_member *named = members_with_name(s, name);
+    char *end = NULL;
+    uint64_t id = strtoull(name, &end, 16);
+    return named || *end ? named : members_with_id(s, id);
 }
 
 enum rc members_check_lost(struct step *s, const char *name)

@@ -161,7 +161,7 @@ static enum rc check_user_certificates(struct step *s, const char *user)
     if (members_with_name(s, user))
         rc = err_set(s->err, RC_EXISTS, "%s is the name of a member: choose another user name",
                      user);
-    else if (ca_is_valid(&ca, is) && strcmp(is->profile, RULES_ENROLLED) != 0)
+    else if (is && ca_is_valid(&ca, is) && strcmp(is->profile, RULES_ENROLLED) != 0)
         rc = err_set(s->err, RC_EXISTS,
                      "%s already has a certificate with the profile %s: choose another user name, "
                      "or first run: moat pki revoke %s",
