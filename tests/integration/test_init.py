@@ -220,6 +220,20 @@ def existing(scratch):
     cluster.sh("moat doctor")
 
 
+@test("etcd's data is refused with a command that converts and adopts it")
+def etcd_data(scratch):
+    cluster = Local(scratch)
+    etcd = cluster.start("/run/lab/peers/etcd-3.4/etcd --data-dir d/data").logs("ready to serve")
+    cluster.sh("moat ctl put a 1")
+    etcd.process.terminate()
+    etcd.ends()
+    convert, adopt = suggested(cluster.fails("moat init --members 2 --dir d"))[0].split(" && ")
+    cluster.sh(convert)
+    init = cluster.start(adopt)
+    cluster.start(f"moat join {tokens_of(init, 1)[0]}").logs("is a voter")
+    same(cluster.sh("moat ctl --endpoints https://127.0.0.1:22379 get a"), "a\n1\n")
+
+
 @test("a member that has lost its data does not start empty, and is replaced in its own directory")
 def lost_data(scratch):
     cluster = Local(scratch).form()
@@ -246,6 +260,8 @@ def other_flags(scratch):
     before = files(CA, "/home/ann/.config")
     for flag in ("--peer-port 4380", "--members 3", "--address localhost"):
         has(cluster.fails(f"moat init {flag}"), "already", "To continue with that")
+    said = cluster.fails("moat init --dir d --ca-dir .config")
+    has(said, "contains other files", "--ca-dir /home/ann/.config/moat-ca")
     has(cluster.fails("moat init --name second"), "already holds the CA of a cluster")
     has(cluster.fails("moat init --name second --ca-dir ca2"), "of another cluster", "MOAT_CLIENT_DIR")
     same(files(CA, "/home/ann/.config"), before)

@@ -97,3 +97,17 @@ def client_killed(scratch):
         cluster.sh(f"{line} && MOAT_CLIENT_DIR=c{count} moat ctl put /a 1")
         same(cluster.sh(f"grep -rl 'PRIVATE KEY' c{count}"), f"c{count}/key.pem\n")
     is_complete(cluster, 1)
+
+
+@test("an init --adopt that is killed anywhere loses no data, and continues when it is repeated")
+def adopt_killed(scratch):
+    cluster = Local(scratch)
+    line = "moat init --members 1 --adopt --name one"
+    for prefix in trials(cluster):
+        old = cluster.start(f"moat server --data-dir {STATE}/one/data").logs("ready to serve")
+        cluster.sh("moat ctl put a 1")
+        old.kill()
+        survivor(cluster, cluster.start(f"{prefix} {line}"), line).logs(RUNNING)
+        same(cluster.sh("moat ctl get a"), "a\n1\n")
+        is_complete(cluster, 1)
+        reset(cluster)

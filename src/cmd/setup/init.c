@@ -231,6 +231,13 @@ static enum rc create_certificates(struct init *c)
                                         .issuer_key = n->issuer_key,
                                         .client_key = n->client_key},
             &first, &s->err);
+    if (rc == RC_EXISTS && !authority_exists(n->plan.ca_dir)) {
+        const char *dir = n->plan.ca_dir;
+        setup_forget(s);
+        setup_advise(s, "Give the CA its own directory:");
+        setup_advise(s, "  %s", setup_command(s, "ca-dir", setup_text(s, "%s/moat-ca", dir)));
+        return err_set(&s->err, rc, "cannot create the CA in %s, which contains other files", dir);
+    }
     if (rc != RC_OK)
         return rc;
     n->plan.cluster = setup_text(s, "%s", first.cluster);

@@ -6,6 +6,7 @@
 #include "cmd/setup/service.h"
 #include "cmd/setup/store.h"
 #include "cmd/setup/systemd.h"
+#include "server/datadir/layout.h"
 #include "server/datadir/volume.h"
 #include "setup/profile/profile.h"
 #include "ssh/client/bastion.h"
@@ -70,6 +71,27 @@ static enum rc check_files(struct node *n)
 
 /* ---- Existing data ---- */
 
+/* In etcd's layout, DATA/moat is only a link. */
+static void advise_move_data(struct node *n)
+{
+    const char *member = setup_text(n->s, "%s/member", n->places.data);
+    advise_move(n, "the data", access(member, F_OK) == 0 ? member : store_home(n));
+}
+
+static enum rc refuse_unreadable(struct node *n, enum rc rc)
+{
+    struct setup *s = n->s;
+    const char *data = n->places.data;
+    if (is_init(n) && layout_is_convertible(data)) {
+        setup_advise(s, "To keep the data of a single etcd that has stopped cleanly, run:");
+        setup_advise(s, "  moat import --snapshot %s --skip-hash-check --data-dir %s && %s",
+                     setup_word(s, setup_text(s, "%s/member/snap/db", data)), setup_word(s, data),
+                     setup_command(s, "adopt", NULL));
+    }
+    advise_move_data(n);
+    return rc;
+}
+
 static enum rc refuse_data(struct node *n)
 {
     struct setup *s = n->s;
@@ -79,7 +101,7 @@ static enum rc refuse_data(struct node *n)
     } else {
         setup_advise(s, "A member that joins gets the cluster's data, and cannot add its own.");
     }
-    advise_move(n, "the data", store_home(n));
+    advise_move_data(n);
     return err_set(&s->err, RC_EXISTS, "%s already contains data, which is not overwritten",
                    n->places.data);
 }
@@ -121,10 +143,11 @@ enum rc preflight_check_existing(struct node *n)
     enum rc rc = check_files(n);
     if (rc == RC_OK && n->managed)
         rc = stop_package(n);
-    if (rc == RC_OK)
-        rc = store_examine(n, &state);
     if (rc != RC_OK)
         return rc;
+    rc = store_examine(n, &state);
+    if (rc != RC_OK)
+        return refuse_unreadable(n, rc);
     if (state == STORE_RUNNING) {
         const char *owner = ports_owner(s, PLAN_CLIENT_PORT);
         setup_advise(s, "Stop that server%s%s, and repeat this command.",
