@@ -15,6 +15,7 @@ from pathlib import Path
 
 from cluster import Cluster
 from harness import check, free_port, has, plain_environment, same, test, wait_for
+from invited import Local
 from test_pki import Pki, later, openssl
 
 CLIENTS, MEMBERS = b"/_moat/crl/clients", b"/_moat/crl/members"
@@ -207,6 +208,25 @@ def garbage(scratch):
     site.put(CLIENTS, genuine.replace(b"\n", b"\r\n"))
     site.rejects_soon("ann")
     same(site.first.log().count("tls.crl_ignored"), len(values), site.first.log())
+
+
+@test("a list or request that claims to be encrypted makes no command ask for a password")
+def encrypted(scratch):
+    def block(label):
+        return (f"-----BEGIN {label}-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,{'0' * 32}\n\n"
+                f"{'A' * 64}\n-----END {label}-----\n")
+
+    cluster = Local(scratch).form(1)
+    key = CLIENTS.decode()
+    genuine = wait_for(lambda: cluster.sh(f"moat ctl get {key}"), WAIT_S, "the list")
+    cluster.sh(f"moat ctl put {key}", said=block("X509 CRL"))
+    wait_for(lambda: cluster.sh(f"moat ctl get {key}") == genuine, WAIT_S, "the restored list")
+    check("pass phrase" not in cluster.programs[0].log(), "a prompt")
+
+    cluster.lab.write("request.pem", block("CERTIFICATE REQUEST"), "ann")
+    status, _, said = cluster.lab.run("moat cfssl certinfo -csr request.pem", "ann")
+    has(said, "cannot read the CERTIFICATE REQUEST")
+    check(status != 0 and "pass phrase" not in said, said)
 
 
 @test("a list takes effect even if it cannot be stored, and a damaged stored list is replaced")

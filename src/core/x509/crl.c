@@ -83,7 +83,7 @@ enum rc pki_crl_number(struct slice list, bool pem, const struct pki_cert *ca, u
 {
     BIO *bio = pki_reader(list);
     X509_CRL *crl =
-        pem ? PEM_read_bio_X509_CRL(bio, NULL, NULL, NULL) : d2i_X509_CRL_bio(bio, NULL);
+        pem ? PEM_read_bio_X509_CRL(bio, NULL, pki_no_passphrase, NULL) : d2i_X509_CRL_bio(bio, NULL);
     EVP_PKEY *key = X509_get0_pubkey(pki_x509(ca));
     ASN1_INTEGER *number = NULL;
     uint64_t value = 0;
@@ -107,7 +107,7 @@ bool pki_crl_read_signed(struct slice pem, const struct pki_cert *ca, struct are
     if (pem.n == 0 || pki_crl_number(pem, true, ca, &number, NULL) != RC_OK)
         return false;
     BIO *bio = pki_reader(pem);
-    X509_CRL *crl = PEM_read_bio_X509_CRL(bio, NULL, NULL, NULL);
+    X509_CRL *crl = PEM_read_bio_X509_CRL(bio, NULL, pki_no_passphrase, NULL);
     must(crl); /* it has just been parsed */
     const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
     const ASN1_TIME *next = X509_CRL_get0_nextUpdate(crl);

@@ -27,6 +27,9 @@ const char *pki_reason(void);
 const EVP_MD *pki_digest_for(const struct pki_key *key);
 
 BIO *pki_reader(struct slice pem);
+/* Pass this callback to OpenSSL's PEM readers. With NULL, they ask for a passphrase on the terminal
+ * if any block claims to be encrypted. */
+int pki_no_passphrase(char *out, int size, int writing, void *arg);
 
 /* Set err to the reason why no PEM block with this label could be read. Returns RC_NOT_FOUND if the
  * text has no such block. */

@@ -101,6 +101,12 @@ BIO *pki_reader(struct slice pem)
     return bio;
 }
 
+int pki_no_passphrase(char *out, int size, int writing, void *arg)
+{
+    (void)arg;
+    return give_passphrase(out, size, writing, &(struct asked){0});
+}
+
 enum rc pki_unreadable(struct slice pem, const char *label, struct err *err)
 {
     const char *why = pki_reason();
