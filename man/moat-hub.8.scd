@@ -319,7 +319,8 @@ be just a port, if unambiguous.
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
 	*--key* selects one key's events, by fingerprint, public key file or comment. A comment also finds a key
-	that has been removed, from its first login with that comment.
+	that has been removed, from its first login with that comment. Comments are not unique, and a key's owner
+	can often choose them; only a fingerprint or key file selects exactly one key.
 
 	*--follow* then prints each new event, also after the log is rotated.
 

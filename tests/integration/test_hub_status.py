@@ -101,6 +101,18 @@ def selected(scratch):
     has(err, "the hash chain is broken")
 
 
+@test("a key whose comment is another key's fingerprint or file name is not selected with that key")
+def lookalike(scratch):
+    lab = Site(scratch)
+    lab.visit("ann", 81)
+    for key in lab.fingerprint("ann"), "/home/ann/.ssh/id_ed25519.pub":
+        lab.admit({"bob": key})
+        lab.visit("bob", 82)
+        shown = lab.sh(f"moat hub audit show --key {key}")
+        has(shown, "localhost:81")
+        check(lab.fingerprint("bob") not in shown, shown)
+
+
 @test("--follow prints each new event once: after a torn line, and after both kinds of log rotation")
 def followed(scratch):
     lab = Site(scratch)

@@ -11,8 +11,9 @@
 struct hub_options hub_options_of(const struct cli *cli);
 
 /* Append the fingerprints of the keys that `word` names, each followed by a zero byte. `word` is a
- * fingerprint, a key's file or line, or a comment in the hub's authorized_keys files. */
-void hub_find_keys(const struct cli *cli, const char *word, struct buf *out);
+ * fingerprint, a key's file or line, or a comment in the hub's authorized_keys files. Returns
+ * true if `word` is taken as a comment. */
+bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out);
 
 int moat_hub(struct cli *cli);
 int moat_hub_audit_show(struct cli *cli);

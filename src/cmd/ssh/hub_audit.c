@@ -19,6 +19,7 @@
 struct selection {
     int64_t since_ms;
     const char *key;         /* NULL selects all keys */
+    bool is_comment;         /* false for a fingerprint, which a key's comment could imitate */
     struct buf fingerprints; /* the keys that --key names, each followed by a zero byte */
 };
 
@@ -40,7 +41,7 @@ static bool is_selected(void *arg, const struct audit_summary *event)
     struct selection *s = arg;
     int64_t at_ms = 0;
     /* Only a login has the key's comment. It identifies a key that has since been removed. */
-    if (s->key && slice_is(event->comment, s->key) && !has_fingerprint(s, event->key)) {
+    if (s->is_comment && slice_is(event->comment, s->key) && !has_fingerprint(s, event->key)) {
         buf_append_slice(&s->fingerprints, event->key);
         buf_append_u8(&s->fingerprints, '\0');
     }
@@ -150,8 +151,7 @@ int moat_hub_audit_show(struct cli *cli)
         return cli_usage_error(cli, "invalid --since: %s", err.text);
     if (flag_changed(&cli->flags, "key") && !(s.key && *s.key))
         return cli_usage_error(cli, "--key is empty; expected a fingerprint, key file or comment");
-    if (s.key)
-        hub_find_keys(cli, s.key, &s.fingerprints);
+    s.is_comment = s.key && hub_find_keys(cli, s.key, &s.fingerprints);
     bool follows = flag_bool(&cli->flags, "follow");
     if (follows)
         setlinebuf(stdout);

@@ -294,7 +294,7 @@ static void read_key(const char *word, struct buf *blob)
         buf_clear(blob);
 }
 
-void hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
+bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
 {
     AUTO(inquiry_fini) struct inquiry q = {.opt = hub_options_of(cli)};
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
@@ -307,17 +307,18 @@ void hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
         word = ssh_key_fingerprint(&key, fingerprint);
     if (strncmp(word, "SHA256:", 7) == 0) {
         buf_append(out, word, strlen(word) + 1);
-        return;
+        return false;
     }
     if (hub_admin_settings(q.opt.control, &q.opt.arena, &q.running, NULL) == RC_OK)
         q.opt.args = q.running.args;
     if (sshconf_server_read(&q.opt.args, &files, &q.server, &q.err) != RC_OK)
-        return;
+        return true;
     permit_survey_init(&q.survey, &q.policy, q.opt.args.strict);
     hub_review_add_accounts(&q.survey, q.server, NULL, (struct permit_attempt){0});
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
         if (strcmp(word, k->name) == 0)
             buf_append(out, k->login.fingerprint, strlen(k->login.fingerprint) + 1);
+    return true;
 }
 
 /* word NULL: the question is about a certificate. A line for its plain key does not answer that. */
