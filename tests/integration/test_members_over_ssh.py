@@ -158,6 +158,32 @@ def named_key(scratch):
     cluster.sh("chmod 0 .ssh/member && moat join --renew")  # as in the sandbox of moat-renew@root.service
 
 
+@test("a client directory is renewed through its ssh-url, with %h and with a fixed host")
+def renewal(scratch):
+    lab, key = machine(scratch)
+    lab.sshd()
+    permit(lab, key, "localhost:2000")
+    lab.sh("moat pki init && moat pki issue one --profile member --host one --host localhost && "
+           "moat pki issue ann --profile client && mkdir -p .config/moat && "
+           "cp -L pki/issued/ann/*.pem .config/moat", "ann")
+    lab.start("moat server --name one --pki pki/issued/one --listen-peer-urls https://127.0.0.1:2002 "
+              "--listen-client-urls https://127.0.0.1:2000,http://127.0.0.1:2001 "
+              "--advertise-client-urls https://one:2000", "ann").logs("ready to serve")
+
+    # Nothing listens on the address of the host one, so %h cannot fall back to a direct connection.
+    for days, url, host in ((900, "peer@%h", "one"), (901, "peer@two", "localhost")):
+        lab.write(".config/moat/client.yaml",
+                  f"user: ann\nendpoints: ['https://{host}:2000']\nssh-url: {url}\n", "ann")
+        renewed = lab.sh("openssl req -new -key .config/moat/key.pem -subj /CN=ann | openssl x509 -req "
+                         f"-days {days} -set_serial {days} -CA pki/ca/tls-1/cert.pem "
+                         "-CAkey pki/ca/tls-1/key.pem", "ann")
+        lab.sh(f"{CTL} --endpoints http://127.0.0.1:2001 put /_moat/cert/ann", said=renewed)
+        has(lab.sh("moat join --renew", "ann"), "renewed the certificate")
+        same(lab.sh("cat .config/moat/cert.pem", "ann"), renewed)
+    permit(lab, key, "localhost:1")
+    fails(lab, "moat join --renew", 'add permitopen="localhost:2000"')
+
+
 # ---- Hosts with only port 22 open ----
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")

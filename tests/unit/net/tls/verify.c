@@ -167,6 +167,27 @@ static void every_ca_of_a_name_is_tried(void **state)
     is_refused(LIST(expired, old), LIST(ISSUE("leaf", new)), TLS_CAUSE_EXPIRED, "CN=ca");
 }
 
+static bool is_accepted_without_dates(const struct cert *ca, const struct cert *leaf,
+                                      const char *host)
+{
+    (void)show(LAB_CLIENT, LIST(ca), LIST(leaf), NULL); /* writes the files */
+    lab_connect(&lab, &(struct tls_options){.server = true, .cert = chain_file, .key = key_file},
+                &(struct tls_options){.cacert = ca_file, .ignore_dates = true}, host);
+    return lab.ends[LAB_CLIENT].ready;
+}
+
+static void ignoring_dates_skips_no_other_check(void **state)
+{
+    (void)state;
+    for (long days = -5; days <= 5; days += 10) {
+        const struct cert *ca = ISSUE("ca", .basic = CA, .shift_days = days);
+        const struct cert *leaf = ISSUE("leaf", ca, .shift_days = days);
+        assert_true(is_accepted_without_dates(ca, leaf, "127.0.0.1"));
+        assert_false(is_accepted_without_dates(ca, leaf, "127.0.0.2"));
+        assert_false(is_accepted_without_dates(ISSUE("ca", .basic = CA), leaf, "127.0.0.1"));
+    }
+}
+
 static void a_leaf_may_have_the_subject_of_its_ca(void **state)
 {
     (void)state;
@@ -355,6 +376,7 @@ int main(void)
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(every_ca_of_a_name_is_tried),
+        T(ignoring_dates_skips_no_other_check),
         T(a_leaf_may_have_the_subject_of_its_ca),
         T(a_name_alone_earns_no_trust),
         T(the_intermediate_at_fault_is_named),
