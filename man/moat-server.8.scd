@@ -532,6 +532,13 @@ The server stores accepted lists, so changing or deleting the keys does not undo
 *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored* reports
 a rejected value.
 
+A member knows only the lists that it has read. A user who may write these keys can therefore delay a
+revocation by overwriting them continuously, or hide it from a new member until *moat pki attend* restores
+the key. Give ordinary users no write permission below /\_moat/.
+
+*moat proxy* and *moat grpc-proxy* do not read the keys. If a proxy verifies client certificates, copy
+crl.pem to its *--client-crl-file* after each revocation.
+
 # MEMBERS OVER SSH
 
 *--ssh-url* sends this member's outgoing connections to other members through SSH. The other members need

@@ -82,8 +82,8 @@ enum rc pki_crl_number(struct slice list, bool pem, const struct pki_cert *ca, u
                        struct err *err)
 {
     BIO *bio = pki_reader(list);
-    X509_CRL *crl =
-        pem ? PEM_read_bio_X509_CRL(bio, NULL, pki_no_passphrase, NULL) : d2i_X509_CRL_bio(bio, NULL);
+    X509_CRL *crl = pem ? PEM_read_bio_X509_CRL(bio, NULL, pki_no_passphrase, NULL)
+                        : d2i_X509_CRL_bio(bio, NULL);
     EVP_PKEY *key = X509_get0_pubkey(pki_x509(ca));
     ASN1_INTEGER *number = NULL;
     uint64_t value = 0;

@@ -170,7 +170,8 @@ static struct request *read_request(struct slice pem)
     unsigned char *der = NULL;
     long n = 0;
     struct request *r = NULL;
-    if (PEM_bytes_read_bio(&der, &n, NULL, PEM_STRING_X509_REQ, bio, pki_no_passphrase, NULL) == 1) {
+    if (PEM_bytes_read_bio(&der, &n, NULL, PEM_STRING_X509_REQ, bio, pki_no_passphrase, NULL) ==
+        1) {
         const unsigned char *p = der;
         r = (void *)ASN1_item_d2i(NULL, &p, n, request_it());
         OPENSSL_free(der);
