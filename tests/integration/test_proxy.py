@@ -419,6 +419,32 @@ def identity(scratch):
     Proxy(scratch, [server.peer_url], *made.pair("other"), *trust).up().logs("proxy.not_trusted")
 
 
+@test("with --grpc-gateway-cert-auth, a forwarded JSON call runs as the proxy, unless the proxy is trusted")
+def gateway_identity(scratch):
+    made = Certificates(scratch)
+    for name in ("front", "other", "ann", "root"):
+        made.sign(name, "IP:127.0.0.1")
+    trust = ["--trusted-ca-file", made.file("ca.pem")]
+    server = Cluster(scratch, 1, *made.pair(), *trust, "--client-cert-auth", "--grpc-gateway-cert-auth",
+                     "--trusted-proxy=front").members[0]
+    server.start()
+    steps = [("user/add", {"name": name, "options": {"no_password": True}}) for name in ("root", "other")]
+    steps += [("user/grant", {"user": name, "role": "root"}) for name in ("root", "other")]
+    for path, body in (*steps, ("enable", {})):
+        done = ask(server.port, "/v3/auth/" + path, "POST", json.dumps(body), tls=context(made, "root"))
+        same(done.status, 200, path)
+
+    def put(proxy, name, **headers):
+        return proxy.ask("/v3/kv/put", "POST", '{"key": "YQ=="}', headers, context(made, name)).status
+
+    front, other = (Proxy(scratch, [server.peer_url], *made.pair(name), *trust).up()
+                    for name in ("front", "other"))
+    same([put(front, "root"), put(front, "ann"), put(front, "ann", **{"Moat-Client": "root"})],
+         [200, 403, 403])
+    same([put(other, "ann"), put(other, "ann", Origin="https://x"), put(front, "root", Origin="https://x")],
+         [200, 400, 400])
+
+
 @test("its listener explains refusals, and both sides take new certificates without a start")
 def certificates(scratch):
     made = Certificates(scratch)
