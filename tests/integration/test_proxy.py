@@ -434,8 +434,8 @@ def gateway_identity(scratch):
         done = ask(server.port, "/v3/auth/" + path, "POST", json.dumps(body), tls=context(made, "root"))
         same(done.status, 200, path)
 
-    def put(proxy, name, **headers):
-        return proxy.ask("/v3/kv/put", "POST", '{"key": "YQ=="}', headers, context(made, name)).status
+    def put(proxy, name, **sent):
+        return proxy.ask("/v3/kv/put", "POST", '{"key": "YQ=="}', sent, context(made, name)).status
 
     front, other = (Proxy(scratch, [server.peer_url], *made.pair(name), *trust).up()
                     for name in ("front", "other"))
