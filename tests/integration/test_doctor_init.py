@@ -64,6 +64,11 @@ def users(scratch):
     cluster = Local(scratch).form(1)
     lab = cluster.lab
     cluster.sh(PATIENT)
+    cluster.sh("sed -i 's|:2379|:9|' .config/moat/client.yaml")
+    finds(lab, "moat doctor", "endpoint-unreachable")
+    cluster.sh("sed -i '/:9/{p;s|:9|:2379|}' .config/moat/client.yaml")
+    has(cluster.sh(PATIENT), "https://127.0.0.1:9: no member has this URL any more")
+    cluster.sh("moat join --renew && ! grep :9 .config/moat/client.yaml")
     cluster.enrol("--user app --write '/app/*'", "--dir app")
     cluster.sh("moat ctl user delete app")
     has(finds(lab, "MOAT_CLIENT_DIR=app moat doctor", "cert-no-user")["fix"], "moat invite --user app")

@@ -268,11 +268,22 @@ void examine_access(struct exam *e)
         pem_file_system_cas_free(system);
 }
 
+/* The client directory keeps the endpoint of a removed member until its next daily renewal. */
+static bool is_outdated(const struct exam *e, const struct survey_server *s)
+{
+    return e->context->invites && e->context->endpoints == ENDPOINTS_BY_DEFAULT &&
+           e->r->reference && s->reach == SURVEY_UNREACHABLE && !exam_member_at(e, s);
+}
+
 void examine_endpoints(struct exam *e)
 {
     for (size_t i = 0; i < e->r->servers_n; i++) {
         const struct survey_server *s = &e->r->servers[i];
-        if (!e->refuses_client[i] && !(e->split && !s->given))
+        if (is_outdated(e, s))
+            rule_report_skipped(e->report, s->url,
+                                "no member has this URL any more; `moat join --renew` removes it "
+                                "from the client directory");
+        else if (!e->refuses_client[i] && !(e->split && !s->given))
             (void)rule_apply(endpoint_rules, ARRAY_LEN(endpoint_rules), e->about,
                              &(struct subject){e, NULL, s}, s->url, e->report);
     }
