@@ -53,8 +53,8 @@ def status(scratch):
     lab.serve("bob", 8002)
     ann = lab.fingerprint("ann")
     text = lab.sh("moat hub status")
-    has(text, f'session 1 tun {ann} "ann@laptop" from',
-        f'endpoint tun/localhost:8001 {ann} "ann@laptop" virtual, served by session 1', r'"desk \"2\" ')
+    has(text, f"session 1 tun {ann} from", '"ann@laptop"\nsession 2',
+        f'endpoint tun/localhost:8001 {ann} virtual, served by session 1 "ann@laptop"', r'"desk \"2\" ')
     check("\x1b" not in text, "a comment can control the terminal")
     found = lab.status()
     same([(s["session"], s["key"], s["comment"]) for s in found["sessions"]],
@@ -66,7 +66,7 @@ def status(scratch):
     wait_for(lambda: lab.status()["endpoints"][0]["comment"] == "ann@laptop", WAIT_S, "the comment")
     same((lab.status()["sessions"], lab.status()["endpoints"][0]["sessions"]), ([], []))
     lab.admit({**COMMENTS, "ann": "renamed"})
-    wait_for(lambda: f'{ann} "renamed" virtual, owner away' in lab.sh("moat hub status"), WAIT_S, "renaming")
+    wait_for(lambda: f'{ann} virtual, owner away "renamed"' in lab.sh("moat hub status"), WAIT_S, "renaming")
     same(lab.run("moat hub status -w yaml")[0], 2)
 
 

@@ -1,11 +1,14 @@
 /* `moat hub keygen`: creates the keys of the packaged hub and tunnels, which must not depend on
  * OpenSSH's ssh-keygen. The services run it before every start, so it never replaces a key. */
 #include "cmd/ssh/hub.h"
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "ssh/proto/private.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -53,11 +56,16 @@ static enum rc write_public_key(const char *path, struct slice blob, const char 
     buf_fini(line);
     ssh_line_write(blob, comment, line);
     buf_append_u8(line, '\n');
-    (void)unlink(path); /* root must not follow a link in a service's directory */
-    enum rc rc = atomic_file_write(path, buf_slice(line), ATOMIC_FILE_PUBLIC, err);
-    if (rc == RC_OK)
-        (void)chmod(path, PUBLIC_MODE); /* whatever the service's umask is */
-    return rc;
+    /* Root must not follow a link in a service's directory. The next run repairs a partial file. */
+    (void)unlink(path);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, PUBLIC_MODE);
+    bool written = fd >= 0 && fchmod(fd, PUBLIC_MODE) == 0 && /* whatever the service's umask is */
+                   fd_write_all(fd, buf_slice(line)) == RC_OK;
+    int errnum = errno;
+    if (fd >= 0)
+        close(fd);
+    return written ? RC_OK
+                   : err_set(err, RC_IO, "cannot write %s: %s", path, strerrordesc_np(errnum));
 }
 
 int moat_hub_keygen(struct cli *cli)

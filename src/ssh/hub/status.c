@@ -10,13 +10,14 @@ static uint64_t session_of(struct list *in_endpoint)
     return CONTAINER_OF(in_endpoint, struct claim, in_endpoint)->client_conn->number;
 }
 
-/* A key's owner can often choose its comment. The quotes keep it apart from the other fields. */
-static void append_key(const char *fingerprint, const char *comment, struct buf *out)
+/* End a line with the key's comment, which the key's owner can often choose. As the last field and
+ * in quotes, a comment cannot be mistaken for another field. */
+static void end_line(const char *comment, struct buf *out)
 {
     char quoted[TEXT_QUOTED_MAX];
-    buf_append_str(out, fingerprint);
     if (comment && *comment)
         buf_printf(out, " %s", text_quote(slice_str(comment), quoted));
+    buf_append_u8(out, '\n');
 }
 
 void status_text(const struct hub *hub, struct buf *out)
@@ -29,22 +30,23 @@ void status_text(const struct hub *hub, struct buf *out)
         const struct ssh_facts *facts = ssh_session_facts(cc->session);
         if (!cc->ready)
             continue;
-        buf_printf(out, "session %" PRIu64 " %s ", cc->number, cc->account->name);
-        append_key(cc->tenant->key, cc->login.comment, out);
-        buf_printf(
-            out, " from %s for %" PRIu64 " s, channels %u, bytes in %" PRIu64 " out %" PRIu64 "\n",
-            address_format(&cc->from, addr), hub_ms_since(hub, cc->since_ns) / 1000,
-            facts->channels, facts->bytes_in, facts->bytes_out);
+        buf_printf(out,
+                   "session %" PRIu64 " %s %s from %s for %" PRIu64
+                   " s, channels %u, bytes in %" PRIu64 " out %" PRIu64,
+                   cc->number, cc->account->name, cc->tenant->key, address_format(&cc->from, addr),
+                   hub_ms_since(hub, cc->since_ns) / 1000, facts->channels, facts->bytes_in,
+                   facts->bytes_out);
+        end_line(cc->login.comment, out);
     }
     list_each (item, &hub->endpoints) {
         const struct endpoint *e = CONTAINER_OF(item, struct endpoint, link);
-        buf_printf(out, "endpoint %s/%s ", e->is.account, address_format(&e->is.name, addr));
-        append_key(e->is.owner, e->owner->comment, out);
-        buf_printf(out, " %s, %s", e->is.published ? "published" : "virtual",
+        buf_printf(out, "endpoint %s/%s %s %s, %s", e->is.account,
+                   address_format(&e->is.name, addr), e->is.owner,
+                   e->is.published ? "published" : "virtual",
                    list_empty(&e->claims) ? "owner away" : "served by session");
         list_each (claim, &e->claims)
             buf_printf(out, " %" PRIu64, session_of(claim));
-        buf_append_u8(out, '\n');
+        end_line(e->owner->comment, out);
     }
 }
 
