@@ -24,6 +24,10 @@ On this machine, *moat doctor* examines the running moat and etcd processes, the
 /etc/moat/moat.yaml, /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. A moat member on another machine reports
 the problems of its own settings to users with the role root.
 
+Any user can start a process that is named etcd. So root examines another user's process with that user's access to files, and
+the suggested commands run as that user. *moat doctor* sends no password or token to endpoints that it found in such a process's
+settings. System services, and the accounts moat and etcd, are trusted.
+
 # OPTIONS
 
 *moat doctor* connects like *moat-ctl*(1), and accepts its connection options, such as *--endpoints*, *--cacert*, *--cert*,

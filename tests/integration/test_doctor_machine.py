@@ -53,6 +53,64 @@ def process(scratch):
     same(machine.cures("data-dir-exposed", user="root")["where"], "/home/ann/default.etcd")
 
 
+def pretend(machine, program="/bin/cat", **environment):
+    """ann runs a process that only looks like etcd."""
+    machine.sh("mkfifo input", "ann")
+    line = f"bash -c 'echo up >input & exec -a etcd {program} <>input'"
+    machine.lab.start(line, "ann", **environment).logs("up")
+
+
+@test("root's fixes for another user's process give that user nothing, and the password goes elsewhere")
+def stranger(scratch):
+    machine = Machine(scratch)
+    machine.sh("install -m 600 /dev/null /run/ca/secret && mkdir /run/ca/roots")
+    pretend(machine, ETCD_LISTEN_CLIENT_URLS="https://127.0.0.1:7", ETCD_DATA_DIR="/run/ca/roots",
+            ETCD_ADVERTISE_CLIENT_URLS="https://127.0.0.1:7", ETCD_CERT_FILE="/run/ca/secret",
+            ETCD_KEY_FILE="/run/ca/secret")
+    for name in ("file-denied", "data-dir-owner"):
+        machine.lab.run(machine.finds(name, user="root")["fix"], "root")
+    same(machine.sh("stat -c %u:%g /run/ca/secret /run/ca/roots").split(), ["0:0", "0:0"])
+    same(machine.report["connection"]["endpoints"], ["https://127.0.0.1:7"])
+    machine.findings("--user root:password", "root")
+    check(":7" not in str(machine.report["connection"]), machine.report)
+
+
+@test("a set-user-ID program that a user has named etcd is not root's server")
+def set_user_id(scratch):
+    machine = Machine(scratch)
+    machine.sh("mount -t tmpfs -o mode=755 none /home/etcd && install -m 4755 /bin/cat /home/etcd/cat")
+    pretend(machine, "/home/etcd/cat")
+    same(list(machine.findings(user="root")), ["no-cluster"])
+
+
+@test("a certificate that is a named pipe is not checked, and does not block the doctor")
+def named_pipe(scratch):
+    machine = Machine(scratch)
+    machine.sh("mkfifo tls/server.pem tls/server.key tls/ca.pem tls/crl.pem", "ann")
+    machine.configure(QUIET + SECURE)
+    machine.findings(FILE)
+    has(not_checked(machine), "server.pem", "pipe")
+
+
+@test("a fix that locks clients out or deletes history says so")
+def effects(scratch):
+    machine = Machine(scratch)
+    machine.configure("listen-client-urls: http://0.0.0.0:2379\n"
+                      "advertise-client-urls: http://10.0.0.1:2379\n")
+    machine.cures("clients-plaintext", "# clients on other machines are then locked out", flags=FILE)
+    machine.cures("compaction-off", "# older revisions of keys are then deleted", flags=FILE)
+
+
+@test("an https metrics URL that ignores the revocation list gets the server's warning")
+def metrics_url(scratch):
+    machine = Machine(scratch)
+    machine.authority()
+    machine.sign()
+    server = machine.serve("moat server --listen-metrics-urls https://127.0.0.1:2381 --cert-file "
+                           "tls/server.pem --key-file tls/server.key --client-crl-file tls/crl.pem")
+    has(server.log(), "anyone can connect to https://127.0.0.1:2381")
+
+
 @test("a server in another network namespace is not this machine's, also for an ordinary user")
 def other_namespace(scratch):
     machine = Machine(scratch)

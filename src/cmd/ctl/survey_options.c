@@ -148,6 +148,9 @@ static enum rc choose_settings(struct ctl_connection *c, const struct machine_se
                  has_variable("ETCDCTL_SEEDS") || *flag_string(ctl->flags, "discovery-srv");
     bool by_server =
         server && *server->client_urls && !named && !*flag_string(ctl->flags, "ssh-url");
+    /* A stranger's process must not choose who gets the password. */
+    bool secret = *flag_string(ctl->flags, "user") || *flag_string(ctl->flags, "auth-jwt-token");
+    by_server = by_server && !(server->stranger && secret);
     if (by_server && prefer_server)
         set_flag(ctl, "endpoints", server->client_urls);
     enum rc rc = profile_apply_flags(&ctl->directory, ctl->flags, "ETCDCTL_ENDPOINTS", &c->failure);
@@ -162,6 +165,7 @@ static enum rc choose_settings(struct ctl_connection *c, const struct machine_se
                           !*flag_string(ctl->flags, "cert");
     if (by_server) {
         c->server = server;
+        c->context.stranger = server->stranger;
         take_server_files(c, server);
         add_source(sources, "the server's settings in ", server->where);
     }
@@ -199,6 +203,7 @@ bool ctl_connection_open(struct ctl_connection *c, const struct flag_values *giv
     ctl_cluster_context(ctl, &c->context);
     c->context.borrowed_certificate = chosen.borrowed_certificate;
     c->context.inferred = chosen.inferred;
+    c->context.stranger = chosen.stranger;
     c->source = sources.n > 0 ? arena_string(&ctl->arena, buf_slice(&sources)) : "the defaults";
     if (ctl->directory.applies)
         c->ca_dir = ctl->directory.profile.settings.ca_dir;

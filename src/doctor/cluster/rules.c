@@ -24,7 +24,7 @@ static bool was_found_locally(const struct exam *e, const struct survey_member *
 static void add_own_findings(const struct exam *e, const struct survey_member *m)
 {
     const struct pb_diagnose_response *d = m->server ? m->server->diagnosis : NULL;
-    if (!d || !d->header || d->header->member_id != m->listed->id)
+    if (!d || e->context->stranger || !d->header || d->header->member_id != m->listed->id)
         return;
     for (size_t i = 0; i < d->findings_n && i < CLUSTER_OWN_FINDINGS_MAX; i++) {
         const struct pb_finding *f = &d->findings[i];

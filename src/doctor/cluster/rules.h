@@ -34,6 +34,7 @@ struct cluster_context {
     bool invites; /* `moat init` built the cluster, so `moat invite` adds members */
     /* The user gave no settings, so it is no fault of the cluster if they are not accepted. */
     bool inferred;
+    bool stranger; /* the endpoints come from another user's process, whose fixes are not shown */
     /* The certificate was found beside a server's files, so it need not name a user. */
     bool borrowed_certificate;
     const struct ca_dir *ca; /* the cluster's CA directory (pki/ca/ca.h); may be NULL */

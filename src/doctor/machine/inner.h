@@ -55,6 +55,14 @@ int64_t program_started_ns(const struct program *p);
 /* Return a path in the program's home directory, for the caller. NULL: it is unknown. */
 char *program_home_path(const struct program *p, const char *below);
 
+/* ---- stranger.c ---- */
+
+/* Return true if the program is a process of a user whom the caller has no reason to trust. */
+bool stranger_runs(const struct program *p);
+/* Call examine, without lending root's rights to a stranger. */
+void stranger_examine(struct scan *s, const struct program *p,
+                      void (*examine)(struct scan *s, const struct program *p));
+
 /* ---- units.c ---- */
 
 bool units_are_managed(void); /* systemd is running */

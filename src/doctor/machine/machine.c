@@ -31,7 +31,7 @@ static void examine_file(struct scan *s, const char *path)
         AUTO(mem_free_at) char *file = origin_path(&p->origin, program_config_file(p));
         AUTO(mem_free_at) char *real = file ? realpath(file, NULL) : NULL;
         if (real && strcmp(real, wanted) == 0) {
-            server_examine(s, p);
+            stranger_examine(s, p, server_examine);
             return;
         }
     }
@@ -53,7 +53,7 @@ void machine_examine(const struct machine_options *opt, struct machine *out,
     } else {
         configs_add_usual(&s);
         for (size_t i = 0; i < s.program_count; i++)
-            examine_program(&s, &s.programs[i]);
+            stranger_examine(&s, &s.programs[i], examine_program);
         enrolment_examine(&s);
     }
     for (size_t i = 0; i < s.program_count; i++)

@@ -8,5 +8,6 @@ lib = static_library(folder.underscorify(), files(
   'service.c',
   'settings.c',
   'ssh.c',
+  'stranger.c',
   'units.c',
 ), kwargs: folder_options)

@@ -150,6 +150,14 @@ static bool runs_moat(const struct program *p)
                                                    !strncmp(base_name(target), "moat", 4));
 }
 
+/* Any user can start such a program under the name etcd, and it then runs as root. */
+static bool is_set_id(pid_t pid)
+{
+    AUTO(mem_free_at) char *exe = mem_printf("/proc/%d/exe", (int)pid);
+    struct stat st;
+    return stat(exe, &st) == 0 && st.st_mode & S_ISUID;
+}
+
 void programs_add_running(struct scan *s)
 {
     DIR *proc = opendir("/proc");
@@ -161,7 +169,7 @@ void programs_add_running(struct scan *s)
     for (const struct dirent *e; (e = readdir(proc));) {
         pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
         struct program p = {0};
-        if (pid <= 0 || pid == getpid() || !may_be_ours(pid) || !shares_network(pid))
+        if (pid <= 0 || pid == getpid() || !may_be_ours(pid) || !shares_network(pid) || is_set_id(pid))
             continue;
         if (origin_of_process(&p.origin, pid))
             program_classify(&p);

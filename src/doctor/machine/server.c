@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 /* ---- How to reach it ---- */
@@ -60,7 +59,7 @@ static char *readable(const struct origin *o, const char *dir, const char *name)
 {
     AUTO(mem_free_at) char *named = mem_printf("%s%s%s", dir, *name ? "/" : "", name);
     char *path = *dir ? origin_path(o, named) : NULL;
-    if (path && access(path, R_OK) == 0)
+    if (path && access(path, R_OK) == 0 && origin_may(o, path, R_OK) && !origin_is_stream(path))
         return path;
     free(path);
     return NULL;
@@ -101,6 +100,7 @@ static void add_server(struct scan *s, const struct program *p, const struct con
         .name = mem_strdup(c->name),
         .where = mem_strdup(where),
         .running = p->origin.pid != 0,
+        .stranger = stranger_runs(p),
         .etcd = p->origin.real_etcd,
         .client_urls = reachable_urls(&p->origin, c),
         .peer_urls = join_urls(&c->initial_advertise_peer_urls),
@@ -143,9 +143,8 @@ static void report_unreadable(struct scan *s, const struct program *p, const cha
 /* A name such as /dev/stdin means something else to each process. */
 static bool is_stream(const char *named, const char *path)
 {
-    struct stat st;
     return strncmp(named, "/dev/fd/", strlen("/dev/fd/")) == 0 ||
-           strcmp(named, "/dev/stdin") == 0 || (stat(path, &st) == 0 && !S_ISREG(st.st_mode));
+           strcmp(named, "/dev/stdin") == 0 || origin_is_stream(path);
 }
 
 void server_examine(struct scan *s, const struct program *p)

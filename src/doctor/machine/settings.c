@@ -21,7 +21,8 @@ static void apply_pki(const struct origin *o, struct conf *conf)
     struct err unused = {0};
     AUTO(mem_free_at) char *dir = *conf->pki ? origin_path(o, conf->pki) : NULL;
     char *named = conf->pki;
-    if (!dir)
+    AUTO(mem_free_at) char *cert = dir ? mem_printf("%s/cert.pem", dir) : NULL;
+    if (!dir || origin_is_stream(cert))
         return;
     conf->pki = dir;
     (void)!pki_dir_apply(conf, &unused);

@@ -127,7 +127,7 @@ bool data_cannot_bootstrap(const void *subject, struct rule_values *w)
         return settings_fix(s, w,
                             (const struct edit[]){
                                 {"initial-advertise-peer-urls", named->peer_urls.v[0].text}, {0}});
-    w->fix = mem_printf("correct initial-cluster in %s", s->where);
+    w->fix = edit_shell("correct initial-cluster in %s", s->where);
     return true;
 }
 

@@ -193,7 +193,9 @@ static bool edit_yaml(struct buf *out, const char *path, const struct edit *edit
 
 static void describe_yaml(struct buf *out, const char *path, const struct edit *edits)
 {
-    buf_printf(out, "in %s, set ", path);
+    buf_append_str(out, "in ");
+    rule_append_shell_word(out, path);
+    buf_append_str(out, ", set ");
     for (const struct edit *e = edits; e->flag; e++) {
         buf_printf(out, "%s%s to ", e == edits ? "" : ", ", conf_yaml_path(flag_of(e)));
         append_value(out, "", e->value, "\\");

@@ -75,6 +75,10 @@ static void load(struct subject s, const char *named, enum file_role role, struc
     s.path = f->path;
     if (f->path && !rules_apply(&s, ABOUT_FILE))
         return;
+    if (f->path && origin_is_stream(f->path)) {
+        rule_report_skipped(s.out, f->path, "it is a pipe or device");
+        return;
+    }
     if (f->path)
         pem_file_read(&f->pem, f->path, role);
     f->usable = f->path && f->pem.error != EACCES;
@@ -163,7 +167,7 @@ static void consider_published(struct subject *s)
         mem_printf("%s/fixtures/%s/crl.pem", s->conf->data_dir, s->side->peers ? "peer" : "client");
     AUTO(mem_free_at) char *path = origin_path(s->r->origin, named);
     AUTO(pem_file_fini) struct pem_file pem = {0};
-    if (path)
+    if (path && !origin_is_stream(path))
         pem_file_read(&pem, path, ROLE_CRL);
     if (!path || pem.error == EACCES)
         s->until_s = NEVER_S;

@@ -17,9 +17,17 @@
 
 /* ---- Command line and environment ---- */
 
+bool origin_is_stream(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode);
+}
+
 int origin_read(const char *path, struct buf *out)
 {
     struct stat st;
+    if (origin_is_stream(path))
+        return EINVAL;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return errno;

@@ -66,6 +66,8 @@ bool origin_may(const struct origin *o, const char *path, int access_mode);
 /* Write the name of the program's account, or its number. */
 void origin_account(const struct origin *o, char *out, size_t max);
 
+/* Return true for a pipe, socket or device. Opening one can block, or have an effect. */
+bool origin_is_stream(const char *path);
 /* Append a regular file, also one in /proc, to out. Returns 0 or an errno value. */
 int origin_read(const char *path, struct buf *out);
 

@@ -17,6 +17,11 @@ static void review_side(struct subject s, const struct side *side)
             }
         }
     }
+    for (size_t i = 0; !side->peers && i < s.conf->listen_metrics_urls.n; i++) {
+        s.url = &s.conf->listen_metrics_urls.v[i];
+        if (conf_url_is_tls(s.url)) /* plain HTTP is usual for metrics */
+            (void)rules_apply(&s, ABOUT_URL);
+    }
     s.url = NULL;
     files_review(&s);
 }
@@ -77,7 +82,7 @@ void review_refused(const char *where, const struct err *why, struct rule_report
         quote_error,
         "the server refuses this configuration: {got}",
         "a server starts only with a valid configuration",
-        "correct the setting in {file}; moat-server(8) describes all settings",
+        "correct the setting in {path}; moat-server(8) describes all settings",
         1};
     (void)rule_apply(&refused, 1, 1, why, where, out);
 }

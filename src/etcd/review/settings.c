@@ -113,6 +113,19 @@ bool settings_fix(const struct subject *s, struct rule_values *w, const struct e
     return true;
 }
 
+/* A command that is pasted without a look at its values must say whom it locks out. */
+static bool fix_and_warn(const struct subject *s, struct rule_values *w, const struct edit *edits,
+                         const char *effect)
+{
+    char *fix = edit_command(s->r->origin, s->conf->config_file, edits);
+    w->fix = fix;
+    if (strncmp(fix, "sed ", strlen("sed ")) == 0) {
+        w->fix = mem_printf("%s%s%s", fix, slice_has_suffix(slice_str(fix), SLICE_LIT(" the server")) ? "; " : "  # ", effect);
+        free(fix);
+    }
+    return true;
+}
+
 static bool advise(struct rule_values *w, const char *text)
 {
     w->fix = mem_strdup(text);
@@ -146,9 +159,10 @@ static bool fix_urls(const struct subject *s, struct rule_values *w)
     AUTO(mem_free_at) char *advertised = rewrite(side->advertised, tls);
     if (side->peers)
         return settings_fix(s, w, EDITS({"listen-peer-urls", listen}));
-    return settings_fix(s, w,
+    return fix_and_warn(s, w,
                         EDITS({"listen-client-urls", listen}, {"advertise-client-urls", advertised},
-                              {*http ? "listen-client-http-urls" : NULL, http}));
+                              {*http ? "listen-client-http-urls" : NULL, http}),
+                        tls ? "clients must then use https" : "clients on other machines are then locked out");
 }
 
 /* Return a file with one of these names in the directory of `beside`, as the server would name it,
@@ -174,7 +188,8 @@ static bool fix_require_certificates(const struct subject *s, struct rule_values
     const char *trust = s->side->peers ? "peer-trusted-ca-file" : "trusted-ca-file";
     AUTO(mem_free_at) char *ca = find_beside(s, tls->cert, names);
     if (*tls->ca || ca)
-        return settings_fix(s, w, EDITS({ask, "true"}, {*tls->ca ? NULL : trust, ca}));
+        return fix_and_warn(s, w, EDITS({ask, "true"}, {*tls->ca ? NULL : trust, ca}),
+        s->side->peers ? "members without a certificate are then locked out" : "clients without a certificate are then locked out");
     w->fix = mem_printf("set --%s=true, and set --%s to the CA that issues the certificates", ask,
                         trust);
     return true;
@@ -227,7 +242,7 @@ bool settings_v2_open(const void *subject, struct rule_values *w)
     if (!url || !s->conf->enable_v2)
         return false;
     WORD(w->got, "%s", url->text);
-    return settings_fix(s, w, EDITS({"enable-v2", "false"}));
+    return fix_and_warn(s, w, EDITS({"enable-v2", "false"}), "v2 clients are then locked out");
 }
 
 /* Kubernetes' API server compacts by itself. */
@@ -236,7 +251,7 @@ bool settings_no_compaction(const void *subject, struct rule_values *w)
     const struct subject *s = subject;
     bool periodic = s->conf->auto_compaction_mode == CONF_COMPACT_PERIODIC;
     return s->conf->auto_compaction == 0 && !settings_are_kubeadms(s->r) &&
-           settings_fix(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}));
+           fix_and_warn(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}), "older revisions of keys are then deleted");
 }
 
 bool settings_proxy_ignored(const void *subject, struct rule_values *w)
@@ -354,7 +369,7 @@ bool settings_shared_ca(const void *subject, struct rule_values *w)
           ca_overlap(buf_slice(&peer_cas), buf_slice(&client_cas))))
         return false;
     if (!s->r->origin->real_etcd)
-        return settings_fix(s, w, EDITS({"peer-identity", "san"}));
+        return fix_and_warn(s, w, EDITS({"peer-identity", "san"}), "a member whose certificate lacks the host of its peer URL is then locked out");
     return advise(w, "issue the members' certificates from a separate CA, and set "
                      "--peer-trusted-ca-file to that CA; or give all members' certificates one "
                      "common name, and set --peer-cert-allowed-cn to that name");
