@@ -91,10 +91,11 @@ include options; that program verifies the host key. *--ssh-command* never subst
 *moat ctl web* prints a URL of the form http://127.0.0.1:_PORT_/_SECRET_/ to standard output, and serves
 a status page there until SIGINT or SIGTERM. The page shows whether the cluster serves requests, the
 cluster findings of *moat-doctor*(1), the members, ten minutes of rates, space by prefix, hot prefixes,
-slow watchers and the expiry of certificates. The page never shows values. A section that the user may
+slow watchers and the expiry of certificates. A key without a slash is listed by its name under Space.
+The page never shows values. A section that the user may
 not see, or that etcd does not report, says so.
 
-*web* also starts while the cluster is down. It asks every member for its status each second and for
+*web* also starts while the cluster or the host of *--ssh-url* is down. It asks every member for its status each second and for
 its metrics every 5 seconds. It updates findings about configuration once a minute, and does not compare
 the members' data. Sizes by prefix are updated at most every 10 seconds, and less often if the server
 needs longer to compute them. *--command-timeout*, if given, is the time that a member has to answer.

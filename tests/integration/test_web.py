@@ -80,6 +80,32 @@ def contents(scratch):
         web.shows("watchers", r"1 of 1 .* /w/ \(range\) 127.0.0.1:\d+ on default")
 
 
+@test("keys without a slash are listed by name")
+def plain_keys(scratch):
+    server = started(scratch)
+    for key, size in ((b"<script>", 3000), (b"<script>2", 2000), (b"<script>/a", 1000)):
+        server.client().put(key, b"x" * size)
+    web = Web(scratch, "--endpoints", server.url)
+    page = web.shows("space", "<script> 1 3.* <script>2 1 2.* <script>/ 1 1")
+    check("<script" not in page, page)
+
+
+@test("web starts while its SSH host is down, but not if that host rejects the key")
+def ssh_host_down(scratch):
+    lab = Lab(scratch, "ann")
+    key = lab.key("ann")
+    lab.start("moat server", "ann").logs("ready to serve client requests")
+    line = "moat ctl web --ssh-url ann@127.0.0.1"
+    web = lab.start(line, "ann").logs("Press Ctrl-C")
+    fetch = "curl -sS " + re.search(r"http://127.0.0.1:\d+/\w+/", web.log())[0]
+    wait_for(lambda: "<title>Unreachable." in lab.sh(fetch), SHOWN_S_MAX, "the page")
+    lab.authorize("ann", key)
+    lab.sshd()
+    wait_for(lambda: "<title>Healthy." in lab.sh(fetch), SHOWN_S_MAX, "the login")
+    os.unlink("/home/ann/.ssh/authorized_keys")
+    check(lab.run(line, "ann")[0] != 0, "web runs with a rejected key")
+
+
 @test("the page does not count its own requests, and browsers that do not read delay nothing")
 def own_requests(scratch):
     server = started(scratch)
@@ -138,7 +164,7 @@ def no_space(scratch):
     server = started(scratch, "--quota-backend-bytes", "2000000")
     while run([MOAT, "ctl", "--endpoints", server.url, "put", "a"], input=b"x" * 500000)[0] == 0:
         pass
-    space = ["of 2.0 MB quota", "Keys without a slash 1 500 kB", r"Old revisions and overhead [\d.]+ .B"]
+    space = ["of 2.0 MB quota", " a 1 500 kB", r"Old revisions and overhead [\d.]+ .B"]
     Web(scratch, "--endpoints", server.url).shows(None, "Out of space. Writes fail.", *space)
 
 

@@ -200,7 +200,8 @@ static int resolve_route(struct ctl *ctl)
     const struct bastion_options opt = bastion_options_of(ctl->flags);
     struct err err = {0};
     enum rc rc = bastion_open(ctl->loop.io, &opt, &err);
-    if (rc == RC_OK)
+    bool rejected = rc == RC_INVALID || rc == RC_PERMISSION || rc == RC_FOREIGN;
+    if (rc == RC_OK || (ctl->patient && !rejected)) /* each new connection tries to log in */
         return EXIT_OK;
     int code = cli_fail(rc == RC_INVALID ? EXIT_BAD_ARGS : EXIT_BAD_CONNECTION, "%s", err.text);
     explain_directory(ctl, err.text);

@@ -44,6 +44,7 @@ struct ctl {
     struct profile_use directory;      /* the client directory; set by ctl_setup */
     bool directory_explained;          /* the user has been told where the settings came from */
     bool offline;                      /* the command works on files, and needs no server */
+    bool patient;                      /* the command keeps running while the SSH host is down */
     enum ctl_format format;
     bool hex;
     bool value_only;    /* --print-value-only */

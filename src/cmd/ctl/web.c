@@ -97,6 +97,7 @@ int cmd_web(struct ctl *ctl)
         return cli_fail(EXIT_BAD_ARGS, "--out and --port cannot be used together: with --out, "
                                        "the page is written and not served");
     struct survey_options options;
+    ctl->patient = true;
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
         code = ctl_survey_options(ctl, &options);

@@ -88,7 +88,8 @@ static const struct survey_server *server_for_usage(const struct survey_result *
 
 static void update_space(struct inspector *in, const struct round *round, struct view_space *s)
 {
-    const struct pb_usage_request request = {.descend = true, .limit = USAGE_GROUPS};
+    const struct pb_usage_request request = {
+        .descend = true, .name_keys = true, .limit = USAGE_GROUPS};
     const struct survey_server *server = server_for_usage(round->result);
     struct inspector_call *call = &in->usage_call;
     AUTO(arena_fini) struct arena arena = {0};

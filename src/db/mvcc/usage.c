@@ -91,6 +91,9 @@ static void split(const struct kv *kv, const struct usage_request *r, struct usa
             buf_fini(&at);
             at = s.end;
             more = at.n > 0;
+        } else if (more && r->name_keys && all.prefix.n == 0) {
+            add_group(u, key, weigh_one(kv, key, &at));
+            bytes += key.n;
         } else if (more) {
             add(&u->direct, weigh_one(kv, key, &at));
         }

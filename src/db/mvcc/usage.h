@@ -39,6 +39,8 @@ struct usage_request {
     /* If all keys under the prefix share a longer prefix, group the keys under the longer prefix,
      * for example "/registry/" instead of "". */
     bool descend;
+    /* Under the empty prefix, report each key without a delimiter as a group of its own. */
+    bool name_keys;
     size_t groups_max;
 };
 

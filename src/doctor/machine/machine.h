@@ -22,7 +22,7 @@ struct machine_server {
     char *name;  /* the member's name */
     char *where; /* the source of its settings: a file, or "process 123" */
     bool running;
-    bool stranger; /* another user runs it, and may have chosen its settings to mislead */
+    bool stranger;         /* another user runs it, and may have chosen its settings to mislead */
     bool etcd;             /* the program is etcd, not moat */
     char *client_urls;     /* comma-separated URLs at which a client on this machine reaches it */
     char *peer_urls;       /* its advertised peer URLs, comma-separated */

@@ -169,7 +169,8 @@ void programs_add_running(struct scan *s)
     for (const struct dirent *e; (e = readdir(proc));) {
         pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
         struct program p = {0};
-        if (pid <= 0 || pid == getpid() || !may_be_ours(pid) || !shares_network(pid) || is_set_id(pid))
+        if (pid <= 0 || pid == getpid() || !may_be_ours(pid) || !shares_network(pid) ||
+            is_set_id(pid))
             continue;
         if (origin_of_process(&p.origin, pid))
             program_classify(&p);

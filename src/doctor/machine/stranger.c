@@ -23,9 +23,9 @@ bool stranger_runs(const struct program *p)
 /* The other fixes are instructions in words. */
 static bool is_command(const char *fix)
 {
-    static const char *const starts[] = {"chgrp ",   "chmod ",   "chown ", "df ",  "kubeadm ",
-                                         "ls ",      "mkdir ",   "moat ",  "mv ",  "openssl ",
-                                         "(umask ",  "systemctl ", "ssh-",   "sed "};
+    static const char *const starts[] = {"chgrp ",  "chmod ",     "chown ", "df ", "kubeadm ",
+                                         "ls ",     "mkdir ",     "moat ",  "mv ", "openssl ",
+                                         "(umask ", "systemctl ", "ssh-",   "sed "};
     for (size_t i = 0; i < ARRAY_LEN(starts); i++)
         if (strncmp(fix, starts[i], strlen(starts[i])) == 0)
             return true;
@@ -39,7 +39,8 @@ static char *as_account(const struct origin *o, const char *fix)
     AUTO(mem_free_at) char *command = edit_shell("sh -c %s", fix);
     AUTO(mem_free_at) char *user = edit_shell("%s", account);
     AUTO(mem_free_at) char *runtime = mem_printf("XDG_RUNTIME_DIR=/run/user/%u ", (unsigned)o->uid);
-    return mem_printf("%ssetpriv --reuid %s --regid %u --clear-groups %s", o->user_unit ? runtime : "", user, (unsigned)o->groups[0], command);
+    return mem_printf("%ssetpriv --reuid %s --regid %u --clear-groups %s",
+                      o->user_unit ? runtime : "", user, (unsigned)o->groups[0], command);
 }
 
 /* Unlike seteuid, setfsuid keeps root's right to look into the process's directory in /proc. */

@@ -120,7 +120,9 @@ static bool fix_and_warn(const struct subject *s, struct rule_values *w, const s
     char *fix = edit_command(s->r->origin, s->conf->config_file, edits);
     w->fix = fix;
     if (strncmp(fix, "sed ", strlen("sed ")) == 0) {
-        w->fix = mem_printf("%s%s%s", fix, slice_has_suffix(slice_str(fix), SLICE_LIT(" the server")) ? "; " : "  # ", effect);
+        w->fix = mem_printf(
+            "%s%s%s", fix,
+            slice_has_suffix(slice_str(fix), SLICE_LIT(" the server")) ? "; " : "  # ", effect);
         free(fix);
     }
     return true;
@@ -162,7 +164,8 @@ static bool fix_urls(const struct subject *s, struct rule_values *w)
     return fix_and_warn(s, w,
                         EDITS({"listen-client-urls", listen}, {"advertise-client-urls", advertised},
                               {*http ? "listen-client-http-urls" : NULL, http}),
-                        tls ? "clients must then use https" : "clients on other machines are then locked out");
+                        tls ? "clients must then use https"
+                            : "clients on other machines are then locked out");
 }
 
 /* Return a file with one of these names in the directory of `beside`, as the server would name it,
@@ -189,7 +192,8 @@ static bool fix_require_certificates(const struct subject *s, struct rule_values
     AUTO(mem_free_at) char *ca = find_beside(s, tls->cert, names);
     if (*tls->ca || ca)
         return fix_and_warn(s, w, EDITS({ask, "true"}, {*tls->ca ? NULL : trust, ca}),
-        s->side->peers ? "members without a certificate are then locked out" : "clients without a certificate are then locked out");
+                            s->side->peers ? "members without a certificate are then locked out"
+                                           : "clients without a certificate are then locked out");
     w->fix = mem_printf("set --%s=true, and set --%s to the CA that issues the certificates", ask,
                         trust);
     return true;
@@ -251,7 +255,8 @@ bool settings_no_compaction(const void *subject, struct rule_values *w)
     const struct subject *s = subject;
     bool periodic = s->conf->auto_compaction_mode == CONF_COMPACT_PERIODIC;
     return s->conf->auto_compaction == 0 && !settings_are_kubeadms(s->r) &&
-           fix_and_warn(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}), "older revisions of keys are then deleted");
+           fix_and_warn(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}),
+                        "older revisions of keys are then deleted");
 }
 
 bool settings_proxy_ignored(const void *subject, struct rule_values *w)
@@ -369,7 +374,9 @@ bool settings_shared_ca(const void *subject, struct rule_values *w)
           ca_overlap(buf_slice(&peer_cas), buf_slice(&client_cas))))
         return false;
     if (!s->r->origin->real_etcd)
-        return fix_and_warn(s, w, EDITS({"peer-identity", "san"}), "a member whose certificate lacks the host of its peer URL is then locked out");
+        return fix_and_warn(
+            s, w, EDITS({"peer-identity", "san"}),
+            "a member whose certificate lacks the host of its peer URL is then locked out");
     return advise(w, "issue the members' certificates from a separate CA, and set "
                      "--peer-trusted-ca-file to that CA; or give all members' certificates one "
                      "common name, and set --peer-cert-allowed-cn to that name");

@@ -83,6 +83,7 @@ void serve_usage(void *arg, struct rpc_call *call, struct slice message)
                &(struct usage_request){.prefix = r.prefix,
                                        .delimiter = r.delimiter.n ? r.delimiter.p[0] : '/',
                                        .descend = r.descend,
+                                       .name_keys = r.name_keys,
                                        .groups_max = r.limit ? (size_t)r.limit : GROUPS_DEFAULT},
                &u);
     usage_sort(&u);
