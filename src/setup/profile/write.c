@@ -14,11 +14,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define DIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
 #define LOCK_TRIES    500
 #define LOCK_PAUSE_US 10000
 
@@ -42,9 +44,10 @@ static enum rc failed(const char *dir, const char *name, struct err *err)
                    dir, *name ? "/" : "", name, strerror_r(error, text, sizeof(text)));
 }
 
-static enum rc lock_dir(struct locked_dir *d, const char *path, struct err *err)
+/* This takes over fd, which may be the -1 of a failed call. */
+static enum rc lock_open_dir(struct locked_dir *d, const char *path, int fd, struct err *err)
 {
-    *d = (struct locked_dir){.path = path, .fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    *d = (struct locked_dir){.path = path, .fd = fd};
     if (d->fd < 0 || fstat(d->fd, &d->st) != 0)
         return failed(path, "", err);
     /* Some network file systems cannot lock a directory. Each file is still replaced atomically. */
@@ -54,6 +57,11 @@ static enum rc lock_dir(struct locked_dir *d, const char *path, struct err *err)
         usleep(LOCK_PAUSE_US);
     }
     return RC_OK;
+}
+
+static enum rc lock_dir(struct locked_dir *d, const char *path, struct err *err)
+{
+    return lock_open_dir(d, path, open(path, DIRECTORY_FLAGS), err);
 }
 
 static void unlock_dir(struct locked_dir *d)
@@ -199,10 +207,10 @@ enum rc profile_check(const char *dir, const struct profile_contents *c, struct 
 
 /* Creation */
 
-static bool is_empty(const char *path)
+static bool is_empty(int dir)
 {
     struct dirent **names;
-    int n = scandir(path, &names, NULL, NULL);
+    int n = scandirat(dir, ".", &names, NULL, NULL);
     for (int i = 0; i < n; i++)
         free(names[i]);
     if (n >= 0)
@@ -210,35 +218,73 @@ static bool is_empty(const char *path)
     return n == 2;
 }
 
-/* Create the parents of another account's directory. The account must be able to pass through them,
- * and those inside its own directories (such as ~/.config) must be its own. */
-static enum rc make_parents(const char *dir, const struct profile_contents *c, struct err *err)
+/* Open a directory in dir, and follow only root's symbolic links. The link is read through its
+ * descriptor, because the account may be able to replace it. Sets errno to ELOOP for other links. */
+static int open_below(int dir, const char *name)
+{
+    char target[PATH_MAX] = "";
+    struct stat st;
+    int fd = -1;
+    int entry = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (entry < 0)
+        return -1;
+    if (fstat(entry, &st) != 0 || !S_ISLNK(st.st_mode))
+        fd = openat(entry, ".", DIRECTORY_FLAGS);
+    else if (st.st_uid != 0)
+        errno = ELOOP;
+    else if (readlinkat(entry, "", target, sizeof(target) - 1) > 0)
+        fd = openat(dir, target, DIRECTORY_FLAGS);
+    int error = errno;
+    close(entry);
+    errno = error;
+    return fd;
+}
+
+/* The account must be able to pass through a new parent of its directory, and a parent inside its
+ * own directories (such as ~/.config) must be its own. */
+static bool admit_to_parent(int above, int dir, const struct profile_contents *c)
+{
+    struct stat st;
+    if (!is_empty(dir)) /* the account has put another directory in its place */
+        return true;
+    return fstat(above, &st) == 0 && (st.st_uid == c->uid ? fchown(dir, c->uid, c->gid) : fchmod(dir, 0755)) == 0;
+}
+
+/* Create and lock another account's directory. That account can change the path at any moment, so
+ * each name is looked up once, in the open directory above it. */
+static enum rc lock_owned_dir(struct locked_dir *d, const char *dir, const struct profile_contents *c, struct err *err)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/", dir);
-    bool inside = false;
-    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-        struct stat st;
+    enum rc rc = RC_OK;
+    int fd = open("/", DIRECTORY_FLAGS);
+    for (char *name = path + 1, *slash; rc == RC_OK && (slash = strchr(name, '/')); name = slash + 1) {
+        if (slash == name)
+            continue;
         *slash = '\0';
-        bool made = slash[1] && mkdir(path, 0700) == 0;
-        if (made && (inside ? lchown(path, c->uid, c->gid) : chmod(path, 0755)) != 0)
-            return failed(path, "", err);
-        bool exists = lstat(path, &st) == 0;
-        if (exists && S_ISLNK(st.st_mode) && st.st_uid != 0)
-            return err_set(err, RC_PERMISSION,
+        bool made = mkdirat(fd, name, 0700) == 0;
+        int next = made || errno == EEXIST ? open_below(fd, name) : -1;
+        if (made && next >= 0)
+            (void)fsync(fd);
+        if (next < 0 && errno == ELOOP)
+            rc = err_set(err, RC_PERMISSION,
                            "cannot write %s: %s is a symbolic link that root does not own; pass "
                            "the real path to --dir",
                            dir, path);
-        inside = exists && st.st_uid == c->uid;
+        else if (next < 0 || (made && slash[1] && !admit_to_parent(fd, next, c)))
+            rc = failed(path, "", err);
+        close(fd);
+        fd = next;
         *slash = '/';
     }
-    return RC_OK;
+    d->fd = fd;
+    return rc == RC_OK ? lock_open_dir(d, dir, fd, err) : rc;
 }
 
 static enum rc give_dir(struct locked_dir *d, const struct profile_contents *c, struct err *err)
 {
     if (d->st.st_uid == c->uid)
         return RC_OK;
-    if (!is_empty(d->path))
+    if (!is_empty(d->fd))
         return err_set(err, RC_EXISTS,
                        "cannot give %s to another account: the directory is not empty; pass a new "
                        "directory to --dir",
@@ -266,12 +312,10 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
     AUTO(buf_fini) struct buf text = {0};
     AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
     enum rc rc = format_checked(&c->settings, &text, err);
-    if (rc == RC_OK && c->owned)
-        rc = make_parents(path, c, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !c->owned)
         rc = atomic_file_make_dir(path, err);
     if (rc == RC_OK)
-        rc = lock_dir(&d, path, err);
+        rc = c->owned ? lock_owned_dir(&d, path, c, err) : lock_dir(&d, path, err);
     if (rc == RC_OK)
         rc = check_contents(path, c, err);
     if (rc == RC_OK && c->owned)

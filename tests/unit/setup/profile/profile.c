@@ -11,8 +11,12 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
+#include <fcntl.h>
 #include <ftw.h>
+#include <sys/file.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define NOBODY 65534
@@ -180,6 +184,36 @@ static void test_root_gives_a_directory_to_another_account(void **state)
     assert_int_equal(profile_write("home/link/new", &c, NULL), RC_PERMISSION);
 }
 
+/* The child holds the directory's lock, so the swap happens after the directory is opened. */
+static void test_a_swapped_path_gives_no_full_directory_away(void **state)
+{
+    struct profile_contents c = contents("1", "ann", "key");
+    int status = -1;
+    (void)state;
+    assert_int_equal(mkdir("home", 0755), 0);
+    if (geteuid() != 0 || chown("home", NOBODY, NOBODY) != 0)
+        skip();
+    assert_int_equal(atomic_file_make_dir("home/d/of-root", NULL), RC_OK);
+    int lock = open("home/d", O_RDONLY | O_CLOEXEC);
+    int events = inotify_init1(IN_CLOEXEC);
+    assert_int_equal(flock(lock, LOCK_EX), 0);
+    assert_true(inotify_add_watch(events, "home/d", IN_OPEN) >= 0);
+    pid_t child = fork();
+    if (child == 0) {
+        char event[512];
+        _exit(read(events, event, sizeof(event)) <= 0 || rename("home/d", "home/full") != 0 ||
+              mkdir("home/d", 0755) != 0);
+    }
+    close(lock);
+    close(events);
+    c.owned = true;
+    c.uid = c.gid = NOBODY;
+    assert_int_not_equal(profile_write("home/d", &c, NULL), RC_OK);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    assert_int_equal(stat_of("home/full").st_uid, 0);
+}
+
 static enum rc parse(struct slice text, struct err *err)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -231,6 +265,7 @@ int main(void)
         TEST(test_an_interrupted_write_can_be_repeated),
         TEST(test_links_are_not_followed_and_a_groups_access_is_kept),
         TEST(test_root_gives_a_directory_to_another_account),
+        TEST(test_a_swapped_path_gives_no_full_directory_away),
         TEST(test_settings_as_people_save_them),
         TEST(test_each_directory_is_remembered_once),
     };
