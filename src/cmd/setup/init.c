@@ -146,10 +146,13 @@ static enum rc plan_new_cluster(struct init *c)
 {
     struct node *n = &c->n;
     bool untouched = n->plan.step == PLAN_NONE;
-    if (n->plan.step == PLAN_FAILED) { /* left by `moat join` */
+    if (n->plan.step == PLAN_FAILED && n->plan.member_id) { /* left by `moat join` */
         service_stop(n);
         if (store_delete(n, store_home(n)) != RC_OK)
             return c->s.err.rc;
+    } else if (*n->plan.invitation && store_exists(n)) {
+        untouched = true; /* the operator has used the directory since that join */
+        n->plan.invitation = "";
     }
     if (*n->plan.invitation)
         node_drop_keys(n);

@@ -129,8 +129,10 @@ static void give_up(struct member_join *c)
     struct node *n = &c->n;
     service_stop(n);
     store_await_unlocked(n);
-    if (node_save(n, PLAN_FAILED) == RC_OK)
-        (void)!store_delete(n, store_home(n));
+    if (node_save(n, PLAN_FAILED) != RC_OK || store_delete(n, store_home(n)) != RC_OK)
+        return;
+    n->plan.member_id = 0; /* any data that appears from now on is not the removed learner's */
+    (void)!node_save(n, PLAN_FAILED);
 }
 
 /* Data is deleted only if the cluster confirms that it no longer has this member. */

@@ -251,6 +251,9 @@ static enum rc check_earlier(struct placing *c)
         return preflight_check_existing(c->n);
     if (p->step != PLAN_FAILED && !never_started(c) && !is_gone(c, p))
         return refuse_occupied(c);
+    bool had_no_data = p->step == PLAN_BEGUN || (p->step == PLAN_FAILED && !p->member_id);
+    if (had_no_data && preflight_check_unused(c->n) != RC_OK)
+        return c->s->err.rc;
     service_stop(c->n);
     store_await_unlocked(c->n);
     return RC_OK;
@@ -262,7 +265,7 @@ static enum rc clear_earlier(struct placing *c, const char **replaced)
     const struct plan *p = &c->earlier;
     const char *home = store_home(n);
     enum rc rc = RC_OK;
-    if (p->step == PLAN_FAILED) {
+    if (p->step == PLAN_FAILED && p->member_id) {
         rc = store_delete(n, home);
     } else if (p->step >= PLAN_CONFIGURED && store_exists(n)) {
         const char *kept = setup_free_path(c->s, home);

@@ -106,6 +106,16 @@ static enum rc refuse_data(struct node *n)
                    n->places.data);
 }
 
+/* The directory is deleted as a whole, but an operator may keep a backup in it. */
+static enum rc check_no_other_file(struct node *n)
+{
+    const char *path = store_find_other_file(n);
+    if (!path)
+        return RC_OK;
+    advise_move(n, "the files", store_home(n));
+    return err_set(&n->s->err, RC_EXISTS, "%s is in the way of the member's data, and is not deleted", path);
+}
+
 /* Ask the package's server, so that one with keys is not even stopped for a moment. */
 static bool package_has_keys(void)
 {
@@ -154,9 +164,17 @@ enum rc preflight_check_existing(struct node *n)
                      owner ? ", probably " : "", owner ? owner : "");
         return err_set(&s->err, RC_LOCKED, "a server is already running on %s", n->places.data);
     }
-    if (state != STORE_WRITTEN)
-        n->plan.adopt = false;
-    return state == STORE_WRITTEN && !n->plan.adopt ? refuse_data(n) : RC_OK;
+    if (state == STORE_WRITTEN)
+        return n->plan.adopt ? RC_OK : refuse_data(n);
+    n->plan.adopt = false;
+    return check_no_other_file(n);
+}
+
+enum rc preflight_check_unused(struct node *n)
+{
+    enum store_state state = STORE_NONE;
+    enum rc rc = store_examine(n, &state);
+    return rc == RC_OK && state > STORE_UNWRITTEN ? preflight_check_existing(n) : rc;
 }
 
 void preflight_undo(struct node *n)
@@ -270,7 +288,10 @@ enum rc preflight_clear_data(struct node *n)
     enum rc rc = store_examine(n, &state);
     if (rc != RC_OK)
         return rc;
-    return state > STORE_UNWRITTEN ? refuse_data(n) : store_delete(n, store_home(n));
+    if (state > STORE_UNWRITTEN)
+        return refuse_data(n);
+    rc = check_no_other_file(n);
+    return rc == RC_OK ? store_delete(n, store_home(n)) : rc;
 }
 
 enum rc preflight_require_data(struct node *n)

@@ -9,6 +9,10 @@
  * defaults, except for data that the plan adopts. The package's server is stopped. */
 MUST_USE enum rc preflight_check_existing(struct node *n);
 
+/* For a directory whose join has ended without data: if a server has been used there since, the
+ * directory is the operator's, and is checked as by preflight_check_existing. */
+MUST_USE enum rc preflight_check_unused(struct node *n);
+
 /* Return true if the server could listen on this port. */
 bool preflight_port_is_free(const struct plan *p, int64_t port);
 /* Check the plan's two ports. */

@@ -4,9 +4,11 @@
 #include "net/io/loop.h"
 #include "server/datadir/inspect.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -72,6 +74,28 @@ enum rc store_examine(struct node *n, enum store_state *out)
     }
     datadir_fini(&dir);
     return rc;
+}
+
+static int is_other_file(const struct dirent *e)
+{
+    static const char *const own[] = {".", "..", "db", "db-lock", "db.unused", "db.unused-lock", "peer-keys", "wal"};
+    for (size_t i = 0; i < ARRAY_LEN(own); i++)
+        if (strcmp(e->d_name, own[i]) == 0)
+            return false;
+    return true;
+}
+
+const char *store_find_other_file(struct node *n)
+{
+    struct dirent **names;
+    int count = scandir(store_home(n), &names, is_other_file, alphasort);
+    if (count < 0)
+        return errno == ENOTDIR ? store_home(n) : NULL;
+    const char *first = count > 0 ? setup_text(n->s, "%s/%s", store_home(n), names[0]->d_name) : NULL;
+    for (int i = 0; i < count; i++)
+        free(names[i]);
+    free(names);
+    return first;
 }
 
 void store_await_unlocked(struct node *n)
