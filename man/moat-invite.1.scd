@@ -58,6 +58,7 @@ then becomes odd. The second member of three therefore stays a learner until the
 
 	Invite an existing user again for each further machine, or after its certificate has expired. The user keeps its
 	rights and its other certificates. If a key was stolen, first run *moat pki revoke* _NAME_.
+	*--read* and *--write* are refused for a user that has the role root. If the user was deleted, its old role is deleted too.
 
 *--read* _PATTERN_, *--write* _PATTERN_
 	Allow reading, or reading and writing. A pattern that ends in \* is a prefix, and any other pattern is one key. Put

@@ -108,13 +108,21 @@ class Newcomer:
     def put(self, kind, text):
         self.cluster.sh(f"{self.ctl} put /_moat/invite/{self.id}/{kind}", said=text)
 
-    def request(self, name=None, host="127.0.0.1", **changes):
-        """Ask to join as the member `name`, or as the token's user."""
+    def request(self, name=None, host="127.0.0.1", bound=False, **changes):
+        """Ask to join as the member `name`, or as the token's user.
+
+        Only a `bound` request can replace one that was accepted.
+        """
         fields = {"from": self.label + "@there", "at": 1, "nonce": os.urandom(8).hex(),
                   "client_csr": self.csrs[0]}
         if name:
             fields.update(name=name, peer_url=f"https://{host}:7001", client_url=f"https://{host}:7000",
                           issuer_csr=self.csrs[1])
+        if bound:
+            tied = "\n".join(fields[k] for k in ("nonce", "name", "peer_url", "client_url", "issuer_csr"))
+            subject = "/CN=" + hashlib.sha256(tied.encode()).hexdigest()[:32]
+            fields["client_csr"] = self.cluster.sh(
+                f"openssl req -new -key {self.label}-client.key -subj {subject}")
         text = self.message("request", {**fields, **changes})
         self.request_id = hashlib.sha256(text.encode()).hexdigest()[:32]
         self.put("request", text)

@@ -106,6 +106,47 @@ enum rc accounts_remove(struct client *client, const char *user, struct err *err
     return calls_explain(&c, rc, action, err);
 }
 
+static enum rc has_role(struct calls *c, struct slice user, const char *role, bool *out)
+{
+    struct pb_auth_user_get_response has = {0};
+    enum rc rc = calls_run(c, METHOD_USER_GET, &(struct pb_auth_user_get_request){user}, &has);
+    *out = false;
+    for (size_t i = 0; rc == RC_OK && i < has.roles_n; i++)
+        *out = *out || slice_is(has.roles[i], role);
+    return rc == RC_INVALID && calls_failed_with(c, ETCD_USER_NOT_FOUND) ? RC_OK : rc;
+}
+
+enum rc accounts_is_root(struct client *client, const char *user, bool *out, struct err *err)
+{
+    AUTO(calls_fini) struct calls c = {.client = client};
+    enum rc rc = has_role(&c, slice_str(user), ROOT, out);
+    return calls_explain(&c, rc, "read the cluster's users", err);
+}
+
+enum rc accounts_clear_role(struct client *client, const char *user, struct err *err)
+{
+    AUTO(calls_fini) struct calls c = {.client = client};
+    AUTO(mem_free_at) char *role = role_of(user);
+    struct pb_auth_user_list_response all = {0};
+    enum rc rc = calls_run(&c, METHOD_ROLE_GET, &(struct pb_auth_role_get_request){slice_str(role)}, NULL);
+    if (rc == RC_INVALID && calls_failed_with(&c, ETCD_ROLE_NOT_FOUND))
+        return RC_OK;
+    if (rc == RC_OK)
+        rc = calls_run(&c, METHOD_USER_LIST, &(struct pb_auth_user_list_request){0}, &all);
+    for (size_t i = 0; rc == RC_OK && i < all.users_n; i++) {
+        bool shared = false;
+        rc = has_role(&c, all.users[i], role, &shared);
+        if (shared)
+            return err_set(err, RC_EXISTS,
+                           "the new user %s would get the existing role %s, which the user %s has: "
+                           "choose another user name, or first run: moat ctl role delete %s",
+                           user, role, arena_string(&c.arena, all.users[i]), role);
+    }
+    if (rc == RC_OK)
+        rc = calls_ensure(&c, METHOD_ROLE_DELETE, &(struct pb_auth_role_delete_request){slice_str(role)}, ETCD_ROLE_NOT_FOUND);
+    return calls_explain(&c, rc, "delete the role of an earlier user", err);
+}
+
 enum rc accounts_find(struct client *client, const char *user, bool *exists, struct err *err)
 {
     AUTO(calls_fini) struct calls c = {.client = client};

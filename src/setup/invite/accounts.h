@@ -28,6 +28,13 @@ MUST_USE enum rc accounts_add(struct client *c, const char *user,
 /* Delete a user and the role that accounts_add made for it. Either may be missing. */
 MUST_USE enum rc accounts_remove(struct client *c, const char *user, struct err *err);
 
+/* Find out whether a user exists and has the role root. */
+MUST_USE enum rc accounts_is_root(struct client *c, const char *user, bool *out, struct err *err);
+
+/* For a user that does not exist: delete the role that a deleted user of that name has left.
+ * Returns RC_EXISTS if another user has that role. */
+MUST_USE enum rc accounts_clear_role(struct client *c, const char *user, struct err *err);
+
 MUST_USE enum rc accounts_find(struct client *c, const char *user, bool *exists, struct err *err);
 
 #endif

@@ -148,7 +148,8 @@ static enum rc undo(struct step *s, struct invitation *i)
                                 : RC_OK;
     if (rc == RC_OK)
         rc = act_on_grant(s, i, REVOKE, NULL);
-    if (rc == RC_OK && is_member(i))
+    /* In an older copy of the CA directory, the name may since have gone to another member. */
+    if (rc == RC_OK && is_member(i) && !members_with_name(s, i->request.name))
         rc = accounts_remove(s->calls.client, user_of(s, i), s->err);
     if (rc != RC_OK)
         return rc;
@@ -215,9 +216,10 @@ static enum rc take_request(struct visit *v)
         message_read(&v->token, MESSAGE_REQUEST, text, &s->calls.arena, &r) != RC_OK ||
         strcmp(id_of(s, text), i->refused) == 0)
         return RC_OK;
-    /* The newcomer has changed its name or address before its member has caught up. */
-    if ((i->state == INVITATION_ADDING || i->state == INVITATION_JOINING) &&
-        message_same_key(&r, &i->request) && !message_same_request(&r, &i->request)) {
+    /* The newcomer has changed its name or address before its member has caught up. A user has
+     * nothing to change, and would get a new certificate in place of one that was revoked. */
+    if (is_member(i) && (i->state == INVITATION_ADDING || i->state == INVITATION_JOINING) &&
+        message_same_key(&r, &i->request) && !message_same_request(&r, &i->request) && message_is_bound(&r)) {
         enum rc rc = begin_undoing(s, i, NULL);
         rc = rc == RC_OK ? undo(s, i) : rc;
         if (rc != RC_OK)
@@ -274,11 +276,12 @@ static enum rc watch_learner(struct step *s, struct invitation *i)
                                                                   : give_up_unreachable(s, i);
 }
 
-/* The member may also have been promoted by hand, or by an attendant that was then interrupted. */
+/* The member may also have been promoted by hand, or by an attendant that was then interrupted.
+ * A voter is never taken back, because the quorum may depend on it. */
 static enum rc notice_voter(struct step *s, struct invitation *i)
 {
     const struct pb_member *m = members_with_id(s, i->member_id);
-    if ((i->state != INVITATION_JOINING && i->state != INVITATION_HELD) || !m || m->is_learner)
+    if (i->state < INVITATION_JOINING || i->state >= INVITATION_USED || !m || m->is_learner)
         return RC_OK;
     enum rc rc = members_unmark(s, m->id);
     if (rc != RC_OK)
@@ -447,17 +450,19 @@ static enum rc conclude(struct visit *v)
 static enum rc begin_visit(struct visit *v)
 {
     struct step *s = v->s;
-    struct pb_range_response all = {0};
+    enum rc rc = RC_OK;
     if (!*v->i->token)
         return RC_OK;
     if (token_parse(slice_str(v->i->token), &v->token, NULL) != RC_OK) {
         v->i->cancelled = true; /* the file was edited */
         return RC_OK;
     }
-    enum rc rc = calls_get_prefix(&s->calls, mailbox_of(s, v->i), false, &all);
+    /* The token's holder can write any amount of data to other keys of the mailbox. */
     for (enum message_kind k = 0; k < MESSAGE_KINDS && rc == RC_OK; k++) {
         AUTO(mem_free_at) char *key = message_key(v->i->id, k);
-        v->box[k] = calls_find(&all, key);
+        struct pb_range_response one = {0};
+        rc = calls_run(&s->calls, METHOD_RANGE, &(struct pb_range_request){.key = slice_str(key)}, &one);
+        v->box[k] = calls_find(&one, key);
     }
     return calls_explain(&s->calls, rc, "read an invitation's mailbox", s->err);
 }

@@ -95,13 +95,34 @@ enum rc message_read(const struct token *t, enum message_kind kind, struct slice
                      struct arena *arena, void *out)
 {
     char mac[MAC_LEN + 1];
-    if (text.n <= MAC_LEN || text.n > MESSAGE_BYTES_MAX || text.p[MAC_LEN] != ' ')
+    size_t max = kind == MESSAGE_REQUEST ? MESSAGE_REQUEST_BYTES_MAX : MESSAGE_BYTES_MAX;
+    if (text.n <= MAC_LEN || text.n > max || text.p[MAC_LEN] != ' ')
         return RC_MALFORMED;
     struct slice json = slice_skip(text, MAC_LEN + 1);
     authenticate(t, kind, json, mac);
     if (!secret_eq(slice_of(text.p, MAC_LEN), slice_of(mac, MAC_LEN)))
         return RC_PERMISSION;
     return fields_read(tables[kind], json, arena, out);
+}
+
+void message_binding(const struct message_request *r, char out[MESSAGE_ID_LEN + 1])
+{
+    AUTO(mem_free_at) char *text = mem_printf("%s\n%s\n%s\n%s\n%s", r->nonce, r->name, r->peer_url, r->client_url, r->issuer_csr);
+    message_id(slice_str(text), out);
+}
+
+bool message_is_bound(const struct message_request *r)
+{
+    struct pki_template t = {0};
+    struct pki_key *key = NULL;
+    char binding[MESSAGE_ID_LEN + 1];
+    message_binding(r, binding);
+    enum rc rc = pki_request_read(slice_str(r->client_csr), &t, &key, NULL);
+    const char *name = rc == RC_OK ? pki_list_find(&t.subject, PKI_COMMON_NAME) : NULL;
+    bool bound = name && strcmp(name, binding) == 0;
+    pki_key_free(key);
+    pki_template_fini(&t);
+    return bound;
 }
 
 struct pki_key *message_csr_key(const char *csr)

@@ -11,6 +11,8 @@
 #include "setup/invite/token.h"
 
 #define MESSAGE_BYTES_MAX (1u << 20)
+/* A request is stored in its invitation's file, which must stay small enough to be read. */
+#define MESSAGE_REQUEST_BYTES_MAX (32u << 10)
 #define MESSAGE_ID_LEN    32u
 
 enum message_kind { MESSAGE_REQUEST, MESSAGE_ANSWER, MESSAGE_RECEIPT, MESSAGE_KINDS };
@@ -80,6 +82,12 @@ MUST_USE enum rc message_read(const struct token *t, enum message_kind kind, str
 /* Return whether two requests have the same client key, and whether they also ask for the same. */
 bool message_same_key(const struct message_request *a, const struct message_request *b);
 bool message_same_request(const struct message_request *a, const struct message_request *b);
+
+/* Compute the common name for client_csr, which ties it to the rest of the request. */
+void message_binding(const struct message_request *r, char out[MESSAGE_ID_LEN + 1]);
+/* Return whether the holder of the client key wrote this request. Without that proof, another
+ * holder of the token may have copied client_csr from the mailbox. */
+bool message_is_bound(const struct message_request *r);
 
 /* Return the key of a certificate request, or NULL if the request is not signed with that key. The
  * caller frees the key. */

@@ -219,13 +219,12 @@ static const char *describe_self(struct newcomer *n)
     return keep(n, from);
 }
 
-/* The attendant takes only the key from a certificate request, and checks its signature. */
-static enum rc make_csr(struct newcomer *n, const struct pki_key *key, const char **out,
+static enum rc make_csr(struct newcomer *n, const struct pki_key *key, const char *name, const char **out,
                         struct err *err)
 {
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_template t = {0};
-    pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(n->token->id));
+    pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(name));
     enum rc rc = key ? pki_request_write(&t, key, &pem, err) : RC_OK;
     pki_template_fini(&t);
     *out = arena_string(&n->arena, buf_slice(&pem));
@@ -251,9 +250,11 @@ static enum rc make_request(struct newcomer *n, const struct newcomer_request *r
                                           .name = keep(n, r->name),
                                           .peer_url = keep(n, r->peer_url),
                                           .client_url = keep(n, r->client_url)};
-    enum rc rc = make_csr(n, r->client_key, &n->request.client_csr, err);
+    char binding[MESSAGE_ID_LEN + 1];
+    enum rc rc = make_csr(n, r->issuer_key, n->token->id, &n->request.issuer_csr, err);
+    message_binding(&n->request, binding);
     if (rc == RC_OK)
-        rc = make_csr(n, r->issuer_key, &n->request.issuer_csr, err);
+        rc = make_csr(n, r->client_key, binding, &n->request.client_csr, err);
     if (rc == RC_OK) {
         message_write(n->token, MESSAGE_REQUEST, &n->request, &text);
         set_request_text(n, buf_slice(&text));

@@ -296,6 +296,9 @@ enum rc attendant_cancel(struct attendant *a, const char *id, bool *published, s
     rc = step_connect(&s);
     if (rc == RC_OK)
         rc = admit_one(&s, invitations_find(&s.list, id));
+    s.err = err;
+    if (invitations_find(&s.list, id)->state == INVITATION_USED) /* it had become a voter */
+        return step_end(&s, explain_used(&s, invitations_find(&s.list, id)));
     *published = step_end(&s, rc) == RC_OK;
     return rc == RC_OK || rc == RC_TIMEOUT ? RC_OK : err_set(err, rc, "%s", why.text);
 }

@@ -153,11 +153,12 @@ static enum rc check_patterns(struct texts patterns, struct err *err)
 
 /* Certificates from `moat pki issue` have their keys in the CA directory, where they may be in use.
  */
-static enum rc check_user_certificates(struct step *s, const char *user)
+static enum rc check_user_certificates(struct step *s, const char *user, bool *certified)
 {
     struct ca_dir ca;
     enum rc rc = step_read_ca(s, &ca);
     const struct issued *is = rc == RC_OK ? ca_find(&ca, user) : NULL;
+    *certified = ca_is_valid(&ca, is);
     if (members_with_name(s, user))
         rc = err_set(s->err, RC_EXISTS, "%s is the name of a member: choose another user name",
                      user);
@@ -170,8 +171,34 @@ static enum rc check_user_certificates(struct step *s, const char *user)
     return rc;
 }
 
+/* A user keeps its roles, so the token would grant more than its patterns say. */
+static enum rc check_not_root(struct step *s, const char *user)
+{
+    bool root = false;
+    enum rc rc = accounts_is_root(s->calls.client, user, &root, s->err);
+    for (size_t k = 0; k < s->list.n; k++) {
+        const struct invitation *i = &s->list.v[k];
+        root = root || (is_in_progress(i) && i->terms.kind == TOKEN_MEMBER &&
+                        strcmp(step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name), user) == 0);
+    }
+    if (rc != RC_OK || !root)
+        return rc;
+    return err_set(s->err, RC_EXISTS,
+                   "the user %s has the role root, so --read and --write would not limit the token: "
+                   "choose another user name, or run: moat invite --user %s --root",
+                   user, user);
+}
+
+static void warn(const struct step *s, const char *text)
+{
+    if (s->a->opt.report)
+        s->a->opt.report(s->a->opt.arg, &(struct attendant_event){ATTENDANT_TROUBLE, "", text});
+}
+
 static enum rc review_user(struct step *s, const struct invitation_terms *t)
 {
+    bool has_patterns = t->rights.read.n + t->rights.write.n > 0;
+    bool certified = false;
     bool exists = false;
     enum rc rc = authority_check_name(TOKEN_USER, t->user, s->err);
     if (rc == RC_OK)
@@ -179,20 +206,26 @@ static enum rc review_user(struct step *s, const struct invitation_terms *t)
     if (rc == RC_OK)
         rc = check_patterns(t->rights.write, s->err);
     if (rc == RC_OK)
-        rc = check_user_certificates(s, t->user);
-    if (rc != RC_OK || t->rights.root || t->rights.read.n + t->rights.write.n > 0)
+        rc = check_user_certificates(s, t->user, &certified);
+    if (rc == RC_OK && has_patterns)
+        rc = check_not_root(s, t->user);
+    if (rc == RC_OK)
+        rc = accounts_find(s->calls.client, t->user, &exists, s->err);
+    if (rc == RC_OK && !exists)
+        rc = accounts_clear_role(s->calls.client, t->user, s->err);
+    if (rc != RC_OK || exists)
         return rc;
-    rc = accounts_find(s->calls.client, t->user, &exists, s->err);
-    if (rc != RC_OK || exists || !s->a->opt.report)
-        return rc;
+    if (certified)
+        warn(s, step_printf(s, "warning: a deleted user %s still has a valid certificate, which will get the "
+                    "new user's rights. To prevent that, run before the token is used: moat pki revoke %s",
+                    t->user, t->user));
     /* This suits Prometheus or a proxy, but is often an oversight. */
-    const char *warning =
-        step_printf(s,
+    if (!t->rights.root && !has_patterns)
+        warn(s, step_printf(s,
                     "warning: the new user %s will have no rights on keys, and can read only "
                     "metrics. To grant rights, use --read, --write or --root, as in: moat "
                     "invite --user %s --write '/%s/*'",
-                    t->user, t->user, t->user);
-    s->a->opt.report(s->a->opt.arg, &(struct attendant_event){ATTENDANT_TROUBLE, "", warning});
+                    t->user, t->user, t->user));
     return RC_OK;
 }
 
