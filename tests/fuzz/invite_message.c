@@ -44,7 +44,8 @@ static void check(enum message_kind kind, const char *label, struct slice input)
         pki_key_free(message_csr_key(m.request.client_csr));
     message_write(&t, kind, &m, &once);
     rc = message_read(&t, kind, buf_slice(&once), &arena, &m);
-    must(rc == RC_OK || once.n > (kind == MESSAGE_REQUEST ? MESSAGE_REQUEST_BYTES_MAX : MESSAGE_BYTES_MAX));
+    must(rc == RC_OK ||
+         once.n > (kind == MESSAGE_REQUEST ? MESSAGE_REQUEST_BYTES_MAX : MESSAGE_BYTES_MAX));
     message_write(&t, kind, &m, &twice);
     must(slice_eq(buf_slice(&once), buf_slice(&twice)));
 }

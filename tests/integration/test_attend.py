@@ -179,7 +179,8 @@ def passphrase(scratch):
 def how_to(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, "etcd-1", "etcd-2", "etcd-3")
-    site.sh("etcd-1", "moat invite --user app --root --no-wait | grep -o 'moat1.*' | moat join --dir app -")
+    site.sh("etcd-1",
+            "moat invite --user app --read /a --no-wait | grep -o 'moat1.*' | moat join --dir app -")
     site.lab.sh("scp .ssh/id_ed25519 root@etcd-1:/run/host/id")
     site.lab.write("/etc/ssh/ssh_config", "IdentityFile /run/host/id\nIdentityFile ~/.ssh/id_ed25519\n",
                    mode="a")

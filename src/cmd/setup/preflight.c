@@ -113,7 +113,8 @@ static enum rc check_no_other_file(struct node *n)
     if (!path)
         return RC_OK;
     advise_move(n, "the files", store_home(n));
-    return err_set(&n->s->err, RC_EXISTS, "%s is in the way of the member's data, and is not deleted", path);
+    return err_set(&n->s->err, RC_EXISTS,
+                   "%s is in the way of the member's data, and is not deleted", path);
 }
 
 /* Ask the package's server, so that one with keys is not even stopped for a moment. */

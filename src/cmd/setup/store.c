@@ -78,7 +78,8 @@ enum rc store_examine(struct node *n, enum store_state *out)
 
 static int is_other_file(const struct dirent *e)
 {
-    static const char *const own[] = {".", "..", "db", "db-lock", "db.unused", "db.unused-lock", "peer-keys", "wal"};
+    static const char *const own[] = {
+        ".", "..", "db", "db-lock", "db.unused", "db.unused-lock", "peer-keys", "wal"};
     for (size_t i = 0; i < ARRAY_LEN(own); i++)
         if (strcmp(e->d_name, own[i]) == 0)
             return false;
@@ -91,7 +92,8 @@ const char *store_find_other_file(struct node *n)
     int count = scandir(store_home(n), &names, is_other_file, alphasort);
     if (count < 0)
         return errno == ENOTDIR ? store_home(n) : NULL;
-    const char *first = count > 0 ? setup_text(n->s, "%s/%s", store_home(n), names[0]->d_name) : NULL;
+    const char *first =
+        count > 0 ? setup_text(n->s, "%s/%s", store_home(n), names[0]->d_name) : NULL;
     for (int i = 0; i < count; i++)
         free(names[i]);
     free(names);

@@ -18,7 +18,8 @@ bool store_exists(struct node *n);
 /* Examine the data directory without changing it. Fails for data that cannot be read. */
 MUST_USE enum rc store_examine(struct node *n, enum store_state *out);
 
-/* Return the path of a file in store_home that a server has not created for a new store, or NULL. */
+/* Return the path of a file in store_home that a server has not created for a new store, or NULL.
+ */
 const char *store_find_other_file(struct node *n);
 
 /* Give the server of a killed command some time to exit. */

@@ -128,7 +128,8 @@ enum rc accounts_clear_role(struct client *client, const char *user, struct err 
     AUTO(calls_fini) struct calls c = {.client = client};
     AUTO(mem_free_at) char *role = role_of(user);
     struct pb_auth_user_list_response all = {0};
-    enum rc rc = calls_run(&c, METHOD_ROLE_GET, &(struct pb_auth_role_get_request){slice_str(role)}, NULL);
+    enum rc rc =
+        calls_run(&c, METHOD_ROLE_GET, &(struct pb_auth_role_get_request){slice_str(role)}, NULL);
     if (rc == RC_INVALID && calls_failed_with(&c, ETCD_ROLE_NOT_FOUND))
         return RC_OK;
     if (rc == RC_OK)
@@ -143,7 +144,9 @@ enum rc accounts_clear_role(struct client *client, const char *user, struct err 
                            user, role, arena_string(&c.arena, all.users[i]), role);
     }
     if (rc == RC_OK)
-        rc = calls_ensure(&c, METHOD_ROLE_DELETE, &(struct pb_auth_role_delete_request){slice_str(role)}, ETCD_ROLE_NOT_FOUND);
+        rc = calls_ensure(&c, METHOD_ROLE_DELETE,
+                          &(struct pb_auth_role_delete_request){slice_str(role)},
+                          ETCD_ROLE_NOT_FOUND);
     return calls_explain(&c, rc, "delete the role of an earlier user", err);
 }
 

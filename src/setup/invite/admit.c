@@ -219,7 +219,8 @@ static enum rc take_request(struct visit *v)
     /* The newcomer has changed its name or address before its member has caught up. A user has
      * nothing to change, and would get a new certificate in place of one that was revoked. */
     if (is_member(i) && (i->state == INVITATION_ADDING || i->state == INVITATION_JOINING) &&
-        message_same_key(&r, &i->request) && !message_same_request(&r, &i->request) && message_is_bound(&r)) {
+        message_same_key(&r, &i->request) && !message_same_request(&r, &i->request) &&
+        message_is_bound(&r)) {
         enum rc rc = begin_undoing(s, i, NULL);
         rc = rc == RC_OK ? undo(s, i) : rc;
         if (rc != RC_OK)
@@ -461,7 +462,8 @@ static enum rc begin_visit(struct visit *v)
     for (enum message_kind k = 0; k < MESSAGE_KINDS && rc == RC_OK; k++) {
         AUTO(mem_free_at) char *key = message_key(v->i->id, k);
         struct pb_range_response one = {0};
-        rc = calls_run(&s->calls, METHOD_RANGE, &(struct pb_range_request){.key = slice_str(key)}, &one);
+        rc = calls_run(&s->calls, METHOD_RANGE, &(struct pb_range_request){.key = slice_str(key)},
+                       &one);
         v->box[k] = calls_find(&one, key);
     }
     return calls_explain(&s->calls, rc, "read an invitation's mailbox", s->err);

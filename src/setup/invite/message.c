@@ -107,7 +107,9 @@ enum rc message_read(const struct token *t, enum message_kind kind, struct slice
 
 void message_binding(const struct message_request *r, char out[MESSAGE_ID_LEN + 1])
 {
-    AUTO(mem_free_at) char *text = mem_printf("%s\n%s\n%s\n%s\n%s", r->nonce, r->name, r->peer_url, r->client_url, r->issuer_csr);
+    AUTO(mem_free_at)
+    char *text = mem_printf("%s\n%s\n%s\n%s\n%s", r->nonce, r->name, r->peer_url, r->client_url,
+                            r->issuer_csr);
     message_id(slice_str(text), out);
 }
 

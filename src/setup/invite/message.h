@@ -13,7 +13,7 @@
 #define MESSAGE_BYTES_MAX (1u << 20)
 /* A request is stored in its invitation's file, which must stay small enough to be read. */
 #define MESSAGE_REQUEST_BYTES_MAX (32u << 10)
-#define MESSAGE_ID_LEN    32u
+#define MESSAGE_ID_LEN            32u
 
 enum message_kind { MESSAGE_REQUEST, MESSAGE_ANSWER, MESSAGE_RECEIPT, MESSAGE_KINDS };
 

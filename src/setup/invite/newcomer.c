@@ -219,8 +219,8 @@ static const char *describe_self(struct newcomer *n)
     return keep(n, from);
 }
 
-static enum rc make_csr(struct newcomer *n, const struct pki_key *key, const char *name, const char **out,
-                        struct err *err)
+static enum rc make_csr(struct newcomer *n, const struct pki_key *key, const char *name,
+                        const char **out, struct err *err)
 {
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_template t = {0};

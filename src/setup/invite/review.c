@@ -178,15 +178,17 @@ static enum rc check_not_root(struct step *s, const char *user)
     enum rc rc = accounts_is_root(s->calls.client, user, &root, s->err);
     for (size_t k = 0; k < s->list.n; k++) {
         const struct invitation *i = &s->list.v[k];
-        root = root || (is_in_progress(i) && i->terms.kind == TOKEN_MEMBER &&
-                        strcmp(step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name), user) == 0);
+        root = root ||
+               (is_in_progress(i) && i->terms.kind == TOKEN_MEMBER &&
+                strcmp(step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name), user) == 0);
     }
     if (rc != RC_OK || !root)
         return rc;
-    return err_set(s->err, RC_EXISTS,
-                   "the user %s has the role root, so --read and --write would not limit the token: "
-                   "choose another user name, or run: moat invite --user %s --root",
-                   user, user);
+    return err_set(
+        s->err, RC_EXISTS,
+        "the user %s has the role root, so --read and --write would not limit the token: "
+        "choose another user name, or run: moat invite --user %s --root",
+        user, user);
 }
 
 static void warn(const struct step *s, const char *text)
@@ -216,16 +218,20 @@ static enum rc review_user(struct step *s, const struct invitation_terms *t)
     if (rc != RC_OK || exists)
         return rc;
     if (certified)
-        warn(s, step_printf(s, "warning: a deleted user %s still has a valid certificate, which will get the "
-                    "new user's rights. To prevent that, run before the token is used: moat pki revoke %s",
+        warn(s, step_printf(
+                    s,
+                    "warning: a deleted user %s still has a valid certificate, which will get the "
+                    "new user's rights. To prevent that, run before the token is used: moat pki "
+                    "revoke %s",
                     t->user, t->user));
     /* This suits Prometheus or a proxy, but is often an oversight. */
     if (!t->rights.root && !has_patterns)
-        warn(s, step_printf(s,
-                    "warning: the new user %s will have no rights on keys, and can read only "
-                    "metrics. To grant rights, use --read, --write or --root, as in: moat "
-                    "invite --user %s --write '/%s/*'",
-                    t->user, t->user, t->user));
+        warn(s,
+             step_printf(s,
+                         "warning: the new user %s will have no rights on keys, and can read only "
+                         "metrics. To grant rights, use --read, --write or --root, as in: moat "
+                         "invite --user %s --write '/%s/*'",
+                         t->user, t->user, t->user));
     return RC_OK;
 }
 

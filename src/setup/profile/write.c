@@ -21,8 +21,8 @@
 #include <unistd.h>
 
 #define DIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-#define LOCK_TRIES    500
-#define LOCK_PAUSE_US 10000
+#define LOCK_TRIES      500
+#define LOCK_PAUSE_US   10000
 
 struct locked_dir {
     const char *path;
@@ -219,7 +219,8 @@ static bool is_empty(int dir)
 }
 
 /* Open a directory in dir, and follow only root's symbolic links. The link is read through its
- * descriptor, because the account may be able to replace it. Sets errno to ELOOP for other links. */
+ * descriptor, because the account may be able to replace it. Sets errno to ELOOP for other links.
+ */
 static int open_below(int dir, const char *name)
 {
     char target[PATH_MAX] = "";
@@ -247,17 +248,20 @@ static bool admit_to_parent(int above, int dir, const struct profile_contents *c
     struct stat st;
     if (!is_empty(dir)) /* the account has put another directory in its place */
         return true;
-    return fstat(above, &st) == 0 && (st.st_uid == c->uid ? fchown(dir, c->uid, c->gid) : fchmod(dir, 0755)) == 0;
+    return fstat(above, &st) == 0 &&
+           (st.st_uid == c->uid ? fchown(dir, c->uid, c->gid) : fchmod(dir, 0755)) == 0;
 }
 
 /* Create and lock another account's directory. That account can change the path at any moment, so
  * each name is looked up once, in the open directory above it. */
-static enum rc lock_owned_dir(struct locked_dir *d, const char *dir, const struct profile_contents *c, struct err *err)
+static enum rc lock_owned_dir(struct locked_dir *d, const char *dir,
+                              const struct profile_contents *c, struct err *err)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/", dir);
     enum rc rc = RC_OK;
     int fd = open("/", DIRECTORY_FLAGS);
-    for (char *name = path + 1, *slash; rc == RC_OK && (slash = strchr(name, '/')); name = slash + 1) {
+    for (char *name = path + 1, *slash; rc == RC_OK && (slash = strchr(name, '/'));
+         name = slash + 1) {
         if (slash == name)
             continue;
         *slash = '\0';
@@ -267,9 +271,9 @@ static enum rc lock_owned_dir(struct locked_dir *d, const char *dir, const struc
             (void)fsync(fd);
         if (next < 0 && errno == ELOOP)
             rc = err_set(err, RC_PERMISSION,
-                           "cannot write %s: %s is a symbolic link that root does not own; pass "
-                           "the real path to --dir",
-                           dir, path);
+                         "cannot write %s: %s is a symbolic link that root does not own; pass "
+                         "the real path to --dir",
+                         dir, path);
         else if (next < 0 || (made && slash[1] && !admit_to_parent(fd, next, c)))
             rc = failed(path, "", err);
         close(fd);
