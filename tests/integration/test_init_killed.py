@@ -50,6 +50,7 @@ def is_complete(cluster, count):
     same(list(cluster.roles().values()), ["voter"] * count)
     has(cluster.sh("moat ctl auth status"), "Status: true")
     wait_for(lambda: "invite-" not in cluster.sh("moat ctl user list"), 30, "the tokens to be withdrawn")
+    wait_for(lambda: "moat1." not in cluster.sh(f"cat {CA}/invitations/* || true"), 30, "their revocation")
     cluster.sh(f"moat ctl endpoint health --cluster && moat pki verify --dir {CA}")
     same(cluster.sh(f"find {STATE} -name '*-by-setup' -o -name '*.next' -o -name 'moat.*old*'"), "")
     same(len(cluster.sh(f"ls -d {STATE}/*/").split()), count + 1)
@@ -111,3 +112,17 @@ def adopt_killed(scratch):
         same(cluster.sh("moat ctl get a"), "a\n1\n")
         is_complete(cluster, 1)
         reset(cluster)
+
+
+@test("an init that is killed while it revokes a used token finishes that, although the receipt is deleted")
+def withdrawal_killed(scratch):
+    cluster = Local(scratch)
+    cluster.lab.needs("strace")
+    init = cluster.init(2).logs("Waiting for them")
+    # The record is synced twice for the newcomer's certificates, and then for the revocation.
+    inject = f"-P {CA}/record -e trace=fsync,fdatasync -e inject=fsync,fdatasync:signal=KILL:when=3"
+    cluster.lab.start(f"strace -o /dev/null {inject} -p {init.process.pid}").logs("attached")
+    cluster.start(f"moat join {cluster.tokens[0]}").logs("is a voter")
+    same(init.ends(), -9, init.log())
+    cluster.start(init.line).logs(RUNNING)
+    is_complete(cluster, 2)

@@ -298,7 +298,7 @@ static bool has_expired(const struct step *s, const struct invitation *i)
 
 static bool has_ended(const struct step *s, const struct invitation *i)
 {
-    return i->cancelled || has_expired(s, i) || !*i->token;
+    return i->cancelled || i->received || has_expired(s, i) || !*i->token;
 }
 
 static enum rc advance(struct visit *v)
@@ -428,9 +428,15 @@ static enum rc conclude(struct visit *v)
     enum rc rc = notice_voter(s, i);
     if (rc != RC_OK)
         return rc;
-    if (had_token && !has_ended(s, i) && !has_receipt(v))
-        return reply(v);
-    if (had_token && (rc = close_mailbox(s, i)) != RC_OK)
+    if (had_token && !has_ended(s, i)) {
+        if (!has_receipt(v))
+            return reply(v);
+        i->received = true; /* saved first, because the receipt is deleted with the mailbox */
+        rc = invitation_save(s->a->opt.dir, i, s->err);
+    }
+    if (rc == RC_OK && had_token)
+        rc = close_mailbox(s, i);
+    if (rc != RC_OK)
         return rc;
     if (i->state == INVITATION_OPEN) {
         i->state = i->cancelled ? INVITATION_CANCELLED : INVITATION_EXPIRED;

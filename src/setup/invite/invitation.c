@@ -33,6 +33,7 @@ static const struct field invitation_fields[] = {
     {"token", FIELD_TEXT, AT(token)},
     {"prepared", FIELD_BOOL, AT(prepared)},
     {"cancelled", FIELD_BOOL, AT(cancelled)},
+    {"received", FIELD_BOOL, AT(received)},
     {"request", FIELD_TEXT, AT(request_text)},
     {"from", FIELD_TEXT, AT(request.from)},
     {"name", FIELD_TEXT, AT(request.name)},

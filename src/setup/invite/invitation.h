@@ -44,6 +44,7 @@ struct invitation { /* no string of a loaded invitation is NULL */
     const char *token; /* "" once the token is worthless and its mailbox is deleted */
     bool prepared;     /* the token's user exists, and a member to replace is removed */
     bool cancelled;
+    bool received; /* the newcomer has sent its receipt */
     /* The accepted request, and when it came. */
     const char *request_text; /* as it was in the mailbox */
     struct message_request request;
