@@ -10,8 +10,8 @@ from harness import MOAT, LeftOut, check, free_port, has, run, same, test
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKOUT = os.path.dirname(os.path.dirname(HERE))
 COMMAND_PAGES = [
-    "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway", "grpc-proxy", "import", "pki",
-    "proxy", "recover", "relay", "tunnel", "verify",
+    "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway", "grpc-proxy", "import", "init",
+    "invite", "join", "pki", "proxy", "recover", "relay", "tunnel", "verify",
 ]
 MAN_PAGES = {
     *(f"share/man/man1/moat-{command}.1" for command in COMMAND_PAGES),
