@@ -5,10 +5,11 @@
 #ifndef MOAT_WIRE_MAILBOX_H
 #define MOAT_WIRE_MAILBOX_H
 
-#define MAILBOX_PREFIX        "/_moat/"
-#define MAILBOX_INVITE_PREFIX MAILBOX_PREFIX "invite/" /* followed by an invitation's ID and "/"   \
-                                                        */
-#define MAILBOX_CERT_PREFIX MAILBOX_PREFIX "cert/"     /* followed by a user name; holds PEM */
+#define MAILBOX_PREFIX "/_moat/"
+/* followed by an invitation's ID and "/" */
+#define MAILBOX_INVITE_PREFIX MAILBOX_PREFIX "invite/"
+/* followed by a user name; holds PEM */
+#define MAILBOX_CERT_PREFIX MAILBOX_PREFIX "cert/"
 #define MAILBOX_CRL_PREFIX  MAILBOX_PREFIX "crl/"
 #define MAILBOX_CRL_CLIENTS MAILBOX_CRL_PREFIX "clients" /* the CA directory's crl.pem */
 #define MAILBOX_CRL_MEMBERS MAILBOX_CRL_PREFIX "members" /* its members-crl.pem */
