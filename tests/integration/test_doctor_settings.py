@@ -160,6 +160,8 @@ def data(scratch):
     server = machine.serve()
     same([finding.id for finding in machine.diagnose().findings], ["data-dir-conflict"])
     server.kill()
+    lock = machine.sh("find data -name lock", "ann").strip()
+    has(machine.sh(f"flock {lock} moat doctor {FILE}; true", "ann"), "data-dir-conflict")  # takes no lock
     machine.cures("data-dir-conflict", flags=FILE)
 
     machine.configure(QUIET + THREE + member.format("typo", 7001, 7001))

@@ -345,7 +345,7 @@ enum rc segments_recover(struct segments *s, struct recovered *out, struct err *
 {
     AUTO(listing_fini) struct listing l = {0};
     enum rc rc = enter_dir(s, &l, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !s->unlocked)
         rc = take_lock(s, err);
     /* Look again: another process may have changed the log until it released the lock. */
     l.n = 0;

@@ -38,6 +38,7 @@ struct segments {
     uint64_t cluster_id;
     uint64_t member_id;
     struct file *lock_file;
+    bool unlocked;  /* do not take the lock */
     bool read_only; /* never change anything on disk */
     struct rng rng; /* generates salts; used only by QUEUE_WAL */
 

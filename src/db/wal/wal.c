@@ -159,6 +159,7 @@ enum rc wal_inspect(const struct wal_options *opt, uint64_t from,
     struct recovered rec = {0};
     segments_init(&s, opt->env, opt->dir, 0);
     s.read_only = true;
+    s.unlocked = opt->unlocked;
     enum rc rc = recover(&s, opt, &rec, found, err);
     if (rc == RC_OK)
         rc = visit_all(&s, opt, from, visit, err);

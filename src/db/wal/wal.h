@@ -58,6 +58,9 @@ struct wal_options {
     uint64_t cluster_id;
     uint64_t member_id;
     uint64_t segment_bytes; /* 0 means WAL_SEGMENT_BYTES. The simulator uses small segments. */
+    /* For wal_inspect: do not take the lock, so that a server can start meanwhile. The result may
+     * then be an error, or out of date. */
+    bool unlocked;
     void *arg;
     /* Called on the event loop thread when all entries up to index are durable. If index was
      * already reported, the call means that the hard state is durable. */

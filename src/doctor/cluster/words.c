@@ -3,6 +3,7 @@
 #include "core/base/text.h"
 #include "core/text/gotext.h"
 #include "doctor/cluster/inner.h"
+#include "etcd/review/edit.h"
 
 #include <inttypes.h>
 
@@ -96,15 +97,8 @@ const char *say_on_host(const struct exam *e, const struct survey_member *m, con
 
 const char *say_fix_on_host(const struct exam *e, const struct survey_member *m, const char *fix)
 {
-    static const char *const commands[] = {
-        "sed ", "printf ",  "echo ",      "chmod ",       "chown ",  "mv ",
-        "rm ",  "date ",    "df ",        "ls ",          "cp ",     "mkdir ",
-        "{ ",   "install ", "systemctl ", "moat import ", "openssl "};
     const char *ssh = say_on_host(e, m, "");
-    for (size_t i = 0; *ssh && i < ARRAY_LEN(commands); i++)
-        if (strncmp(fix, commands[i], strlen(commands[i])) == 0)
-            return say(e, "%s%s", ssh, say_quoted(e, slice_str(fix)));
-    return fix;
+    return *ssh && edit_is_command(fix) ? say(e, "%s%s", ssh, say_quoted(e, slice_str(fix))) : fix;
 }
 
 const char *say_replace(const struct exam *e, const struct survey_member *m)

@@ -20,18 +20,6 @@ bool stranger_runs(const struct program *p)
     return strcmp(account, "moat") != 0 && strcmp(account, "etcd") != 0;
 }
 
-/* The other fixes are instructions in words. */
-static bool is_command(const char *fix)
-{
-    static const char *const starts[] = {"chgrp ",  "chmod ",     "chown ", "df ", "kubeadm ",
-                                         "ls ",     "mkdir ",     "moat ",  "mv ", "openssl ",
-                                         "(umask ", "systemctl ", "ssh-",   "sed "};
-    for (size_t i = 0; i < ARRAY_LEN(starts); i++)
-        if (strncmp(fix, starts[i], strlen(starts[i])) == 0)
-            return true;
-    return false;
-}
-
 static char *as_account(const struct origin *o, const char *fix)
 {
     char account[ACCOUNT_MAX];
@@ -66,7 +54,7 @@ void stranger_examine(struct scan *s, const struct program *p,
         (void)!setgroups((size_t)count, groups);
     for (size_t i = first; i < s->report->n; i++) {
         char *fix = s->report->v[i].fix;
-        if (!is_command(fix))
+        if (!edit_is_command(fix))
             continue;
         s->report->v[i].fix = as_account(o, fix);
         free(fix);

@@ -34,6 +34,20 @@ void edit_append_systemctl(struct buf *out, const struct origin *o, const char *
     rule_append_shell_word(out, o->unit);
 }
 
+bool edit_is_command(const char *fix)
+{
+    static const char *const starts[] = {
+        "(umask ", "umask ", "base64 ",  "iconv ",  "{ ",       "chgrp ",   "chmod ", "chown ",
+        "cp ",     "date ",  "df ",      "echo ",   "install ", "kubeadm ", "ls ",    "mkdir ",
+        "moat ",   "mv ",    "openssl ", "printf ", "rm ",      "sed ",     "ssh-",   "systemctl "};
+    if (strncmp(fix, "moat pki ", strlen("moat pki ")) == 0)
+        return strstr(fix, " --dir ");
+    for (size_t i = 0; i < ARRAY_LEN(starts); i++)
+        if (strncmp(fix, starts[i], strlen(starts[i])) == 0)
+            return true;
+    return false;
+}
+
 /* ---- sed ---- */
 
 /* Append the value as YAML and environment files both read it. escape is one backslash, as the

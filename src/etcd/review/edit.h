@@ -22,4 +22,8 @@ void edit_append_systemctl(struct buf *out, const struct origin *o, const char *
  * caller frees the result. */
 char *edit_shell(const char *format, ...) PRINTF(1, 2);
 
+/* Return true if a fix is a command for the server's machine. The other fixes are instructions in
+ * words, or commands for the CA's machine. */
+bool edit_is_command(const char *fix);
+
 #endif

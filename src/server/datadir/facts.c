@@ -39,6 +39,7 @@ static bool never_grew(struct wal_options options)
     struct err unused = {0};
     bool changed = false;
     options.arg = &changed;
+    options.unlocked = true;
     return wal_inspect(&options, 1, note_change, &found, &unused) == RC_OK && !changed &&
            found.first_index <= 1;
 }

@@ -1,6 +1,7 @@
 foreach name : [
   'answers',
   'metric',
+  'words',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
