@@ -6,6 +6,8 @@
 #ifndef MOAT_PKI_CA_OWNER_H
 #define MOAT_PKI_CA_OWNER_H
 
+#include "core/base/cc.h"
+
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -23,5 +25,9 @@ struct ca_owner { /* {0} has not entered */
  * exists and belongs to another account. */
 struct ca_owner ca_owner_enter(const char *dir);
 void ca_owner_leave(struct ca_owner *o);
+
+/* Access files as the owner of dir until the end of the enclosing block. */
+#define CA_OWNER_SCOPE(dir)                                                                        \
+    AUTO(ca_owner_leave) __attribute__((unused)) struct ca_owner owner = ca_owner_enter(dir)
 
 #endif

@@ -87,7 +87,7 @@ bool authority_exists(const char *dir)
 
 enum rc authority_check(const char *dir, struct err *err)
 {
-    AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(dir);
+    CA_OWNER_SCOPE(dir);
     AUTO(arena_fini) struct arena arena = {0};
     struct cluster_file f;
     return cluster_file_read(dir, &arena, &f, err);
@@ -95,7 +95,7 @@ enum rc authority_check(const char *dir, struct err *err)
 
 bool authority_needs_passphrase(const char *dir)
 {
-    AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(dir);
+    CA_OWNER_SCOPE(dir);
     struct ca_dir ca;
     bool needs = ca_open(&ca, dir, CHAIN_LOG_READ, calls_now_s(), NULL) == RC_OK &&
                  ca_unlock(&ca, NULL, NULL) == RC_PERMISSION;
@@ -174,7 +174,7 @@ static enum rc issue_first(struct ca_dir *ca, const struct authority_options *op
 enum rc authority_create(const struct authority_options *opt, struct authority_first *out,
                          struct err *err)
 {
-    AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(opt->dir);
+    CA_OWNER_SCOPE(opt->dir);
     const struct create_options create = {
         .life_s = CA_LIFE_S, .permitted = &(struct pki_list){0}, .passphrase = opt->passphrase};
     const struct grant g = {"root", opt->client_key, opt->name, opt->issuer_key, opt->peer_url};

@@ -98,7 +98,7 @@ static int by_age(const void *a, const void *b)
 
 enum rc invitations_load(const char *dir, struct invitations *out, struct err *err)
 {
-    AUTO(ca_owner_leave) struct ca_owner owner = ca_owner_enter(dir);
+    CA_OWNER_SCOPE(dir);
     AUTO(mem_free_at) char *path = path_of(dir, "");
     *out = (struct invitations){0};
     DIR *d = opendir(path);
