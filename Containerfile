@@ -4,6 +4,9 @@
 #     podman run --publish 127.0.0.1:2379:2379 --volume moat:/var/lib/moat moat
 #
 # Settings are ETCD_* variables (--env), or flags: podman run ... moat moat server --name one
+#
+# The default command is a single server without authentication. For a member of a secure cluster,
+# the command is `moat init` or `moat join TOKEN` at every start; its files are on the volume.
 
 FROM debian:12 AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends make

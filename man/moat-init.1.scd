@@ -18,7 +18,7 @@ The v2 API is off, revocation lists are in use, history is compacted after an ho
 renewed automatically. Afterwards *moat ctl* needs no options on this machine.
 
 Each step is recorded. If the command is interrupted, run it again to continue. On a finished member, the
-same command only starts the server.
+command only starts the server, and needs no option but *--dir*.
 
 ## With and without systemd
 
@@ -27,8 +27,11 @@ starts _moat.service_, _moat-ca.service_ and _moat-renew@root.timer_. It exits w
 
 Otherwise the command stays in the foreground, and runs the server as its child. It also serves invitations
 and renews certificates, as *moat pki attend* and *moat join --renew* do. SIGINT and SIGTERM stop the server.
-The command can be the first process of a container; keep _DIR_ of *--dir* on a volume. As root without
-*--dir*, the server runs as the account _moat_ if that account exists.
+As root without *--dir*, the server runs as the account _moat_ if that account exists.
+
+The command can be the first process of a container. In the image that the _Containerfile_ builds, the default
+directories are on the volume _/var/lib/moat_, and *moat server* refuses to create a new server on a volume that
+holds a member. In another image, give *--dir* a volume that the container's account can write to.
 
 ## Existing files
 
@@ -133,7 +136,8 @@ moat join moat1.Ag9x...
 A single server in a container:
 
 ```
-moat init --members 1 --dir /data --address etcd.example.com
+podman run --volume moat:/var/lib/moat --hostname etcd moat \\
+    moat init --members 1 --address etcd
 ```
 
 # SEE ALSO

@@ -8,6 +8,8 @@ moat-join - join a cluster as a member or as a client
 
 *moat join* [_OPTION_ ...] _TOKEN_|*-*
 
+*moat join* [*--dir* _DIR_]
+
 *moat join --renew* [*--follow*] [*--dir* _DIR_]
 
 # DESCRIPTION
@@ -24,6 +26,10 @@ _moat-ca.service_, or *moat pki attend*. If none is running, *moat join* says so
 
 If the command is interrupted, run it again to continue. On a finished member, the same command only starts
 the server, although its token is used.
+
+Without a token, *moat join* starts the member that has joined here. If an ordinary user has several stopped
+members, it lists a command for each. If the other members reject the member because it was replaced, the
+command stops the server and fails.
 
 ## A member
 
@@ -70,7 +76,8 @@ is 90 days old. The key does not change.
 
 *--address* _HOST_
 	The IP address or host name by which members and clients reach this member. The default is the host that
-	*moat invite --host* named, or else the address from which this machine reaches the cluster.
+	*moat invite --host* named, or else the address from which this machine reaches the cluster. A loopback
+	address is refused if the cluster has a member on another machine, unless *--ssh-url* is given.
 
 *--behind-nat*
 	Accept an *--address* that is forwarded to this machine, as in *moat-init*(1).

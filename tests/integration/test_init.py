@@ -51,6 +51,22 @@ def three_members(scratch):
     same(cluster.sh("moat ctl --command-timeout 30s get a"), "a\n1\n")
     same(len(listed(cluster)), 3)
 
+    has(cluster.fails("moat init"), "already running", "moat invite --member")
+    cluster.stop(*cluster.programs[3:])
+    said = cluster.fails("moat join")
+    has(said, "several members")
+    starts = [f"moat {word} --dir {STATE}/{name}" for word, name in zip(("init", "join", "join"), names)]
+    same(suggested(said), starts)
+    has(cluster.fails(f"moat join --dir {STATE}/{names[0]}"), starts[0])
+    has(cluster.fails(f"moat init --dir {STATE}/{names[1]}"), starts[1])
+    for line in (*starts[:2], "moat join"):
+        cluster.start(line).logs(RUNNING)
+    cluster.sh("moat ctl --command-timeout 30s endpoint health --cluster")
+    for directory in ("/home/ann", f"{STATE}/{names[0]}"):
+        has(cluster.fails(f"ETCD_DATA_DIR={directory} moat server"), "holds the cluster member", starts[0])
+        check(not os.path.exists(f"{directory}/moat"), directory)
+    same(cluster.lab.run("moat join --dir new", "ann")[0], 2)
+
 
 @test("init opens no port until its data has authentication enabled")
 def no_open_port(scratch):
@@ -118,6 +134,17 @@ def own_directories(scratch):
     same(len(cluster.sh(f"{export}; moat ctl member list").splitlines()), 1)
     same(len(listed(cluster)), 3)
 
+    cluster.enrol("--user app --write '/app/*'", "--dir app")
+    foreign = [cluster.invite(f"--ca-dir other/ca {terms}") for terms in ("--member", "--user app --root")]
+    kept = ("/home/ann/app", "/home/ann/d0/pki", "/home/ann/d0/client")
+    has(cluster.fails(f"moat join --dir d0 {foreign[0]}"), "another cluster", "still unused")
+    cluster.stop(joins[0])
+    before = files(*kept), Path("/home/ann/d0/setup.json").read_bytes()
+    for line in (f"--dir d0 {foreign[0]}", foreign[0], f"--dir app {foreign[1]}", foreign[1]):
+        has(cluster.fails(f"moat join {line}"), "another cluster")
+    same((files(*kept), Path("/home/ann/d0/setup.json").read_bytes()), before)
+    cluster.sh(f"moat join --dir second {foreign[1]}")
+
 
 @test("a port in use is named with its process before the token is used, and the offered command works")
 def port_in_use(scratch):
@@ -159,6 +186,14 @@ def bad_tokens(scratch):
                         (f"faketime -f +1h moat join --dir new {user}", "clock")):
         has(cluster.fails(line), cause)
         check(not os.path.exists("/home/ann/new"), line)
+
+    same(suggested(cluster.fails(f"cd / && moat join --dir /data {member}")), [f"moat join {member}"])
+    check("MOAT_CLIENT_DIR" not in cluster.fails(f"moat join {user}"), "two different fixes are offered")
+    bound = cluster.invite("--member --host 10.9.9.9")
+    said = cluster.fails(f"moat join --dir new {bound}")
+    has(said, "only for the host 10.9.9.9")
+    check("--address" not in said, said)
+    has(cluster.sh("moat invite --no-wait --user b --write /b/ 2>&1"), "use --write '/b/*'")
 
     wrapped = "\ufeffmoat join " + "\r\n".join(re.findall(".{1,72}", user)) + " \r\n\r\n"
     printed = cluster.sh("moat join --dir app -", said=wrapped)
@@ -252,6 +287,14 @@ def lost_data(scratch):
     cluster.sh("moat ctl endpoint health --cluster")
     same(cluster.sh("moat ctl get a"), "a\n1\n")
 
+    removed = cluster.programs[2]
+    name = re.search(r"^(\S+) has started", removed.log(), re.M)[1]
+    cluster.stop(removed)
+    invite = cluster.start(f"moat invite --member --replace {name}")
+    token, = tokens_of(invite, 1)
+    has(cluster.fails(removed.line), f"the member {name} was removed", "moat invite --member")
+    cluster.start(f"moat join {token}").logs(f"{name} is a voter")
+
 
 @test("a finished member refuses other flags and a second cluster's files are not overwritten")
 def other_flags(scratch):
@@ -273,6 +316,7 @@ def server_fails(scratch):
     init = cluster.init(1, "--dir d").logs(RUNNING)
     os.kill(int(Path(f"/proc/{init.process.pid}/task/{init.process.pid}/children").read_text("ascii")), 9)
     same(init.ends(), 137)
+    has(init.log(), "killed with SIGKILL")
     with socket.create_server(("127.0.0.1", 2379)):
         has(cluster.fails(init.line), "did not start", "the port is in use", "/home/ann/d/moat.log")
     cluster.start(init.line).logs(RUNNING)

@@ -97,6 +97,8 @@ def adopted(scratch):
     pid = site.sh("etcd-1", "cat /run/host/moat.pid")
     has(site.run("etcd-1", "moat init")[2], "/var/lib/moat already contains data", "moat init --adopt")
     same(site.sh("etcd-1", "cat /run/host/moat.pid"), pid, "the refused server was restarted")
+    site.sh("etcd-1", "systemctl stop moat && chown -R root: /var/lib/moat/moat")
+    site.sh("etcd-1", suggested(site.run("etcd-1", "moat init --adopt")[2], "chown ")[0])
     reader = Reader(site)
     adopt, set_aside = blocks(SECURE, "From single servers to a cluster")
     reader.run(adopt)
@@ -185,10 +187,19 @@ def host_names(scratch):
                       "mount --bind /run/host/hosts /etc/hosts")
     site.sh("etcd-3", "ip address add 10.0.0.33/24 dev eth")
     tokens = tokens_in(site.sh("etcd-1", "moat init --no-wait --address etcd-1"))
-    site.sh("etcd-2", f"moat join {tokens[0]}")
+    has(site.run("etcd-2", f"moat join --name etcd-1 {tokens[0]}")[2], "taken")
+    said = site.run("etcd-2", f"moat join --address 127.0.0.1 {tokens[0]}")[2]
+    has(said, "is a loopback address")
+    same([line.split()[3] for line in suggested(said)], ["10.0.0.2"])
+    has(site.sh("etcd-2", f"moat join {tokens[0]}"), "etcd-2 has started")
     site.sh("etcd-3", f"moat join --address 10.0.0.33 {tokens[1]}")
     site.on(MEMBERS, "moat ctl endpoint health --cluster && moat doctor")
     has(site.sh("etcd-2", "moat ctl member list"), "//etcd-1:2380", "//10.0.0.2:2380", "//10.0.0.33:2380")
+    has(site.sh("etcd-2", "systemctl stop moat && moat join"), "etcd-2 is serving")
+    has(site.run("etcd-2", "moat pki revoke app")[2], "on the machine where `moat init` was run")
+    site.sh("etcd-3", "systemctl stop moat && ip address del 10.0.0.33/24 dev eth")
+    for line in ("moat join", "moat join --address 10.0.0.3"):
+        same(suggested(site.run("etcd-3", line)[2]), ["moat invite --member --replace etcd-3"])
 
 
 @test("root enrols a client for an account, waits for an attendant, and with --dir leaves systemd alone")

@@ -520,7 +520,7 @@ static const struct cmd commands[] = {
     {"invite", "--member | --user NAME | --list | --cancel ID",
      "create a token for a new member or client", .is.text = about_invite,
      COMMAND_FLAGS(invite_flags), .run = moat_invite},
-    {"join", "<token> | - | --renew", "join a cluster as a member or as a client",
+    {"join", "[<token> | - | --renew]", "join a cluster as a member or as a client",
      .is.text = setup_join_about, COMMAND_FLAGS(setup_join_flags), .run = moat_join},
     {"pki", NULL, "manage a CA: issue, renew and revoke certificates", .is.text = about_pki,
      COMMAND_FLAGS(pki_flags)},

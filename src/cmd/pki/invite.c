@@ -138,9 +138,9 @@ static void print_token(const struct invite *v, const struct invitation *i)
         buf_printf(&out, "Invitation %s is for ", i->id);
         invitations_describe(&i->terms, &out);
         buf_printf(&out,
-                   ".\nRun this on that machine before %s. The token is a secret, and works "
+                   ".\nRun this on the %s's machine before %s. The token is a secret, and works "
                    "once.\n\n  moat join %s",
-                   until, i->token);
+                   i->terms.kind == TOKEN_MEMBER ? "new member" : "client", until, i->token);
         if (i->terms.kind == TOKEN_MEMBER)
             append_ssh_flags(v, &out);
         buf_append_str(&out, "\n\n");
@@ -153,9 +153,24 @@ static void print_how_to_continue(const struct invite *v, const char *situation)
 {
     AUTO(mem_free_at) char *dir = shell_word(v->pki.dir);
     fprintf(progress_stream(v),
-            "%s The token needs an attendant: moat-ca.service, a running `moat init`, or this "
-            "command:\n  moat pki attend --dir %s\n",
+            "%s moat-ca.service or a running `moat init` answers the join. If neither is "
+            "running, run:\n  moat pki attend --dir %s\n",
             situation, dir);
+}
+
+/* People write a prefix with a final slash, but only an asterisk makes a pattern a prefix. */
+static void warn_about_slashes(const char *flag, struct texts patterns)
+{
+    for (size_t i = 0; i < patterns.n; i++) {
+        if (!slice_has_suffix(slice_str(patterns.v[i]), SLICE_LIT("/")))
+            continue;
+        AUTO(mem_free_at) char *prefix = mem_printf("%s*", patterns.v[i]);
+        AUTO(mem_free_at) char *given = shell_word(patterns.v[i]);
+        AUTO(mem_free_at) char *meant = shell_word(prefix);
+        fprintf(stderr,
+                "moat: --%s %s covers only that one key; for all keys below it, use --%s %s\n",
+                flag, given, flag, meant);
+    }
 }
 
 static void print_members(const struct invite *v)
@@ -165,10 +180,11 @@ static void print_members(const struct invite *v)
     attendant_count_members(v->attendant, &voters, &learners);
     fprintf(progress_stream(v), "The cluster has %zu %s and %zu %s.\n", voters,
             voters == 1 ? "voter" : "voters", learners, learners == 1 ? "learner" : "learners");
-    if (voters % 2 == 0)
+    if (voters > 0 && voters % 2 == 0)
         fprintf(progress_stream(v),
-                "An even number of voters tolerates no more failures than one voter fewer. To add "
-                "another member, run: moat invite --member\n");
+                "%zu voters tolerate no more failures than %zu. To add another member, run: moat "
+                "invite --member\n",
+                voters, voters - 1);
 }
 
 /* ---- The actions ---- */
@@ -210,6 +226,8 @@ static enum rc create(struct invite *v)
     if (rc != RC_OK)
         return rc;
     v->id = i.id;
+    warn_about_slashes("read", terms.rights.read);
+    warn_about_slashes("write", terms.rights.write);
     rc = attendant_report_progress(v->attendant, &v->pki.err);
     print_token(v, &i);
     if (rc == RC_OK && !flag_bool(&v->pki.cli->flags, "no-wait"))

@@ -9,6 +9,7 @@
 #include "pki/ca/create.h"
 #include "pki/ca/names.h"
 #include "setup/invite/authority.h"
+#include "setup/profile/profile.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -90,8 +91,19 @@ int pki_end(struct pki *p, enum rc rc)
     return 1;
 }
 
+/* On a cluster's member or client, a new CA from `moat pki init` would be of no use. */
+static bool is_ca_elsewhere(const struct pki *p)
+{
+    AUTO(profile_fini) struct profile client = {0};
+    const struct flag_values *flags = &p->cli->flags;
+    return !flag_given(flags, "dir") && !flag_given(flags, "ca-dir") && !p->found &&
+           access(p->dir, F_OK) != 0 && profile_read(&client, NULL, NULL) == RC_OK;
+}
+
 enum rc pki_open(struct pki *p, enum chain_log_mode mode)
 {
+    if (is_ca_elsewhere(p))
+        return pki_require_cluster_ca(p, "dir");
     pki_enter(p);
     return ca_open(&p->a, p->dir, mode, p->now_s, &p->err);
 }

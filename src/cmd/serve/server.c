@@ -1,5 +1,6 @@
 #include "cmd/common/cmd.h"
 
+#include "cmd/setup/siblings.h"
 #include "etcd/conf/options.h"
 #include "etcd/conf/source.h"
 #include "proxy/v2/run.h"
@@ -50,7 +51,9 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
                   asked ? "member" : "proxy", asked ? "member" : "proxy", conf->data_dir);
     if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
         return proxy_run(conf, called, err);
-    rc = pki_dir_apply(conf, err);
+    rc = dir == PROXY_DIR_NEW ? siblings_check_new_data_dir(conf->data_dir, err) : RC_OK;
+    if (rc == RC_OK)
+        rc = pki_dir_apply(conf, err);
     if (rc != RC_OK)
         return rc;
     rc = server_run(conf, called, err);

@@ -11,8 +11,8 @@ const char setup_join_about[] =
     "Joins a cluster with a token from `moat init` or `moat invite`; \"-\" reads the token from\n"
     "standard input. A member's token sets up and starts a server. A user's token writes a\n"
     "certificate, its key and the settings for clients.\n\n"
-    "Repeat the command to continue after an interruption, or to start the same member again.\n"
-    "See moat-join(1).";
+    "Repeat the command to continue after an interruption. Without a token, the command starts\n"
+    "the member that has joined on this machine. See moat-join(1).";
 
 /* clang-format off */
 #define MEMBER_FLAGS                                                                               \

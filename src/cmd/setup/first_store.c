@@ -4,6 +4,8 @@
 #include "cmd/setup/store.h"
 #include "setup/invite/accounts.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #define CALL_MS  10000u
@@ -110,9 +112,32 @@ static enum rc check_adoptable(struct session *c)
                    data);
 }
 
+/* A server that root has run leaves files that the service's account cannot open. */
+static enum rc check_owner(struct node *n)
+{
+    struct setup *s = n->s;
+    const char *home = store_home(n);
+    const char *const paths[] = {n->places.data, home, setup_text(s, "%s/db", home),
+                                 setup_text(s, "%s/wal", home)};
+    const char *denied = NULL;
+    account_enter(&n->account);
+    for (size_t i = 0; i < ARRAY_LEN(paths) && !denied; i++)
+        if (faccessat(AT_FDCWD, paths[i], R_OK | W_OK, AT_EACCESS) != 0 && errno == EACCES)
+            denied = paths[i];
+    account_leave(&n->account);
+    if (!denied)
+        return RC_OK;
+    setup_advise(s, "Give the data to that account, and repeat the command:");
+    setup_advise(s, "  chown -R %s: %s", n->account.name, setup_word(s, n->places.data));
+    return err_set(&s->err, RC_PERMISSION, "the server's account %s cannot write to %s",
+                   n->account.name, denied);
+}
+
 enum rc first_store_open(struct first_store *f, struct node *n)
 {
-    enum rc rc = fork_server(f, n);
+    enum rc rc = n->plan.adopt && n->account.name ? check_owner(n) : RC_OK;
+    if (rc == RC_OK)
+        rc = fork_server(f, n);
     if (rc != RC_OK)
         return rc;
     const char *socket_path = f->server.url + strlen("unix://");

@@ -138,11 +138,32 @@ static void list_best(struct own_addresses *out)
 
 static void offer(struct setup *s, const struct own_addresses *own)
 {
+    if (s->token && *s->token->host) {
+        setup_advise(s,
+                     "This token is only for the host %s. Use it there, or create a token for "
+                     "any host where the CA is:",
+                     s->token->host);
+        setup_advise(s, "  moat invite --member");
+        return;
+    }
     setup_advise(s, "Choose the address that the other members and the clients can reach:");
     for (size_t i = 0; i < own->n; i++)
         setup_advise(s, "  %s    # %s", setup_command(s, "address", own->v[i].text),
                      own->v[i].device);
-    setup_advise(s, "  %s    # only this machine", setup_command(s, "address", "127.0.0.1"));
+    if (!s->has_remote_members)
+        setup_advise(s, "  %s    # only this machine", setup_command(s, "address", "127.0.0.1"));
+}
+
+enum rc host_check_reachable(struct setup *s, const char *address)
+{
+    struct own_addresses own;
+    if (!s->has_remote_members || !host_is_loopback(address))
+        return RC_OK;
+    list_best(&own);
+    offer(s, &own);
+    return err_set(&s->err, RC_INVALID,
+                   "%s is a loopback address, which the members on other machines cannot reach",
+                   address);
 }
 
 enum rc host_choose_address(struct setup *s, const char **out)
@@ -194,8 +215,9 @@ static enum rc check_address(struct setup *s, const char *host, bool forwarded)
 {
     bool own;
     if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
-        return err_set(&s->err, RC_INVALID,
-                       "--address %s is a wildcard, to which nobody can connect", host);
+        return err_set(
+            &s->err, RC_INVALID,
+            "--address %s is a wildcard address; members and clients need a specific one", host);
     if (!ip_is_address(host) && (!names_is_domain(host) || *host == '*'))
         return err_set(&s->err, RC_INVALID,
                        "--address \"%s\" is neither an IP address nor a host name. Give it without "

@@ -15,6 +15,8 @@ MUST_USE enum rc host_choose_name(struct setup *s, const char **out);
  * `forwarded` is set, it must belong to this machine. */
 MUST_USE enum rc host_check_address(struct setup *s, const char *given, bool forwarded,
                                     const char **out);
+/* Fail for a loopback address if the cluster has members on other machines. */
+MUST_USE enum rc host_check_reachable(struct setup *s, const char *address);
 /* Return the only address by which other machines can reach this one, or 127.0.0.1 if there is
  * none. If there are several, fail with one ready command for each. */
 MUST_USE enum rc host_choose_address(struct setup *s, const char **out);

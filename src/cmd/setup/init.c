@@ -70,10 +70,13 @@ static enum rc open_node(struct init *c)
 static enum rc refuse_joined(struct init *c)
 {
     struct setup *s = &c->s;
+    const char *other = setup_new_dir(s, "second-cluster");
+    setup_advise(s, "To start that member, run:");
+    setup_advise(s, "  %s", plan_start_command(s, &c->n.plan, c->n.places.dir));
     setup_advise(s, "To create a separate cluster on this machine, run:");
     setup_advise(s, "  %s",
-                 setup_command_with(s, (const char *const[]){"dir", "second-cluster", "client-port",
-                                                             "12379", "peer-port", "12380", NULL}));
+                 setup_command_with(s, (const char *const[]){"dir", other, "client-port", "12379",
+                                                             "peer-port", "12380", NULL}));
     return err_set(&s->err, RC_EXISTS, "`moat join` has already set up the member %s in %s",
                    c->n.plan.name, c->n.dir);
 }
@@ -276,7 +279,7 @@ static enum rc start_member(struct init *c)
     const struct plan *p = &n->plan;
     enum rc rc = preflight_require_data(n);
     if (rc == RC_OK)
-        rc = service_start(n);
+        rc = p->step == PLAN_DONE ? service_restart(n) : service_start(n);
     if (rc != RC_OK)
         return rc;
     setup_say("%s is serving %s. Authentication is on, and you are root.", p->name,
@@ -390,8 +393,8 @@ static void print_result(struct init *c)
     voters = voters > 0 ? voters : 1;
     setup_say("The cluster is ready, with %zu voter%s.", voters, voters == 1 ? "" : "s");
     if (voters % 2 == 0)
-        setup_say("An even number of voters tolerates no more failures than one voter fewer. To "
-                  "add one: moat invite --member");
+        setup_say("%zu voters tolerate no more failures than %zu. To add one: moat invite --member",
+                  voters, voters - 1);
     setup_say("Next: moat ctl endpoint health --cluster");
     setup_say("To enrol a client: moat invite --user NAME --write '/PREFIX/*'");
 }

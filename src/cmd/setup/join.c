@@ -102,11 +102,10 @@ int moat_join(struct cli *cli)
         return renew(cli);
     if (flag_bool(&cli->flags, "follow"))
         return cli_usage_error(cli, "--follow needs --renew");
-    if (cli->args.n == 0)
-        return cli_usage_error(cli,
-                               "the token is missing; `moat init` and `moat invite` print one");
-    struct joining j = {.s.cli = cli};
     child_catch_signals();
+    if (cli->args.n == 0)
+        return join_again(cli);
+    struct joining j = {.s = {.cli = cli, .token = &j.token, .has_remote_members = true}};
     enum rc rc = read_token(&j);
     if (rc == RC_OK)
         rc = check_flags(&j);

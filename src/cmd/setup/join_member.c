@@ -260,7 +260,7 @@ static enum rc restart(struct member_join *c)
     struct node *n = &c->n;
     enum rc rc = preflight_require_data(n);
     if (rc == RC_OK)
-        rc = service_start(n);
+        rc = service_restart(n);
     if (rc != RC_OK)
         return rc;
     node_share_client_dir(n, n->plan.step == PLAN_JOINED ? c->replaced : NULL);

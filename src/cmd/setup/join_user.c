@@ -111,7 +111,9 @@ static enum rc check_dir(struct user_join *c)
     if (rc == RC_OK)
         return RC_OK;
     setup_advise(s, "The token is still unused. To write the files to another directory, run:");
-    setup_advise(s, "  %s", setup_command(s, "dir", setup_text(s, "moat-%s", c->j->token.name)));
+    setup_advise(
+        s, "  %s",
+        setup_command(s, "dir", setup_new_dir(s, setup_text(s, "moat-%s", c->j->token.name))));
     return rc;
 }
 

@@ -28,4 +28,8 @@ MUST_USE enum rc joining_await(struct joining *j, struct message_answer *out);
 int join_member(struct joining *j);
 int join_user(struct joining *j);
 
+/* Run `moat join` without a token, which starts the member that has joined here. Returns the exit
+ * status. */
+int join_again(struct cli *cli);
+
 #endif

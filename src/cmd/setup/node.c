@@ -6,6 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
 #include "etcd/conf/value.h"
+#include "setup/invite/token.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
 
@@ -25,9 +26,42 @@
 
 static enum rc advise_other_dir(struct node *n, enum rc rc)
 {
-    setup_advise(n->s, "Use another directory:");
-    setup_advise(n->s, "  %s", setup_command(n->s, "dir", "moat-member"));
+    struct setup *s = n->s;
+    AUTO(mem_free_at) char *state = places_state_dir();
+    if (*flag_string(&s->cli->flags, "dir") && geteuid() != 0 && state &&
+        setup_can_write(s, state)) {
+        setup_advise(s, "Use the default directory, below %s:", state);
+        setup_advise(s, "  %s", setup_command_without(s, "dir"));
+    } else if (setup_can_write(s, "moat-member")) {
+        setup_advise(s, "Use another directory:");
+        setup_advise(s, "  %s", setup_command(s, "dir", "moat-member"));
+    } else {
+        setup_advise(s,
+                     "Use --dir with a directory that user ID %u can write to, such as a volume.",
+                     (unsigned)geteuid());
+    }
     return rc;
+}
+
+static enum rc refuse_running(struct node *n)
+{
+    struct setup *s = n->s;
+    struct plan p;
+    bool known = plan_load(s, n->dir, &p, NULL) == RC_OK && p.step != PLAN_NONE;
+    if (known && s->token && strcmp(p.invitation, s->token->id) != 0) {
+        setup_advise(s, "It runs the member %s of %s cluster. The token is still unused.", p.name,
+                     strcmp(p.cluster, s->token->cluster) == 0 ? "this" : "another");
+        setup_advise(s, "To run a second member on this machine, run:");
+        setup_advise(s, "  %s", setup_command(s, "dir", setup_new_dir(s, "second-member")));
+    } else {
+        setup_advise(s, "To restart the member, stop that command first.");
+        if (!s->token) {
+            setup_advise(s, "To add a member to the cluster, run this where the CA is:");
+            setup_advise(s, "  moat invite --member");
+        }
+    }
+    return err_set(&s->err, RC_LOCKED,
+                   "another `moat init` or `moat join` is already running in %s", n->dir);
 }
 
 static enum rc lock_dir(struct node *n)
@@ -48,11 +82,7 @@ static enum rc lock_dir(struct node *n)
     for (int i = 0; flock(n->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; i++) {
         if (i == LOCK_TRIES) {
             n->created = false;
-            setup_advise(n->s, "Let that command finish or stop it. For another member, run:");
-            setup_advise(n->s, "  %s",
-                         setup_command(n->s, "dir", setup_text(n->s, "%s-2", n->dir)));
-            return err_set(err, RC_LOCKED,
-                           "another `moat init` or `moat join` is already running in %s", n->dir);
+            return refuse_running(n);
         }
         setup_sleep_ms(LOCK_PAUSE_MS);
     }

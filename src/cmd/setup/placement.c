@@ -79,8 +79,8 @@ static bool name_is_taken(struct placing *c, const char *name)
     return false;
 }
 
-/* Returns the first free name of HOST, HOST-2, and so on. `after`, unless NULL, is one of them that
- * was refused. */
+/* Returns the first free name of HOST, HOST-2, and so on. `after`, unless NULL, is a name that
+ * was refused; it may come from an earlier command's --name. */
 static enum rc choose_name(struct placing *c, const char *after, const char **out)
 {
     const char *base;
@@ -93,7 +93,8 @@ static enum rc choose_name(struct placing *c, const char *after, const char **ou
     }
     size_t n = strlen(base);
     bool numbered = after && strncmp(after, base, n) == 0 && after[n] == '-';
-    unsigned long i = !after ? 1 : numbered ? strtoul(after + n + 1, NULL, 10) + 1 : 2;
+    bool plain = after && strcmp(after, base) == 0;
+    unsigned long i = numbered ? strtoul(after + n + 1, NULL, 10) + 1 : plain ? 2 : 1;
     for (;; i++) {
         *out = i == 1 ? base : setup_text(c->s, "%s-%lu", base, i);
         if (!name_is_taken(c, *out))
@@ -102,6 +103,21 @@ static enum rc choose_name(struct placing *c, const char *after, const char **ou
 }
 
 /* ---- The address and the ports ---- */
+
+static const char *peer_host(struct placing *c, const struct pb_member *m)
+{
+    struct slice url = m->peer_urls_n > 0 ? m->peer_urls[0] : SLICE_LIT("");
+    (void)url_take_scheme(&url);
+    return arena_string(&c->s->arena, url_split_host(url).name);
+}
+
+static bool has_remote_members(struct placing *c)
+{
+    for (size_t i = 0; i < c->members.members_n; i++)
+        if (!host_is_own(peer_host(c, &c->members.members[i])))
+            return true;
+    return false;
+}
 
 static enum rc choose_address(struct placing *c, struct plan *p)
 {
@@ -139,9 +155,7 @@ static bool port_is_of_member(struct placing *c, const struct plan *p, int64_t p
     for (size_t i = 0; !same && i < c->members.members_n; i++) {
         const struct pb_member *m = &c->members.members[i];
         struct slice url = m->peer_urls_n > 0 ? m->peer_urls[0] : SLICE_LIT("");
-        (void)url_take_scheme(&url);
-        const char *host = arena_string(&c->s->arena, url_split_host(url).name);
-        if (slice_has_suffix(url, slice_str(suffix)) && host_is_own(host))
+        if (slice_has_suffix(url, slice_str(suffix)) && host_is_own(peer_host(c, m)))
             return true;
     }
     return same;
@@ -210,7 +224,7 @@ static enum rc refuse_occupied(struct placing *c)
         setup_advise(s, "  moat invite --member --replace %s", setup_word(s, p->name));
     }
     setup_advise(s, "To run a second member on this machine, run:");
-    setup_advise(s, "  %s", setup_command(s, "dir", "second-member"));
+    setup_advise(s, "  %s", setup_command(s, "dir", setup_new_dir(s, "second-member")));
     return err_set(&s->err, RC_EXISTS, "%s already belongs to the member %s of %s cluster", n->dir,
                    p->name, ours ? "this" : "another");
 }
@@ -317,9 +331,12 @@ static enum rc place(struct placing *c, const char **replaced)
     if (rc != RC_OK)
         return rc;
     c->earlier = n->plan;
+    c->s->has_remote_members = has_remote_members(c);
     rc = await_removal(c);
     if (rc == RC_OK)
         rc = make_plan(c, &plan);
+    if (rc == RC_OK && !*plan.ssh_url) /* a tunnel can end at a loopback address */
+        rc = host_check_reachable(c->s, plan.address);
     if (rc == RC_OK)
         rc = node_check_client_dir(n, c->j->token.cluster);
     if (rc != RC_OK)

@@ -115,10 +115,40 @@ enum rc plan_check_flags(struct setup *s, const char *config, const struct plan 
         rc = err_set(&s->err, RC_EXISTS,
                      "the member %s is already set up in %s, and --%s cannot change it", p->name,
                      config, compared[i][0]);
-        setup_advise(s, "To continue with that member, run:");
-        setup_advise(s, "  %s", setup_command(s, compared[i][0], compared[i][1]));
+        if (!plan_has_lost_address(p)) {
+            setup_advise(s, "To continue with that member, run:");
+            setup_advise(s, "  %s", setup_command(s, compared[i][0], compared[i][1]));
+        }
+        if (plan_has_lost_address(p) || strcmp(p->address, now.address) != 0)
+            plan_advise_move(s, p);
     }
     return rc;
+}
+
+/* ---- Starting again ---- */
+
+bool plan_is_startable(const struct plan *p)
+{
+    return p->step >= PLAN_CONFIGURED && p->step != PLAN_FAILED;
+}
+
+const char *plan_start_command(struct setup *s, const struct plan *p, const char *dir)
+{
+    return setup_text(s, "moat %s%s%s", *p->invitation ? "join" : "init", dir ? " --dir " : "",
+                      dir ? setup_word(s, dir) : "");
+}
+
+bool plan_has_lost_address(const struct plan *p)
+{
+    return !p->behind_nat && ip_is_address(p->address) && !host_is_own(p->address);
+}
+
+void plan_advise_move(struct setup *s, const struct plan *p)
+{
+    setup_advise(s, "To give the member another address, replace it; the other members must have a "
+                    "quorum.");
+    setup_advise(s, "Run this where the CA is, and then run the command that it prints here:");
+    setup_advise(s, "  moat invite --member --replace %s", setup_word(s, p->name));
 }
 
 /* ---- Addresses ---- */

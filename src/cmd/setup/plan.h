@@ -52,6 +52,15 @@ MUST_USE enum rc plan_apply_flags(struct setup *s, struct plan *p);
 /* Fail if a given flag contradicts a plan that has been carried out. */
 MUST_USE enum rc plan_check_flags(struct setup *s, const char *config, const struct plan *p);
 
+/* Return true if the member's server has been configured, so that it starts without a token. */
+bool plan_is_startable(const struct plan *p);
+/* Return the command that starts the member in dir, which is NULL for root's default location. */
+const char *plan_start_command(struct setup *s, const struct plan *p, const char *dir);
+/* Return true if the member's IP address no longer belongs to this machine. */
+bool plan_has_lost_address(const struct plan *p);
+/* Advise how to give the member another address. */
+void plan_advise_move(struct setup *s, const struct plan *p);
+
 /* Return the member's advertised URL for one of its ports. */
 const char *plan_url(struct setup *s, const struct plan *p, int64_t port);
 /* Return the number of hosts on which the member listens, and store them in out. */

@@ -1,6 +1,8 @@
 #include "cmd/setup/service.h"
 
 #include "cmd/setup/child.h"
+#include "cmd/setup/ports.h"
+#include "cmd/setup/removal.h"
 #include "cmd/setup/store.h"
 #include "cmd/setup/systemd.h"
 #include "core/os/notify.h"
@@ -8,6 +10,7 @@
 #include "setup/profile/renew.h"
 
 #include <fcntl.h>
+#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -43,8 +46,22 @@ static enum rc advise_log(struct node *n, enum rc rc)
         systemd_advise_log(n->s, "moat.service");
     else if (n->log)
         advise_log_file(n);
-    setup_advise(n->s, "Fix the cause that the log names, and repeat this command.");
+    if (plan_has_lost_address(&n->plan)) {
+        setup_advise(n->s, "%s is no longer an address of this machine.", n->plan.address);
+        plan_advise_move(n->s, &n->plan);
+    } else {
+        setup_advise(n->s, "Fix the cause that the log names, and repeat this command.");
+    }
     return rc;
+}
+
+static enum rc refuse_second_server(struct node *n)
+{
+    const char *owner = ports_owner(n->s, (unsigned)n->plan.client_port);
+    setup_advise(n->s, "To run it with this command instead, stop %s and repeat the command.",
+                 owner ? owner : "that server");
+    return err_set(&n->s->err, RC_LOCKED, "the server of the member %s is already running on %s",
+                   n->plan.name, n->places.data);
 }
 
 enum rc service_start(struct node *n)
@@ -56,11 +73,26 @@ enum rc service_start(struct node *n)
             rc = systemd_run(n->s, "start moat.service");
     } else if (!child_is_running()) {
         struct stat log;
-        store_await_unlocked(n);
+        if (!store_await_unlocked(n))
+            return refuse_second_server(n);
         n->log_start = n->log && stat(n->log, &log) == 0 ? log.st_size : 0;
         rc = child_start(n);
     }
     return rc == RC_OK ? RC_OK : advise_log(n, rc);
+}
+
+static enum rc stop_if_removed(struct node *n)
+{
+    enum rc rc = removal_check(n);
+    if (rc != RC_OK)
+        service_stop(n);
+    return rc;
+}
+
+enum rc service_restart(struct node *n)
+{
+    enum rc rc = service_start(n);
+    return rc == RC_OK ? stop_if_removed(n) : rc;
 }
 
 void service_stop(struct node *n)
@@ -76,6 +108,11 @@ enum rc service_check(struct node *n)
         return RC_OK;
     if (n->managed)
         return advise_log(n, err_set(&n->s->err, RC_IO, "the server has stopped"));
+    if (child_exit_status() == 128 + SIGKILL) {
+        setup_advise(n->s, "If the kernel ran out of memory, `dmesg` shows it. To start the server "
+                           "again, repeat this command.");
+        return err_set(&n->s->err, RC_CLOSED, "the server was killed with SIGKILL");
+    }
     return advise_log(n, err_set(&n->s->err, RC_CLOSED, "the server has exited with status %d",
                                  child_exit_status()));
 }
@@ -113,12 +150,17 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
 {
     if (n->managed)
         return RC_OK;
-    setup_say("The server runs until you stop this command. Repeat the command to start it again.");
+    setup_say("The server runs until you stop this command. To start it again, run: %s",
+              plan_start_command(n->s, &n->plan, n->places.dir));
     (void)!notify_send(NOTIFY_READY);
     for (uint64_t due_ns = blocking_deadline(RENEW_FIRST_S * 1000UL); child_is_running();) {
         struct err ignored = {0}; /* the attendant reports its own failures */
-        if (blocking_now_ns() >= due_ns)
+        if (blocking_now_ns() >= due_ns) {
             due_ns = blocking_deadline(service_renew(n) * 1000UL);
+            /* The other members may have been down when the server started. */
+            if (n->renew_problems[0].rc == RC_PERMISSION && stop_if_removed(n) != RC_OK)
+                return n->s->err.rc;
+        }
         if (!attendant ||
             attendant_run(attendant, (struct texts){0}, blocking_deadline(4UL * SERVICE_POLL_MS),
                           &ignored) != RC_TIMEOUT)

@@ -10,6 +10,8 @@
 /* Start the server unless it is running, now and at every boot. If it does not start, the advice
  * has the last lines of its log. */
 MUST_USE enum rc service_start(struct node *n);
+/* The same for a member that has run before. If the cluster has removed it, stop it and fail. */
+MUST_USE enum rc service_restart(struct node *n);
 /* Stop the server, and do not start it at boot. */
 void service_stop(struct node *n);
 /* Fail, like service_start, if the server is no longer running. */

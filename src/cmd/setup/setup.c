@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "core/os/clock.h"
 #include "core/text/shell_quote.h"
+#include "setup/profile/places.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -90,13 +91,13 @@ const char *setup_command(struct setup *s, const char *flag, const char *value)
     return setup_command_with(s, (const char *const[]){flag, value, NULL});
 }
 
-const char *setup_command_with(struct setup *s, const char *const *pairs)
+static const char *edit_command(struct setup *s, const char *const *pairs, const char *dropped)
 {
     const struct cli *cli = s->cli;
     AUTO(buf_fini) struct buf line = {0};
     buf_printf(&line, "moat %s", cli->command->path);
     for (size_t i = 0; i < cli->flags.n; i++) {
-        bool kept = cli->flags.v[i].changed;
+        bool kept = cli->flags.v[i].changed && strcmp(cli->flags.v[i].flag->name, dropped) != 0;
         for (const char *const *pair = pairs; pair[0]; pair += 2)
             kept = kept && strcmp(cli->flags.v[i].flag->name, pair[0]) != 0;
         if (kept)
@@ -109,6 +110,36 @@ const char *setup_command_with(struct setup *s, const char *const *pairs)
     for (size_t i = 0; i < cli->args.n; i++)
         buf_printf(&line, " %s", setup_word(s, cli->args.v[i]));
     return arena_string(&s->arena, buf_slice(&line));
+}
+
+const char *setup_command_with(struct setup *s, const char *const *pairs)
+{
+    return edit_command(s, pairs, "");
+}
+
+const char *setup_command_without(struct setup *s, const char *flag)
+{
+    return edit_command(s, (const char *const[]){NULL}, flag);
+}
+
+bool setup_can_write(struct setup *s, const char *dir)
+{
+    AUTO(mem_free_at) char *absolute = places_absolute(dir);
+    char *path = setup_text(s, "%s/", absolute);
+    while (access(path, W_OK | X_OK) != 0) {
+        path[strlen(path) - 1] = '\0';
+        char *slash = strrchr(path, '/');
+        if (errno != ENOENT || !slash)
+            return false;
+        slash[1] = '\0';
+    }
+    return true;
+}
+
+const char *setup_new_dir(struct setup *s, const char *name)
+{
+    AUTO(mem_free_at) char *state = places_state_dir();
+    return !state || setup_can_write(s, name) ? name : setup_text(s, "%s/%s", state, name);
 }
 
 const char *setup_free_path(struct setup *s, const char *path)

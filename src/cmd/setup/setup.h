@@ -6,9 +6,13 @@
 #include "core/base/arena.h"
 #include "core/cli/cli.h"
 
+struct token;
+
 struct setup {
     struct cli *cli;
-    struct arena arena; /* holds every string that the functions of this folder return */
+    const struct token *token; /* NULL unless the command was given one */
+    bool has_remote_members;   /* the member needs an address that other machines can reach */
+    struct arena arena;        /* holds every string that the functions of this folder return */
     struct err err;
     struct buf advice; /* lines that are printed after err */
 };
@@ -33,6 +37,15 @@ void setup_forget(struct setup *s);
 const char *setup_command(struct setup *s, const char *flag, const char *value);
 /* The same for a list of flags, each followed by its value. The list ends with a NULL flag. */
 const char *setup_command_with(struct setup *s, const char *const *pairs);
+
+/* The same without a flag. */
+const char *setup_command_without(struct setup *s, const char *flag);
+
+/* Return true if this account can write to a directory, or can create it. */
+bool setup_can_write(struct setup *s, const char *dir);
+/* Return a path to suggest for a new directory: `name` if the working directory is writable, which
+ * it often is not in a container, and otherwise that name in the account's state directory. */
+const char *setup_new_dir(struct setup *s, const char *name);
 
 /* Return "PATH.old", or "PATH.old2" and so on: the first of these names that does not exist. */
 const char *setup_free_path(struct setup *s, const char *path);

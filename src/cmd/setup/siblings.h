@@ -6,6 +6,7 @@
 
 struct sibling {
     const char *dir_name; /* the name of its directory, for node_open */
+    const char *dir;
     struct plan plan;
 };
 
@@ -22,5 +23,12 @@ void siblings_close(struct siblings *all); /* the list stays valid */
 
 /* Return the member that was set up with this invitation, or by `moat init` for "". */
 const struct sibling *siblings_find(const struct siblings *all, const char *invitation);
+
+/* Return true if a `moat init` or `moat join` is running in the member's directory. */
+bool siblings_is_running(const struct sibling *b);
+
+/* Fail if a new server is about to use a directory that holds a member: the member's own directory,
+ * or its account's home directory, which is the volume of the container image. */
+MUST_USE enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err);
 
 #endif

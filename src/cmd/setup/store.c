@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define UNLOCK_TRIES    200
+#define UNLOCK_QUIET    10 /* tries before the wait is reported */
 #define UNLOCK_PAUSE_MS 50
 #define WALK_FDS        8
 
@@ -100,13 +101,20 @@ const char *store_find_other_file(struct node *n)
     return first;
 }
 
-void store_await_unlocked(struct node *n)
+bool store_await_unlocked(struct node *n)
 {
     struct datadir dir = {0};
-    if (datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK)
-        for (int i = 0; i < UNLOCK_TRIES && is_locked(dir.db); i++)
-            setup_sleep_ms(UNLOCK_PAUSE_MS);
+    bool locked =
+        datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && is_locked(dir.db);
+    for (int i = 0; i < UNLOCK_TRIES && locked; i++) {
+        if (i == UNLOCK_QUIET)
+            setup_say("A server is running on %s. Waiting up to %d s for it to exit.",
+                      n->places.data, UNLOCK_TRIES * UNLOCK_PAUSE_MS / 1000);
+        setup_sleep_ms(UNLOCK_PAUSE_MS);
+        locked = is_locked(dir.db);
+    }
     datadir_fini(&dir);
+    return !locked;
 }
 
 static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)

@@ -22,8 +22,8 @@ MUST_USE enum rc store_examine(struct node *n, enum store_state *out);
  */
 const char *store_find_other_file(struct node *n);
 
-/* Give the server of a killed command some time to exit. */
-void store_await_unlocked(struct node *n);
+/* Give the server of a killed command some time to exit. Returns false if it still runs. */
+bool store_await_unlocked(struct node *n);
 
 /* Delete a directory inside the data directory. It disappears at once, even if the command is
  * interrupted. */

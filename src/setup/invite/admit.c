@@ -10,8 +10,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define QUIET_WAIT_S 3             /* a shorter wait to add a member is not reported */
-#define KEPT_S       (30 * 86400L) /* how long after its expiry a finished invitation is listed */
+#define LINK_ERROR_MAX 125           /* bytes of a connection's error that are quoted */
+#define QUIET_WAIT_S   3             /* a shorter wait to add a member is not reported */
+#define KEPT_S         (30 * 86400L) /* how long after its expiry a finished invitation is listed */
 
 /* An unfinished invitation during one step. */
 struct visit {
@@ -162,17 +163,28 @@ static enum rc undo(struct step *s, struct invitation *i)
     return step_note(s, i, "%s was not added: %s", name, i->refusal);
 }
 
+/* Cut a text between two words, so that the advice after it still fits into a message. */
+static const char *shorten(struct step *s, const char *text)
+{
+    int n = LINK_ERROR_MAX;
+    if (strlen(text) <= LINK_ERROR_MAX)
+        return text;
+    while (n > LINK_ERROR_MAX / 2 && text[n] != ' ')
+        n--;
+    return step_printf(s, "%.*s ...", n, text);
+}
+
 static enum rc give_up_unreachable(struct step *s, struct invitation *i)
 {
     struct address peer = {0};
     char address[ADDRESS_TEXT_MAX];
-    const char *why = members_link_error(s, i->member_id);
+    const char *why = shorten(s, members_link_error(s, i->member_id));
     (void)!grant_parse_url(i->request.peer_url, &peer, NULL);
     return begin_undoing(
         s, i,
         step_printf(
             s,
-            "the cluster could not reach the new member at %s for %d s%s%.100s%s, so the "
+            "the cluster could not reach the new member at %s for %d s%s%s%s, so the "
             "learner was removed. Check that its server runs and that the other members can "
             "connect to TCP port %u there, or choose another --address. Then run `moat join` "
             "again with the same token",

@@ -196,7 +196,7 @@ static enum rc hold(struct step *s, struct invitation *i)
     return step_note(
         s, i,
         "%s has caught up. It stays a learner until one more member has joined, because "
-        "an even number of voters tolerates no more failures than one voter fewer.",
+        "only a pair of new voters lets the cluster tolerate another failure.",
         i->request.name);
 }
 

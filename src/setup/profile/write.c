@@ -6,7 +6,6 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
-#include "core/text/shell_quote.h"
 #include "core/x509/chain.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
@@ -134,12 +133,7 @@ static bool trusts_same_ca(const char *dir, struct slice servers)
 
 static enum rc occupied(const char *dir, enum rc rc, const char *reason, struct err *err)
 {
-    AUTO(mem_free_at) char *other = mem_printf("%s-2", dir);
-    AUTO(mem_free_at) char *word = shell_word(other);
-    return err_set(err, rc,
-                   "cannot use %s as the client directory: %s; to use another directory, run this "
-                   "and repeat the command: export MOAT_CLIENT_DIR=%s",
-                   dir, reason, word);
+    return err_set(err, rc, "cannot use %s as the client directory: %s", dir, reason);
 }
 
 static enum rc check_no_strangers(const char *dir, const struct profile_contents *c,

@@ -1,0 +1,97 @@
+/* join_again - `moat join` without a token: starts the member that has joined on this machine. */
+#include "cmd/setup/joining.h"
+#include "cmd/setup/preflight.h"
+#include "cmd/setup/service.h"
+#include "cmd/setup/siblings.h"
+#include "cmd/setup/store.h"
+#include "core/base/mem.h"
+#include "core/os/disk.h"
+
+#include <unistd.h>
+
+/* List the members that the flags can mean. */
+static enum rc list_members(struct setup *s, struct siblings *all)
+{
+    const char *dir = flag_string(&s->cli->flags, "dir");
+    const char *name = flag_given(&s->cli->flags, "name");
+    size_t kept = 0;
+    siblings_open(all, s);
+    siblings_close(all);
+    if (*dir || geteuid() == 0) {
+        AUTO(mem_free_at) char *system_dir = os_disk_parent(PLACES_SYSTEM_CONFIG);
+        all->v = arena_zalloc(&s->arena, sizeof(*all->v));
+        all->n = 1;
+        *all->v = (struct sibling){.dir_name = "", .dir = *dir ? dir : NULL};
+        if (plan_load(s, *dir ? dir : system_dir, &all->v->plan, &s->err) != RC_OK)
+            return s->err.rc;
+        name = NULL; /* plan_check_flags explains another name */
+    }
+    for (size_t i = 0; i < all->n; i++)
+        if (plan_is_startable(&all->v[i].plan) && (!name || strcmp(all->v[i].plan.name, name) == 0))
+            all->v[kept++] = all->v[i];
+    all->n = kept;
+    return RC_OK;
+}
+
+/* Choose the only member that has joined, or else the only one of them that is stopped. */
+static enum rc open_member(struct setup *s, const struct siblings *all, struct node *n)
+{
+    const struct sibling *chosen = NULL;
+    size_t stopped = 0;
+    for (size_t i = 0; i < all->n; i++) {
+        const struct sibling *b = &all->v[i];
+        bool has_joined = *b->plan.invitation;
+        bool is_stopped = all->n == 1 || !siblings_is_running(b);
+        stopped += has_joined && is_stopped;
+        if (has_joined && (is_stopped || !chosen))
+            chosen = b;
+    }
+    if (chosen && stopped <= 1)
+        return node_open(n, s, chosen->dir_name);
+    for (size_t i = 0; i < all->n; i++) {
+        setup_advise(s, "To start %s, run:", all->v[i].plan.name);
+        setup_advise(s, "  %s", plan_start_command(s, &all->v[i].plan, all->v[i].dir));
+    }
+    return err_set(&s->err, RC_INVALID, "the token is missing, and %s",
+                   chosen ? "several members on this machine are stopped"
+                          : "the member here was created by `moat init`");
+}
+
+static enum rc start(struct node *n)
+{
+    struct setup *s = n->s;
+    const struct plan *p = &n->plan;
+    enum rc rc = plan_check_flags(s, n->places.config, p);
+    if (rc == RC_OK)
+        rc = preflight_require_data(n);
+    if (rc == RC_OK)
+        rc = service_restart(n);
+    if (rc != RC_OK)
+        return rc;
+    setup_say("%s is serving %s.", p->name, plan_url(s, p, p->client_port));
+    if (p->step == PLAN_CONFIGURED)
+        setup_say("Its join was interrupted. To finish it, repeat `moat join` with the token.");
+    else
+        node_share_client_dir(n, NULL);
+    return service_stay(n, NULL);
+}
+
+int join_again(struct cli *cli)
+{
+    struct setup s = {.cli = cli, .has_remote_members = true};
+    struct node n = {0};
+    struct siblings all = {0};
+    enum rc rc = flag_changed(&cli->flags, "owner") ? RC_OK : list_members(&s, &all);
+    if (rc == RC_OK && all.n == 0) {
+        (void)setup_end(&s, RC_OK);
+        return cli_usage_error(cli, "the token is missing, and no member has joined here; `moat "
+                                    "init` and `moat invite` print a token");
+    }
+    if (rc == RC_OK)
+        rc = open_member(&s, &all, &n);
+    if (rc == RC_OK && n.plan.step == PLAN_CONFIGURED && !store_exists(&n))
+        rc = err_set(&s.err, RC_INVALID,
+                     "the join of %s was interrupted: repeat `moat join` with the token",
+                     n.plan.name);
+    return service_end(&n, &s, rc == RC_OK ? start(&n) : rc);
+}
