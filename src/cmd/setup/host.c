@@ -32,7 +32,7 @@ const char *host_member_name(struct setup *s, const char *host_name)
     for (const char *at = host_name; *at && (numeric || *at != '.') && n < sizeof(name) - 1; at++) {
         unsigned char c = (unsigned char)*at;
         if (c < 0x80 && isalnum(c))
-            name[n++] = (char)tolower(c);
+            name[n++] = (char)(c | 0x20); /* lower case; digits already have this bit */
         else if (n > 0 && name[n - 1] != '-')
             name[n++] = '-';
     }

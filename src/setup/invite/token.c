@@ -63,7 +63,7 @@ static uint8_t find_prefix(struct slice *text)
     for (; text->n > 0; *text = slice_skip(*text, 1)) {
         struct slice rest = *text;
         buf_clear(&seen);
-        if (tolower(rest.p[0]) == 'm')
+        if (rest.p[0] == 'm' || rest.p[0] == 'M')
             take_characters(&rest, n, &seen);
         if (seen.n == n && slice_has_prefix_fold(buf_slice(&seen), SLICE_LIT("moat")) &&
             isdigit(seen.p[n - 2]) && seen.p[n - 1] == '.') {

@@ -7,12 +7,13 @@
 
 static struct buf pages;
 
-/* Of the commands that have subcommands, only the hub runs by itself, too. */
+/* Of the commands that have subcommands, only the hub and the doctor also run by themselves. */
 static void check(const struct program *p)
 {
     size_t parents = 0;
     for (const struct command *c = NULL; (c = command_next(p, c));)
-        parents += !((const struct cmd *)(const void *)c)->run || strcmp(c->path, "hub") == 0;
+        parents += !((const struct cmd *)(const void *)c)->run || strcmp(c->path, "hub") == 0 ||
+                   strcmp(c->path, "doctor") == 0;
     assert_int_equal(tree_check(p), parents);
 }
 

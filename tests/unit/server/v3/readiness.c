@@ -43,8 +43,8 @@ static struct caller_reply *call_empty(struct lab *l, enum wire_method_id id, co
 
 static bool needs_no_state(enum wire_method_id id)
 {
-    return id == METHOD_STATUS || id == METHOD_HEALTH_CHECK || id == METHOD_HEALTH_LIST ||
-           id == METHOD_HEALTH_WATCH;
+    return id == METHOD_STATUS || id == METHOD_DIAGNOSE || id == METHOD_HEALTH_CHECK ||
+           id == METHOD_HEALTH_LIST || id == METHOD_HEALTH_WATCH;
 }
 
 static void every_method_waits_and_is_refused_in_time(void **state)

@@ -17,7 +17,9 @@
 static int set_up(void **state)
 {
     (void)state;
-    return clearenv() != 0 || setenv("HOME", "/home/ann/", 1) != 0 || chdir("/usr") != 0;
+    return unsetenv("XDG_CONFIG_HOME") != 0 || unsetenv("XDG_STATE_HOME") != 0 ||
+           unsetenv("MOAT_CLIENT_DIR") != 0 || setenv("HOME", "/home/ann/", 1) != 0 ||
+           chdir("/usr") != 0;
 }
 
 static void expect(char *got, const char *wanted)
