@@ -18,6 +18,8 @@ moat or etcd 3.4 to 3.7. No quorum is needed, and nothing is changed.
 Each finding has a place, a cause, a rule with a stable ID, and a fix. Where a command can fix the problem, the fix is
 that command, ready to paste; text after *#* is a comment. A rule that is a control of the CIS Kubernetes Benchmark
 shows its number. Whatever the user may not read is listed under _Not checked_, and is not a finding.
+If no server shows its member list to the user, a report without findings begins with "The cluster could not be examined"
+instead of "No problems found".
 
 On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, the members in
 ~/.local/state/moat, hubs, tunnels, proxies, the client directory and the CA directory. If there is no such server, it reads
@@ -114,6 +116,12 @@ _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
 
 _learner-not-promoted_ (warning)
 	A learner is neither a standby nor waiting for *moat init* or *moat invite*. To keep another learner, put the key /\_moat/learner/_ID_ with the value _standby_.
+
+_member-removed_ (error)
+	The cluster has revoked the user of this machine's member, as *moat invite --member --replace* does.
+
+_cluster-incomplete_ (warning)
+	Tokens of *moat init* have expired, and the cluster has too few members. This is checked on the CA's machine.
 
 _voters-even_ (warning)
 	The number of voting members is even.

@@ -9,6 +9,7 @@ import shutil
 import signal
 import socket
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, Etcd
 from diagnosis import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
@@ -146,6 +147,8 @@ def dead_url(scratch):
     wrong = f"http://127.0.0.1:{free_port()}"
     server = single(scratch, Server, "--advertise-client-urls", wrong)
     same(Doctor(scratch, "--endpoints", server.url).finds("client-url-dead")["where"], wrong)
+    doctor = Doctor(scratch, "--endpoints", server.url.replace("http", "https"))
+    doctor.paste(doctor.finds("link-plaintext"), server.url)
     has(Doctor(scratch, "--endpoints", server.peer_url).finds("endpoint-foreign")["fix"], "client URL")
 
 
@@ -260,6 +263,44 @@ def quota(scratch, kind):
     doctor.paste(doctor.finds("alarm-nospace"), "alarm disarm")
     doctor.finds()
     ctl(server, "put", "key", "works again")
+
+
+@test("the fix for the NOSPACE alarm does not wait for a member that is down")
+def alarm_and_member_down(scratch):
+    cluster = Cluster(scratch, 3, *FAST, kind=Etcd).start()
+    leader = cluster.leader()
+    cluster.follower().kill()
+    with leader.client() as client:
+        client.call("/etcdserverpb.Maintenance/Alarm", action=1, alarm=1, member=cluster.member_id(leader))
+    doctor = Doctor(scratch, "--endpoints", leader.url)
+    doctor.paste(doctor.finds("alarm-nospace", "member-down"), "defrag")
+    ctl(leader, "put", "key", "works again")
+
+
+@test("a server that rejects every request is not ready, as an endpoint and as a member")
+def not_ready(scratch):
+    import grpc  # pylint: disable=import-outside-toplevel
+
+    class Unavailable(grpc.GenericRpcHandler):
+        """Rejects every call."""
+
+        def service(self, handler_call_details):
+            return grpc.unary_unary_rpc_method_handler(
+                lambda _, context: context.abort(grpc.StatusCode.UNAVAILABLE, "starting"))
+
+    mock = grpc.server(ThreadPoolExecutor(2), [Unavailable()])
+    url = f"http://127.0.0.1:{mock.add_insecure_port('127.0.0.1:0')}"
+    mock.start()
+    try:
+        has(Doctor(scratch, "--endpoints", url).finds("endpoint-not-ready")["cause"], "starting")
+        cluster = Cluster(scratch, 3, *FAST)
+        last = cluster.members[2]
+        last.flags += ["--listen-client-urls", last.url, "--advertise-client-urls", url]
+        cluster.start()
+        doctor = Doctor(scratch, "--endpoints", cluster.members[0].url)
+        same(doctor.finds("member-not-ready")["where"], "member m3")
+    finally:
+        mock.stop(None).wait()
 
 
 @test("a full disk is reported before the alarm that it causes")

@@ -5,7 +5,7 @@ import json
 from diagnosis import USUAL
 from harness import has, same, test, wait_for
 from howto import Shell
-from invited import CA, STATE, Local
+from invited import CA, STATE, Local, tokens_in
 from sshlab import WAIT_S, Lab
 
 PATIENT = "moat doctor --command-timeout 30s"
@@ -38,7 +38,8 @@ def healthy(scratch):
     wait_for(lambda: list(cluster.roles().values()).count("learner") == 1 and "" not in cluster.roles(),
              WAIT_S, "the first learner")
     has(cluster.sh(PATIENT), "No problems found.")
-    for program in (cluster.start(f"moat join {cluster.tokens[1]}"), first, init):
+    second = cluster.start(f"moat join {cluster.tokens[1]}")
+    for program in (second, first, init):
         program.logs(RUNNING)
     has(cluster.sh(PATIENT), "the client directory /home/ann/.config/moat",
         "hashes of 3 members", "authentication (on)")
@@ -52,11 +53,44 @@ def healthy(scratch):
                   f"{cluster.invite('--member --standby')}").logs(RUNNING)
     for directory in ("app", ".config/moat"):
         cluster.sh(f"MOAT_CLIENT_DIR={directory} {PATIENT}")
-    has(cluster.sh(f"MOAT_CLIENT_DIR=none {PATIENT}"), "Not checked", "requires a client certificate")
+    has(cluster.sh(f"MOAT_CLIENT_DIR=none {PATIENT}"), "could not be examined", "requires a client certificate")
 
     cluster.stop(first)
-    cluster.start(finds(cluster.lab, "moat doctor", "server-stopped")["fix"])
+    fix = finds(cluster.lab, "moat doctor", "server-stopped")["fix"]
+    has(fix, "moat join --dir ")
+    again = cluster.start(fix).logs(RUNNING)
     finds(cluster.lab, "moat doctor")
+
+    cluster.stop(again, second)
+    cluster.start(finds(cluster.lab, "moat doctor", "no-quorum", ignored={"server-stopped"})["fix"])
+    finds(cluster.lab, "moat doctor")
+
+
+@test("a cluster whose tokens have expired is incomplete, until another member is invited")
+def incomplete(scratch):
+    cluster = Local(scratch)
+    cluster.init(3, "--valid 2s")
+    has(finds(cluster.lab, "moat doctor", "cluster-incomplete")["cause"], "1 of the 3")
+    cluster.invite("--member")
+    finds(cluster.lab, "moat doctor")
+
+
+@test("a member that was replaced is told so, and joins again with the suggested token")
+def removed(scratch):
+    cluster = Local(scratch)
+    init = cluster.init()
+    cluster.start(f"moat join {cluster.tokens[0]}")
+    own = "env MOAT_CLIENT_DIR=own moat"
+    options = "--name gone --client-port 4379 --peer-port 4380"
+    member = cluster.start(f"{own} join {options} {cluster.tokens[1]}")
+    for program in (init, member):
+        program.logs(RUNNING)
+    cluster.stop(member)
+    cluster.invite("--member --replace gone")
+    fix = finds(cluster.lab, f"{own} doctor", "member-removed")["fix"]
+    token = tokens_in(cluster.sh(fix.split("#")[0] + "--no-wait"))[0]
+    cluster.start(f"{own} join {options} {token}").logs(RUNNING)
+    finds(cluster.lab, f"{own} doctor")
 
 
 @test("a certificate without a user and a revoked one are found from both sides")

@@ -43,9 +43,10 @@ def process(scratch):
     machine = Machine(scratch)
     server = machine.serve(f"moat server {OPEN}", ETCD_ENABLE_V2="true")
     where = machine.finds("v2-open", "restart the server with: ETCD_ENABLE_V2=false", user="root")["where"]
-    same(where, f"process {server.process.pid}")
-    flags = [machine.finds(name)["fix"].split("with: ")[1]
+    same(where, f"process {server.process.pid} (moat)")
+    flags = [machine.finds(name)["fix"].split("with: ")[1].split("#")[0]
              for name in ("clients-plaintext", "compaction-off")]
+    machine.finds("clients-plaintext", "locked out", "TLS")
     server.kill()
     machine.serve(f"moat server {OPEN} {' '.join(flags)}")
     machine.lacks("clients-plaintext", "compaction-off", "v2-open")
@@ -316,6 +317,12 @@ def stopped(scratch):
     machine, init = initialized(scratch)
     init.process.terminate()
     init.ends()
-    machine.lab.start(machine.finds("server-stopped", "the member one")["fix"], "ann")
+    fix = machine.finds("server-stopped", "the member one", "moat init --dir")["fix"]
+    machine.lacks("ca-unattended")
+    init = machine.lab.start(fix, "ann").logs("The server runs until")
+    wait_for(lambda: not machine.findings(), 30, "no finding")
+    init.process.terminate()
+    init.ends()
+    machine.lab.start("moat server --config-file .local/state/moat/one/moat.yaml", "ann").logs("serving")
     machine.lab.start(machine.finds("ca-unattended")["fix"], "ann")
     wait_for(lambda: not machine.findings(), 30, "no finding")

@@ -124,7 +124,7 @@ def partitions(scratch, kind):
         switch.cut(other, 2)
     finding = doctor.finds("member-isolated")
     same(finding["where"], "member m3")
-    has(finding["fix"], machines.url(3, 2380))
+    has(finding["fix"], "ssh root@10.77.0.3 'curl ", machines.url(3, 2380))
     switch.cut(3, 2)
     has(doctor.finds("member-down")["fix"], "ssh root@10.77.0.3 moat doctor")
     switch.heal()

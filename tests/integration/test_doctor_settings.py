@@ -45,6 +45,32 @@ def settings(scratch):
     check("config.problem" not in machine.serve().log(), "the server warns")
 
 
+@test("the fixes for misspelled and repeated keys can all be pasted, and keep the intended values")
+def spelling(scratch):
+    machine = Machine(scratch)
+    machine.configure("name: old\ndata-dir: data\nauto-compaction-retension: 24h\nname: new\n"
+                      "log-levl: debug\nlog-level: info\n")
+    machine.findings(FILE)
+    found = [finding for finding in machine.report["findings"] if finding["where"] == CONFIG]
+    same(len(found), 4, found)
+    check(not any(CONFIG in finding["cause"] for finding in found), found)
+    for finding in found * 2:
+        machine.sh(finding["fix"], "ann")
+    same(machine.sh(f"grep -v '^#' '{CONFIG}'"),
+         "data-dir: data\nauto-compaction-retention: 24h\nname: new\nlog-level: info\n")
+
+
+@test("a member of a cluster of several machines is offered certificates, not loopback addresses")
+def plaintext_cluster(scratch):
+    machine = Machine(scratch)
+    machine.configure(QUIET + OPEN + "name: a\nlisten-peer-urls: http://10.0.0.1:2380\n"
+                      "initial-advertise-peer-urls: http://10.0.0.1:2380\n"
+                      "initial-cluster: a=http://10.0.0.1:2380,b=http://10.0.0.2:2380\n")
+    machine.sh("moat pki init", "ann")
+    for name in ("clients-plaintext", "peers-plaintext"):
+        machine.sh(machine.finds(name, "moat pki issue", "--host 10.0.0.1", flags=FILE)["fix"], "ann")
+
+
 @test("pasted fixes complete a half-finished TLS set-up")
 def tls_settings(scratch):
     machine = with_certificates(scratch)

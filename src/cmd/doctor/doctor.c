@@ -8,6 +8,7 @@
 #include "core/os/clock.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
+#include "setup/invite/invitation.h"
 #include "ssh/client/bastion.h"
 
 #include <stdlib.h>
@@ -55,6 +56,7 @@ struct doctor {
     struct machine machine;
     struct ctl_connection connection;
     int64_t now_s;
+    bool unexamined;
 };
 
 /* Return the server whose settings lead to the cluster, or NULL. */
@@ -77,6 +79,26 @@ static bool open_ca(const struct doctor *d, struct arena *arena, struct ca_dir *
         dir = arena_string(arena, slice_of(cacert, (size_t)(slash - cacert)));
     struct err err = {0};
     return *dir && ca_open(ca, dir, CHAIN_LOG_READ, d->now_s, &err) == RC_OK;
+}
+
+/* See cluster_context.abandoned_size. */
+static size_t find_abandoned_size(const char *ca_dir, int64_t now_s)
+{
+    AUTO(invitations_fini) struct invitations list = {0};
+    struct err unused = {0};
+    size_t size = 0;
+    if (invitations_load(ca_dir, &list, &unused) != RC_OK)
+        return 0;
+    for (size_t k = 0; k < list.n; k++) {
+        const struct invitation *i = &list.v[k];
+        bool expired = i->state == INVITATION_EXPIRED ||
+                       (i->state == INVITATION_OPEN && i->expires_s <= now_s);
+        if (i->terms.kind == TOKEN_MEMBER && !expired && i->state < INVITATION_HELD)
+            return 0;
+        if (expired && i->terms.members > 0)
+            size = (size_t)i->terms.members;
+    }
+    return size;
 }
 
 static bool may_pass(const struct survey_result *r, const struct cluster_context *context)
@@ -140,6 +162,7 @@ static void examine_cluster(struct doctor *d)
     struct ca_dir ca = {.record.fd = -1};
     c->context.machine = &d->machine;
     c->context.ca = open_ca(d, &arena, &ca) ? &ca : NULL;
+    c->context.abandoned_size = c->context.ca ? find_abandoned_size(ca.dir, d->now_s) : 0;
     c->survey.initial_cluster = c->server ? c->server->initial_cluster : NULL;
     struct survey *survey = survey_new(c->loop, &c->survey);
     const struct survey_result *r = run_survey(d, survey);
@@ -150,6 +173,7 @@ static void examine_cluster(struct doctor *d)
         c->survey.endpoints_n = 0; /* the default is not worth reporting */
     } else {
         cluster_examine(r, &c->context, &d->report);
+        d->unexamined = !r->reference;
     }
     survey_free(survey);
     ca_close(&ca);
@@ -161,7 +185,8 @@ static void print_report(const struct cli *cli, const struct doctor *d)
     const struct ctl_connection *c = &d->connection;
     const struct doctor_connection used = {.source = c->source ? c->source : "",
                                            .endpoints = c->survey.endpoints,
-                                           .endpoints_n = c->survey.endpoints_n};
+                                           .endpoints_n = c->survey.endpoints_n,
+ .unexamined = d->unexamined};
     struct buf out = {0};
     if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0)
         doctor_print_summary_json(&d->report, &used, &out);

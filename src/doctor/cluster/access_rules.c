@@ -49,11 +49,24 @@ static bool has_known_cause(const struct exam *e, const struct survey_server *s,
            (!is_about_server(f, s) && exam_has_finding(e, "client-cert-expired"));
 }
 
+static const char *say_tls_fix(const struct exam *e, const struct survey_server *s,
+                               const struct rule_finding *f)
+{
+    bool plain = strcmp(f->rule->id, "link-plaintext") == 0;
+    const char *rest = strstr(s->url, "://");
+    if (strcmp(f->rule->id, "link-refused") == 0 && e->context->invites)
+        return say_invite_again(e);
+    if ((!plain && strcmp(f->rule->id, "link-encrypted") != 0) || !s->given ||
+        strncmp(s->url, "unix", strlen("unix")) == 0)
+        return f->fix;
+    const char *url = say(e, "http%s://%s", plain ? "" : "s", rest ? rest + 3 : s->url);
+    return say(e, "%s endpoint status  # %s", say_ctl_at(e, url), f->fix);
+}
+
 static void add_tls_finding(const struct exam *e, const struct survey_server *s,
                             const struct rule_finding *f)
 {
     bool served = strcmp(f->where, DOCTOR_SERVED_CHAIN) == 0;
-    bool rejected = strcmp(f->rule->id, "link-refused") == 0;
     if (has_known_cause(e, s, f))
         return;
     if (e->context->inferred && !(served && strncmp(f->rule->id, "cert-", strlen("cert-")) == 0))
@@ -61,7 +74,7 @@ static void add_tls_finding(const struct exam *e, const struct survey_server *s,
                             "%s; pass --endpoints, --cacert, --cert and --key", f->cause);
     else
         rule_report_add(e->report, f->rule, served ? s->url : f->where, f->cause,
-                        rejected && e->context->invites ? say_invite_again(e) : f->fix);
+                        say_tls_fix(e, s, f));
 }
 
 /* Returns true if TLS explains why the server did not answer. */
@@ -93,6 +106,70 @@ static bool examine_tls(const struct exam *e, const struct survey_server *s, X50
     rule_report_fini(&found);
     fetch_endpoint_fini(&at);
     return explained;
+}
+
+/* ---- A member that was removed ---- */
+
+/* `moat join` creates the user NAME-admin for a member, and the member's removal revokes that user.
+ * A member that is still in the cluster would have the revocation list, and would reject the user
+ * too. */
+static const struct machine_server *find_removed_member(const struct exam *e)
+{
+    const struct machine *machine = e->context->machine;
+    for (size_t i = 0; e->context->invites && machine && i < machine->server_count; i++) {
+        const struct machine_server *local = &machine->servers[i];
+        bool accepted = !local->running;
+        if (strcmp(e->r->cert_user, say(e, "%s-admin", local->name)) != 0)
+            continue;
+        for (size_t k = 0; k < e->r->servers_n; k++) {
+            const struct survey_server *s = &e->r->servers[k];
+            accepted |= s->reach != SURVEY_UNREACHABLE && !s->has_leader &&
+                        strstr(local->client_urls, s->url);
+        }
+        return accepted ? local : NULL;
+    }
+    return NULL;
+}
+
+static void withdraw_finding(struct exam *e, size_t i)
+{
+    struct rule_report *r = e->report;
+    struct rule_report withdrawn = {.v = mem_alloc(sizeof(*r->v)), .n = 1};
+    withdrawn.v[0] = r->v[i];
+    memmove(&r->v[i], &r->v[i + 1], (--r->n - i) * sizeof(*r->v));
+    e->earlier_n -= i < e->earlier_n;
+    rule_report_fini(&withdrawn);
+}
+
+/* Replace the findings about the consequences of a removal with one about the removal. */
+static void examine_removal(struct exam *e)
+{
+    static const struct diag_rule rule = {
+        "member-removed", .rule = "a removed member can return only with a new member token"};
+    const struct machine_server *local = e->about & THOROUGH ? find_removed_member(e) : NULL;
+    bool revoked = false;
+    for (size_t i = 0; local && i < e->report->n; i++)
+        revoked |= strcmp(e->report->v[i].rule->id, "link-refused") == 0 &&
+                   strstr(e->report->v[i].cause, "revoked");
+    if (!revoked)
+        return;
+    for (size_t i = e->report->n; i-- > 0;) {
+        const struct rule_finding *f = &e->report->v[i];
+        if (strcmp(f->rule->id, "link-refused") == 0 ||
+            (strcmp(f->rule->id, "server-stopped") == 0 && strcmp(f->where, local->where) == 0))
+            withdraw_finding(e, i);
+    }
+    const char *name = say_quoted(e, slice_str(local->name));
+    rule_report_add(
+        e->report, &rule, local->where,
+        say(e, "the member %s has %sbeen removed from the cluster, which has revoked the "
+               "certificate of its user %s",
+            local->name, local->running ? "" : "probably ", e->r->cert_user),
+        say(e, "moat invite --member  # on the CA's machine; then %srun the printed `moat join` "
+               "here. If `moat ctl member list` there still shows %s with this machine's address, "
+               "start the member instead: %s",
+            local->running ? "stop this member, and " : "", name, local->start));
+    e->split = e->member_trouble = true;
 }
 
 /* ---- One cluster ---- */
@@ -266,6 +343,7 @@ void examine_access(struct exam *e)
         refuses[i] = examine_tls(e, &r->servers[i], &system);
     if (system)
         pem_file_system_cas_free(system);
+    examine_removal(e);
 }
 
 /* The client directory keeps the endpoint of a removed member until its next daily renewal. */

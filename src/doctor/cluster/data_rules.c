@@ -62,10 +62,22 @@ static int64_t compacted_revision(const struct survey_server *s)
     return metric_find_count(s->metrics, "etcd_debugging_mvcc_compact_revision");
 }
 
+/* `defrag --cluster` would wait for a member that is down, and a learner rejects the request. */
+static const char *say_defrag(const struct exam *e)
+{
+    const char *urls = "";
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct survey_member *m = &e->r->members[i];
+        if (m->answered && !m->listed->is_learner)
+            urls = say(e, "%s%s%s", urls, *urls ? "," : "", m->server->url);
+    }
+    return say(e, "%s defrag --command-timeout 10m", *urls ? say_ctl_at(e, urls) : say_ctl(e));
+}
+
 static const char *say_free_space(const struct exam *e, const struct survey_server *s)
 {
     const char *ctl = say_ctl(e);
-    const char *defrag = say(e, "%s defrag --cluster --command-timeout 10m", ctl);
+    const char *defrag = say_defrag(e);
     int64_t revision = s->status.header->revision;
     if (compacted_revision(s) >= revision)
         return defrag;

@@ -15,7 +15,7 @@ bool url_is_loopback(struct slice url)
     return loopback;
 }
 
-static bool url_is_own(const char *url)
+bool url_is_own(const char *url)
 {
     struct fetch_endpoint at;
     fetch_endpoint_parse(slice_str(url), &at);

@@ -66,6 +66,8 @@ const char *say_cluster(const struct exam *e);
 const char *say_size(const struct exam *e, int64_t bytes);
 /* A `moat ctl` command, without its subcommand, that reaches the cluster. */
 const char *say_ctl(const struct exam *e);
+/* The same for these comma-separated endpoints. */
+const char *say_ctl_at(const struct exam *e, const char *urls);
 /* A command that runs `command` on the member's machine. */
 const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command);
 /* The same for a fix that the member has suggested, which may be a command or a sentence. */
@@ -74,15 +76,22 @@ const char *say_fix_on_host(const struct exam *e, const struct survey_member *m,
 const char *say_replace(const struct exam *e, const struct survey_member *m);
 /* The command that starts a member that is down, or that finds out why it does not answer. */
 const char *say_start(const struct exam *e, const struct survey_member *m);
+/* The beginning of the comment after a result of say_start; "" if it needs no explanation. */
+const char *say_start_note(const char *start);
+/* The beginning of a fix that continues in words: `moat doctor` on the member's machine, and the
+ * start of a comment. "" if the member is on this machine. */
+const char *say_doctor_there(const struct exam *e, const struct survey_member *m);
 /* Why the member cannot connect to one of the others, or NULL if it does not report that. */
 const char *say_link_error(const struct exam *e, const struct survey_member *m);
 /* The command that gives the user of the client directory a new certificate. */
 const char *say_invite_again(const struct exam *e);
-const char *say_open_peer_ports(const struct exam *e);
+/* The command that tests the connections from this member to the peer URLs. */
+const char *say_open_peer_ports(const struct exam *e, const struct survey_member *from);
 
 /* ---- facts.c ---- */
 
 bool url_is_loopback(struct slice url); /* also true for a Unix socket */
+bool url_is_own(const char *url); /* its host is an address of this machine */
 /* Return the server on this machine that is this member, or NULL. */
 const struct machine_server *exam_local_server(const struct exam *e, const struct survey_member *m);
 /* Return true if the member's settings have been examined, by itself or on this machine. */

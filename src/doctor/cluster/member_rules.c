@@ -75,10 +75,11 @@ static bool has_never_started(const void *subject, struct rule_values *w)
              ? "; the server at that URL has not joined, and may have founded its own cluster"
              : "");
     const char *remove = say(s->e, "%s member remove %" PRIx64, say_ctl(s->e), m->id);
+    const char *start = say_start(s->e, s->member);
     /* Only a member of --initial-cluster has a name before its first start. */
     if (m->name.n > 0)
         w->fix =
-            mem_printf("%s  # if the member is not wanted: %s", say_start(s->e, s->member), remove);
+            mem_printf("%s  # %sif the member is not wanted: %s", start, say_start_note(start), remove);
     else
         w->fix = mem_printf("%s  # or start it with an empty data directory and "
                             "--initial-cluster-state existing",
@@ -94,6 +95,7 @@ static bool has_wrong_url(const void *subject, struct rule_values *w)
     WORD(w->got, "%s", s->server->url);
     WORD(w->want, "member %" PRIx64 " of cluster %" PRIx64, s->server->id,
          s->server->status.header->cluster_id);
+    w->fix = mem_strdup(say_doctor_there(s->e, s->member));
     WORD(w->who, "%s", say_name(s->e, s->member->listed));
     return true;
 }
@@ -106,8 +108,11 @@ static bool is_unreachable_from_here(const void *subject, struct rule_values *w)
     WORD(w->got, "%s (%s)", s->server->url, s->member->cause);
     WORD(w->who, "%s", say_name(s->e, s->member->listed));
     /* Peers notice a silent failure only after some seconds, but a closed port at once. */
-    return is_seen_by_peers(s->e, s->member) &&
-           (exam_port_is_closed(s->member) || exam_listens_for_peers(s->member));
+    if (!is_seen_by_peers(s->e, s->member) ||
+        !(exam_port_is_closed(s->member) || exam_listens_for_peers(s->member)))
+        return false;
+    w->fix = mem_strdup(say_doctor_there(s->e, s->member));
+    return true;
 }
 
 static bool is_down(const void *subject, struct rule_values *w)
@@ -116,7 +121,8 @@ static bool is_down(const void *subject, struct rule_values *w)
     if (s->member->answered || !s->server || s->server->reach != SURVEY_UNREACHABLE)
         return false;
     WORD(w->got, "%s (%s)", s->server->url, s->member->cause);
-    w->fix = mem_printf("%s  # if the member is lost for good: %s", say_start(s->e, s->member),
+    const char *start = say_start(s->e, s->member);
+    w->fix = mem_printf("%s  # %sif the member is lost for good: %s", start, say_start_note(start),
                         say_replace(s->e, s->member));
     return true;
 }
@@ -139,7 +145,7 @@ static bool is_isolated(const void *subject, struct rule_values *w)
         return false;
     const char *error = say_link_error(s->e, s->member);
     WORD(w->got, "%s%s", error ? ": " : "", error ? error : "");
-    w->fix = mem_strdup(say_open_peer_ports(s->e));
+    w->fix = mem_strdup(say_open_peer_ports(s->e, s->member));
     return true;
 }
 
@@ -155,7 +161,7 @@ static bool is_behind(const void *subject, struct rule_values *w)
          s->server->reads == SURVEY_NO ? "reads through the member time out, and " : "");
     WORD(w->got, "%s%s", error ? ": " : "", error ? error : "");
     if (error)
-        w->fix = mem_strdup(say_open_peer_ports(s->e));
+        w->fix = mem_strdup(say_open_peer_ports(s->e, s->member));
     else
         w->fix = mem_printf("%s member top --once  # shows whether its disk or link is slow; if "
                             "the lag stays: %s",
@@ -183,7 +189,7 @@ static bool has_broken_link(const void *subject, struct rule_values *w)
             continue;
         WORD(w->who, "%s", say_name(s->e, other->listed));
         WORD(w->got, "%s", say_text(s->e, link->error));
-        w->fix = mem_strdup(say_open_peer_ports(s->e));
+        w->fix = mem_strdup(say_open_peer_ports(s->e, s->member));
         return true;
     }
     return false;
@@ -212,12 +218,12 @@ static const struct diag_rule member_rules[] = {
     {"member-url-wrong", has_wrong_url,
      "its advertised client URL {got} leads to another server, {want}",
      "clients that read the member list connect to the advertised client URLs",
-     "on member {who}, set --advertise-client-urls to an address of its own machine", STATE,
+     "{fix}on member {who}, set --advertise-client-urls to an address of its own machine", STATE,
      .warning = true, .last = true},
     {"member-unreachable", is_unreachable_from_here,
      "the member is connected to its peers, but does not answer this machine at {got}",
      "clients must be able to reach every member, so that they can fail over",
-     "on member {who}, add that URL to --listen-client-urls, and open its port for this machine",
+     "{fix}on member {who}, add that URL to --listen-client-urls, and open its port for this machine",
      STATE, .warning = true, .last = true},
     {"member-down", is_down, "the member is down or unreachable: {got}",
      "each member that is down brings the cluster closer to losing its quorum", "{fix}", STATE,
@@ -269,9 +275,23 @@ static bool has_even_voters(const void *subject, struct rule_values *w)
     return true;
 }
 
+static bool is_incomplete(const void *subject, struct rule_values *w)
+{
+    const struct exam *e = ((const struct subject *)subject)->e;
+    WORD(w->got, "%zu", e->r->voters);
+    WORD(w->want, "%zu", e->context->abandoned_size);
+    return e->r->voters < e->context->abandoned_size;
+}
+
 static const struct diag_rule size_rules[] = {
+    {"cluster-incomplete", is_incomplete,
+     "the cluster has only {got} of the {want} voting members that `moat init` was asked for, and "
+     "the remaining tokens have expired",
+     "a cluster needs three voting members to tolerate the failure of one",
+     "moat invite --member  # once for each missing member", THOROUGH, .warning = true,
+     .last = true},
     {"voters-even", has_even_voters,
-     "the cluster has {who} voting members, and tolerates no more failures than with {got}",
+     "the cluster has {who} voting members, but tolerates only as many failures as a cluster of {got}",
      "a cluster should have an odd number of voting members", "{fix}",
      THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true},
 };

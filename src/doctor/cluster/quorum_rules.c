@@ -31,6 +31,16 @@ static const struct diag_rule history_rules[] = {
      "all members of a cluster must have the same history", "{fix}", STATE},
 };
 
+/* A server that no service manager runs stays in the foreground, and would block the next command. */
+static const char *separator_after(const char *start)
+{
+    if (!*start)
+        return "";
+    return strstr(start, "moat join") || strstr(start, "moat init") || strstr(start, "moat server")
+               ? " & "
+               : "; ";
+}
+
 static bool lacks_voters(const void *subject, struct rule_values *w)
 {
     const struct exam *e = ((const struct subject *)subject)->e;
@@ -45,7 +55,7 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
         const char *start = say_start(e, m);
         buf_printf(&names, "%s%s (%s)", names.n ? ", " : "", say_name(e, m->listed), m->cause);
         if (strcmp(start, previous) != 0)
-            buf_printf(&fix, "%s%s", fix.n ? "; " : "", start);
+            buf_printf(&fix, "%s%s", separator_after(previous), start);
         previous = start;
         running--;
     }
@@ -56,8 +66,8 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
     WORD(w->who, "%zu of %zu voting members can be reached, and a quorum needs %zu", running,
          e->r->voters, e->r->voters / 2 + 1);
     WORD(w->got, "%s", say_text(e, buf_slice(&names)));
-    buf_append_str(&fix, "  # if they are lost for good, see \"Recover from the loss of a quorum\" "
-                         "in docs/howto/replace-a-member.md");
+    buf_printf(&fix, "  # %sif the members are lost for good, see \"Recover from the loss of a quorum\" "
+                         "in docs/howto/replace-a-member.md", say_start_note(previous));
     buf_append_u8(&fix, 0);
     w->fix = (char *)fix.p;
     return true;
@@ -75,13 +85,17 @@ static bool lacks_leader(const void *subject, struct rule_values *w)
 {
     const struct exam *e = ((const struct subject *)subject)->e;
     const char *error = NULL;
-    for (size_t i = 0; !error && i < e->r->members_n; i++)
-        error = say_link_error(e, &e->r->members[i]);
+    const struct survey_member *from = NULL;
+    for (size_t i = 0; !error && i < e->r->members_n; i++) {
+        from = &e->r->members[i];
+        error = say_link_error(e, from);
+    }
     WORD(w->who, "%s", e->r->has_leader ? "no quorum confirms the leader" : "there is no leader");
     WORD(w->got, "%s%s", error ? ": " : "", error ? error : "");
     if (!e->r->reference && !e->r->voters_answering && !all_listen_for_peers(e->r))
         return false;
-    w->fix = mem_strdup(say_open_peer_ports(e));
+    w->fix = mem_strdup(from ? say_open_peer_ports(e, from)
+                             : "make the peer URLs reachable from every member");
     return true;
 }
 
@@ -93,6 +107,30 @@ static const struct diag_rule quorum_rules[] = {
 };
 
 /* ---- Without a member list ---- */
+
+/* Return the commands for the members whose peer URLs a server's message names, as in
+ * "ID (NAME, URL)", and the beginning of a comment. */
+static const char *say_start_missing(const struct exam *e, const char *message)
+{
+    const char *all = "";
+    const char *previous = "";
+    for (const char *at = strstr(message, ", http"); at; at = strstr(at + 1, ", http")) {
+        struct slice url = slice_of(at + 2, strcspn(at + 2, "), "));
+        const struct pb_member listed = {.peer_urls = &url, .peer_urls_n = 1};
+        const struct survey_member m = {.listed = &listed};
+        const struct machine_server *local = exam_local_server(e, &m);
+        const char *start = say_on_host(e, &m, "moat doctor");
+        if (local && !local->running && *local->start)
+            start = local->start;
+        else if (!*say_on_host(e, &m, "") && e->context->machine)
+            continue;
+        if (strcmp(start, previous) != 0)
+            all = say(e, "%s%s%s", all, separator_after(previous), start);
+        previous = start;
+    }
+    return *all ? say(e, "%s  # %s", all, say_start_note(previous))
+                : "start the missing members, and run `moat doctor` on their machines; ";
+}
 
 /* A moat member that has had no leader since its start does not list the members, but explains what
  * it is waiting for. etcd may hide the list from a user who cannot log in without a quorum. */
@@ -111,13 +149,13 @@ static bool is_waiting_for_quorum(const void *subject, struct rule_values *w)
     else
         WORD(w->got, "%s has no leader%s%s", server->url, server->is_moat ? ": " : "",
              server->is_moat ? why : "");
+    w->fix = mem_strdup(say_start_missing(s->e, why));
     return true;
 }
 
 static const struct diag_rule waiting_rules[] = {
     {"no-quorum", is_waiting_for_quorum, "the cluster has no quorum: {got}", QUORUM_RULE,
-     "start the missing members, and run `moat doctor` on their machines; if they are lost for "
-     "good, see \"Recover from the loss of a quorum\" in docs/howto/replace-a-member.md",
+     "{fix}if the members are lost for good, see \"Recover from the loss of a quorum\" in docs/howto/replace-a-member.md",
      STATE},
 };
 

@@ -37,6 +37,9 @@ struct cluster_context {
     bool stranger; /* the endpoints come from another user's process, whose fixes are not shown */
     /* The certificate was found beside a server's files, so it need not name a user. */
     bool borrowed_certificate;
+    /* The number of members that `moat init` was asked for, if one of its tokens has expired and no
+     * other member is invited; otherwise 0. */
+    size_t abandoned_size;
     const struct ca_dir *ca; /* the cluster's CA directory (pki/ca/ca.h); may be NULL */
     /* The servers of this machine, whose findings are in the report already; may be NULL. */
     const struct machine *machine;

@@ -24,13 +24,19 @@ static bool is_exposed_plaintext(struct slice url)
     return slice_has_prefix(url, SLICE_LIT("http://")) && !url_is_loopback(url);
 }
 
+static bool refer_to_member(const struct subject *s, struct rule_values *w)
+{
+    w->fix = mem_strdup(say_doctor_there(s->e, s->member));
+    return true;
+}
+
 static bool names_plaintext(const struct subject *s, const struct slice *urls, size_t n,
                             struct rule_values *w)
 {
     for (size_t i = 0; i < n; i++) {
         WORD(w->got, "%s", say_text(s->e, urls[i]));
         if (is_exposed_plaintext(urls[i]))
-            return true;
+            return refer_to_member(s, w);
     }
     return false;
 }
@@ -39,9 +45,11 @@ static bool has_plaintext_clients(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     const struct pb_member *m = s->member->listed;
+    if (exam_has_finding(s->e, "clients-plaintext"))
+        return false;
     if (names_plaintext(s, m->client_urls, m->client_urls_n, w))
-        return !exam_has_finding(s->e, "clients-plaintext");
-    return s->member->answered && !exam_has_finding(s->e, "clients-plaintext") &&
+        return true;
+    return s->member->answered &&
            names_plaintext(s, (const struct slice[]){slice_str(s->server->url)}, 1, w);
 }
 
@@ -61,7 +69,7 @@ static bool asks_no_certificate(const void *subject, struct rule_values *w)
     const struct probe *tls = &s->server->link->tries[PROBE_TLS];
     WORD(w->got, "%s", s->server->url);
     return tls->handshake_done && !tls->cert_requested &&
-           !url_is_loopback(slice_str(s->server->url));
+           !url_is_loopback(slice_str(s->server->url)) && refer_to_member(s, w);
 }
 
 static bool serves_v2(const void *subject, struct rule_values *w)
@@ -70,7 +78,7 @@ static bool serves_v2(const void *subject, struct rule_values *w)
     if (!s->member->answered || exam_has_finding(s->e, "v2-open"))
         return false;
     WORD(w->got, "%s", s->server->url);
-    return s->server->serves_v2 && !url_is_loopback(slice_str(s->server->url));
+    return s->server->serves_v2 && !url_is_loopback(slice_str(s->server->url)) && refer_to_member(s, w);
 }
 
 static const struct diag_rule outside_rules[] = {
@@ -78,25 +86,25 @@ static const struct diag_rule outside_rules[] = {
      "clients are served without TLS at {got}, so data and passwords cross the network "
      "unencrypted",
      "use plain HTTP only on loopback addresses",
-     "on each member, use https:// in --listen-client-urls and --advertise-client-urls, and set "
+     "{fix}on each member, use https:// in --listen-client-urls and --advertise-client-urls, and set "
      "--cert-file and --key-file",
      THOROUGH, .cis = "2.1"},
     {"peers-plaintext", has_plaintext_peers,
      "peers are served without TLS at {got}, so whoever can connect to that port can read and "
      "write all data",
      "members must use mutual TLS unless they listen only on loopback addresses",
-     "on each member, use https:// in --listen-peer-urls, and set --peer-cert-file, "
+     "{fix}on each member, use https:// in --listen-peer-urls, and set --peer-cert-file, "
      "--peer-key-file, --peer-trusted-ca-file and --peer-client-cert-auth; change its peer URL "
      "with `moat ctl member update`",
      THOROUGH, .cis = "2.4"},
     {"clients-no-certificates", asks_no_certificate,
      "{got} does not require client certificates, so anyone who can reach it can connect",
      "clients should be authenticated with mutual TLS",
-     "on each member, set --trusted-ca-file and --client-cert-auth", THOROUGH, .warning = true,
+     "{fix}on each member, set --trusted-ca-file and --client-cert-auth", THOROUGH, .warning = true,
      .cis = "2.2"},
     {"v2-open", serves_v2, "the v2 API is served to other machines at {got}",
      "the v2 API has its own keys, users and roles, and should be off unless clients need it",
-     "on each member, set --enable-v2=false", THOROUGH, .warning = true},
+     "{fix}on each member, set --enable-v2=false", THOROUGH, .warning = true},
 };
 
 /* ---- Users ---- */

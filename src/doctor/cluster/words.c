@@ -70,23 +70,29 @@ static const struct survey_server *best_endpoint(const struct survey_result *r)
     return best;
 }
 
+const char *say_ctl_at(const struct exam *e, const char *urls)
+{
+    const char *flags = e->context->ctl_flags ? e->context->ctl_flags : "";
+    const char *quoted = say_quoted(e, slice_str(urls));
+    if (e->context->endpoints == ENDPOINTS_BY_VARIABLE)
+        return say(e, "ETCDCTL_ENDPOINTS=%s moat ctl%s", quoted, flags);
+    return say(e, "moat ctl --endpoints %s%s", quoted, flags);
+}
+
 const char *say_ctl(const struct exam *e)
 {
     const struct survey_server *s = best_endpoint(e->r);
-    const char *flags = e->context->ctl_flags ? e->context->ctl_flags : "";
-    const char *url = say_quoted(e, slice_str(s->url));
     if (e->context->endpoints != ENDPOINTS_BY_FLAG && s == &e->r->servers[0])
-        return say(e, "moat ctl%s", flags);
-    if (e->context->endpoints == ENDPOINTS_BY_VARIABLE)
-        return say(e, "ETCDCTL_ENDPOINTS=%s moat ctl%s", url, flags);
-    return say(e, "moat ctl --endpoints %s%s", url, flags);
+        return say(e, "moat ctl%s", e->context->ctl_flags ? e->context->ctl_flags : "");
+    return say_ctl_at(e, s->url);
 }
 
 const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command)
 {
     struct fetch_endpoint at;
     if (m->listed->peer_urls_n == 0 || url_is_loopback(m->listed->peer_urls[0]) ||
-        exam_local_server(e, m))
+        exam_local_server(e, m) ||
+        (e->context->machine && url_is_own(say_text(e, m->listed->peer_urls[0]))))
         return command;
     fetch_endpoint_parse(m->listed->peer_urls[0], &at);
     const char *login = say_quoted(e, slice_str(say(e, "root@%s", at.host)));
@@ -108,17 +114,53 @@ const char *say_replace(const struct exam *e, const struct survey_member *m)
     return say(e, "%s member remove %" PRIx64, say_ctl(e), m->listed->id);
 }
 
+#define FIND_MEMBERS "find / -name setup.json -not -path '/proc/*' 2>/dev/null"
+
+/* The members of a cluster are usually all run in the same way. */
+static bool runs_as_service(const struct exam *e)
+{
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct machine_server *local = exam_local_server(e, &e->r->members[i]);
+        if (local && strcmp(local->start, "systemctl restart moat.service") == 0)
+            return true;
+    }
+    return false;
+}
+
 const char *say_start(const struct exam *e, const struct survey_member *m)
 {
-    if (!exam_port_is_closed(m) && !*say_on_host(e, m, ""))
+    const struct machine_server *local = exam_local_server(e, m);
+    bool remote = *say_on_host(e, m, "");
+    if (local && !local->running && *local->start)
+        return local->start;
+    if (!exam_port_is_closed(m) && !remote)
         return "ps -o pid,stat,args -C moat,etcd"; /* shows a process that is stopped or hung */
-    if (!exam_port_is_closed(m))
+    if (remote && exam_port_is_closed(m) && exam_is_etcd(e))
+        return say_on_host(e, m, "systemctl start etcd");
+    if (remote && exam_port_is_closed(m) && runs_as_service(e))
+        return say_on_host(e, m, "systemctl start moat");
+    if (remote || !e->context->machine)
         return say_on_host(e, m, "moat doctor");
-    /* Several members on one machine cannot all be its one service. */
-    if (e->r->members_n > 1 && m->listed->peer_urls_n > 0 &&
-        url_is_loopback(m->listed->peer_urls[0]))
-        return say(e, "start %s again with the command that started it before", say_place(e, m));
-    return say_on_host(e, m, exam_is_etcd(e) ? "systemctl start etcd" : "systemctl start moat");
+    /* The member belongs on this machine, but its configuration is in none of the usual places. */
+    if (e->context->invites)
+        return FIND_MEMBERS;
+    return say(e, "start %s again with the command that started it before", say_place(e, m));
+}
+
+const char *say_start_note(const char *start)
+{
+    if (strstr(start, FIND_MEMBERS))
+        return "finds each member's directory; start the member with `moat join --dir DIR`, or the "
+               "first member with `moat init --dir DIR`; ";
+    if (slice_has_suffix(slice_str(start), SLICE_LIT("moat doctor")))
+        return "prints the command that starts a stopped member; ";
+    return "";
+}
+
+const char *say_doctor_there(const struct exam *e, const struct survey_member *m)
+{
+    const char *ssh = say_on_host(e, m, "");
+    return *ssh ? say(e, "%smoat doctor  # examines the member's settings; ", ssh) : "";
 }
 
 const char *say_invite_again(const struct exam *e)
@@ -141,12 +183,25 @@ const char *say_link_error(const struct exam *e, const struct survey_member *m)
     return NULL;
 }
 
-const char *say_open_peer_ports(const struct exam *e)
+const char *say_open_peer_ports(const struct exam *e, const struct survey_member *from)
 {
-    AUTO(buf_fini) struct buf fix = {0};
-    buf_append_str(&fix, "make these peer URLs reachable from every member:");
-    for (size_t i = 0; i < e->r->members_n; i++)
-        if (e->r->members[i].listed->peer_urls_n > 0)
-            buf_printf(&fix, " %s", say_text(e, e->r->members[i].listed->peer_urls[0]));
-    return arena_string(e->texts, buf_slice(&fix));
+    AUTO(buf_fini) struct buf test = {0};
+    AUTO(buf_fini) struct buf all = {0};
+    buf_append_str(&test, "curl -gksS -m 3");
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct pb_member *m = e->r->members[i].listed;
+        if (m->peer_urls_n == 0)
+            continue;
+        buf_printf(&all, " %s", say_text(e, m->peer_urls[0]));
+        if (m != from->listed && (slice_has_prefix(m->peer_urls[0], SLICE_LIT("http://")) ||
+                                  slice_has_prefix(m->peer_urls[0], SLICE_LIT("https://"))))
+            buf_printf(&test, " -o /dev/null %s", say_quoted(e, m->peer_urls[0]));
+    }
+    const char *command = arena_string(e->texts, buf_slice(&test));
+    const char *ssh = say_on_host(e, from, "");
+    return say(e,
+               "%s%s  # a timeout or a refused connection shows a blocked port, and a TLS error an "
+               "open one; make these peer URLs reachable from every member:%s",
+               ssh, *ssh ? say_quoted(e, slice_str(command)) : command,
+               arena_string(e->texts, buf_slice(&all)));
 }

@@ -106,6 +106,10 @@ static bool is_unattended(const void *subject, struct rule_values *w)
     for (size_t i = 0; i < s->scan->program_count; i++)
         if (s->scan->programs[i].kind == PROGRAM_ATTENDANT)
             return false;
+    /* The fix for a first member that has stopped is `moat init`, which also attends. */
+    for (size_t i = 0; i < s->scan->out->server_count; i++)
+        if (!s->scan->out->servers[i].running && strstr(s->scan->out->servers[i].start, "moat init"))
+            return false;
     bool by_hand = has_passphrase(s->ca);
     if ((by_hand || (units_are_managed() && geteuid() == 0 && !service)) && !has_late_list(s))
         return false;
@@ -137,8 +141,8 @@ static const struct diag_rule rules[] = {
      "the files of a CA directory must match its record file, and its keys must be private",
      "{fix}", ABOUT_FAULT},
     {"ca-unattended", is_unattended,
-     "nothing attends to the CA, so invitations are not served, and client certificates and "
-     "revocation lists are not renewed",
+     "`moat pki attend` is not running for this CA, so tokens cannot be used, and client "
+     "certificates and revocation lists are not renewed",
      "`moat pki attend` should run on the machine that has the CA directory", "{fix}", ABOUT_CA,
      .warning = true},
 };

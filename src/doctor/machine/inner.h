@@ -82,6 +82,8 @@ void configs_add_usual(struct scan *s);
 
 void server_examine(struct scan *s, const struct program *p);
 void grpc_proxy_examine(struct scan *s, const struct program *p);
+/* Return the command that starts the program, or "" if it is unknown. The caller frees it. */
+char *service_start_command(const struct program *p);
 /* Report a program that should be running. name is a member's name, or NULL. */
 void service_examine_stopped(struct scan *s, const struct program *p, const char *where,
                              const char *name);

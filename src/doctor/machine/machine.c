@@ -67,6 +67,7 @@ void machine_fini(struct machine *m)
         struct machine_server *s = &m->servers[i];
         free(s->name);
         free(s->where);
+        free(s->start);
         free(s->client_urls);
         free(s->peer_urls);
         free(s->initial_cluster);

@@ -20,8 +20,9 @@ struct machine_options {
  * caller, also if the server runs in another directory or below another root. */
 struct machine_server {
     char *name;  /* the member's name */
-    char *where; /* the source of its settings: a file, or "process 123" */
+    char *where; /* the source of its settings: a file, or a process */
     bool running;
+    char *start; /* the command that starts it, without a comment; "" if that is unknown */
     bool stranger;         /* another user runs it, and may have chosen its settings to mislead */
     bool etcd;             /* the program is etcd, not moat */
     char *client_urls;     /* comma-separated URLs at which a client on this machine reaches it */

@@ -100,6 +100,7 @@ static void add_server(struct scan *s, const struct program *p, const struct con
         .name = mem_strdup(c->name),
         .where = mem_strdup(where),
         .running = p->origin.pid != 0,
+        .start = service_start_command(p),
         .stranger = stranger_runs(p),
         .etcd = p->origin.real_etcd,
         .client_urls = reachable_urls(&p->origin, c),

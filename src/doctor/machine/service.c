@@ -1,6 +1,9 @@
 /* The rules about whether a program runs, and runs with its current settings. */
 #include "core/base/mem.h"
+#include "core/os/disk.h"
 #include "doctor/machine/inner.h"
+#include "setup/invite/fields.h"
+#include "setup/profile/places.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -19,19 +22,71 @@ static char *finish(struct buf *text)
     return (char *)text->p;
 }
 
-static void append_command(struct buf *out, const struct origin *o)
+static void append_runuser(struct buf *out, uid_t uid)
 {
     char account[256];
-    origin_account(o, account, sizeof(account));
-    if (o->uid != geteuid()) {
-        buf_append_str(out, "runuser -u ");
-        rule_append_shell_word(out, account);
-        buf_append_str(out, " -- ");
+    if (uid == geteuid())
+        return;
+    origin_account(&(struct origin){.uid = uid}, account, sizeof(account));
+    buf_append_str(out, "runuser -u ");
+    rule_append_shell_word(out, account);
+    buf_append_str(out, " -- ");
+}
+
+/* `moat init` and `moat join` leave setup.json beside the configuration file. They are the way to
+ * start such a member, because they also renew its client certificate. */
+static bool append_setup_command(struct buf *out, const struct program *p)
+{
+    static const struct field fields[] = {{"invitation", FIELD_TEXT, 0}, {NULL}};
+    const char *named = program_config_file(p);
+    AUTO(mem_free_at) char *config = *named ? origin_path(&p->origin, named) : NULL;
+    if (!config || !slice_has_suffix(slice_str(config), SLICE_LIT("/moat.yaml")))
+        return false;
+    AUTO(mem_free_at) char *dir = os_disk_parent(config);
+    AUTO(mem_free_at) char *plan = mem_printf("%s/setup.json", dir);
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(arena_fini) struct arena arena = {0};
+    const char *invitation = "";
+    struct stat st;
+    if (stat(plan, &st) != 0 || origin_read(plan, &text) != 0 ||
+        fields_read(fields, buf_slice(&text), &arena, &invitation) != RC_OK)
+        return false;
+    bool system = strcmp(config, PLACES_SYSTEM_CONFIG) == 0;
+    if (!system)
+        append_runuser(out, st.st_uid);
+    else if (geteuid() != 0)
+        buf_append_str(out, "sudo ");
+    buf_append_str(out, *invitation ? "moat join" : "moat init");
+    if (!system) {
+        buf_append_str(out, " --dir ");
+        rule_append_shell_word(out, dir);
     }
-    for (size_t i = 0; i < o->args.n; i++) {
-        buf_append_str(out, i ? " " : "");
-        rule_append_shell_word(out, o->args.v[i]);
+    return true;
+}
+
+static void append_start(struct buf *out, const struct program *p)
+{
+    const struct origin *o = &p->origin;
+    if (o->unit) {
+        edit_append_systemctl(out, o, "restart");
+    } else if (o->manifest) {
+        buf_append_str(out, "systemctl restart kubelet");
+    } else if (!append_setup_command(out, p)) {
+        append_runuser(out, o->uid);
+        for (size_t i = 0; i < o->args.n; i++) {
+            buf_append_str(out, i ? " " : "");
+            rule_append_shell_word(out, o->args.v[i]);
+        }
     }
+}
+
+char *service_start_command(const struct program *p)
+{
+    struct buf out = {0};
+    /* Without a service, nothing would read the environment file. */
+    if (!stranger_runs(p) && (p->origin.unit || !p->origin.env_file))
+        append_start(&out, p);
+    return finish(&out);
 }
 
 static bool is_stopped(const void *subject, struct rule_values *w)
@@ -45,14 +100,12 @@ static bool is_stopped(const void *subject, struct rule_values *w)
          s->name   ? s->name
          : o->unit ? o->unit
                    : "the server");
+    append_start(&fix, s->p);
     if (o->unit) {
-        edit_append_systemctl(&fix, o, "restart");
         buf_append_str(&fix, "  # if that fails, see: journalctl -eu ");
         rule_append_shell_word(&fix, o->unit);
     } else if (o->manifest) {
-        buf_append_str(&fix, "systemctl restart kubelet  # then see: crictl ps -a --name etcd");
-    } else {
-        append_command(&fix, o);
+        buf_append_str(&fix, "  # then see: crictl ps -a --name etcd");
     }
     w->fix = finish(&fix);
     return true;

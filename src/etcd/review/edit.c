@@ -135,9 +135,8 @@ static void edit_top(struct sed *s, const struct yml_node *root, const char *key
     buf_printf(&s->script, "$a %s: ", key);
     append_value(&s->script, "", value, "\\\\");
     flush_script(&s->additions, &s->script);
-    if (at == root->n)
-        return;
-    if (root->values[at]->end_line > root->keys[at]->at.line)
+    /* A missing key is deleted too, because another fix may have added it by then. */
+    if (at < root->n && root->values[at]->end_line > root->keys[at]->at.line)
         buf_printf(&s->script, "/^%s *:/,/^[a-z]/{/^%s *:/d;/^[] -]/d}", key, key);
     else
         buf_printf(&s->script, "/^%s *:/d", key);

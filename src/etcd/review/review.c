@@ -98,6 +98,16 @@ void review_log_own(const struct conf *conf, const struct env *env)
         &report);
 }
 
+static char *describe_process(const struct origin *o)
+{
+    const char *program = o->args.n > 0 ? o->args.v[0] : "";
+    const char *name = origin_flag(o, "name");
+    name = name ? name : origin_variable(&o->env, SLICE_LIT("ETCD_NAME"));
+    return mem_printf("process %d (%s%s%s)", (int)o->pid,
+                      strrchr(program, '/') ? strrchr(program, '/') + 1 : program,
+                      name ? ", member " : "", name ? name : "");
+}
+
 char *review_where(const struct origin *o, const char *config_file)
 {
     char *path = *config_file ? origin_path(o, config_file) : NULL;
@@ -107,5 +117,5 @@ char *review_where(const struct origin *o, const char *config_file)
                                      : o->unit;
     if (path)
         return path;
-    return name ? mem_strdup(name) : mem_printf("process %d", (int)o->pid);
+    return name ? mem_strdup(name) : describe_process(o);
 }

@@ -124,6 +124,9 @@ static bool fix_and_warn(const struct subject *s, struct rule_values *w, const s
             "%s%s%s", fix,
             slice_has_suffix(slice_str(fix), SLICE_LIT(" the server")) ? "; " : "  # ", effect);
         free(fix);
+    } else if (strstr(fix, "restart the server with:")) {
+        w->fix = mem_printf("%s  # %s", fix, effect);
+        free(fix);
     }
     return true;
 }
@@ -145,17 +148,36 @@ static bool may_have_peers(const struct conf *conf)
            *conf->discovery.domain;
 }
 
+/* The first step towards TLS is a certificate. `then` says what to do with it. */
+static bool fix_with_certificate(const struct subject *s, struct rule_values *w, const char *then)
+{
+    const struct conf_url *url = find_in(s->side->advertised, is_exposed);
+    if (!url || url_is_wildcard(url))
+        url = &s->conf->initial_advertise_peer_urls.v[0];
+    const char *profile = s->side->peers ? "peer" : "server";
+    AUTO(mem_free_at) char *name = mem_printf("%s-%s", s->conf->name, profile);
+    AUTO(mem_free_at)
+    char *issue = edit_shell("moat pki issue %s --profile %s --host %s", name, profile, url->host);
+    w->fix = mem_printf("%s  # on the CA's machine (`moat pki init` creates a CA); %s", issue, then);
+    return true;
+}
+
 /* Use TLS if there is a certificate, and otherwise stay on this machine. The peer URLs of a cluster
  * are in its member list, so no change of one member's settings is enough for them. */
 static bool fix_urls(const struct subject *s, struct rule_values *w)
 {
     const struct side *side = s->side;
     if (side->peers && may_have_peers(s->conf))
-        return advise(w, "give each member --peer-cert-file, --peer-key-file and "
+        return fix_with_certificate(s, w, "give each member --peer-cert-file, --peer-key-file and "
                          "--peer-trusted-ca-file; then, one member at a time, run `moat ctl member "
                          "update NAME --peer-urls https://HOST:PORT` and restart the member with "
                          "that URL in --listen-peer-urls");
     bool tls = has_certificate(s);
+    /* A cluster of several machines has remote clients, which loopback would lock out. */
+    if (!tls && may_have_peers(s->conf) && find_in(&s->conf->initial_advertise_peer_urls, is_exposed))
+        return fix_with_certificate(s, w, "copy the files here, set --cert-file and --key-file, use "
+            "https:// in --listen-client-urls and --advertise-client-urls, and restart the server; "
+            "clients must then use https");
     AUTO(mem_free_at) char *listen = rewrite(side->listen[0], tls);
     AUTO(mem_free_at) char *http = rewrite(side->listen[1], tls);
     AUTO(mem_free_at) char *advertised = rewrite(side->advertised, tls);
@@ -165,7 +187,7 @@ static bool fix_urls(const struct subject *s, struct rule_values *w)
                         EDITS({"listen-client-urls", listen}, {"advertise-client-urls", advertised},
                               {*http ? "listen-client-http-urls" : NULL, http}),
                         tls ? "clients must then use https"
-                            : "clients on other machines are then locked out");
+                            : "clients on other machines are then locked out; to serve them with TLS instead, see docs/howto/secure-cluster.md");
 }
 
 /* Return a file with one of these names in the directory of `beside`, as the server would name it,
@@ -201,23 +223,86 @@ static bool fix_require_certificates(const struct subject *s, struct rule_values
 
 /* ---- The server ---- */
 
-/* Correct a misspelled key, as the configuration reader reports it. */
-static char *fix_note(const struct subject *s)
+/* Return a note about a line of the configuration file without the file's name, so that it begins
+ * with the line's number. NULL: the note is about something else. */
+static const char *without_file(const struct subject *s, const char *text)
 {
-    const char *text = strstr(s->note->text, ": unknown key ");
+    const char *const names[] = {s->where, s->conf->config_file};
+    for (size_t i = 0; *s->conf->config_file && i < ARRAY_LEN(names); i++) {
+        size_t n = strlen(names[i]);
+        if (strncmp(text, names[i], n) == 0 && text[n] == ':' && strspn(text + n + 1, "0123456789"))
+            return text + n + 1;
+    }
+    return NULL;
+}
+
+/* Return the number of lines of the configuration file that set this top-level key. *continued
+ * tells whether one of the values has further lines. */
+static size_t count_key(const struct subject *s, const char *key, bool *continued)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    size_t count = 0;
+    *continued = false;
+    (void)origin_read(s->where, &text);
+    for (struct slice rest = buf_slice(&text); rest.n > 0;) {
+        if (!slice_is(slice_before(slice_take_until(&rest, '\n'), ':'), key))
+            continue;
+        count++;
+        *continued |= rest.n > 0 && (rest.p[0] == ' ' || rest.p[0] == '-');
+    }
+    return count;
+}
+
+/* Correct a misspelled key, as the configuration reader reports it. The result has the correct key
+ * once, also if another fix has added that key in the meantime. NULL: there is no such command. */
+static char *fix_spelling(const struct subject *s, const char *note)
+{
+    const char *text = strstr(note, ": unknown key ");
     char given[64];
     char meant[64];
-    if (text &&
+    bool continued;
+    if (!text ||
         sscanf(text, ": unknown key %63[a-z0-9_.-] is ignored (the nearest is %63[a-z0-9.-]", given,
-               meant) == 2) {
-        size_t section = strchr(given, '.') ? strcspn(given, ".") + 1 : 0;
-        AUTO(mem_free_at)
-        char *script = mem_printf("s/^\\( *\\)%s:/\\1%s:/", given + section,
-                                  strchr(meant, '.') ? strchr(meant, '.') + 1 : meant);
-        if (section ? strncmp(given, meant, section) == 0 : !strchr(meant, '.'))
-            return edit_shell("sed -i %s %s  # then restart the server", script, s->where);
-    }
-    return mem_strdup("correct or remove the setting, and restart the server");
+               meant) != 2)
+        return NULL;
+    size_t section = strchr(given, '.') ? strcspn(given, ".") + 1 : 0;
+    if (section ? strncmp(given, meant, section) != 0 : strchr(meant, '.') != NULL)
+        return NULL;
+    AUTO(mem_free_at) char *script = NULL;
+    if (section)
+        script = mem_printf("s/^\\( *\\)%s:/\\1%s:/", given + section, meant + section);
+    else if (count_key(s, meant, &continued) > 0)
+        script = mem_printf("/^%s:/,/^[a-z]/{/^%s:/d;/^[] -]/d}", given, given);
+    else
+        script = mem_printf("/^%s:/,${/^%s:/d};s/^%s:/%s:/", given, meant, given, meant);
+    return edit_shell("sed -i %s %s  # then restart the server", script, s->where);
+}
+
+/* Turn the earlier of two lines with the same key into a comment. */
+static char *fix_duplicate(const struct subject *s, const char *note)
+{
+    const char *text = strstr(note, ": key ");
+    char key[64];
+    bool continued;
+    if (!text || !strstr(note, " overrides an earlier line") ||
+        sscanf(text, ": key %63[a-z0-9-]", key) != 1 || count_key(s, key, &continued) < 2 ||
+        continued)
+        return NULL;
+    AUTO(mem_free_at) char *script = mem_printf("s/(^|\\n)(%s:.*\\n%s:)/\\1# \\2/", key, key);
+    return edit_shell("sed -i -z -E %s %s  # keeps the last line, which is the one in effect",
+                      script, s->where);
+}
+
+static char *fix_note(const struct subject *s)
+{
+    const char *line = without_file(s, s->note->text);
+    char *fix = fix_spelling(s, s->note->text);
+    fix = fix ? fix : fix_duplicate(s, s->note->text);
+    if (fix || !line)
+        return fix ? fix : mem_strdup("correct or remove the setting, and restart the server");
+    AUTO(mem_free_at) char *print = mem_printf("%.*sp", (int)strspn(line, "0123456789"), line);
+    return edit_shell("sed -n %s %s  # correct or remove this line, and restart the server", print,
+                      s->where);
 }
 
 /* Containers pass unrelated ETCD_ variables, and deployment tools pass tuning flags for etcd. */
@@ -228,7 +313,8 @@ bool settings_note_matters(const void *subject, struct rule_values *w)
     if (s->note->level < LOG_WARN || strstr(text, " environment variable ") ||
         strstr(text, " has no effect in moat: "))
         return false;
-    WORD(w->got, "%s", text);
+    const char *line = without_file(s, text);
+    WORD(w->got, "%s%s", line ? "line " : "", line ? line : text);
     w->fix = fix_note(s);
     return true;
 }
@@ -254,8 +340,13 @@ bool settings_no_compaction(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     bool periodic = s->conf->auto_compaction_mode == CONF_COMPACT_PERIODIC;
-    return s->conf->auto_compaction == 0 && !settings_are_kubeadms(s->r) &&
-           fix_and_warn(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}),
+    if (s->conf->auto_compaction != 0 || settings_are_kubeadms(s->r))
+        return false;
+    /* A misspelled key has the retention that its author wants. */
+    for (size_t i = 0; !w->fix && i < s->conf->notes.n; i++)
+        if (strstr(s->conf->notes.v[i].text, "(the nearest is auto-compaction-retention)"))
+            w->fix = fix_spelling(s, s->conf->notes.v[i].text);
+    return w->fix || fix_and_warn(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}),
                         "older revisions of keys are then deleted");
 }
 

@@ -19,6 +19,7 @@ struct doctor_connection {
     const char *source; /* where the settings came from; "" if there are none */
     const struct slice *endpoints;
     size_t endpoints_n;
+    bool unexamined; /* there is a cluster, but it did not let this client see its members */
 };
 
 /* Append the findings, errors first, then what was and was not checked, and a verdict. */
