@@ -87,6 +87,7 @@ def never_a_quorum(scratch):
     cluster.start_member(*cluster.members[1:])
     cluster.caught_up(*cluster.members)
     doctor.finds()
+    first.stop()  # after SIGKILL, the other members' names might be only in its log
     cluster.kill()
     first.start()
     has(doctor.finds("no-quorum")["cause"], "m2", "m3")
@@ -245,21 +246,24 @@ def quota(scratch, kind):
     server = Cluster(scratch, 1, *FAST, "--quota-backend-bytes", str(8 << 20), kind=kind).start().members[0]
     doctor = Doctor(scratch, "--endpoints", server.url)
 
-    def fill(until):
+    def fill(count):
         with server.client() as client:
             try:
-                while not until(client.status()):
+                for _ in range(count):
                     client.put(b"key", os.urandom(100_000))
             except client.grpc.RpcError as error:
                 has(error.details(), "space exceeded")
 
-    fill(lambda status: status.db_size_in_use > 0.82 * (8 << 20))
-    # etcd reports its size with a delay, so it may have reached the quota already.
+    # The reported size follows the writes with a delay, so it cannot decide when to stop.
+    fill(68)
+    with server.client() as client:
+        wait_for(lambda: client.status().db_size_in_use > 0.8 * (8 << 20), 30, "the reported size")
+    # etcd also counts free pages, so it may have reached the quota already.
     (finding,) = sum(doctor.findings().values(), [])
     check(finding["id"] == "quota-nearly-full" or kind is not Server, finding)
     doctor.paste(finding, "compact", "defrag")
     doctor.finds()
-    fill(lambda _: False)
+    fill(1000)
     doctor.paste(doctor.finds("alarm-nospace"), "alarm disarm")
     doctor.finds()
     ctl(server, "put", "key", "works again")

@@ -186,7 +186,7 @@ static void print_report(const struct cli *cli, const struct doctor *d)
     const struct doctor_connection used = {.source = c->source ? c->source : "",
                                            .endpoints = c->survey.endpoints,
                                            .endpoints_n = c->survey.endpoints_n,
- .unexamined = d->unexamined};
+                                           .unexamined = d->unexamined};
     struct buf out = {0};
     if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0)
         doctor_print_summary_json(&d->report, &used, &out);

@@ -162,12 +162,14 @@ static void examine_removal(struct exam *e)
     const char *name = say_quoted(e, slice_str(local->name));
     rule_report_add(
         e->report, &rule, local->where,
-        say(e, "the member %s has %sbeen removed from the cluster, which has revoked the "
-               "certificate of its user %s",
+        say(e,
+            "the member %s has %sbeen removed from the cluster, which has revoked the "
+            "certificate of its user %s",
             local->name, local->running ? "" : "probably ", e->r->cert_user),
-        say(e, "moat invite --member  # on the CA's machine; then %srun the printed `moat join` "
-               "here. If `moat ctl member list` there still shows %s with this machine's address, "
-               "start the member instead: %s",
+        say(e,
+            "moat invite --member  # on the CA's machine; then %srun the printed `moat join` "
+            "here. If `moat ctl member list` there still shows %s with this machine's address, "
+            "start the member instead: %s",
             local->running ? "stop this member, and " : "", name, local->start));
     e->split = e->member_trouble = true;
 }

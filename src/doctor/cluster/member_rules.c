@@ -78,8 +78,8 @@ static bool has_never_started(const void *subject, struct rule_values *w)
     const char *start = say_start(s->e, s->member);
     /* Only a member of --initial-cluster has a name before its first start. */
     if (m->name.n > 0)
-        w->fix =
-            mem_printf("%s  # %sif the member is not wanted: %s", start, say_start_note(start), remove);
+        w->fix = mem_printf("%s  # %sif the member is not wanted: %s", start, say_start_note(start),
+                            remove);
     else
         w->fix = mem_printf("%s  # or start it with an empty data directory and "
                             "--initial-cluster-state existing",
@@ -223,7 +223,8 @@ static const struct diag_rule member_rules[] = {
     {"member-unreachable", is_unreachable_from_here,
      "the member is connected to its peers, but does not answer this machine at {got}",
      "clients must be able to reach every member, so that they can fail over",
-     "{fix}on member {who}, add that URL to --listen-client-urls, and open its port for this machine",
+     "{fix}on member {who}, add that URL to --listen-client-urls, and open its port for this "
+     "machine",
      STATE, .warning = true, .last = true},
     {"member-down", is_down, "the member is down or unreachable: {got}",
      "each member that is down brings the cluster closer to losing its quorum", "{fix}", STATE,
@@ -291,7 +292,8 @@ static const struct diag_rule size_rules[] = {
      "moat invite --member  # once for each missing member", THOROUGH, .warning = true,
      .last = true},
     {"voters-even", has_even_voters,
-     "the cluster has {who} voting members, but tolerates only as many failures as a cluster of {got}",
+     "the cluster has {who} voting members, but tolerates only as many failures as a cluster of "
+     "{got}",
      "a cluster should have an odd number of voting members", "{fix}",
      THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true},
 };

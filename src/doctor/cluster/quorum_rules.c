@@ -31,7 +31,8 @@ static const struct diag_rule history_rules[] = {
      "all members of a cluster must have the same history", "{fix}", STATE},
 };
 
-/* A server that no service manager runs stays in the foreground, and would block the next command. */
+/* A server that no service manager runs stays in the foreground, and would block the next command.
+ */
 static const char *separator_after(const char *start)
 {
     if (!*start)
@@ -66,8 +67,10 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
     WORD(w->who, "%zu of %zu voting members can be reached, and a quorum needs %zu", running,
          e->r->voters, e->r->voters / 2 + 1);
     WORD(w->got, "%s", say_text(e, buf_slice(&names)));
-    buf_printf(&fix, "  # %sif the members are lost for good, see \"Recover from the loss of a quorum\" "
-                         "in docs/howto/replace-a-member.md", say_start_note(previous));
+    buf_printf(&fix,
+               "  # %sif the members are lost for good, see \"Recover from the loss of a quorum\" "
+               "in docs/howto/replace-a-member.md",
+               say_start_note(previous));
     buf_append_u8(&fix, 0);
     w->fix = (char *)fix.p;
     return true;
@@ -109,13 +112,15 @@ static const struct diag_rule quorum_rules[] = {
 /* ---- Without a member list ---- */
 
 /* Return the commands for the members whose peer URLs a server's message names, as in
- * "ID (NAME, URL)", and the beginning of a comment. */
+ * "ID (NAME, URL)" or "ID (URL)", and the beginning of a comment. */
 static const char *say_start_missing(const struct exam *e, const char *message)
 {
     const char *all = "";
     const char *previous = "";
-    for (const char *at = strstr(message, ", http"); at; at = strstr(at + 1, ", http")) {
-        struct slice url = slice_of(at + 2, strcspn(at + 2, "), "));
+    for (const char *at = strstr(message, "http"); at; at = strstr(at + 1, "http")) {
+        struct slice url = slice_of(at, strcspn(at, "), "));
+        if (at[url.n] != ')' || !memmem(url.p, url.n, "://", 3))
+            continue;
         const struct pb_member listed = {.peer_urls = &url, .peer_urls_n = 1};
         const struct survey_member m = {.listed = &listed};
         const struct machine_server *local = exam_local_server(e, &m);
@@ -155,7 +160,8 @@ static bool is_waiting_for_quorum(const void *subject, struct rule_values *w)
 
 static const struct diag_rule waiting_rules[] = {
     {"no-quorum", is_waiting_for_quorum, "the cluster has no quorum: {got}", QUORUM_RULE,
-     "{fix}if the members are lost for good, see \"Recover from the loss of a quorum\" in docs/howto/replace-a-member.md",
+     "{fix}if the members are lost for good, see \"Recover from the loss of a quorum\" in "
+     "docs/howto/replace-a-member.md",
      STATE},
 };
 

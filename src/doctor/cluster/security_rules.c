@@ -78,7 +78,8 @@ static bool serves_v2(const void *subject, struct rule_values *w)
     if (!s->member->answered || exam_has_finding(s->e, "v2-open"))
         return false;
     WORD(w->got, "%s", s->server->url);
-    return s->server->serves_v2 && !url_is_loopback(slice_str(s->server->url)) && refer_to_member(s, w);
+    return s->server->serves_v2 && !url_is_loopback(slice_str(s->server->url)) &&
+           refer_to_member(s, w);
 }
 
 static const struct diag_rule outside_rules[] = {
@@ -86,7 +87,8 @@ static const struct diag_rule outside_rules[] = {
      "clients are served without TLS at {got}, so data and passwords cross the network "
      "unencrypted",
      "use plain HTTP only on loopback addresses",
-     "{fix}on each member, use https:// in --listen-client-urls and --advertise-client-urls, and set "
+     "{fix}on each member, use https:// in --listen-client-urls and --advertise-client-urls, and "
+     "set "
      "--cert-file and --key-file",
      THOROUGH, .cis = "2.1"},
     {"peers-plaintext", has_plaintext_peers,

@@ -108,7 +108,8 @@ static bool is_unattended(const void *subject, struct rule_values *w)
             return false;
     /* The fix for a first member that has stopped is `moat init`, which also attends. */
     for (size_t i = 0; i < s->scan->out->server_count; i++)
-        if (!s->scan->out->servers[i].running && strstr(s->scan->out->servers[i].start, "moat init"))
+        if (!s->scan->out->servers[i].running &&
+            strstr(s->scan->out->servers[i].start, "moat init"))
             return false;
     bool by_hand = has_passphrase(s->ca);
     if ((by_hand || (units_are_managed() && geteuid() == 0 && !service)) && !has_late_list(s))

@@ -22,11 +22,11 @@ struct machine_server {
     char *name;  /* the member's name */
     char *where; /* the source of its settings: a file, or a process */
     bool running;
-    char *start; /* the command that starts it, without a comment; "" if that is unknown */
-    bool stranger;         /* another user runs it, and may have chosen its settings to mislead */
-    bool etcd;             /* the program is etcd, not moat */
-    char *client_urls;     /* comma-separated URLs at which a client on this machine reaches it */
-    char *peer_urls;       /* its advertised peer URLs, comma-separated */
+    char *start;       /* the command that starts it, without a comment; "" if that is unknown */
+    bool stranger;     /* another user runs it, and may have chosen its settings to mislead */
+    bool etcd;         /* the program is etcd, not moat */
+    char *client_urls; /* comma-separated URLs at which a client on this machine reaches it */
+    char *peer_urls;   /* its advertised peer URLs, comma-separated */
     char *initial_cluster; /* NAME=URL pairs, comma-separated */
     char *cacert;          /* a file that verifies the server's certificate */
     /* A certificate and key that the server should accept from a client, such as kubeadm's

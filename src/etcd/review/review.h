@@ -44,8 +44,8 @@ void review_refused(const char *where, const struct err *why, struct rule_report
 /* Log the start-up warnings of this process, which runs with conf. */
 void review_log_own(const struct conf *conf, const struct env *env);
 
-/* Return the source of a server's settings: a file, or "process 123 (etcd, member a)". config_file may be "". The
- * caller frees the result. */
+/* Return the source of a server's settings: a file, or "process 123 (etcd, member a)". config_file
+ * may be "". The caller frees the result. */
 char *review_where(const struct origin *o, const char *config_file);
 
 #endif

@@ -158,7 +158,8 @@ static bool fix_with_certificate(const struct subject *s, struct rule_values *w,
     AUTO(mem_free_at) char *name = mem_printf("%s-%s", s->conf->name, profile);
     AUTO(mem_free_at)
     char *issue = edit_shell("moat pki issue %s --profile %s --host %s", name, profile, url->host);
-    w->fix = mem_printf("%s  # on the CA's machine (`moat pki init` creates a CA); %s", issue, then);
+    w->fix =
+        mem_printf("%s  # on the CA's machine (`moat pki init` creates a CA); %s", issue, then);
     return true;
 }
 
@@ -168,14 +169,19 @@ static bool fix_urls(const struct subject *s, struct rule_values *w)
 {
     const struct side *side = s->side;
     if (side->peers && may_have_peers(s->conf))
-        return fix_with_certificate(s, w, "give each member --peer-cert-file, --peer-key-file and "
-                         "--peer-trusted-ca-file; then, one member at a time, run `moat ctl member "
-                         "update NAME --peer-urls https://HOST:PORT` and restart the member with "
-                         "that URL in --listen-peer-urls");
+        return fix_with_certificate(
+            s, w,
+            "give each member --peer-cert-file, --peer-key-file and "
+            "--peer-trusted-ca-file; then, one member at a time, run `moat ctl member "
+            "update NAME --peer-urls https://HOST:PORT` and restart the member with "
+            "that URL in --listen-peer-urls");
     bool tls = has_certificate(s);
     /* A cluster of several machines has remote clients, which loopback would lock out. */
-    if (!tls && may_have_peers(s->conf) && find_in(&s->conf->initial_advertise_peer_urls, is_exposed))
-        return fix_with_certificate(s, w, "copy the files here, set --cert-file and --key-file, use "
+    if (!tls && may_have_peers(s->conf) &&
+        find_in(&s->conf->initial_advertise_peer_urls, is_exposed))
+        return fix_with_certificate(
+            s, w,
+            "copy the files here, set --cert-file and --key-file, use "
             "https:// in --listen-client-urls and --advertise-client-urls, and restart the server; "
             "clients must then use https");
     AUTO(mem_free_at) char *listen = rewrite(side->listen[0], tls);
@@ -187,7 +193,8 @@ static bool fix_urls(const struct subject *s, struct rule_values *w)
                         EDITS({"listen-client-urls", listen}, {"advertise-client-urls", advertised},
                               {*http ? "listen-client-http-urls" : NULL, http}),
                         tls ? "clients must then use https"
-                            : "clients on other machines are then locked out; to serve them with TLS instead, see docs/howto/secure-cluster.md");
+                            : "clients on other machines are then locked out; to serve them with "
+                              "TLS instead, see docs/howto/secure-cluster.md");
 }
 
 /* Return a file with one of these names in the directory of `beside`, as the server would name it,
@@ -346,7 +353,8 @@ bool settings_no_compaction(const void *subject, struct rule_values *w)
     for (size_t i = 0; !w->fix && i < s->conf->notes.n; i++)
         if (strstr(s->conf->notes.v[i].text, "(the nearest is auto-compaction-retention)"))
             w->fix = fix_spelling(s, s->conf->notes.v[i].text);
-    return w->fix || fix_and_warn(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}),
+    return w->fix ||
+           fix_and_warn(s, w, EDITS({"auto-compaction-retention", periodic ? "1h" : "100000"}),
                         "older revisions of keys are then deleted");
 }
 

@@ -99,7 +99,9 @@ void doctor_print_summary(const struct rule_report *r, const struct doctor_conne
     size_t errors = print_severity(r, false, out);
     size_t warnings = print_severity(r, true, out);
     if (r->n == 0)
-        buf_append_str(out, c->unexamined ? "The cluster could not be examined; see \"Not checked\" below.\n\n" : "No problems found.\n\n");
+        buf_append_str(
+            out, c->unexamined ? "The cluster could not be examined; see \"Not checked\" below.\n\n"
+                               : "No problems found.\n\n");
     if (c->endpoints_n > 0) {
         AUTO(buf_fini) struct buf line = {0};
         for (size_t i = 0; i < c->endpoints_n; i++) {
