@@ -319,7 +319,14 @@ def server_fails(scratch):
     has(init.log(), "killed with SIGKILL")
     with socket.create_server(("127.0.0.1", 2379)):
         has(cluster.fails(init.line), "did not start", "the port is in use", "/home/ann/d/moat.log")
-    cluster.start(init.line).logs(RUNNING)
+    again = cluster.start(init.line).logs(RUNNING)
+    os.rename("/home/ann/d/ca", "/home/ann/moved")
+    again.logs("Warning: ")
+    cluster.stop(again)
+    check(not os.path.exists("/home/ann/d/ca"), "the CA directory was created again")
+    cluster.start("moat server --config-file d/moat.yaml")
+    wait_for(lambda: ":2379" in cluster.sh("ss -Hltn"), 30, "the server")
+    has(cluster.fails(init.line), "is already running on /home/ann/d/data")
 
 
 @test("a full disk is found before the token is used")

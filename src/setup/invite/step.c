@@ -57,6 +57,27 @@ enum rc step_end(struct step *s, enum rc rc)
 
 /* ---- The CA directory ---- */
 
+/* The directory may have been moved, or its disk removed. It must not be created again. */
+static enum rc check_present(struct step *s)
+{
+    const char *dir = s->a->opt.dir;
+    if (access(dir, F_OK) == 0 || errno != ENOENT)
+        return RC_OK;
+    return err_set(s->err, RC_NOT_FOUND,
+                   "there is no CA in %s any more: put the directory back, or run `moat pki "
+                   "attend` where the CA is now",
+                   dir);
+}
+
+static enum rc open_ca(struct step *s, struct ca_dir *ca, enum chain_log_mode mode, int64_t now_s)
+{
+    struct err why = {0};
+    enum rc rc = ca_open(ca, s->a->opt.dir, mode, now_s, &why);
+    if (rc == RC_OK)
+        return RC_OK;
+    return check_present(s) == RC_OK ? err_set(s->err, rc, "%s", why.text) : RC_NOT_FOUND;
+}
+
 static bool use_decrypted_keys(const struct attendant *a, struct ca_dir *ca)
 {
     bool all = a->keys_n == ca->cas_n;
@@ -92,7 +113,7 @@ enum rc step_unlock_ca(struct step *s, struct ca_dir *ca)
 
 enum rc step_open_ca(struct step *s, struct ca_dir *ca)
 {
-    enum rc rc = ca_open(ca, s->a->opt.dir, CHAIN_LOG_WRITE, calls_now_s(), s->err);
+    enum rc rc = open_ca(s, ca, CHAIN_LOG_WRITE, calls_now_s());
     return rc == RC_OK ? step_unlock_ca(s, ca) : rc;
 }
 
@@ -106,14 +127,14 @@ enum rc step_close_ca(struct step *s, struct ca_dir *ca, enum rc rc)
 
 enum rc step_read_ca(struct step *s, struct ca_dir *ca)
 {
-    return ca_open(ca, s->a->opt.dir, CHAIN_LOG_READ, calls_now_s(), s->err);
+    return open_ca(s, ca, CHAIN_LOG_READ, calls_now_s());
 }
 
 enum rc step_save_cluster(struct step *s)
 {
     struct ca_dir ca;
     struct cluster_file stored = {0};
-    enum rc rc = ca_open(&ca, s->a->opt.dir, CHAIN_LOG_WRITE, s->now_s, s->err);
+    enum rc rc = open_ca(s, &ca, CHAIN_LOG_WRITE, s->now_s);
     if (rc == RC_OK)
         rc = cluster_file_read(s->a->opt.dir, &s->calls.arena, &stored, s->err);
     s->cluster.founded = s->cluster.founded || stored.founded;
@@ -128,7 +149,10 @@ enum rc step_lock(struct step *s, bool wait)
     const char *dir = step_printf(s, "%s/invitations", s->a->opt.dir);
     const char *path = step_printf(s, "%s/lock", dir);
     uint64_t deadline_ns = blocking_deadline(LOCK_WAIT_MS);
-    enum rc rc = access(dir, F_OK) == 0 ? RC_OK : atomic_file_make_dir(dir, s->err);
+    bool exists = access(dir, F_OK) == 0;
+    enum rc rc = check_present(s);
+    if (rc == RC_OK && !exists)
+        rc = atomic_file_make_dir(dir, s->err);
     int fd = rc == RC_OK ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
     if (fd < 0) {
         rc = rc == RC_OK ? rc_of_errno(errno) : rc;
