@@ -53,7 +53,8 @@ def healthy(scratch):
                   f"{cluster.invite('--member --standby')}").logs(RUNNING)
     for directory in ("app", ".config/moat"):
         cluster.sh(f"MOAT_CLIENT_DIR={directory} {PATIENT}")
-    has(cluster.sh(f"MOAT_CLIENT_DIR=none {PATIENT}"), "could not be examined", "requires a client certificate")
+    has(cluster.sh(f"MOAT_CLIENT_DIR=none {PATIENT}"), "could not be examined",
+        "requires a client certificate")
 
     cluster.stop(first)
     fix = finds(cluster.lab, "moat doctor", "server-stopped")["fix"]

@@ -15,11 +15,20 @@ bool url_is_loopback(struct slice url)
     return loopback;
 }
 
-bool url_is_own(const char *url)
+static bool url_is_own(const char *url)
 {
     struct fetch_endpoint at;
     fetch_endpoint_parse(slice_str(url), &at);
     bool own = !at.path && io_host_is_own(at.host);
+    fetch_endpoint_fini(&at);
+    return own;
+}
+
+bool url_has_own_ip(struct slice url)
+{
+    struct fetch_endpoint at;
+    fetch_endpoint_parse(url, &at);
+    bool own = !at.path && ip_is_address(at.host) && io_host_is_own(at.host);
     fetch_endpoint_fini(&at);
     return own;
 }

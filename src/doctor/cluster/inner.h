@@ -91,7 +91,8 @@ const char *say_open_peer_ports(const struct exam *e, const struct survey_member
 /* ---- facts.c ---- */
 
 bool url_is_loopback(struct slice url); /* also true for a Unix socket */
-bool url_is_own(const char *url);       /* its host is an address of this machine */
+/* Return true if the URL has an IP address of this machine. Resolving a name could block. */
+bool url_has_own_ip(struct slice url);
 /* Return the server on this machine that is this member, or NULL. */
 const struct machine_server *exam_local_server(const struct exam *e, const struct survey_member *m);
 /* Return true if the member's settings have been examined, by itself or on this machine. */

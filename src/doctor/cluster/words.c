@@ -91,8 +91,7 @@ const char *say_on_host(const struct exam *e, const struct survey_member *m, con
 {
     struct fetch_endpoint at;
     if (m->listed->peer_urls_n == 0 || url_is_loopback(m->listed->peer_urls[0]) ||
-        exam_local_server(e, m) ||
-        (e->context->machine && url_is_own(say_text(e, m->listed->peer_urls[0]))))
+        exam_local_server(e, m) || (e->context->machine && url_has_own_ip(m->listed->peer_urls[0])))
         return command;
     fetch_endpoint_parse(m->listed->peer_urls[0], &at);
     const char *login = say_quoted(e, slice_str(say(e, "root@%s", at.host)));
