@@ -72,9 +72,9 @@ def peers_refuse(scratch, kind):
     ):
         files.sign("peer3", "IP:10.77.0.3", **how)
         machines.start(3)
-        finding = doctor.finds("peer-refused")
-        same(finding["where"], "member m3")
-        check(re.search(cause, finding["cause"]), finding)
+        # Until the members dial again, their last error is about the previous certificate.
+        wait_for(lambda cause=cause: re.search(cause, doctor.finds("peer-refused")["cause"]), 30, cause)
+        same(doctor.finds("peer-refused")["where"], "member m3")
 
 
 @test("a member that allows other names, or that has founded its own cluster, is refused by its peers")
