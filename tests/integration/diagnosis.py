@@ -86,14 +86,17 @@ class Doctor:
         return found
 
     def finds(self, *wanted):
-        """Wait until there is exactly one finding for each identifier, and no other. Return the first."""
+        """Wait until there is exactly one finding for each identifier, and no other. Return the first.
+
+        A survey that began while the members were starting can lack details, so a second one must agree.
+        """
 
         def attempt():
             found = self.findings()
             return sorted(key for key, value in found.items() for _ in value) == sorted(wanted) and [found]
 
         try:
-            (found,) = wait_for(attempt, SETTLE_S_MAX, "")
+            (found,) = wait_for(lambda: attempt() and attempt(), SETTLE_S_MAX, "")
         except Failure:
             raise Failure(f"wanted {wanted}, but got:\n{json.dumps(self.report, indent=1)}") from None
         return found[wanted[0]][0] if wanted else {}

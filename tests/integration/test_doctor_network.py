@@ -151,7 +151,9 @@ def plaintext(scratch):
     for number in (1, 2):
         machines.start(number, "--enable-v2")
     doctor = machines.doctor()
-    has(doctor.finds("member-not-started", *exposed)["fix"], "ssh root@10.77.0.3 systemctl start etcd")
+    # The fix names etcd once a member has served its metrics, which show the release.
+    start = "ssh root@10.77.0.3 systemctl start etcd"
+    wait_for(lambda: start in doctor.finds("member-not-started", *exposed)["fix"], 30, start)
     machines.start(3, "--enable-v2")
     same(doctor.finds(*exposed)["cis"], "2.1")
     has(doctor.run()[1], "(peers-plaintext, CIS 2.4)", "Found 2 errors and ")
