@@ -65,12 +65,13 @@ def leases(client):
 def same_ids(text):
     """etcdctl's output without lease IDs, which servers make at random, and without what is left,
     which depends on the moment."""
-    text = re.sub(rb"\b[0-9a-f]{14,16}\b", b"ID", text)
     text = re.sub(rb"remaining\(\d+s\)", b"remaining", text)
     text = re.sub(rb'"(id|ttl)":\d+', rb'"\1":0', text)
     text = re.sub(rb'"(TTL)" : \d+', rb'"\1" : 0', text)
     text = re.sub(rb'"(ID|lease|cluster_id|member_id|raft_term)":\d+', rb'"\1":0', text)
     text = re.sub(rb'"(ID|Lease|ClusterID|MemberID|RaftTerm)" : \d+', rb'"\1" : 0', text)
+    # After the decimal IDs, because a small one looks like a hexadecimal ID.
+    text = re.sub(rb"\b[0-9a-f]{14,16}\b", b"ID", text)
     return re.sub(rb'"ts":"[^"]*"|client-[0-9a-f-]{36}|127.0.0.1:\d+|"caller":"[^"]*"', b"", text)
 
 
