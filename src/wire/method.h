@@ -12,6 +12,9 @@
  * may be checked in addition. */
 enum wire_guard {
     WIRE_ROOT,      /* users with the role root */
+    WIRE_SNAPSHOT,  /* root, or the role for snapshots (wire/admin_roles.h) */
+    WIRE_COMPACT,   /* root, or the role for compaction */
+    WIRE_INSPECT,   /* root, or the role for inspection */
     WIRE_OPEN,      /* any caller; only the contents of the request are checked */
     WIRE_LOGIN,     /* any authenticated user */
     WIRE_LOGIN_READ /* Any authenticated user may read, but changes require the role root. */

@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'check.c',
   'cluster.c',
   'export.c',
+  'help.c',
   'invitations.c',
   'invite.c',
   'issue.c',

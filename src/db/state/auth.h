@@ -29,7 +29,11 @@ enum auth_need {
     AUTH_READ,  /* read permission for a key or range */
     AUTH_WRITE, /* write permission for a key or range */
     AUTH_LOGIN, /* any authenticated user */
-    AUTH_ROOT   /* the root role */
+    AUTH_ROOT,  /* the root role */
+    /* The root role, or the reserved role for the task (wire/admin_roles.h). */
+    AUTH_SNAPSHOT,
+    AUTH_COMPACT,
+    AUTH_INSPECT
 };
 
 /* The missing permission, used to explain a denial. The slices borrow from the request. */
@@ -38,7 +42,13 @@ struct auth_denial {
     struct slice user;
     struct slice key;
     struct slice range_end; /* in etcd's range notation */
+    /* The key is attached to a lease and was not named in the request, so it must not be shown to
+     * the caller. */
+    bool leased;
 };
+
+/* Return the reserved role that satisfies `need` instead of root, or NULL if there is none. */
+const char *auth_admin_role(enum auth_need need);
 
 struct auth *state_auth(struct state *s);
 bool auth_is_enabled(const struct auth *a);

@@ -3,6 +3,7 @@
  * A user's permissions are merged at the first check after a change. */
 #include "core/base/must.h"
 #include "db/state/auth_inner.h"
+#include "wire/admin_roles.h"
 
 static void compute(struct auth *a, struct auth_record *u)
 {
@@ -47,14 +48,31 @@ static enum etcd_error may_touch(struct auth *a, const struct auth_who *who, enu
     return range_set_covers(set, key, range_end) ? ETCD_OK : ETCD_PERMISSION_DENIED;
 }
 
-static enum etcd_error may_rule(const struct auth *a, const struct auth_who *who)
+const char *auth_admin_role(enum auth_need need)
 {
+    switch (need) {
+    case AUTH_SNAPSHOT:
+        return ADMIN_ROLE_SNAPSHOT;
+    case AUTH_COMPACT:
+        return ADMIN_ROLE_COMPACT;
+    case AUTH_INSPECT:
+        return ADMIN_ROLE_INSPECT;
+    default:
+        return NULL;
+    }
+}
+
+static enum etcd_error may_rule(const struct auth *a, const struct auth_who *who,
+                                enum auth_need need)
+{
+    const char *role = auth_admin_role(need);
     if (who->user.n == 0)
         return ETCD_USER_EMPTY;
     const struct auth_record *u = auth_table_find(&a->users, who->user);
     if (!u)
         return ETCD_USER_NOT_FOUND;
-    return is_root(u) ? ETCD_OK : ETCD_PERMISSION_DENIED;
+    bool allowed = is_root(u) || (role && auth_has_role(&u->user, slice_str(role)));
+    return allowed ? ETCD_OK : ETCD_PERMISSION_DENIED;
 }
 
 enum etcd_error auth_may(struct auth *a, const struct auth_who *who, enum auth_need need,
@@ -65,12 +83,13 @@ enum etcd_error auth_may(struct auth *a, const struct auth_who *who, enum auth_n
         return ETCD_OK;
     if (need == AUTH_LOGIN)
         e = who->revision == 0 && who->user.n == 0 ? ETCD_USER_EMPTY : ETCD_OK;
-    else if (need == AUTH_ROOT)
-        e = may_rule(a, who);
-    else
+    else if (need == AUTH_READ || need == AUTH_WRITE)
         e = may_touch(a, who, need, key, range_end);
+    else
+        e = may_rule(a, who, need);
     if (e == ETCD_PERMISSION_DENIED)
-        *why = (struct auth_denial){need, who->user, key, range_end};
+        *why = (struct auth_denial){
+            .need = need, .user = who->user, .key = key, .range_end = range_end};
     return e;
 }
 
@@ -88,7 +107,7 @@ enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum 
                                struct lease *l, struct auth_denial *why)
 {
     enum etcd_error e = ETCD_OK;
-    if (!a->enabled || !l || l->key_n == 0 || may_rule(a, who) == ETCD_OK)
+    if (!a->enabled || !l || l->key_n == 0 || may_rule(a, who, AUTH_ROOT) == ETCD_OK)
         return ETCD_OK;
     const struct auth_record *u = auth_table_find(&a->users, who->user);
     uint64_t left = count_unchecked_keys(a, u, need, l);
@@ -97,6 +116,8 @@ enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum 
         e = auth_may(a, who, need, leased_key_bytes(k), (struct slice){0}, why);
         k = lease_key_before(l, k);
     } while (e == ETCD_OK && k && --left > 0);
+    if (e == ETCD_PERMISSION_DENIED)
+        why->leased = true;
     if (e == ETCD_OK)
         l->authorized = (struct lease_authorized){u->id, a->changes, l->bound, (int)need};
     return e;

@@ -81,10 +81,15 @@ static void explain_denial(struct buf *out, const struct auth_denial *why)
     append_quoted(out, why->user);
     if (why->need != AUTH_READ && why->need != AUTH_WRITE) {
         buf_append_str(out, " does not have the root role");
+        if (auth_admin_role(why->need))
+            buf_printf(out, " or the role %s", auth_admin_role(why->need));
         return;
     }
     buf_printf(out, " has no %s permission on ", why->need == AUTH_READ ? "READ" : "WRITE");
-    append_keys(out, why);
+    if (why->leased)
+        buf_append_str(out, "a key that is attached to the lease");
+    else
+        append_keys(out, why);
 }
 
 static const char *explain_error(enum etcd_error e)
@@ -155,6 +160,15 @@ enum etcd_error access_to_keys(struct api *a, struct rpc_call *call, enum auth_n
     return e;
 }
 
+bool access_may(struct api *a, struct rpc_call *call, enum auth_need need, struct slice key,
+                struct slice range_end)
+{
+    struct auth_denial why = {0};
+    struct auth_who who;
+    return access_caller(a, call, &who) == ETCD_OK &&
+           auth_may(state_auth(a->state), &who, need, key, range_end, &why) == ETCD_OK;
+}
+
 bool access_allows(struct api *a, struct rpc_call *call, enum auth_need need, struct slice key,
                    struct slice range_end)
 {
@@ -207,6 +221,12 @@ static enum auth_need need_of(struct rpc_call *call, struct slice message)
                        alarm.action == PB_ALARM_ACTION_GET
                    ? AUTH_LOGIN
                    : AUTH_ROOT;
+    case WIRE_SNAPSHOT:
+        return AUTH_SNAPSHOT;
+    case WIRE_COMPACT:
+        return AUTH_COMPACT;
+    case WIRE_INSPECT:
+        return AUTH_INSPECT;
     case WIRE_ROOT:
         break;
     }

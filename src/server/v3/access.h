@@ -41,6 +41,10 @@ MUST_USE enum etcd_error access_to_keys(struct api *a, struct rpc_call *call, en
  * lease counts as a lease without keys. */
 MUST_USE enum etcd_error access_to_lease(struct api *a, struct rpc_call *call, enum auth_need need,
                                          struct lease *l);
+/* Return true if the caller has a permission. Nothing is logged: this decides what a reply shows.
+ */
+bool access_may(struct api *a, struct rpc_call *call, enum auth_need need, struct slice key,
+                struct slice range_end);
 /* Check permissions as access_to_keys does. On a denial, also answer the call with the error and
  * return false. */
 MUST_USE bool access_allows(struct api *a, struct rpc_call *call, enum auth_need need,

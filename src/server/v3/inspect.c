@@ -49,16 +49,31 @@ static void reply_usage(struct api *a, struct rpc_call *call, const struct usage
     api_reply(call, &wire_usage_response, &out);
 }
 
+/* Return the range of the keys below a prefix, in etcd's notation. The result is the range's first
+ * key, and `end` receives its end. */
+static struct slice range_below(struct slice prefix, struct buf *end)
+{
+    usage_range_end(prefix, end);
+    if (end->n == 0)
+        buf_append_u8(end, 0);
+    return prefix.n ? prefix : SLICE_LIT("\0");
+}
+
+static bool may_read_below(struct api *a, struct rpc_call *call, struct slice prefix)
+{
+    struct buf end = {0};
+    struct slice key = range_below(prefix, &end);
+    bool may = access_may(a, call, AUTH_READ, key, buf_slice(&end));
+    buf_fini(&end);
+    return may;
+}
+
 /* Sizes reveal which keys exist, so this needs read permission for everything below the prefix. */
 static bool may_see(struct api *a, struct rpc_call *call, struct slice prefix)
 {
     struct buf end = {0};
-    usage_range_end(prefix, &end);
-    /* Up to the last key there is. */
-    if (end.n == 0)
-        buf_append_u8(&end, 0);
-    bool may =
-        access_allows(a, call, AUTH_READ, prefix.n ? prefix : SLICE_LIT("\0"), buf_slice(&end));
+    struct slice key = range_below(prefix, &end);
+    bool may = access_allows(a, call, AUTH_READ, key, buf_slice(&end));
     buf_fini(&end);
     return may;
 }
@@ -93,31 +108,37 @@ void serve_usage(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- What is busy ---- */
 
-static void find_hottest(struct api *a, struct arena *arena, size_t max,
+/* Like find_slow, this omits what the caller may not read. */
+static void find_hottest(struct api *a, struct rpc_call *call, size_t max,
                          struct pb_top_response *out)
 {
     struct hot_prefix hottest[TOP_MAX];
     uint64_t window_ns;
-    out->prefixes_n = kv_hottest(state_kv(a->state), hottest, (unsigned)max, &window_ns);
-    out->prefixes = arena_zalloc(arena, out->prefixes_n * sizeof(*out->prefixes));
+    size_t n = kv_hottest(state_kv(a->state), hottest, TOP_MAX, &window_ns);
+    out->prefixes = arena_zalloc(&call->arena, n * sizeof(*out->prefixes));
     out->window_ms = (int64_t)(window_ns / NS_PER_MS);
-    for (size_t i = 0; i < out->prefixes_n; i++)
-        out->prefixes[i] = (struct pb_hot_prefix){.prefix = hottest[i].prefix,
-                                                  .changes = (int64_t)hottest[i].changes};
+    for (size_t i = 0; i < n && out->prefixes_n < max; i++) {
+        if (may_read_below(a, call, hottest[i].prefix))
+            out->prefixes[out->prefixes_n++] = (struct pb_hot_prefix){
+                .prefix = hottest[i].prefix, .changes = (int64_t)hottest[i].changes};
+    }
 }
 
-static void find_slow(struct api *a, struct arena *arena, size_t max, struct pb_top_response *out)
+static void find_slow(struct api *a, struct rpc_call *call, size_t max, struct pb_top_response *out)
 {
     struct watcher *slowest[TOP_MAX];
     struct watch_stats stats;
     watch_stats(state_kv(a->state), &stats);
     out->watchers = (int64_t)stats.watchers;
     out->watchers_slow = (int64_t)stats.slow;
-    out->slow_n = watch_slowest(state_kv(a->state), slowest, max);
-    out->slow = arena_zalloc(arena, out->slow_n * sizeof(*out->slow));
-    for (size_t i = 0; i < out->slow_n; i++) {
-        struct pb_slow_watcher *w = &out->slow[i];
+    size_t n = watch_slowest(state_kv(a->state), slowest, TOP_MAX);
+    out->slow = arena_zalloc(&call->arena, n * sizeof(*out->slow));
+    for (size_t i = 0; i < n && out->slow_n < max; i++) {
+        struct pb_slow_watcher *w = &out->slow[out->slow_n];
         watch_describe(slowest[i], w);
+        if (!access_may(a, call, AUTH_READ, w->key, w->range_end))
+            continue;
+        out->slow_n++;
         w->key.n = w->key.n < TOP_KEY_MAX ? w->key.n : TOP_KEY_MAX;
         w->range_end.n = w->range_end.n < TOP_KEY_MAX ? w->range_end.n : TOP_KEY_MAX;
     }
@@ -169,8 +190,8 @@ void serve_top(void *arg, struct rpc_call *call, struct slice message)
     struct pb_top_response out = {.header = &header};
     count_all(a, &out);
     size_t max = r.limit ? (size_t)r.limit : TOP_DEFAULT;
-    find_hottest(a, &call->arena, max, &out);
-    find_slow(a, &call->arena, max, &out);
+    find_hottest(a, call, max, &out);
+    find_slow(a, call, max, &out);
     find_biggest(a, &call->arena, max, &out);
     api_reply(call, &wire_top_response, &out);
 }
@@ -204,19 +225,9 @@ static void list_largest(const struct usage *u, struct buf *out)
     }
 }
 
-/* As may_see, but a refusal is not logged. */
-static bool may_see_all(struct api *a, struct rpc_call *call)
-{
-    static const struct slice zero = SLICE_INIT("\0");
-    struct auth_denial why = {0};
-    struct auth_who who;
-    return access_caller(a, call, &who) == ETCD_OK &&
-           auth_may(state_auth(a->state), &who, AUTH_READ, zero, zero, &why) == ETCD_OK;
-}
-
 const char *api_explain_space(struct api *a, struct rpc_call *call)
 {
-    if (!call || !may_see_all(a, call))
+    if (!call || !may_read_below(a, call, (struct slice){0}))
         return QUOTA_USED_UP;
     uint64_t now = env_now_ns(a->opt.env);
     if (a->space.text.n > 0 && now - a->space.computed_ns < EXPLAIN_NS)

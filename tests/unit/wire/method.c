@@ -51,7 +51,7 @@ static void silence_means_root(void **state)
     static const struct wire_method silent = {.path = "/etcdserverpb.New/Thing"};
     (void)state;
     assert_int_equal(silent.guard, WIRE_ROOT);
-    assert_int_equal(wire_methods[METHOD_SNAPSHOT].guard, WIRE_ROOT);
+    assert_int_equal(wire_methods[METHOD_SNAPSHOT].guard, WIRE_SNAPSHOT);
     assert_int_equal(wire_methods[METHOD_RANGE].guard, WIRE_OPEN);
 }
 
