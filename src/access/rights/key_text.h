@@ -1,0 +1,29 @@
+/* key_text - prints keys, names and key sets for people.
+ *
+ * The output is one line of valid UTF-8 without control or invisible characters, whatever the
+ * input. It still needs escaping for HTML, XML, JSON or a shell. To write an access file, use
+ * access/file/write.h instead. */
+#ifndef MOAT_ACCESS_RIGHTS_KEY_TEXT_H
+#define MOAT_ACCESS_RIGHTS_KEY_TEXT_H
+
+#include "access/rights/key_set.h"
+#include "core/base/buf.h"
+
+/* Append bytes in double quotes, with the escapes \" \\ \n \r \t and \xNN. */
+void key_text_quoted(struct buf *out, struct slice bytes);
+/* Append a key or a user name. It is quoted only if it could be misread: if it is empty, contains a
+ * blank, a comma or a byte that needs an escape, or ends with "*". */
+void key_text_word(struct buf *out, struct slice bytes);
+/* Append KEY, PREFIX*, *, [FROM, TO) or [FROM, end). */
+void key_text_interval(struct buf *out, struct key_interval i);
+/* Append the comma-separated parts of a set, or "nothing". A part is an interval, or a prefix with
+ * exceptions, as in "a* except ab*, ac". Parts with exceptions are separated by semicolons. */
+void key_text_set(struct buf *out, struct key_set s);
+
+/* The same as strings in an arena, for printf. */
+const char *key_text_quoted_str(struct arena *a, struct slice bytes);
+const char *key_text_word_str(struct arena *a, struct slice bytes);
+const char *key_text_interval_str(struct arena *a, struct key_interval i);
+const char *key_text_set_str(struct arena *a, struct key_set s);
+
+#endif
