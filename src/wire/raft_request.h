@@ -59,6 +59,7 @@ enum raft_request_field {
     RAFT_REQUEST_LEVEL_RAISE = 20009,
     /* Renews auth tokens. The body is not protobuf (db/state/tokens.h). */
     RAFT_REQUEST_TOKEN_RENEW = 20010,
+    RAFT_REQUEST_LIMITS_SET = 20011, /* replaces the limits document (db/state/limits.h) */
 };
 
 struct raft_request {
