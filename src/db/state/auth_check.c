@@ -50,16 +50,11 @@ static enum etcd_error may_touch(struct auth *a, const struct auth_who *who, enu
 
 const char *auth_admin_role(enum auth_need need)
 {
-    switch (need) {
-    case AUTH_SNAPSHOT:
+    if (need == AUTH_SNAPSHOT)
         return ADMIN_ROLE_SNAPSHOT;
-    case AUTH_COMPACT:
+    if (need == AUTH_COMPACT)
         return ADMIN_ROLE_COMPACT;
-    case AUTH_INSPECT:
-        return ADMIN_ROLE_INSPECT;
-    default:
-        return NULL;
-    }
+    return need == AUTH_INSPECT ? ADMIN_ROLE_INSPECT : NULL;
 }
 
 static enum etcd_error may_rule(const struct auth *a, const struct auth_who *who,
