@@ -747,7 +747,8 @@ def refusals_are_told(scratch):
     for path, fields, explained in (
         (KV + "Range", {"key": b"sec\nret"}, r'user "alice" has no READ permission on "sec\x0aret"'),
         (KV + "Put", {"key": b"public/1"}, 'user "alice" has no WRITE permission on "public/1"'),
-        (KV + "Compact", {"revision": 1}, 'user "alice" does not have the root role'),
+        (KV + "Compact", {"revision": 1},
+         'user "alice" does not have the root role or the role moat:compact'),
     ):
         same(session("alice", path, **fields)[0], "PERMISSION_DENIED")
         same(session.trailers["moat-explain"], explained)
