@@ -280,7 +280,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 
 *top* [--watch [seconds]]
 	Prints a moat server's busiest prefixes, slow watchers and largest leases.
-	With authentication, *top* requires the root role.
+	With authentication, *top* requires the role root or moat:inspect, and shows only keys that the user may read.
 
 	- *--cluster*: show the status of all members instead, like `member top`
 	- *--limit*: maximum number of lines in each list (at most 100)

@@ -521,6 +521,22 @@ _DATA-DIR_/fixtures/client/crl.pem, _DATA-DIR_/fixtures/peer/crl.pem
 Only the server's user can access the data files; stop the server before copying them. To
 convert etcd's data directory, use *moat-import*(1).
 
+# RESERVED ROLES
+
+With authentication, administration requires the role *root*. Three reserved roles each allow one task without it.
+They are ordinary roles without key permissions. Create them with *moat ctl role add*, or with a *may* entry in
+*moat-access.yaml*(5). etcd gives these roles no meaning.
+
+*moat:snapshot*
+	Download a snapshot. A snapshot contains every key and all password hashes.
+
+*moat:compact*
+	Compact the history of all keys.
+
+*moat:inspect*
+	See the load (*moat ctl top*) and the member's findings (*moat doctor*). Prefixes and watchers are shown only for
+	keys that the user may read.
+
 # REVOCATION LISTS
 
 With *--pki*, the server takes revocation lists from the keys /\_moat/crl/clients and /\_moat/crl/members,
