@@ -373,6 +373,20 @@ sshd's files. While the service runs, root's *hub* commands need no options. See
 /etc/moat/hub/keys/_ACCOUNT_
 	The authorized keys. The package provides the account _moat-tunnel_ for clients.
 
+# PROTOCOL EXTENSIONS
+
+A key that has logged in can send two global requests about its own rights. *moat-probe*(1) uses them,
+because a real remote forward would reserve a name. Neither request changes anything.
+
+*check-forward@moat*
+	Asks whether the key may connect to, or listen on, one address. The reply names the deciding rule.
+	The hub logs the request only if another key owns the tunnel endpoint.
+
+*list-rules@moat*
+	Lists the addresses in the key's *permitopen* and *permitlisten* options and in the policy's grants
+	to the key. For a key without such options, the list has the addresses of *PermitOpen*,
+	*PermitListen* and the *PermitStreamLocal* keywords.
+
 # DIFFERENCES FROM SSHD
 
 Apart from connection limits and the differences below, the hub allows the same logins and forwards as

@@ -35,6 +35,7 @@ struct link {
     struct ssh_session *session;
     struct hostkey_verifier *hostkey_verifier;
     struct keyring_offer *offer; /* from the host key's verdict until it is ready */
+    struct buf user_key;         /* the last key that signed */
     struct timer timer;          /* the end of a step's time; with a reason, of the link */
     uint64_t step_ns;            /* when the step began */
     bool greeted;                /* the server's version was there at the last check */
@@ -89,6 +90,7 @@ static void finish(struct link *l, enum rc rc, char *why)
     if (l->opt.ops)
         l->opt.ops->closed(l->opt.arg, l->rc, l->why);
     timer_stop(l->env->timers, &l->timer);
+    buf_fini(&l->user_key);
     free(l->why);
     free(l);
 }
@@ -231,6 +233,8 @@ static bool on_sign(void *arg, size_t number, const char *algorithm, struct slic
                     struct buf *out)
 {
     struct link *l = arg;
+    buf_clear(&l->user_key);
+    buf_append_slice(&l->user_key, keyring_offer_key(l->offer, number));
     bool done = keyring_offer_sign(l->offer, number, algorithm, data, out);
     begin_step(l);
     return done;
@@ -507,6 +511,16 @@ struct link *link_open(const struct link_options *opt)
 struct ssh_session *link_session(const struct link *l)
 {
     return l->ready ? l->session : NULL;
+}
+
+struct slice link_user_key(const struct link *l)
+{
+    return buf_slice(&l->user_key);
+}
+
+struct io_sockaddr link_local_address(const struct link *l)
+{
+    return l->conn && *l->peer ? io_conn_local(l->conn) : (struct io_sockaddr){0};
 }
 
 void link_close(struct link *l)

@@ -4,6 +4,7 @@
 #ifndef MOAT_SSH_CLIENT_LINK_H
 #define MOAT_SSH_CLIENT_LINK_H
 
+#include "net/io/address.h"
 #include "net/io/loop.h"
 #include "ssh/client/keyring.h"
 #include "ssh/config/client.h"
@@ -38,6 +39,11 @@ struct link_options {
 struct link *link_open(const struct link_options *opt);
 /* Return the SSH session, or NULL if the `ready` callback has not been called yet. */
 struct ssh_session *link_session(const struct link *l);
+/* Return the blob of the key or certificate that logged in. Valid until the link is closed. */
+struct slice link_user_key(const struct link *l);
+/* Return the local address of a ready link. The family is AF_UNSPEC if the link does not run on a
+ * TCP connection to the host itself. */
+struct io_sockaddr link_local_address(const struct link *l);
 /* Close the link. `closed` is called with RC_CANCELED, in this loop iteration or a later one. */
 void link_close(struct link *l);
 

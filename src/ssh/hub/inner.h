@@ -406,6 +406,11 @@ void listen_review_absent(struct endpoint *e, const struct permit_login *login);
 /* Remove the tunnel endpoint and free its name. */
 void listen_release(struct endpoint *e, const char *why);
 
+/* ---- rights.c: each function answers the session's current global request ---- */
+
+void rights_check(struct client_conn *cc, struct slice body);
+void rights_list(struct client_conn *cc, struct slice body);
+
 /* ---- program.c ---- */
 
 void program_open(struct client_conn *cc, struct ssh_channel *c);

@@ -21,6 +21,7 @@ lib = static_library(folder.underscorify(), files(
   'program.c',
   'publish.c',
   'review.c',
+  'rights.c',
   'session.c',
   'status.c',
   'tenant.c',

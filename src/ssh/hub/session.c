@@ -114,6 +114,10 @@ static void on_request(void *arg, const struct ssh_request *r)
         listen_request(cc, &r->addr);
     else if (r->kind == SSH_REQUEST_CANCEL)
         listen_cancel(cc, &r->addr);
+    else if (r->kind == SSH_REQUEST_CHECK)
+        rights_check(cc, r->body);
+    else if (r->kind == SSH_REQUEST_RULES)
+        rights_list(cc, r->body);
     else if (r->kind == SSH_REQUEST_PROVE)
         cc->call =
             signer_prove(cc->hub->signer, facts->id, facts->host_key, r->keys, on_proved, cc);

@@ -10,6 +10,7 @@ lib = static_library(folder.underscorify(), files(
   'login.c',
   'match.c',
   'open.c',
+  'own_rules.c',
   'policy.c',
   'reach.c',
   'review.c',

@@ -16,6 +16,7 @@
 #define PERMIT_ALLOWED_MAX 16  /* maximum number of keys in a client's allow= command */
 
 struct permit_login;
+struct ssh_forward;
 struct sshconf_permit;
 
 struct permit_allowed {
@@ -134,6 +135,15 @@ struct permit_opening {
 
 void permit_open(const struct permit_hub *hub, const struct permit_login *login,
                  const struct address *asked, struct permit_opening *out);
+
+/* ---- A key's own rules ---- */
+
+/* List the addresses and patterns that the key's line, the permit lists of sshd_config and the
+ * policy's grants name for this login. Another rule may still deny an address. Skips the first
+ * `skip` entries, stores at most SSH_RULES_PAGE_MAX (ssh/proto/rights.h), and returns their number.
+ */
+size_t permit_own_rules(const struct permit_hub *hub, const struct permit_login *login, size_t skip,
+                        struct ssh_forward *out);
 
 /* ---- sshd's log messages for denied forwards. Both functions return out. ---- */
 

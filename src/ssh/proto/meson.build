@@ -16,6 +16,7 @@ lib = static_library(folder.underscorify(), files(
   'pattern.c',
   'private.c',
   'request.c',
+  'rights.c',
   'send.c',
   'server.c',
   'session.c',

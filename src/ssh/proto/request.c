@@ -20,6 +20,8 @@ static const struct name {
     {"hostkeys-00@openssh.com", SSH_REQUEST_HOST_KEYS},
     {PROVE, SSH_REQUEST_PROVE},
     {"keepalive@openssh.com", SSH_REQUEST_PROBE},
+    {"check-forward@moat", SSH_REQUEST_CHECK},
+    {"list-rules@moat", SSH_REQUEST_RULES},
 };
 
 static bool has_address(enum ssh_request_kind kind)
@@ -46,6 +48,7 @@ void ssh_request_send(struct ssh_session *s, const struct ssh_request *request,
     if (has_address(request->kind))
         ssh_wr_address(&body, &request->addr);
     buf_append_slice(&body, request->keys);
+    buf_append_slice(&body, request->body);
     ssh_send(s, MSG_GLOBAL_REQUEST, "tbr", names[i].text, answered != NULL, buf_slice(&body));
     if (!answered)
         return;
@@ -92,6 +95,8 @@ static bool parse(struct slice name, struct rd *r, struct ssh_request *out)
         *out = (struct ssh_request){.kind = names[i].kind};
         if (has_address(out->kind))
             out->addr = ssh_rd_address(r, names[i].is_path);
+        else if (out->kind == SSH_REQUEST_CHECK || out->kind == SSH_REQUEST_RULES)
+            out->body = rd_bytes(r, r->in.n);
         else
             out->keys = rd_bytes(r, r->in.n);
         return out->kind != SSH_REQUEST_PROBE && rd_done(r) == RC_OK;

@@ -19,12 +19,15 @@ enum ssh_request_kind {
     /* keepalive probe; the session answers it automatically, and any reply shows that the peer is
      * alive */
     SSH_REQUEST_PROBE,
+    SSH_REQUEST_CHECK, /* check-forward@moat (ssh/proto/rights.h) */
+    SSH_REQUEST_RULES, /* list-rules@moat */
 };
 
 struct ssh_request {
     enum ssh_request_kind kind;
     struct address addr; /* for LISTEN and CANCEL */
     struct slice keys;   /* for HOST_KEYS and PROVE: key blobs as consecutive SSH strings */
+    struct slice body;   /* for CHECK and RULES */
 };
 
 /* Receives the reply to a global request. rc is RC_OK if the request was granted, RC_PERMISSION if

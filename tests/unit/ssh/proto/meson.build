@@ -7,6 +7,7 @@ foreach name : [
   'krl',
   'pattern',
   'private',
+  'rights',
   'session',
   'sign',
 ]

@@ -1,0 +1,48 @@
+/* Encodes and decodes the bodies of the hub's requests about a key's own rights. */
+#include "ssh/proto/rights.h"
+
+#include "ssh/proto/wire.h"
+
+enum { ALLOWED = 1, TAKEN = 2, PUBLISHED = 4, EXPOSED = 8, STRICT = 16 };
+
+void ssh_forward_write(struct buf *out, const struct ssh_forward *f)
+{
+    buf_append_u8(out, f->listens);
+    buf_append_u8(out, f->addr.is_path);
+    ssh_wr_address(out, &f->addr);
+}
+
+struct ssh_forward ssh_forward_read(struct rd *r)
+{
+    struct ssh_forward f = {.listens = rd_u8(r)};
+    bool is_path = rd_u8(r);
+    f.addr = ssh_rd_address(r, is_path);
+    return f;
+}
+
+void ssh_forward_answer_write(struct buf *out, const struct ssh_forward_answer *a)
+{
+    buf_append_u32_big(out, (a->allowed ? ALLOWED : 0) | (a->taken ? TAKEN : 0) |
+                                (a->published ? PUBLISHED : 0) | (a->exposed ? EXPOSED : 0) |
+                                (a->strict ? STRICT : 0));
+    ssh_wr_string(out, a->text);
+    ssh_wr_string(out, a->rule);
+}
+
+enum rc ssh_forward_answer_read(struct slice body, struct ssh_forward_answer *out)
+{
+    struct rd r = {.in = body};
+    uint32_t flags = rd_u32_big(&r);
+    struct slice text = ssh_rd_string(&r);
+    struct slice rule = ssh_rd_string(&r);
+    if (r.failed)
+        return RC_MALFORMED;
+    *out = (struct ssh_forward_answer){.allowed = flags & ALLOWED,
+                                       .taken = flags & TAKEN,
+                                       .published = flags & PUBLISHED,
+                                       .exposed = flags & EXPOSED,
+                                       .strict = flags & STRICT,
+                                       .text = text,
+                                       .rule = rule};
+    return RC_OK;
+}
