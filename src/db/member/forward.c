@@ -110,7 +110,7 @@ static enum rc receive_refusal(struct member *m, struct rd *r)
         return RC_MALFORMED;
     if (p && p->term == term) /* else another leader may have it by now */
         propose_refused(m, p, known < ETCD_ERROR_COUNT ? known : ETCD_NOT_PROPOSED,
-                        why <= MEMBER_WHY_VOTERS ? (enum member_why)why : MEMBER_WHY_ERROR);
+                        why <= MEMBER_WHY_RESERVE ? (enum member_why)why : MEMBER_WHY_ERROR);
     return RC_OK;
 }
 

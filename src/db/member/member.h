@@ -165,7 +165,12 @@ enum member_why {
     MEMBER_WHY_QUOTA,
     MEMBER_WHY_SLOW_DISK, /* the disk does not keep up with the writes */
     MEMBER_WHY_MANY_KEYS, /* a request that deletes very many keys is still running */
-    MEMBER_WHY_VOTERS     /* too few voters respond */
+    MEMBER_WHY_VOTERS,    /* too few voters respond */
+    /* The request exceeds one of its user's limits (db/state/account.h). */
+    MEMBER_WHY_USER_BYTES,
+    MEMBER_WHY_USER_KEYS,
+    MEMBER_WHY_USER_LEASES,
+    MEMBER_WHY_RESERVE /* the rest of the quota is kept for other users */
 };
 
 struct member_proposal_ops {

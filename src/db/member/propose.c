@@ -5,6 +5,7 @@
 #include "db/member/conflict.h"
 #include "db/member/inner.h"
 #include "db/member/size.h"
+#include "db/state/account.h"
 #include "db/state/alarm.h"
 #include "db/state/members.h"
 
@@ -91,6 +92,30 @@ bool member_has_room(const struct member *m)
     return !m->log_full && !m->storage_full;
 }
 
+/* Only a state with every acknowledged write may refuse a request for its user's limits: the user
+ * may just have deleted keys. On other members, the check when the entry is applied is enough. */
+static bool has_all_writes(const struct member *m)
+{
+    return consensus_is_caught_up_leader(m->consensus) &&
+           state_applied(m->state) >= consensus_committed(m->consensus);
+}
+
+/* The reason for which the user's limits refuse a request, or MEMBER_WHY_ERROR if there is none. */
+static enum member_why limit_refusal(struct member *m, const struct member_proposal *p)
+{
+    struct slice entry = buf_slice(&p->waiter.entry);
+    enum pb_limit_kind kind;
+    if (p->new_bytes == 0 || limits_version(m->state) == 0)
+        return MEMBER_WHY_ERROR;
+    if (has_all_writes(m) && account_refuses(m->state, entry, p->new_bytes, &kind))
+        return kind == PB_LIMIT_KIND_BYTES  ? MEMBER_WHY_USER_BYTES
+               : kind == PB_LIMIT_KIND_KEYS ? MEMBER_WHY_USER_KEYS
+                                            : MEMBER_WHY_USER_LEASES;
+    size_t in_flight = consensus_pending_bytes(m->consensus) + m->forwarded_bytes;
+    return account_spares_quota(m->state, entry, p->new_bytes, in_flight) ? MEMBER_WHY_RESERVE
+                                                                          : MEMBER_WHY_ERROR;
+}
+
 /* Why a request cannot be proposed now. */
 static enum etcd_error refusal(struct member *m, const struct member_proposal *p,
                                enum member_why *why)
@@ -115,6 +140,9 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         *why = MEMBER_WHY_QUOTA;
         return ETCD_NO_SPACE;
     }
+    *why = limit_refusal(m, p);
+    if (*why != MEMBER_WHY_ERROR)
+        return ETCD_NO_SPACE;
     if (new_bytes > 0 && state_over_quota(m->state, new_bytes)) {
         background_raise_no_space(m);
         *why = MEMBER_WHY_QUOTA;
@@ -195,19 +223,24 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
     static const struct auth_who nobody = {0};
     struct state_reply reply = {0};
     enum member_why why = MEMBER_WHY_ERROR;
+    bool authorizes = r->who && !r->authorized;
     make_entry(m, p, r->who ? r->who : &nobody, r->field, r->body);
     p->new_bytes = r->new_bytes;
     p->deletes = r->deletes;
     if (!size_is_allowed(m, r->who ? r->who : &nobody, r->field, r->body)) {
         reply.error = ETCD_REQUEST_TOO_LARGE;
         why = MEMBER_WHY_TOO_LARGE;
-    } else {
-        reply.error = refusal(m, p, &why);
+    } else if (authorizes && limits_version(m->state) != 0) {
+        /* A denied request must not raise the NOSPACE alarm or learn the size of others' keys. */
+        reply.error = auth_authorize(m->state, r->who, r->field, r->body, &reply.denial);
+        authorizes = false;
     }
+    if (reply.error == ETCD_OK)
+        reply.error = refusal(m, p, &why);
     /* As in etcd, whoever asks. */
     if (reply.error == ETCD_OK && r->who)
         reply.error = alarm_refusal(m->state, r->field, 0);
-    if (reply.error == ETCD_OK && r->who && !r->authorized) /* and once more when it is applied */
+    if (reply.error == ETCD_OK && authorizes) /* and once more when it is applied */
         reply.error = auth_authorize(m->state, r->who, r->field, r->body, &reply.denial);
     if (reply.error != ETCD_OK) {
         finish_refused(p, &reply, why);

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "db/mvcc/inner.h"
+#include "wire/kv_codec.h"
 
 #include <stdlib.h>
 
@@ -29,10 +30,7 @@ static void below_init(struct below *s, struct slice prefix)
 
 static struct index_weight weigh(const struct kv *kv, struct slice from, const struct buf *end)
 {
-    struct index_range r = {.from = from, .to = buf_slice(end), .open_end = end->n == 0};
-    struct index_weight w;
-    index_weigh(kv->index, &r, &w);
-    return w;
+    return usage_of_range(kv, from, buf_slice(end));
 }
 
 static struct index_weight weigh_one(const struct kv *kv, struct slice key, struct buf *behind)
@@ -152,4 +150,43 @@ void usage_sort(struct usage *u)
 {
     if (u->n > 0)
         qsort(u->groups, u->n, sizeof(*u->groups), compare);
+}
+
+struct index_weight usage_of_range(const struct kv *kv, struct slice from, struct slice to)
+{
+    struct index_range r = {.from = from, .to = to, .open_end = to.n == 0};
+    struct index_weight w;
+    index_weigh(kv->index, &r, &w);
+    return w;
+}
+
+static uint64_t size_of(const struct pb_key_value *pair)
+{
+    size_t len = codec_key_value_len(pair);
+    return codec_range_prefix_len(len) + len;
+}
+
+struct put_usage usage_of_put(const struct kv *kv, const struct pb_put_request *r, int64_t lease)
+{
+    struct index_hit hit;
+    int64_t next = kv_revision(kv) + 1;
+    struct pb_key_value pair = {.key = r->key,
+                                .create_revision = next,
+                                .mod_revision = next,
+                                .version = 1,
+                                .value = r->value,
+                                .lease = r->ignore_lease ? lease : r->lease};
+    if (index_get(kv->index, r->key, INDEX_NOW, &hit) != RC_OK)
+        return (struct put_usage){0, size_of(&pair), size_of(&pair)};
+    pair.create_revision = hit.create.main;
+    pair.version = hit.version + 1;
+    struct pb_key_value same = pair;
+    same.mod_revision = hit.mod.main;
+    same.version = hit.version;
+    same.lease = lease;
+    if (!r->ignore_value)
+        return (struct put_usage){hit.size, size_of(&pair), size_of(&same)};
+    /* The value's length is not known. The prefix with the pair's length may grow by a byte. */
+    uint64_t after = hit.size + codec_key_value_len(&pair) - codec_key_value_len(&same) + 1;
+    return (struct put_usage){hit.size, after, hit.size};
 }

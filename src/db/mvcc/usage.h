@@ -52,4 +52,18 @@ void usage_range_end(struct slice prefix, struct buf *out);
 /* Sort the groups by size in bytes, largest first. Groups of equal size stay sorted by prefix. */
 void usage_sort(struct usage *u);
 
+/* Return the totals of the keys in [from, to). An empty `to` means no upper bound. */
+struct index_weight usage_of_range(const struct kv *kv, struct slice from, struct slice to);
+
+/* Sizes of a key-value pair, as index_weight counts them. */
+struct put_usage {
+    uint64_t before; /* 0 if the key does not exist */
+    uint64_t after;  /* an upper bound if the put keeps the value; exact otherwise */
+    /* The size after the put if the pair kept its revisions, its version and its lease. */
+    uint64_t same_revisions;
+};
+
+/* Predict the effect of a put in the next transaction. `lease` is the key's current lease ID. */
+struct put_usage usage_of_put(const struct kv *kv, const struct pb_put_request *r, int64_t lease);
+
 #endif

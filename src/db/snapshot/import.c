@@ -5,6 +5,8 @@
 #include "core/base/wr.h"
 #include "db/mvcc/kv.h"
 #include "db/snapshot/rows.h"
+#include "db/state/level.h"
+#include "db/state/limits_document.h"
 #include "db/state/meta.h"
 #include "db/v2store/rows.h"
 #include "wire/kv_codec.h"
@@ -198,16 +200,37 @@ static bool import_v2(void *arg, struct slice key, struct slice value)
     return add(im, TABLE_V2, key, value);
 }
 
+/* The feature level comes with the limits, so that an older release refuses the database instead of
+ * ignoring them. No entry has raised the level, so it has no mark. */
+static bool import_limits(void *arg, struct slice key, struct slice value)
+{
+    struct import *im = arg;
+    struct pb_limits_set_request row;
+    if (!slice_eq(key, SLICE_LIT(META_LIMITS)) ||
+        limits_document_parse(value, &im->arena, &row) != RC_OK || row.version == 0 ||
+        row.version > INT64_MAX)
+        return damaged(im, "a row is not a valid limits document");
+    AUTO(buf_fini) struct buf level = {0};
+    level_row_encode(LEVEL_4, (struct level_mark){0}, &level);
+    return add(im, TABLE_META, SLICE_LIT(META_LEVEL), arena_copy(&im->arena, buf_slice(&level))) &&
+           add(im, TABLE_META, key, value);
+}
+
 /* The key space first: bbolt's order does not matter here. */
 static const struct {
     const char *name;
     bool (*row)(void *arg, struct slice key, struct slice value);
     bool needed;
 } buckets[] = {
-    {"key", import_key, true},         {"meta", import_meta, true},
-    {"lease", import_lease, false},    {"alarm", import_alarm, false},
-    {"auth", import_auth, false},      {"authUsers", import_user, false},
-    {"authRoles", import_role, false}, {SNAPSHOT_V2, import_v2, false},
+    {"key", import_key, true},
+    {"meta", import_meta, true},
+    {"lease", import_lease, false},
+    {"alarm", import_alarm, false},
+    {"auth", import_auth, false},
+    {"authUsers", import_user, false},
+    {"authRoles", import_role, false},
+    {SNAPSHOT_V2, import_v2, false},
+    {SNAPSHOT_LIMITS, import_limits, false},
 };
 
 static enum rc import_bucket(struct import *im, size_t which)

@@ -358,6 +358,20 @@ static bool note_row(void *any, struct slice key, struct slice value)
     return false;
 }
 
+/* Without limits the bucket is left out: the file and its hash are etcd's. */
+static void put_limits(struct walk *w)
+{
+    struct slice row;
+    enum rc rc = w->rc == RC_OK ? meta(w, META_LIMITS, &row) : w->rc;
+    if (rc != RC_OK) {
+        w->rc = rc == RC_NOT_FOUND ? w->rc : rc;
+        return;
+    }
+    w->sink->begin(w->sink->arg, SLICE_LIT(SNAPSHOT_LIMITS));
+    put(w, SLICE_LIT(META_LIMITS), row);
+    w->sink->end(w->sink->arg);
+}
+
 /* The last bucket by name. Without v2 data it is left out: the file and its hash are etcd's. */
 static void put_v2(struct walk *w)
 {
@@ -381,6 +395,7 @@ static enum rc walk_buckets(const struct snapshot_source *src, const struct snap
             buckets[i].rows(&w);
         sink->end(sink->arg);
     }
+    put_limits(&w);
     put_v2(&w);
     return w.rc;
 }

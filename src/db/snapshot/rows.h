@@ -13,6 +13,8 @@
 #define SNAPSHOT_KEYS "key" /* the bucket that maps each revision to its KeyValue */
 /* The bucket for the rows of TABLE_V2, if there are any. etcd ignores it. */
 #define SNAPSHOT_V2 "moat_v2"
+/* The bucket for the row META_LIMITS, if it exists. etcd ignores it. */
+#define SNAPSHOT_LIMITS "moat_limits"
 /* Maximum number of users, and of roles, in a snapshot. They are sorted by name in memory while the
  * snapshot is written. */
 #define SNAPSHOT_USERS_MAX 1000000u

@@ -28,7 +28,8 @@ enum auth_need {
     AUTH_NOTHING,
     AUTH_READ,  /* read permission for a key or range */
     AUTH_WRITE, /* write permission for a key or range */
-    AUTH_LOGIN, /* any authenticated user */
+    AUTH_LOGIN, /* any authenticated caller; with `tenants`, only an existing user */
+    AUTH_OWNER, /* the lease's owner; occurs only in a denial */
     AUTH_ROOT,  /* the root role */
     /* The root role, or the reserved role for the task (wire/admin_roles.h). */
     AUTH_SNAPSHOT,
@@ -64,8 +65,13 @@ MUST_USE enum etcd_error auth_may(struct auth *a, const struct auth_who *who, en
                                   struct slice key, struct slice range_end,
                                   struct auth_denial *why);
 
-/* Check that the user has the permission for every key attached to the lease. Root always has it.
- * NULL is treated as a lease without keys. */
+/* With `tenants` (db/state/limits.h), check that the user is the lease's owner or root, or that the
+ * lease has no owner. l may be NULL. */
+MUST_USE enum etcd_error auth_may_know_lease(struct auth *a, const struct auth_who *who,
+                                             const struct lease *l, struct auth_denial *why);
+
+/* Check auth_may_know_lease, and that the user has the permission for every key attached to the
+ * lease. Root always has it. NULL is treated as a lease without keys. */
 MUST_USE enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who,
                                         enum auth_need need, struct lease *l,
                                         struct auth_denial *why);

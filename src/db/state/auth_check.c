@@ -5,8 +5,10 @@
 #include "db/state/auth_inner.h"
 #include "wire/admin_roles.h"
 
-static void compute(struct auth *a, struct auth_record *u)
+void auth_merge_permissions(struct auth *a, struct auth_record *u)
 {
+    if (u->known_at == a->changes)
+        return;
     range_set_fini(&u->read);
     range_set_fini(&u->write);
     for (size_t i = 0; i < u->user.roles_n; i++) {
@@ -25,7 +27,7 @@ static void compute(struct auth *a, struct auth_record *u)
     u->known_at = a->changes;
 }
 
-static bool is_root(const struct auth_record *u)
+bool auth_is_root(const struct auth_record *u)
 {
     return auth_has_role(&u->user, SLICE_LIT("root"));
 }
@@ -40,10 +42,9 @@ static enum etcd_error may_touch(struct auth *a, const struct auth_who *who, enu
     struct auth_record *u = auth_table_find(&a->users, who->user);
     if (!u)
         return ETCD_PERMISSION_DENIED;
-    if (is_root(u))
+    if (auth_is_root(u))
         return ETCD_OK;
-    if (u->known_at != a->changes)
-        compute(a, u);
+    auth_merge_permissions(a, u);
     const struct range_set *set = need == AUTH_READ ? &u->read : &u->write;
     return range_set_covers(set, key, range_end) ? ETCD_OK : ETCD_PERMISSION_DENIED;
 }
@@ -66,8 +67,15 @@ static enum etcd_error may_rule(const struct auth *a, const struct auth_who *who
     const struct auth_record *u = auth_table_find(&a->users, who->user);
     if (!u)
         return ETCD_USER_NOT_FOUND;
-    bool allowed = is_root(u) || (role && auth_has_role(&u->user, slice_str(role)));
+    bool allowed = auth_is_root(u) || (role && auth_has_role(&u->user, slice_str(role)));
     return allowed ? ETCD_OK : ETCD_PERMISSION_DENIED;
+}
+
+static enum etcd_error may_enter(const struct auth *a, const struct auth_who *who)
+{
+    if (who->revision == 0 && who->user.n == 0)
+        return ETCD_USER_EMPTY;
+    return !a->tenants || auth_table_find(&a->users, who->user) ? ETCD_OK : ETCD_PERMISSION_DENIED;
 }
 
 enum etcd_error auth_may(struct auth *a, const struct auth_who *who, enum auth_need need,
@@ -77,7 +85,7 @@ enum etcd_error auth_may(struct auth *a, const struct auth_who *who, enum auth_n
     if (!a->enabled || need == AUTH_NOTHING)
         return ETCD_OK;
     if (need == AUTH_LOGIN)
-        e = who->revision == 0 && who->user.n == 0 ? ETCD_USER_EMPTY : ETCD_OK;
+        e = may_enter(a, who);
     else if (need == AUTH_READ || need == AUTH_WRITE)
         e = may_touch(a, who, need, key, range_end);
     else
@@ -86,6 +94,19 @@ enum etcd_error auth_may(struct auth *a, const struct auth_who *who, enum auth_n
         *why = (struct auth_denial){
             .need = need, .user = who->user, .key = key, .range_end = range_end};
     return e;
+}
+
+enum etcd_error auth_may_know_lease(struct auth *a, const struct auth_who *who,
+                                    const struct lease *l, struct auth_denial *why)
+{
+    if (!a->enabled || !a->tenants)
+        return ETCD_OK;
+    enum etcd_error e = auth_may(a, who, AUTH_LOGIN, (struct slice){0}, (struct slice){0}, why);
+    if (e != ETCD_OK || !l || !l->owner || slice_eq(lease_owner(l), who->user) ||
+        may_rule(a, who, AUTH_ROOT) == ETCD_OK)
+        return e;
+    *why = (struct auth_denial){.need = AUTH_OWNER, .user = who->user};
+    return ETCD_PERMISSION_DENIED;
 }
 
 /* How many of the lease's newest keys were not checked yet for this user and the current
@@ -101,9 +122,10 @@ static uint64_t count_unchecked_keys(const struct auth *a, const struct auth_rec
 enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum auth_need need,
                                struct lease *l, struct auth_denial *why)
 {
-    enum etcd_error e = ETCD_OK;
-    if (!a->enabled || !l || l->key_n == 0 || may_rule(a, who, AUTH_ROOT) == ETCD_OK)
-        return ETCD_OK;
+    enum etcd_error e = auth_may_know_lease(a, who, l, why);
+    if (e != ETCD_OK || !a->enabled || !l || l->key_n == 0 ||
+        may_rule(a, who, AUTH_ROOT) == ETCD_OK)
+        return e;
     const struct auth_record *u = auth_table_find(&a->users, who->user);
     uint64_t left = count_unchecked_keys(a, u, need, l);
     const struct leased_key *k = lease_key_before(l, NULL);
@@ -235,6 +257,8 @@ static enum etcd_error authorize_message(struct authorizing *j, uint32_t field,
         {RAFT_REQUEST_AUTH_ROLE_GET, &wire_auth_role_get_request},
     };
     size_t i = 0;
+    if (field == RAFT_REQUEST_LEASE_GRANT)
+        return auth_may_know_lease(j->a, j->who, NULL, j->why);
     while (i < ARRAY_LEN(messages) && messages[i].field != field)
         i++;
     if (i == ARRAY_LEN(messages))
@@ -264,9 +288,11 @@ enum etcd_error auth_authorize_txn(struct state *s, const struct auth_who *who,
     return s->auth->enabled ? authorize_txn(&j, r) : ETCD_OK;
 }
 
-/* Only root manages users and roles, and sees lists of them. */
+/* Only root manages users, roles and limits, and sees lists of them. */
 static bool needs_root(uint32_t field)
 {
+    if (field == RAFT_REQUEST_LIMITS_SET)
+        return true;
     return field >= RAFT_REQUEST_AUTH_ENABLE && field <= RAFT_REQUEST_AUTH_ROLE_REVOKE_PERMISSION &&
            field != RAFT_REQUEST_AUTHENTICATE && field != RAFT_REQUEST_AUTH_STATUS &&
            field != RAFT_REQUEST_AUTH_USER_GET && field != RAFT_REQUEST_AUTH_ROLE_GET;

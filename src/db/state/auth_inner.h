@@ -1,4 +1,4 @@
-/* auth_inner - struct auth. Private to auth*.c, tokens.c and state.c. */
+/* auth_inner - struct auth. Private to this folder. */
 #ifndef MOAT_DB_STATE_AUTH_INNER_H
 #define MOAT_DB_STATE_AUTH_INNER_H
 
@@ -16,6 +16,7 @@ struct auth {
     struct auth_table roles;
     uint64_t revision;
     bool enabled;
+    bool tenants;     /* a copy of the switch in the limits document */
     uint64_t changes; /* changes to users and roles since startup; invalidates merged permissions */
 };
 
@@ -26,6 +27,9 @@ void auth_free(struct auth *a);
 MUST_USE enum rc auth_restore(struct auth *a, struct storage *storage, struct err *err);
 
 bool auth_has_role(const struct pb_user *u, struct slice role);
+bool auth_is_root(const struct auth_record *u);
+/* Bring u->read and u->write up to date. */
+void auth_merge_permissions(struct auth *a, struct auth_record *u);
 
 /* Return the message type of an Auth service request, or NULL if field belongs to another
  * service. */

@@ -9,6 +9,7 @@
 #define MOAT_DB_STATE_AUTH_TABLE_H
 
 #include "db/authz/range_set.h"
+#include "db/state/account.h"
 #include "db/state/pending.h"
 #include "wire/etcd.h"
 
@@ -26,6 +27,7 @@ struct auth_record {
     struct range_set read;
     struct range_set write;
     uint64_t known_at;
+    struct account account; /* of a user; not replicated */
 };
 
 struct auth_table {

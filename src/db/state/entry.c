@@ -1,6 +1,7 @@
 #include "db/state/entry.h"
 
 #include "db/state/auth_inner.h"
+#include "db/state/limits_document.h"
 #include "db/state/tokens.h"
 #include "db/v2store/request.h"
 #include "wire/kv_codec.h"
@@ -29,6 +30,7 @@ static const struct kind {
     {RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET, 2, &wire_cluster_member_attr_set_request},
     {RAFT_REQUEST_V2, 3, NULL},
     {RAFT_REQUEST_TOKEN_RENEW, LEVEL_4, NULL},
+    {RAFT_REQUEST_LIMITS_SET, LEVEL_4, &wire_limits_set_request},
     {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL}, /* the level in its body is checked instead */
     /* As in etcd, this kind changes nothing. Tests use it to check the gate. */
     {RAFT_REQUEST_DOWNGRADE_VERSION_TEST, LEVEL_NEWEST, NULL},
@@ -58,6 +60,13 @@ static bool txn_is_whole(const struct pb_txn_request *r)
     return ops_are_whole(r->success, r->success_n) && ops_are_whole(r->failure, r->failure_n);
 }
 
+static bool limits_are_whole(struct slice body)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct pb_limits_set_request set;
+    return limits_document_parse(body, &arena, &set) == RC_OK;
+}
+
 /* Checks beyond decoding. */
 static bool is_whole(const struct raft_request *r, const void *message)
 {
@@ -67,6 +76,8 @@ static bool is_whole(const struct raft_request *r, const void *message)
         return codec_put_request_parse(r->body, &put) == RC_OK;
     if (r->field == RAFT_REQUEST_TXN)
         return txn_is_whole(message);
+    if (r->field == RAFT_REQUEST_LIMITS_SET)
+        return limits_are_whole(r->body);
     if (r->field == RAFT_REQUEST_MEMBER_ALONE)
         return change->self;
     if ((r->field >= RAFT_REQUEST_MEMBER_ADD && r->field <= RAFT_REQUEST_MEMBER_REMOVE) ||

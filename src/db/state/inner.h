@@ -8,6 +8,7 @@
 #include "db/state/downgrade.h"
 #include "db/state/lessor.h"
 #include "db/state/level.h"
+#include "db/state/limits_inner.h"
 #include "db/state/members.h"
 #include "db/state/pending.h"
 #include "db/state/plan.h"
@@ -22,12 +23,14 @@ struct state {
     uint64_t applied; /* index of the last applied entry */
     uint64_t applied_term;
     int64_t quota;
-    struct arena arena; /* for decoding one entry */
+    struct arena arena;  /* for decoding one entry */
+    struct slice author; /* the user of the entry that is being applied */
     struct pending pending;
     struct leases leases;
     struct lessor lessor;
     struct alarms alarms;
     struct members members;
+    struct limits limits;
     char downgrade[DOWNGRADE_VERSION_MAX];
     struct {
         unsigned current; /* 0 if the feature level was never raised */
@@ -98,6 +101,8 @@ void apply_delete(struct state *s, const struct pb_delete_range_request *r,
 void apply_txn(struct state *s, const struct pb_txn_request *r, struct state_reply *reply);
 void apply_compaction(struct state *s, const struct pb_compaction_request *r,
                       struct state_reply *reply);
+/* Evaluate a transaction's comparisons, and append the branches that it takes to the path. */
+MUST_USE enum rc txn_decide(struct state *s, const struct pb_txn_request *r, struct path *p);
 
 /* Decode and apply a lease entry. */
 MUST_USE enum rc lease_dispatch(struct state *s, const struct raft_request *r,

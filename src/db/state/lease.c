@@ -47,8 +47,11 @@ void lease_fini(struct state *s)
 
 static void store(struct state *s, const struct lease *l)
 {
-    const struct pb_lease stored = {
-        .id = l->id, .ttl = l->ttl, .remaining_ttl = l->remaining, .granted = l->granted};
+    const struct pb_lease stored = {.id = l->id,
+                                    .ttl = l->ttl,
+                                    .remaining_ttl = l->remaining,
+                                    .granted = l->granted,
+                                    .owner = lease_owner(l)};
     uint8_t key[STORED_KEY_LEN];
     struct buf value = {0};
     store_u64_big(key, (uint64_t)l->id);
@@ -77,9 +80,12 @@ static bool load_one(void *arg, struct slice key, struct slice value)
     ld->damaged = wire_decode(&wire_lease, value, &ld->arena, &l) != RC_OK || l.id == 0 ||
                   key.n != STORED_KEY_LEN || load_u64_big(key.p) != (uint64_t)l.id || l.ttl < 0 ||
                   l.ttl > LEASE_TTL_MAX || l.remaining_ttl < 0 || l.remaining_ttl > l.ttl;
-    if (!ld->damaged)
-        leases_add(ld->leases, l.id, l.ttl, l.granted)->remaining = l.remaining_ttl;
-    return !ld->damaged;
+    if (ld->damaged)
+        return false;
+    struct lease *added = leases_add(ld->leases, l.id, l.ttl, l.granted);
+    added->remaining = l.remaining_ttl;
+    leases_set_owner(ld->leases, added, l.owner);
+    return true;
 }
 
 enum rc lease_restore(struct state *s, struct err *err)
@@ -108,9 +114,11 @@ static void apply_grant(struct state *s, const struct pb_lease_grant_request *r,
         reply->error = ETCD_LEASE_TTL_TOO_LARGE;
     else if (leases_find(&s->leases, r->id))
         reply->error = ETCD_LEASE_EXIST;
-    if (reply->error != ETCD_OK)
+    if (reply->error != ETCD_OK || !account_admit_grant(s, reply))
         return;
     struct lease *l = leases_add(&s->leases, r->id, r->ttl > 0 ? r->ttl : 1, s->applied);
+    if (limits_are_active(s))
+        leases_set_owner(&s->leases, l, s->author);
     store(s, l);
     lessor_granted(&s->lessor, l);
     env_count(s->env, leases_granted, 1);

@@ -15,6 +15,14 @@ struct leased_key {
     uint8_t bytes[];
 };
 
+/* Exists while the user has a lease. */
+struct lease_owner {
+    struct map_node node;
+    size_t leases;
+    size_t n;
+    uint8_t name[];
+};
+
 struct slice leased_key_bytes(const struct leased_key *k)
 {
     return slice_of(k->bytes, k->n);
@@ -24,6 +32,7 @@ void leases_init(struct leases *ls, struct rng *rng)
 {
     map_init(&ls->ids, rng);
     map_init(&ls->keys, rng);
+    ls->owners = ls->ids; /* empty, with the same hash key */
     for (size_t i = 0; i < LEASE_SIZES; i++)
         list_init(&ls->sizes[i]);
     list_init(&ls->taken);
@@ -40,6 +49,7 @@ void leases_fini(struct leases *ls)
     }
     map_fini(&ls->ids);
     map_fini(&ls->keys);
+    map_fini(&ls->owners);
 }
 
 static uint64_t hash_id(const struct leases *ls, int64_t id)
@@ -104,7 +114,48 @@ void leases_remove(struct leases *ls, struct lease *l)
         unbind(ls, CONTAINER_OF(item, struct leased_key, link));
     list_remove(&l->sized);
     map_remove(&ls->ids, &l->node);
+    if (l->owner && --l->owner->leases == 0) {
+        map_remove(&ls->owners, &l->owner->node);
+        free(l->owner);
+    }
     free(l);
+}
+
+static struct lease_owner *find_owner(const struct leases *ls, struct slice user)
+{
+    uint64_t hash = map_hash(&ls->owners, user);
+    for (struct map_node *n = map_find(&ls->owners, hash); n; n = map_find_next(n)) {
+        struct lease_owner *o = CONTAINER_OF(n, struct lease_owner, node);
+        if (slice_eq(slice_of(o->name, o->n), user))
+            return o;
+    }
+    return NULL;
+}
+
+void leases_set_owner(struct leases *ls, struct lease *l, struct slice user)
+{
+    must(!l->owner);
+    if (user.n == 0)
+        return;
+    l->owner = find_owner(ls, user);
+    if (!l->owner) {
+        l->owner = mem_zalloc(sizeof(*l->owner) + user.n);
+        l->owner->n = user.n;
+        memcpy(l->owner->name, user.p, user.n);
+        map_add(&ls->owners, &l->owner->node, map_hash(&ls->owners, user));
+    }
+    l->owner->leases++;
+}
+
+struct slice lease_owner(const struct lease *l)
+{
+    return l->owner ? slice_of(l->owner->name, l->owner->n) : (struct slice){0};
+}
+
+size_t leases_owned_by(const struct leases *ls, struct slice user)
+{
+    const struct lease_owner *o = find_owner(ls, user);
+    return o ? o->leases : 0;
 }
 
 static struct leased_key *find_key(const struct leases *ls, struct slice key, uint64_t hash)
@@ -189,7 +240,7 @@ void leases_take(struct leases *ls, struct leased_key *const *keys, size_t n)
 
 const struct lease *leases_of_key(const struct leases *ls, struct slice key)
 {
-    const struct leased_key *k = find_key(ls, key, map_hash(&ls->keys, key));
+    const struct leased_key *k = leases_find_key(ls, key);
     return k ? k->lease : NULL;
 }
 
@@ -354,6 +405,7 @@ uint64_t leases_hash(const struct leases *ls)
     for (const struct lease *l = leases_after(ls, NULL); l; l = leases_after(ls, l)) {
         uint64_t h = mix(0xcbf29ce484222325u, (uint64_t)l->id);
         h = mix(mix(mix(h, (uint64_t)l->ttl), (uint64_t)l->remaining), l->granted);
+        h = mix_bytes(h, lease_owner(l));
         sum += h;
         list_each (item, &l->keys)
             sum += mix_bytes(h, leased_key_bytes(CONTAINER_OF(item, struct leased_key, link)));

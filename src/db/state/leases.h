@@ -1,9 +1,9 @@
 /* leases - the table of leases and of the keys attached to them.
  *
- * A lease's ID, its TTL, the seconds remaining at the last checkpoint, and its keys are replicated.
- * A key is attached to at most one lease. Each lease also has a deadline (db/state/lessor.h), which
- * only the leader knows. Invariants: every attached key's lease is in the table, and key_n is the
- * number of a lease's keys. */
+ * A lease's ID, its TTL, the seconds remaining at the last checkpoint, its owner and its keys are
+ * replicated. A key is attached to at most one lease. Each lease also has a deadline
+ * (db/state/lessor.h), which only the leader knows. Invariants: every attached key's lease is in
+ * the table, and key_n is the number of a lease's keys. */
 #ifndef MOAT_DB_STATE_LEASES_H
 #define MOAT_DB_STATE_LEASES_H
 
@@ -52,7 +52,8 @@ struct lease {
     int64_t remaining; /* seconds left at the last checkpoint; 0 means the full TTL */
     /* Index of the entry that granted the lease. It is needed because IDs can be reused. */
     uint64_t granted;
-    struct list keys; /* in the order in which they were attached */
+    struct lease_owner *owner; /* NULL if the lease has none */
+    struct list keys;          /* in the order in which they were attached */
     size_t key_n;
     struct list sized; /* link in one of the lists of leases.sizes */
     uint64_t bound;    /* total number of keys ever attached */
@@ -63,6 +64,7 @@ struct lease {
 struct leases {
     struct map ids;
     struct map keys;
+    struct map owners;
     struct list sizes[LEASE_SIZES]; /* leases by size class, for leases_biggest */
     struct list taken;              /* detached keys that leases_tidy frees gradually */
     uint64_t last_granted;          /* index of the last entry that granted a lease */
@@ -76,6 +78,12 @@ struct lease *leases_find(const struct leases *ls, int64_t id);
 struct lease *leases_add(struct leases *ls, int64_t id, int64_t ttl, uint64_t granted);
 /* Remove a lease and detach its keys. */
 void leases_remove(struct leases *ls, struct lease *l);
+
+/* Record the user who granted a lease that has no owner yet. An empty name changes nothing. */
+void leases_set_owner(struct leases *ls, struct lease *l, struct slice user);
+/* Return the name of the lease's owner, which is empty if there is none. */
+struct slice lease_owner(const struct lease *l);
+size_t leases_owned_by(const struct leases *ls, struct slice user);
 
 /* Attach a key to the lease with this ID, and detach it from any other lease. If no such lease
  * exists (as for ID 0), the key is only detached. */

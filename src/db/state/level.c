@@ -38,6 +38,13 @@ struct level_mark state_level_mark(const struct state *s)
     return s->level.first;
 }
 
+void level_row_encode(unsigned level, struct level_mark first, struct buf *out)
+{
+    buf_append_u32(out, level);
+    buf_append_u64(out, first.mark);
+    buf_append_u64(out, first.index);
+}
+
 unsigned state_founding_level(const struct state *s)
 {
     return s->level.founding;
@@ -63,9 +70,7 @@ enum rc level_dispatch(struct state *s, const struct raft_request *r)
     s->level.current = raise.level;
     if (s->level.first.mark == 0)
         s->level.first = (struct level_mark){raise.mark, s->applied};
-    buf_append_u32(&row, raise.level);
-    buf_append_u64(&row, s->level.first.mark);
-    buf_append_u64(&row, s->level.first.index);
+    level_row_encode(raise.level, s->level.first, &row);
     pending_put(&s->pending, TABLE_META, SLICE_LIT(META_LEVEL), buf_slice(&row));
     buf_fini(&row);
     return RC_OK;

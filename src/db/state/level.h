@@ -11,7 +11,7 @@
 #include "core/base/rc.h"
 
 #define LEVEL_BASE   3u /* moat 0.2; the feature level of a cluster until it is first raised */
-#define LEVEL_4      4u /* moat 0.3; adds token digests, token renewals and a random history ID */
+#define LEVEL_4      4u /* moat 0.3; adds token digests and renewals, a history ID, and limits */
 #define LEVEL_NEWEST LEVEL_4
 
 struct state;
@@ -33,12 +33,14 @@ const char *level_release(unsigned level);
 unsigned state_level(const struct state *s);
 
 /* The random number in the entry that first raised the cluster feature level, and that entry's
- * index. Both are 0 if the feature level was never raised. */
+ * index. Both are 0 if no entry has raised the feature level. */
 struct level_mark {
     uint64_t mark;
     uint64_t index;
 };
 struct level_mark state_level_mark(const struct state *s);
+/* Append the value of the row META_LEVEL. */
+void level_row_encode(unsigned level, struct level_mark first, struct buf *out);
 
 /* Return the highest feature level that this member supported when it bootstrapped the cluster.
  * Returns 0 if the member joined later, or bootstrapped the cluster with moat 0.2 or older. The

@@ -7,9 +7,12 @@
 #define MOAT_DB_STATE_LIMITS_H
 
 #include "wire/etcd.h"
+#include "wire/status.h"
 
 #define LIMIT_KINDS 8          /* number of values of enum pb_limit_kind */
 #define LIMIT_NONE  UINT64_MAX /* unlimited */
+/* The outcome of a RAFT_REQUEST_LIMITS_SET entry whose version is no longer the current one. */
+#define LIMITS_VERSION_CHANGED ETCD_INVALID_AUTH_MGMT
 
 struct state;
 
@@ -64,7 +67,7 @@ struct limit_excess {
     bool refused; /* false if the limit only reports */
 };
 
-/* Report a request beyond a limit of any kind: log it at a limited rate, count it, and call the
+/* Report a request beyond a limit of any kind: log it at a limited rate, and call the
  * observer. Only the member that serves the client calls this, so each request is reported once. */
 void limits_report(struct state *s, const struct limit_excess *e);
 /* Set the one observer of limits_report. fn may be NULL. */

@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'account.c',
   'alarm.c',
   'auth.c',
   'auth_check.c',
@@ -12,6 +13,8 @@ lib = static_library(folder.underscorify(), files(
   'leases.c',
   'lessor.c',
   'level.c',
+  'limits.c',
+  'limits_document.c',
   'members.c',
   'meta.c',
   'pending.c',

@@ -29,6 +29,8 @@
 /* Holds the feature level that this member supported at bootstrap (u32, state_founding_level),
  * followed by the member's ID (u64). */
 #define META_FOUNDING_LEVEL "foundingLevel"
+/* The limits document and its version (moatpb.LimitsSetRequest); absent while it is empty. */
+#define META_LIMITS "limits"
 
 /* Key length of a stored user or role. The key is a big-endian number. */
 #define AUTH_ROW_KEY_LEN 8

@@ -23,6 +23,7 @@ struct state *state_new(const struct state_options *opt)
     s->auth = auth_new(&s->pending, tokens_new(s));
     s->quota = opt->quota_bytes;
     lease_init(s);
+    limits_init(s);
     s->v2 = v2_store_new(opt->env->rng);
     flush_init(s);
     return s;
@@ -33,6 +34,7 @@ void state_free(struct state *s)
     if (!s)
         return;
     flush_fini(s);
+    limits_fini(s);
     auth_free(s->auth);
     lease_fini(s);
     kv_free(s->kv);
@@ -75,6 +77,8 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
         rc = auth_restore(s->auth, s->opt.storage, err);
     if (rc == RC_OK)
         rc = tokens_restore(s, err);
+    if (rc == RC_OK)
+        rc = limits_restore(s, err);
     if (rc != RC_OK)
         return rc;
     s->applied = meta.applied_index;
@@ -105,12 +109,15 @@ static bool permitted(const struct state *s, uint32_t field, size_t cost, struct
 
 /* Ignore an unknown request, as etcd does. A newer member must not propose one before all members
  * know it. */
-static void apply_other(struct state *s, const struct raft_request *r, struct state_reply *reply)
+static enum rc apply_other(struct state *s, const struct raft_request *r, struct state_reply *reply)
 {
+    if (r->field == RAFT_REQUEST_LIMITS_SET)
+        return limits_dispatch(s, r, reply);
     if (r->field == RAFT_REQUEST_TOKEN_RENEW)
         tokens_apply_renewal(s, r->body);
     else if (!auth_apply(s, r, reply))
         log_debug(s->env->log, "state.unknown_request", "field", U64(r->field));
+    return RC_OK;
 }
 
 static void dispatch(struct state *s, const struct raft_request *r, struct state_reply *reply)
@@ -177,7 +184,7 @@ static void dispatch(struct state *s, const struct raft_request *r, struct state
         rc = level_dispatch(s, r);
         break;
     default:
-        apply_other(s, r, reply);
+        rc = apply_other(s, r, reply);
         break;
     }
     must(rc == RC_OK); /* it was decoded before it was proposed */
@@ -207,6 +214,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         enum rc rc = raft_request_parse(body, &r);
         must(rc == RC_OK);
         const struct auth_who who = {r.username, r.auth_revision};
+        s->author = r.username;
         answer->error = entry_level(r.field) > state_level(s)
                             ? ETCD_NOT_CAPABLE
                             : alarm_refusal(s, r.field, 0); /* whoever asks */
@@ -261,6 +269,8 @@ uint64_t state_hash(struct state *s)
     h = members_hash(&s->members, h);
     if (state_level(s) > LEVEL_BASE)
         h = fnv_add(fnv_add(h, state_level(s)), s->level.first.mark);
+    if (s->limits.version != 0)
+        h = fnv_add(h, crc32c(0, buf_slice(&s->limits.row)));
     uint64_t digest = 0;
     (void)v2_digest(s->v2, v2_index(s->v2), &digest);
     h = fnv_add(fnv_add(fnv_add(h, v2_index(s->v2)), v2_admin_index(s->v2)), digest);

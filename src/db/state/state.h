@@ -14,6 +14,7 @@
 #include "db/mvcc/kv.h"
 #include "db/mvcc/range.h"
 #include "db/state/auth.h"
+#include "db/state/limits.h"
 #include "db/v2store/error.h"
 
 /* maximum time before an applied change is written to the database */
@@ -108,6 +109,8 @@ struct state_reply {
     enum etcd_error error;
     /* Explains ETCD_PERMISSION_DENIED. Borrows from the entry or request. */
     struct auth_denial denial;
+    /* The user's limit that the request exceeded, if any. Borrows from the entry. */
+    struct limit_excess excess;
     struct buf body;      /* the encoded response message, when error is ETCD_OK */
     int64_t sweep;        /* if not 0, respond only once state_swept is true for this revision */
     struct v2_outcome v2; /* outcome of a v2 write, whose body is JSON */

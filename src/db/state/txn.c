@@ -94,7 +94,7 @@ static enum rc compare_holds(struct state *s, const struct pb_compare *c, bool *
 
 /* ---- The branches taken, and what they do ---- */
 
-static enum rc decide(struct state *s, const struct pb_txn_request *r, struct path *p)
+enum rc txn_decide(struct state *s, const struct pb_txn_request *r, struct path *p)
 {
     bool success = true;
     enum rc rc = RC_OK;
@@ -104,7 +104,7 @@ static enum rc decide(struct state *s, const struct pb_txn_request *r, struct pa
     struct branch b = branch_of(r, success);
     for (size_t i = 0; i < b.n && rc == RC_OK; i++)
         if (b.ops[i].request_case == PB_OP_TXN)
-            rc = decide(s, b.ops[i].request_txn, p);
+            rc = txn_decide(s, b.ops[i].request_txn, p);
     return rc;
 }
 
@@ -392,7 +392,7 @@ static bool begin_txn(struct carrying *c, const struct pb_txn_request *r, struct
                       enum rc *rc)
 {
     struct validating j = {.s = c->s, .path = c->path};
-    *rc = decide(c->s, r, c->path);
+    *rc = txn_decide(c->s, r, c->path);
     if (*rc == RC_OK)
         reply->error = validate_txn(&j, r);
     return *rc == RC_OK && reply->error == ETCD_OK;
@@ -419,7 +419,7 @@ void apply_txn(struct state *s, const struct pb_txn_request *r, struct state_rep
     struct path path = {0};
     struct carrying c = carrying_of(s, &path, reply);
     bool goes = begin_txn(&c, r, reply, &rc);
-    if (!goes) {
+    if (!goes || !account_admit_txn(s, r, &path, reply)) {
         finish_write(&c, rc, reply);
     } else if (!plan_txn(s, &path, r)) {
         kv_begin(s->kv);
@@ -449,7 +449,7 @@ void apply_put(struct state *s, const struct pb_put_request *r, struct state_rep
 {
     struct validating j = {.s = s};
     reply->error = validate_put(&j, r);
-    if (reply->error != ETCD_OK)
+    if (reply->error != ETCD_OK || !account_admit_put(s, r, reply))
         return;
     struct pb_response_header h = state_header(s, reply->raft_term);
     struct carrying c = carrying_of(s, NULL, reply);

@@ -50,8 +50,7 @@ bool access_has_users(void *arg)
 
 /* ---- What a refusal says ---- */
 
-/* Printable, quoted, cut when long. */
-static void append_quoted(struct buf *out, struct slice s)
+void access_append_quoted(struct buf *out, struct slice s)
 {
     buf_append_u8(out, '"');
     for (size_t i = 0; i < s.n && i < SHOWN_MAX; i++) {
@@ -66,19 +65,26 @@ static void append_quoted(struct buf *out, struct slice s)
 static void append_keys(struct buf *out, const struct auth_denial *why)
 {
     bool open = kv_range_is_open(why->range_end);
-    append_quoted(out, why->key);
+    access_append_quoted(out, why->key);
     if (open) {
         buf_append_str(out, " and all keys after it");
     } else if (why->range_end.n > 0) {
         buf_append_str(out, " up to but excluding ");
-        append_quoted(out, why->range_end);
+        access_append_quoted(out, why->range_end);
     }
 }
 
 static void explain_denial(struct buf *out, const struct auth_denial *why)
 {
     buf_append_str(out, "user ");
-    append_quoted(out, why->user);
+    access_append_quoted(out, why->user);
+    if (why->need == AUTH_LOGIN || why->need == AUTH_OWNER) {
+        buf_append_str(out,
+                       why->need == AUTH_LOGIN
+                           ? " does not exist, and this cluster serves only its users (tenants)"
+                           : " does not own the lease (tenants)");
+        return;
+    }
     if (why->need != AUTH_READ && why->need != AUTH_WRITE) {
         buf_append_str(out, " does not have the root role");
         if (auth_admin_role(why->need))
@@ -102,20 +108,23 @@ static const char *explain_error(enum etcd_error e)
                                        : NULL;
 }
 
+static const char *need_name(enum auth_need need)
+{
+    if (need == AUTH_READ || need == AUTH_WRITE)
+        return need == AUTH_READ ? "read" : "write";
+    return need == AUTH_LOGIN ? "user" : need == AUTH_OWNER ? "owner" : "root";
+}
+
 static void log_denial(struct api *a, struct rpc_call *call, const struct auth_denial *why)
 {
     struct buf keys = {0};
     if (!log_limit_first(&a->denials, why->user, call->method->spec->path))
         return;
-    bool root = why->need != AUTH_READ && why->need != AUTH_WRITE;
-    if (!root)
+    if (why->need == AUTH_READ || why->need == AUTH_WRITE)
         append_keys(&keys, why);
     log_warn(a->opt.env->log, a->denials.event, "user", BYTES(why->user), "method",
-             STR(call->method->spec->path), "needs",
-             STR(root                     ? "root"
-                 : why->need == AUTH_READ ? "read"
-                                          : "write"),
-             "keys", BYTES(buf_slice(&keys)));
+             STR(call->method->spec->path), "needs", STR(need_name(why->need)), "keys",
+             BYTES(buf_slice(&keys)));
     buf_fini(&keys);
 }
 

@@ -52,6 +52,9 @@ MUST_USE bool access_allows(struct api *a, struct rpc_call *call, enum auth_need
 MUST_USE bool access_allows_txn(struct api *a, struct rpc_call *call,
                                 const struct pb_txn_request *r);
 
+/* Append a name or key for an explanation: printable, quoted, and cut if it is long. */
+void access_append_quoted(struct buf *out, struct slice s);
+
 /* Log a denial and answer the call with the error e. why may be NULL. */
 void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
                  const struct auth_denial *why);

@@ -12,6 +12,7 @@ lib = static_library(folder.underscorify(), files(
   'latency.c',
   'lease.c',
   'level.c',
+  'limits.c',
   'lock.c',
   'lock_waiter.c',
   'maintenance.c',

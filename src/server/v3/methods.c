@@ -2,6 +2,7 @@
  * and message types. */
 #include "server/v3/inner.h"
 #include "server/v3/level.h"
+#include "server/v3/limits.h"
 #include "server/v3/watch.h"
 
 #define SERVE(name, ...) [METHOD_##name] = {&wire_methods[METHOD_##name], __VA_ARGS__}
@@ -57,6 +58,8 @@ const struct rpc_method api_methods[METHOD_COUNT] = {
     SERVE(USAGE, serve_usage),
     SERVE(LEVEL_GET, serve_level_get),
     SERVE(LEVEL_RAISE, serve_level_raise),
+    SERVE(LIMITS_GET, serve_limits_get),
+    SERVE(LIMITS_SET, serve_limits_set),
     SERVE(CAMPAIGN, serve_campaign, &campaign_ops),
     SERVE(LEADER, serve_leader),
     SERVE(OBSERVE, serve_observe, &observe_ops),

@@ -5,6 +5,8 @@
 #include "server/v3/inner.h"
 #include "server/v3/latency.h"
 
+#include <inttypes.h>
+
 struct write { /* in its call's arena */
     struct member_proposal proposal;
     struct api *api;
@@ -37,6 +39,14 @@ const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum membe
         return "an earlier request that deletes many keys is still running";
     case MEMBER_WHY_VOTERS:
         return api_explain_voters(a);
+    case MEMBER_WHY_USER_BYTES:
+    case MEMBER_WHY_USER_KEYS:
+    case MEMBER_WHY_USER_LEASES:
+        return "the request exceeds one of its user's limits";
+    case MEMBER_WHY_RESERVE:
+        return "the database has nearly reached --quota-backend-bytes, and the rest is kept for "
+               "users who have written little since the last compaction; no alarm was raised; ask "
+               "the operator to compact";
     }
     return NULL;
 }
@@ -70,10 +80,61 @@ static void write_late(struct member_proposal *p, enum member_why why)
     rpc_fail_early(w->call, ETCD_TIMEOUT, api_explain_late(w->api, why));
 }
 
+/* The leader sends only the kind of limit for which it refused to propose a request. */
+static struct limit_excess excess_of(const struct write *w, enum member_why why)
+{
+    struct auth_who who;
+    struct limit_excess e = {.refused = true,
+                             .kind = why == MEMBER_WHY_USER_BYTES  ? PB_LIMIT_KIND_BYTES
+                                     : why == MEMBER_WHY_USER_KEYS ? PB_LIMIT_KIND_KEYS
+                                                                   : PB_LIMIT_KIND_LEASES};
+    if (access_caller(w->api, w->call, &who) != ETCD_OK)
+        return (struct limit_excess){0};
+    e.user = who.user;
+    e.limit = limits_of(w->api->state, who.user).max[e.kind];
+    return e.limit == LIMIT_NONE ? (struct limit_excess){0} : e;
+}
+
+static void refuse_excess(const struct write *w, const struct limit_excess *e)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct user_usage used = limits_usage(w->api->state, e->user);
+    bool leases = e->kind == PB_LIMIT_KIND_LEASES;
+    buf_append_str(&text, "user ");
+    access_append_quoted(&text, e->user);
+    buf_printf(&text,
+               " would exceed its limit of %" PRIu64 " %s (%" PRIu64 " in use); no alarm was "
+               "raised; %s, or ask the operator to raise the limit",
+               e->limit, limit_kind_name(e->kind),
+               leases                          ? used.leases
+               : e->kind == PB_LIMIT_KIND_KEYS ? used.keys
+                                               : used.bytes,
+               leases ? "revoke leases" : "delete keys");
+    buf_append_u8(&text, 0);
+    rpc_fail_etcd(w->call, ETCD_NO_SPACE, (const char *)text.p);
+}
+
+/* Report a write beyond its user's limits. Returns true if it was refused and is now answered. */
+static bool handle_excess(const struct write *w, struct state_reply *reply, enum member_why why)
+{
+    bool early = why >= MEMBER_WHY_USER_BYTES && why <= MEMBER_WHY_USER_LEASES;
+    struct limit_excess e = early ? excess_of(w, why) : reply->excess;
+    if (e.user.n == 0)
+        return false;
+    limits_report(w->api->state, &e);
+    if (!e.refused)
+        return false;
+    buf_fini(&reply->body);
+    refuse_excess(w, &e);
+    return true;
+}
+
 static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
     struct write *w = CONTAINER_OF(p, struct write, proposal);
     count_duration(w, why == MEMBER_WHY_ERROR && reply->error != ETCD_LEADER_CHANGED);
+    if (handle_excess(w, reply, why))
+        return;
     if (w->then)
         w->then(w->arg, reply);
     else if (why != MEMBER_WHY_ERROR)

@@ -1,0 +1,47 @@
+/* account - checks a user's writes against the limits on bytes, keys and leases.
+ *
+ * The check that counts is made when an entry is applied. It is exact, so all members agree, and
+ * concurrent writes cannot add up beyond a limit. The leader makes the same check before it
+ * proposes, so that a refused write normally creates no entry.
+ *
+ * Weighing all ranges of a user for each put would cost more than the put. Each account therefore
+ * holds an upper bound of the usage, and the ranges are weighed only when the bound reaches the
+ * limit. The bounds are local to a member and never change the result. */
+#ifndef MOAT_DB_STATE_ACCOUNT_H
+#define MOAT_DB_STATE_ACCOUNT_H
+
+#include "db/state/limits.h"
+
+/* The last 1/ACCOUNT_RESERVE_PARTS of the quota is closed to each limited user who has written more
+ * than 1/ACCOUNT_SHARE_PARTS of the quota since the last compaction. */
+#define ACCOUNT_RESERVE_PARTS 10u
+#define ACCOUNT_SHARE_PARTS   100u
+
+struct space {
+    uint64_t bytes;
+    uint64_t keys;
+};
+
+/* Part of a user's record. Private to this folder. */
+struct account {
+    uint64_t generation; /* limits_generation for which the next five fields are valid */
+    struct user_limits limits;
+    bool weighed; /* bound and shared_at are set */
+    bool alone;   /* no other user with an account may write this user's keys */
+    /* The usage is at most bound, plus the growth of limits.shared since shared_at. */
+    struct space bound;
+    struct space shared_at;
+    uint64_t written;  /* bytes that the user's entries have cost since that compaction */
+    int64_t compacted; /* the revision of a compaction */
+};
+
+/* Return true if an entry would now be refused for exceeding an enforced limit, which is stored in
+ * *kind. The entry must be well-formed and authorized. cost is member_request.new_bytes. */
+bool account_refuses(struct state *s, struct slice entry, size_t cost, enum pb_limit_kind *kind);
+
+/* Return true if an entry must be refused so that its user does not fill the database and raise
+ * the NOSPACE alarm for everybody. Only users with an enforced limit on bytes, keys, writes or
+ * write-bytes are refused. in_flight is the size of the entries that are not applied yet. */
+bool account_spares_quota(struct state *s, struct slice entry, size_t cost, size_t in_flight);
+
+#endif
