@@ -45,14 +45,21 @@ const char *probe_report_printf(struct probe_report *r, const char *fmt, ...)
     return copy(r, text);
 }
 
+static struct key_set copy_keys(struct arena *a, struct key_set keys)
+{
+    struct key_interval *v = arena_alloc(a, keys.n * sizeof(*v));
+    for (size_t i = 0; i < keys.n; i++)
+        v[i] = (struct key_interval){arena_copy(a, keys.v[i].from), arena_copy(a, keys.v[i].to)};
+    return (struct key_set){v, keys.n};
+}
+
 void probe_report_add(struct probe_report *r, const struct probe_finding *finding)
 {
     struct probe_finding f = *finding;
     f.action = copy(r, f.action);
     f.target = copy(r, f.target);
     f.detail = copy(r, f.detail);
-    f.key = arena_copy(&r->arena, f.key);
-    f.end = arena_copy(&r->arena, f.end);
+    f.keys = copy_keys(&r->arena, f.keys);
     r->v = mem_realloc(r->v, (r->n + 1) * sizeof(*r->v));
     r->v[r->n++] = f;
 }
@@ -189,6 +196,19 @@ static void put_text(struct json_writer *w, const char *name, const char *text)
         json_put_value(w, name, STR(text));
 }
 
+static void put_keys(struct json_writer *w, struct key_set keys)
+{
+    json_begin_array(w, "keys");
+    for (size_t i = 0; i < keys.n; i++) {
+        json_begin_object(w, NULL);
+        json_base64(json_next(w, "from"), keys.v[i].from);
+        if (keys.v[i].to.n > 0)
+            json_base64(json_next(w, "to"), keys.v[i].to);
+        json_end(w);
+    }
+    json_end(w);
+}
+
 static void put_finding(struct json_writer *w, const struct probe_finding *f)
 {
     json_begin_object(w, NULL);
@@ -198,10 +218,8 @@ static void put_finding(struct json_writer *w, const struct probe_finding *f)
     if (f->line)
         JSON_PUT(w, "line", U64(f->line));
     put_text(w, "detail", f->detail);
-    if (f->has_keys) {
-        json_base64(json_next(w, "key"), f->key);
-        json_base64(json_next(w, "end"), f->end);
-    }
+    if (f->keys.n > 0)
+        put_keys(w, f->keys);
     json_end(w);
 }
 

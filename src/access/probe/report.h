@@ -5,7 +5,7 @@
 #ifndef MOAT_ACCESS_PROBE_REPORT_H
 #define MOAT_ACCESS_PROBE_REPORT_H
 
-#include "core/base/arena.h"
+#include "access/rights/key_set.h"
 #include "core/base/buf.h"
 
 enum probe_verdict {
@@ -24,11 +24,7 @@ struct probe_finding {
     enum probe_verdict verdict;
     unsigned line;      /* the line of the file that gives the right, or 0 */
     const char *detail; /* the cause, printed after the verdict, or NULL */
-    /* The exact keys [key, end) of a read or a write, for the JSON form. An empty `end` means no
-     * upper bound. */
-    bool has_keys;
-    struct slice key;
-    struct slice end;
+    struct key_set keys; /* the exact keys of a read or a write, for the JSON form */
 };
 
 struct probe_report {

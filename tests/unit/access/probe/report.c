@@ -65,14 +65,14 @@ static void test_json_has_the_exact_keys(void **state)
     (void)state;
     AUTO(probe_report_fini) struct probe_report r = {.url = "http://a:1"};
     AUTO(buf_fini) struct buf out = {0};
-    probe_report_add(&r, &(struct probe_finding){"read", "k", PROBE_UNDECIDED, .has_keys = true,
-                                                 .key = SLICE_LIT("\xff")});
+    const struct key_interval keys = {.from = SLICE_LIT("\xff")};
+    probe_report_add(&r, &(struct probe_finding){"read", "k", PROBE_UNDECIDED, .keys = {&keys, 1}});
     probe_report_json(&r, false, &out);
     buf_append_u8(&out, 0);
     assert_string_equal((char *)out.p,
                         "{\"url\":\"http://a:1\",\"status\":2,\"notes\":[],\"findings\":[{"
                         "\"action\":\"read\",\"target\":\"k\",\"verdict\":\"unknown\","
-                        "\"key\":\"/w==\",\"end\":\"\"}]}\n");
+                        "\"keys\":[{\"from\":\"/w==\"}]}]}\n");
 }
 
 int main(void)
