@@ -29,8 +29,8 @@ static void identify_server(struct probe_run *p)
     a = probe_link_call(&p->link, METHOD_STATUS, &(struct pb_status_request){0}, &status);
     p->quota_checks_all = a.outcome != OUTCOME_ALLOWED || is_before_etcd_3_6(status.version);
     if (a.outcome == OUTCOME_ALLOWED)
-        p->report->server = probe_report_printf(p->report, "etcd %s",
-                                                key_text_word_str(&p->arena, status.version));
+        p->report->server =
+            probe_report_printf(p->report, "etcd %s", key_text_word_str(&p->arena, status.version));
 }
 
 static void describe_caller(struct probe_run *p)

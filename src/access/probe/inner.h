@@ -32,10 +32,10 @@ struct probe_run {
     struct probe_report *report;
     struct probe_link link;
     struct arena arena;
-    bool moat; /* the server is moat, not etcd */
+    bool moat;             /* the server is moat, not etcd */
     bool quota_checks_all; /* the server may apply its quota to transactions without a put */
     enum probe_standing standing;
-    struct slice name; /* the user that the credential names; empty without a credential */
+    struct slice name;        /* the user that the credential names; empty without a credential */
     struct probe_answer root; /* the answer to a request that only root may make */
     struct probe_roles roles;
     const struct access_user *stated; /* the file's entry for `name`, or NULL */

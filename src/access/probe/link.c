@@ -243,7 +243,8 @@ struct probe_answer probe_link_fetch(struct probe_link *l, const char *path, con
                                               .content_type = json ? "application/json" : NULL,
                                               .body = slice_str(json ? json : ""),
                                               .response_max = PROBE_RESPONSE_MAX,
-                                              .tls = l->to->tls ? client_tls_new(&tls, &err) : NULL};
+                                              .tls =
+                                                  l->to->tls ? client_tls_new(&tls, &err) : NULL};
     if (l->to->tls && !opt.tls)
         return failure(l, OUTCOME_UNKNOWN, "%s", err.text);
     uint64_t deadline_ns = blocking_deadline(l->timeout_ms);

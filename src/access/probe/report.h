@@ -22,8 +22,8 @@ struct probe_finding {
     const char *action; /* one word: "read", "compact", "reach" */
     const char *target; /* what the action applies to, such as a pattern or an address, or NULL */
     enum probe_verdict verdict;
-    unsigned line;      /* the line of the file that gives the right, or 0 */
-    const char *detail; /* the cause, printed after the verdict, or NULL */
+    unsigned line;       /* the line of the file that gives the right, or 0 */
+    const char *detail;  /* the cause, printed after the verdict, or NULL */
     struct key_set keys; /* the exact keys of a read or a write, for the JSON form */
 };
 

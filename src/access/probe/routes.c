@@ -28,13 +28,12 @@ static void try_gateway(struct probe_run *p)
                                                          : "the JSON gateway needs no token for it";
     const char *body;
     bool given = u && key_set_covers(u->read, key_interval_all());
-    report_route(p,
-                 (struct probe_finding){"gateway", "read *",
-                                        probe_report_verdict(p->report, true, given),
-                                        .detail = given ? NULL : cause},
-                 probe_link_fetch(&p->link, "/v3/kv/range",
-                                  "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"count_only\":true}",
-                                  &body));
+    report_route(
+        p,
+        (struct probe_finding){"gateway", "read *", probe_report_verdict(p->report, true, given),
+                               .detail = given ? NULL : cause},
+        probe_link_fetch(&p->link, "/v3/kv/range",
+                         "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"count_only\":true}", &body));
     given = u && access_user_may(u, ACCESS_MAY_ROOT);
     report_route(p,
                  (struct probe_finding){"gateway", "root",
@@ -62,9 +61,10 @@ static void try_pages(struct probe_run *p)
 
 static void try_anonymous_calls(struct probe_run *p, struct probe_link *l)
 {
-    const char *cause = p->standing == STANDING_AUTH_OFF
-                            ? "authentication is disabled"
-                            : "the server, or a proxy, treats clients without a credential as a user";
+    const char *cause =
+        p->standing == STANDING_AUTH_OFF
+            ? "authentication is disabled"
+            : "the server, or a proxy, treats clients without a credential as a user";
     struct probe_answer read = probe_try_read(l, key_interval_all());
     if (read.error == ETCD_PERMISSION_DENIED)
         read = (struct probe_answer){OUTCOME_UNKNOWN, read.error, cause};
@@ -91,10 +91,10 @@ static void try_anonymously(struct probe_run *p)
     if (rc == RC_OK)
         try_anonymous_calls(p, &l);
     else
-        probe_report_add(p->report, &(struct probe_finding){
-                                        "anonymous", "connect",
-                                        rc == RC_PERMISSION ? PROBE_DENIED : PROBE_UNDECIDED,
-                                        .detail = err.text});
+        probe_report_add(
+            p->report, &(struct probe_finding){"anonymous", "connect",
+                                               rc == RC_PERMISSION ? PROBE_DENIED : PROBE_UNDECIDED,
+                                               .detail = err.text});
     probe_link_close(&l);
 }
 

@@ -118,7 +118,8 @@ static enum rc set_login(const struct credential *who, struct arena *arena,
         return read_password(arena, &opt->password, err);
     opt->password = opt->user;
     opt->user = slice_take_until(&opt->password, ':');
-    return opt->user.n > 0 ? RC_OK : err_set(err, RC_INVALID, "--user has no name before the colon");
+    return opt->user.n > 0 ? RC_OK
+                           : err_set(err, RC_INVALID, "--user has no name before the colon");
 }
 
 int probe_command_etcd(const struct probe_command *c, struct probe_report *report)

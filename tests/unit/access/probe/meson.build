@@ -1,5 +1,6 @@
 foreach name : [
   'report',
+  'target',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

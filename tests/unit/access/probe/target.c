@@ -27,13 +27,33 @@ static void test_lists_ranges_and_wildcards_are_refused(void **state)
 {
     (void)state;
     static const char *const urls[] = {
-        "https://a:1,https://b:1", "a:1,b:1",        "https://a,b:1",  "https://a b:1",
-        "https://10.0.0.0/24",     "10.0.0.0/24:1",  "10.0.0.1-20:1",  "https://10.0.0.*:1",
-        "https://*.example:1",     "http://{a,b}:1", "http://a:1-9",   "http://a:1,2",
-        "http://a:*",              "http://a:0",     "http://a:65536", "http://0.0.0.0:1",
-        "http://[::]:1",           "http://[a-c]:1", "http://:1",      "unix:///run/*.sock",
-        "unix://a,unix://b",       "ssh://a@h,b@i",  "ssh://a@h:1-9",  "ssh://a@10.0.0.0/8",
-        "ssh://a@h,ssh://b@i",     "http://a:",      "",
+        "https://a:1,https://b:1",
+        "a:1,b:1",
+        "https://a,b:1",
+        "https://a b:1",
+        "https://10.0.0.0/24",
+        "10.0.0.0/24:1",
+        "10.0.0.1-20:1",
+        "https://10.0.0.*:1",
+        "https://*.example:1",
+        "http://{a,b}:1",
+        "http://a:1-9",
+        "http://a:1,2",
+        "http://a:*",
+        "http://a:0",
+        "http://a:65536",
+        "http://0.0.0.0:1",
+        "http://[::]:1",
+        "http://[a-c]:1",
+        "http://:1",
+        "unix:///run/*.sock",
+        "unix://a,unix://b",
+        "ssh://a@h,b@i",
+        "ssh://a@h:1-9",
+        "ssh://a@10.0.0.0/8",
+        "ssh://a@h,ssh://b@i",
+        "http://a:",
+        "",
     };
     for (size_t i = 0; i < ARRAY_LEN(urls); i++) {
         struct err err = {0};
@@ -46,9 +66,9 @@ static void test_other_mistakes_are_named_without_the_password(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"https://a", "has no port"},           {"ftp://a:1", "unknown scheme"},
-        {"http://ann:secret@a:1", "--user"},    {"http://ann:/secret@a:1", "--user"},
-        {"ssh://ann:secret@a", "use -i KEY"},   {"unix://", "no socket path"},
+        {"https://a", "has no port"},         {"ftp://a:1", "unknown scheme"},
+        {"http://ann:secret@a:1", "--user"},  {"http://ann:/secret@a:1", "--user"},
+        {"ssh://ann:secret@a", "use -i KEY"}, {"unix://", "no socket path"},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct err err = {0};

@@ -1,0 +1,152 @@
+moat-probe(1)
+
+# NAME
+
+moat-probe - report what your own credential can really do on one server
+
+# SYNOPSIS
+
+*moat probe* _URL_ [*--cert* _FILE_ *--key* _FILE_] [*--user* _NAME_[:_PASSWORD_]] [*--access* _FILE_] [_OPTION_ ...]
+
+# DESCRIPTION
+
+*moat probe* logs in to the server at _URL_, tries each operation in a form that changes nothing, and prints what the
+server allowed. With *--access*, it compares the result with an access file (*moat-access.yaml*(5)), and fails if the
+credential can do more than the file says.
+
+_URL_ is *https://*_HOST_*:*_PORT_, *http://*_HOST_*:*_PORT_, *unix://*_PATH_ or *unixs://*_PATH_. The server may be moat or
+etcd 3.4 to 3.7. *moat probe* connects only to this server. It accepts no lists, ranges or wildcards of hosts or ports,
+follows no member list or redirect, and logs in once, with the password that you give.
+
+# OPTIONS
+
+*--access* _FILE_
+	Compare with the entry of the credential's user in _FILE_, or in standard input if _FILE_ is *-*. A user without an
+	entry has no rights.
+
+*--strict*
+	Also fail on the verdicts _missing_ and _inherent_.
+
+*--cert* _FILE_, *--key* _FILE_
+	The client certificate and its private key.
+
+*--user* _NAME_[:_PASSWORD_], *--password* _PASSWORD_
+	Log in with a password. A missing password is read from the terminal or from standard input. If you also give a
+	certificate, the report shows the rights of _NAME_; probe the certificate's own user separately.
+
+*--cacert* _FILE_
+	The CAs that verify the server. The default is the first of: ETCDCTL\_CACERT, servers.pem or ca.pem in the directory
+	of the certificate, the CAs of the client directory if it lists _URL_, and the system's CAs.
+
+*--insecure-skip-tls-verify*
+	Do not verify the server's certificate.
+
+*--command-timeout* _TIME_
+	The timeout for each attempt. The default is 30s.
+
+*--quota-backend-bytes* _N_
+	The quota of an etcd 3.4 or 3.5 that does not serve /metrics at _URL_. See *EFFECTS ON THE SERVER*.
+
+*-w*, *--write-out* *json*
+	Print one object with _url_, _server_, _user_, _file_, _status_ (the exit status), _notes_ and _findings_. Each finding
+	has _action_ and _verdict_, and where they apply _target_, _line_, _detail_ and _keys_. _keys_ is a list of intervals
+	with the base64 keys _from_ (included) and _to_ (excluded; absent if there is no upper bound).
+
+If no option gives a credential, *moat probe* uses the variables ETCDCTL\_CERT, ETCDCTL\_KEY, ETCDCTL\_USER and
+ETCDCTL\_PASSWORD, or else the client directory if it lists _URL_, or else no credential. The report names the source.
+The server is never taken from a variable or a default.
+
+# VERDICTS
+
+The names are those of the JSON form. The words of the text form follow in parentheses.
+
+_allowed_, _denied_
+	The server agrees with the file, or the file says nothing about the operation.
+
+_excess_ (ALLOWED, but not in the file)
+	The credential can do more than the file says. The finding names the responsible roles.
+
+_missing_ (DENIED, but in the file)
+	The file gives a right that the server does not. This is usual before *moat access apply*, and for *may:* entries
+	other than root on etcd.
+
+_inherent_ (allowed by the server itself)
+	No access file can remove the right. etcd 3.4 lets every client compact, and v3 users do not protect its v2 API.
+
+_unknown_ (could not tell)
+	The attempt proves nothing, for example after a timeout. A request that a rate limit refuses is repeated until it
+	times out, and never counts as denied.
+
+_not-tried_ (not tried)
+	The operation has no harmless form, or the server does not have it.
+
+# ATTEMPTS ON MOAT AND ETCD
+
+*read*, *write*
+	The probe reads the user's own roles, and cuts the key space at each bound of the user's permissions on the server and
+	in the file. It then tries each piece, so it finds a permission that is one key wide. A read only counts keys. A write
+	is a delete in the failure branch of a transaction without comparisons: the server authorizes that branch, but never
+	executes it.
+
+	If the roles cannot be read, as behind a proxy that logs in with its own certificate, a denied range can still contain
+	allowed keys. Its verdict is then _unknown_.
+
+	*moat invite* lets a user read /\_moat/cert/_NAME_, which holds the user's public certificate. That permission is
+	never in excess.
+
+*root*
+	Lists the users.
+
+*snapshot*
+	Starts a snapshot, and cancels it at the first message. Nothing is saved. A snapshot contains every key.
+
+*compact*
+	Requests the compaction of a future revision.
+
+*inspect*
+	Requests the findings of *moat doctor* from a moat server.
+
+*status*, *leases*, *members*, *alarms*
+	Request the status or the list. An access file does not control these operations, except that with *tenants: true*
+	they are in excess for a certificate whose name is not a user.
+
+*gateway*
+	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
+
+*v2*, *metrics*
+	Request a missing v2 key and /metrics, with the certificate but without a password.
+
+*anonymous*
+	Connects without the certificate and the password, and tries to count all keys and to compact.
+
+# EFFECTS ON THE SERVER
+
+Keys, revisions, leases, alarms, users and roles stay as they are. The attempts count towards the user's rate limits, and
+the server may log the denials. Write attempts and a login pass through the Raft log, like any other request of their kind.
+
+If the database of etcd 3.4 has reached its quota, any transaction raises the NOSPACE alarm. On etcd before 3.6, the probe
+therefore reads the quota from /metrics, and tries no write if the quota is unknown or less than 64 KiB away. It cannot see
+the other members' databases, so do not probe such a cluster while another member is at its quota.
+
+# EXIT STATUS
+
+*0*
+	The probe is complete, and found nothing beyond the file. Without *--access*, no right is in excess.
+
+*1*
+	A right is in excess, or *--strict* failed.
+
+*2*
+	An attempt proved nothing, the connection or the login failed, or the command line or the file is invalid.
+
+# EXAMPLES
+
+Check that the certificate of a monitoring job has only the rights in the file:
+
+```
+moat probe https://10.0.0.1:2379 --cert monitor/cert.pem --key monitor/key.pem --access access.yaml
+```
+
+# SEE ALSO
+
+*moat*(1), *moat-access*(1), *moat-access.yaml*(5), *moat-doctor*(1)
