@@ -11,6 +11,7 @@
 #define ACCESS_FILE_BYTES_MAX (64 << 20)
 #define ACCESS_FILE_DEPTH_MAX 16      /* nesting of YAML lists and mappings */
 #define ACCESS_FILE_NODES_MAX 4000000 /* YAML nodes, with an alias counted as its contents */
+#define ACCESS_FILE_TESTS_MAX 1000000 /* one for each user and question */
 
 /* {0} is valid for access_file_fini. The struct may be moved. */
 struct access_file {
@@ -26,6 +27,7 @@ struct access_file {
     const char *const *warnings;
     size_t warnings_n;
     struct arena arena;
+    struct arena nodes; /* the YAML tree, to which the fields above refer */
 };
 
 /* Read a file, or standard input if path is "-". Error messages start with PATH:LINE:COLUMN. */

@@ -7,9 +7,11 @@
 #include "access/rights/model.h"
 #include "core/base/buf.h"
 
-/* Append a user name, for use as a key under `users:` or in a test. A name that is not valid UTF-8
- * becomes {hex: '6162ff'}. */
+/* Append a user name. A name that is not valid UTF-8 becomes {hex: '6162ff'}. */
 void access_write_name(struct buf *out, struct slice name);
+/* Append "  NAME:", the start of a user's entry under `users:`. A name that is too long for that
+ * form takes two lines, as in "  ? NAME\n  :". */
+void access_write_user_key(struct buf *out, struct slice name);
 /* Append 'KEY' or 'PREFIX*' if that is exact. Otherwise append {key: K}, {prefix: K}, {from: K} or
  * {from: K, to: K}, where K is a string or {hex: '...'}. */
 void access_write_pattern(struct buf *out, struct key_interval keys);

@@ -9,8 +9,14 @@
 #include "access/rights/key_set.h"
 #include "core/base/buf.h"
 
-/* Append bytes in double quotes, with the escapes \" \\ \n \r \t and \xNN. */
+/* Return the length of the longest prefix that consists of visible characters and spaces. */
+size_t key_text_printable_len(struct slice bytes);
+
+/* Append bytes in double quotes, with the escapes \" \\ \n \r \t, \xNN for another byte and \uNNNN
+ * for an invisible character. For valid UTF-8, the result is also a YAML string. */
 void key_text_quoted(struct buf *out, struct slice bytes);
+/* Read what key_text_quoted wrote from the front of *text. Returns false if it is malformed. */
+MUST_USE bool key_text_unquote(struct slice *text, struct buf *out);
 /* Append a key or a user name. It is quoted only if it could be misread: if it is empty, contains a
  * blank, a comma or a byte that needs an escape, or ends with "*". */
 void key_text_word(struct buf *out, struct slice bytes);

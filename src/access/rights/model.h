@@ -117,5 +117,7 @@ struct access_limits access_user_limits(const struct access_model *m, const stru
 const char *access_mode_name(enum access_mode mode);
 const char *access_may_name(enum access_may what);
 const char *access_limit_name(enum access_limit limit);
+bool access_limit_is_size(enum access_limit limit); /* it counts bytes */
+bool access_limit_is_rate(enum access_limit limit); /* it counts per second */
 
 #endif

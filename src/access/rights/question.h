@@ -23,10 +23,12 @@ struct access_question {
 MUST_USE enum rc access_pattern_parse(struct arena *a, struct slice text, struct key_interval *out,
                                       struct err *err);
 /* Parse "read PATTERN", "write PATTERN", "reach ADDRESS", "listen ADDRESS" or a word of `may:`. The
- * error gives only the reason. */
+ * key or prefix may be quoted as by key_text_quoted. The error gives only the reason. */
 MUST_USE enum rc access_question_parse(struct arena *a, struct slice text,
                                        struct access_question *out, struct err *err);
 void access_question_text(struct buf *out, const struct access_question *q); /* for people */
+const char *access_question_verb(const struct access_question *q);           /* its first word */
+bool access_question_is_ssh(const struct access_question *q);                /* REACH or LISTEN */
 
 /* How much of a question, which can name many keys or addresses, a user is allowed. The strings
  * are for people, and safe to print. */
@@ -36,7 +38,11 @@ struct access_answer {
     /* If `some`: an allowed example, and the line and the text of the rule that allows it. */
     struct slice allowed; /* a key or an address; empty for MAY */
     unsigned line;
-    const char *rule; /* such as "read: /a" or "may: root" */
+    const char *rule;  /* such as "read: /a" or "may: root" */
+    struct slice role; /* of the grant, if it comes from a cluster */
+    /* The user has no such read permission, but may take a snapshot, which contains every key.
+     * `some` is then set, and `all` is not. */
+    bool by_snapshot;
     /* If not `all`: a refused example. */
     struct slice refused;
 };

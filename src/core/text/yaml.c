@@ -44,6 +44,7 @@ static struct yml_node convert(const yaml_node_t *from, const struct yml_node *a
                           .text = SLICE_LIT("")};
     if (from->type == YAML_SCALAR_NODE) {
         to.plain = from->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+        to.double_quoted = from->data.scalar.style == YAML_DOUBLE_QUOTED_SCALAR_STYLE;
         struct slice text = slice_of(from->data.scalar.value, from->data.scalar.length);
         to.text = slice_of(arena_string(a, text), text.n);
     } else if (from->type == YAML_SEQUENCE_NODE) {
@@ -102,4 +103,19 @@ bool yml_check(struct slice text, int depth_max, struct yml_error *error)
         }
     }
     return true;
+}
+
+bool yml_find_tag(struct slice text, struct yml_position *at)
+{
+    AUTO(yml_fini) struct yml_reader r;
+    yml_init(&r, text);
+    for (bool more = slice_has_byte(text, '!'); more;) {
+        AUTO(yaml_token_delete) yaml_token_t token = {0};
+        more = yaml_parser_scan(r.parser, &token) && token.type != YAML_STREAM_END_TOKEN;
+        if (token.type == YAML_TAG_TOKEN) {
+            *at = position_of(token.start_mark);
+            return true;
+        }
+    }
+    return false;
 }
