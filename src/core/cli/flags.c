@@ -47,6 +47,10 @@ static void list_set(struct flag_value *v, const char *text)
 {
     if (!v->changed)
         list_clear(v);
+    if (v->flag->unsplit) {
+        list_add(v, slice_str(text));
+        return;
+    }
     while (*text) {
         size_t n = strcspn(text, ",");
         list_add(v, slice_of(text, n));

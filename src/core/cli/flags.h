@@ -20,6 +20,7 @@ struct flag {
     const char *help;
     char letter;   /* the short option, or 0 */
     bool required; /* the option must be given */
+    bool unsplit;  /* for FLAG_STRINGS: each use adds one value, which may contain commas */
 };
 
 /* The current value of an option. */
