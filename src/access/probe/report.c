@@ -142,7 +142,8 @@ static void append_findings(const struct probe_report *r, struct buf *out)
         const struct probe_finding *f = &r->v[i];
         append_column(out, f->action, action_columns);
         append_column(out, f->target, target_columns);
-        buf_append_str(out, verdicts[f->verdict].text);
+        buf_append_str(out, f->verdict == PROBE_EXCESS && !r->file ? "ALLOWED"
+                                                                   : verdicts[f->verdict].text);
         if (f->line)
             buf_printf(out, f->verdict == PROBE_ALLOWED ? ", as in line %u" : " (line %u)",
                        f->line);
@@ -166,7 +167,7 @@ static void append_summary(const struct probe_report *r, bool strict, struct buf
         buf_printf(out, "%zu right%s beyond ", excess, excess == 1 ? "" : "s");
     else
         buf_append_str(out, undecided > 0 ? "found nothing beyond " : "nothing beyond ");
-    append_shown(out, r->file);
+    append_shown(out, r->file ? r->file : "forwarding between single addresses");
     append_count(out, count(r, PROBE_MISSING), "right", "of the file missing on the server");
     append_count(out, count(r, PROBE_INHERENT), "right", "that no access file can remove");
     append_count(out, undecided, "attempt", "without a definite answer");
@@ -184,7 +185,7 @@ void probe_report_text(const struct probe_report *r, bool strict, struct buf *ou
         append_line(out, "note:   ", r->notes[i]);
     buf_append_u8(out, '\n');
     append_findings(r, out);
-    if (r->file)
+    if (r->file || r->forwards_only)
         append_summary(r, strict, out);
 }
 

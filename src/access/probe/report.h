@@ -32,6 +32,7 @@ struct probe_report {
     const char *file;   /* the name of the access file, or NULL; not copied */
     const char *server; /* the program that answered, or NULL; see probe_report_printf */
     const char *user;   /* whom the server took the credential for, or NULL */
+    bool forwards_only; /* without a file, the findings judge an SSH key as a key for tunnels */
     struct probe_finding *v;
     size_t n;
     const char **notes;

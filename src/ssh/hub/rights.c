@@ -52,7 +52,9 @@ void rights_check(struct client_conn *cc, struct slice body)
         check_listen(cc, &f.addr);
     } else {
         permit_open(&cc->hub->permit, &cc->login, &f.addr, &o);
-        answer(cc, &o.verdict, (struct ssh_forward_answer){0});
+        const char *policy = cc->hub->permit.policy->path;
+        bool granted = policy && o.verdict.at.file && strcmp(o.verdict.at.file, policy) == 0;
+        answer(cc, &o.verdict, (struct ssh_forward_answer){.leads_further = o.dials || granted});
     }
 }
 

@@ -3,7 +3,7 @@
 
 #include "ssh/proto/wire.h"
 
-enum { ALLOWED = 1, TAKEN = 2, PUBLISHED = 4, EXPOSED = 8, STRICT = 16 };
+enum { ALLOWED = 1, TAKEN = 2, PUBLISHED = 4, EXPOSED = 8, STRICT = 16, LEADS_FURTHER = 32 };
 
 void ssh_forward_write(struct buf *out, const struct ssh_forward *f)
 {
@@ -24,7 +24,7 @@ void ssh_forward_answer_write(struct buf *out, const struct ssh_forward_answer *
 {
     buf_append_u32_big(out, (a->allowed ? ALLOWED : 0) | (a->taken ? TAKEN : 0) |
                                 (a->published ? PUBLISHED : 0) | (a->exposed ? EXPOSED : 0) |
-                                (a->strict ? STRICT : 0));
+                                (a->strict ? STRICT : 0) | (a->leads_further ? LEADS_FURTHER : 0));
     ssh_wr_string(out, a->text);
     ssh_wr_string(out, a->rule);
 }
@@ -42,6 +42,7 @@ enum rc ssh_forward_answer_read(struct slice body, struct ssh_forward_answer *ou
                                        .published = flags & PUBLISHED,
                                        .exposed = flags & EXPOSED,
                                        .strict = flags & STRICT,
+                                       .leads_further = flags & LEADS_FURTHER,
                                        .text = text,
                                        .rule = rule};
     return RC_OK;

@@ -22,11 +22,14 @@ struct ssh_forward {
 };
 
 struct ssh_forward_answer {
-    bool allowed;      /* by the hub's rules */
-    bool taken;        /* the rules allow the listener, but another key owns its name */
-    bool published;    /* the listener would be a real port or socket */
-    bool exposed;      /* the listener would be bound to an address other than loopback */
-    bool strict;       /* the hub runs with --strict-openssh */
+    bool allowed;   /* by the hub's rules */
+    bool taken;     /* the rules allow the listener, but another key owns its name */
+    bool published; /* the listener would be a real port or socket */
+    bool exposed;   /* the listener would be bound to an address other than loopback */
+    bool strict;    /* the hub runs with --strict-openssh */
+    /* the connection may lead to a real service, or the policy allows it; false if the key can
+     * reach only a tunnel endpoint of its own account */
+    bool leads_further;
     struct slice text; /* the hub's explanation; borrowed */
     struct slice rule; /* the rule that decided, with its file and line; borrowed */
 };

@@ -28,8 +28,8 @@ static void an_answer_keeps_its_flags_and_may_grow(void **state)
 {
     (void)state;
     AUTO(buf_fini) struct buf body = {0};
-    struct ssh_forward_answer a = {true, false,           true,           false,
-                                   true, SLICE_INIT("t"), SLICE_INIT("r")};
+    struct ssh_forward_answer a = {true,  false,           true,           false, true,
+                                   false, SLICE_INIT("t"), SLICE_INIT("r")};
     ssh_forward_answer_write(&body, &a);
     assert_true(slice_eq(buf_slice(&body), SLICE_LIT("\0\0\0\x15\0\0\0\1t\0\0\0\1r")));
     for (size_t n = 0; n < body.n; n++)
