@@ -1,0 +1,87 @@
+#include "access/rights/quota.h"
+
+#include "access/rights/key_text.h"
+
+#include <inttypes.h>
+
+static uint64_t add(uint64_t x, uint64_t y)
+{
+    return x > UINT64_MAX - y ? UINT64_MAX : x + y;
+}
+
+static uint64_t history(const struct access_space *s, uint64_t retention_s)
+{
+    uint64_t product;
+    return __builtin_mul_overflow(s->write_bytes, retention_s, &product) ? UINT64_MAX : product;
+}
+
+struct access_space access_space_of(const struct access_model *m, struct arena *a)
+{
+    struct access_space s = {.unbounded = arena_alloc(a, (m->users_n + 1) * sizeof(void *))};
+    for (size_t i = 0; i < m->users_n; i++) {
+        const struct access_user *u = &m->users[i];
+        struct access_limits l = access_user_limits(m, u);
+        uint64_t bytes = l.value[ACCESS_LIMIT_BYTES];
+        uint64_t rate = l.value[ACCESS_LIMIT_WRITE_BYTES];
+        bool root = u->may[ACCESS_MAY_ROOT];
+        if (u->write.n == 0 || (root && bytes == 0 && rate == 0))
+            continue;
+        s.writers++;
+        s.bytes = add(s.bytes, bytes);
+        s.write_bytes = add(s.write_bytes, rate);
+        if (!root && (bytes == 0 || rate == 0 || l.enforce == ACCESS_OFF))
+            s.unbounded[s.unbounded_n++] = u;
+    }
+    return s;
+}
+
+uint64_t access_space_needed(const struct access_space *s, uint64_t retention_s)
+{
+    return add(s->bytes, history(s, retention_s));
+}
+
+void access_space_explain_user(struct buf *out, const struct access_model *m,
+                               const struct access_user *u)
+{
+    struct access_limits l = access_user_limits(m, u);
+    bool bytes = l.value[ACCESS_LIMIT_BYTES] > 0;
+    bool rate = l.value[ACCESS_LIMIT_WRITE_BYTES] > 0;
+    key_text_word(out, u->name);
+    buf_printf(out, " can fill any quota: the user in line %u can write, but ", u->line);
+    if (bytes && rate)
+        buf_append_str(out, "its limits are only reported (enforce: false)");
+    else if (bytes)
+        buf_append_str(out, "has no write-bytes limit, which bounds the history");
+    else
+        buf_printf(out, "has no bytes limit%s", rate ? "" : " and no write-bytes limit");
+}
+
+/* Append a size in the units of the access file, rounded to a tenth if it is not whole. */
+static void put_size(struct buf *out, uint64_t n)
+{
+    static const char units[] = "BKMGTPE";
+    unsigned power = 0;
+    while (units[power + 1] && n >> 10 * (power + 1) > 0)
+        power++;
+    uint64_t one = UINT64_C(1) << 10 * power;
+    if (n % one == 0)
+        buf_printf(out, "%" PRIu64 "%c", n / one, units[power]);
+    else
+        buf_printf(out, "%.1f%c", (double)n / (double)one, units[power]);
+}
+
+void access_space_explain(struct buf *out, const struct access_space *s, uint64_t quota,
+                          uint64_t retention_s)
+{
+    uint64_t needed = access_space_needed(s, retention_s);
+    buf_append_str(out, "the limits allow ");
+    put_size(out, needed);
+    buf_append_str(out, " (");
+    put_size(out, s->bytes);
+    buf_append_str(out, " of keys, and ");
+    put_size(out, s->write_bytes);
+    buf_printf(out, "/s of history for %" PRIu64 " s), which is ", retention_s);
+    put_size(out, needed > quota ? needed - quota : quota - needed);
+    buf_printf(out, " %s than the quota of ", needed > quota ? "more" : "less");
+    put_size(out, quota);
+}
