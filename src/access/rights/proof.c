@@ -23,10 +23,10 @@ struct prover {
     struct access_space space;
     /* The current test. */
     const struct access_test *test;
-    size_t number;         /* counted from 1 */
-    size_t *seen;          /* for each user, the last test that listed or found that user */
+    size_t number;          /* counted from 1 */
+    size_t *seen;           /* for each user, the last test that listed or found that user */
     struct user_list found; /* users that break it */
-    size_t room;           /* how many users it may name */
+    size_t room;            /* how many users it may name */
 };
 
 enum rc access_ask(const struct access_claims *c, const struct access_user *u,
@@ -45,7 +45,6 @@ enum rc access_ask(const struct access_claims *c, const struct access_user *u,
 
 void access_answer_cite(struct buf *out, const struct access_answer *answer)
 {
-    buf_append_str(out, "allowed by ");
     if (answer->line > 0) {
         buf_printf(out, "line %u", answer->line);
     } else if (answer->role.n > 0) {
@@ -97,7 +96,8 @@ static void fail_user(struct prover *p, const struct access_user *u, struct acce
     } else {
         buf_append_str(&text, " can ");
         put_action(&text, &p->test->question, answer.allowed);
-        buf_append_str(&text, answer.by_snapshot ? " through a snapshot, " : ", ");
+        buf_append_str(&text, answer.by_snapshot ? " through a snapshot" : "");
+        buf_append_str(&text, ", allowed by ");
         access_answer_cite(&text, &answer);
     }
     add_failure(p, u, answer, buf_slice(&text));
@@ -161,7 +161,8 @@ static const struct user_list *candidates(struct prover *p, const struct access_
         return list;
     list->v = arena_alloc(p->arena, (m->users_n + 1) * sizeof(void *));
     for (size_t i = 0; i < m->users_n; i++)
-        if (q->kind == ACCESS_ASK_MAY ? access_user_may(&m->users[i], q->may) : m->users[i].ssh_n > 0)
+        if (q->kind == ACCESS_ASK_MAY ? access_user_may(&m->users[i], q->may)
+                                      : m->users[i].ssh_n > 0)
             list->v[list->n++] = &m->users[i];
     return list;
 }
@@ -234,9 +235,10 @@ static void prove_fits(struct prover *p)
     if (s->unbounded_n > p->room)
         fail_more(p);
     if (t->retention_s == 0 && s->writers > 0)
-        buf_append_str(&text, "nothing compacts the history, so it outgrows any quota; start the "
-                              "servers with --auto-compaction-retention=1h, and add `retention: 1h` "
-                              "to this test");
+        buf_append_str(&text,
+                       "nothing compacts the history, so it outgrows any quota; start the "
+                       "servers with --auto-compaction-retention=1h, and add `retention: 1h` "
+                       "to this test");
     else if (access_space_needed(s, t->retention_s) > t->quota)
         access_space_explain(&text, s, t->quota, t->retention_s);
     if (text.n > 0)

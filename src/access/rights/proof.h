@@ -19,7 +19,7 @@ struct access_failure {
 struct access_proof {
     const struct access_failure *failures; /* in the order of the tests */
     size_t failures_n;
-    size_t failed; /* the number of tests with a failure */
+    size_t failed;                       /* the number of tests with a failure */
     const struct access_test *undecided; /* set if access_prove fails */
 };
 
@@ -40,7 +40,7 @@ MUST_USE enum rc access_ask(const struct access_claims *c, const struct access_u
                             const struct access_question *q, struct arena *a,
                             struct access_answer *out, struct err *err);
 
-/* Append "allowed by line 4 (read: /a)" for an answer that has `some` set. */
+/* Append "line 4 (read: /a)" or "the role app (read: /a)" for an answer that has `some` set. */
 void access_answer_cite(struct buf *out, const struct access_answer *answer);
 
 #endif

@@ -153,25 +153,22 @@ bool access_question_is_ssh(const struct access_question *q)
 
 /* ---- answers ---- */
 
-static void cite_may(const struct access_user *u, enum access_may may, struct arena *a,
-                     struct access_answer *out)
+struct access_answer access_answer_of_may(const struct access_user *u, enum access_may may,
+                                          struct arena *a)
 {
     AUTO(buf_fini) struct buf rule = {0};
     buf_printf(&rule, "may: %s", access_may_name(may));
-    out->some = true;
-    out->line = u->may_line[may];
-    out->rule = arena_string(a, buf_slice(&rule));
+    return (struct access_answer){
+        .some = true, .line = u->may_line[may], .rule = arena_string(a, buf_slice(&rule))};
 }
 
-static void cite_grant(const struct access_grant *g, struct arena *a, struct access_answer *out)
+struct access_answer access_answer_of_grant(const struct access_grant *g, struct arena *a)
 {
     AUTO(buf_fini) struct buf rule = {0};
     buf_printf(&rule, "%s: ", access_mode_name(g->mode));
     key_text_interval(&rule, g->keys);
-    out->some = true;
-    out->line = g->line;
-    out->rule = arena_string(a, buf_slice(&rule));
-    out->role = g->role;
+    return (struct access_answer){
+        .some = true, .line = g->line, .rule = arena_string(a, buf_slice(&rule)), .role = g->role};
 }
 
 static struct access_answer answer_keys(const struct access_user *u, enum access_mode mode,
@@ -179,20 +176,20 @@ static struct access_answer answer_keys(const struct access_user *u, enum access
 {
     struct key_set allowed = key_set_within(a, access_user_keys(u, mode), keys);
     struct key_set refused = key_set_subtract(a, (struct key_set){&keys, 1}, allowed);
-    struct access_answer out = {.all = refused.n == 0};
-    if (refused.n > 0)
-        out.refused = key_set_example(a, refused);
+    struct access_answer out = {0};
     if (allowed.n > 0) {
-        out.allowed = key_set_example(a, allowed);
-        if (u->may[ACCESS_MAY_ROOT])
-            cite_may(u, ACCESS_MAY_ROOT, a, &out);
-        else
-            cite_grant(access_user_grant(u, mode, out.allowed), a, &out);
+        struct slice key = key_set_example(a, allowed);
+        out = u->may[ACCESS_MAY_ROOT] ? access_answer_of_may(u, ACCESS_MAY_ROOT, a)
+                                      : access_answer_of_grant(access_user_grant(u, mode, key), a);
+        out.allowed = key;
     } else if (mode == ACCESS_READ && u->may[ACCESS_MAY_SNAPSHOT]) {
-        out.allowed = out.refused;
+        out = access_answer_of_may(u, ACCESS_MAY_SNAPSHOT, a);
+        out.allowed = key_interval_example(a, keys);
         out.by_snapshot = true;
-        cite_may(u, ACCESS_MAY_SNAPSHOT, a, &out);
     }
+    out.all = refused.n == 0;
+    if (!out.all)
+        out.refused = key_set_example(a, refused);
     return out;
 }
 
@@ -207,7 +204,7 @@ struct access_answer access_answer(const struct access_model *m, const struct ac
     if (q->kind != ACCESS_ASK_MAY)
         return answer_keys(u, q->kind == ACCESS_ASK_READ ? ACCESS_READ : ACCESS_WRITE, q->keys, a);
     if (access_user_may(u, q->may))
-        cite_may(u, u->may[q->may] ? q->may : ACCESS_MAY_ROOT, a, &out);
+        out = access_answer_of_may(u, u->may[q->may] ? q->may : ACCESS_MAY_ROOT, a);
     out.all = out.some;
     return out;
 }

@@ -60,6 +60,11 @@ struct access_ssh_decider {
 struct access_answer access_answer(const struct access_model *m, const struct access_user *u,
                                    const struct access_question *q, struct arena *a);
 
+/* Return an answer in which only `some` and the fields about the rule are set. */
+struct access_answer access_answer_of_may(const struct access_user *u, enum access_may may,
+                                          struct arena *a);
+struct access_answer access_answer_of_grant(const struct access_grant *g, struct arena *a);
+
 /* One test of an access file. An entry with a list of questions becomes one test per question. */
 struct access_test {
     enum { ACCESS_TEST_CAN, ACCESS_TEST_CANNOT, ACCESS_TEST_ONLY, ACCESS_TEST_FITS } kind;

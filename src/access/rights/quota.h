@@ -1,7 +1,7 @@
 /* quota - bounds the space that the users' limits allow, for `fits` tests.
  *
- * A user's live keys take at most its `bytes` limit, and its history at most its `write-bytes` limit
- * times the retention. Root is trusted, so it counts only with the limits that it has. */
+ * A user's live keys take at most its `bytes` limit, and its history at most its `write-bytes`
+ * limit times the retention. Root is trusted, so it counts only with the limits that it has. */
 #ifndef MOAT_ACCESS_RIGHTS_QUOTA_H
 #define MOAT_ACCESS_RIGHTS_QUOTA_H
 

@@ -1,0 +1,211 @@
+moat-access.yaml(5)
+
+# NAME
+
+moat-access.yaml - users, rights, limits and tests for moat access
+
+# DESCRIPTION
+
+An access file states who can reach what in one cluster. Keep it in version control; it holds no passwords. Servers
+do not read it: *moat-access*(1) tests it, and turns it into etcd's users and roles.
+
+```
+users:
+  root:    {may: [root]}
+  patroni: {write: ['/service/pg/*'], limits: {bytes: 10M, writes: 50/s}}
+  monitor: {read: ['/service/*']}
+  backup:  {read: ['*'], may: [snapshot]}
+tests:
+  - {user: patroni, can: 'write /service/pg/leader'}
+  - {user: monitor, cannot: 'write *'}
+  - {only: [root, patroni], can: 'write /service/*'}
+```
+
+A user has only the rights that its entry lists. There are no roles, denials or conditions.
+
+# SECTIONS
+
+*users*
+	Maps each user's name to its entry (see USERS). This is the only required section. With client certificates, the name
+	is the certificate's common name.
+
+*limits*
+	The default limits, and whether limits are enforced (see LIMITS).
+
+*tenants*
+	If *true*, a lease belongs to the user who granted it, and a certificate whose name is not a user gets nothing.
+
+*audit*
+	If *true*, the changes of all callers, including root, go to the audit log.
+
+*hub*
+	The sections of the hub's policy (*moat-hub*(8)).
+
+*tests*
+	A list of statements that must be true of the rights (see TESTS).
+
+# USERS
+
+An entry is a mapping with the following keys. Write *{}* for a user without rights.
+
+*read*
+	A list of patterns: the keys that the user may read and watch.
+
+*write*
+	A list of patterns: the keys that the user may read, watch, put and delete.
+
+*write-only*
+	A list of patterns: the keys that the user may put and delete, but not read. This is etcd's permission type *write*.
+
+*may*
+	A list of administrative rights. *root* allows everything. *snapshot* allows downloading a snapshot, which contains
+	every key and all password hashes. *compact* allows compacting the history. *inspect* allows seeing load, usage by user
+	and the findings of *moat doctor*. etcd knows only *root*.
+
+*limits*
+	The user's own limits (see LIMITS).
+
+*audit*
+	If *true*, the user's changes go to the audit log.
+
+*ssh*
+	One SSH entry, or a list of them (see SSH).
+
+# PATTERNS
+
+A pattern is one key, or a prefix followed by \*. Put patterns in single quotes.
+
+'/app/leader'
+	Only this key.
+
+'/app/\*'
+	All keys that begin with /app/. The key /app is not one of them.
+
+'\*'
+	All keys.
+
+A \* anywhere else is an error. The following forms are exact for any keys, and have no wildcard:
+
+{key: _KEY_}
+	Only this key.
+
+{prefix: _KEY_}
+	All keys that begin with _KEY_.
+
+{from: _KEY_, to: _KEY_}
+	The keys from the first up to, but not including, the second, in byte order. Without *to*, the range has no end.
+
+A _KEY_ in these forms, or a user name, may be written in double quotes with YAML's escapes, as in "a\\tb". For bytes
+that are not valid UTF-8, write {hex: '6162ff'}.
+
+# LIMITS
+
+```
+limits:
+  default: {bytes: 10M, write-bytes: 100K/s, connections: 20}
+  enforce: false
+users:
+  loader: {write: '/import/*', limits: {bytes: unlimited, enforce: true}}
+```
+
+Each limit under *default* applies to every user that does not set this limit and does not have *may: [root]*. A value is
+a positive number, or *unlimited*. Sizes accept the units B, K, M, G and T, which are powers of 1024. Rates end with /s.
+Only moat enforces limits.
+
+*bytes*
+	The total size of the keys and values in the ranges that the user may write.
+
+*keys*
+	The number of keys in these ranges.
+
+*writes*, *reads*
+	Requests per second, on each member.
+
+*write-bytes*
+	Bytes written per second, on each member.
+
+*watches*, *connections*
+	The number that are open at once, on each member.
+
+*leases*
+	The number of leases that the user holds.
+
+*enforce*
+	If *false*, an exceeded limit is only reported. The default is *true*. A user's own setting overrides the top-level one.
+
+# SSH
+
+*account*
+	The account that the user logs in to. Required.
+
+*key*
+	The user's public key, or the path of its file, relative to the access file. Required.
+
+*reach*
+	A list of the addresses that the key may connect to.
+
+*listen*
+	A list of the addresses that the key may listen on.
+
+# TESTS
+
+Each test is decided for every possible key, not for samples.
+
+{user: _USER_, can: _QUESTION_}
+	The user has the right for every key of the pattern.
+
+{user: _USER_, cannot: _QUESTION_}
+	The user has the right for no key of the pattern.
+
+{only: [_USER_, ...], can: _QUESTION_}
+	No other user has the right for any key of the pattern. Users with *may: [root]* must be listed too. A certificate
+	whose name is not a user has none of these rights. The test does not require that the listed users have the right.
+
+{fits: _SIZE_, retention: _TIME_}
+	The users cannot fill the quota _SIZE_ (the server's *--quota-backend-bytes*) if the history is compacted after _TIME_
+	(*--auto-compaction-retention*). The test adds up *bytes*, and *write-bytes* times _TIME_, for all users that can write.
+	It fails if such a user lacks one of the two limits, or if the user's limits are not enforced. Without *retention*, it fails
+	because nothing compacts. Users with *may: [root]* count only with their own limits.
+
+	The sum does not include the database's overhead, and assumes that a user writes through one member at a time.
+	Choose a _SIZE_ below the real quota.
+
+*user*, *can* and *cannot* also accept lists. A _QUESTION_ is one of:
+
+- 'read _PATTERN_' or 'write _PATTERN_'
+- *root*, *snapshot*, *compact* or *inspect*
+- 'reach _HOST_:_PORT_' or 'listen _HOST_:_PORT_'
+- {read: _PATTERN_} or {write: _PATTERN_}, which accept the exact forms of patterns
+
+A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. A counterexample can be pasted
+in this form.
+
+A snapshot contains every key. A user with *may: [snapshot]* therefore fails *cannot* and *only* tests about reading, but
+passes a *can* test only with *read* or *write*.
+
+# YAML
+
+One value may stand in place of a list, and a list may contain lists. Anchors, aliases and merge keys share rights between users:
+
+```
+users:
+  web1: &web {read: &config ['/config/*'], write: ['/web/*']}
+  web2: *web
+  batch: {read: [*config, '/jobs/*']}
+  web3: {<<: *web, audit: true}
+```
+
+A key next to *<<* replaces the merged key; it does not add to it. A user name such as *no* or *123* is always a string.
+
+The file may be UTF-8 or UTF-16, with any line endings. The following are errors, reported with line and column:
+
+- an unknown or duplicate key, a key without a value, an empty list or an empty file
+- a test that names an unknown user
+- a limit of 0, or a rate without /s
+- a tab in the indentation, an invisible character such as a no-break space, or typographic quotation marks around a value
+- a YAML tag, or a second document
+- more than 64 MiB, 4,000,000 values after aliases are expanded, or 1,000,000 tests
+
+# SEE ALSO
+
+*moat-access*(1), *moat-probe*(1), *moat-hub*(8), *moat-server*(8)

@@ -1,0 +1,17 @@
+/* access - the help texts, flags and functions of `moat access`, for the command table. */
+#ifndef MOAT_CMD_ACCESS_ACCESS_H
+#define MOAT_CMD_ACCESS_ACCESS_H
+
+#include "core/cli/cli.h"
+
+extern const char access_about[];
+
+extern const char access_test_about[];
+extern const struct flag access_test_flags[1];
+int moat_access_test(struct cli *cli);
+
+extern const char access_who_can_about[];
+extern const struct flag access_who_can_flags[25];
+int moat_access_who_can(struct cli *cli);
+
+#endif

@@ -1,0 +1,233 @@
+/* who_can - `moat access who-can`, which lists the users that have a right. */
+#include "access/rights/key_text.h"
+#include "cmd/access/access.h"
+#include "cmd/access/connect.h"
+#include "cmd/access/input.h"
+#include "cmd/access/json.h"
+#include "core/base/mem.h"
+
+#define COLUMN_MAX 40 /* a wider cell does not widen its column */
+
+const char access_who_can_about[] =
+    "Lists the users that have a right, or a part of it, and the rules that allow it. Reads FILE,\n"
+    "or without FILE the cluster, with the connection settings of `moat ctl`.\n\n"
+    "QUESTION is 'read PATTERN', 'write PATTERN', 'reach HOST:PORT', 'listen HOST:PORT', root,\n"
+    "snapshot, compact or inspect. A PATTERN is a key, or a prefix followed by *.\n\n"
+    "Exit status: 0 answered, 2 invalid file or command line, or the cluster cannot be read.";
+
+const struct flag access_who_can_flags[] = {ACCESS_CONNECTION_FLAGS, ACCESS_FORMAT_FLAG};
+
+struct holder {
+    const struct access_user *user;
+    const char *name;
+    const char *part; /* what the user is allowed of the question */
+    bool all;
+    struct slice example;
+    const struct access_answer *rules;
+    size_t rules_n;
+};
+
+struct search {
+    struct access_question question;
+    const char *path; /* NULL for the cluster */
+    bool json;
+    const char *everybody; /* why the right needs no user, or NULL */
+    struct holder *holders;
+    size_t holders_n;
+    struct arena arena;
+};
+
+static void search_fini(struct search *s)
+{
+    arena_fini(&s->arena);
+}
+
+/* ---- the command line ---- */
+
+static bool is_question(struct arena *a, const char *text)
+{
+    struct access_question q;
+    return access_question_parse(a, slice_str(text), &q, NULL) == RC_OK;
+}
+
+/* The file may also come first, and the question's two words may be separate arguments. */
+static bool parse_arguments(struct cli *cli, struct search *s)
+{
+    char **v = cli->args.v;
+    size_t n = cli->args.n;
+    AUTO(mem_free_at) char *joined = n >= 2 ? mem_printf("%s %s", v[0], v[1]) : NULL;
+    struct err err = {0};
+    bool split = joined && !strchr(v[0], ' ') && is_question(&s->arena, joined);
+    if (n == 0 || n > (split ? 3 : 2)) {
+        cli_usage_error(cli,
+                        "expected a question in quotes and at most one file, as in: moat access "
+                        "who-can 'write /app/*' access.yaml");
+        return false;
+    }
+    bool swapped =
+        n == 2 && !split && !is_question(&s->arena, v[0]) && is_question(&s->arena, v[1]);
+    s->path = swapped ? v[0] : n > (split ? 2 : 1) ? v[n - 1] : NULL;
+    const char *text = split ? joined : v[swapped];
+    if (access_question_parse(&s->arena, slice_str(text), &s->question, &err) != RC_OK) {
+        cli_fail(2, "%s", err.text);
+        return false;
+    }
+    if (s->path && flag_changed(&cli->flags, "endpoints")) {
+        cli_usage_error(cli, "both a file and --endpoints are given; remove one of them");
+        return false;
+    }
+    return access_wants_json(cli, &s->json);
+}
+
+/* ---- the answer ---- */
+
+/* List every grant that takes part, because removing only the first would not remove the right. */
+static void describe_keys(struct search *s, const struct access_answer *answer, struct holder *h)
+{
+    const struct access_user *u = h->user;
+    struct key_interval keys = s->question.keys;
+    enum access_mode mode = s->question.kind == ACCESS_ASK_READ ? ACCESS_READ : ACCESS_WRITE;
+    struct access_answer *rules = arena_alloc(&s->arena, (u->grants_n + 1) * sizeof(*rules));
+    bool snapshot = mode == ACCESS_READ && !answer->all && u->may[ACCESS_MAY_SNAPSHOT];
+    h->rules = rules;
+    h->rules_n = 0;
+    if (u->may[ACCESS_MAY_ROOT] || snapshot)
+        rules[h->rules_n++] = access_answer_of_may(
+            u, u->may[ACCESS_MAY_ROOT] ? ACCESS_MAY_ROOT : ACCESS_MAY_SNAPSHOT, &s->arena);
+    for (size_t i = 0; i < u->grants_n; i++)
+        if ((u->grants[i].mode & mode) && key_interval_intersect(u->grants[i].keys, keys, NULL))
+            rules[h->rules_n++] = access_answer_of_grant(&u->grants[i], &s->arena);
+    AUTO(buf_fini) struct buf part = {0};
+    key_text_set(&part, key_set_within(&s->arena,
+                                       snapshot ? key_set_all() : access_user_keys(u, mode), keys));
+    buf_append_str(&part, snapshot ? " through a snapshot" : "");
+    h->part = arena_string(&s->arena, buf_slice(&part));
+}
+
+static bool find_holders(struct search *s, const struct access_claims *claims)
+{
+    const struct access_model *m = claims->model;
+    const struct access_question *q = &s->question;
+    s->holders = arena_alloc(&s->arena, (m->users_n + 1) * sizeof(*s->holders));
+    for (size_t i = 0; i < m->users_n; i++) {
+        const struct access_user *u = &m->users[i];
+        struct access_answer *answer = arena_alloc(&s->arena, sizeof(*answer));
+        struct err err = {0};
+        if (access_ask(claims, u, q, &s->arena, answer, &err) != RC_OK) {
+            cli_fail(2, "%s", err.text);
+            return false;
+        }
+        if (!answer->some)
+            continue;
+        struct holder *h = &s->holders[s->holders_n++];
+        *h = (struct holder){u,
+                             key_text_word_str(&s->arena, u->name),
+                             access_question_verb(q),
+                             answer->all,
+                             answer->allowed,
+                             answer,
+                             1};
+        if (access_question_is_ssh(q))
+            h->part = key_text_word_str(&s->arena, answer->all ? q->address : answer->allowed);
+        else if (q->kind != ACCESS_ASK_MAY)
+            describe_keys(s, answer, h);
+    }
+    return true;
+}
+
+/* ---- output ---- */
+
+static void put_json(const struct search *s, struct buf *out)
+{
+    struct json_writer w = json_begin(out, JSON_GO);
+    access_json_question(&w, &s->question);
+    JSON_PUT(&w, "everybody", BOOL(s->everybody != NULL));
+    json_begin_array(&w, "users");
+    for (const struct holder *h = s->holders; h < s->holders + s->holders_n; h++) {
+        json_begin_object(&w, NULL);
+        access_json_bytes(&w, "user", h->user->name);
+        JSON_PUT(&w, "all", BOOL(h->all), "part", STR(h->part));
+        access_json_example(&w, &s->question, h->example);
+        json_begin_array(&w, "allowed_by");
+        for (size_t i = 0; i < h->rules_n; i++) {
+            json_begin_object(&w, NULL);
+            access_json_rule(&w, &h->rules[i]);
+            json_end(&w);
+        }
+        json_end(&w);
+        json_end(&w);
+    }
+    json_finish_line(&w);
+}
+
+static int widen(int width, const char *cell)
+{
+    size_t n = strlen(cell);
+    return n <= COLUMN_MAX && (int)n > width ? (int)n : width;
+}
+
+static void put_table(const struct search *s, struct buf *out)
+{
+    int names = 0;
+    int parts = 0;
+    if (s->everybody)
+        buf_printf(out, "everybody: %s\n", s->everybody);
+    for (const struct holder *h = s->holders; h < s->holders + s->holders_n; h++) {
+        names = widen(names, h->name);
+        parts = widen(parts, h->part);
+    }
+    for (const struct holder *h = s->holders; h < s->holders + s->holders_n; h++) {
+        buf_printf(out, "%-*s  %-*s  allowed by ", names, h->name, parts, h->part);
+        for (size_t i = 0; i < h->rules_n; i++) {
+            access_answer_cite(out, &h->rules[i]);
+            buf_append_str(out, i + 1 < h->rules_n ? ", " : "\n");
+        }
+    }
+    if (s->holders_n == 0 && !s->everybody) {
+        buf_append_str(out, "no user is allowed: ");
+        access_question_text(out, &s->question);
+        buf_append_u8(out, '\n');
+    }
+}
+
+static int answer(struct search *s, const struct access_claims *claims)
+{
+    struct buf out = {0};
+    if (!find_holders(s, claims))
+        return 2;
+    if (s->json)
+        put_json(s, &out);
+    else
+        put_table(s, &out);
+    cli_print(&out, stdout);
+    return 0;
+}
+
+static int ask_cluster(const struct cli *cli, struct search *s)
+{
+    AUTO(access_disconnect) struct access_connection c = {0};
+    if (access_question_is_ssh(&s->question))
+        return cli_usage_error(cli, "a cluster does not know SSH rights; name the access file");
+    if (!access_connect(&c, cli))
+        return 2;
+    struct access_model model = access_cluster_model(&c.cluster, &s->arena);
+    if (!c.cluster.auth_enabled)
+        s->everybody = "authentication is disabled, so the rights of users are not enforced; to "
+                       "enable it, run: moat ctl auth enable";
+    else if (c.cluster.server == ACCESS_SERVER_ETCD && s->question.kind == ACCESS_ASK_MAY &&
+             s->question.may == ACCESS_MAY_COMPACT)
+        fputs("warning: some etcd releases let every user compact; `moat probe` finds out\n",
+              stderr);
+    return answer(s, &(struct access_claims){&model});
+}
+
+int moat_access_who_can(struct cli *cli)
+{
+    AUTO(search_fini) struct search s = {0};
+    AUTO(access_input_close) struct access_input in = {0};
+    if (!parse_arguments(cli, &s))
+        return 2;
+    if (!s.path)
+        return ask_cluster(cli, &s);
+    return access_input_open(&in, s.path) ? answer(&s, &in.claims) : 2;
+}
