@@ -25,6 +25,7 @@ struct access_address {
     struct address addr; /* normalized; port 0 means every port */
     const char *host;    /* the host before normalization, or the path */
     const char *text;    /* the normalized form, with the account */
+    const char *rule;    /* for people, such as "reach: localhost:2379" */
     unsigned line;
 };
 

@@ -10,6 +10,10 @@
 #include "access/ssh/address.h"
 #include "ssh/proto/key.h"
 
+/* Addresses in the `reach` or `listen` list of one key. A loopback address needs three entries in
+ * authorized_keys, and sshd accepts 4,096. */
+#define ACCESS_SSH_ADDRESSES_MAX 1000
+
 enum access_ssh_server { ACCESS_SSH_HUB, ACCESS_SSH_SSHD };
 
 struct access_addresses {
@@ -47,6 +51,9 @@ void access_ssh_free(struct access_ssh_rights *r);
 
 /* Return all keys, in the order of the model's users. */
 const struct access_ssh_key *access_ssh_keys(const struct access_ssh_rights *r, size_t *n);
+/* Return the keys of one user of the file. */
+const struct access_ssh_key *access_ssh_keys_of(const struct access_ssh_rights *r,
+                                                const struct access_user *u, size_t *n);
 /* Return NULL if the file does not let this key log in to this account. */
 const struct access_ssh_key *access_ssh_find(const struct access_ssh_rights *r, const char *account,
                                              const char *fingerprint);
@@ -60,6 +67,12 @@ struct access_ssh_decision access_ssh_decide(struct access_ssh_rights *r,
                                              const struct access_ssh_key *key,
                                              enum access_forward forward,
                                              const struct address *asked);
+
+/* Call `visit` for each `grants` or `owners` rule in the `hub:` section that applies to the key.
+ * `target` is the rule's address, with the account if the rule has one. */
+void access_ssh_visit_grants(const struct access_ssh_rights *r, const struct access_ssh_key *key,
+                             void (*visit)(void *arg, const struct access_address *target),
+                             void *arg);
 
 /* Return the object that answers the file's `reach` and `listen` tests. It borrows r. */
 struct access_ssh_decider access_ssh_decider(struct access_ssh_rights *r);

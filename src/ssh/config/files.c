@@ -216,6 +216,11 @@ enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
     return RC_OK;
 }
 
+void sshconf_files_put(struct sshconf_files *f, const char *path, struct slice text)
+{
+    remember(f, ANY_FILE, path, RC_OK, text);
+}
+
 enum rc sshconf_files_home(struct sshconf_files *f, const char *user, struct buf *out)
 {
     struct slice home;

@@ -43,6 +43,8 @@ struct sshconf_owner {
 MUST_USE enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
                                     const struct sshconf_owner *owner, struct buf *out,
                                     struct err *err);
+/* Store a file that exists only in memory. Later reads without an owner return this text. */
+void sshconf_files_put(struct sshconf_files *f, const char *path, struct slice text);
 /* Append an account's home directory, without a terminating NUL. If `user` is "", use the account
  * of this process or, if f->replays is set, of the process that read the files. Returns
  * RC_NOT_FOUND for an unknown account. */

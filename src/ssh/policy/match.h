@@ -1,5 +1,4 @@
-/* match - compares the address that a client requests with the addresses in rules. Private to this
- * folder.
+/* match - compares the address that a client requests with the addresses in rules.
  *
  * A rule either names an address exactly or covers it with a wildcard. Only an exact permitlisten
  * opens a tunnel endpoint to the account's unrestricted keys, and only an exact permitopen reaches

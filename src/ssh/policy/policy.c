@@ -321,20 +321,34 @@ enum rc permit_policy_read(struct sshconf_files *files, const char *path, struct
     return rc == RC_OK ? permit_policy_parse(path, buf_slice(&text), out, err) : rc;
 }
 
+static enum rc finish(struct reader *r, struct permit_policy *out)
+{
+    if (r->failed) {
+        permit_policy_fini(&r->policy);
+        return RC_INVALID;
+    }
+    r->policy.path = r->path;
+    *out = r->policy;
+    return RC_OK;
+}
+
 enum rc permit_policy_parse(const char *path, struct slice text, struct permit_policy *out,
                             struct err *err)
 {
     struct reader r = {.err = err};
     r.path = arena_string(&r.policy.arena, slice_str(path));
-    load(&r, text);
-    if (r.failed) {
-        permit_policy_fini(&r.policy);
-        return RC_INVALID;
-    }
-    r.policy.path = r.path;
     r.policy.text = arena_copy(&r.policy.arena, text);
-    *out = r.policy;
-    return RC_OK;
+    load(&r, text);
+    return finish(&r, out);
+}
+
+enum rc permit_policy_of_yaml(const char *path, const struct yml_node *mapping,
+                              struct permit_policy *out, struct err *err)
+{
+    struct reader r = {.err = err};
+    r.path = arena_string(&r.policy.arena, slice_str(path));
+    read_sections(&r, mapping);
+    return finish(&r, out);
 }
 
 void permit_policy_fini(struct permit_policy *p)

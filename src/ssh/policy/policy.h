@@ -20,6 +20,8 @@
 #define PERMIT_POLICY_RULES_MAX 65536
 #define PERMIT_POLICY_DEPTH_MAX 8 /* maximum nesting of YAML lists and mappings */
 
+struct yml_node;
+
 enum permit_section {
     PERMIT_GRANTS,
     PERMIT_OWNERS,
@@ -65,6 +67,9 @@ MUST_USE enum rc permit_policy_read(struct sshconf_files *files, const char *pat
                                     struct permit_policy *out, struct err *err);
 MUST_USE enum rc permit_policy_parse(const char *path, struct slice text, struct permit_policy *out,
                                      struct err *err);
+/* Read a policy that is a mapping inside another YAML file. The result has no `text`. */
+MUST_USE enum rc permit_policy_of_yaml(const char *path, const struct yml_node *mapping,
+                                       struct permit_policy *out, struct err *err);
 void permit_policy_fini(struct permit_policy *p);
 
 /* Return true if the policy rule's `to` field matches this key in this account. */
