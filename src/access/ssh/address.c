@@ -49,14 +49,15 @@ static const char *parse_path(const char *text, struct address *out)
 static const char *parse_host(const char *text, struct address *out)
 {
     const char *host = consists_of(slice_str(text), DIGITS) ? "localhost:"
-                         : strcmp(text, "*") == 0             ? "*:"
-                                                              : "";
+                       : strcmp(text, "*") == 0             ? "*:"
+                                                            : "";
     AUTO(mem_free_at) char *whole = mem_printf("%s%s", host, text);
     bool every_port = slice_has_suffix(slice_str(whole), SLICE_LIT(":*"));
     if (every_port)
         whole[strlen(whole) - 1] = '0';
     if (address_parse(whole, out, NULL) != RC_OK || out->is_path || (!every_port && !out->port))
-        return "expected one HOST:PORT, [IPV6]:PORT or unix:/PATH, with a port from 1 to 65535 or *";
+        return "expected one HOST:PORT, [IPV6]:PORT or unix:/PATH, with a port from 1 to 65535 or "
+               "*";
     if (!consists_of(slice_str(out->name), ALPHANUMERICS "_.:*-"))
         return "a host may contain only letters, digits and the characters . - _ *";
     if (strchr(out->name, ':') && !strchr(out->name, '*') && !ip_is_address(out->name))

@@ -19,7 +19,7 @@ struct search {
     size_t keys_n;
     enum access_forward forward;
     struct access_address question;
-    bool everything; /* the question is "*", so an allowed socket is an example too */
+    bool everything;  /* the question is "*", so an allowed socket is an example too */
     struct buf rules; /* of struct address: the user's rights, and then the reserved addresses */
     uint16_t unlisted[2]; /* a high and a low port that no rule names */
     struct access_answer answer;
@@ -206,7 +206,8 @@ static const struct address *search_rules(struct search *s)
 static enum rc answer(void *context, const struct access_user *u, const struct access_question *q,
                       struct arena *a, struct access_answer *out, struct err *err)
 {
-    struct search s = {context, .forward = q->kind == ACCESS_ASK_REACH ? ACCESS_REACH : ACCESS_LISTEN,
+    struct search s = {context,
+                       .forward = q->kind == ACCESS_ASK_REACH ? ACCESS_REACH : ACCESS_LISTEN,
                        .everything = slice_is(q->address, "*"), .answer.all = true, .arena = a};
     const struct address *doubtful = NULL;
     char text[ADDRESS_TEXT_MAX];

@@ -32,7 +32,8 @@ static enum rc compile_policy(struct access_ssh_rights *r, struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
     access_ssh_generate_policy(r, &text, &r->origins);
-    return text.n ? permit_policy_parse(ACCESS_SSH_POLICY, buf_slice(&text), &r->policy, err) : RC_OK;
+    return text.n ? permit_policy_parse(ACCESS_SSH_POLICY, buf_slice(&text), &r->policy, err)
+                  : RC_OK;
 }
 
 static enum rc compile_account(struct access_ssh_rights *r, const struct access_ssh_account *a,
@@ -121,7 +122,7 @@ static struct access_ssh_decision by_entry(const struct inquiry *q, enum access_
         const struct access_address *p = &q->key->listed[forward].v[i];
         if (access_address_covers(&p->addr, &q->name) &&
             (!p->account || !q->account || strcmp(p->account, q->account) == 0) &&
-            access_ssh_means(q->rights, q->key, forward, p) <= ACCESS_BY_GRANT)
+            access_ssh_has_effect(q->rights, q->key, forward, p))
             return (struct access_ssh_decision){true, p->line, p->rule};
     }
     return (struct access_ssh_decision){true, q->key->line, "ssh"};

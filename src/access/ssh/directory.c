@@ -43,7 +43,8 @@ static void record(struct writing *w, const char *name, enum access_ssh_action a
 {
     struct access_ssh_written *r = &w->result;
     r->changes = sshconf_grow(&r->arena, r->changes, r->n, sizeof(*r->changes));
-    r->changes[r->n++] = (struct access_ssh_change){arena_string(&r->arena, slice_str(name)), action};
+    r->changes[r->n++] =
+        (struct access_ssh_change){arena_string(&r->arena, slice_str(name)), action};
 }
 
 /* ---- The directory ---- */
@@ -107,7 +108,8 @@ static enum rc read_generated(const struct writing *w, const char *name, struct 
     struct stat st;
     if (lstat(path, &st) != 0)
         return errno == ENOENT ? RC_NOT_FOUND : fail(w, "read", path);
-    enum rc rc = S_ISREG(st.st_mode) ? sshconf_files_read(&files, path, NULL, text, err) : RC_EXISTS;
+    enum rc rc =
+        S_ISREG(st.st_mode) ? sshconf_files_read(&files, path, NULL, text, err) : RC_EXISTS;
     if (rc == RC_OK && !slice_has_prefix(text_trim_blanks(buf_slice(text)), slice_str(mark)))
         return RC_EXISTS;
     return rc;

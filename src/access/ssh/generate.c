@@ -29,6 +29,13 @@ enum access_ssh_means access_ssh_means(const struct access_ssh_rights *r,
     return needs_policy ? ACCESS_BY_GRANT : ACCESS_BY_OPTION;
 }
 
+bool access_ssh_has_effect(const struct access_ssh_rights *r, const struct access_ssh_key *key,
+                           enum access_forward forward, const struct access_address *p)
+{
+    enum access_ssh_means means = access_ssh_means(r, key, forward, p);
+    return means == ACCESS_BY_OPTION || means == ACCESS_BY_GRANT;
+}
+
 /* ---- Lists of permitted addresses ---- */
 
 struct permits {

@@ -1,4 +1,5 @@
-/* Reads the `hub:` section, and generates the hub's policy from that section and the `ssh:` entries.
+/* Reads the `hub:` section, and generates the hub's policy from that section and the `ssh:`
+ * entries.
  *
  * In the access file, `reach` means whatever listens on an address, as on sshd. On the hub,
  * permitopen reaches another key's tunnel endpoint only in the same account and without wildcards,
@@ -22,7 +23,8 @@ static bool is_empty(const struct yml_node *node)
 
 /* The hub accepts empty values, but in an access file they are mistakes. The file's reader has
  * limited the depth. */
-static const struct yml_node *find_empty(const struct yml_node *node) /* NOLINT(misc-no-recursion) */
+static const struct yml_node *
+find_empty(const struct yml_node *node) /* NOLINT(misc-no-recursion) */
 {
     const struct yml_node *found = is_empty(node) ? node : NULL;
     for (size_t i = 0; !found && i < node->n; i++)
@@ -48,7 +50,8 @@ void access_ssh_visit_grants(const struct access_ssh_rights *r, const struct acc
     char text[ADDRESS_TEXT_MAX];
     for (enum permit_section s = PERMIT_GRANTS; s <= PERMIT_OWNERS; s++) {
         for (const struct permit_rule *g = r->section.rules[s]; g; g = g->next) {
-            if (r->server != ACCESS_SSH_HUB || !permit_rule_is_for(g, key->account, key->fingerprint))
+            if (r->server != ACCESS_SSH_HUB ||
+                !permit_rule_is_for(g, key->account, key->fingerprint))
                 continue;
             AUTO(mem_free_at)
             char *whole = mem_printf("%s%s%s", g->account ? g->account : "", g->account ? "/" : "",

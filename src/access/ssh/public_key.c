@@ -142,8 +142,9 @@ enum rc access_key_parse(struct slice text, struct buf *blob, struct err *err)
         return err_set(err, RC_INVALID,
                        "contains a private key; use the public key, whose file name ends in .pub");
     if (contains(text, "-----BEGIN"))
-        return err_set(err, RC_INVALID,
-                       "is in PEM format; convert a public key with ssh-keygen -i -m PKCS8 -f FILE");
+        return err_set(
+            err, RC_INVALID,
+            "is in PEM format; convert a public key with ssh-keygen -i -m PKCS8 -f FILE");
     bool is_rfc4716 = contains(text, "---- BEGIN SSH2 PUBLIC KEY");
     join_lines(text, is_rfc4716, &words);
     enum rc rc = parse_words(text_trim(buf_slice(&words)), !is_rfc4716, &found, err);

@@ -55,7 +55,8 @@ static void review_key(struct access_ssh_rights *r, const struct access_ssh_key 
     if (!has_right)
         access_ssh_visit_grants(r, key, note_grant, &has_right);
     if (!has_right)
-        warn(r, key->line, "this key of %s can log in, but can forward nothing; add reach or listen",
+        warn(r, key->line,
+             "this key of %s can log in, but can forward nothing; add reach or listen",
              name_of(r, key));
     for (enum access_forward f = 0; f < ACCESS_FORWARD_COUNT; f++)
         for (size_t i = 0; i < key->listed[f].n; i++)

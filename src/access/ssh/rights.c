@@ -39,9 +39,9 @@ static enum rc read_key_file(const char *dir, const char *name, struct buf *blob
     enum rc rc = sshconf_files_read(&files, path, NULL, &text, &why);
     secret_buf_fini(&files.record);
     if (rc == RC_NOT_FOUND)
-        return err_set(err, rc,
-                       "%s; key must be a path relative to the access file, or the public key itself",
-                       why.text);
+        return err_set(
+            err, rc, "%s; key must be a path relative to the access file, or the public key itself",
+            why.text);
     if (rc != RC_OK)
         return err_set(err, rc, "%s", why.text);
     rc = access_key_parse(buf_slice(&text), blob, &why);

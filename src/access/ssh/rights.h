@@ -68,6 +68,9 @@ struct access_ssh_decision access_ssh_decide(struct access_ssh_rights *r,
                                              enum access_forward forward,
                                              const struct address *asked);
 
+/* Return false for a listed address that is reserved, or that the server cannot enforce. */
+bool access_ssh_has_effect(const struct access_ssh_rights *r, const struct access_ssh_key *key,
+                           enum access_forward forward, const struct access_address *p);
 /* Call `visit` for each `grants` or `owners` rule in the `hub:` section that applies to the key.
  * `target` is the rule's address, with the account if the rule has one. */
 void access_ssh_visit_grants(const struct access_ssh_rights *r, const struct access_ssh_key *key,
