@@ -56,10 +56,12 @@ static struct client_unary *begin_step(void *arg, size_t i, void **response)
     case ACCESS_STEP_USER_GRANT:
         return begin(e, METHOD_USER_GRANT_ROLE,
                      &(struct pb_auth_user_grant_role_request){s->user, s->role});
-    default:
-        return begin(e, METHOD_USER_REVOKE_ROLE,
-                     &(struct pb_auth_user_revoke_role_request){s->user, s->role});
+    case ACCESS_STEP_USER_REVOKE:
+    case ACCESS_STEP_LIMITS: /* set_limits carries out this step */
+        break;
     }
+    return begin(e, METHOD_USER_REVOKE_ROLE,
+                 &(struct pb_auth_user_revoke_role_request){s->user, s->role});
 }
 
 static enum rc set_limits(struct access_execution *e, uint64_t *version, struct err *err)

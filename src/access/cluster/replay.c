@@ -132,7 +132,11 @@ bool access_replay_step(struct access_cluster *copy, const struct access_step *s
     case ACCESS_STEP_ROLE_GRANT:
     case ACCESS_STEP_ROLE_REVOKE:
         return change_role(copy, step);
-    default:
-        return change_user(copy, step);
+    case ACCESS_STEP_USER_ADD:
+    case ACCESS_STEP_USER_DELETE:
+    case ACCESS_STEP_USER_GRANT:
+    case ACCESS_STEP_USER_REVOKE:
+        break;
     }
+    return change_user(copy, step);
 }

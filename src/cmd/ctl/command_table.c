@@ -384,17 +384,23 @@ const struct ctl_command ctl_commands[] = {
     {"top", "[options] [--watch [seconds]]",
      "Prints a moat server's busiest prefixes, slow watchers and largest leases", GROUP_CLUSTER,
      "Prints the sources of load on a moat server: the prefixes with the most changes in the last\n"
-     "ten seconds, the watchers that lag the most, and the leases with the most keys. A watcher "
-     "lags\n"
-     "while it catches up with history or when its client does not read events. With "
-     "authentication\n"
-     "enabled, top requires the root role.",
+     "ten seconds, the watchers that lag the most, the leases with the most keys, and the busiest\n"
+     "users. A watcher lags while it catches up with history or when its client does not read\n"
+     "events. With authentication enabled, top requires the role root or moat:inspect.",
      COMMAND_FLAGS(top_flags), .is.own = true, .run = cmd_top},
     {"web", "[options]", "Serves a status page of the cluster to a browser", GROUP_CLUSTER,
      "Serves a page with the cluster's health, load, space and certificates, and prints its URL.\n"
      "The page is available only on this machine, and shows what your credentials may see, but\n"
      "never values. It also works without a quorum, and with etcd. Stop with Ctrl-C.",
      COMMAND_FLAGS(web_flags), .is.own = true, .run = cmd_web},
+    {"limits", "[user]", "Prints each user's limits and usage", GROUP_CLUSTER,
+     "Prints each user's usage beside the limits, and how many requests were delayed or refused.\n"
+     "Bytes, keys and leases are those of the cluster. Rates, watches and connections are those "
+     "of\n"
+     "the member that answers. Without the role root or moat:inspect, you see only your own "
+     "usage.\n"
+     "To change limits, use `moat access apply`.",
+     .is.own = true, .run = cmd_limits},
     {"level", "[raise <level>]", "Prints or raises the cluster's feature level", GROUP_CLUSTER,
      "Prints the cluster's feature level, the highest level that each member supports, and the\n"
      "protections that are off until the level is raised. An upgrade does not change the level, "

@@ -209,6 +209,7 @@ int cmd_role_list(struct ctl *ctl);
 int cmd_role_grant_permission(struct ctl *ctl);
 int cmd_role_revoke_permission(struct ctl *ctl);
 int cmd_level(struct ctl *ctl);
+int cmd_limits(struct ctl *ctl);
 int cmd_du(struct ctl *ctl);
 int cmd_top(struct ctl *ctl);
 int cmd_web(struct ctl *ctl);

@@ -1,8 +1,10 @@
 /* inspect - the commands du, which shows what uses a moat server's space, and top, which shows its
  * load. etcd servers do not support them. */
 #include "cmd/ctl/agreement.h"
+#include "cmd/ctl/gojson.h"
 #include "cmd/ctl/live_view.h"
 #include "cmd/ctl/print.h"
+#include "cmd/ctl/user_usage.h"
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
 
@@ -291,6 +293,10 @@ static void top_text(const struct ctl *ctl, const struct pb_top_response *r, str
     hottest(ctl, r, out);
     slowest(ctl, r, out);
     biggest(ctl, r, out);
+    if (r->users_n == 0)
+        return;
+    buf_printf(out, "\nusers: %" PRIu64 "\n", r->users_total);
+    user_usage_table(ctl, r->users, r->users_n, out);
 }
 
 /* An earlier answer, to tell how fast a count grows. */
@@ -360,10 +366,27 @@ static void top_fields(const struct ctl *ctl, const void *reply)
         printf("\"TTL\" : %" PRId64 "\n\"GrantedTTL\" : %" PRId64 "\n", l->ttl, l->granted_ttl);
         printf("\"Keys\" : %" PRId64 "\n", l->keys);
     }
+    for (size_t i = 0; i < r->users_n; i++)
+        user_usage_fields(&r->users[i]);
 }
 
-static const struct print_form form_top = {&wire_top_response, top_simple, top_fields,
-                                           .table = top_simple};
+/* The users are written as `limits` writes them, with their names as text. */
+static void top_json(const void *reply, struct buf *out)
+{
+    const struct pb_top_response *r = reply;
+    struct pb_top_response others = *r;
+    others.users_n = 0;
+    gojson_message(&wire_top_response, &others, false, out);
+    if (r->users_n == 0)
+        return;
+    out->n--; /* reopen the object */
+    struct json_writer w = {out, JSON_GO, .comma = true, .depth = 1};
+    user_usage_json(&w, r->users, r->users_n);
+    json_finish(&w);
+}
+
+static const struct print_form form_top = {&wire_top_response,  top_simple,       top_fields,
+                                           .table = top_simple, .json = top_json, .protobuf = true};
 
 static enum rc ask_top(struct ctl *ctl, struct arena *arena, struct pb_top_response *out)
 {

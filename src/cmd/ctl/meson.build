@@ -32,6 +32,7 @@ lib = static_library(folder.underscorify(), files(
   'survey_options.c',
   'txn.c',
   'user.c',
+  'user_usage.c',
   'watch.c',
   'web.c',
   'words.c',

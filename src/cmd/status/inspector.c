@@ -1,5 +1,9 @@
 #include "cmd/status/inspector.h"
 
+#include "core/base/mem.h"
+
+#include <stdlib.h>
+
 /* The server sorts by size only the prefixes that it has examined, so ask for as many as it can. */
 #define USAGE_GROUPS 10000
 
@@ -122,7 +126,7 @@ static void update_space(struct inspector *in, const struct round *round, struct
 static void ask_member(const struct round *round, const struct survey_member *m,
                        struct inspector_member *state)
 {
-    const struct pb_top_request request = {.limit = VIEW_PREFIXES_MAX};
+    const struct pb_top_request request = {.limit = VIEW_USERS_MAX};
     if (state->id != m->listed->id || !m->answered) {
         arena_fini(&state->call.arena);
         *state = (struct inspector_member){.id = m->listed->id};
@@ -174,6 +178,74 @@ static void show_watchers(const struct pb_top_response *top, struct slice member
     }
 }
 
+static struct view_user *row_of(struct view_user *rows, size_t *n, const struct pb_user_usage *u)
+{
+    for (size_t i = 0; i < *n; i++)
+        if (slice_eq(rows[i].name, u->name))
+            return &rows[i];
+    struct view_user *row = &rows[(*n)++];
+    *row = (struct view_user){.name = u->name, .report_only = u->report_only};
+    row->used[PB_LIMIT_KIND_BYTES] = (double)u->bytes;
+    row->used[PB_LIMIT_KIND_KEYS] = (double)u->keys;
+    row->used[PB_LIMIT_KIND_LEASES] = (double)u->leases;
+    for (size_t kind = 0; kind < VIEW_LIMIT_KINDS; kind++)
+        row->limit[kind] = -1;
+    for (size_t i = 0; i < u->limits_n; i++)
+        if ((size_t)u->limits[i].kind < VIEW_LIMIT_KINDS)
+            row->limit[u->limits[i].kind] = (double)u->limits[i].value;
+    return row;
+}
+
+static void add_member_load(const struct pb_user_usage *u, struct view_user *row)
+{
+    double seconds = u->window_ms > 1000 ? (double)u->window_ms / 1000 : 1;
+    row->used[PB_LIMIT_KIND_WRITES] += (double)u->recent_writes / seconds;
+    row->used[PB_LIMIT_KIND_WRITE_BYTES] += (double)u->recent_write_bytes / seconds;
+    row->used[PB_LIMIT_KIND_READS] += (double)u->recent_reads / seconds;
+    row->used[PB_LIMIT_KIND_WATCHES] += (double)u->watches;
+    row->used[PB_LIMIT_KIND_CONNECTIONS] += (double)u->connections;
+    row->waiting += u->waiting;
+    row->delayed += u->delayed;
+    row->refused += u->refused;
+    row->reported += u->reported;
+}
+
+static int compare_users(const void *a, const void *b)
+{
+    const struct view_user *x = a;
+    const struct view_user *y = b;
+    const double differences[] = {
+        (double)y->waiting - (double)x->waiting,
+        y->used[PB_LIMIT_KIND_WRITES] + y->used[PB_LIMIT_KIND_READS] -
+            (x->used[PB_LIMIT_KIND_WRITES] + x->used[PB_LIMIT_KIND_READS]),
+        y->used[PB_LIMIT_KIND_BYTES] - x->used[PB_LIMIT_KIND_BYTES]};
+    for (size_t i = 0; i < ARRAY_LEN(differences); i++)
+        if (differences[i] < 0 || differences[i] > 0)
+            return differences[i] < 0 ? -1 : 1;
+    return slice_cmp(x->name, y->name);
+}
+
+/* Each member reports its own busiest users. */
+static void show_users(struct inspector *in, size_t members, struct view_activity *a)
+{
+    struct view_user *rows = mem_calloc(members * VIEW_USERS_MAX + 1, sizeof(*rows));
+    size_t n = 0;
+    for (size_t m = 0; m < members; m++) {
+        const struct pb_top_response *top = &in->members[m].top;
+        if (in->members[m].call.access != VIEW_AVAILABLE)
+            continue;
+        a->users_total = top->users_total > a->users_total ? top->users_total : a->users_total;
+        for (size_t i = 0; i < top->users_n && i < VIEW_USERS_MAX; i++)
+            add_member_load(&top->users[i], row_of(rows, &n, &top->users[i]));
+    }
+    qsort(rows, n, sizeof(*rows), compare_users);
+    for (; a->users_n < n && a->users_n < VIEW_USERS_MAX; a->users_n++) {
+        a->users[a->users_n] = rows[a->users_n];
+        a->users[a->users_n].name = arena_copy(&in->texts, rows[a->users_n].name);
+    }
+    free(rows);
+}
+
 /* All members apply the same changes, so one member's hot prefixes are the cluster's. Watchers are
  * connected to one member each. */
 static void update_activity(struct inspector *in, const struct round *round,
@@ -197,6 +269,7 @@ static void update_activity(struct inspector *in, const struct round *round,
         a->access = VIEW_AVAILABLE;
         show_watchers(&state->top, r->members[i].listed->name, &in->texts, a);
     }
+    show_users(in, n, a);
 }
 
 void inspector_update(struct inspector *in, struct survey *survey, const struct survey_result *r,

@@ -123,6 +123,7 @@ void page_render(const struct view *v, enum page_mode mode, int64_t now_s, struc
         buf_append_str(out, "</div>\n");
         section_certificates(v, out);
         buf_append_str(out, "</div>\n");
+        section_users(&v->activity, out);
     }
     buf_append_str(out, "</main></body></html>\n");
 }

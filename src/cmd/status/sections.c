@@ -427,6 +427,79 @@ void section_watchers(const struct view_activity *a, struct buf *out)
     end_table(out);
 }
 
+/* ---- Users ---- */
+
+/* In the order of view_user.used. */
+static const struct {
+    const char *title;
+    bool bytes;
+} user_columns[VIEW_LIMIT_KINDS] = {
+    {"Size", true}, {"Keys"},    {"Writes/s"}, {"Written/s", true},
+    {"Reads/s"},    {"Watches"}, {"Leases"},   {"Connections"},
+};
+
+static void append_amount(size_t kind, double amount, struct buf *out)
+{
+    if (user_columns[kind].bytes)
+        append_size(amount, out);
+    else
+        html_measure(amount, out);
+}
+
+static void append_excess(uint64_t count, const char *what, struct buf *out)
+{
+    if (count == 0)
+        return;
+    buf_append_str(out, "<small>");
+    html_count(count, out);
+    buf_printf(out, " %s</small>", what);
+}
+
+static void append_user(const struct view_user *u, struct buf *out)
+{
+    buf_append_str(out, "<tr><td>");
+    append_element("bdi", u->name, SECTION_NAME_MAX, out);
+    buf_append_str(out, u->report_only ? "<small>limits not enforced</small></td>" : "</td>");
+    for (size_t kind = 0; kind < VIEW_LIMIT_KINDS; kind++) {
+        buf_append_str(out, "<td class=n>");
+        append_amount(kind, u->used[kind], out);
+        if (u->limit[kind] >= 0) {
+            buf_append_str(out, "<small>limit ");
+            append_amount(kind, u->limit[kind], out);
+            buf_append_str(out, "</small>");
+        }
+        buf_append_str(out, "</td>");
+    }
+    buf_append_str(out, "<td class=n>");
+    if (u->waiting > 0)
+        append_label(VERDICT_WARNING, "Throttled", out);
+    append_excess(u->delayed, "delayed", out);
+    append_excess(u->refused, "refused", out);
+    append_excess(u->reported, "reported", out);
+    buf_append_str(out, "</td></tr>\n");
+}
+
+void section_users(const struct view_activity *a, struct buf *out)
+{
+    if (a->users_n == 0)
+        return;
+    begin("users", "Usage by user", out);
+    if (a->users_total > a->users_n) {
+        buf_printf(out, "The busiest %zu of ", a->users_n);
+        html_count(a->users_total, out);
+        buf_append_str(out, " users. ");
+    }
+    buf_append_str(out, "Limits on rates, watches and connections apply to each member.");
+    end_title(out);
+    buf_append_str(out, "<table class=list><thead><tr><th>User</th>");
+    for (size_t kind = 0; kind < VIEW_LIMIT_KINDS; kind++)
+        buf_printf(out, "<th class=n>%s</th>", user_columns[kind].title);
+    buf_append_str(out, "<th class=n>Over limit</th></tr></thead><tbody>\n");
+    for (size_t i = 0; i < a->users_n; i++)
+        append_user(&a->users[i], out);
+    end_table(out);
+}
+
 /* ---- Certificates ---- */
 
 static void append_certificate(const struct view_certificate *c, int64_t now_s, struct buf *out)

@@ -28,6 +28,8 @@ void section_members(const struct view *v, struct buf *out);
 void section_space(const struct view_space *s, struct buf *out);
 void section_hot_prefixes(const struct view_activity *a, struct buf *out);
 void section_watchers(const struct view_activity *a, struct buf *out);
+/* Appends nothing if no user is known. */
+void section_users(const struct view_activity *a, struct buf *out);
 void section_certificates(const struct view *v, struct buf *out);
 
 #endif

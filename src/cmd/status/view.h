@@ -13,6 +13,7 @@
 #define VIEW_FINDINGS_MAX     10
 #define VIEW_PREFIXES_MAX     6
 #define VIEW_WATCHERS_MAX     5
+#define VIEW_USERS_MAX        10
 #define VIEW_CERTIFICATES_MAX 12
 
 enum view_role {
@@ -68,6 +69,20 @@ struct view_space {
     bool has_history; /* compaction would free old revisions */
 };
 
+#define VIEW_LIMIT_KINDS 8 /* in the order of enum pb_limit_kind */
+
+struct view_user {
+    struct slice name;
+    /* Rates are per second. Rates, watches and connections are sums over the members. */
+    double used[VIEW_LIMIT_KINDS];
+    double limit[VIEW_LIMIT_KINDS]; /* negative if there is none */
+    bool report_only;
+    uint64_t waiting;
+    uint64_t delayed; /* these three count since each member started */
+    uint64_t refused;
+    uint64_t reported;
+};
+
 struct view_activity {
     enum view_access access;
     struct view_hot_prefix {
@@ -86,6 +101,9 @@ struct view_activity {
         bool stopped;    /* the client does not read its events */
     } slow[VIEW_WATCHERS_MAX];
     size_t slow_n;
+    struct view_user users[VIEW_USERS_MAX]; /* the busiest; none while authentication is disabled */
+    size_t users_n;
+    uint64_t users_total;
 };
 
 struct view_certificate {

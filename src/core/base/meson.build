@@ -20,6 +20,7 @@ lib = static_library(folder.underscorify(), files(
   'secret.c',
   'text.c',
   'timers.c',
+  'token_bucket.c',
   'value.c',
   'wr.c',
 ), kwargs: folder_options)

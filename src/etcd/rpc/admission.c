@@ -69,22 +69,26 @@ void admission_fini(struct admission *in)
     timer_stop(in->env->timers, &in->expire_late);
 }
 
-struct admission_item *admission_enter(struct admission *in, void (*on_admitted)(void *arg),
-                                       void *arg, uint64_t origin, size_t bytes)
+struct admission_item *admission_item_new(void (*on_admitted)(void *arg), void *arg, size_t bytes)
 {
     struct admission_item *i = mem_zalloc(sizeof(*i));
     i->on_admitted = on_admitted;
     i->arg = arg;
     i->bytes = bytes;
     list_init(&i->coming);
-    if (fair_empty(&in->waiting) && has_room(in, bytes)) {
+    return i;
+}
+
+bool admission_ask(struct admission *in, struct admission_item *i, uint64_t origin)
+{
+    if (fair_empty(&in->waiting) && has_room(in, i->bytes)) {
         open_item(in, i);
-        return i;
+        return true;
     }
-    fair_push(&in->waiting, &i->fair, origin, bytes);
+    fair_push(&in->waiting, &i->fair, origin, i->bytes);
     if (!timer_active(&in->expire_late))
         env_after(in->env, &in->expire_late, POLL_NS);
-    return i;
+    return false;
 }
 
 void admission_arrived(struct admission_item *i)
@@ -96,7 +100,7 @@ void admission_leave(struct admission *in, struct admission_item *i)
 {
     if (i->open)
         uncount(in, i);
-    else
+    else if (i->fair.flow)
         fair_remove(&in->waiting, &i->fair);
     free(i);
     admit_waiting(in);

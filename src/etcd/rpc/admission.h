@@ -3,8 +3,8 @@
  *
  * A message that does not fit a stream's initial flow-control window (HTTP_WINDOW_FIRST) is
  * admitted when there is room for all of it among the large requests that are arriving or
- * unanswered. Until then its client waits; no request is rejected. Connections are served in turn
- * (core/base/fair.h). */
+ * unanswered. Until then its client waits; no request is rejected. Origins (connections or users)
+ * are served in turn (core/base/fair.h). */
 #ifndef MOAT_ETCD_RPC_ADMISSION_H
 #define MOAT_ETCD_RPC_ADMISSION_H
 
@@ -22,7 +22,7 @@
 struct admission_item {
     struct fair_item fair; /* queue entry while the request waits for admission */
     struct list coming;    /* list entry from admission until the request has fully arrived */
-    /* Called if the request is admitted after admission_enter has returned. */
+    /* Called if the request is admitted after admission_ask has returned. */
     void (*on_admitted)(void *arg);
     void *arg;
     size_t bytes;
@@ -46,10 +46,11 @@ struct admission {
 
 void admission_init(struct admission *in, struct env *env);
 void admission_fini(struct admission *in); /* all requests must have left the admission queue */
-/* Ask to admit a request of this many bytes. If the returned item has `open` set, the request is
- * admitted already. Otherwise the callback runs when it is admitted. */
-struct admission_item *admission_enter(struct admission *in, void (*on_admitted)(void *arg),
-                                       void *arg, uint64_t origin, size_t bytes);
+/* Create the item of a request of this many bytes. The request is not admitted yet. */
+struct admission_item *admission_item_new(void (*on_admitted)(void *arg), void *arg, size_t bytes);
+/* Ask to admit a request, at most once. Returns true if the request is admitted already. Otherwise
+ * its callback runs when it is admitted. */
+bool admission_ask(struct admission *in, struct admission_item *i, uint64_t origin);
 void admission_arrived(struct admission_item *i); /* the request has fully arrived */
 /* Remove and free the item of a request that has been answered. */
 void admission_leave(struct admission *in, struct admission_item *i);

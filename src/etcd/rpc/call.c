@@ -3,37 +3,13 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
+#include "etcd/rpc/gate.h"
 #include "etcd/rpc/inbox.h"
 #include "etcd/rpc/inner.h"
 
 #include <stdlib.h>
 
 /* ---- Calls come from a free list: a call is made and ended for every put ---- */
-
-/* The token lives as long as the call; the arena of a call with many messages does not. */
-static void keep_names(struct rpc_call *call, const struct rpc_opening *o)
-{
-    struct slice bearer = SLICE_LIT("Bearer ");
-    struct slice token = o->token;
-    if (slice_has_prefix_fold(token, bearer))
-        token = slice_skip(token, bearer.n);
-    if (call_takes_one(call)) {
-        if (token.p)
-            call->token = arena_copy(&call->arena, token);
-        if (o->name.n > 0)
-            call->name = arena_copy(&call->arena, o->name);
-        return;
-    }
-    struct buf *names = &call->in.names;
-    buf_reserve(names, token.n + o->peer.n + o->name.n + 1); /* an empty token is one, too */
-    buf_append_slice(names, token);
-    buf_append_slice(names, o->peer);
-    buf_append_slice(names, o->name);
-    if (token.p)
-        call->token = slice_of(names->p, token.n);
-    call->in.peer = slice_of(names->p + token.n, o->peer.n);
-    call->name = slice_of(names->p + token.n + o->peer.n, o->name.n);
-}
 
 static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening *o)
 {
@@ -50,6 +26,7 @@ static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening 
     call->name = (struct slice){0};
     call->user = NULL;
     call->needs_leader = o->needs_leader;
+    call->gated = (struct rpc_gated){.conn = o->conn, .internal = o->internal};
     call->in = (struct call_inner){
         .ops = o->ops, .transport = o->transport, .origin = o->origin, .leader = o->needs_leader};
     list_init(&call->in.link);
@@ -57,7 +34,7 @@ static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening 
     if (o->method->stream)
         list_add_tail(&s->streams, &call->in.link);
     arena_init(&call->arena, call->arena_first, sizeof(call->arena_first));
-    keep_names(call, o);
+    metadata_keep_names(call, o);
     s->open++;
     counts_start(call);
     return call;
@@ -411,19 +388,38 @@ static void deliver(struct rpc_call *call, struct buf *message)
         in->ops->consumed(in->transport, n + RPC_MESSAGE_COST);
 }
 
+static void deliver_or_hold(struct rpc_call *call, struct buf *message)
+{
+    struct rpc_gate *gate = call->server->opt.gate;
+    if (!gate || !gate->holds(gate, call, buf_slice(message))) {
+        deliver(call, message);
+        return;
+    }
+    inbox_hold(call, message);
+    charge(call, call->in.unread + call->in.message.cap);
+}
+
 static void deliver_or_defer(struct rpc_call *call, struct buf *message)
 {
     if (inbox_defer(call, message))
         charge(call, call->in.unread + call->in.message.cap);
     else
-        deliver(call, message);
+        deliver_or_hold(call, message);
+}
+
+void call_deliver_held(struct rpc_call *call)
+{
+    struct buf message = inbox_take(call);
+    enter(call);
+    deliver(call, &message);
+    leave(call);
 }
 
 static void deliver_deferred(struct rpc_call *call)
 {
     struct buf message = inbox_take(call);
     enter(call);
-    deliver(call, &message);
+    deliver_or_hold(call, &message);
     leave(call);
 }
 
@@ -544,11 +540,12 @@ static void call_close(void *arg, enum grpc_code code)
     call->in.client = RPC_CLIENT_CLOSED;
     end_source(call);
     lose_client(call);
+    if (call->gated.owner)
+        call->server->opt.gate->closed(call->server->opt.gate, call);
     leave(call);
 }
 
-static void reject(struct rpc_call *call, enum grpc_code code, const char *text,
-                   const char *explain)
+void call_reject(struct rpc_call *call, enum grpc_code code, const char *text, const char *explain)
 {
     enter(call);
     send_error(call, code, text, explain);
@@ -560,8 +557,8 @@ void rpc_end_streams(struct rpc_server *s, enum etcd_error error)
 {
     struct list *item;
     while ((item = list_pop(&s->streams)))
-        reject(CONTAINER_OF(item, struct rpc_call, in.link), etcd_error_code(error),
-               etcd_error_text(error), NULL);
+        call_reject(CONTAINER_OF(item, struct rpc_call, in.link), etcd_error_code(error),
+                    etcd_error_text(error), NULL);
 }
 
 /* Unary calls are left out: they have a time limit of their own, or wait for something else than a
@@ -572,7 +569,7 @@ void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char
     list_each (item, &s->streams) {
         struct rpc_call *call = CONTAINER_OF(item, struct rpc_call, in.link);
         if (call->in.leader && rpc_method_streams(call->method))
-            reject(call, code, text, explain);
+            call_reject(call, code, text, explain);
     }
 }
 

@@ -61,6 +61,7 @@ void counts_receive(struct rpc_call *call, uint64_t n)
 void counts_send(struct rpc_call *call, uint64_t n)
 {
     counts_of(call)->sent++;
+    call->gated.sent += n;
     env_count(call->server->opt.env, grpc_sent_bytes, n);
 }
 

@@ -133,20 +133,12 @@ static void on_admitted(void *arg)
     gateway_reopen_window(g);
 }
 
-/* Announce a body that is larger than what clients may send unasked. */
-static void announce(struct gateway *g)
+void gateway_proceed(void *transport)
 {
-    struct slice length = http_request_header(g->request, "content-length");
-    uint64_t max = g->server->opt.message_max * GATEWAY_TEXT_FACTOR;
-    uint64_t bytes;
-    if (g->large || g->socket || g->text.n <= HTTP_WINDOW_FIRST)
-        return;
-    if (value_uint(length, VALUE_ONES, max, &bytes, NULL) != RC_OK)
-        bytes = max < HTTP_WINDOW_DEFAULT ? max : HTTP_WINDOW_DEFAULT; /* chunked, or too large */
-    g->large = admission_enter(&g->server->admission, on_admitted, g,
-                               (uintptr_t)http_stream_conn(g->exchange.stream), (size_t)bytes);
-    if (g->large->open)
-        http_stream_expect(g->exchange.stream);
+    struct gateway *g = transport;
+    uint64_t origin = gate_origin(g->server, g->call, g->exchange.stream);
+    if (g->large && admission_ask(&g->server->admission, g->large, origin))
+        on_admitted(g);
 }
 
 static void leave_admission(struct gateway *g)
@@ -227,10 +219,32 @@ static bool open_call(struct gateway *g)
                                                         .token = token_of(g->request, g->socket),
                                                         .peer = http_conn_peer(conn)->address,
                                                         .name = name,
-                                                        .origin = (uintptr_t)conn});
+                                                        .origin = (uintptr_t)conn,
+                                                        .conn = conn});
     if (g->answered) /* at once */
         gateway_close_call(g, GRPC_OK);
     return g->call != NULL;
+}
+
+/* Announce a body that is larger than what clients may send unasked. */
+static void announce(struct gateway *g)
+{
+    struct slice length = http_request_header(g->request, "content-length");
+    uint64_t max = g->server->opt.message_max * GATEWAY_TEXT_FACTOR;
+    uint64_t bytes;
+    if (g->large || g->socket || g->text.n <= HTTP_WINDOW_FIRST)
+        return;
+    if (value_uint(length, VALUE_ONES, max, &bytes, NULL) != RC_OK)
+        bytes = max < HTTP_WINDOW_DEFAULT ? max : HTTP_WINDOW_DEFAULT; /* chunked, or too large */
+    g->large = admission_item_new(on_admitted, g, (size_t)bytes);
+    if (!g->method->stream && gate_wants_sizes(g->server)) {
+        /* Base64 needs four characters for three bytes. */
+        if (!open_call(g) || !gate_announce(g->server, g->call, (size_t)bytes / 4 * 3))
+            return;
+    }
+    if (admission_ask(&g->server->admission, g->large,
+                      gate_origin(g->server, g->call, g->exchange.stream)))
+        http_stream_expect(g->exchange.stream);
 }
 
 static void hand_over(struct gateway *g, struct buf *message)
@@ -302,7 +316,7 @@ static void on_data(struct exchange *x, struct slice piece)
         buf_append(&g->text, piece.p, n);
         piece = slice_skip(piece, n);
         announce(g);
-        if (text_fits(g) && complete)
+        if (!g->ignoring && text_fits(g) && complete)
             deliver(g);
     }
     gateway_reopen_window(g);

@@ -71,6 +71,7 @@ void gateway_close_call(struct gateway *g, enum grpc_code code);
 /* Reopen the stream's flow-control window, unless messages are waiting. A client therefore cannot
  * fill the server's memory by sending to a method that does not read. */
 void gateway_reopen_window(struct gateway *g);
+void gateway_proceed(void *transport); /* rpc_transport_ops.proceed */
 
 /* ---- gateway_out.c ---- */
 

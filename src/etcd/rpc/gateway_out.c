@@ -420,4 +420,5 @@ const struct rpc_transport_ops gateway_transport = {
     .part = send_part,
     .end = send_end,
     .consumed = consumed,
+    .proceed = gateway_proceed,
 };

@@ -175,4 +175,5 @@ const struct rpc_transport_ops grpc_transport = {
     .part = send_part,
     .end = send_end,
     .consumed = consumed,
+    .proceed = grpc_proceed,
 };

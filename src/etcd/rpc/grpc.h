@@ -51,6 +51,8 @@ void grpc_free_all(struct rpc_server *s); /* frees the structs kept for reuse */
 /* Resume parsing the request, because the method can accept more messages. */
 void grpc_resume_input(struct grpc *g);
 
+void grpc_proceed(void *transport); /* rpc_transport_ops.proceed */
+
 /* The response functions of gRPC. Their `transport` argument is the struct grpc. */
 extern const struct rpc_transport_ops grpc_transport;
 

@@ -43,6 +43,18 @@ struct buf inbox_take(struct rpc_call *call)
     return message;
 }
 
+void inbox_hold(struct rpc_call *call, struct buf *message)
+{
+    insert(call, message, call->in.inbox.next);
+    call->in.deferred = true;
+}
+
+bool inbox_is_held(const struct rpc_call *call)
+{
+    return call->in.deferred &&
+           list_empty(&CONTAINER_OF(call->in.inbox.next, struct inbox_item, link)->deferred);
+}
+
 bool inbox_defer(struct rpc_call *call, struct buf *message)
 {
     struct rpc_server *s = call->server;

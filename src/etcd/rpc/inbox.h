@@ -10,6 +10,12 @@ void inbox_append(struct rpc_call *call, struct buf *message);
 /* Remove the first message, which the caller then owns. The inbox must not be empty. */
 struct buf inbox_take(struct rpc_call *call);
 
+/* Take ownership of a message and put it first in the call's queue. No message is delivered until
+ * inbox_take has removed this one. */
+void inbox_hold(struct rpc_call *call, struct buf *message);
+/* Return true if the first message waits because of inbox_hold. */
+bool inbox_is_held(const struct rpc_call *call);
+
 /* Ask the callback rpc_options.defers whether the message must wait. If so, take ownership of the
  * message, put it first in the call's queue and return true. */
 MUST_USE bool inbox_defer(struct rpc_call *call, struct buf *message);

@@ -67,6 +67,23 @@ static inline bool call_takes_one(const struct rpc_call *call)
     return call->method->serve != NULL;
 }
 
+/* ---- call.c ---- */
+
+/* Send the error, and end the call as if its client had disconnected. */
+void call_reject(struct rpc_call *call, enum grpc_code code, const char *text, const char *explain);
+/* Deliver the first message of the inbox, without asking the gate. */
+void call_deliver_held(struct rpc_call *call);
+
+/* ---- gate.c ---- */
+
+/* Return true if the gate wants to know about large messages before they arrive. */
+bool gate_wants_sizes(const struct rpc_server *s);
+/* Announce a large message of an open call. Returns true if the transport may proceed now. If not,
+ * the gate has ended the call, or rpc_transport_ops.proceed is called later. */
+bool gate_announce(const struct rpc_server *s, void *call, size_t bytes);
+/* Return the origin of a call for fair queues. call may be NULL. */
+uint64_t gate_origin(const struct rpc_server *s, const void *call, struct http_stream *stream);
+
 /* ---- request.c: gRPC ---- */
 
 /* Write the zero-terminated error text for a path that matches no method. */
@@ -127,5 +144,7 @@ void metadata_encode_text(const char *text, struct buf *out);
 /* Return true if the content type is "application/grpc", optionally followed by '+' or ';' and a
  * suffix. */
 bool metadata_is_grpc(struct slice content_type);
+/* Copy the token, the certificate's name and the peer's address into a new call. */
+void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o);
 
 #endif

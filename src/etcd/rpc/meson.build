@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'counts.c',
   'credit.c',
   'form.c',
+  'gate.c',
   'gateway.c',
   'gateway_out.c',
   'grpc.c',

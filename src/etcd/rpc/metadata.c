@@ -1,4 +1,4 @@
-/* Parses and encodes gRPC header values: grpc-timeout, grpc-message and content-type. */
+/* Parses and encodes gRPC header values: grpc-timeout, grpc-message, content-type and the token. */
 #include "core/base/value.h"
 #include "etcd/rpc/inner.h"
 
@@ -55,4 +55,29 @@ bool metadata_is_grpc(struct slice content_type)
         return false;
     return content_type.n == base.n || content_type.p[base.n] == '+' ||
            content_type.p[base.n] == ';';
+}
+
+/* The token lives as long as the call; the arena of a call with many messages does not. */
+void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
+{
+    struct slice bearer = SLICE_LIT("Bearer ");
+    struct slice token = o->token;
+    if (slice_has_prefix_fold(token, bearer))
+        token = slice_skip(token, bearer.n);
+    if (call_takes_one(call)) {
+        if (token.p)
+            call->token = arena_copy(&call->arena, token);
+        if (o->name.n > 0)
+            call->name = arena_copy(&call->arena, o->name);
+        return;
+    }
+    struct buf *names = &call->in.names;
+    buf_reserve(names, token.n + o->peer.n + o->name.n + 1); /* an empty token is one, too */
+    buf_append_slice(names, token);
+    buf_append_slice(names, o->peer);
+    buf_append_slice(names, o->name);
+    if (token.p)
+        call->token = slice_of(names->p, token.n);
+    call->in.peer = slice_of(names->p + token.n, o->peer.n);
+    call->name = slice_of(names->p + token.n + o->peer.n, o->name.n);
 }

@@ -228,6 +228,7 @@ static void open_call(struct grpc *g, const struct http_request *request)
                                                  .peer = peer->address,
                                                  .name = name_of(opt, peer, request, &name),
                                                  .origin = (uintptr_t)http_stream_conn(stream),
+                                                 .conn = http_stream_conn(stream),
                                                  .needs_leader = leader});
     buf_fini(&name);
     g->call = call;
@@ -391,16 +392,23 @@ static void on_admitted(void *arg)
     g->large->held = 0;
 }
 
+void grpc_proceed(void *transport)
+{
+    struct grpc *g = transport;
+    uint64_t origin = gate_origin(g->server, g->call, g->exchange.stream);
+    if (g->large && admission_ask(&g->server->admission, g->large, origin))
+        on_admitted(g);
+}
+
 /* Announce a message that does not fit the first window. Streaming methods are exempt: they take
  * small messages, over a long time. */
 static void announce(struct grpc *g, size_t len)
 {
     if (len + RPC_FRAME_LEN <= HTTP_WINDOW_FIRST || g->method->stream)
         return;
-    g->large = admission_enter(&g->server->admission, on_admitted, g,
-                               (uintptr_t)http_stream_conn(g->exchange.stream), len);
-    if (g->large->open)
-        on_admitted(g);
+    g->large = admission_item_new(on_admitted, g, len);
+    if (!gate_wants_sizes(g->server) || gate_announce(g->server, g->call, len))
+        grpc_proceed(g);
 }
 
 /* Consume bytes up to the end of the current message, and pass that on when it is complete; returns
@@ -417,7 +425,7 @@ static struct slice take_some(struct grpc *g, struct slice piece)
     if (!g->head_done)
         announce(g, len);
     g->head_done = true;
-    if (is_holding(g))
+    if (g->answered || is_holding(g))
         return piece;
     size_t missing = len - g->message.n;
     size_t n = piece.n < missing ? piece.n : missing;

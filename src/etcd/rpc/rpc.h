@@ -44,6 +44,7 @@
 struct rpc_server;
 struct rpc_transport_ops;
 struct rpc_dispatch_ops;
+struct rpc_gate;
 
 /* How much of a request stream has arrived. */
 enum rpc_input {
@@ -71,8 +72,16 @@ struct rpc_call {
     /* The common name of the client certificate; empty if it names no user. Valid for the lifetime
      * of the call. */
     struct slice name;
-    bool needs_leader;  /* metadata "hasleader: true" (clientv3's WithRequireLeader) */
-    void *user;         /* for use by a streaming method; initially NULL */
+    bool needs_leader; /* metadata "hasleader: true" (clientv3's WithRequireLeader) */
+    void *user;        /* for use by a streaming method; initially NULL */
+    /* For use by the server's gate (etcd/rpc/gate.h). */
+    struct rpc_gated {
+        struct http_conn *conn; /* NULL if there is none; invalid once the client is gone */
+        bool internal;          /* the server makes the call to itself */
+        uint64_t sent;          /* bytes of response messages so far */
+        void *owner;            /* initially NULL */
+        void *ticket;           /* initially NULL */
+    } gated;
     struct call_inner { /* private to etcd/rpc */
         const struct rpc_transport_ops *ops;
         void *transport;
@@ -97,7 +106,7 @@ struct rpc_call {
         bool served;   /* the call has been passed to its method */
         bool finished; /* the method has finished with the call */
         bool held;     /* rpc_hold has paused the delivery of the client's messages */
-        bool deferred; /* the first message in the inbox is waiting (rpc_options.defers) */
+        bool deferred; /* the first message in the inbox is waiting (rpc_options.defers, .gate) */
         bool high;     /* run the `drained` callback when `queued` falls to RPC_QUEUED_LOW */
     } in;
     uint8_t arena_first[RPC_CALL_ARENA];
@@ -184,8 +193,8 @@ void rpc_fail_early(struct rpc_call *call, enum etcd_error error, const char *ex
 /* Free the request message early. The method must no longer use the message or anything decoded
  * from it. */
 void rpc_message_done(struct rpc_call *call);
-/* Return a number that identifies the call's connection, for fair scheduling between
- * connections. */
+/* Return a number for fair scheduling. It identifies the call's connection, unless the gate has
+ * replaced it (etcd/rpc/gate.h). */
 uint64_t rpc_call_origin(const struct rpc_call *call);
 /* Return the client's address for display, such as "127.0.0.1:54321". It is empty unless the call
  * is a streaming call. */
@@ -327,6 +336,9 @@ struct rpc_options {
     /* Return true if the message must wait before it is passed to the `admit` callback. Each
      * rpc_retry_deferred asks again, with the time waited so far. If NULL, no message waits. */
     bool (*defers)(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns);
+    /* Decides when a message that is not deferred may pass (etcd/rpc/gate.h). May be NULL, and must
+     * be NULL if `dispatch` is set. */
+    struct rpc_gate *gate;
     /* Called before a method receives a message. To reject the call, fail it and return false. If
      * NULL, every call is admitted. */
     bool (*admit)(void *arg, struct rpc_call *call, struct slice message);

@@ -157,6 +157,7 @@ struct rpc_server *rpc_server_new(const struct rpc_options *opt)
     list_init(&s->deferred);
     admission_init(&s->admission, opt->env);
     credits_init(&s->credits, opt->env);
+    must(!opt->gate || !opt->dispatch);
     if (!opt->dispatch) {
         s->opt.dispatch = &rpc_calls;
         s->opt.dispatch_arg = s;

@@ -49,6 +49,9 @@ struct rpc_transport_ops {
     /* Report that the method has consumed a message; n is its size plus RPC_MESSAGE_COST. NULL if
      * the transport does not need this. */
     void (*consumed)(void *transport, size_t n);
+    /* Let the client send the large message that the gate has held (etcd/rpc/gate.h). NULL if the
+     * transport announces no messages. */
+    void (*proceed)(void *transport);
 };
 
 /* The parameters of a new call. The strings are copied. */
@@ -62,6 +65,8 @@ struct rpc_opening {
     struct slice name;
     uint64_t origin; /* a number that uniquely identifies the connection */
     bool needs_leader;
+    struct http_conn *conn; /* only for the gate (etcd/rpc/gate.h); may be NULL */
+    bool internal;          /* the server makes the call to itself */
 };
 
 /* The functions through which a transport drives a call. open returns the handle that the other

@@ -24,6 +24,26 @@ void http_conn_wake(struct http_conn *c)
         c->layer.below->wake(c->layer.below);
 }
 
+void http_conn_pause(struct http_conn *c, bool paused)
+{
+    c->protocol_paused = paused;
+    c->layer.below->pause(c->layer.below, paused || timer_active(&c->pause));
+}
+
+static void pause_over(struct timer *t)
+{
+    struct http_conn *c = CONTAINER_OF(t, struct http_conn, pause);
+    http_conn_pause(c, c->protocol_paused);
+}
+
+void http_conn_pause_for(struct http_conn *c, uint64_t ns)
+{
+    if (c->state != HTTP_CONN_OPEN)
+        return;
+    env_after(c->env, &c->pause, ns);
+    http_conn_pause(c, c->protocol_paused);
+}
+
 void http_conn_finish(struct http_conn *c)
 {
     if (c->state != HTTP_CONN_OPEN)
@@ -113,12 +133,15 @@ static void conn_close(struct layer *l, enum rc why)
     /* A peer that ends its side is gone to us: gRPC and v2 clients never half-close. */
     c->state = HTTP_CONN_CLOSED;
     timer_stop(c->env->timers, &c->timer);
+    timer_stop(c->env->timers, &c->pause);
     list_remove(&c->in_conns);
     if (why == RC_END && c->proto->ended)
         c->proto->ended(c);
     if (c->is_client)
         http_conn_lose(c, why, l->below->why ? l->below->why : "connection lost");
     end_streams(c);
+    if (c->user)
+        c->user->closed(c->user);
     c->proto->fini(c);
     free(c->name);
     free(c);
@@ -172,16 +195,21 @@ struct http_conn *http_conn_alloc(const struct http_options *opt)
     list_init(&c->streams);
     list_init(&c->in_conns);
     c->timer.fire = conn_timeout;
+    c->pause.fire = pause_over;
     return c;
 }
 
-void http_conn_shutdown(struct layer *l)
+void http_conn_dismiss(struct http_conn *c)
 {
-    struct http_conn *c = conn_of(l);
     if (c->state != HTTP_CONN_OPEN || c->shutdown_pending)
         return;
     c->shutdown_pending = true;
     c->proto->shutdown(c);
+}
+
+void http_conn_shutdown(struct layer *l)
+{
+    http_conn_dismiss(conn_of(l));
 }
 
 void http_conns_shutdown(struct http_conns *all)
@@ -200,4 +228,14 @@ struct http_conn *http_stream_conn(struct http_stream *s)
 const struct http_peer *http_conn_peer(const struct http_conn *c)
 {
     return &c->peer;
+}
+
+void http_conn_set_user(struct http_conn *c, struct http_conn_user *u)
+{
+    c->user = u;
+}
+
+struct http_conn_user *http_conn_user(const struct http_conn *c)
+{
+    return c->user;
 }

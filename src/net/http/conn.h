@@ -133,6 +133,9 @@ struct http_conn {
     struct list in_conns;
     struct http_limits limits;
     struct timer timer;
+    struct timer pause;   /* active during http_conn_pause_for */
+    bool protocol_paused; /* the protocol cannot accept more input */
+    struct http_conn_user *user;
     struct list streams;
     size_t stream_count;
     enum http_conn_state state;
@@ -151,6 +154,8 @@ struct http_conn {
 struct http_conn *
 http_conn_alloc(const struct http_options *opt); /* the caller then attaches a protocol */
 void http_conn_wake(struct http_conn *c);
+/* Pause or resume reading on behalf of the protocol. */
+void http_conn_pause(struct http_conn *c, bool paused);
 /* Close the connection after all output has been sent. May be called more than once. */
 void http_conn_finish(struct http_conn *c);
 void http_conn_timer(struct http_conn *c, uint32_t ms); /* 0 stops the timer */

@@ -35,7 +35,7 @@ static void h1_pause(struct h1 *h, bool paused)
     if (h->paused == paused)
         return;
     h->paused = paused;
-    h->conn->layer.below->pause(h->conn->layer.below, paused);
+    http_conn_pause(h->conn, paused);
 }
 
 /* Refuse a malformed request and close, because it is unknown where the next one begins. If a

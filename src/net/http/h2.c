@@ -368,12 +368,11 @@ static bool queue_full(struct h2 *h)
  * one turn at most. */
 static void pause_greedy(struct h2 *h, size_t taken)
 {
-    struct layer_below *below = h->conn->layer.below;
     h->fed += taken;
     if (h->paused || h->fed < HTTP_FED_MAX || !h2_pending(h->conn))
         return;
     h->paused = true;
-    below->pause(below, true);
+    http_conn_pause(h->conn, true);
 }
 
 static enum rc h2_feed(struct http_conn *c, struct slice in)

@@ -317,7 +317,7 @@ enum rc h2_emit(struct http_conn *c, struct buf *out, size_t max)
     h->out_stop = out->n + max;
     h->fed = 0;
     if (h->paused)
-        c->layer.below->pause(c->layer.below, false);
+        http_conn_pause(c, false);
     h->paused = false;
     ssize_t n = 1;
     while (n > 0 && out->n < h->out_stop) {

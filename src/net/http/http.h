@@ -170,6 +170,21 @@ const char *http_reason(unsigned status);
 struct http_conn *http_stream_conn(struct http_stream *s);
 const struct http_peer *http_conn_peer(const struct http_conn *c);
 
+/* A handler's own state for one connection. Embed this struct. */
+struct http_conn_user {
+    /* Called when the connection has closed, after on_close of all its streams. */
+    void (*closed)(struct http_conn_user *u);
+};
+/* Attach a handler's state to the connection, or detach it with NULL. */
+void http_conn_set_user(struct http_conn *c, struct http_conn_user *u);
+struct http_conn_user *http_conn_user(const struct http_conn *c); /* initially NULL */
+
+/* Stop reading from the connection for a time. Bytes that were already read are still processed,
+ * and responses are still sent. */
+void http_conn_pause_for(struct http_conn *c, uint64_t ns);
+/* Like http_conn_shutdown, for a handler. */
+void http_conn_dismiss(struct http_conn *c);
+
 /* Default limits. A field of struct http_limits that is 0 gets its default from this list. */
 #define HTTP_STREAMS_MAX       UINT32_MAX  /* announced as MAX_CONCURRENT_STREAMS; etcd's default */
 #define HTTP_HEADER_LIST_MAX   (16u << 10) /* maximum bytes of decoded headers */

@@ -16,6 +16,7 @@ static void applied(struct member_observer *o, struct state *s, const struct wal
     (void)s;
     if (api_is_write(p))
         latency_apply(a, e->body, took_ns, reply->error == ETCD_OK);
+    throttle_applied(&a->throttle);
     if (a->hooks)
         a->hooks->applied(a->hooks);
 }
@@ -67,6 +68,7 @@ struct api *api_new(const struct api_options *opt)
     a->cursors.kv = state_kv(a->state);
     a->leaderless.fire = api_leaderless;
     readiness_init(a);
+    throttle_init(&a->throttle, a);
     probes_init(a);
     a->rpc = rpc_server_new(&(struct rpc_options){
         .env = opt->env,
@@ -81,6 +83,7 @@ struct api *api_new(const struct api_options *opt)
         .arg = a,
         .has_users = access_has_users,
         .defers = readiness_defers,
+        .gate = &a->throttle.gate,
         .admit = access_admit,
         .stalled = explain_stall,
         .message_max = opt->request_bytes_max + RPC_MESSAGE_OVERHEAD,
@@ -147,6 +150,7 @@ void api_free(struct api *a)
     api_stop_range_streams(a);
     range_cursors_fini(&a->cursors);
     rpc_server_free(a->rpc);
+    throttle_fini(&a->throttle);
     buf_fini(&a->space.text);
     buf_fini(&a->missing);
     token_cache_free(a);

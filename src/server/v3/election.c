@@ -210,6 +210,7 @@ struct observer {
     struct api *api;
     struct rpc_call *call;
     struct internal_call internal_call;
+    struct user_load *user;   /* the user for whom the stream counts as a watch; may be NULL */
     struct listener listener; /* of all keys of the election */
     struct buf prefix;
     struct buf end;
@@ -224,6 +225,7 @@ static void free_state(struct observer *o)
 {
     internal_call_cancel(&o->internal_call);
     listener_end(&o->listener);
+    throttle_watch_end(&o->user);
     api_charge(o->api, &o->charged, 0);
     buf_fini(&o->prefix);
     buf_fini(&o->end);
@@ -298,8 +300,14 @@ void serve_observe(void *arg, struct rpc_call *call, struct slice message)
     struct pb_leader_request r;
     if (!api_decode(call, &wire_leader_request, message, &r))
         return;
+    char explain[USER_LOAD_TEXT_MAX];
+    struct user_load *user;
+    if (!throttle_watch_begin(&a->throttle, call, &user, explain)) {
+        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS, explain);
+        return;
+    }
     struct observer *o = mem_zalloc(sizeof(*o));
-    *o = (struct observer){.api = a, .call = call};
+    *o = (struct observer){.api = a, .call = call, .user = user};
     o->internal_call.done = first_seen;
     o->listener.changed = on_change;
     lock_waiter_prefix(r.name, &o->prefix, &o->end);

@@ -11,6 +11,7 @@
 #include "server/v3/probe.h"
 #include "server/v3/range_cursor.h"
 #include "server/v3/readiness.h"
+#include "server/v3/throttle.h"
 #include "server/v3/user_queue.h"
 
 #include <stdatomic.h>
@@ -56,6 +57,7 @@ struct api {
     } started, led; /* when the api was created, and when the leader last changed */
     struct timer leaderless;
     struct readiness readiness;
+    struct throttle throttle;
     struct probes probes;
     /* Histograms of apply durations for each entry type: index 0 for failures, 1 for successes. */
     struct metric_histogram applies[APPLY_KINDS][2];

@@ -5,6 +5,7 @@
 #include "db/mvcc/watch.h"
 #include "db/state/lessor.h"
 #include "server/v3/access.h"
+#include "server/v3/user_usage.h"
 #include "server/v3/watch.h"
 
 #include <inttypes.h>
@@ -193,6 +194,7 @@ void serve_top(void *arg, struct rpc_call *call, struct slice message)
     find_hottest(a, call, max, &out);
     find_slow(a, call, max, &out);
     find_biggest(a, &call->arena, max, &out);
+    user_usage_top(a, &call->arena, max, &out);
     api_reply(call, &wire_top_response, &out);
 }
 

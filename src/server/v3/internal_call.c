@@ -83,7 +83,8 @@ void internal_call_begin(struct internal_call *e, struct api *a, const struct rp
                                       .transport = e,
                                       .token = client->token,
                                       .name = client->name,
-                                      .origin = (uintptr_t)e});
+                                      .origin = (uintptr_t)e,
+                                      .internal = true});
     rpc_calls.message(call, &body); /* e may be gone after */
 }
 

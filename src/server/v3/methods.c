@@ -3,6 +3,7 @@
 #include "server/v3/inner.h"
 #include "server/v3/level.h"
 #include "server/v3/limits.h"
+#include "server/v3/user_usage.h"
 #include "server/v3/watch.h"
 
 #define SERVE(name, ...) [METHOD_##name] = {&wire_methods[METHOD_##name], __VA_ARGS__}
@@ -60,6 +61,7 @@ const struct rpc_method api_methods[METHOD_COUNT] = {
     SERVE(LEVEL_RAISE, serve_level_raise),
     SERVE(LIMITS_GET, serve_limits_get),
     SERVE(LIMITS_SET, serve_limits_set),
+    SERVE(LIMITS_USAGE, serve_limits_usage),
     SERVE(CAMPAIGN, serve_campaign, &campaign_ops),
     SERVE(LEADER, serve_leader),
     SERVE(OBSERVE, serve_observe, &observe_ops),

@@ -48,7 +48,8 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
                !list.linearizable;
     return is_method(call, METHOD_SNAPSHOT) || is_method(call, METHOD_HASH) ||
            is_method(call, METHOD_HASH_KV) || is_method(call, METHOD_TOP) ||
-           is_method(call, METHOD_USAGE) || is_method(call, METHOD_DIAGNOSE);
+           is_method(call, METHOD_USAGE) || is_method(call, METHOD_LIMITS_USAGE) ||
+           is_method(call, METHOD_DIAGNOSE);
 }
 
 /* gRPC's health service does not read the state. Status shows operators how far a restarted member

@@ -16,6 +16,7 @@
 struct watch {
     struct watcher watcher; /* closed after a cancel for compaction; its ID stays in use */
     struct watch_stream *stream;
+    struct user_load *user; /* the user for whom the watch counts; may be NULL */
     int64_t id;
     int64_t start; /* revision asked for */
     size_t charged;
@@ -155,6 +156,7 @@ static void lost(struct watcher *watcher, int64_t compacted)
     struct buf body = {0};
     struct pb_response_header header = api_header(w->stream->api);
     header.revision = 0;
+    throttle_watch_end(&w->user);
     log_debug(w->stream->api->opt.env->log, "api.watch_compacted", "watch", I64(w->id), "at",
               I64(watcher->at.main), "compacted", I64(compacted));
     rpc_body_begin(&body);
@@ -171,6 +173,7 @@ static void failed(struct watcher *watcher, enum rc rc)
     struct watch *w = watch_of(watcher);
     const char *reason = rc == RC_LIMIT ? "etcdserver: too many events in one revision"
                                         : etcd_error_text(ETCD_CORRUPT);
+    throttle_watch_end(&w->user);
     w->stream->api->damaged = w->stream->api->damaged || rc != RC_LIMIT;
     respond(w->stream, &(struct pb_watch_response){.watch_id = w->id,
                                                    .canceled = true,
@@ -240,6 +243,7 @@ static struct watch *add(struct watch_stream *s, int64_t id)
 static void drop(struct watch *w)
 {
     watcher_close(&w->watcher);
+    throttle_watch_end(&w->user);
     api_charge(w->stream->api, &w->charged, 0);
     free(w);
 }
@@ -288,6 +292,18 @@ static const char *validate_create(struct watch_stream *s, const struct pb_watch
     return refusal(s);
 }
 
+/* A watch response has no trailer, so the explanation follows etcd's text. */
+static bool count_watch(struct watch_stream *s, struct user_load **user)
+{
+    char explain[USER_LOAD_TEXT_MAX];
+    if (throttle_watch_begin(&s->api->throttle, s->call, user, explain))
+        return true;
+    AUTO(mem_free_at)
+    char *reason = mem_printf("%s: %s", etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS), explain);
+    send_refusal(s, reason);
+    return false;
+}
+
 static void create(struct watch_stream *s, struct pb_watch_create_request *r)
 {
     char text[ERR_TEXT_MAX];
@@ -299,6 +315,9 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
         send_refusal(s, why);
         return;
     }
+    struct user_load *user;
+    if (!count_watch(s, &user))
+        return;
     int64_t id = r->watch_id;
     if (id == 0) {
         while (is_taken(s, s->next_id))
@@ -306,6 +325,7 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
         id = s->next_id++;
     }
     struct watch *w = add(s, id);
+    w->user = user;
     w->start = r->start_revision;
     w->progress_notify = r->progress_notify;
     w->fragment = r->fragment;

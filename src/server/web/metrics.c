@@ -6,6 +6,7 @@
 #include "db/state/lessor.h"
 #include "db/state/members.h"
 #include "server/v3/latency.h"
+#include "server/v3/user_usage.h"
 #include "server/web/inner.h"
 
 #include <stdio.h>
@@ -153,6 +154,7 @@ void serve_metrics(void *arg, struct rpc_http_request *req)
     write_words(a, &out.body);
     write_known_peers(a, &out.body);
     latency_apply_metrics(a, &out.body);
+    user_usage_metrics(a, &out.body);
     health_metrics(w, &out.body);
     v2_counts_write(&w->v2->counts, state_v2(a->state), &out.body);
     rpc_server_metrics(a->rpc, &out.body);

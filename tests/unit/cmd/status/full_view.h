@@ -35,6 +35,12 @@ static inline void full_view(struct slice text, double number, struct view *v)
     while (v->activity.slow_n < VIEW_WATCHERS_MAX)
         v->activity.slow[v->activity.slow_n++] =
             (struct view_watcher){text, true, text, text, UINT64_MAX, true};
+    while (v->activity.users_n < VIEW_USERS_MAX) {
+        struct view_user *u = &v->activity.users[v->activity.users_n++];
+        *u = (struct view_user){text, {0}, {0}, true, 1, UINT64_MAX, UINT64_MAX, UINT64_MAX};
+        for (size_t kind = 0; kind < VIEW_LIMIT_KINDS; kind++)
+            u->used[kind] = u->limit[kind] = number;
+    }
     while (v->certificates_n < VIEW_CERTIFICATES_MAX)
         v->certificates[v->certificates_n++] =
             (struct view_certificate){text, "this client", INT64_MAX, true};

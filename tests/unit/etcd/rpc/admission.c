@@ -45,7 +45,8 @@ static void set_up(struct rig *r)
 static void enter(struct rig *r, struct client *c, uint64_t origin, size_t bytes)
 {
     *c = (struct client){.rig = r};
-    c->item = admission_enter(&r->admission, ask, c, origin, bytes);
+    c->item = admission_item_new(ask, c, bytes);
+    (void)admission_ask(&r->admission, c->item, origin);
 }
 
 static void leave(struct rig *r, struct client *c)

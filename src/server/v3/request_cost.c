@@ -1,0 +1,154 @@
+#include "server/v3/request_cost.h"
+
+#include "db/mvcc/kv.h"
+#include "wire/scan.h"
+
+/* Field numbers in etcd's rpc.proto. */
+enum {
+    PUT_KEY = 1,
+    PUT_IGNORE_VALUE = 5,
+    TXN_SUCCESS = 2,
+    TXN_FAILURE = 3,
+    OP_RANGE = 1,
+    OP_PUT = 2,
+    OP_DELETE_RANGE = 3,
+    OP_TXN = 4,
+    WATCH_CREATE = 1,
+};
+
+struct operations {
+    uint64_t writes;
+    uint64_t reads;
+    uint64_t rewritten; /* bytes of stored values that are written again */
+    bool puts;
+    bool nested;
+};
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* A put with ignore_value is tiny, but adds the whole stored value to the history. */
+static uint64_t rewritten_bytes(struct slice put, struct kv *kv)
+{
+    struct slice key = {0};
+    struct slice stored;
+    struct scan_field f;
+    bool keeps_value = false;
+    while (scan_next(&put, &f) == RC_OK) {
+        if (f.tag == SCAN_TAG(PUT_KEY, SCAN_BYTES))
+            key = f.bytes;
+        else if (f.tag == SCAN_TAG(PUT_IGNORE_VALUE, SCAN_VARINT))
+            keeps_value = f.value != 0;
+    }
+    return keeps_value && key.n > 0 && kv_get(kv, key, &stored) == RC_OK ? stored.n : 0;
+}
+
+static void add_txn(struct slice txn, struct kv *kv, unsigned depth, struct operations *sum);
+
+/* NOLINTNEXTLINE(misc-no-recursion): add_txn limits the depth */
+static void add_operation(struct slice op, struct kv *kv, unsigned depth, struct operations *sum)
+{
+    struct scan_field f;
+    while (scan_next(&op, &f) == RC_OK) {
+        if (f.tag == SCAN_TAG(OP_RANGE, SCAN_BYTES)) {
+            sum->reads++;
+        } else if (f.tag == SCAN_TAG(OP_DELETE_RANGE, SCAN_BYTES)) {
+            sum->writes++;
+        } else if (f.tag == SCAN_TAG(OP_PUT, SCAN_BYTES)) {
+            sum->writes++;
+            sum->rewritten += rewritten_bytes(f.bytes, kv);
+            sum->puts = true;
+        } else if (f.tag == SCAN_TAG(OP_TXN, SCAN_BYTES)) {
+            sum->nested = true;
+            add_txn(f.bytes, kv, depth + 1, sum);
+        }
+    }
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): a deeper request is rejected when it is decoded */
+static void add_txn(struct slice txn, struct kv *kv, unsigned depth, struct operations *sum)
+{
+    struct operations success = {0};
+    struct operations failure = {0};
+    struct scan_field f;
+    while (depth < WIRE_DEPTH_MAX && scan_next(&txn, &f) == RC_OK) {
+        if (f.tag == SCAN_TAG(TXN_SUCCESS, SCAN_BYTES))
+            add_operation(f.bytes, kv, depth, &success);
+        else if (f.tag == SCAN_TAG(TXN_FAILURE, SCAN_BYTES))
+            add_operation(f.bytes, kv, depth, &failure);
+    }
+    sum->writes += larger(success.writes, failure.writes);
+    sum->reads += larger(success.reads, failure.reads);
+    sum->rewritten += larger(success.rewritten, failure.rewritten);
+    sum->puts = sum->puts || success.puts || failure.puts;
+    sum->nested = sum->nested || success.nested || failure.nested;
+}
+
+/* A nested transaction goes through the log even if it only reads (txn_is_read_only). */
+static struct request_cost cost_of_txn(struct slice txn, struct kv *kv)
+{
+    struct operations ops = {0};
+    add_txn(txn, kv, 0, &ops);
+    if (ops.writes == 0 && !ops.nested)
+        return (struct request_cost){.amount[RATE_READS] = larger(ops.reads, 1)};
+    return (struct request_cost){{larger(ops.writes, 1), txn.n + ops.rewritten, ops.reads},
+                                 ops.puts ? ADDS_DATA : ADDS_NOTHING};
+}
+
+static bool creates_watch(struct slice request)
+{
+    struct scan_field f;
+    while (scan_next(&request, &f) == RC_OK)
+        if (f.tag == SCAN_TAG(WATCH_CREATE, SCAN_BYTES))
+            return true;
+    return false;
+}
+
+struct request_cost request_cost_of(const struct wire_method *method, struct slice request,
+                                    struct kv *kv)
+{
+    if (method == &wire_methods[METHOD_TXN])
+        return cost_of_txn(request, kv);
+    if (method == &wire_methods[METHOD_WATCH] && !creates_watch(request))
+        return (struct request_cost){0};
+    struct request_cost cost = request_cost_estimate(method, request.n);
+    if (method == &wire_methods[METHOD_PUT])
+        cost.amount[RATE_WRITE_BYTES] += rewritten_bytes(request, kv);
+    return cost;
+}
+
+struct request_cost request_cost_estimate(const struct wire_method *method, size_t bytes)
+{
+    switch (method - wire_methods) {
+    case METHOD_PUT:
+    case METHOD_TXN:
+    case METHOD_LEASE_GRANT:
+    case METHOD_LOCK:
+    case METHOD_CAMPAIGN:
+    case METHOD_PROCLAIM:
+        return (struct request_cost){{1, bytes, 0}, ADDS_DATA};
+    case METHOD_WATCH:
+    case METHOD_OBSERVE:
+        return (struct request_cost){{0, 0, 1}, ADDS_WATCH};
+    case METHOD_LEADER:
+    case METHOD_ALARM: /* health checks list the alarms */
+    case METHOD_SNAPSHOT:
+    case METHOD_HASH:
+        return (struct request_cost){{0, 0, 1}};
+    /* A limit must not end a lease, fail a login or a health check, or prevent its own repair. */
+    case METHOD_LEASE_KEEP_ALIVE:
+    case METHOD_AUTHENTICATE:
+    case METHOD_HEALTH_CHECK:
+    case METHOD_HEALTH_LIST:
+    case METHOD_HEALTH_WATCH:
+    case METHOD_LIMITS_GET:
+    case METHOD_LIMITS_SET:
+    case METHOD_LIMITS_USAGE:
+        return (struct request_cost){.exempt = true};
+    default:
+        return method->repeatable ? (struct request_cost){{0, 0, 1}}
+                                  : (struct request_cost){{1, bytes, 0}};
+    }
+}

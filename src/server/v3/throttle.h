@@ -1,0 +1,58 @@
+/* throttle - enforces each user's limits on rates, watches and connections on this member.
+ *
+ * A request beyond a rate or connection limit waits in a queue of its user. If it cannot pass
+ * within THROTTLE_DELAY_MS, it fails with "too many requests". A refusal therefore takes time, so a
+ * client that retries at once cannot keep the event loop busy. Waiting requests do not block their
+ * connection, and a large request waits before its body is received (etcd/rpc/gate.h).
+ *
+ * The other limits refuse at once. A user whom they refuse very often is slowed down as well. */
+#ifndef MOAT_SERVER_V3_THROTTLE_H
+#define MOAT_SERVER_V3_THROTTLE_H
+
+#include "etcd/rpc/gate.h"
+#include "server/v3/user_load.h"
+
+#define THROTTLE_DELAY_MS 1000u /* how long a request waits for one limit */
+/* Waiting requests of one user that are refused per second, so that they do not all expire in one
+ * iteration of the event loop. */
+#define THROTTLE_EXPIRIES_PER_S 2000u
+/* Maximum number and size of one user's waiting requests. Further requests are refused at once, and
+ * their connection is not read for up to THROTTLE_PAUSE_MS_MAX, unless it also renews leases or
+ * serves other users. */
+#define THROTTLE_WAITING_MAX       4096u
+#define THROTTLE_WAITING_BYTES_MAX (16u << 20)
+#define THROTTLE_PAUSE_MS_MAX      500u
+/* Replaces THROTTLE_WAITING_MAX while more than half of the memory budget is in use. */
+#define THROTTLE_WAITING_SHORT 16u
+/* A response counts as one more read for each of this many bytes. */
+#define THROTTLE_READ_BYTES (256u << 10)
+/* After this many refusals for bytes, keys, leases or watches within a second, requests of the same
+ * sort are paced until the refusals stop: one per THROTTLE_RETRY_MS, plus one millisecond for each
+ * THROTTLE_RETRY_BYTES_PER_MS bytes. */
+#define THROTTLE_REFUSALS_PER_S     100u
+#define THROTTLE_RETRY_MS           2u
+#define THROTTLE_RETRY_BYTES_PER_MS (8u << 10)
+
+struct api;
+
+struct throttle {
+    struct rpc_gate gate;
+    struct api *api;
+    struct user_loads users;
+    bool counting; /* authentication is enabled */
+    bool by_user;  /* limits or tenants are set, so the fair queues are keyed by user */
+};
+
+void throttle_init(struct throttle *t, struct api *a);
+void throttle_fini(struct throttle *t); /* no call may be open */
+/* Call after each applied entry, which may have changed limits or users. */
+void throttle_applied(struct throttle *t);
+
+/* Count a new watch of the call's user. Returns true and sets *user, which must later be passed to
+ * throttle_watch_end. If a limit refuses the watch, returns false and writes the explanation. */
+MUST_USE bool throttle_watch_begin(struct throttle *t, struct rpc_call *call,
+                                   struct user_load **user, char explain[USER_LOAD_TEXT_MAX]);
+/* Stop counting a watch, and set *user to NULL. Does nothing if *user is NULL. */
+void throttle_watch_end(struct user_load **user);
+
+#endif

@@ -1,0 +1,125 @@
+/* user_load - the load that each user puts on this member: rates, watches and connections.
+ *
+ * Load is counted while authentication is enabled, whether or not limits are set. A connection
+ * counts for a user from the user's first request on it until the connection closes. A connection
+ * from a proxy can count for several users. server/v3/throttle.h enforces the limits. */
+#ifndef MOAT_SERVER_V3_USER_LOAD_H
+#define MOAT_SERVER_V3_USER_LOAD_H
+
+#include "core/base/map.h"
+#include "core/base/secret.h"
+#include "core/base/token_bucket.h"
+#include "core/env/log_limit.h"
+#include "db/state/limits.h"
+#include "net/http/http.h"
+#include "server/v3/request_cost.h"
+
+/* Recent rates are measured over one to two periods of this length. */
+#define USER_LOAD_PERIOD_MS 5000u
+#define USER_LOAD_TEXT_MAX  400u /* buffer size for an explanation */
+
+/* What happened to a request beyond a limit. A delayed request may also be refused later. */
+enum limit_outcome { OUTCOME_DELAYED, OUTCOME_REFUSED, OUTCOME_REPORTED, OUTCOME_COUNT };
+
+/* The queues in which a user's requests wait, in the order in which a request passes them. A
+ * request passes only one of the last two. */
+enum user_lane { LANE_CONNECTION, LANE_RETRY, LANE_WRITE, LANE_READ, LANE_COUNT };
+
+struct user_load {
+    struct map_node node;
+    struct user_loads *all;
+    struct slice name;
+    uint64_t origin; /* identifies the user in fair queues */
+    /* The struct is freed only while these three are 0. */
+    uint64_t calls;
+    uint64_t watches;
+    uint64_t connections;
+
+    uint64_t generation; /* the value of limits_generation for which `limits` is current */
+    struct user_limits limits;
+    bool rated;                              /* at least one rate is limited */
+    struct token_bucket buckets[RATE_COUNT]; /* valid for the rates that are limited */
+
+    uint64_t total[RATE_COUNT]; /* since the member started */
+    struct {
+        uint64_t begun_ns;
+        uint64_t at_begin[RATE_COUNT]; /* `total` when the current period began */
+        uint64_t previous[RATE_COUNT]; /* the amounts of the period before */
+        bool has_previous;
+    } period;
+    uint64_t outcomes[OUTCOME_COUNT];
+
+    struct user_queues { /* private to throttle.c, except for `waiting` */
+        struct list lanes[LANE_COUNT];
+        enum pb_limit_kind cause[LANE_COUNT]; /* the limit that last blocked each lane */
+        struct timer wake;
+        size_t waiting; /* number of requests in all lanes */
+        size_t bytes;
+        struct log_window refusals;
+        uint64_t slow_until_ns[ADDS_COUNT];
+        uint64_t next_retry_ns;
+        uint64_t next_expiry_ns;
+        uint64_t paused_until_ns;
+    } queues;
+};
+
+struct user_conn {
+    struct http_conn_user base;
+    struct list link;
+    struct http_conn *conn;
+    struct user_load **users; /* the users for which the connection counts */
+    size_t users_n;
+    bool renews; /* a lease has been renewed on this connection */
+    /* The most recent caller, who is one of `users`, so that a request needs no lookup. */
+    struct user_load *last;
+    struct secret last_token; /* p is NULL if the caller sent no token */
+    uint64_t last_generation;
+};
+
+struct user_loads {
+    struct env *env;
+    struct state *state;
+    uint64_t generation; /* limits_generation, as of the last applied entry */
+    struct map by_name;
+    size_t sweep_at; /* when the map has this size, the unused names without a user are removed */
+    struct list conns;
+    uint64_t outcomes[LIMIT_KINDS][OUTCOME_COUNT];
+};
+
+static inline bool limit_is_rate(enum pb_limit_kind kind)
+{
+    return kind >= PB_LIMIT_KIND_WRITES && kind <= PB_LIMIT_KIND_READS;
+}
+
+void user_loads_init(struct user_loads *all, struct env *env, struct state *state);
+void user_loads_fini(struct user_loads *all); /* no call may be open */
+
+/* Return the load of a user, or NULL if none was counted. */
+struct user_load *user_load_find(const struct user_loads *all, struct slice name);
+/* Return the load of a user, and create it if necessary. This may free the loads of other names
+ * that have no user, no calls, no watches and no connections. */
+struct user_load *user_load_of(struct user_loads *all, struct slice name);
+/* Iterate in unspecified order. Pass NULL to get the first; returns NULL at the end. */
+struct user_load *user_load_after(const struct user_loads *all, const struct user_load *u);
+
+/* Bring u->limits up to date. The bucket of a rate that has changed is full afterwards. */
+void user_load_refresh(struct user_load *u);
+void user_load_count(struct user_load *u, const struct request_cost *cost, uint64_t now_ns);
+void user_load_count_outcome(struct user_load *u, enum pb_limit_kind kind, enum limit_outcome o);
+/* Store the recent amounts in out. Returns the length of the time in which they were counted, in
+ * milliseconds, but at least 1000. */
+uint64_t user_load_recent(struct user_load *u, uint64_t now_ns, uint64_t out[RATE_COUNT]);
+
+/* Report a request beyond one of the user's limits (limits_report). */
+void user_load_report(struct user_load *u, enum pb_limit_kind kind);
+/* Write the explanation of a refusal, for the client. */
+void user_load_explain(const struct user_load *u, enum pb_limit_kind kind,
+                       char out[USER_LOAD_TEXT_MAX]);
+
+/* Return the state of a connection, and create it if necessary. */
+struct user_conn *user_conn_of(struct user_loads *all, struct http_conn *conn);
+bool user_conn_counts(const struct user_conn *c, const struct user_load *u);
+/* Count the connection for a user. When it closes, the user's waiting requests are woken. */
+void user_conn_add(struct user_conn *c, struct user_load *u);
+
+#endif
