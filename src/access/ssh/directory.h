@@ -24,8 +24,8 @@ struct access_ssh_change {
 
 /* {0} is valid for access_ssh_written_fini. */
 struct access_ssh_written {
-    const char *server_dir; /* the absolute path that sshd_config names */
-    struct access_ssh_change *changes;
+    const char *server_dir;            /* the absolute path that sshd_config names */
+    struct access_ssh_change *changes; /* the first is about sshd_config */
     size_t n;
     struct arena arena;
 };

@@ -6,6 +6,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "ssh/policy/match.h"
+#include "ssh/proto/pattern.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -16,6 +17,18 @@
  * connection can use this address, and PermitOpen and PermitListen exclude it too. */
 #define SSHD_NOWHERE "255.255.255.255:9"
 
+static bool includes_reserved(const struct access_ssh_rights *r, const struct access_ssh_key *key,
+                              const struct address *pattern)
+{
+    for (const struct permit_rule *g = r->section.rules[PERMIT_RESERVE]; g; g = g->next)
+        if (access_address_may_overlap(&g->addr, pattern) &&
+            (!g->account ||
+             ssh_pattern_matches(slice_str(g->account), slice_str(key->account), false)))
+            return true;
+    return false;
+}
+
+/* What sshd cannot restrict exactly, it does not get, so it never allows more than the hub. */
 enum access_ssh_means access_ssh_means(const struct access_ssh_rights *r,
                                        const struct access_ssh_key *key,
                                        enum access_forward forward, const struct access_address *p)
@@ -24,7 +37,9 @@ enum access_ssh_means access_ssh_means(const struct access_ssh_rights *r,
         permit_match_section(r->section.rules[PERMIT_RESERVE], key->account, &p->addr))
         return ACCESS_RESERVED;
     bool needs_policy = p->account || (!p->addr.is_path && access_address_is_partial(&p->addr));
-    if (r->server == ACCESS_SSH_SSHD && (needs_policy || p->addr.is_path))
+    if (r->server == ACCESS_SSH_SSHD &&
+        (needs_policy || p->addr.is_path ||
+         (forward == ACCESS_LISTEN && includes_reserved(r, key, &p->addr))))
         return ACCESS_NOT_BY_SSHD;
     return needs_policy ? ACCESS_BY_GRANT : ACCESS_BY_OPTION;
 }

@@ -24,6 +24,16 @@ static const char *name_of(struct access_ssh_rights *r, const struct access_ssh_
     return key_text_word_str(&r->arena, key->user->name);
 }
 
+static const char *why_not_by_sshd(enum access_forward forward, const struct access_address *p)
+{
+    if (p->addr.is_path)
+        return "sshd cannot limit a key to certain Unix sockets";
+    if (forward == ACCESS_LISTEN)
+        return "sshd cannot exclude the ports of hub.reserve; list each port instead";
+    return p->account ? "sshd does not separate the ports of accounts"
+                      : "sshd accepts * only as the whole host";
+}
+
 static void review_address(struct access_ssh_rights *r, const struct access_ssh_key *key,
                            enum access_forward forward, const struct access_address *p)
 {
@@ -32,10 +42,7 @@ static void review_address(struct access_ssh_rights *r, const struct access_ssh_
         warn(r, p->line, "\"%s\" has no effect, because hub.reserve lists that address", p->rule);
     else if (means == ACCESS_NOT_BY_SSHD)
         warn(r, p->line, "sshd cannot enforce \"%s\", so %s does not get this right: %s", p->rule,
-             name_of(r, key),
-             p->addr.is_path ? "sshd cannot limit a key to certain Unix sockets"
-             : p->account    ? "sshd does not separate the ports of accounts"
-                             : "sshd accepts * only as the whole host");
+             name_of(r, key), why_not_by_sshd(forward, p));
     else if (forward == ACCESS_LISTEN && access_address_is_literal(&p->addr) &&
              !access_ssh_decide(r, key, forward, &p->addr).allowed)
         warn(r, p->line,
@@ -119,7 +126,7 @@ static void review_section(struct access_ssh_rights *r)
         [PERMIT_OWNERS] = "clients cannot share their ports with allow=",
         [PERMIT_PUBLISH] = "sshd opens a real port on localhost for every remote forward",
         [PERMIT_POOL] = "only one session at a time can listen on a port",
-        [PERMIT_RESERVE] = "a key that may listen on localhost:* can take a reserved port",
+        [PERMIT_RESERVE] = "no key of this file can listen there, but sshd's other users can",
         [PERMIT_LIMITS] = "the keys have no limits",
     };
     for (enum permit_section s = 0; s < PERMIT_SECTION_COUNT; s++)

@@ -14,4 +14,12 @@ extern const char access_who_can_about[];
 extern const struct flag access_who_can_flags[25];
 int moat_access_who_can(struct cli *cli);
 
+extern const char access_graph_about[];
+extern const struct flag access_graph_flags[26];
+int moat_access_graph(struct cli *cli);
+
+extern const char access_ssh_about[];
+extern const struct flag access_ssh_flags[4];
+int moat_access_ssh(struct cli *cli);
+
 #endif

@@ -27,19 +27,32 @@ static void print_warnings(const char *const *warnings, size_t n)
 
 bool access_input_open(struct access_input *in, const char *path)
 {
+    return access_input_open_for_sshd(in, path, NULL);
+}
+
+bool access_input_open_for_sshd(struct access_input *in, const char *path,
+                                struct access_ssh_rights **sshd)
+{
     struct err err = {0};
+    size_t n;
     *in = (struct access_input){0};
-    if (access_file_read(path, &in->file, &err) != RC_OK) {
+    if (access_file_read(path, &in->file, &err) != RC_OK ||
+        access_ssh_load(&in->file, ACCESS_SSH_HUB, &in->ssh, &err) != RC_OK ||
+        (sshd && access_ssh_load(&in->file, ACCESS_SSH_SSHD, sshd, &err) != RC_OK)) {
         cli_fail(2, "%s", err.text);
         return false;
     }
+    const char *const *warnings = access_ssh_warnings(sshd ? *sshd : in->ssh, &n);
     print_warnings(in->file.warnings, in->file.warnings_n);
-    in->claims = (struct access_claims){&in->file.model, in->file.tests, in->file.tests_n};
+    print_warnings(warnings, n);
+    in->claims = (struct access_claims){&in->file.model, in->file.tests, in->file.tests_n,
+                                        access_ssh_decider(in->ssh)};
     return true;
 }
 
 void access_input_close(struct access_input *in)
 {
+    access_ssh_free(in->ssh);
     access_file_fini(&in->file);
     *in = (struct access_input){0};
 }
