@@ -82,6 +82,9 @@ _not-tried_ (not tried)
 
 # ATTEMPTS ON MOAT AND ETCD
 
+*everybody*
+	Appears if authentication is disabled. That is in excess of every file, even for root.
+
 *read*, *write*
 	The probe reads the user's own roles, and cuts the key space at each bound of the user's permissions on the server and
 	in the file. It then tries each piece, so it finds a permission that is one key wide. A read only counts keys. A write

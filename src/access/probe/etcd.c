@@ -66,6 +66,14 @@ static void describe_caller(struct probe_run *p)
         probe_report_note(r, "%s has no user %s, so the file gives it no rights", r->file, name);
 }
 
+/* Without this finding, root's probe of a server without authentication would pass. */
+static void report_auth_off(struct probe_run *p)
+{
+    probe_report_add(p->report, &(struct probe_finding){
+                                    "everybody", "root", probe_report_verdict(p->report, true, false),
+                                    .detail = "authentication is disabled"});
+}
+
 static enum rc run_steps(struct probe_run *p, struct err *err)
 {
     struct err why = {0};
@@ -87,6 +95,8 @@ static enum rc run_steps(struct probe_run *p, struct err *err)
     p->stated = p->opt->model ? access_model_find(p->opt->model, p->name) : NULL;
     identify_server(p);
     describe_caller(p);
+    if (p->standing == STANDING_AUTH_OFF)
+        report_auth_off(p);
     probe_keys(p);
     probe_admin(p);
     probe_confirm_roles(p);

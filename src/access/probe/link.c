@@ -46,6 +46,7 @@ static bool pause_before_retry(struct probe_link *l, struct backoff *b, uint64_t
 
 /* ---- Connecting ---- */
 
+/* The error begins with the server's address. */
 static enum rc connect_once(struct probe_link *l, uint64_t deadline_ns, struct err *err)
 {
     client_conn_free(l->conn);
@@ -55,7 +56,7 @@ static enum rc connect_once(struct probe_link *l, uint64_t deadline_ns, struct e
     enum rc rc;
     while ((rc = client_conn_state(l->conn, err)) == RC_AGAIN)
         if (!wait_until(l, deadline_ns))
-            return err_set(err, RC_TIMEOUT, "%s", client_conn_missing(l->conn));
+            return err_set(err, RC_TIMEOUT, "%s: %s", l->to->text, client_conn_missing(l->conn));
     return rc;
 }
 
@@ -81,7 +82,7 @@ enum rc probe_link_open(struct probe_link *l, struct err *err)
             return err_set(err, RC_PERMISSION, "the server requires a client certificate");
         if (rc != RC_CLOSED || !l->to->tls || attempt == CONNECT_ATTEMPTS ||
             !pause_before_retry(l, &backoff, deadline_ns))
-            return err_set(err, RC_CLOSED, "cannot connect to %s: %s", l->to->text, why.text);
+            return err_set(err, RC_CLOSED, "cannot connect to %s", why.text);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/doctor/doctor.h"
 #include "cmd/pki/help.h"
+#include "cmd/probe/probe.h"
 #include "cmd/serve/grpc_proxy.h"
 #include "cmd/setup/commands.h"
 #include "cmd/ssh/hub.h"
@@ -378,6 +379,8 @@ static const struct cmd commands[] = {
     {"pki verify", NULL,
      "verify that the CA's log of operations and its other files are unmodified",
      .is.text = about_pki_verify, COMMAND_FLAGS(pki_verify_flags), .run = moat_pki_verify},
+    {"probe", "<url>", "report what your own credential can really do on one server",
+     .is.text = probe_about, COMMAND_FLAGS(probe_flags), .run = moat_probe},
     {"proxy", NULL, "proxy the v2 API of a cluster (same as `server --proxy=on`)",
      .is.reads = READS_NOTHING, .run = moat_proxy},
     {"recover", NULL, "recover a cluster that has permanently lost quorum",

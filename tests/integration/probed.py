@@ -1,0 +1,160 @@
+"""A moat or etcd server with client certificates and users, for the tests of `moat probe`."""
+
+import base64
+import json
+from pathlib import Path
+
+import grpc
+
+import pb
+from certificates import Certificates
+from etcd import Etcd
+from harness import MOAT, Client, check, free_port, run, same, wait_for
+
+KINDS = ("moat", "3.4", "3.7")
+READ, WRITE, READ_WRITE = 0, 1, 2
+PASSWORD = "correct horse"
+HASH_REPLY = pb.Message(hash=(2, int))
+
+
+class TlsEtcd(Etcd):
+    """An etcd that answers only clients with a certificate."""
+
+    curl_flags = ()
+
+    def up(self):
+        check(self.process.poll() is None, "etcd ended:\n" + self.log())
+        return run(["curl", "-sf", *self.curl_flags, self.url + "/health"])[0] == 0
+
+
+class Report:
+    """The JSON report of one probe."""
+
+    def __init__(self, status, text):
+        self.all = json.loads(text)
+        self.status = status
+        same(self.all["status"], status, "the status in the report")
+
+    def __str__(self):
+        return json.dumps(self.all, indent=1)
+
+    def findings(self, *verdicts, action=None):
+        return [f for f in self.all["findings"] if f["verdict"] in verdicts and action in (None, f["action"])]
+
+    def names(self, *verdicts):
+        """The findings with these verdicts, each as "ACTION TARGET"."""
+        return [f"{f['action']} {f.get('target', '')}".strip() for f in self.findings(*verdicts)]
+
+    def keys(self, action, *verdicts):
+        """Sorted intervals (from, to); `to` is None if there is no upper bound."""
+        return sorted((base64.b64decode(i["from"]), base64.b64decode(i["to"]) if "to" in i else None)
+                      for f in self.findings(*verdicts, action=action) for i in f["keys"])
+
+
+class Probed:
+    """One server of a kind in KINDS. `root` is a client with root's rights."""
+
+    def __init__(self, scratch, kind, *flags, tls=True):
+        self.scratch, self.kind, self.tls = scratch, kind, tls
+        self.certificates = Certificates(scratch) if tls else None
+        self.metadata = ()
+        flags = ["--bcrypt-cost", "4", "--unsafe-no-fsync", *flags]
+        if tls:
+            flags += [*self.certificates.pair(), "--client-cert-auth"]
+            flags += ["--trusted-ca-file", scratch.sub("ca.pem")]
+        if kind == "moat":
+            self.server = scratch.server(*flags)
+        else:
+            self.server = TlsEtcd(scratch, kind, "data", f"http://127.0.0.1:{free_port()}")
+            self.server.flags = flags
+            if tls:
+                self.server.url = self.server.url.replace("http:", "https:")
+                self.server.curl_flags = self.credential("root")
+        self.server.start()
+        self.url = self.server.url
+        self.root = self._connect_root()
+        wait_for(self._has_leader, 30, "a leader")
+
+    def restart(self):
+        """Start a stopped server without TLS again, after enable_auth."""
+        self.server.start()
+        self.root = self._connect_root()
+        self._log_in()
+
+    def _log_in(self):
+        self.metadata = ()
+        self.metadata = [("token", self.call("Auth/Authenticate", name="root", password=PASSWORD).token)]
+
+    def _connect_root(self):
+        address = self.url.partition("//")[2]
+        client = Client(address)
+        if self.tls:
+            self.credential("root")
+            files = [Path(self.scratch.sub(name)).read_bytes() for name in ("ca.pem", "root.key", "root.pem")]
+            client.channel.close()
+            client.channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(*files),
+                                                 [("grpc.enable_http_proxy", 0)])
+        return client
+
+    def _has_leader(self):
+        try:
+            return self.call("KV/Range", key=b"a")
+        except grpc.RpcError:
+            return False
+
+    def credential(self, name):
+        """The flags with which a client shows a certificate for this name."""
+        if not Path(self.scratch.sub(name + ".pem")).exists():
+            self.certificates.sign(name, f"URI:spiffe://example/{name}")
+        return self.certificates.own(name=name)
+
+    def call(self, method, **fields):
+        """Call a method, such as "KV/Put", as root."""
+        path = "/etcdserverpb." + method
+        return self.root.raw(path, pb.METHODS[path][0].encode(**fields), metadata=self.metadata)
+
+    def add_role(self, user, role, *permissions):
+        """Give a user a new role with permissions (type, key, range_end)."""
+        self.call("Auth/RoleAdd", name=role)
+        for kind, key, end in permissions:
+            self.call("Auth/RoleGrantPermission", name=role, perm={"type": kind, "key": key, "range_end": end})
+        self.call("Auth/UserGrantRole", user=user, role=role)
+
+    def add_user(self, name, *permissions):
+        self.call("Auth/UserAdd", name=name, password=PASSWORD)
+        self.add_role(name, "root" if name == "root" else "own-" + name, *permissions)
+
+    def enable_auth(self):
+        self.add_user("root")
+        self.call("Auth/AuthEnable")
+        if not self.tls:
+            self._log_in()
+
+    def state(self):
+        """Everything that a probe must leave as it is. Hash covers users, roles and leases too."""
+        keys = self.call("Maintenance/HashKV")
+        whole = self.root.channel.unary_unary("/etcdserverpb.Maintenance/Hash")(b"", 20, self.metadata)
+        return {"revision": keys.header.revision, "keys": keys.hash, "compacted": keys.compact_revision,
+                "database": HASH_REPLY.decode(whole).hash,
+                "leases": sorted(lease.id for lease in self.call("Lease/LeaseLeases").leases),
+                "alarms": self.call("Maintenance/Alarm").alarms}
+
+    def access_file(self, text):
+        path = self.scratch.sub("access.yaml")
+        Path(path).write_text(text, "utf-8")
+        return path
+
+    def probe(self, *words, **options):
+        """Run `moat probe`. Return (status, standard output, standard error)."""
+        status, out, err = run([MOAT, "probe", self.url, *words], **options)
+        return status, out.decode(), err.decode()
+
+    def report(self, *words, **options):
+        status, out, err = self.probe(*words, "-w", "json", **options)
+        check(out, "no report:", err)
+        return Report(status, out)
+
+    def apply(self, path, *words):
+        status, out, err = run([MOAT, "access", "apply", path, "--endpoints", self.url,
+                                *self.credential("root"), *words])
+        same(status, 0, (out + err).decode())

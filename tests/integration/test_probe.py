@@ -1,0 +1,308 @@
+"""`moat probe` on moat, etcd 3.4 and etcd 3.7: what it reports, and that it changes nothing."""
+
+import contextlib
+import functools
+import signal
+import socket
+import subprocess
+import threading
+
+import grpc
+
+from harness import MOAT, check, free_port, has, peer, plain_environment, run, same, test, wait_for
+from probed import KINDS, PASSWORD, READ, READ_WRITE, WRITE, Probed
+from sshlab import Service, ask
+
+FILE = """\
+users:
+  root: {may: [root]}
+  ann:
+    read: ['/config/*']
+    write: ['/app/*']
+    write-only: [/drop]
+"""
+ANN = [(READ, b"/config/", b"/config0"), (READ_WRITE, b"/app/", b"/app0"), (WRITE, b"/drop", b"")]
+LOGIN = ["--user", "ann:" + PASSWORD]
+
+
+def on_each_server(sentence):
+    """Register a function of (scratch, kind) as one test for each kind of server."""
+
+    def register(function):
+        for kind in KINDS:
+            name = "moat" if kind == "moat" else "etcd " + kind
+            test(f"{name}: {sentence}")(functools.wraps(function)(functools.partial(function, kind=kind)))
+
+    return register
+
+
+def with_ann(scratch, kind, *flags, tls=True):
+    server = Probed(scratch, kind, *flags, tls=tls)
+    server.add_user("ann", *ANN)
+    server.enable_auth()
+    return server, ["--access", server.access_file(FILE)]
+
+
+@on_each_server("a probe finds rights beyond the file, names their roles, and changes nothing")
+def excess(scratch, kind):
+    server, access = with_ann(scratch, kind)
+    lease = server.call("Lease/LeaseGrant", ttl=3600).id
+    for key in (b"/app/a", b"/app/a", b"/drop", b"/jobs/1", b"\0"):
+        server.call("KV/Put", key=key, value=b"1", lease=lease)
+    ann = [*server.credential("ann"), *access]
+    report = server.report(*ann)
+    same((report.status, report.names("excess", "missing", "unknown")), (0, []), report)
+    same(report.keys("read", "allowed"), [(b"/app/", b"/app0"), (b"/config/", b"/config0")])
+    same(report.keys("write", "allowed"), [(b"/app/", b"/app0"), (b"/drop", b"/drop\0")])
+    same(report.names("inherent"), ["compact"] if kind == "3.4" else [])
+    same(server.report(*ann, "--strict").status, int(kind == "3.4"))
+    check("anonymous connect" in report.names("denied"), report)
+
+    server.add_role("ann", "old-ci", (WRITE, b"/config/one key\x1b", b""), (READ, b"/drop", b""))
+    server.call("Auth/RoleRevokePermission", role="own-ann", key=b"/config/", range_end=b"/config0")
+    before = server.state()
+    status, out, _ = server.probe(*ann)
+    same(status, 1, out)
+    has(" ".join(out.split()), 'write "/config/one key\\x1b" ALLOWED, but not in the file: role "old-ci"',
+        'read /drop ALLOWED, but not in the file: role "old-ci"', "write /app/* allowed, as in line 5",
+        "read /config/* DENIED, but in the file (line 4)", "defrag not tried", "FAILED: 2 rights beyond")
+    root = server.report(*server.credential("root"), *access, "--strict")
+    same(root.status, 0, root)
+    check({"read *", "write *", "root", "snapshot", "compact"} <= set(root.names("allowed")), root)
+    stranger = server.report(*server.credential("nobody"), *access)
+    same((stranger.status, stranger.names("denied")[:3]), (0, ["read *", "write *", "root"]), stranger)
+    has(stranger.all["notes"][0], "its name is not a user")
+    same(server.state(), before)
+
+
+@on_each_server("disabled authentication fails the probe of every credential, also of root")
+def authentication_off(scratch, kind):
+    server = Probed(scratch, kind)
+    server.add_user("root")
+    server.call("KV/Put", key=b"a", value=b"1")
+    before = server.state()
+    for who in (server.credential("root"), server.credential("ann"), [*server.credential("ann"), *LOGIN]):
+        report = server.report(*who, "--access", server.access_file(FILE))
+        same((report.status, report.names("excess")[0]), (1, "everybody root"), report)
+        has(report.all["notes"][0], "authentication is disabled")
+    same(server.state(), before)
+
+
+@on_each_server("a password is tried once, and anonymous clients and /v2 are probed too")
+def passwords(scratch, kind):
+    server, access = with_ann(scratch, kind, *["--enable-v2"] * (kind == "3.4"), tls=False)
+    before = server.state()
+    report = server.report(*LOGIN, *access)
+    same((report.status, report.all["user"]), (0, "ann"), report)
+    same(report.names("inherent"), ["compact", "v2 read", "anonymous compact"] if kind == "3.4" else [])
+    check({"gateway read *", "gateway root", "anonymous read *"} <= set(report.names("denied")), report)
+    same(server.report("--user", "ann", *access, input=PASSWORD.encode() + b"\r\n").all, report.all)
+    anonymous = server.report(*access)
+    same((anonymous.status, anonymous.keys("read", "denied")), (0, [(b"\0", None)]), anonymous)
+    same(server.state(), before)
+
+    with Front(server) as front:
+        status, out, err = front.probe("--user", "ann:wrong", *access)
+        same((status, out, front.passed.count(b"wrong")), (2, "", 1), err)
+    has(err, "cannot log in as ann: the password is wrong")
+
+
+@on_each_server("a probe raises no alarm on a server whose database has passed its quota")
+def full_quota(scratch, kind):
+    server, access = with_ann(scratch, kind, "--quota-backend-bytes", "300000", tls=False)
+    with contextlib.suppress(grpc.RpcError):
+        for number in range(1000):
+            server.call("KV/Put", key=b"%d" % number, value=b"v" * 70000)
+            server.state()  # etcd's size counts only what has been committed
+    (alarm,) = wait_for(lambda: server.state()["alarms"], 30, "the alarm")
+    raised = server.report(*LOGIN, *access)
+    same(raised.names("excess", "missing"), [], raised)
+    server.server.kill()
+    server.server.flags[server.server.flags.index("300000")] = "100000"
+    server.restart()
+    server.call("Maintenance/Alarm", action=2, member_id=alarm.member_id, alarm=alarm.alarm)
+    before = server.state()
+    same(before["alarms"], [])
+    report = server.report(*LOGIN, *access)
+    same(server.state(), before)
+    same((report.status, report.names("unknown")), (2, ["write *"]) if kind == "3.4" else (0, []), report)
+    if kind == "3.4":  # the reason for not trying: even an empty transaction raises the alarm
+        has(report.findings("unknown")[0]["detail"], "has reached its quota")
+        server.root.refused(server.call, "KV/Txn")
+        check(server.state()["alarms"], "etcd 3.4 raised no alarm")
+
+
+class Front:
+    """A port that passes gRPC on to a server without TLS, and redirects all other requests."""
+
+    def __init__(self, server, location=""):
+        self.port = int(server.url.rpartition(":")[2])
+        self.redirect = f"HTTP/1.1 307 Moved\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n".encode()
+        self.passed = b""
+        self.listener = socket.create_server(("127.0.0.1", free_port()))
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self._serve, args=(self.listener.accept()[0],), daemon=True).start()
+
+    def _serve(self, client):
+        with client, contextlib.suppress(OSError):
+            piece = client.recv(1 << 16)
+            if not piece.startswith(b"PRI"):
+                client.sendall(self.redirect)
+                while client.recv(1 << 16):
+                    pass
+                return
+            with socket.create_connection(("127.0.0.1", self.port)) as server:
+                threading.Thread(target=self._answer, args=(server, client), daemon=True).start()
+                while piece:
+                    self.passed += piece
+                    self.before_request()
+                    server.sendall(piece)
+                    piece = client.recv(1 << 16)
+
+    @staticmethod
+    def _answer(server, client):
+        with contextlib.suppress(OSError):
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while piece := server.recv(1 << 16):
+                client.sendall(piece)
+
+    def before_request(self):
+        """Called before the last bytes of `passed` go to the server."""
+
+    def probe(self, *words, **options):
+        url = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
+        status, out, err = run([MOAT, "probe", url, *words], **options)
+        return status, out.decode(), err.decode()
+
+
+@test("a probe connects to no advertised member, redirect target or endpoint of a variable")
+def one_server(scratch):
+    elsewhere = free_port()
+    decoy, url = Service(elsewhere, b""), f"http://127.0.0.1:{elsewhere}"
+    server, access = with_ann(scratch, "moat", "--advertise-client-urls", url, tls=False)
+    environment = {**plain_environment(), "ETCDCTL_ENDPOINTS": url, "http_proxy": url}
+    with Front(server, url) as front:
+        status, out, _ = front.probe(*LOGIN, *access, env=environment)
+    same(status, 2, out)
+    has(out, "could not tell: HTTP status 307; the probe follows no redirect")
+    for words in ([], [url, url], [f"{url},{url}"], [f"{url}-{elsewhere + 1}"], [url, "--access", ""],
+                  [url, "--user", ""], [url, "--access", scratch.sub("missing.yaml")]):
+        same(run([MOAT, "probe", *words], env=environment)[:2], (2, b""), words)
+    ask(elsewhere)
+    same(decoy.visits, 1, "only the test's own connection")
+
+
+@test("etcd 3.4 without /metrics is not written to until the operator gives the quota")
+def unknown_quota(scratch):
+    server, access = with_ann(scratch, "3.4", tls=False)
+    with Front(server) as front:
+        has(front.probe(*LOGIN, *access)[1], "set --quota-backend-bytes")
+        has(" ".join(front.probe(*LOGIN, *access, "--quota-backend-bytes", "2147483648")[1].split()),
+            "write /app/* allowed")
+
+
+@test("a server that stops answering, or roles that change, make a probe incomplete, not denied")
+def interrupted(scratch):
+    server, access = with_ann(scratch, "moat", tls=False)
+
+    def probe_with(action, *words):
+        """Run the action once, when the probe has read the roles and begins to try keys."""
+        pending = [action]
+        with Front(server) as front:
+            front.before_request = lambda: pending and b"/app/" in front.passed and pending.pop()()
+            return front.probe(*LOGIN, *access, *words)
+
+    has(probe_with(lambda: server.add_role("ann", "late", (READ, b"/late", b"")))[1], "roles changed")
+    server.call("Auth/RoleDelete", role="late")
+    status, out, _ = probe_with(lambda: server.server.process.send_signal(signal.SIGSTOP),
+                                "--command-timeout", "2s")
+    same((status, "DENIED" in out), (2, False), out)
+    has(out, "could not tell: the server did not answer", "incomplete: ")
+
+
+@test("behind a proxy that hides the roles, a denied range proves nothing")
+def hidden_roles(scratch):
+    server, access = with_ann(scratch, "3.7")
+    server.add_role("ann", "old-ci", (READ, b"/secret/one", b""))
+    port = free_port()
+    command = [peer("etcd-3.7/etcd"), "grpc-proxy", "start", "--endpoints", server.url, "--data-dir",
+               scratch.sub("proxy"), "--listen-addr", f"127.0.0.1:{port}", *server.credential("ann")]
+    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as proxy:
+        try:
+            server.url = f"http://127.0.0.1:{port}"
+            wait_for(lambda: server.probe()[1], 30, "the proxy")
+            report = server.report()
+            same((report.status, report.keys("read", "denied")), (2, []), report)
+            has(report.all["notes"][0], "roles cannot be read")
+            same(server.report(*access).keys("read", "excess"),
+                 [(b"/app/", b"/app0"), (b"/config/", b"/config0")])
+        finally:
+            proxy.kill()
+
+
+@test("reserved roles are rights, and reading one's own certificate for renewal is not in excess")
+def reserved(scratch):
+    server, access = with_ann(scratch, "moat", "--grpc-gateway-cert-auth")
+    ann = [*server.credential("ann"), *access]
+    server.add_role("ann", "renewal", (READ, b"/_moat/cert/ann", b""))
+    same(server.report(*ann, "--strict").status, 0)
+    for right in ("snapshot", "compact", "inspect"):
+        server.add_role("ann", "moat:" + right)
+    server.add_role("ann", "more", (WRITE, b"/_moat/cert/ann", b""), (READ, b"/_moat/cert/bob", b""))
+    before = server.state()
+    report = server.report(*ann)
+    same(report.names("excess"), ["read /_moat/cert/bob", "write /_moat/cert/ann", "snapshot", "compact",
+                                  "inspect"])
+    same(report.findings("excess", action="snapshot")[0]["detail"], 'role "moat:snapshot"')
+    same(server.state(), before)
+    server.call("Auth/UserGrantRole", user="ann", role="root")
+    check({"root", "gateway root"} <= set(server.report(*ann).names("excess")), "root is not reported")
+
+
+@test("the user may be a certificate's URI, and TLS failures are explained")
+def certificates(scratch):
+    server = Probed(scratch, "moat", "--client-cert-user", "uri")
+    server.add_user("spiffe://example/ann", *ANN)
+    server.enable_auth()
+    report = server.report(*server.credential("ann")[2:])  # ca.pem is next to the certificate
+    same((report.status, report.all["user"]), (0, "spiffe://example/ann"), report)
+    same(report.keys("write", "allowed"), [(b"/app/", b"/app0"), (b"/drop", b"/drop\0")])
+
+    server.certificates.authority("other")
+    server.certificates.sign("foreign", "DNS:foreign.example", authority="other")
+    trust = server.credential("ann")[:2]
+    for words, cause in ((server.credential("foreign"), "remote error: tls"),
+                         (["--cacert", scratch.sub("other.pem")], "certificate is not trusted"),
+                         ([*trust, *LOGIN], "requires a client certificate; add --cert"),
+                         (server.credential("ann")[:4], "needs both --cert and --key")):
+        status, out, err = server.probe(*words)
+        same((status, out), (2, ""), err)
+        has(err, cause)
+    same(server.report(*trust).names("denied"), ["anonymous connect"])
+
+
+@test("a probe reaches a Unix socket, with the credential of the ETCDCTL_ variables")
+def unix_socket(scratch):
+    path = scratch.sub("moat.sock")
+    server = Probed(scratch, "moat", tls=False)
+    server.add_user("ann", *ANN)
+    server.enable_auth()
+    server.server.stop()
+    server.server.flags += ["--listen-client-urls", f"{server.url},unix://{path}",
+                            "--advertise-client-urls", server.url]
+    server.restart()
+    server.url = "unix://" + path
+    report = server.report("--access", "-", "--strict", input=FILE.encode(),
+                           env={**plain_environment(), "ETCDCTL_USER": "ann:" + PASSWORD})
+    same((report.status, report.all["user"]), (0, "ann"), report)
