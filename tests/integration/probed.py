@@ -36,7 +36,8 @@ class Report:
         same(self.all["status"], status, "the status in the report")
 
     def __str__(self):
-        return json.dumps(self.all, indent=1)
+        lines = [" ".join(str(v) for k, v in f.items() if k != "keys") for f in self.all["findings"]]
+        return "\n".join([*self.all["notes"], *lines])
 
     def findings(self, *verdicts, action=None):
         return [f for f in self.all["findings"] if f["verdict"] in verdicts and action in (None, f["action"])]

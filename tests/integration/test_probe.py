@@ -116,11 +116,16 @@ def full_quota(scratch, kind):
             server.state()  # etcd's size counts only what has been committed
     (alarm,) = wait_for(lambda: server.state()["alarms"], 30, "the alarm")
     raised = server.report(*LOGIN, *access)
-    same(raised.names("excess", "missing"), [], raised)
+    same(server.state()["alarms"], [alarm])
+    if kind == "3.4":  # it really lets everybody list the users now
+        check("root" in raised.names("excess"), raised)
+        has(raised.all["notes"][0], "an alarm is active")
+    else:
+        same(raised.names("excess", "missing"), [], raised)
     server.server.kill()
     server.server.flags[server.server.flags.index("300000")] = "100000"
     server.restart()
-    server.call("Maintenance/Alarm", action=2, member_id=alarm.member_id, alarm=alarm.alarm)
+    server.call("Maintenance/Alarm", action=2, member=alarm.member, alarm=alarm.alarm)
     before = server.state()
     same(before["alarms"], [])
     report = server.report(*LOGIN, *access)

@@ -28,6 +28,7 @@ static void identify_server(struct probe_run *p)
         p->report->server = "etcd";
     a = probe_link_call(&p->link, METHOD_STATUS, &(struct pb_status_request){0}, &status);
     p->quota_checks_all = a.outcome != OUTCOME_ALLOWED || is_before_etcd_3_6(status.version);
+    p->alarmed = status.errors_n > 0 && slice_has_prefix(status.version, SLICE_LIT("3.4."));
     if (a.outcome == OUTCOME_ALLOWED)
         p->report->server =
             probe_report_printf(p->report, "etcd %s", key_text_word_str(&p->arena, status.version));
@@ -58,8 +59,12 @@ static void describe_caller(struct probe_run *p)
         probe_report_note(r, "the server accepts the certificate, but its name is not a user");
         break;
     case STANDING_HIDDEN:
-        probe_report_note(r, "the user's roles cannot be read; if a proxy logs in with its own "
-                             "certificate, probe a member directly");
+        if (p->alarmed && p->root.outcome == OUTCOME_ALLOWED)
+            probe_report_note(r, "an alarm is active, and etcd 3.4 then skips many permission "
+                                 "checks; resolve and disarm the alarm");
+        else
+            probe_report_note(r, "the user's roles cannot be read; if a proxy logs in with its own "
+                                 "certificate, probe a member directly");
         break;
     }
     if (r->file && p->name.n > 0 && !p->stated)
@@ -69,9 +74,10 @@ static void describe_caller(struct probe_run *p)
 /* Without this finding, root's probe of a server without authentication would pass. */
 static void report_auth_off(struct probe_run *p)
 {
-    probe_report_add(p->report, &(struct probe_finding){
-                                    "everybody", "root", probe_report_verdict(p->report, true, false),
-                                    .detail = "authentication is disabled"});
+    probe_report_add(p->report,
+                     &(struct probe_finding){"everybody", "root",
+                                             probe_report_verdict(p->report, true, false),
+                                             .detail = "authentication is disabled"});
 }
 
 static enum rc run_steps(struct probe_run *p, struct err *err)

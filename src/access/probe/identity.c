@@ -13,8 +13,6 @@
 
 #define NAMES_MAX 4 /* the common name, and one of each type that --client-cert-user can select */
 
-static const struct pb_auth_user_list_request list_users = {0};
-
 static size_t certificate_names(struct probe_run *p, struct slice out[NAMES_MAX])
 {
     AUTO(buf_fini) struct buf pem = {0};
@@ -122,8 +120,12 @@ static void find_user(struct probe_run *p, const struct slice *names, size_t n)
     p->standing = p->root.error == ETCD_USER_NOT_FOUND ? STANDING_NO_USER : STANDING_HIDDEN;
 }
 
-/* etcd 3.4 has no AuthStatus. There, authentication is disabled if a request without a name is
- * treated like root's. */
+static struct probe_answer try_one_key(struct probe_run *p)
+{
+    return probe_try_read(&p->link, key_interval_of_key(&p->arena, SLICE_LIT("\0")));
+}
+
+/* etcd 3.4 has no AuthStatus. There, authentication is disabled if a read needs no user name. */
 static bool is_auth_off(struct probe_run *p)
 {
     struct pb_auth_status_response status;
@@ -133,7 +135,7 @@ static bool is_auth_off(struct probe_run *p)
             .outcome == OUTCOME_ALLOWED)
         return !status.enabled;
     p->link.nameless = true;
-    struct probe_answer a = probe_link_call(&p->link, METHOD_USER_LIST, &list_users, NULL);
+    struct probe_answer a = try_one_key(p);
     p->link.nameless = false;
     return a.outcome == OUTCOME_ALLOWED;
 }
@@ -146,12 +148,12 @@ enum rc probe_identify(struct probe_run *p, struct err *err)
     if (rc != RC_OK)
         return rc;
     p->name = names[0];
-    struct probe_answer first =
-        probe_try_read(&p->link, key_interval_of_key(&p->arena, SLICE_LIT("\0")));
+    struct probe_answer first = try_one_key(p);
     if (first.outcome != OUTCOME_ALLOWED && first.outcome != OUTCOME_DENIED)
         return err_set(err, RC_CLOSED, "cannot probe %s: the first read failed: %s", p->opt->url,
                        first.why);
-    p->root = probe_link_call(&p->link, METHOD_USER_LIST, &list_users, NULL);
+    p->root =
+        probe_link_call(&p->link, METHOD_USER_LIST, &(struct pb_auth_user_list_request){0}, NULL);
     if (first.error == ETCD_USER_EMPTY)
         p->standing = STANDING_ANONYMOUS;
     else if (is_auth_off(p))

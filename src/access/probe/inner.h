@@ -34,6 +34,7 @@ struct probe_run {
     struct arena arena;
     bool moat;             /* the server is moat, not etcd */
     bool quota_checks_all; /* the server may apply its quota to transactions without a put */
+    bool alarmed;          /* the server is etcd 3.4 with an active alarm */
     enum probe_standing standing;
     struct slice name;        /* the user that the credential names; empty without a credential */
     struct probe_answer root; /* the answer to a request that only root may make */
