@@ -51,6 +51,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *grpc-proxy*
 	Run a proxy for the v3 API: *moat-grpc-proxy*(1).
 
+*access*
+	Test, apply and query one file of users and rights: *moat-access*(1), *moat-access.yaml*(5).
+
 *probe*
 	Report what your own credential can really do on one server: *moat-probe*(1).
 

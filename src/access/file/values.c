@@ -68,8 +68,10 @@ static struct key_interval exact_pattern(struct reader *r, const struct yml_node
     if (key && map->n == 1)
         return key_interval_of_key(r->arena, bytes(r, key));
     if (prefix && map->n == 1) {
-        if (prefix->plain && slice_has_suffix(prefix->text, SLICE_LIT("*")))
-            reader_fail(r, prefix->at, "`prefix:` needs no *; remove it");
+        if (!prefix->double_quoted && slice_has_suffix(prefix->text, SLICE_LIT("*")))
+            reader_fail(r, prefix->at,
+                        "`prefix:` needs no *; remove it, or put a prefix that ends with a star in "
+                        "double quotes");
         return key_interval_of_prefix(r->arena, bytes(r, prefix));
     }
     if (!from || key || prefix) {

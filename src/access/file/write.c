@@ -74,14 +74,19 @@ void access_write_pattern(struct buf *out, struct key_interval keys)
     bool is_key = key_interval_is_key(keys);
     bool is_prefix = !is_key && key_interval_is_prefix(keys, &stem);
     if ((is_key || is_prefix) && has_short_form(stem, is_key)) {
-        AUTO(buf_fini) struct buf pattern = {0};
-        buf_append_slice(&pattern, stem);
-        buf_append_str(&pattern, is_prefix ? "*" : "");
-        write_string(out, buf_slice(&pattern));
+        write_string(out, stem);
+        if (is_prefix) { /* the star goes before the closing quote */
+            uint8_t quote = out->p[out->n - 1];
+            out->p[out->n - 1] = '*';
+            buf_append_u8(out, quote);
+        }
         return;
     }
     buf_append_str(out, is_key ? "{key: " : is_prefix ? "{prefix: " : "{from: ");
-    write_string(out, stem);
+    if (is_prefix && utf8_valid(stem) && slice_has_suffix(stem, SLICE_LIT("*")))
+        key_text_quoted(out, stem);
+    else
+        write_string(out, stem);
     if (!is_key && !is_prefix && keys.to.n > 0) {
         buf_append_str(out, ", to: ");
         write_string(out, keys.to);

@@ -50,7 +50,7 @@ void key_text_quoted(struct buf *out, struct slice bytes)
         len = utf8_len(bytes);
         if (escaped) {
             buf_printf(out, "\\%c", escape_letters[escaped - escaped_bytes]);
-        } else if (printable_at(bytes)) {
+        } else if (printable_at(bytes) && !slice_is(bytes, "*")) { /* a final star is no wildcard */
             buf_append(out, bytes.p, len);
         } else if (len > 1) {
             buf_printf(out, "\\u%04x", code_point(slice_of(bytes.p, len)));

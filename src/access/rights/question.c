@@ -61,11 +61,11 @@ static enum rc parse_keys(struct arena *a, struct slice text, struct key_interva
     if (text_check(text, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s: %s", text_quote(text, shown), why.text);
     /* Several patterns in one question would name one key that nobody has, and prove nothing. */
-    if (slice_has_byte(text, ' '))
+    if (slice_has_byte(text, ' ') || slice_has_byte(text, ','))
         return err_set(err, RC_INVALID,
-                       "%s contains a space; ask one question for each pattern, or put a key with "
-                       "a space in double quotes",
-                       text_quote(text, shown));
+                       "%s contains a %s; ask one question for each pattern, or put one key in "
+                       "double quotes",
+                       text_quote(text, shown), slice_has_byte(text, ' ') ? "space" : "comma");
     if (access_pattern_parse(a, text, out, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s; put a key that contains a star in double quotes",
                        why.text);
