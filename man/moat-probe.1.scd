@@ -8,6 +8,8 @@ moat-probe - report what your own credential can really do on one server
 
 *moat probe* _URL_ [*--cert* _FILE_ *--key* _FILE_] [*--user* _NAME_[:_PASSWORD_]] [*--access* _FILE_] [_OPTION_ ...]
 
+*moat probe* *ssh://*_ACCOUNT_*@*_HOST_[*:*_PORT_] [*-i* _KEY_] [*--access* _FILE_] [_OPTION_ ...]
+
 # DESCRIPTION
 
 *moat probe* logs in to the server at _URL_, tries each operation in a form that changes nothing, and prints what the
@@ -15,7 +17,7 @@ server allowed. With *--access*, it compares the result with an access file (*mo
 credential can do more than the file says.
 
 _URL_ is *https://*_HOST_*:*_PORT_, *http://*_HOST_*:*_PORT_, *unix://*_PATH_ or *unixs://*_PATH_. The server may be moat or
-etcd 3.4 to 3.7. *moat probe* connects only to this server. It accepts no lists, ranges or wildcards of hosts or ports,
+etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to this server. It accepts no lists, ranges or wildcards of hosts or ports,
 follows no member list or redirect, and logs in once, with the password that you give.
 
 # OPTIONS
@@ -131,10 +133,84 @@ If the database of etcd 3.4 has reached its quota, any transaction raises the NO
 therefore reads the quota from /metrics, and tries no write if the quota is unknown or less than 64 KiB away. It cannot see
 the other members' databases, so do not probe such a cluster while another member is at its quota.
 
+# SSH SERVERS
+
+With an *ssh://* URL, *moat probe* logs in once to *moat-hub*(8) or OpenSSH's sshd, with a key, a certificate or the SSH
+agent. Passwords are not supported. Other SSH servers do not explain their refusals, so more verdicts are _unknown_.
+
+With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, a right is
+in excess if a key for tunnels should not have it: any use of a session, and any forward with a wildcard. The exception
+is a virtual tunnel endpoint of the hub, which occupies no port. Each excess right comes with the change that removes it.
+
+## Options
+
+*-i*, *--ssh-id* _KEY_
+	Offer only this private key, and the certificate _KEY_-cert.pub. The default is the keys of the agent and of
+	~/.ssh; the report names the key that logged in.
+
+*--ssh-hostkey* _KEY_
+	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL
+	does the same. Otherwise the host key must be in known\_hosts.
+
+*-o*, *--ssh-option* _KEYWORD_=_VALUE_
+	Set an option of *moat-tunnel*(1), such as *UserKnownHostsFile*, *CertificateFile* or *ProxyJump*. May be repeated.
+	*StrictHostKeyChecking* defaults to yes, and *UpdateHostKeys* to no.
+
+*-F*, *--ssh-config* _FILE_
+	Read this ssh\_config. No other is read, so that no default can select the server.
+
+*--reach* _ADDRESS_, *--listen* _ADDRESS_
+	Also try one address: _HOST_*:*_PORT_, a _PORT_ of localhost, or *unix:*_PATH_. May be repeated.
+
+## Attempts
+
+*session*
+	Opens a session channel. The channel alone gives no access.
+
+*exec*, *shell*, *sftp*
+	Send an *echo* command as a command and as the input of a shell, and request the SFTP version. The attempt is allowed
+	only if the output proves it. Otherwise the finding quotes the forced command or the nologin shell that ran instead.
+
+*pty*, *agent*, *x11*
+	Request a terminal, agent forwarding and X11 forwarding, in a session that starts no program.
+
+*reach*
+	Opens a local forward to each address of every user in the file, and to a listener of the probe. The server's rules
+	deny an address if the reply is "administratively prohibited", and allow it if the reply is "connect failed".
+
+	Wildcard rules are tried with port 0 and with an invalid host name, which reach no service. sshd does not say why a
+	Unix socket fails, so a socket that the rules may allow is _unknown_ unless the connection succeeds.
+
+*listen*
+	Requests a remote forward for each address on the server's machine that the file names, for any port, and for any
+	Unix socket.
+
+*expose*
+	Checks whether a permitted listener would be bound to an address other than loopback (*GatewayPorts*).
+
+If localhost is denied, the probe also tries 127.0.0.1 and ::1, because sshd compares hosts as text.
+
+The hub lists the key's own rules, so the probe finds a rule for any address. *sshd has no such list.* On sshd, the probe
+finds every wildcard rule for the hosts and ports that it knows, but it finds a rule for one address only if the file,
+*--reach* or *--listen* names that address. *moat doctor ssh* reads sshd's files on the server.
+
+## Effects
+
+The probe closes each forwarded connection at once and sends no data. A service sees an empty connection. The server
+logs the login and the denials, and sshd records a granted terminal in wtmp.
+
+If sshd grants a session, *the forced command runs* up to three times, as it would for ssh. It receives the *echo*
+command or the SFTP request as input. A forced command that ignores the end of its input keeps running.
+
+The probe only asks the hub about listeners, so it reserves no name and disturbs no tunnel. sshd binds a permitted port,
+and closes it before accepting a connection, because the cancellation is sent with the request. The path that the probe
+uses for a Unix socket cannot exist, so sshd creates and replaces no file.
+
 # EXIT STATUS
 
 *0*
-	The probe is complete, and found nothing beyond the file. Without *--access*, no right is in excess.
+	The probe is complete, and found nothing beyond the file. Without *--access*, only an SSH key can have
+	rights in excess.
 
 *1*
 	A right is in excess, or *--strict* failed.
@@ -150,6 +226,12 @@ Check that the certificate of a monitoring job has only the rights in the file:
 moat probe https://10.0.0.1:2379 --cert monitor/cert.pem --key monitor/key.pem --access access.yaml
 ```
 
+Check that a tunnel's key can only forward:
+
+```
+moat probe ssh://etcd@10.0.0.1 -i monitor --reach localhost:2379
+```
+
 # SEE ALSO
 
-*moat*(1), *moat-access*(1), *moat-access.yaml*(5), *moat-doctor*(1)
+*moat*(1), *moat-access*(1), *moat-access.yaml*(5), *moat-doctor*(1), *moat-hub*(8), *moat-tunnel*(1)

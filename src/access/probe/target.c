@@ -57,7 +57,8 @@ static enum rc check_address(struct url_parts parts, bool ssh, struct err *err)
     if (!is_one_host(host))
         return err_set(err, RC_INVALID, "%s is not one host: " ONE_SERVER,
                        text_quote(host.name, quoted));
-    if (parts.rest.n > 0 && !slice_is(parts.rest, "/"))
+    bool is_pin = ssh && slice_has_prefix(parts.rest, SLICE_LIT("?hostkey="));
+    if (parts.rest.n > 0 && !slice_is(parts.rest, "/") && !is_pin)
         return err_set(err, RC_INVALID, "unexpected %s after the address: " ONE_SERVER,
                        text_quote(parts.rest, quoted));
     if (host.tail.n == 0)

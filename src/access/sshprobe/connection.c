@@ -49,12 +49,7 @@ enum rc connection_open(struct connection *c, const struct sshprobe_options *opt
                         struct probe_report *report)
 {
     static const struct ssh_session_ops ops = {on_ready, on_closed, .notice = on_notice};
-    struct err err = {0};
-    *c = (struct connection){.opt = opt, .report = report};
-    if (io_loop_new(&(struct io_loop_options){0}, &c->loop, &err) != RC_OK) {
-        c->lost = mem_strdup(err.text);
-        return err.rc;
-    }
+    *c = (struct connection){.opt = opt, .report = report, .loop = opt->loop};
     c->keyring = keyring_new();
     c->link = link_open(&(struct link_options){c->loop, opt->host, c->keyring, &ops, c});
     while (!c->ready && !c->lost) /* the link has its own timeouts, which spare prompts */
@@ -76,11 +71,7 @@ void connection_close(struct connection *c)
         link_close(c->link);
     while (c->link)
         io_loop_run_until(c->loop, IO_DRAIN_MS, is_closed, c);
-    if (c->loop) {
-        io_loop_drain(c->loop, IO_DRAIN_MS);
-        io_loop_free(c->loop);
-        keyring_free(c->keyring);
-    }
+    keyring_free(c->keyring);
     buf_fini(&c->notices);
     buf_fini(&c->reply);
     free(c->lost);

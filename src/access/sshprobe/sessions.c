@@ -6,6 +6,7 @@
 
 #define OUTPUT_MAX (64u << 10) /* bytes of a program's output that are kept */
 #define SHOWN_MAX  60          /* bytes of that output in the report */
+#define EXIT_MS    5000u       /* wait for a program to exit at the end of its input */
 #define FORCED_MS  10000u      /* wait for a forced command, which may be meant to run for ever */
 
 /* A program that only repeats the command does not print MARK, because of the quotes. */
@@ -229,15 +230,20 @@ static struct outcome run(struct connection *c, const struct program *p, bool fo
         ssh_wr_string(&body, slice_str(p->argument));
     if (o.is == OUTCOME_ALLOWED) {
         s.program = p;
-        o = ask(c, &s, p->request, buf_slice(&body));
-    }
-    if (o.is == OUTCOME_ALLOWED) {
         s.unsent = p->input;
         if (!s.closed)
             s.layer.below->wake(s.layer.below);
+        o = ask(c, &s, p->request, buf_slice(&body));
+    }
+    if (o.is == OUTCOME_ALLOWED) {
         uint32_t ms = c->opt->timeout_ms;
         *hangs = !connection_wait(c, &s.settled, forced && ms > FORCED_MS ? FORCED_MS : ms);
         o = judge(c, &s, forced);
+    }
+    if (s.proven &&
+        !s.closed) { /* the session counts against MaxSessions until the program exits */
+        s.layer.below->end(s.layer.below);
+        (void)connection_wait(c, &s.closed, EXIT_MS);
     }
     session_close(c, &s);
     return o;

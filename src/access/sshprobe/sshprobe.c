@@ -119,8 +119,12 @@ static struct line line_for(struct probe *p, const struct ssh_forward *f, struct
     struct access_ssh_decision d = decide(p, f->listens, &sample);
     struct line l = {f->listens ? "listen" : "reach", shown(p, &f->addr), outcome, d.allowed};
     l.file_line = d.line;
-    l.optional = d.as_owner;
-    if (d.as_owner && !outcome.detail && outcome.is == OUTCOME_ALLOWED)
+    /* These rights exist only while a tunnel endpoint does. */
+    l.optional =
+        d.as_owner || (d.allowed && slice_has_prefix(slice_str(d.rule), SLICE_LIT("owners")));
+    if (d.as_owner && outcome.leads_further)
+        l.given = false;
+    else if (d.as_owner && outcome.is == OUTCOME_ALLOWED)
         l.outcome.detail = "the key's own tunnel endpoint";
     if (!p->rights) /* a virtual endpoint takes no port, and only permitted keys reach it */
         l.given = target_is_literal(&f->addr) || outcome.is_virtual;
@@ -232,8 +236,12 @@ static void report_own_listener(struct probe *p)
 
 static void collect_listed(struct probe *p, const struct access_addresses *listed, bool listens)
 {
-    for (size_t i = 0; i < listed->n; i++)
-        targets_add(&p->targets, &(struct ssh_forward){listens, listed->v[i].addr}, TARGET_NAMED);
+    for (size_t i = 0; i < listed->n; i++) {
+        struct ssh_forward f = {listens, listed->v[i].addr};
+        if (!f.addr.is_path) /* as the user's clients will write it */
+            snprintf(f.addr.name, sizeof(f.addr.name), "%s", listed->v[i].host);
+        targets_add(&p->targets, &f, TARGET_NAMED);
+    }
 }
 
 static void collect_targets(struct probe *p)
@@ -292,6 +300,15 @@ static enum rc load_rights(struct probe *p, enum access_ssh_server server, char 
     return err.rc;
 }
 
+/* A right that this server cannot grant is reported as denied, and these notes say why. */
+static void note_warnings(struct probe *p)
+{
+    size_t n = 0;
+    const char *const *warnings = p->rights ? access_ssh_warnings(p->rights, &n) : NULL;
+    for (size_t i = 0; i < n; i++)
+        probe_report_note(p->report, "%s", warnings[i]);
+}
+
 static enum rc measure(struct probe *p, char **why)
 {
     forwards_detect_hub(&p->c);
@@ -303,6 +320,7 @@ static enum rc measure(struct probe *p, char **why)
     if (p->rights && !as_hub && load_rights(p, ACCESS_SSH_SSHD, why) != RC_OK)
         return RC_INVALID;
     report_login(p);
+    note_warnings(p);
     report_sessions(p);
     collect_targets(p);
     report_forwards(p);
@@ -313,6 +331,7 @@ static enum rc measure(struct probe *p, char **why)
 enum rc sshprobe_run(const struct sshprobe_options *opt, struct probe_report *report, char **why)
 {
     struct probe p = {.c.opt = opt, .report = report};
+    report->forwards_only = true;
     /* A mistake in the file is reported before the server sees a login. */
     if (opt->file && load_rights(&p, ACCESS_SSH_HUB, why) != RC_OK)
         return RC_INVALID;

@@ -9,10 +9,12 @@
 
 #include "access/file/file.h"
 #include "access/probe/report.h"
+#include "net/io/loop.h"
 #include "ssh/config/client.h"
 #include "ssh/proto/rights.h"
 
 struct sshprobe_options {
+    struct io_loop *loop;
     const struct sshconf_host *host;
     const struct access_file *file;   /* NULL: judge the key as a key that should only forward */
     const struct ssh_forward *extras; /* further addresses to try, without wildcards */

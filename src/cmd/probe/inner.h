@@ -20,5 +20,6 @@ struct probe_command {
 /* Probe the server and fill the report. Returns 0, or prints an error and returns the exit
  * status. */
 int probe_command_etcd(const struct probe_command *c, struct probe_report *report);
+int probe_command_ssh(const struct probe_command *c, struct probe_report *report);
 
 #endif

@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
   'etcd.c',
   'probe.c',
+  'ssh.c',
 ), kwargs: folder_options)

@@ -10,7 +10,8 @@ const char probe_about[] =
     "Logs in to one server with your own credential, and reports what that credential\n"
     "can really do. Nothing on the server is changed. With --access, the result is\n"
     "compared with an access file.\n\n"
-    "The URL is https://HOST:PORT, http://HOST:PORT or unix://PATH for moat and etcd.\n"
+    "The URL is https://HOST:PORT, http://HOST:PORT or unix://PATH for moat and etcd,\n"
+    "and ssh://ACCOUNT@HOST[:PORT] for moat hub and sshd.\n"
     "Lists, ranges and wildcards of hosts or ports are not accepted.\n\n"
     "Exit status: 0 nothing beyond the file, 1 a right beyond the file, 2 could not tell.";
 
@@ -28,6 +29,15 @@ const struct flag probe_flags[] = {
     {"command-timeout", FLAG_DURATION, "30s", "timeout for each attempt"},
     {"quota-backend-bytes", FLAG_UINT, NULL,
      "quota of an etcd 3.4 or 3.5 whose /metrics is not at the URL"},
+    {"ssh-id", FLAG_STRING, NULL, "SSH private key file (default: the SSH agent and ~/.ssh)", 'i'},
+    {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},
+    {"ssh-option", FLAG_STRINGS, NULL, "ssh_config setting, such as UserKnownHostsFile=FILE", 'o',
+     .unsplit = true},
+    {"ssh-config", FLAG_STRING, NULL, "ssh_config file to read (default: none)", 'F'},
+    {"reach", FLAG_STRINGS, NULL, "with ssh://, also try to connect to this one address",
+     .unsplit = true},
+    {"listen", FLAG_STRINGS, NULL, "with ssh://, also try to listen on this one address",
+     .unsplit = true},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
@@ -54,6 +64,28 @@ static int check_command_line(const struct cli *cli)
     return 0;
 }
 
+/* A flag that the probe would ignore must not look as if it had been tested. */
+static int check_flags_fit(const struct cli *cli, bool ssh)
+{
+    static const char *const for_ssh[] = {"ssh-id", "ssh-hostkey", "ssh-option", "ssh-config",
+                                          "reach",  "listen",      NULL};
+    static const char *const for_etcd[] = {"cert",
+                                           "key",
+                                           "cacert",
+                                           "insecure-skip-tls-verify",
+                                           "user",
+                                           "password",
+                                           "quota-backend-bytes",
+                                           NULL};
+    for (const char *const *name = ssh ? for_etcd : for_ssh; *name; name++)
+        if (flag_changed(&cli->flags, *name))
+            return cli_usage_error(cli, "--%s %s", *name,
+                                   ssh ? "does not apply to an SSH server: use "
+                                         "ssh://ACCOUNT@HOST -i KEY"
+                                       : "needs a URL of the form ssh://ACCOUNT@HOST[:PORT]");
+    return 0;
+}
+
 static int print_report(const struct cli *cli, const struct probe_report *report)
 {
     bool strict = flag_bool(&cli->flags, "strict");
@@ -76,7 +108,8 @@ static int run_probe(struct cli *cli, const char *url, const struct access_file 
         return cli_fail(PROBE_EXIT_UNDECIDED, "%s", err.text);
     const struct probe_command c = {
         cli, url, file, &loop, (uint64_t)flag_duration(&cli->flags, "command-timeout") / NS_PER_MS};
-    int status = probe_command_etcd(&c, &report);
+    int status =
+        probe_target_is_ssh(url) ? probe_command_ssh(&c, &report) : probe_command_etcd(&c, &report);
     blocking_loop_fini(&loop);
     return status != 0 ? status : print_report(cli, &report);
 }
@@ -91,6 +124,9 @@ int moat_probe(struct cli *cli)
         return status;
     const char *url = arena_string(&arena, text_trim(slice_str(cli->args.v[0])));
     const char *access = flag_given(&cli->flags, "access");
+    status = check_flags_fit(cli, probe_target_is_ssh(url));
+    if (status != 0)
+        return status;
     if (probe_target_check(url, &err) != RC_OK)
         return cli_usage_error(cli, "%s", err.text);
     if (access && access_file_read(access, &file, &err) != RC_OK)
