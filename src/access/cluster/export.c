@@ -99,7 +99,7 @@ void access_export(const struct access_cluster *c, struct buf *out)
                        key_text_word_str(&a, c->limits.users[i].name));
     buf_append_str(out, m.users_n > 0 ? "users:\n" : "users: {}\n");
     for (size_t i = 0; i < m.users_n; i++)
-        if (!access_is_invitation(c, &m.users[i]))
+        if (!access_is_invitation(c, &m.users[i]) && !access_is_temporary(m.users[i].name))
             write_user(out, &m.users[i], &a);
     write_settings(out, &m);
 }

@@ -1,4 +1,6 @@
 lib = static_library(folder.underscorify(), files(
+  'diff.c',
+  'diff_ssh.c',
   'execute.c',
   'export.c',
   'guard.c',
@@ -6,6 +8,7 @@ lib = static_library(folder.underscorify(), files(
   'pipeline.c',
   'read.c',
   'replay.c',
+  'review.c',
   'state.c',
   'steps.c',
   'target.c',

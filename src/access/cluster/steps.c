@@ -75,20 +75,6 @@ static size_t holders_of(const struct planner *p, struct slice name)
     return role ? p->holders[role - p->c->roles] : 0;
 }
 
-static struct slice skip_digits(struct slice s)
-{
-    while (s.n > 0 && s.p[0] >= '0' && s.p[0] <= '9')
-        s = slice_skip(s, 1);
-    return s;
-}
-
-static bool is_temporary(struct slice name)
-{
-    const struct slice prefix = SLICE_LIT(ACCESS_TEMPORARY_PREFIX);
-    return name.n > prefix.n && slice_has_prefix(name, prefix) &&
-           skip_digits(slice_skip(name, prefix.n)).n == 0;
-}
-
 static struct slice new_temporary_role(struct planner *p)
 {
     AUTO(buf_fini) struct buf name = {0};
@@ -104,7 +90,9 @@ static bool is_named_for(struct slice role, struct slice user)
     const struct slice prefix = SLICE_LIT(OWN_ROLE_PREFIX);
     if (!slice_has_prefix(role, prefix))
         return false;
-    struct slice rest = skip_digits(slice_skip(role, prefix.n));
+    struct slice rest = slice_skip(role, prefix.n);
+    while (rest.n > 0 && rest.p[0] >= '0' && rest.p[0] <= '9')
+        rest = slice_skip(rest, 1);
     return slice_has_prefix(rest, SLICE_LIT("-")) && slice_eq(slice_skip(rest, 1), user);
 }
 
@@ -282,7 +270,7 @@ static bool is_settled(const struct access_account *account, const struct access
     for (enum access_may what = 0; what < ACCESS_MAY_COUNT; what++)
         same = same && access_user_may(now, what) == access_user_may(wanted, what);
     for (size_t i = 0; i < account->roles_n; i++)
-        same = same && !is_temporary(account->roles[i]);
+        same = same && !access_is_temporary(account->roles[i]);
     return same;
 }
 
@@ -303,7 +291,8 @@ static enum rc plan_user(struct planner *p, const struct access_target *t,
             rc = plan_may(p, &ch, what, err);
     for (size_t i = 0; ch.account && i < ch.account->roles_n; i++) {
         struct slice role = ch.account->roles[i];
-        if (is_temporary(role) || (!slice_eq(role, ch.own) && gives_too_much(p, role, wanted)))
+        if (access_is_temporary(role) ||
+            (!slice_eq(role, ch.own) && gives_too_much(p, role, wanted)))
             add_user_step(p, ACCESS_STEP_USER_REVOKE, wanted->name, role);
     }
     return rc;
@@ -366,7 +355,7 @@ enum rc access_steps_plan(const struct access_cluster *c, const struct access_ta
         if (!access_model_find(&t->after, c->users[i].name))
             plan_removal(&p, &c->users[i]);
     for (size_t i = 0; i < c->roles_n; i++)
-        if (is_temporary(c->roles[i].name))
+        if (access_is_temporary(c->roles[i].name))
             delete_role(&p, c->roles[i].name);
     set_limits(&p, ACCESS_PHASE_REVOKE, &t->interim_limits, &t->limits);
     if (recreate.n > 0 && access_cluster_user(c, recreate))

@@ -11,9 +11,6 @@
 #include "core/base/buf.h"
 #include "core/base/err.h"
 
-/* With a number, the name of a role or user that exists only during an apply. */
-#define ACCESS_TEMPORARY_PREFIX "moat-apply-"
-
 enum access_step_kind {
     ACCESS_STEP_ROLE_ADD,
     ACCESS_STEP_ROLE_DELETE,

@@ -10,6 +10,15 @@
 
 /* ---- What the cluster's own commands rely on ---- */
 
+bool access_is_temporary(struct slice name)
+{
+    const struct slice prefix = SLICE_LIT(ACCESS_TEMPORARY_PREFIX);
+    bool is = name.n > prefix.n && slice_has_prefix(name, prefix);
+    for (size_t i = prefix.n; is && i < name.n; i++)
+        is = name.p[i] >= '0' && name.p[i] <= '9';
+    return is;
+}
+
 bool access_has_authority(const struct access_cluster *c)
 {
     const struct access_account *u = access_cluster_user(c, SLICE_LIT(AUTHORITY_USER));
@@ -97,7 +106,7 @@ static void add_unlisted(struct access_target *t, const struct access_cluster *c
     t->unlisted = unlisted;
     for (size_t i = 0; i < t->before.users_n; i++) {
         const struct access_user *old = &t->before.users[i];
-        if (access_model_find(file, old->name))
+        if (access_model_find(file, old->name) || access_is_temporary(old->name))
             continue;
         const char *needed = why_needed(c, old);
         unlisted[t->unlisted_n++] = (struct access_unlisted){old, needed};

@@ -7,6 +7,9 @@
 
 #include "access/cluster/state.h"
 
+/* With a number, the name of a role or user that exists only during an apply. */
+#define ACCESS_TEMPORARY_PREFIX "moat-apply-"
+
 /* A user of the cluster that the file does not list. */
 struct access_unlisted {
     const struct access_user *user; /* in the model `before` */
@@ -33,7 +36,9 @@ struct access_target access_target_of(const struct access_cluster *c,
                                       const struct access_model *file,
                                       struct access_target_options opt, struct arena *a);
 
-/* Return true for the temporary user of an open invitation. */
+bool access_is_temporary(struct slice name);
+
+/* Return true for the user of an open invitation. */
 bool access_is_invitation(const struct access_cluster *c, const struct access_user *u);
 
 /* Return true if the cluster was made by `moat init`, so that it has the user AUTHORITY_USER. */

@@ -10,6 +10,18 @@ extern const char access_test_about[];
 extern const struct flag access_test_flags[1];
 int moat_access_test(struct cli *cli);
 
+extern const char access_plan_about[];
+extern const struct flag access_plan_flags[28];
+int moat_access_plan(struct cli *cli);
+
+extern const char access_apply_about[];
+extern const struct flag access_apply_flags[28];
+int moat_access_apply(struct cli *cli);
+
+extern const char access_export_about[];
+extern const struct flag access_export_flags[24];
+int moat_access_export(struct cli *cli);
+
 extern const char access_who_can_about[];
 extern const struct flag access_who_can_flags[25];
 int moat_access_who_can(struct cli *cli);

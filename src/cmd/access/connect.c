@@ -38,11 +38,29 @@ static struct client *new_client(struct access_connection *c, const struct surve
     return client_new(c->settings.loop, &opt);
 }
 
+static const char *repeat_flags(struct access_connection *c)
+{
+    const struct survey_options *s = &c->settings.survey;
+    AUTO(buf_fini) struct buf endpoints = {0};
+    AUTO(buf_fini) struct buf flags = {0};
+    for (size_t i = 0; i < s->endpoints_n; i++) {
+        buf_append_slice(&endpoints, s->endpoints[i]);
+        buf_append_u8(&endpoints, i + 1 < s->endpoints_n ? ',' : '\0');
+    }
+    if (c->settings.context.endpoints == ENDPOINTS_BY_FLAG) {
+        buf_append_str(&flags, " --endpoints ");
+        rule_append_shell_word(&flags, (const char *)endpoints.p);
+    }
+    buf_append_str(&flags, c->settings.context.ctl_flags);
+    return arena_string(&c->calls.arena, buf_slice(&flags));
+}
+
 static enum rc read_cluster(struct access_connection *c, struct err *err)
 {
     const struct survey_options *s = &c->settings.survey;
     if (c->settings.failure.rc != RC_OK)
         return err_set(err, RC_INVALID, "%s", c->settings.failure.text);
+    c->ctl_flags = repeat_flags(c);
     c->calls.timeout_ms = s->timeout_ms ? s->timeout_ms : CALLS_TIMEOUT_MS;
     c->calls.client = new_client(c, s, err);
     if (!c->calls.client)

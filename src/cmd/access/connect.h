@@ -37,6 +37,9 @@ struct access_connection {
     struct ctl_connection settings;
     struct calls calls;
     struct access_cluster cluster;
+    /* For suggested commands: the connection flags that were given, without secrets. Each has a
+     * blank before it. */
+    const char *ctl_flags;
     struct err trouble; /* why no endpoint has answered */
 };
 

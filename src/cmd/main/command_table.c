@@ -1,4 +1,5 @@
 /* command_table - moat's own commands, with their options. */
+#include "cmd/access/access.h"
 #include "cmd/common/cmd.h"
 #include "cmd/doctor/doctor.h"
 #include "cmd/pki/help.h"
@@ -282,6 +283,22 @@ static const struct flag gateway_flags[] = {
 };
 
 static const struct cmd commands[] = {
+    {"access", NULL, "manage and test users' rights with one access file", .is.text = access_about},
+    {"access apply", "<file>", "give a cluster the users and rights of an access file",
+     .is.text = access_apply_about, COMMAND_FLAGS(access_apply_flags), .run = moat_access_apply},
+    {"access export", NULL, "print a cluster's users and rights as an access file",
+     .is.text = access_export_about, COMMAND_FLAGS(access_export_flags), .run = moat_access_export},
+    {"access graph", "[file]", "show who can reach what", .is.text = access_graph_about,
+     COMMAND_FLAGS(access_graph_flags), .run = moat_access_graph},
+    {"access plan", "<file>", "show what applying an access file would change",
+     .is.text = access_plan_about, COMMAND_FLAGS(access_plan_flags), .run = moat_access_plan},
+    {"access ssh", "<file>", "write authorized_keys and the hub's policy",
+     .is.text = access_ssh_about, COMMAND_FLAGS(access_ssh_flags), .run = moat_access_ssh},
+    {"access test", "<file>", "check an access file, and run its tests",
+     .is.text = access_test_about, COMMAND_FLAGS(access_test_flags), .run = moat_access_test},
+    {"access who-can", "<question> [file]", "list the users that have a right, such as 'write /x'",
+     .is.text = access_who_can_about, COMMAND_FLAGS(access_who_can_flags),
+     .run = moat_access_who_can},
     {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
     {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,

@@ -1,0 +1,230 @@
+/* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
+#include "access/cluster/execute.h"
+#include "access/cluster/limits.h"
+#include "cmd/access/access.h"
+#include "cmd/access/enable.h"
+#include "cmd/access/proposal.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/cli/environment.h"
+#include "core/cli/prompt.h"
+#include "core/diag/rule.h"
+
+#include <unistd.h>
+
+#define CONFIRMATION_MAX 256 /* bytes; bcrypt accepts at most 72 */
+
+const char access_apply_about[] =
+    "Runs the tests of FILE, and then gives the cluster the file's users, rights and limits. It\n"
+    "grants first and revokes last, so it is safe to interrupt; run it again to finish. It never\n"
+    "takes the role root from its caller. The cluster is found as by `moat ctl`, and may be moat\n"
+    "or etcd. If authentication is disabled, use --user root or a root certificate to enable "
+    "it.\n\n"
+    "Exit status: 0 success, 1 refused or authentication still disabled, 2 invalid input or no\n"
+    "answer.";
+
+const struct flag access_apply_flags[] = {
+    {"prune", FLAG_BOOL, NULL, "delete the users that are not in the file"},
+    {"raise-level", FLAG_BOOL, NULL, "raise the cluster's feature level if the file needs that"},
+    {"strict", FLAG_BOOL, NULL, "refuse a file that the server cannot enforce completely"},
+    ACCESS_CONNECTION_FLAGS,
+    ACCESS_FORMAT_FLAG,
+};
+
+struct outcome {
+    int status;
+    bool auth_enabled;
+    size_t steps_done;
+    struct access_remarks error; /* lines */
+};
+
+static void show_progress(const struct access_execution *e)
+{
+    fprintf(stderr, "\rStep %zu of %zu", e->done, e->steps.n);
+}
+
+static enum rc execute(struct access_proposal *p, struct outcome *o, struct err *err)
+{
+    struct access_connection *c = &p->connection;
+    bool shown = p->steps.n > ACCESS_SERIAL_STEPS_MAX && isatty(STDERR_FILENO);
+    struct access_execution e = {.calls = &c->calls,
+                                 .cluster = &c->cluster,
+                                 .steps = p->steps,
+                                 .progress = shown ? show_progress : NULL};
+    if (p->enables_auth && p->caller.kind == CALLER_PASSWORD) {
+        e.user = p->caller.name;
+        e.password = p->caller.password;
+    }
+    if (access_needs_level(&c->cluster, &p->target)) {
+        enum rc rc = calls_run(&c->calls, METHOD_LEVEL_RAISE,
+                               &(struct pb_level_raise_request){ACCESS_LIMITS_LEVEL}, NULL);
+        if (rc != RC_OK)
+            return calls_explain(&c->calls, rc, "raise the cluster's feature level", err);
+    }
+    enum rc rc = access_execute(&e, err);
+    if (shown)
+        fputc('\n', stderr);
+    o->steps_done = e.done;
+    return rc;
+}
+
+static void append_rerun(const struct access_proposal *p, const struct cli *cli, struct buf *out)
+{
+    buf_append_str(out, "  moat access apply ");
+    rule_append_shell_word(out, cli->args.v[0]);
+    buf_printf(out, "%s --user root", p->connection.ctl_flags);
+    buf_append_u8(out, '\0');
+}
+
+static void explain_disabled(const struct access_proposal *p, const struct cli *cli,
+                             struct outcome *o)
+{
+    AUTO(buf_fini) struct buf rerun = {0};
+    const struct access_user *root = access_model_find(&p->input.file.model, ACCESS_ROOT);
+    access_remark(&o->error, "the users are written, but authentication is still disabled, so the "
+                             "cluster does not enforce the file.");
+    if (root && !root->may[ACCESS_MAY_ROOT])
+        access_remark(&o->error, "%s:%u: the user root needs `may: [root]`. Add it first.",
+                      p->input.file.path, root->line);
+    else if (p->caller.kind == CALLER_CERTIFICATE)
+        access_remark(
+            &o->error,
+            "Your certificate would not log you in with the role root. That needs "
+            "--client-cert-auth on the server, and a root user's name in the certificate.");
+    if (access_model_find(&p->target.after, ACCESS_ROOT))
+        access_remark(&o->error,
+                      "If root has a password that you know, run: moat ctl auth enable%s",
+                      p->connection.ctl_flags);
+    append_rerun(p, cli, &rerun);
+    access_remark(&o->error, "To choose root's password and enable authentication, run:");
+    access_remark(&o->error, "%s", (const char *)rerun.p);
+    o->status = 1;
+}
+
+static bool was_prompted(const struct cli *cli)
+{
+    const char *user = flag_given(&cli->flags, "user");
+    user = user ? user : environment_get("ETCDCTL_USER");
+    return isatty(STDIN_FILENO) && user && !strchr(user, ':') &&
+           !flag_given(&cli->flags, "password") && !environment_get("ETCDCTL_PASSWORD");
+}
+
+/* No server has checked this password, and a typing error would lock its user out. */
+static void confirm_password(struct access_proposal *p)
+{
+    char text[CONFIRMATION_MAX];
+    size_t n = 0;
+    if (prompt_secret("Type the new password again: ", text, sizeof(text), &n) != RC_OK ||
+        !secret_eq(text_trim_blanks(slice_of(text, n)), p->caller.password))
+        access_remark(&p->refusals, "the two passwords differ. Run the command again.");
+    secret_wipe(text, sizeof(text));
+}
+
+static void run(struct access_proposal *p, const struct cli *cli, struct outcome *o)
+{
+    struct err err = {0};
+    enum rc rc = execute(p, o, &err);
+    if (rc == RC_OK && p->enables_auth) {
+        rc = access_enable(&p->connection, &p->caller, &err);
+        o->auth_enabled = rc == RC_OK;
+        rc = rc == RC_PERMISSION ? RC_OK : rc;
+    }
+    if (rc == RC_OK && !o->auth_enabled)
+        explain_disabled(p, cli, o);
+    if (rc == RC_OK)
+        return;
+    access_remark(&o->error, "%s", err.text);
+    access_remark(
+        &o->error,
+        "apply stopped after %zu of %zu steps, and gave nobody more than the old state or "
+        "the file allows. Check `moat access plan`, and run apply again to finish.",
+        o->steps_done, p->steps.n);
+    o->status = rc == RC_LOCKED ? 1 : 2;
+}
+
+static void print_advice(struct access_proposal *p)
+{
+    const struct access_model *file = &p->input.file.model;
+    bool created = false;
+    bool ssh = false;
+    for (size_t i = 0; i < file->users_n; i++) {
+        const struct access_user *u = &file->users[i];
+        ssh = ssh || u->ssh_n > 0;
+        if (!access_model_find(&p->target.before, u->name) && !slice_eq(u->name, p->caller.name))
+            created = true;
+    }
+    if (created)
+        printf(
+            "New users can log in with a certificate. To give one a password, run: moat ctl user "
+            "passwd NAME%s\n",
+            p->connection.ctl_flags);
+    if (ssh && p->steps.n > 0)
+        puts("The cluster does not store SSH rights. Write them with `moat access ssh`.");
+}
+
+static void print_outcome(struct access_proposal *p, const struct outcome *o)
+{
+    if (o->status == 0 && p->steps.n == 0 && !p->enables_auth) {
+        puts("No changes.");
+    } else if (o->status == 0) {
+        printf("Applied in %zu step%s.%s\n", p->steps.n, p->steps.n == 1 ? "" : "s",
+               p->enables_auth ? " Authentication is now enabled." : "");
+        print_advice(p);
+    }
+    fflush(stdout);
+    const char *first = access_remarks_next(&o->error, NULL);
+    for (const char *s = first; s; s = access_remarks_next(&o->error, s))
+        fprintf(stderr, "%s%s\n", s == first ? "Error: " : "", s);
+}
+
+static void print_json(const struct access_proposal *p, const struct outcome *o)
+{
+    struct buf out = {0};
+    struct json_writer w = json_begin(&out, JSON_GO);
+    access_proposal_json(p, &w);
+    JSON_PUT(&w, "applied", BOOL(o->status == 0), "steps", U64(p->steps.n), "steps_done",
+             U64(o->steps_done));
+    if (p->connection.calls.client)
+        JSON_PUT(&w, "auth_enabled", BOOL(o->auth_enabled));
+    access_put_remarks(&w, "error", &o->error);
+    json_finish_line(&w);
+    cli_print(&out, stdout);
+}
+
+int moat_access_apply(struct cli *cli)
+{
+    AUTO(access_proposal_fini)
+    struct access_proposal p = {.prune = flag_bool(&cli->flags, "prune"),
+                                .strict = flag_bool(&cli->flags, "strict"),
+                                .raise_level = flag_bool(&cli->flags, "raise-level")};
+    struct outcome o = {0};
+    bool json = false;
+    if (cli->args.n != 1)
+        return cli_usage_error(cli,
+                               "expected one access file, as in: moat access apply access.yaml");
+    if (!access_wants_json(cli, &json) || !access_input_open(&p.input, cli->args.v[0]) ||
+        access_input_prove(&p.input) == 2)
+        return 2;
+    access_proposal_note_failures(&p);
+    if (p.refusals.n == 0 && !access_proposal_make(&p, cli))
+        return 2;
+    if (p.refusals.n == 0 && p.enables_auth && p.caller.kind == CALLER_PASSWORD &&
+        was_prompted(cli))
+        confirm_password(&p);
+    o.auth_enabled = p.connection.cluster.auth_enabled;
+    o.status = p.refusals.n > 0;
+    if (o.status == 0 && !json)
+        access_proposal_print(&p);
+    if (o.status == 0)
+        run(&p, cli, &o);
+    if (json) {
+        print_json(&p, &o);
+    } else if (p.refusals.n > 0) {
+        access_print_remarks(&p.refusals, "Error: ", stderr);
+        fputs("Nothing was changed.\n", stderr);
+    } else {
+        print_outcome(&p, &o);
+    }
+    access_remarks_fini(&o.error);
+    return o.status;
+}

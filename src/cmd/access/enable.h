@@ -1,0 +1,18 @@
+/* enable - enables authentication without locking out the caller. All functions block. */
+#ifndef MOAT_CMD_ACCESS_ENABLE_H
+#define MOAT_CMD_ACCESS_ENABLE_H
+
+#include "cmd/access/caller.h"
+#include "cmd/access/connect.h"
+
+/* Return true if the server serves clients without a certificate. Such a server does not take user
+ * names from certificates. */
+bool access_ignores_certificates(struct access_connection *c);
+
+/* Enable authentication. The caller must have the role root, and a password caller's password must
+ * have been set. Returns RC_PERMISSION, with authentication disabled again, if the server turns out
+ * to ignore the name in the caller's certificate. */
+MUST_USE enum rc access_enable(struct access_connection *c, const struct access_caller *caller,
+                               struct err *err);
+
+#endif

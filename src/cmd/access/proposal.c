@@ -1,0 +1,195 @@
+#include "cmd/access/proposal.h"
+
+#include "access/rights/key_text.h"
+#include "cmd/access/enable.h"
+
+#define BCRYPT_BYTES_MAX 72u /* servers refuse to set a longer password */
+
+void access_proposal_fini(struct access_proposal *p)
+{
+    access_disconnect(&p->connection);
+    access_input_close(&p->input);
+    access_remarks_fini(&p->notes);
+    access_remarks_fini(&p->warnings);
+    access_remarks_fini(&p->refusals);
+    arena_fini(&p->arena);
+}
+
+/* ---- Making it ---- */
+
+void access_proposal_note_failures(struct access_proposal *p)
+{
+    const struct access_proof *proof = &p->input.proof;
+    for (size_t i = 0; i < proof->failures_n; i++)
+        access_remark(&p->refusals, "%s:%u: %s", p->input.file.path, proof->failures[i].test->line,
+                      proof->failures[i].text);
+}
+
+static bool has_root(const struct access_model *m, struct slice name)
+{
+    const struct access_user *u = access_model_find(m, name);
+    return u && u->may[ACCESS_MAY_ROOT];
+}
+
+static bool can_enable_auth(struct access_proposal *p)
+{
+    const struct access_model *file = &p->input.file.model;
+    const struct access_caller *caller = &p->caller;
+    if (access_model_find(file, ACCESS_ROOT) && !has_root(file, ACCESS_ROOT))
+        return false;
+    if (!has_root(file, caller->name) && !slice_eq(caller->name, ACCESS_ROOT))
+        return false;
+    return caller->kind == CALLER_PASSWORD ||
+           (caller->kind == CALLER_CERTIFICATE && !access_ignores_certificates(&p->connection));
+}
+
+static void describe_auth(struct access_proposal *p)
+{
+    if (p->connection.cluster.auth_enabled)
+        return;
+    access_remark(&p->notes,
+                  "Authentication is disabled, so every client has all rights and no limits.");
+    const char *caller = key_text_word_str(&p->arena, p->caller.name);
+    if (!p->enables_auth)
+        return;
+    if (p->caller.kind == CALLER_PASSWORD)
+        access_remark(&p->notes,
+                      "apply gives %s the password that you supply, and enables "
+                      "authentication.",
+                      caller);
+    else
+        access_remark(&p->notes, "apply enables authentication. Your certificate logs in as %s.",
+                      caller);
+}
+
+static void describe_unlisted(struct access_proposal *p)
+{
+    for (size_t i = 0; i < p->target.unlisted_n; i++) {
+        const struct access_unlisted *u = &p->target.unlisted[i];
+        if (u->needed)
+            access_remark(&p->notes, "%s%s is not in the file, but is always kept, because %s.",
+                          key_text_word_str(&p->arena, u->user->name),
+                          u->user->may[ACCESS_MAY_ROOT] ? " (may: root)" : "", u->needed);
+        else if (!p->prune)
+            access_diff_withheld(&p->diff, u->user);
+    }
+    const struct pb_limits_document *limits = &p->connection.cluster.limits;
+    for (size_t i = 0; i < limits->users_n; i++) {
+        struct slice name = limits->users[i].name;
+        if (!access_model_find(&p->target.before, name) &&
+            !access_model_find(&p->target.after, name))
+            access_remark(&p->notes,
+                          "The cluster has limits for %s, which is not a user. --prune removes "
+                          "them.",
+                          key_text_word_str(&p->arena, name));
+    }
+}
+
+static enum rc review(struct access_proposal *p, struct err *err)
+{
+    struct access_connection *c = &p->connection;
+    const struct access_review r = {&p->input.file, &c->cluster, &p->target, &p->arena};
+    bool moat = c->cluster.server == ACCESS_SERVER_MOAT;
+    struct pb_level_response levels = {0};
+    struct pb_diagnose_response settings = {0};
+    enum rc rc = RC_OK;
+    /* The caller has read all users, so a name without root is not the one that the server saw. A
+     * proxy in between has its own certificate, for example. */
+    bool known = has_root(&p->target.before, p->caller.name);
+    access_review_lockout(&r, known ? p->caller.name : (struct slice){0}, &p->refusals);
+    access_review_unenforced(&r, p->strict ? &p->refusals : &p->warnings);
+    access_review_unlisted(&r, &p->warnings);
+    if (access_needs_level(&c->cluster, &p->target)) {
+        if (moat)
+            rc = calls_run(&c->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &levels);
+        access_review_level(&r, &levels, p->raise_level, c->ctl_flags, &p->refusals);
+    }
+    if (rc != RC_OK)
+        return calls_explain(&c->calls, rc, "read the cluster's feature level", err);
+    if (moat && p->target.limits.users_n + p->target.limits.defaults_n > 0 &&
+        calls_run(&c->calls, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &settings) == RC_OK)
+        access_review_quota(&r, &settings, &p->warnings);
+    return RC_OK;
+}
+
+/* Return the target as far as the server stores it. */
+static struct access_model storable(struct access_proposal *p)
+{
+    struct access_model m = p->target.after;
+    if (p->connection.cluster.server != ACCESS_SERVER_ETCD)
+        return m;
+    m = (struct access_model){.users = arena_alloc(&p->arena, (m.users_n + 1) * sizeof(*m.users)),
+                              .users_n = m.users_n};
+    for (size_t i = 0; i < m.users_n; i++) {
+        m.users[i] = p->target.after.users[i];
+        m.users[i].limits = (struct access_limits){0};
+        m.users[i].audit = false;
+    }
+    return m;
+}
+
+bool access_proposal_make(struct access_proposal *p, const struct cli *cli)
+{
+    const struct access_cluster *cluster = &p->connection.cluster;
+    struct err refused = {0};
+    struct err err = {0};
+    if (!access_connect(&p->connection, cli))
+        return false;
+    p->caller = access_caller_of(&p->connection.settings.survey, &p->arena);
+    p->enables_auth = !cluster->auth_enabled && can_enable_auth(p);
+    p->target =
+        access_target_of(cluster, &p->input.file.model,
+                         (struct access_target_options){p->prune, p->enables_auth}, &p->arena);
+    bool sets_password = p->enables_auth && p->caller.kind == CALLER_PASSWORD;
+    if (access_steps_plan(cluster, &p->target, sets_password ? p->caller.name : (struct slice){0},
+                          &p->arena, &p->steps, &refused) != RC_OK)
+        access_remark(&p->refusals, "%s%s", refused.text, p->connection.ctl_flags);
+    if (sets_password && p->caller.password.n > BCRYPT_BYTES_MAX)
+        access_remark(&p->refusals, "the password is too long: use at most %u bytes",
+                      BCRYPT_BYTES_MAX);
+    const struct access_model after = storable(p);
+    p->diff.arena = &p->arena;
+    access_diff_models(&p->diff, &p->target.before, &after);
+    describe_unlisted(p);
+    describe_auth(p);
+    if (review(p, &err) == RC_OK)
+        return true;
+    cli_fail(2, "%s", err.text);
+    return false;
+}
+
+/* ---- Printing it ---- */
+
+void access_print_remarks(const struct access_remarks *r, const char *label, FILE *to)
+{
+    fflush(stdout); /* keeps the order if both streams go to one file */
+    for (const char *s = access_remarks_next(r, NULL); s; s = access_remarks_next(r, s))
+        fprintf(to, "%s%s\n", label, s);
+}
+
+void access_proposal_print(const struct access_proposal *p)
+{
+    struct buf out = {0};
+    access_diff_text(&p->diff, &out);
+    cli_print(&out, stdout);
+    access_print_remarks(&p->notes, "", stdout);
+    access_print_remarks(&p->warnings, "warning: ", stderr);
+}
+
+void access_put_remarks(struct json_writer *w, const char *name, const struct access_remarks *r)
+{
+    json_begin_array(w, name);
+    for (const char *s = access_remarks_next(r, NULL); s; s = access_remarks_next(r, s))
+        json_put_value(w, NULL, STR(s));
+    json_end(w);
+}
+
+void access_proposal_json(const struct access_proposal *p, struct json_writer *w)
+{
+    JSON_PUT(w, "file", STR(p->input.file.path), "gains", U64(access_diff_count(&p->diff, true)),
+             "losses", U64(access_diff_count(&p->diff, false)));
+    access_diff_json(&p->diff, w);
+    access_put_remarks(w, "notes", &p->notes);
+    access_put_remarks(w, "warnings", &p->warnings);
+    access_put_remarks(w, "refusals", &p->refusals);
+}

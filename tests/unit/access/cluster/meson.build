@@ -1,0 +1,8 @@
+foreach name : [
+  'steps',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['access/cluster'], cmocka]),
+    kwargs: tap)
+endforeach
