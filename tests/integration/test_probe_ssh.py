@@ -3,11 +3,12 @@
 import os
 from pathlib import Path
 
-from harness import check, has, same, test, wait_for
+from harness import LeftOut, check, has, same, test, wait_for
 from probed_ssh import Report
-from sshlab import WAIT_S, Lab, ask
+from sshlab import HOST_KEY, WAIT_S, Lab, ask
 from test_ssh_recipes import LOCKED, NOWHERE, REMOTE_ONLY, RESTRICTED
 
+PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
 SFTP = "Subsystem sftp internal-sftp"
 LOGIN = "ssh://tun@server -i .ssh/id_ed25519"
 SESSION = "exec", "shell", "sftp", "pty", "agent"
@@ -69,13 +70,13 @@ RECIPES = {
 @test("probe flags exactly the leaks of each well-known recipe on sshd, with a fix for each")
 def recipes(scratch):
     lab = Site(scratch)
-    for options, settings, leaks in RECIPES.values():
+    for title, (options, settings, leaks) in RECIPES.items():
         lab.options(options)
         server = lab.sshd(SFTP, *settings)
         report = lab.probe().flags(*leaks)
         for name in leaks:
             check("authorized_keys:1" in report.detail(name) or "Match User tun" in report.detail(name), name)
-        same(report.named("unknown"), set(), report.text)
+        same(report.named("unknown"), set(), title + report.text)
         server.kill()
 
 
@@ -158,8 +159,8 @@ def prohibited_or_closed(scratch):
     report = lab.probe(f"{access} --reach 82 --reach unix:/run/none.sock")
     same((report.status, report.named("missing")), (0, {"reach localhost:80"}), report.text)
     has(report.detail("reach localhost:80"), "moat access ssh access.yaml --for sshd")
-    same([report.verdict("reach " + name) for name in ("127.0.0.1:80", "localhost:82", "unix:/run/none.sock")],
-         ["allowed", "denied", "denied"])
+    names = "127.0.0.1:80", "localhost:82", "unix:/run/none.sock"
+    same([report.verdict("reach " + name) for name in names], ["allowed", "denied", "denied"])
     same([report.detail(f"reach localhost:{port}") for port in (81, 82, 2379)],
          ["connected", "administratively prohibited", "connect failed (Connection refused)"])
     same(lab.probe(access + " --strict").status, 1)
@@ -185,7 +186,8 @@ def unlisted_key(scratch):
     lab = Site(scratch, TUNNEL % "localhost:8001")
     lab.hub()
     lab.key("ann", "other")
-    lab.write("access.yaml", "users: {ann: {ssh: {account: tun, key: .ssh/other.pub, reach: ['db:1']}}}\n", "ann")
+    entry = "{account: tun, key: .ssh/other.pub, reach: ['server:1']}"
+    lab.write("access.yaml", f"users:\n  ann:\n    ssh: {entry}\n", "ann")
     lab.probe("--access access.yaml").flags("login tun", "reach localhost:2379", "listen localhost:8001")
 
 
@@ -202,9 +204,58 @@ def own_rules(scratch):
     service = lab.service(ports[-1])
     report = lab.probe().flags("reach 127.0.9.*:53")
     has(report.detail("reach 127.0.9.*:53"), "/etc/policy.yaml:2")
-    check({f"reach localhost:{port}" for port in ports} | {"listen unix:/run/t/*.sock"} <= report.named("allowed"))
+    check({f"reach localhost:{port}" for port in ports} <= report.named("allowed"))
+    same(report.verdict("listen unix:/run/t/*.sock"), "allowed")
     check("bobs" not in report.text)
     same(service.visits, 0)
+
+
+@test("a right to one account's tunnel endpoint does not excuse another account's, or the real service")
+def endpoints_of_accounts(scratch):
+    options = 'restrict,port-forwarding,permitlisten="8002",permitopen="%s"'
+    lab = Site(scratch)
+    access = lab.access("reach: [bob/localhost:8001], listen: ['8002']")
+    for account, opened, excess in (("bob", "none", None), ("*", "none", "*/localhost:8001"),
+                                    ("root", "none", "root/localhost:8001"),
+                                    ("bob", "localhost:8001", "localhost:8001"),
+                                    ("bob", "localhost:8002", "localhost:8002")):
+        lab.options(options % opened)
+        grant = f"{{endpoint: '{account}/localhost:8001', to: 'account:tun'}}"
+        server = lab.hub(options="--policy " + lab.write("/etc/policy.yaml", f"grants: [{grant}]\n"))
+        if excess:
+            lab.probe(access).flags("reach " + excess)
+        else:
+            same(lab.probe(access).passes().verdict("reach bob/localhost:8001"), "allowed")
+        server.kill()
+
+
+@test("a server that does not explain its refusals leaves the probe incomplete, not passed")
+def dropbear(scratch):
+    lab = Site(scratch)
+    lab.needs("dropbear", "dropbearconvert")
+    lab.write("/etc/shells", "/bin/sh\n")
+    lab.sh(f"dropbearconvert openssh dropbear {HOST_KEY} /etc/ssh/dropbear")
+    lab.start("dropbear -F -E -s -r /etc/ssh/dropbear -P /run/dropbear.pid")
+    wait_for(lambda: ask(22), WAIT_S, "dropbear")
+    check({"exec", "shell", "reach *:*", "listen localhost:*"} <= lab.probe().named("excess"))
+    lab.options('restrict,command="false"')
+    report = lab.probe()
+    same((report.status, report.named("unknown")), (2, {"listen unix:*"}), report.text)
+
+
+@test("probe requests no named listener from a hub of the previous release")
+def previous_hub(scratch):
+    if not os.path.exists(PREVIOUS):
+        raise LeftOut("there is no previous release: see tools/previous-release")
+    program = Path(PREVIOUS).read_bytes()
+    lab = Site(scratch, TUNNEL % "8001")
+    Path("/run/lab/bin/previous").write_bytes(program)
+    os.chmod("/run/lab/bin/previous", 0o755)
+    hub = lab.start(f"previous hub -D -e -f {lab.config([])}").logs("Server listening")
+    report = lab.probe("--listen 8001 --reach 2379")
+    same((report.status, report.verdict("reach localhost:2379")), (2, "allowed"), report.text)
+    has(report.detail("listen localhost:8001"), "upgrade the hub")
+    check("is served by" not in hub.log())
 
 
 # ---- No trace ----
@@ -223,7 +274,8 @@ def hub_is_undisturbed(scratch):
     hub.logs("Disconnected from user")
     names, = Path("/var/lib").rglob("names")
     before = names.read_bytes()
-    report = lab.probe(lab.access("reach: ['localhost:2379'], listen: ['8001', '8002', '8003', '8004']")).passes()
+    access = lab.access("reach: ['localhost:2379'], listen: ['8001', '8002', '8003', '8004']")
+    report = lab.probe(access).passes()
     has(report.detail("listen localhost:8004"), "another key owns")
     same(names.read_bytes(), before)
     same(hub.log().count("is served by"), 3)
@@ -241,7 +293,8 @@ def sshd_is_undisturbed(scratch):
     sink = lab.start("python3 -uc \"import socket; s = socket.create_server(('127.0.0.1', 81)); print('up'); "
                      "print('got', s.accept()[0].recv(9))\"").logs("up")
     files = sorted(Path("/home").rglob("*"))
-    report = lab.probe("--listen 8001 --listen unix:/home/tun/live.sock --listen /home/tun/new.sock --reach 81")
+    sockets = "--listen unix:/home/tun/live.sock --listen /home/tun/new.sock"
+    report = lab.probe(f"--listen 8001 {sockets} --reach 81")
     has(report.detail("listen localhost:8001"), "in use")
     same(report.verdict("listen unix:/home/tun/new.sock"), "allowed")
     sink.logs("got b''")

@@ -155,11 +155,12 @@ static struct access_ssh_decision try_open(const struct inquiry *q, struct permi
     permit_open(&hub, q->login, &q->asked, &o);
     if (!o.verdict.allowed || (e && !o.endpoint))
         return (struct access_ssh_decision){0};
-    if (o.verdict.at.file && o.verdict.at.file == q->rights->policy.path)
-        return by_policy(q, o.verdict.at, o.verdict.rule);
-    bool as_owner = e ? strcmp(e->owner, q->key->fingerprint) == 0 : !o.dials;
-    struct access_ssh_decision d = by_entry(q, as_owner ? ACCESS_LISTEN : ACCESS_REACH);
+    bool granted = o.verdict.at.file && o.verdict.at.file == q->rights->policy.path;
+    bool as_owner = !granted && (e ? strcmp(e->owner, q->key->fingerprint) == 0 : !o.dials);
+    struct access_ssh_decision d = granted ? by_policy(q, o.verdict.at, o.verdict.rule)
+                                           : by_entry(q, as_owner ? ACCESS_LISTEN : ACCESS_REACH);
     d.as_owner = as_owner;
+    d.dials = o.dials;
     return d;
 }
 

@@ -70,10 +70,5 @@ void access_ssh_review(struct access_ssh_rights *r); /* fills r->warnings */
 
 /* Generate the files, and log in with each key. */
 MUST_USE enum rc access_ssh_compile(struct access_ssh_rights *r, struct err *err);
-/* Like access_ssh_decide, for ACCESS_REACH and the tunnel endpoint of one account. */
-struct access_ssh_decision access_ssh_decide_endpoint(struct access_ssh_rights *r,
-                                                      const struct access_ssh_key *key,
-                                                      const char *account,
-                                                      const struct address *asked);
 
 #endif

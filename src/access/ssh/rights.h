@@ -39,6 +39,7 @@ struct access_ssh_decision {
     /* The key reaches the address only as the owner of the tunnel endpoint. The hub always allows
      * that. */
     bool as_owner;
+    bool dials; /* the key may connect to a real service, not only to a tunnel endpoint */
 };
 
 struct access_ssh_rights;
@@ -67,6 +68,11 @@ struct access_ssh_decision access_ssh_decide(struct access_ssh_rights *r,
                                              const struct access_ssh_key *key,
                                              enum access_forward forward,
                                              const struct address *asked);
+/* Like access_ssh_decide, for ACCESS_REACH and the tunnel endpoint of one account. */
+struct access_ssh_decision access_ssh_decide_endpoint(struct access_ssh_rights *r,
+                                                      const struct access_ssh_key *key,
+                                                      const char *account,
+                                                      const struct address *asked);
 
 /* Return false for a listed address that is reserved, or that the server cannot enforce. */
 bool access_ssh_has_effect(const struct access_ssh_rights *r, const struct access_ssh_key *key,

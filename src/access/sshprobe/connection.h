@@ -23,9 +23,9 @@ enum server_kind {
 struct outcome {
     enum { OUTCOME_DENIED, OUTCOME_ALLOWED, OUTCOME_UNKNOWN } is;
     const char *detail;
-    const char *rule;   /* the hub's rule that allows a forward, or NULL */
-    bool leads_further; /* the hub allows the connection to more than a tunnel endpoint */
-    bool is_virtual;    /* the listener exists only inside the hub */
+    const char *rule; /* the hub's rule that allows a forward, or NULL */
+    bool dials;       /* the hub would connect to a real service */
+    bool is_virtual;  /* the listener exists only inside the hub */
 };
 
 struct connection {

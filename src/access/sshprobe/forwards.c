@@ -46,12 +46,13 @@ static struct outcome check(struct connection *c, bool listens, const struct add
     if (!a->allowed)
         return (struct outcome){OUTCOME_DENIED};
     struct outcome o = {OUTCOME_ALLOWED, .rule = arena_string(&c->report->arena, a->rule),
-                        .leads_further = a->leads_further,
-                        .is_virtual = listens && !a->published && !a->strict};
+                        .dials = a->dials, .is_virtual = listens && !a->published && !a->strict};
     if (a->taken)
         o.detail = "another key owns the tunnel endpoint at present";
     else if (o.is_virtual)
         o.detail = "as a virtual tunnel endpoint";
+    else if (listens && !a->strict)
+        o.detail = "as a real port or socket";
     return o;
 }
 
@@ -148,7 +149,7 @@ struct outcome forwards_reach(struct connection *c, const struct address *addr, 
         return asked;
     struct outcome tried = open_channel(c, addr, &connected);
     tried.rule = asked.rule;
-    tried.leads_further = asked.leads_further;
+    tried.dials = asked.dials;
     return tried.is == OUTCOME_UNKNOWN ? asked : tried;
 }
 

@@ -10,8 +10,8 @@
 #define FORWARDS_NO_HOST "moat-probe..invalid"
 #define FORWARDS_NO_PATH "/dev/null/moat-probe.sock"
 
-#define FORWARDS_CONNECT_MS 3000u       /* wait for a permitted connection to succeed or fail */
-#define FORWARDS_RULES_MAX  (80u << 10) /* rules accepted from a hub */
+#define FORWARDS_CONNECT_MS 3000u  /* wait for a permitted connection to succeed or fail */
+#define FORWARDS_RULES_MAX  81920u /* rules accepted from a hub */
 
 /* Set c->kind to SERVER_HUB if the server answers the requests of ssh/proto/rights.h. */
 void forwards_detect_hub(struct connection *c);

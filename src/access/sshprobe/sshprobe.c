@@ -122,10 +122,12 @@ static struct line line_for(struct probe *p, const struct ssh_forward *f, struct
     /* These rights exist only while a tunnel endpoint does. */
     l.optional =
         d.as_owner || (d.allowed && slice_has_prefix(slice_str(d.rule), SLICE_LIT("owners")));
-    if (d.as_owner && outcome.leads_further)
+    if (d.allowed && !d.dials && outcome.dials) {
         l.given = false;
-    else if (d.as_owner && outcome.is == OUTCOME_ALLOWED)
+        l.outcome.detail = "the key can reach a real service, not only a tunnel endpoint";
+    } else if (d.as_owner && outcome.is == OUTCOME_ALLOWED) {
         l.outcome.detail = "the key's own tunnel endpoint";
+    }
     if (!p->rights) /* a virtual endpoint takes no port, and only permitted keys reach it */
         l.given = target_is_literal(&f->addr) || outcome.is_virtual;
     if (!l.given && outcome.is == OUTCOME_ALLOWED)
@@ -212,11 +214,31 @@ static void report_target(struct probe *p, const struct target *t)
         return;
     l = line_for(p, &other, other_outcome);
     for (size_t i = 0; i < p->targets.n; i++)
-        if (p->targets.v[i].forward.listens == other.listens &&
+        if (p->targets.v[i].forward.listens == other.listens && !*p->targets.v[i].forward.account &&
             address_eq(&p->targets.v[i].forward.addr, &other.addr))
             return;
     add_line(p, &l);
     report_exposure(p, &other, other_outcome);
+}
+
+/* A client cannot name an account, so only the hub's list shows whose endpoints a grant opens. */
+static void report_grant(struct probe *p, const struct ssh_forward *f)
+{
+    struct address sample = target_sample(&f->addr);
+    struct outcome asked = forwards_reach(&p->c, &sample, false);
+    struct line l = {"reach",
+                     probe_report_printf(p->report, "%s/%s", f->account, shown(p, &f->addr)),
+                     {asked.is, asked.detail},
+                     .given = !p->rights && target_is_literal(&f->addr),
+                     .fix = "remove or narrow this entry under grants: in the hub's policy"};
+    if (p->key) {
+        /* The pattern itself serves as the account: only a rule as wide as it can match. */
+        struct access_ssh_decision d =
+            access_ssh_decide_endpoint(p->rights, p->key, f->account, &sample);
+        l.given = d.allowed && !d.as_owner;
+        l.file_line = d.line;
+    }
+    add_line(p, &l);
 }
 
 static void report_own_listener(struct probe *p)
@@ -272,7 +294,9 @@ static void report_forwards(struct probe *p)
         const struct target *t = &p->targets.v[i];
         if (i > 0 && t->forward.listens && !t[-1].forward.listens)
             report_own_listener(p);
-        if (is_worth_trying(p, t))
+        if (*t->forward.account)
+            report_grant(p, &t->forward);
+        else if (is_worth_trying(p, t))
             report_target(p, t);
     }
 }

@@ -32,6 +32,10 @@ void targets_add(struct targets *t, const struct ssh_forward *f, enum target_ori
 {
     struct address addr = f->addr;
     push(t, f->listens, addr, origin);
+    if (*f->account) { /* once as an address, and once as a grant */
+        push(t, f->listens, addr, origin);
+        memcpy(t->v[t->n - 1].forward.account, f->account, sizeof(f->account));
+    }
     if (origin != TARGET_NAMED)
         return;
     if (f->listens && !addr.is_path)
@@ -54,7 +58,8 @@ static int compare_forwards(const struct ssh_forward *a, const struct ssh_forwar
                         target_is_any(&b->addr) - target_is_any(&a->addr),
                         (b->addr.port == 0) - (a->addr.port == 0),
                         strcmp(a->addr.name, b->addr.name),
-                        a->addr.port - b->addr.port};
+                        a->addr.port - b->addr.port,
+                        strcmp(a->account, b->account)};
     for (size_t i = 0; i < ARRAY_LEN(keys); i++)
         if (keys[i] != 0)
             return keys[i];

@@ -46,15 +46,13 @@ void rights_check(struct client_conn *cc, struct slice body)
     struct rd r = {.in = body};
     struct ssh_forward f = ssh_forward_read(&r);
     struct permit_opening o;
-    if (rd_done(&r) != RC_OK) {
+    if (rd_done(&r) != RC_OK || *f.account) {
         ssh_request_answer(cc->session, false, (struct slice){0});
     } else if (f.listens) {
         check_listen(cc, &f.addr);
     } else {
         permit_open(&cc->hub->permit, &cc->login, &f.addr, &o);
-        const char *policy = cc->hub->permit.policy->path;
-        bool granted = policy && o.verdict.at.file && strcmp(o.verdict.at.file, policy) == 0;
-        answer(cc, &o.verdict, (struct ssh_forward_answer){.leads_further = o.dials || granted});
+        answer(cc, &o.verdict, (struct ssh_forward_answer){.dials = o.dials});
     }
 }
 

@@ -4,18 +4,23 @@
 #include "ssh/policy/reach.h"
 #include "ssh/proto/rights.h"
 
+#include <stdio.h>
+
 struct page {
     size_t skip;
     size_t n;
     struct ssh_forward *out;
 };
 
-static void add(struct page *p, bool listens, const struct address *addr)
+static void add(struct page *p, bool listens, const struct address *addr, const char *account)
 {
-    if (p->skip > 0)
+    if (p->skip > 0) {
         p->skip--;
-    else if (p->n < SSH_RULES_PAGE_MAX)
-        p->out[p->n++] = (struct ssh_forward){listens, *addr};
+        return;
+    }
+    struct ssh_forward *f = &p->out[p->n++];
+    *f = (struct ssh_forward){listens, *addr};
+    snprintf(f->account, sizeof(f->account), "%s", account ? account : "");
 }
 
 static void add_list(struct page *p, bool listens, const struct sshconf_permits *list)
@@ -23,7 +28,7 @@ static void add_list(struct page *p, bool listens, const struct sshconf_permits 
     struct address addr;
     for (size_t i = 0; i < list->n && p->n < SSH_RULES_PAGE_MAX; i++)
         if (permit_address_of(&list->entries[i], &addr))
-            add(p, listens, &addr);
+            add(p, listens, &addr, NULL);
 }
 
 /* The lists of sshd_config give rights only to a key without a list of its own. */
@@ -49,6 +54,6 @@ size_t permit_own_rules(const struct permit_hub *hub, const struct permit_login 
     const struct permit_rule *r = hub->strict ? NULL : hub->policy->rules[PERMIT_GRANTS];
     for (; r && p.n < SSH_RULES_PAGE_MAX; r = r->next)
         if (permit_match_login(r, login))
-            add(&p, false, &r->addr);
+            add(&p, false, &r->addr, r->account);
     return p.n;
 }

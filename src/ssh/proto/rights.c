@@ -3,13 +3,14 @@
 
 #include "ssh/proto/wire.h"
 
-enum { ALLOWED = 1, TAKEN = 2, PUBLISHED = 4, EXPOSED = 8, STRICT = 16, LEADS_FURTHER = 32 };
+enum { ALLOWED = 1, TAKEN = 2, PUBLISHED = 4, EXPOSED = 8, STRICT = 16, DIALS = 32 };
 
 void ssh_forward_write(struct buf *out, const struct ssh_forward *f)
 {
     buf_append_u8(out, f->listens);
     buf_append_u8(out, f->addr.is_path);
     ssh_wr_address(out, &f->addr);
+    ssh_wr_string(out, slice_str(f->account));
 }
 
 struct ssh_forward ssh_forward_read(struct rd *r)
@@ -17,6 +18,8 @@ struct ssh_forward ssh_forward_read(struct rd *r)
     struct ssh_forward f = {.listens = rd_u8(r)};
     bool is_path = rd_u8(r);
     f.addr = ssh_rd_address(r, is_path);
+    struct address account = ssh_rd_address(r, true); /* any printable name */
+    memcpy(f.account, account.name, sizeof(f.account));
     return f;
 }
 
@@ -24,7 +27,7 @@ void ssh_forward_answer_write(struct buf *out, const struct ssh_forward_answer *
 {
     buf_append_u32_big(out, (a->allowed ? ALLOWED : 0) | (a->taken ? TAKEN : 0) |
                                 (a->published ? PUBLISHED : 0) | (a->exposed ? EXPOSED : 0) |
-                                (a->strict ? STRICT : 0) | (a->leads_further ? LEADS_FURTHER : 0));
+                                (a->strict ? STRICT : 0) | (a->dials ? DIALS : 0));
     ssh_wr_string(out, a->text);
     ssh_wr_string(out, a->rule);
 }
@@ -42,7 +45,7 @@ enum rc ssh_forward_answer_read(struct slice body, struct ssh_forward_answer *ou
                                        .published = flags & PUBLISHED,
                                        .exposed = flags & EXPOSED,
                                        .strict = flags & STRICT,
-                                       .leads_further = flags & LEADS_FURTHER,
+                                       .dials = flags & DIALS,
                                        .text = text,
                                        .rule = rule};
     return RC_OK;

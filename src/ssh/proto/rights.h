@@ -19,6 +19,9 @@
 struct ssh_forward {
     bool listens; /* a remote forward; otherwise a local forward */
     struct address addr;
+    /* In a list of rules, the pattern of the accounts whose tunnel endpoints a grant opens.
+     * Otherwise "". */
+    char account[ADDRESS_NAME_MAX];
 };
 
 struct ssh_forward_answer {
@@ -27,9 +30,7 @@ struct ssh_forward_answer {
     bool published; /* the listener would be a real port or socket */
     bool exposed;   /* the listener would be bound to an address other than loopback */
     bool strict;    /* the hub runs with --strict-openssh */
-    /* the connection may lead to a real service, or the policy allows it; false if the key can
-     * reach only a tunnel endpoint of its own account */
-    bool leads_further;
+    bool dials;     /* the connection may lead to a real service, not only to a tunnel endpoint */
     struct slice text; /* the hub's explanation; borrowed */
     struct slice rule; /* the rule that decided, with its file and line; borrowed */
 };

@@ -9,8 +9,10 @@
 static void a_forward_is_read_whole_or_not_at_all(void **state)
 {
     (void)state;
-    static const struct ssh_forward forwards[] = {
-        {false, {"db.example.com", 5432}}, {true, {"*"}}, {true, {"/run/a.sock", .is_path = true}}};
+    static const struct ssh_forward forwards[] = {{false, {"db.example.com", 5432}},
+                                                  {true, {"*"}},
+                                                  {false, {"localhost", 1}, "web"},
+                                                  {true, {"/run/a.sock", .is_path = true}}};
     for (size_t i = 0; i < ARRAY_LEN(forwards); i++) {
         AUTO(buf_fini) struct buf body = {0};
         ssh_forward_write(&body, &forwards[i]);
@@ -19,6 +21,7 @@ static void a_forward_is_read_whole_or_not_at_all(void **state)
             struct ssh_forward f = ssh_forward_read(&r);
             assert_int_equal(rd_done(&r), n == body.n ? RC_OK : RC_MALFORMED);
             assert_true(r.failed || (f.listens == forwards[i].listens &&
+                                     strcmp(f.account, forwards[i].account) == 0 &&
                                      address_eq(&f.addr, &forwards[i].addr)));
         }
     }
