@@ -5,8 +5,7 @@
 #include "access/file/write.h"
 #include "access/rights/key_text.h"
 
-#define LINE_WIDTH     100u  /* a longer list gets one line per pattern */
-#define SIMPLE_KEY_MAX 1000u /* YAML 1.2, 7.4.2: a key without "?" has at most 1024 characters */
+#define LINE_WIDTH 100u /* a longer list gets one line per pattern */
 
 static void write_patterns(struct buf *out, const struct access_grant *grants, size_t n,
                            enum access_mode mode)
@@ -45,13 +44,9 @@ static void write_may(struct buf *out, const struct access_user *u)
 static void write_user(struct buf *out, const struct access_user *u, struct arena *a)
 {
     static const enum access_mode modes[] = {ACCESS_READ, ACCESS_READ_WRITE, ACCESS_WRITE};
-    AUTO(buf_fini) struct buf name = {0};
     size_t n = 0;
     const struct access_grant *grants = access_distinct_grants(u, a, &n);
-    access_write_name(&name, u->name);
-    buf_append_str(out, name.n > SIMPLE_KEY_MAX ? "  ? " : "  ");
-    buf_append_slice(out, buf_slice(&name));
-    buf_append_str(out, name.n > SIMPLE_KEY_MAX ? "\n  :" : ":");
+    access_write_user_key(out, u->name);
     size_t start = out->n;
     write_may(out, u);
     for (size_t i = 0; i < ARRAY_LEN(modes) && !u->may[ACCESS_MAY_ROOT]; i++)

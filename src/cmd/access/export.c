@@ -11,6 +11,9 @@ const char access_export_about[] =
 
 const struct flag access_export_flags[] = {ACCESS_CONNECTION_FLAGS};
 
+_Static_assert(sizeof((struct flag[]){ACCESS_CONNECTION_FLAGS}) == sizeof(access_export_flags),
+               "ACCESS_CONNECTION_FLAGS_N is the number of these flags");
+
 int moat_access_export(struct cli *cli)
 {
     AUTO(access_disconnect) struct access_connection c = {0};

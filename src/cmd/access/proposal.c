@@ -97,6 +97,12 @@ static enum rc review(struct access_proposal *p, struct err *err)
      * proxy in between has its own certificate, for example. */
     bool known = has_root(&p->target.before, p->caller.name);
     access_review_lockout(&r, known ? p->caller.name : (struct slice){0}, &p->refusals);
+    if (p->prune && p->input.file.model.users_n == 0 &&
+        p->target.after.users_n < p->target.before.users_n)
+        access_remark(&p->refusals,
+                      "%s lists no users, so --prune would delete all of them. If you mean that, "
+                      "list the user root, with `may: [root]`.",
+                      p->input.file.path);
     access_review_unenforced(&r, p->strict ? &p->refusals : &p->warnings);
     access_review_unlisted(&r, &p->warnings);
     if (access_needs_level(&c->cluster, &p->target)) {
