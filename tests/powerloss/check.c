@@ -1,6 +1,7 @@
 #include "check.h"
 
 #include "aim.h"
+#include "audit.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "server.h"
@@ -272,6 +273,18 @@ static bool middle_life(struct start *s, struct rng *rng)
     return good;
 }
 
+/* Only a clean stop guarantees that all lines are in the file. */
+static bool compare_audit_log(struct start *s)
+{
+    if (!s->check->separate_log)
+        return true;
+    grpc_close(s->server.grpc);
+    s->server.grpc = NULL;
+    server_stop(&s->server, SIGTERM);
+    const char *wrong = audit_check(s->dir, s->revision);
+    return !wrong || blame(s, "the audit log is wrong", wrong);
+}
+
 bool check_image(const struct check *c, struct volume *image, struct rng *rng,
                  char why[CHECK_WHY_MAX])
 {
@@ -304,7 +317,7 @@ bool check_image(const struct check *c, struct volume *image, struct rng *rng,
         second.extra = first.extra;
         left = second_image(&first, image, &second.promises, rng);
         lay_out(&second, left);
-        good = start(&second) && compare_all(&second, rng);
+        good = start(&second) && compare_all(&second, rng) && compare_audit_log(&second);
     }
     start_fini(&first);
     start_fini(&second);

@@ -8,6 +8,6 @@ powerloss_shim = shared_library('powerloss-shim', files('shim.c'), name_prefix: 
   c_args: ['-U_FILE_OFFSET_BITS', '-U_FORTIFY_SOURCE'], # each name is a function of its own here
   gnu_symbol_visibility: 'hidden', dependencies: threads, override_options: ['b_sanitize=none'])
 powerloss = executable('powerloss',
-  files('aim.c', 'check.c', 'grpc.c', 'history.c', 'main.c', 'names.c', 'record.c', 'run.c',
+  files('aim.c', 'audit.c', 'check.c', 'grpc.c', 'history.c', 'main.c', 'names.c', 'record.c', 'run.c',
         'server.c', 'sites.c', 'tracefile.c', 'volume.c'),
-  dependencies: [folders['wire'], nghttp2], include_directories: src)
+  dependencies: [folders['wire'], folders['server/audit'], nghttp2], include_directories: src)

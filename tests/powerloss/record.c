@@ -1,5 +1,6 @@
 #include "record.h"
 
+#include "audit.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/rng.h"
@@ -342,6 +343,8 @@ static void live(struct recorder *rec, const char *root, uint64_t n)
         pick_death(rec, &so);
     mark(rec, TRACE_LIFE, 0, (int64_t)rec->life);
     enum rc rc = server_start(&rec->server, &so);
+    if (rc == RC_OK && rec->life == 1 && so.separate_log && !audit_everybody(rec->server.grpc))
+        fail(rec, "auditing cannot be enabled");
     bool alive = rc == RC_OK && work(rec, n);
     if (!alive && so.die_at == 0)
         fail(rec, "the server ended by itself");

@@ -1,5 +1,6 @@
 #include "server.h"
 
+#include "audit.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "trace.h"
@@ -45,10 +46,11 @@ static void run(const struct server *s, const struct server_options *opt)
     char *peers = mem_printf("unix://%s.peer", s->socket_path);
     char *data = mem_printf("%s/data", root);
     char *log = mem_printf("%s/log", root);
+    char *audit = mem_printf(AUDIT_PATH, opt->dir);
     execl(opt->program, opt->program, "server", "--data-dir", data, "--listen-client-urls", clients,
           "--advertise-client-urls", "http://localhost:2379", "--listen-peer-urls", peers,
           "--snapshot-count", "300", "--log-level", "warn", opt->separate_log ? "--wal-dir" : NULL,
-          log, (char *)NULL);
+          log, "--audit-log", audit, (char *)NULL);
     _exit(127);
 }
 

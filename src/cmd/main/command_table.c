@@ -1,5 +1,6 @@
 /* command_table - moat's own commands, with their options. */
 #include "cmd/access/access.h"
+#include "cmd/audit/audit.h"
 #include "cmd/common/cmd.h"
 #include "cmd/doctor/doctor.h"
 #include "cmd/pki/help.h"
@@ -299,6 +300,13 @@ static const struct cmd commands[] = {
     {"access who-can", "<question> [file]", "list the users that have a right, such as 'write /x'",
      .is.text = access_who_can_about, COMMAND_FLAGS(access_who_can_flags),
      .run = moat_access_who_can},
+    {"audit", NULL, "read a server's audit log: who changed a key, and when", .is.text = audit_about,
+     COMMAND_FLAGS(audit_flags)},
+    {"audit compare", "FILE FILE...", "find tampering by comparing the audit logs of members",
+     .run = moat_audit_compare},
+    {"audit show", "[FILE...]", "print the changes in an audit log", COMMAND_FLAGS(audit_show_flags),
+     .run = moat_audit_show},
+    {"audit verify", "[FILE...]", "verify the hash chain of an audit log", .run = moat_audit_verify},
     {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
     {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define FOLLOW_MS 200 /* interval between checks for new lines */
@@ -57,26 +56,6 @@ static char *log_path(const struct cli *cli)
                            : mem_printf("%s/" AUDIT_FILE, opt.state_dir);
 }
 
-/* True if the file does not begin as it did when it was last seen, because it was emptied. The size
- * alone would miss a file that has already grown again. */
-static bool was_emptied(FILE *file, char first[CHAIN_LOG_HASH_LEN])
-{
-    char now[CHAIN_LOG_HASH_LEN] = {0};
-    if (pread(fileno(file), now, sizeof(now), 0) != (ssize_t)sizeof(now))
-        now[0] = '\0';
-    bool changed = first[0] && memcmp(first, now, sizeof(now)) != 0;
-    memcpy(first, now, sizeof(now));
-    return changed;
-}
-
-static bool was_renamed(FILE *file, const char *path)
-{
-    struct stat ours;
-    struct stat named;
-    return fstat(fileno(file), &ours) == 0 && stat(path, &named) == 0 && named.st_size > 0 &&
-           (ours.st_dev != named.st_dev || ours.st_ino != named.st_ino);
-}
-
 static void begin_chain(struct audit_reading *r)
 {
     r->lines = 0;
@@ -91,11 +70,11 @@ static bool follow(struct audit_reading *r, FILE **file)
     struct pollfd output = {.fd = STDOUT_FILENO};
     r->grows = true;
     do {
-        if (was_emptied(*file, first)) {
+        if (chain_log_was_emptied(fileno(*file), first)) {
             rewind(*file);
             begin_chain(r);
         }
-        bool renamed = was_renamed(*file, r->path);
+        bool renamed = chain_log_was_renamed(fileno(*file), r->path);
         if (!audit_read(r, *file))
             return false;
         if (renamed) {

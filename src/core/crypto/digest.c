@@ -56,6 +56,12 @@ void digest_end(struct digest *d, uint8_t out[DIGEST_SHA256_LEN])
     EVP_MD_CTX_free(context(d));
 }
 
+void digest_restart(struct digest *d, uint8_t out[DIGEST_SHA256_LEN])
+{
+    int ok = EVP_DigestFinal_ex(context(d), out, NULL) && EVP_DigestInit_ex2(context(d), NULL, NULL);
+    must(ok == 1);
+}
+
 void digest_abandon(struct digest *d)
 {
     EVP_MD_CTX_free(context(d));

@@ -23,16 +23,19 @@ static enum rc failed(const struct chain_log *r, const char *what, struct err *e
                    strerror_r(error, why, sizeof(why)));
 }
 
-/* The hash of a line, behind one with the hash that out has. */
-static void chain(char out[CHAIN_LOG_HASH_LEN + 1], struct slice json)
+/* Replace the previous line's hash with the hash of the line that has this JSON. */
+static void chain(struct digest *d, char out[CHAIN_LOG_HASH_LEN + 1], struct slice json)
 {
+    static const char digits[] = "0123456789abcdef";
     uint8_t hash[DIGEST_SHA256_LEN];
-    struct digest *d = digest_begin();
     digest_add(d, slice_str(out));
     digest_add(d, json);
-    digest_end(d, hash);
-    for (size_t i = 0; i < sizeof(hash); i++)
-        snprintf(out + 2 * i, 3, "%02x", hash[i]);
+    digest_restart(d, hash);
+    for (size_t i = 0; i < sizeof(hash); i++) {
+        out[2 * i] = digits[hash[i] >> 4];
+        out[2 * i + 1] = digits[hash[i] & 15];
+    }
+    out[CHAIN_LOG_HASH_LEN] = '\0';
 }
 
 /* Several processes may have work; each has it done within moments. */
@@ -160,16 +163,79 @@ void chain_log_close(struct chain_log *r)
 
 void chain_log_format_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice json, struct buf *out)
 {
-    chain(hash, json);
-    buf_printf(out, "%s ", hash);
+    struct digest *d = digest_begin();
+    size_t start = chain_log_begin_line(out);
     buf_append_slice(out, json);
-    buf_append_u8(out, '\n');
+    chain_log_end_line(d, hash, start, out);
+    digest_abandon(d);
 }
 
 bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line, struct slice *json)
 {
+    struct digest *d = digest_begin();
     *json = slice_skip(line, line.n > CHAIN_LOG_HASH_LEN ? CHAIN_LOG_HASH_LEN + 1 : line.n);
-    chain(hash, *json);
+    chain(d, hash, *json);
+    digest_abandon(d);
     return json->n > 0 && line.p[CHAIN_LOG_HASH_LEN] == ' ' &&
            memcmp(line.p, hash, CHAIN_LOG_HASH_LEN) == 0;
+}
+
+size_t chain_log_begin_line(struct buf *out)
+{
+    size_t start = out->n;
+    buf_extend(out, CHAIN_LOG_HASH_LEN + 1)[CHAIN_LOG_HASH_LEN] = ' ';
+    return start;
+}
+
+void chain_log_end_line(struct digest *d, char hash[CHAIN_LOG_HASH_LEN + 1], size_t start,
+                        struct buf *out)
+{
+    chain(d, hash, slice_skip(buf_slice(out), start + CHAIN_LOG_HASH_LEN + 1));
+    memcpy(out->p + start, hash, CHAIN_LOG_HASH_LEN);
+    buf_append_u8(out, '\n');
+}
+
+bool chain_log_split_line(struct slice line, struct slice *hash, struct slice *json)
+{
+    if (line.n <= CHAIN_LOG_HASH_LEN || line.p[CHAIN_LOG_HASH_LEN] != ' ')
+        return false;
+    for (size_t i = 0; i < CHAIN_LOG_HASH_LEN; i++)
+        if (hex_digit(line.p[i]) < 0)
+            return false;
+    *hash = slice_of(line.p, CHAIN_LOG_HASH_LEN);
+    *json = slice_skip(line, CHAIN_LOG_HASH_LEN + 1);
+    return true;
+}
+
+off_t chain_log_line_start(int fd, off_t at)
+{
+    char piece[4096];
+    while (at > 0) {
+        size_t n = at < (off_t)sizeof(piece) ? (size_t)at : sizeof(piece);
+        at -= (off_t)n;
+        if (pread(fd, piece, n, at) != (ssize_t)n)
+            return -1;
+        const char *end = memrchr(piece, '\n', n);
+        if (end)
+            return at + (end - piece) + 1;
+    }
+    return at;
+}
+
+bool chain_log_was_emptied(int fd, char first[CHAIN_LOG_HASH_LEN])
+{
+    char now[CHAIN_LOG_HASH_LEN] = {0};
+    if (pread(fd, now, sizeof(now), 0) != (ssize_t)sizeof(now))
+        now[0] = '\0';
+    bool changed = first[0] && memcmp(first, now, sizeof(now)) != 0;
+    memcpy(first, now, sizeof(now));
+    return changed;
+}
+
+bool chain_log_was_renamed(int fd, const char *path)
+{
+    struct stat ours;
+    struct stat named;
+    return fstat(fd, &ours) == 0 && stat(path, &named) == 0 && named.st_size > 0 &&
+           (ours.st_dev != named.st_dev || ours.st_ino != named.st_ino);
 }

@@ -48,4 +48,25 @@ void chain_log_format_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice json,
 bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line,
                            struct slice *json);
 
+/* Format a line in place, for a writer of many lines: call chain_log_begin_line, append the JSON to
+ * out, and pass the returned offset to chain_log_end_line. d is from digest_begin, and is reused. */
+struct digest;
+size_t chain_log_begin_line(struct buf *out);
+void chain_log_end_line(struct digest *d, char hash[CHAIN_LOG_HASH_LEN + 1], size_t start,
+                        struct buf *out);
+
+/* Split a line without verifying it. Returns false if the line does not begin with a hash. */
+MUST_USE bool chain_log_split_line(struct slice line, struct slice *hash, struct slice *json);
+/* Return the offset after the last newline before `at`, 0 if there is none, or -1 if the file
+ * cannot be read. */
+off_t chain_log_line_start(int fd, off_t at);
+
+/* These two tell a reader that follows a file about its rotation.
+ *
+ * Return true if the file begins differently than at the last call; `first` holds the beginning
+ * and is initially zero. The size alone would miss a file that has already grown again. */
+bool chain_log_was_emptied(int fd, char first[CHAIN_LOG_HASH_LEN]);
+/* Return true if path now names another file, which is not empty. */
+bool chain_log_was_renamed(int fd, const char *path);
+
 #endif

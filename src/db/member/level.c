@@ -74,7 +74,7 @@ enum rc member_check_raise(const struct member *m, unsigned level, struct err *e
     return rc;
 }
 
-bool member_raise_level(struct member *m, struct member_proposal *p, unsigned level)
+bool member_raise_level(struct member *m, struct member_proposal *p, unsigned level, struct slice author)
 {
     struct level_raise raise = {.level = level};
     struct buf body = {0};
@@ -84,7 +84,7 @@ bool member_raise_level(struct member *m, struct member_proposal *p, unsigned le
     level_raise_encode(&raise, &body);
     bool waits = member_propose(
         m, p,
-        &(struct member_request){.field = RAFT_REQUEST_LEVEL_RAISE, .body = buf_slice(&body)});
+        &(struct member_request){.field = RAFT_REQUEST_LEVEL_RAISE, .body = buf_slice(&body), .author = author});
     buf_fini(&body);
     return waits;
 }
@@ -162,5 +162,5 @@ void level_step(struct member *m)
         return;
     m->level.proposing = true;
     m->level.proposal = (struct member_proposal){.ops = &ops};
-    (void)member_raise_level(m, &m->level.proposal, level);
+    (void)member_raise_level(m, &m->level.proposal, level, (struct slice){0});
 }

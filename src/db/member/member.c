@@ -4,6 +4,7 @@
 #include "core/env/metrics.h"
 #include "db/member/address.h"
 #include "db/member/conflict.h"
+#include "db/state/changes.h"
 #include "db/state/entry.h"
 #include "db/state/lessor.h"
 #include "db/state/members.h"
@@ -173,6 +174,10 @@ static void on_flushed(void *arg, uint64_t safe_index)
 static void on_storage(void *arg, enum rc rc)
 {
     struct member *m = arg;
+    if (changes_failure(m->state)) {
+        stop_for(m, rc, changes_failure(m->state));
+        return;
+    }
     if (rc != RC_OK && rc != RC_NO_SPACE) {
         char sentence[ERR_TEXT_MAX];
         snprintf(sentence, sizeof(sentence),
@@ -238,7 +243,11 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
                      "%s is at feature level %u, but this moat supports only level %u; run the "
                      "version that wrote it, or a newer one",
                      m->opt.storage_name, state_level(m->state), m->opt.level_max);
-    return m->opt.loaded ? m->opt.loaded(m->opt.arg, rc, restored->index, err) : rc;
+    if (m->opt.loaded)
+        rc = m->opt.loaded(m->opt.arg, rc, restored->index, err);
+    if (rc == RC_OK && m->opt.changes)
+        rc = changes_observe(m->state, m->opt.changes, restored, err);
+    return rc;
 }
 
 /* Check an entry that a peer or an earlier run wrote. db/member/level.h explains the level used. */

@@ -17,6 +17,7 @@
 /* Request timeout, as in etcd: 5 s plus two election timeouts. */
 #define MEMBER_WAIT_MS_MAX 7000u
 
+struct changes_observer;
 struct member;
 struct member_observer;
 
@@ -58,6 +59,7 @@ struct member_options {
      * all initial members support. */
     bool raises_new_cluster;
     struct member_observer *observer; /* sees all entries from startup on; may be NULL */
+    struct changes_observer *changes; /* see db/state/changes.h; may be NULL */
 
     const char *storage_name; /* the database's name in error messages */
     void *arg;
@@ -115,6 +117,8 @@ struct member_request {
     struct slice body; /* the encoded request message; borrowed for the call */
     /* The requesting user. NULL means that there is no user and no permission is needed. */
     const struct auth_who *who;
+    /* If `who` is NULL: the user whom the caller has authorized, for the audit log. */
+    struct slice author;
     bool authorized; /* another member has already checked the permission */
     /* bytes that the write adds (db/state/check.h); a write that adds 0 is accepted on a full
      * disk */

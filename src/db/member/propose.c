@@ -220,14 +220,14 @@ static void make_entry(struct member *m, struct member_proposal *p, const struct
  * propose_dropped. */
 bool member_propose(struct member *m, struct member_proposal *p, const struct member_request *r)
 {
-    static const struct auth_who nobody = {0};
+    const struct auth_who author = {.user = r->author};
     struct state_reply reply = {0};
     enum member_why why = MEMBER_WHY_ERROR;
     bool authorizes = r->who && !r->authorized;
-    make_entry(m, p, r->who ? r->who : &nobody, r->field, r->body);
+    make_entry(m, p, r->who ? r->who : &author, r->field, r->body);
     p->new_bytes = r->new_bytes;
     p->deletes = r->deletes;
-    if (!size_is_allowed(m, r->who ? r->who : &nobody, r->field, r->body)) {
+    if (!size_is_allowed(m, r->who ? r->who : &author, r->field, r->body)) {
         reply.error = ETCD_REQUEST_TOO_LARGE;
         why = MEMBER_WHY_TOO_LARGE;
     } else if (authorizes && limits_version(m->state) != 0) {

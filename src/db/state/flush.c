@@ -22,7 +22,7 @@ static void run(struct job *job)
     struct state *s = CONTAINER_OF(job, struct state, flush.job);
     uint64_t begun_ns = env_now_ns(s->env);
     kv_flush_gather(&s->flush.batch);
-    s->flush.rc = fault_hit(s->env->faults, "state.flush")
+    s->flush.rc = fault_hit(s->env->faults, "state.flush") || !changes_persist(s)
                       ? RC_IO
                       : storage_commit(s->opt.storage, s->flush.batch.ops, s->flush.batch.n);
     if (s->flush.rc == RC_OK && s->flush.syncing)
@@ -60,6 +60,7 @@ static void begin(struct state *s)
     meta.applied_ns = s->flush.applied_ns;
     meta_store(&meta, &s->flush.batch, &s->flush.meta);
     buf_fini(&conf);
+    changes_seal(s);
     s->flush.index = s->applied;
     s->flush.dirty = false;
     timer_stop(s->env->timers, &s->flush.timer);

@@ -5,6 +5,7 @@
 
 #include "core/base/wr.h"
 #include "db/state/alarm.h"
+#include "db/state/changes.h"
 #include "db/state/downgrade.h"
 #include "db/state/lessor.h"
 #include "db/state/level.h"
@@ -37,6 +38,7 @@ struct state {
         struct level_mark first;
         unsigned founding;
     } level;
+    struct changes changes;
     struct v2_store *v2;
     /* Index of the first entry that wrote to the v2 store, if that happened since startup. */
     uint64_t v2_since;

@@ -128,11 +128,12 @@ static void apply_grant(struct state *s, const struct pb_lease_grant_request *r,
 }
 
 /* Delete the lease's keys, in order, at one revision. */
-static void end_lease(struct state *s, struct lease *l)
+static void end_lease(struct state *s, struct lease *l, bool expired)
 {
     struct arena a = {0};
     size_t n = l->key_n;
     const struct slice *keys = leases_take_keys(&s->leases, l, &a);
+    changes_end_lease(s, l, expired, keys, n);
     kv_begin(s->kv);
     for (size_t i = 0; i < n; i++)
         kv_delete_leased(s->kv, keys[i]);
@@ -152,7 +153,7 @@ static void apply_revoke(struct state *s, const struct pb_lease_revoke_request *
         reply->error = ETCD_LEASE_NOT_FOUND;
         return;
     }
-    end_lease(s, l);
+    end_lease(s, l, false);
     struct pb_response_header h = state_header(s, reply->raft_term);
     codec_header(&h, &reply->body);
 }
@@ -170,7 +171,7 @@ static void apply_expire(struct state *s, const struct pb_lease_expire_request *
     for (size_t i = 0; i < r->ids_n; i++) {
         struct lease *l = find_as_of(s, r->ids[i], r->as_of);
         if (l)
-            end_lease(s, l);
+            end_lease(s, l, true);
     }
 }
 

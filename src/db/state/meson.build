@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'auth.c',
   'auth_check.c',
   'auth_table.c',
+  'changes.c',
   'check.c',
   'downgrade.c',
   'entry.c',

@@ -220,8 +220,11 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
                             : alarm_refusal(s, r.field, 0); /* whoever asks */
         if (answer->error == ETCD_OK)
             answer->error = auth_authorize(s, &who, r.field, r.body, &answer->denial);
-        if (answer->error == ETCD_OK)
+        if (answer->error == ETCD_OK) {
+            changes_begin_entry(s, &r);
             dispatch(s, &r, answer);
+            changes_end_entry(s, &r, answer->error);
+        }
         buf_fini(&unused.body);
     }
     if (kv_is_planned(s->kv) || s->v2_waits) { /* nothing has happened yet */

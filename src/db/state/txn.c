@@ -217,6 +217,8 @@ static enum rc do_put(struct carrying *c, const struct pb_put_request *r,
     }
     kv_put(s->kv, r->key, r->ignore_value ? old.value : r->value,
            r->ignore_lease ? old.lease : r->lease);
+    changes_put(s, r->key, r->ignore_value ? old.value.n : r->value.n,
+                r->ignore_lease ? old.lease : r->lease);
     env_count(s->env, mvcc_puts, 1);
     env_count(s->env, put_bytes, r->key.n + r->value.n);
     struct pb_response_header h = *header;
@@ -287,6 +289,7 @@ static enum rc do_delete(struct carrying *c, const struct pb_delete_range_reques
     struct buf pairs = {0};
     enum rc rc = find_previous(c, r, &pairs);
     int64_t deleted = kv_delete(s->kv, r->key, r->range_end);
+    changes_delete(s, r, deleted);
     env_count(s->env, mvcc_deletes, 1);
     struct pb_response_header h = *header;
     h.revision = kv_revision(s->kv);

@@ -83,7 +83,9 @@ enum rc state_v2_dispatch(struct state *s, const struct raft_request *r, struct 
     if (state_v2_is_outdated(s, &request))
         request.admin_index = UINT64_MAX; /* the store refuses that */
     request.room = reply->room;
+    changes_watch_v2(s, &request);
     v2_apply(s->v2, &request, &reply->v2, reply->skip_body ? NULL : &reply->body);
+    changes_v2(s, &request, &reply->v2);
     reply->too_large = request.room > 0 && reply->body.n == 0;
     if (state_has_alarm(s, PB_ALARM_TYPE_NOSPACE))
         v2_shorten_history(s->v2, STATE_V2_HISTORY_TIGHT);

@@ -62,6 +62,11 @@ struct v2_request {
     /* If not 0, no response body is built that would contain more than this many bytes of values.
      * This field is not encoded. */
     size_t room;
+    /* The authenticated caller, or empty. It is not encoded here, but in the entry's header. */
+    struct slice user;
+    /* If not NULL, called for each node that a V2_EXPIRE removes. These are not encoded. */
+    void (*on_expired)(void *arg, struct slice path, bool dir);
+    void *arg;
 };
 
 /* Return now_ns plus ttl_s seconds. The sum wraps around on overflow, as in etcd. */

@@ -269,8 +269,9 @@ static bool compare_and_delete(struct write *w)
     return n != NULL;
 }
 
-static void expire(struct v2_store *s, int64_t now_ns, struct v2_outcome *out)
+static void expire(struct v2_store *s, const struct v2_request *request, struct v2_outcome *out)
 {
+    int64_t now_ns = request->now_ns;
     AUTO(buf_fini) struct buf path = {0};
     size_t before = s->nodes.n;
     for (unsigned i = 0; i < V2_EXPIRE_MAX && before - s->nodes.n < V2_REMOVE_AT_ONCE; i++) {
@@ -280,6 +281,8 @@ static void expire(struct v2_store *s, int64_t now_ns, struct v2_outcome *out)
         buf_clear(&path);
         const struct v2_request r = {.root = v2_tree_path(n, &path), .now_ns = now_ns};
         s->counts[COUNT_EXPIRE]++;
+        if (request->on_expired)
+            request->on_expired(request->arg, buf_slice(&path), n->is.dir);
         remove_node(&(struct write){s, &r, buf_slice(&path), out, NULL}, ACTION_EXPIRE, n);
     }
     *out = (struct v2_outcome){.index = s->index};
@@ -297,7 +300,7 @@ void v2_apply(struct v2_store *s, const struct v2_request *r, struct v2_outcome 
     size_t begin = json ? json->n : 0;
     v2_tidy(s, SIZE_MAX);
     if (r->method == V2_EXPIRE)
-        expire(s, r->now_ns, out);
+        expire(s, r, out);
     else if (r->admin_index != 0 && r->admin_index != s->admin_index)
         reject_write(&w, V2_TEST_FAILED, SLICE_LIT("users or roles changed during the request"));
     else if (r->method == V2_POST)

@@ -163,6 +163,7 @@ void conf_fini(struct conf *conf)
     free(conf->name);
     free(conf->data_dir);
     free(conf->wal_dir);
+    free(conf->audit_log);
     free(conf->config_file);
     conf_urls_fini(&conf->listen_client_urls);
     conf_urls_fini(&conf->listen_peer_urls);

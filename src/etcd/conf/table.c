@@ -363,6 +363,9 @@ const struct conf_flag conf_flags[] = {
     {"bcrypt-cost", CONF_AUTH, CONF_UINT, CONF_WORKS, "10", FIELD(bcrypt_cost),
      "bcrypt cost for hashing passwords, from 4 to 31", .since = "3.4"},
 
+    {"audit-log", CONF_MONITOR, CONF_PATH, CONF_WORKS, "", FIELD(audit_log),
+     "file in which this member records the changes of audited users, and all changes of users, "
+     "roles and members; see moat-audit(1)", .since = "moat", .locates_data = true},
     {"enable-pprof", CONF_MONITOR, CONF_BOOL, CONF_NO_EFFECT, "false", NONE,
      "serve Go runtime profiles", .why = "moat has no Go runtime to profile",
      .since = "3.4"},

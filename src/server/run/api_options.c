@@ -39,3 +39,24 @@ void api_options_from_conf(const struct conf *c, struct services_options *out)
     opt->strict_reconfig = c->strict_reconfig_check;
     opt->max_learners = (uint64_t)(c->max_learners > 0 ? c->max_learners : 0);
 }
+
+void member_options_from_conf(const struct conf *c, struct member_options *out)
+{
+    out->trim_step = c->snapshot_count;
+    out->trailing = c->snapshot_catchup_entries;
+    out->entry_bytes_max = c->max_request_bytes;
+    out->quota_bytes = c->quota_backend_bytes;
+    out->verify = c->initial_corrupt_check;
+    out->token_ttl_ns = durations_token_ttl_ns(c);
+    out->election_ms = (uint32_t)c->election_timeout_ms;
+    out->heartbeat_ms = (uint32_t)c->heartbeat_interval_ms;
+    out->no_pre_vote = !c->pre_vote;
+    out->patient = !c->initial_election_tick_advance;
+    out->compare_ns = durations_positive(c->corrupt_check_ns);
+    out->compare_compactions_ns =
+        c->compact_hash_check ? durations_positive(c->compact_hash_check_ns) : 0;
+    out->compact_by_revision = c->auto_compaction_mode == CONF_COMPACT_REVISION;
+    out->compact_retention = c->auto_compaction;
+    out->name = c->name;
+    out->client_url_count = c->advertise_client_urls.n;
+}

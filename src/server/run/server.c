@@ -15,6 +15,7 @@
 #include "etcd/conf/durations.h"
 #include "etcd/conf/options.h"
 #include "etcd/conf/source.h"
+#include "server/audit/log.h"
 #include "server/datadir/bootstrap.h"
 #include "server/datadir/datadir.h"
 #include "server/datadir/identity.h"
@@ -49,6 +50,7 @@ struct server {
     struct storage *storage;
     uint64_t pairing; /* of the storage and the log */
     struct member *member;
+    struct audit_log *audit; /* NULL without --audit-log */
     struct peer_transport peer_transport;
     struct cluster_log cluster_log;
     struct examiner examiner;
@@ -88,6 +90,7 @@ static void on_hangup(void *arg)
     struct server *s = arg;
     tls_config_reload(&s->clients);
     tls_config_reload(&s->peers);
+    audit_log_reopen(s->audit);
 }
 
 /* ---- The loop ---- */
@@ -251,42 +254,26 @@ static enum rc open_member(struct server *s, struct err *err)
     const struct conf *c = s->conf;
     struct bootstrap plan;
     bootstrap_plan(c, &plan);
-    enum rc rc = member_open(
-        &(struct member_options){
-            .env = s->env,
-            .address = s->id.address,
-            .log_dir = s->dir.wal,
-            .trim_step = c->snapshot_count,
-            .trailing = c->snapshot_catchup_entries,
-            .entry_bytes_max = c->max_request_bytes,
-            .quota_bytes = c->quota_backend_bytes,
-            .verify = c->initial_corrupt_check,
-            .token_ttl_ns = durations_token_ttl_ns(c),
-            .election_ms = (uint32_t)c->election_timeout_ms,
-            .heartbeat_ms = (uint32_t)c->heartbeat_interval_ms,
-            .alone = c->force_new_cluster && !s->peer_transport.received, /* not at an install */
-            .no_pre_vote = !c->pre_vote,
-            .raises_new_cluster = true,
-            .patient = !c->initial_election_tick_advance,
-            .compare_ns = durations_positive(c->corrupt_check_ns),
-            .compare_compactions_ns =
-                c->compact_hash_check ? durations_positive(c->compact_hash_check_ns) : 0,
-            .compact_by_revision = c->auto_compaction_mode == CONF_COMPACT_REVISION,
-            .compact_retention = c->auto_compaction,
-            .storage_name = s->dir.db,
-            .name = c->name,
-            .client_urls = s->client_urls,
-            .client_url_count = c->advertise_client_urls.n,
-            .beginning = plan.servers ? &plan.beginning : NULL,
-            .joins = plan.joins || s->first_start.undiscovered,
-            .arg = s,
-            .open_storage = open_storage,
-            .loaded = loaded,
-            .wake = on_peer_output,
-            .on_snapshot = on_snapshot,
-            .on_removed = on_removed,
-            .on_stop = on_stop},
-        &s->member, err);
+    struct member_options opt = {
+        .env = s->env,
+        .address = s->id.address,
+        .log_dir = s->dir.wal,
+        .alone = c->force_new_cluster && !s->peer_transport.received, /* not at an install */
+        .raises_new_cluster = true,
+        .changes = audit_log_observer(s->audit),
+        .storage_name = s->dir.db,
+        .client_urls = s->client_urls,
+        .beginning = plan.servers ? &plan.beginning : NULL,
+        .joins = plan.joins || s->first_start.undiscovered,
+        .arg = s,
+        .open_storage = open_storage,
+        .loaded = loaded,
+        .wake = on_peer_output,
+        .on_snapshot = on_snapshot,
+        .on_removed = on_removed,
+        .on_stop = on_stop};
+    member_options_from_conf(c, &opt);
+    enum rc rc = member_open(&opt, &s->member, err);
     bootstrap_fini(&plan);
     return rc;
 }
@@ -393,6 +380,10 @@ static void open_others(struct server *s)
 static enum rc open_data(struct server *s, struct err *err)
 {
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
+    /* After the data directory exists, because the audit log may be in it. */
+    if (rc == RC_OK && !s->audit && s->conf->audit_log[0] &&
+        (rc = audit_log_open(s->env, s->conf->audit_log, &s->audit, err)) != RC_OK)
+        return rc;
     if (rc == RC_OK)
         rc = open_member(s, err);
     if (rc == RC_OK && first_start_was_interrupted(&s->first_start, s->member))
@@ -407,6 +398,8 @@ static enum rc open_data(struct server *s, struct err *err)
     rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
     if (rc == RC_OK && !s->peer_transport.received) /* not at an install */
         rc = conflict_check(&s->first_start, s->member, err);
+    if (rc == RC_OK)
+        rc = audit_log_opened(s->audit, s->member, err);
     if (rc == RC_OK)
         rc = tls_config_begin(&s->clients, err);
     if (rc != RC_OK)
@@ -490,6 +483,7 @@ static enum rc install(struct server *s, struct err *err)
     io_loop_on_turn(s->loop, NULL, NULL);
     member_refuse_all(s->member); /* calls outlive their connections */
     services_close(&s->services);
+    audit_log_pause(s->audit, state_applied(member_state(s->member)));
     member_free(s->member);
     s->member = NULL;
     installing_init(&s->installing, s->loop);
@@ -571,6 +565,7 @@ static enum rc stop(void *arg, enum rc rc)
     tls_config_close(&s->peers);
     tls_free(s->peer_transport.tls);
     member_free(s->member);
+    audit_log_close(s->audit);
     cluster_log_fini(&s->cluster_log);
     storage_close(s->storage);
     first_start_fini(&s->first_start);

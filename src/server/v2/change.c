@@ -124,6 +124,7 @@ static void take_turn(struct v2_api *v2, struct v2_change *c)
         (!v2_rights_lapsed(a, &write) && !c->plan(c, &scratch, &write)))
         return;
     state_v2_note_rights(a->state, &write);
+    write.user = v2_login_user(c->call);
     v2->changes.proposed = true;
     c->proposal.ops = &ops;
     (void)member_propose_v2(a->member, &c->proposal, &write, c->call->origin);

@@ -222,6 +222,7 @@ static void propose(struct keys_request *q, enum v2_method method)
     struct v2_request *r = &q->form.request;
     r->method = method;
     r->path = call->path;
+    r->user = v2_login_user(call);
     r->now_ns = wall_ns(call->api);
     if (q->form.has_ttl)
         r->expiration_ns = v2_expiration(r->now_ns, q->form.ttl_s);

@@ -7,6 +7,7 @@
 #include "db/authz/password.h"
 #include "server/v2/accounts.h"
 #include "server/v2/rights.h"
+#include "server/v3/access.h"
 #include "server/v3/passwords.h"
 
 #include <stdlib.h>
@@ -93,6 +94,20 @@ static void keep_no_more_than(struct v2_logins *all, size_t n)
 {
     for (; all->known_n > n; all->known_n--)
         forget(all, CONTAINER_OF(list_pop(&all->known), struct login, link));
+}
+
+struct slice v2_login_user(const struct v2_call *call)
+{
+    const struct v2_who *proved = &call->who;
+    struct auth_who who;
+    if (!v2_rights_auth_enabled(call->api))
+        return (struct slice){0};
+    if (proved->token.p)
+        return access_identify(call->api, proved->token, proved->name, &who) == ETCD_OK
+                   ? who.user
+                   : (struct slice){0};
+    bool is_proved = !proved->claims || proved->v2_hash.n > 0 || proved->v3_hash.n > 0;
+    return is_proved ? proved->name : (struct slice){0};
 }
 
 void v2_logins_limit(struct v2_api *v2, size_t n)

@@ -36,6 +36,10 @@ struct v2_who {
  * the caller. */
 void v2_login(struct v2_call *call, bool verify, void (*then)(struct v2_call *call));
 
+/* Return the user that the caller has proved to be, for the audit log. The name is empty while
+ * authentication is off, and for a guest. */
+struct slice v2_login_user(const struct v2_call *call);
+
 /* Set the size of the login cache to n instead of V2_LOGINS_MAX. For tests. */
 void v2_logins_limit(struct v2_api *v2, size_t n);
 /* Free the password cache. Call this after api_stop_passwords. */

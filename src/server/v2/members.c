@@ -279,7 +279,7 @@ static void propose(struct member_read *read, enum rc rc)
         return;
     }
     const struct member_request r = {
-        .field = c->field, .body = buf_slice(&request), .origin = c->call->origin};
+        .field = c->field, .body = buf_slice(&request), .author = v2_login_user(c->call), .origin = c->call->origin};
     c->proposal.ops = &ops;
     (void)member_propose(a->member, &c->proposal, &r);
 }

@@ -51,6 +51,7 @@ static void propose(struct token *t, struct member_proposal *p, struct v2_reques
     struct api *a = t->call->api;
     r.method = V2_PUT;
     r.prev_exist = V2_EXIST_NO;
+    r.user = t->call->http ? v2_login_user(t->call) : (struct slice){0};
     r.now_ns = (int64_t)a->opt.env->clock->wall_ns(a->opt.env->clock);
     r.expiration_ns = r.dir ? v2_expiration(r.now_ns, V2_TOKEN_TTL_S) : 0;
     if (r.dir) /* the size belongs to what was allowed then */

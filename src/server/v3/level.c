@@ -1,6 +1,7 @@
 #include "server/v3/level.h"
 
 #include "db/member/level.h"
+#include "server/v3/access.h"
 #include "server/v3/inner.h"
 
 #include <inttypes.h>
@@ -112,7 +113,9 @@ static void raise_now(struct api *a, struct rpc_call *call, void *request)
         struct raise *r = arena_alloc(&call->arena, sizeof(*r));
         *r = (struct raise){
             .proposal.ops = &ops, .api = a, .call = call, .level = (unsigned)wanted->level};
-        (void)member_raise_level(a->member, &r->proposal, r->level);
+        struct auth_who who;
+        bool known = access_caller(a, call, &who) == ETCD_OK;
+        (void)member_raise_level(a->member, &r->proposal, r->level, known ? who.user : (struct slice){0});
     }
 }
 

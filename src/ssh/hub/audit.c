@@ -51,22 +51,6 @@ static enum rc unusable(const struct audit *a, struct err *err)
                    strerrordesc_np(errno));
 }
 
-/* Where the line begins that has no end before `at`. -1: the file cannot be read. */
-static off_t line_start(int fd, off_t at)
-{
-    char piece[4096];
-    while (at > 0) {
-        size_t n = at < (off_t)sizeof(piece) ? (size_t)at : sizeof(piece);
-        at -= (off_t)n;
-        if (pread(fd, piece, n, at) != (ssize_t)n)
-            return -1;
-        const char *end = memrchr(piece, '\n', n);
-        if (end)
-            return at + (end - piece) + 1;
-    }
-    return at;
-}
-
 /* Only the end is read: damage further up must not keep the hub from starting. */
 static enum rc resume(struct audit *a, struct err *err)
 {
@@ -75,9 +59,9 @@ static enum rc resume(struct audit *a, struct err *err)
             err, RC_LOCKED,
             "another hub is writing to %s; stop that hub, or use a different --state-dir", a->path);
     off_t size = lseek(a->fd, 0, SEEK_END);
-    off_t whole = line_start(a->fd, size);
+    off_t whole = chain_log_line_start(a->fd, size);
     if (whole < 0 || (whole < size && ftruncate(a->fd, whole) != 0) ||
-        (whole > 0 && pread(a->fd, a->hash, CHAIN_LOG_HASH_LEN, line_start(a->fd, whole - 1)) < 0))
+        (whole > 0 && pread(a->fd, a->hash, CHAIN_LOG_HASH_LEN, chain_log_line_start(a->fd, whole - 1)) < 0))
         return unusable(a, err);
     a->torn_bytes = (uint64_t)(size - whole);
     if (a->torn_bytes > 0)

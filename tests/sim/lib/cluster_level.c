@@ -83,7 +83,7 @@ static void ask(struct site *s, bool raise)
     l->busy = s->busy = true;
     l->proposal = (struct member_proposal){.ops = &ops};
     if (raise)
-        (void)member_raise_level(s->node.member, &l->proposal, LEVEL_NEWEST);
+        (void)member_raise_level(s->node.member, &l->proposal, LEVEL_NEWEST, (struct slice){0});
     else
         (void)member_propose(s->node.member, &l->proposal, &newest);
 }

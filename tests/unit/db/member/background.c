@@ -114,7 +114,7 @@ static void from_level_4_on_a_token_in_use_stays_valid_on_all_members(void **sta
         group_open(&g);
         group_lead(&g, 0);
         if (level == LEVEL_4)
-            assert_true(member_raise_level(g.m[0].node.member, &raise, LEVEL_4));
+            assert_true(member_raise_level(g.m[0].node.member, &raise, LEVEL_4, (struct slice){0}));
         group_run(&g);
         log_in(&g, &token);
         uint64_t before = state_applied(g.m[0].node.state);

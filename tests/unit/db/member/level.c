@@ -41,7 +41,7 @@ static enum etcd_error outcome(struct group *g, const struct asker *a)
 static enum etcd_error raise_through(struct group *g, size_t i)
 {
     struct asker a = {.proposal.ops = &ops};
-    (void)member_raise_level(member_of(g, i), &a.proposal, LEVEL_NEWEST);
+    (void)member_raise_level(member_of(g, i), &a.proposal, LEVEL_NEWEST, (struct slice){0});
     return outcome(g, &a);
 }
 

@@ -1,0 +1,264 @@
+/* compare - the command `moat audit compare`. */
+#include "server/audit/compare.h"
+
+#include "cmd/audit/inner.h"
+#include "cmd/audit/audit.h"
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static const struct {
+    const char *name;
+    const char *text;
+} absences[AUDIT_ABSENCES] = {
+    [AUDIT_BEFORE_START] = {"before-start", "begins later"},
+    [AUDIT_IN_GAP] = {"gap", "has a gap line for them"},
+    [AUDIT_AFTER_END] = {"after-end", "ends earlier (it lags, or its last lines were removed)"},
+};
+
+struct comparing {
+    struct audit_comparison comparison;
+    FILE **copies; /* for each log, the temporary copy of a pipe, or NULL */
+    struct audit_flaws flaws;
+    bool json;
+    struct buf differences; /* comma-separated JSON objects */
+};
+
+static void comparing_fini(struct comparing *c)
+{
+    for (size_t i = 0; i < c->comparison.n; i++) {
+        audit_side_fini(&c->comparison.sides[i]);
+        if (c->copies[i])
+            fclose(c->copies[i]);
+    }
+    free(c->comparison.sides);
+    free(c->copies);
+    audit_flaws_fini(&c->flaws);
+    buf_fini(&c->differences);
+}
+
+/* ---- Input ---- */
+
+static bool stat_log(const char *path, struct stat *out)
+{
+    return (strcmp(path, "-") == 0 ? fstat(STDIN_FILENO, out) : stat(path, out)) == 0;
+}
+
+/* Each log is read twice, which a pipe does not allow. */
+static enum rc copy_pipe(struct audit_side *s, FILE **copy, struct err *err)
+{
+    struct audit_source from;
+    uint8_t piece[1 << 16];
+    ssize_t n = -1;
+    enum rc rc = audit_source_open(&from, s->name, err);
+    if (rc != RC_OK)
+        return rc;
+    *copy = tmpfile();
+    while (*copy && (n = read(from.fd, piece, sizeof(piece))) > 0 &&
+           fd_write_all(fileno(*copy), slice_of(piece, (size_t)n)) == RC_OK)
+        continue;
+    if (n != 0)
+        rc = err_set(err, RC_IO, "cannot copy %s to a temporary file: %s", s->name,
+                     strerrordesc_np(errno));
+    enum rc closed = audit_source_close(&from, s->name, err);
+    if (rc != RC_OK || closed != RC_OK)
+        return RC_IO;
+    AUTO(mem_free_at) char *path = mem_printf("/proc/self/fd/%d", fileno(*copy));
+    audit_names_add(&s->files, path);
+    return RC_OK;
+}
+
+static enum rc add_side(struct comparing *c, size_t i, struct err *err)
+{
+    struct audit_side *s = &c->comparison.sides[i];
+    struct stat st;
+    struct stat other;
+    bool exists = stat_log(s->name, &st);
+    for (size_t k = 0; exists && k < i; k++)
+        if (stat_log(c->comparison.sides[k].name, &other) && other.st_dev == st.st_dev &&
+            other.st_ino == st.st_ino)
+            return err_set(err, RC_INVALID,
+                           "%s and %s are the same file; give the logs of different members",
+                           c->comparison.sides[k].name, s->name);
+    if (strcmp(s->name, "-") == 0 || (exists && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode))))
+        return copy_pipe(s, &c->copies[i], err);
+    audit_source_find(s->name, &s->files);
+    return RC_OK;
+}
+
+/* ---- Findings ---- */
+
+/* Return the name that the user knows for a file that the reader has opened. */
+static const char *shown_path(const struct comparing *c, const char *path)
+{
+    for (size_t i = 0; i < c->comparison.n; i++)
+        if (c->copies[i] && strcmp(path, c->comparison.sides[i].files.v[0]) == 0)
+            return c->comparison.sides[i].name;
+    return path;
+}
+
+static void on_flaw(void *arg, const struct audit_flaw *flaw)
+{
+    struct comparing *c = arg;
+    struct audit_flaw shown = *flaw;
+    shown.path = shown_path(c, flaw->path);
+    audit_flaws_add(&c->flaws, &shown);
+}
+
+static void collect_difference(struct comparing *c, struct audit_position at)
+{
+    buf_append_str(&c->differences, c->differences.n > 0 ? "," : "");
+    struct json_writer w = json_begin(&c->differences, JSON_PROTO);
+    JSON_PUT(&w, "index", U64(at.index), "part", U64(at.part));
+    json_begin_array(&w, "logs");
+    for (size_t i = 0; i < c->comparison.n; i++) {
+        const struct audit_side *s = &c->comparison.sides[i];
+        if (!s->covers)
+            continue;
+        json_begin_object(&w, NULL);
+        JSON_PUT(&w, "file", STR(s->has ? shown_path(c, s->reader.path) : s->name));
+        if (s->has) {
+            JSON_PUT(&w, "line", U64(s->reader.line));
+            audit_record_encode(&s->record, json_next(&w, "record"));
+        }
+        json_end(&w);
+    }
+    json_finish(&w);
+}
+
+static void print_difference(const struct comparing *c, struct audit_position at)
+{
+    struct buf text = {0};
+    buf_printf(&text, "the logs differ at index %" PRIu64 ":\n", at.index);
+    for (size_t i = 0; i < c->comparison.n; i++) {
+        const struct audit_side *s = &c->comparison.sides[i];
+        if (!s->covers)
+            continue;
+        buf_append_str(&text, "  ");
+        audit_print_word(slice_str(s->has ? shown_path(c, s->reader.path) : s->name), &text);
+        if (s->has) {
+            buf_printf(&text, ":%zu: ", s->reader.line);
+            audit_print_record(&s->record, &text);
+        }
+        buf_append_str(&text, s->has ? "\n" : ": has no such line\n");
+    }
+    cli_print(&text, stdout);
+}
+
+static void on_difference(void *arg, const struct audit_comparison *so_far,
+                          struct audit_position at)
+{
+    struct comparing *c = arg;
+    if (so_far->differences > AUDIT_FINDINGS_MAX)
+        return;
+    if (c->json)
+        collect_difference(c, at);
+    else
+        print_difference(c, at);
+}
+
+/* ---- Summary ---- */
+
+static int status_of(const struct audit_comparison *c)
+{
+    if (c->differences > 0 || c->flaws > 0)
+        return AUDIT_EXIT_FINDING;
+    return c->compared > 0 ? 0 : AUDIT_EXIT_UNKNOWN;
+}
+
+static const char *plural(size_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
+static void print_json(const struct comparing *c, struct buf *out)
+{
+    const struct audit_comparison *result = &c->comparison;
+    struct json_writer w = json_begin(out, JSON_PROTO);
+    JSON_PUT(&w, "ok", BOOL(status_of(result) == 0), "compared", U64(result->compared),
+             "difference_count", U64(result->differences), "bad_line_count", U64(result->flaws));
+    audit_put_array(&w, "differences", &c->differences);
+    audit_put_array(&w, "bad_lines", &c->flaws.json);
+    json_begin_array(&w, "not_compared");
+    for (const struct audit_side *s = result->sides; s < result->sides + result->n; s++) {
+        if (s->earlier > 0)
+            JSON_PUT_OBJECT(&w, NULL, "file", STR(s->name), "reason", STR("earlier-history"),
+                            "changes", U64(s->earlier));
+        for (size_t i = 0; i < AUDIT_ABSENCES; i++)
+            if (s->uncovered[i].n > 0)
+                JSON_PUT_OBJECT(&w, NULL, "file", STR(s->name), "reason", STR(absences[i].name),
+                                "changes", U64(s->uncovered[i].n), "first_index",
+                                U64(s->uncovered[i].first), "last_index", U64(s->uncovered[i].last));
+    }
+    json_finish_line(&w);
+}
+
+static void print_uncompared(const struct audit_side *s, struct buf *out)
+{
+    if (s->earlier > 0) {
+        buf_printf(out, "not compared: the first %zu change%s in ", s->earlier, plural(s->earlier));
+        audit_print_word(slice_str(s->name), out);
+        buf_append_str(out, ", because its indexes begin again after them\n");
+    }
+    for (size_t i = 0; i < AUDIT_ABSENCES; i++) {
+        const struct audit_uncovered *u = &s->uncovered[i];
+        if (u->n == 0)
+            continue;
+        buf_printf(out, "not compared: %zu change%s at index %" PRIu64 " to %" PRIu64 ", because ",
+                   u->n, plural(u->n), u->first, u->last);
+        audit_print_word(slice_str(s->name), out);
+        buf_printf(out, " %s\n", absences[i].text);
+    }
+}
+
+static void print_text(const struct audit_comparison *c, struct buf *out)
+{
+    for (size_t i = 0; i < c->n; i++)
+        print_uncompared(&c->sides[i], out);
+    if (status_of(c) == AUDIT_EXIT_FINDING)
+        buf_printf(out, "failed: %zu difference%s and %zu bad line%s in %zu compared change%s\n",
+                   c->differences, plural(c->differences), c->flaws, plural(c->flaws), c->compared,
+                   plural(c->compared));
+    else if (c->compared > 0)
+        buf_printf(out, "ok: the %zu logs agree on %zu change%s\n", c->n, c->compared,
+                   plural(c->compared));
+    else
+        buf_append_str(out, "cannot tell: no change is covered by more than one log\n");
+}
+
+int moat_audit_compare(struct cli *cli)
+{
+    AUTO(comparing_fini) struct comparing c = {0};
+    struct buf out = {0};
+    struct err err = {0};
+    enum rc rc = RC_OK;
+    if (!audit_output_format(cli, &c.json))
+        return AUDIT_EXIT_UNKNOWN;
+    if (cli->args.n < 2)
+        return cli_usage_error(cli, "expected the audit logs of at least two members");
+    c.flaws.as_json = c.json;
+    c.copies = mem_calloc(cli->args.n, sizeof(FILE *));
+    c.comparison =
+        (struct audit_comparison){.sides = mem_calloc(cli->args.n, sizeof(struct audit_side)),
+                                  .n = cli->args.n,
+                                  .arg = &c,
+                                  .on_flaw = on_flaw,
+                                  .on_difference = on_difference};
+    for (size_t i = 0; rc == RC_OK && i < cli->args.n; i++) {
+        c.comparison.sides[i].name = cli->args.v[i];
+        rc = add_side(&c, i, &err);
+    }
+    if (rc != RC_OK || audit_compare(&c.comparison, &err) != RC_OK)
+        return cli_fail(AUDIT_EXIT_UNKNOWN, "%s", err.text);
+    if (c.json)
+        print_json(&c, &out);
+    else
+        print_text(&c.comparison, &out);
+    cli_print(&out, stdout);
+    return status_of(&c.comparison);
+}

@@ -1,0 +1,172 @@
+/* The first pass verifies each log and finds what it covers. The second pass merges the logs by
+ * position, so that the memory needed does not depend on their size. */
+#include "server/audit/compare.h"
+
+#include "core/base/wr.h"
+
+#include <inttypes.h>
+
+void audit_side_fini(struct audit_side *s)
+{
+    audit_reader_fini(&s->reader);
+    audit_names_fini(&s->files);
+    buf_fini(&s->gaps);
+}
+
+static void begin_pass(struct audit_side *s)
+{
+    audit_reader_fini(&s->reader);
+    s->reader = (struct audit_reader){0};
+    for (size_t i = 0; i < s->files.n; i++)
+        audit_names_add(&s->reader.files, s->files.v[i]);
+}
+
+/* `changes` is the number of changes before the marker. */
+static void take_marker(struct audit_side *s, const struct audit_record *r, size_t changes)
+{
+    bool begins_again = s->reader.records == 1 || (audit_record_is_gap(r) && r->from == 0) ||
+                        r->at.index < s->end.index;
+    s->cluster = r->cluster;
+    s->member = r->change.member;
+    if (begins_again) {
+        s->earlier = changes;
+        s->skipped = s->reader.records;
+        s->start = r->at;
+        buf_clear(&s->gaps);
+    } else if (audit_record_is_gap(r)) {
+        buf_append_u64(&s->gaps, r->from);
+        buf_append_u64(&s->gaps, r->at.index);
+    }
+}
+
+static enum rc survey(struct audit_comparison *c, struct audit_side *s, struct err *err)
+{
+    struct audit_record r;
+    size_t changes = 0;
+    enum rc rc;
+    begin_pass(s);
+    s->reader.on_flaw = c->on_flaw;
+    s->reader.arg = c->arg;
+    while ((rc = audit_reader_next(&s->reader, &r, err)) == RC_OK) {
+        if (audit_record_is_marker(&r))
+            take_marker(s, &r, changes);
+        else
+            changes++;
+        s->end = r.at;
+    }
+    s->records = s->reader.records;
+    c->flaws += s->reader.flaws;
+    if (rc == RC_END && s->records == 0)
+        return err_set(err, RC_INVALID, "%s is empty", s->name);
+    return rc == RC_END ? RC_OK : rc;
+}
+
+/* Read the next change that is compared, if there is one. */
+static enum rc advance(struct audit_side *s, struct err *err)
+{
+    s->is_pending = false;
+    while (!s->is_pending && s->reader.records < s->records) {
+        enum rc rc = audit_reader_next(&s->reader, &s->record, err);
+        if (rc == RC_END)
+            return err_set(err, RC_AGAIN, "%s was rotated while it was read; run the command again",
+                           s->name);
+        if (rc != RC_OK)
+            return rc;
+        s->is_pending = s->reader.records > s->skipped && !audit_record_is_marker(&s->record);
+    }
+    return RC_OK;
+}
+
+/* Returns AUDIT_ABSENCES if the log should have a line at the position. */
+static enum audit_absence absence_of(const struct audit_side *s, struct audit_position at)
+{
+    if (audit_position_cmp(at, s->start) <= 0)
+        return AUDIT_BEFORE_START;
+    if (audit_position_cmp(at, s->end) > 0)
+        return AUDIT_AFTER_END;
+    for (size_t i = 0; i < s->gaps.n; i += 2 * sizeof(uint64_t))
+        if (load_u64(s->gaps.p + i) <= at.index &&
+            at.index <= load_u64(s->gaps.p + i + sizeof(uint64_t)))
+            return AUDIT_IN_GAP;
+    return AUDIT_ABSENCES;
+}
+
+static void place(struct audit_side *s, struct audit_position at)
+{
+    s->has = s->is_pending && audit_position_cmp(s->record.at, at) == 0;
+    enum audit_absence why = s->has ? AUDIT_ABSENCES : absence_of(s, at);
+    s->covers = why == AUDIT_ABSENCES;
+    if (s->covers)
+        return;
+    struct audit_uncovered *u = &s->uncovered[why];
+    u->first = u->n++ == 0 ? at.index : u->first;
+    u->last = at.index;
+}
+
+static struct slice without_time(struct audit_record r, struct buf *out)
+{
+    r.time = (struct slice){0};
+    buf_clear(out);
+    audit_record_encode(&r, out);
+    return buf_slice(out);
+}
+
+/* Compare the position of the line that `first` has. */
+static void compare_position(struct audit_comparison *c, const struct audit_side *first)
+{
+    AUTO(buf_fini) struct buf wanted = {0};
+    AUTO(buf_fini) struct buf found = {0};
+    size_t covering = 0;
+    bool differs = false;
+    (void)without_time(first->record, &wanted);
+    for (struct audit_side *s = c->sides; s < c->sides + c->n; s++) {
+        place(s, first->record.at);
+        covering += s->covers;
+        if (s != first && s->covers)
+            differs |= !s->has || !slice_eq(without_time(s->record, &found), buf_slice(&wanted));
+    }
+    c->compared += covering > 1;
+    c->differences += differs;
+    if (differs)
+        c->on_difference(c->arg, c, first->record.at);
+}
+
+static const struct audit_side *earliest(const struct audit_comparison *c)
+{
+    const struct audit_side *first = NULL;
+    for (const struct audit_side *s = c->sides; s < c->sides + c->n; s++)
+        if (s->is_pending && (!first || audit_position_cmp(s->record.at, first->record.at) < 0))
+            first = s;
+    return first;
+}
+
+static enum rc check_cluster(const struct audit_side *a, const struct audit_side *b,
+                             struct err *err)
+{
+    if (a->cluster == b->cluster || a->cluster == 0 || b->cluster == 0)
+        return RC_OK;
+    return err_set(err, RC_FOREIGN,
+                   "cannot compare the logs of different clusters: %s is from cluster %" PRIx64
+                   ", and %s from cluster %" PRIx64,
+                   a->name, a->cluster, b->name, b->cluster);
+}
+
+enum rc audit_compare(struct audit_comparison *c, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; rc == RC_OK && i < c->n; i++) {
+        rc = survey(c, &c->sides[i], err);
+        if (rc == RC_OK)
+            rc = check_cluster(&c->sides[0], &c->sides[i], err);
+    }
+    for (size_t i = 0; rc == RC_OK && i < c->n; i++) {
+        begin_pass(&c->sides[i]);
+        rc = advance(&c->sides[i], err);
+    }
+    for (const struct audit_side *first; rc == RC_OK && (first = earliest(c));) {
+        compare_position(c, first);
+        for (size_t i = 0; rc == RC_OK && i < c->n; i++)
+            rc = c->sides[i].has ? advance(&c->sides[i], err) : RC_OK;
+    }
+    return rc;
+}

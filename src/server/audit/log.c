@@ -1,0 +1,271 @@
+#include "server/audit/log.h"
+
+#include "core/base/mem.h"
+#include "server/audit/resume.h"
+
+#include <stdlib.h>
+
+/* A queue is a sequence of entries. Each is a struct queued_entry and the user's name, followed by
+ * its changes. Each change is a struct state_change, followed by the bytes of its slices. */
+struct queued_entry {
+    uint64_t time_ms;
+    uint64_t index;
+    uint64_t revision;
+    uint32_t parts;
+    size_t user_n;
+};
+
+#define CHANGE_SLICES(c)                                                                           \
+    {                                                                                              \
+        &(c)->op, &(c)->key, &(c)->range_end, &(c)->name, &(c)->role, &(c)->detail                 \
+    }
+
+struct audit_log {
+    struct changes_observer observer; /* `failure` is set on QUEUE_STORE, at most once */
+    struct env *env;
+    struct audit_file file; /* belongs to QUEUE_STORE while that has jobs */
+    struct buf queue;
+    size_t entry_at;           /* offset in `queue` of the entry that is being applied */
+    struct queued_entry entry; /* that entry; `parts` is 0 between entries */
+    struct timer due;
+    uint64_t submitted_ns;
+    size_t submitted_bytes;
+    uint64_t covered; /* see audit_resume */
+    bool started;
+    bool advised;
+};
+
+struct write_job {
+    struct job job;
+    struct audit_log *log;
+    struct buf queue;
+    bool syncs;
+    struct err warning;
+};
+
+static struct audit_log *log_of(struct changes_observer *o)
+{
+    return CONTAINER_OF(o, struct audit_log, observer);
+}
+
+/* ---- On QUEUE_STORE ---- */
+
+static struct slice take(struct slice *queue, size_t n)
+{
+    struct slice taken = slice_of(queue->p, n);
+    *queue = slice_skip(*queue, n);
+    return taken;
+}
+
+static enum rc write_entry(struct audit_file *f, struct slice *queue, struct err *err)
+{
+    struct queued_entry e;
+    memcpy(&e, take(queue, sizeof(e)).p, sizeof(e));
+    struct audit_record r = {.time = audit_time_text(&f->clock, e.time_ms),
+                             .at = {e.index, 1, e.parts},
+                             .revision = e.revision,
+                             .user = take(queue, e.user_n)};
+    struct slice *slices[] = CHANGE_SLICES(&r.change);
+    enum rc rc = RC_OK;
+    for (; rc == RC_OK && r.at.part <= e.parts; r.at.part++) {
+        memcpy(&r.change, take(queue, sizeof(r.change)).p, sizeof(r.change));
+        for (size_t i = 0; i < ARRAY_LEN(slices); i++)
+            *slices[i] = take(queue, slices[i]->n);
+        if (audit_position_cmp(r.at, f->end.at) > 0) /* otherwise written before a crash */
+            rc = audit_file_add(f, &r, err);
+    }
+    return rc;
+}
+
+static void write_run(struct job *job)
+{
+    struct write_job *w = CONTAINER_OF(job, struct write_job, job);
+    struct audit_file *f = &w->log->file;
+    struct err *err = &w->log->observer.failure;
+    struct slice queue = buf_slice(&w->queue);
+    enum rc rc = err->rc == RC_OK ? audit_file_follow(f, err) : err->rc;
+    while (rc == RC_OK && queue.n > 0)
+        rc = write_entry(f, &queue, err);
+    if (rc == RC_OK)
+        rc = audit_file_write(f, err);
+    if (rc == RC_OK && w->syncs)
+        (void)!audit_file_sync(f, err); /* the next batch reports a failure */
+    w->warning = f->warning;
+    f->warning = (struct err){0};
+}
+
+static bool persist(struct changes_observer *o, uint64_t index, uint8_t row[CHANGES_ROW_BYTES])
+{
+    struct audit_file *f = &log_of(o)->file;
+    if (o->failure.rc != RC_OK || audit_file_sync(f, &o->failure) != RC_OK)
+        return false;
+    audit_checkpoint_encode(&(struct audit_checkpoint){f->cluster, f->member, index, f->end}, row);
+    return true;
+}
+
+/* ---- On the event loop ---- */
+
+static void write_done(struct job *job)
+{
+    struct write_job *w = CONTAINER_OF(job, struct write_job, job);
+    if (w->warning.rc != RC_OK)
+        log_warn(w->log->env->log, "audit.file_changed", "path", STR(w->log->file.path), "what",
+                 STR(w->warning.text));
+    buf_fini(&w->queue);
+    free(w);
+}
+
+/* The queue must end with a finished entry. */
+static void submit(struct audit_log *a, bool syncs)
+{
+    struct write_job *w = mem_alloc(sizeof(*w));
+    *w = (struct write_job){{write_run, write_done}, a, a->queue, syncs};
+    a->submitted_bytes = a->queue.n;
+    a->submitted_ns = env_now_ns(a->env);
+    a->queue = (struct buf){0};
+    timer_stop(a->env->timers, &a->due);
+    worker_submit(a->env->workers, QUEUE_STORE, &w->job);
+}
+
+static void on_due(struct timer *t)
+{
+    submit(CONTAINER_OF(t, struct audit_log, due), false);
+}
+
+static void drain(struct audit_log *a)
+{
+    if (a->started)
+        submit(a, true);
+    worker_drain(a->env->workers, QUEUE_STORE);
+    a->started = false;
+}
+
+static enum rc start(struct changes_observer *o, const struct changes_start *at, struct err *err)
+{
+    struct audit_log *a = log_of(o);
+    drain(a);
+    if (o->failure.rc != RC_OK)
+        return err_set(err, o->failure.rc, "%s", o->failure.text);
+    enum rc rc = audit_resume(&a->file, at, a->covered, err);
+    a->started = rc == RC_OK;
+    return rc;
+}
+
+static void changed(struct changes_observer *o, struct slice user, const struct state_change *c)
+{
+    struct audit_log *a = log_of(o);
+    const struct slice *slices[] = CHANGE_SLICES(c);
+    if (a->queue.cap == 0) /* avoids growing the queue step by step */
+        buf_reserve(&a->queue, a->submitted_bytes < AUDIT_WRITE_BYTES ? a->submitted_bytes : 0);
+    if (a->entry.parts++ == 0) {
+        a->entry_at = a->queue.n;
+        a->entry.user_n = user.n;
+        buf_extend(&a->queue, sizeof(a->entry));
+        buf_append_slice(&a->queue, user);
+    }
+    buf_append(&a->queue, c, sizeof(*c));
+    for (size_t i = 0; i < ARRAY_LEN(slices); i++)
+        if (slices[i]->n > 0)
+            buf_append_slice(&a->queue, *slices[i]);
+}
+
+static void applied(struct changes_observer *o, uint64_t index, int64_t revision, bool valid)
+{
+    struct audit_log *a = log_of(o);
+    a->entry.time_ms = a->env->clock->wall_ns(a->env->clock) / NS_PER_MS;
+    a->entry.index = index;
+    a->entry.revision = (uint64_t)revision;
+    memcpy(a->queue.p + a->entry_at, &a->entry, sizeof(a->entry));
+    a->entry.parts = 0;
+    if (!valid)
+        a->queue.n = a->entry_at;
+    if (timer_active(&a->due))
+        return;
+    uint64_t due_ns = a->submitted_ns + (uint64_t)AUDIT_WRITE_MS * NS_PER_MS;
+    if (due_ns <= env_now_ns(a->env))
+        submit(a, false);
+    else
+        timer_start(a->env->timers, &a->due, due_ns);
+}
+
+static void seal(struct changes_observer *o)
+{
+    struct audit_log *a = log_of(o);
+    if (a->queue.n > 0)
+        submit(a, false);
+}
+
+enum rc audit_log_open(struct env *env, const char *path, struct audit_log **out, struct err *err)
+{
+    struct audit_log *a = mem_alloc(sizeof(*a));
+    *a = (struct audit_log){
+        .observer = {start, changed, applied, seal, persist}, .env = env, .due.fire = on_due};
+    enum rc rc = audit_file_open(&a->file, env, path, err);
+    if (rc == RC_OK)
+        *out = a;
+    else
+        audit_log_close(a);
+    return rc;
+}
+
+void audit_log_close(struct audit_log *a)
+{
+    if (!a)
+        return;
+    bool started = a->started;
+    drain(a);
+    if (started && a->observer.failure.rc == RC_OK)
+        log_info(a->env->log, "audit.closed", "path", STR(a->file.path), "last_hash",
+                 STR(a->file.end.hash));
+    audit_file_close(&a->file);
+    buf_fini(&a->queue);
+    free(a);
+}
+
+struct changes_observer *audit_log_observer(struct audit_log *a)
+{
+    return a ? &a->observer : NULL;
+}
+
+enum rc audit_log_opened(struct audit_log *a, struct member *m, struct err *err)
+{
+    if (!a)
+        return RC_OK;
+    struct state *s = member_state(m);
+    if (!a->advised && !changes_audit_anybody(s))
+        log_warn(a->env->log, "audit.nobody_audited", "path", STR(a->file.path), "what",
+                 STR("no user is audited, so the audit log records changes of users, roles and "
+                     "members, but no changes of keys"),
+                 "fix",
+                 STR("add `audit: true` to the access file, for one user or at the top for "
+                     "everybody, and run: moat access apply access.yaml"));
+    a->advised = true;
+    submit(a, false);
+    worker_drain(a->env->workers, QUEUE_STORE);
+    if (a->observer.failure.rc != RC_OK)
+        return err_set(err, a->observer.failure.rc, "%s", a->observer.failure.text);
+    /* An entry is in the WAL before it is applied. So the data directory was replaced by an older
+     * copy, and the indexes of the last lines will be used again for other changes. */
+    if (a->file.end.at.index <= consensus_last_index(member_consensus(m)))
+        return RC_OK;
+    const struct audit_record gap = {
+        .at = audit_position_after(state_applied(s)),
+        .revision = (uint64_t)kv_revision(state_kv(s)),
+        .change = {SLICE_LIT(AUDIT_GAP), .detail = SLICE_LIT("other-data")}};
+    audit_warn_of_gap(&a->file, &gap);
+    return audit_file_mark(&a->file, gap, err);
+}
+
+void audit_log_pause(struct audit_log *a, uint64_t applied)
+{
+    if (!a)
+        return;
+    drain(a);
+    a->covered = applied;
+}
+
+void audit_log_reopen(struct audit_log *a)
+{
+    if (a && a->started)
+        submit(a, false);
+}

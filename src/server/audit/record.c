@@ -1,0 +1,273 @@
+/* Every audited put is encoded here, so the encoder appends literals instead of using a
+ * json_writer. */
+#include "server/audit/record.h"
+
+#include "core/base/base64.h"
+#include "core/base/text.h"
+#include "core/text/json_lex.h"
+#include "core/text/json_write.h"
+#include "core/text/utf8.h"
+
+#include <stddef.h>
+#include <time.h>
+
+#define BASE64_SUFFIX "_base64"
+#define PART_ALL      UINT32_MAX /* `part` and `parts` of the position after a whole entry */
+
+struct slice audit_time_text(struct audit_clock *c, uint64_t ms)
+{
+    if (!c->text[0] || c->second != ms / 1000) {
+        time_t seconds = (time_t)(ms / 1000);
+        c->second = ms / 1000;
+        (void)strftime(c->text, sizeof(c->text), "%FT%T.000Z", gmtime_r(&seconds, &(struct tm){0}));
+    }
+    char *fraction = c->text + AUDIT_TIME_LEN - strlen("000Z");
+    fraction[0] = (char)('0' + ms % 1000 / 100);
+    fraction[1] = (char)('0' + ms % 100 / 10);
+    fraction[2] = (char)('0' + ms % 10);
+    return slice_of(c->text, AUDIT_TIME_LEN);
+}
+
+/* ---- Encoding ---- */
+
+/* JSON cannot hold invalid UTF-8, and would hold some control characters unescaped. */
+static bool is_text(struct slice s)
+{
+    uint8_t high = 0;
+    for (size_t i = 0; i < s.n; i++)
+        high |= s.p[i] >= 0x7f;
+    return !high || (utf8_valid(s) && !text_hidden(s));
+}
+
+/* `head` is the comma and the field's name, without the closing quotation mark. */
+static void put_bytes(struct buf *out, struct slice head, struct slice value)
+{
+    buf_append_slice(out, head);
+    if (is_text(value)) {
+        buf_append_str(out, "\":");
+        json_quote(out, JSON_PROTO, value);
+    } else {
+        buf_append_str(out, BASE64_SUFFIX "\":");
+        json_base64(out, value);
+    }
+}
+
+static void put_number(struct buf *out, struct slice head, uint64_t value)
+{
+    buf_append_slice(out, head);
+    json_unsigned(out, value);
+}
+
+/* IDs are written as etcdctl prints them: leases with 16 digits, the others without padding. */
+static void put_id(struct buf *out, struct slice head, uint64_t id, size_t digits_min)
+{
+    char digits[16];
+    size_t at = sizeof(digits);
+    for (; id > 0 || sizeof(digits) - at < digits_min; id >>= 4)
+        digits[--at] = "0123456789abcdef"[id & 15];
+    buf_append_slice(out, head);
+    buf_append(out, digits + at, sizeof(digits) - at);
+    buf_append_u8(out, '"');
+}
+
+/* These leave out a field that is empty or 0. */
+#define PUT_BYTES(out, name, v) ((v).n > 0 ? put_bytes(out, SLICE_LIT(",\"" name), v) : (void)0)
+#define PUT_COUNT(out, name, v) ((v) ? put_number(out, SLICE_LIT(",\"" name "\":"), v) : (void)0)
+#define PUT_ID(out, name, v, digits)                                                               \
+    ((v) ? put_id(out, SLICE_LIT(",\"" name "\":\""), v, digits) : (void)0)
+
+static void put_change(struct buf *out, const struct state_change *c)
+{
+    PUT_BYTES(out, "op", c->op);
+    PUT_BYTES(out, "key", c->key);
+    PUT_BYTES(out, "range_end", c->range_end);
+    if (c->dir)
+        buf_append_str(out, ",\"dir\":true");
+    if (c->has_size)
+        put_number(out, SLICE_LIT(",\"size\":"), c->size);
+    PUT_COUNT(out, "count", c->count);
+    PUT_ID(out, "lease", c->lease, 16);
+    PUT_ID(out, "member", c->member, 1);
+    PUT_BYTES(out, "name", c->name);
+    PUT_BYTES(out, "role", c->role);
+    PUT_BYTES(out, "detail", c->detail);
+}
+
+void audit_record_encode(const struct audit_record *r, struct buf *out)
+{
+    bool has_part = audit_record_is_marker(r) ? r->at.part < r->at.parts : r->at.parts > 1;
+    if (r->time.n > 0) {
+        buf_append_str(out, "{\"time\":");
+        json_quote(out, JSON_PROTO, r->time);
+    }
+    put_number(out, r->time.n > 0 ? SLICE_LIT(",\"index\":") : SLICE_LIT("{\"index\":"),
+               r->at.index);
+    if (has_part) {
+        PUT_COUNT(out, "part", r->at.part);
+        PUT_COUNT(out, "parts", r->at.parts);
+    }
+    PUT_COUNT(out, "revision", r->revision);
+    PUT_BYTES(out, "user", r->user);
+    put_change(out, &r->change);
+    PUT_ID(out, "cluster", r->cluster, 1);
+    PUT_COUNT(out, "from", r->from);
+    PUT_BYTES(out, "follows", r->follows);
+    buf_append_u8(out, '}');
+}
+
+/* ---- Decoding ---- */
+
+enum field_type { FIELD_BYTES, FIELD_NUMBER, FIELD_PART, FIELD_ID, FIELD_FLAG };
+
+#define AT(member) offsetof(struct audit_record, member)
+
+static const struct field {
+    const char *name;
+    enum field_type type;
+    size_t offset;
+} fields[] = {
+    {"time", FIELD_BYTES, AT(time)},
+    {"index", FIELD_NUMBER, AT(at.index)},
+    {"revision", FIELD_NUMBER, AT(revision)},
+    {"user", FIELD_BYTES, AT(user)},
+    {"op", FIELD_BYTES, AT(change.op)},
+    {"key", FIELD_BYTES, AT(change.key)},
+    {"size", FIELD_NUMBER, AT(change.size)},
+    {"part", FIELD_PART, AT(at.part)},
+    {"parts", FIELD_PART, AT(at.parts)},
+    {"range_end", FIELD_BYTES, AT(change.range_end)},
+    {"dir", FIELD_FLAG, AT(change.dir)},
+    {"count", FIELD_NUMBER, AT(change.count)},
+    {"lease", FIELD_ID, AT(change.lease)},
+    {"member", FIELD_ID, AT(change.member)},
+    {"name", FIELD_BYTES, AT(change.name)},
+    {"role", FIELD_BYTES, AT(change.role)},
+    {"detail", FIELD_BYTES, AT(change.detail)},
+    {"cluster", FIELD_ID, AT(cluster)},
+    {"from", FIELD_NUMBER, AT(from)},
+    {"follows", FIELD_BYTES, AT(follows)},
+};
+
+struct decoder {
+    struct json_lex lex;
+    struct buf scratch;
+    struct arena *arena;
+    struct audit_record record;
+    uint32_t seen; /* one bit for each row of `fields` */
+};
+
+static bool take_bytes(struct decoder *d, bool is_base64, struct slice *out)
+{
+    AUTO(buf_fini) struct buf bytes = {0};
+    struct slice text = json_string(&d->lex, &d->scratch);
+    if (is_base64 && base64_decode(text, &bytes) != RC_OK)
+        return false;
+    *out = arena_copy(d->arena, is_base64 ? buf_slice(&bytes) : text);
+    return true;
+}
+
+static bool take_number(struct decoder *d, uint64_t max, uint64_t *out)
+{
+    bool negative = false;
+    struct slice text = json_number(&d->lex);
+    return text.n > 0 && json_number_whole(text, &negative, out) && !negative && *out <= max;
+}
+
+static bool take_id(struct decoder *d, uint64_t *out)
+{
+    struct slice text = json_string(&d->lex, &d->scratch);
+    for (size_t i = 0; i < text.n; i++) {
+        if (hex_digit(text.p[i]) < 0)
+            return false;
+        *out = *out << 4 | (uint64_t)hex_digit(text.p[i]);
+    }
+    return text.n > 0 && text.n <= 16;
+}
+
+static bool take_value(struct decoder *d, const struct field *f, bool is_base64)
+{
+    void *to = (char *)&d->record + f->offset;
+    uint64_t part = 0;
+    if (f->type == FIELD_BYTES)
+        return take_bytes(d, is_base64, to);
+    if (is_base64)
+        return false;
+    if (f->type == FIELD_NUMBER) {
+        d->record.change.has_size |= f->offset == AT(change.size);
+        return take_number(d, INT64_MAX, to);
+    }
+    if (f->type == FIELD_ID)
+        return take_id(d, to);
+    if (f->type == FIELD_FLAG) {
+        *(bool *)to = json_take_word(&d->lex, "true");
+        return *(bool *)to || json_take_word(&d->lex, "false");
+    }
+    bool valid = take_number(d, PART_ALL - 1, &part);
+    *(uint32_t *)to = (uint32_t)part;
+    return valid;
+}
+
+/* A repeated field is rejected, because other programs might read a different one of the two. */
+static bool take_field(struct decoder *d)
+{
+    struct slice name = json_name(&d->lex, &d->scratch);
+    bool is_base64 = slice_has_suffix(name, SLICE_LIT(BASE64_SUFFIX));
+    name.n -= is_base64 ? strlen(BASE64_SUFFIX) : 0;
+    for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
+        if (!slice_is(name, fields[i].name))
+            continue;
+        bool repeated = d->seen & 1u << i;
+        d->seen |= 1u << i;
+        return !repeated && take_value(d, &fields[i], is_base64);
+    }
+    json_skip(&d->lex, &d->scratch);
+    return true;
+}
+
+enum rc audit_record_decode(struct slice json, struct arena *arena, struct audit_record *out)
+{
+    struct decoder d = {.lex.all = json, .arena = arena};
+    struct audit_record *r = &d.record;
+    bool valid = json_take(&d.lex, '{');
+    for (bool first = true; valid && json_more(&d.lex, '}', &first);)
+        valid = take_field(&d);
+    buf_fini(&d.scratch);
+    if (!valid || d.lex.failed != RC_OK || d.lex.at != json.n || r->change.op.n == 0)
+        return RC_MALFORMED;
+    if (r->at.part > r->at.parts || (r->at.part == 0) != (r->at.parts == 0) ||
+        r->time.n != AUDIT_TIME_LEN || !is_text(r->time))
+        return RC_MALFORMED;
+    if (audit_record_is_marker(r) && r->at.part == r->at.parts)
+        r->at = audit_position_after(r->at.index);
+    else if (r->at.parts == 0)
+        r->at.part = r->at.parts = 1;
+    *out = *r;
+    return RC_OK;
+}
+
+bool audit_record_is_marker(const struct audit_record *r)
+{
+    return slice_is(r->change.op, AUDIT_START) || audit_record_is_gap(r);
+}
+
+bool audit_record_is_gap(const struct audit_record *r)
+{
+    return slice_is(r->change.op, AUDIT_GAP);
+}
+
+int audit_position_cmp(struct audit_position a, struct audit_position b)
+{
+    if (a.index != b.index)
+        return a.index < b.index ? -1 : 1;
+    return (a.part > b.part) - (a.part < b.part);
+}
+
+struct audit_position audit_position_after(uint64_t index)
+{
+    return (struct audit_position){index, PART_ALL, PART_ALL};
+}
+
+uint64_t audit_position_next_index(struct audit_position p)
+{
+    return p.part < p.parts ? p.index : p.index + 1;
+}
