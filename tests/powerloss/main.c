@@ -8,8 +8,8 @@
  * Every start is of one program, which differs from the one that is installed in nothing but the
  * size of a log segment, so that segments fill and are used again within seconds. It runs twice:
  * with the log inside the data directory, and with the log beside it, where other directories need
- * a sync, and where the server also keeps an audit log. DIR is kept from record to run; SERVER and SHIM in the environment name program and
- * library. */
+ * a sync, and where the server also keeps an audit log. DIR is kept from record to run; SERVER and
+ * SHIM in the environment name program and library. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "record.h"

@@ -2,7 +2,8 @@
 
 const char audit_about[] =
     "Reads the file that `moat server --audit-log FILE` writes, together with its rotated files.\n"
-    "Without FILE, reads $ETCD_AUDIT_LOG, or else /var/log/moat/audit.log. The exit status is 1 if\n"
+    "Without FILE, reads $ETCD_AUDIT_LOG, or else /var/log/moat/audit.log. The exit status is 1 "
+    "if\n"
     "a log was modified, and 2 if it cannot be read. See moat-audit(1).";
 
 const struct flag audit_flags[] = {
@@ -11,7 +12,8 @@ const struct flag audit_flags[] = {
 
 const struct flag audit_show_flags[] = {
     {"follow", FLAG_BOOL, NULL, "keep running, and print each new change"},
-    {"key", FLAG_STRING, NULL, "show only the changes of this key, or of a prefix that ends with *"},
+    {"key", FLAG_STRING, NULL,
+     "show only the changes of this key, or of a prefix that ends with *"},
     {"since", FLAG_STRING, NULL,
      "show only changes since a time (UTC) or for a duration: 2026-01-05T09:30, 2h"},
     {"until", FLAG_STRING, NULL, "show only changes until a time (UTC), or until a duration ago"},

@@ -1,8 +1,8 @@
 /* compare - the command `moat audit compare`. */
 #include "server/audit/compare.h"
 
-#include "cmd/audit/inner.h"
 #include "cmd/audit/audit.h"
+#include "cmd/audit/inner.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 
@@ -193,7 +193,8 @@ static void print_json(const struct comparing *c, struct buf *out)
             if (s->uncovered[i].n > 0)
                 JSON_PUT_OBJECT(&w, NULL, "file", STR(s->name), "reason", STR(absences[i].name),
                                 "changes", U64(s->uncovered[i].n), "first_index",
-                                U64(s->uncovered[i].first), "last_index", U64(s->uncovered[i].last));
+                                U64(s->uncovered[i].first), "last_index",
+                                U64(s->uncovered[i].last));
     }
     json_finish_line(&w);
 }

@@ -1,7 +1,7 @@
 /* show - the command `moat audit show`. */
+#include "cmd/audit/audit.h"
 #include "cmd/audit/filter.h"
 #include "cmd/audit/inner.h"
-#include "cmd/audit/audit.h"
 #include "core/cli/time_arg.h"
 #include "core/os/clock.h"
 
@@ -69,7 +69,8 @@ static void warn_of_missing(const struct showing *s, const struct audit_record *
     if (audit_record_is_gap(r))
         audit_print_record(r, &text);
     else
-        buf_printf(&text, "the changes up to index %" PRIu64 " are in rotated files that were not read",
+        buf_printf(&text,
+                   "the changes up to index %" PRIu64 " are in rotated files that were not read",
                    r->at.index);
     buf_append_u8(&text, '\n');
     fflush(stdout);

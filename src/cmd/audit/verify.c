@@ -1,6 +1,6 @@
 /* verify - the command `moat audit verify`. */
-#include "cmd/audit/inner.h"
 #include "cmd/audit/audit.h"
+#include "cmd/audit/inner.h"
 
 #include <inttypes.h>
 

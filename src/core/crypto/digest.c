@@ -58,7 +58,8 @@ void digest_end(struct digest *d, uint8_t out[DIGEST_SHA256_LEN])
 
 void digest_restart(struct digest *d, uint8_t out[DIGEST_SHA256_LEN])
 {
-    int ok = EVP_DigestFinal_ex(context(d), out, NULL) && EVP_DigestInit_ex2(context(d), NULL, NULL);
+    int ok =
+        EVP_DigestFinal_ex(context(d), out, NULL) && EVP_DigestInit_ex2(context(d), NULL, NULL);
     must(ok == 1);
 }
 

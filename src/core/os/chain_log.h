@@ -49,7 +49,8 @@ bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line,
                            struct slice *json);
 
 /* Format a line in place, for a writer of many lines: call chain_log_begin_line, append the JSON to
- * out, and pass the returned offset to chain_log_end_line. d is from digest_begin, and is reused. */
+ * out, and pass the returned offset to chain_log_end_line. d is from digest_begin, and is reused.
+ */
 struct digest;
 size_t chain_log_begin_line(struct buf *out);
 void chain_log_end_line(struct digest *d, char hash[CHAIN_LOG_HASH_LEN + 1], size_t start,

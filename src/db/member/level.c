@@ -74,7 +74,8 @@ enum rc member_check_raise(const struct member *m, unsigned level, struct err *e
     return rc;
 }
 
-bool member_raise_level(struct member *m, struct member_proposal *p, unsigned level, struct slice author)
+bool member_raise_level(struct member *m, struct member_proposal *p, unsigned level,
+                        struct slice author)
 {
     struct level_raise raise = {.level = level};
     struct buf body = {0};
@@ -82,9 +83,10 @@ bool member_raise_level(struct member *m, struct member_proposal *p, unsigned le
     while (raise.mark == 0)
         raise.mark = rng_u64(m->env->rng);
     level_raise_encode(&raise, &body);
-    bool waits = member_propose(
-        m, p,
-        &(struct member_request){.field = RAFT_REQUEST_LEVEL_RAISE, .body = buf_slice(&body), .author = author});
+    bool waits = member_propose(m, p,
+                                &(struct member_request){.field = RAFT_REQUEST_LEVEL_RAISE,
+                                                         .body = buf_slice(&body),
+                                                         .author = author});
     buf_fini(&body);
     return waits;
 }

@@ -38,6 +38,7 @@ MUST_USE enum rc member_check_raise(const struct member *m, unsigned level, stru
 /* Propose a feature level raise; see member_propose. The caller must have checked the user's
  * permission. The outcome is ETCD_NOT_CAPABLE if member_check_raise fails on this member or on the
  * leader. */
-bool member_raise_level(struct member *m, struct member_proposal *p, unsigned level, struct slice author);
+bool member_raise_level(struct member *m, struct member_proposal *p, unsigned level,
+                        struct slice author);
 
 #endif

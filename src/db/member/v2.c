@@ -32,7 +32,7 @@ bool member_propose_v2(struct member *m, struct member_proposal *p, const struct
     return member_propose(m, p,
                           &(struct member_request){.field = RAFT_REQUEST_V2,
                                                    .body = buf_slice(&body),
- .author = r->user,
+                                                   .author = r->user,
                                                    .new_bytes = v2_request_cost(r),
                                                    .deletes = deletes_of(m, r),
                                                    .origin = origin});

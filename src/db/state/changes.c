@@ -1,5 +1,6 @@
 /* Changes of keys are reported while they are made, because only then the executed branch and the
- * deleted keys are known. Other changes are described from their request, after it has succeeded. */
+ * deleted keys are known. Other changes are described from their request, after it has succeeded.
+ */
 #include "db/state/changes.h"
 
 #include "core/base/must.h"
@@ -62,7 +63,7 @@ static struct state_change describe_grant(const struct pb_auth_role_grant_permis
                          : type == PB_PERMISSION_TYPE_READWRITE ? "readwrite"
                                                                 : "none";
     return (struct state_change){OP("role-grant-permission"), .role = r->name, .key = r->perm->key,
-                           .range_end = r->perm->range_end, .detail = slice_str(access)};
+                                 .range_end = r->perm->range_end, .detail = slice_str(access)};
 }
 
 /* Returns a change without `op` for a request that only reads or logs in. */
@@ -96,10 +97,10 @@ static struct state_change describe_auth(const struct raft_request *r, struct ar
         return (struct state_change){OP("user-passwd"), .name = m.password.name};
     case RAFT_REQUEST_AUTH_USER_GRANT_ROLE:
         return (struct state_change){OP("user-grant-role"), .name = m.grant_role.user,
-                               .role = m.grant_role.role};
+                                     .role = m.grant_role.role};
     case RAFT_REQUEST_AUTH_USER_REVOKE_ROLE:
         return (struct state_change){OP("user-revoke-role"), .name = m.revoke_role.name,
-                               .role = m.revoke_role.role};
+                                     .role = m.revoke_role.role};
     case RAFT_REQUEST_AUTH_ROLE_ADD:
         return (struct state_change){OP("role-add"), .role = m.role_add.name};
     case RAFT_REQUEST_AUTH_ROLE_DELETE:
@@ -108,7 +109,7 @@ static struct state_change describe_auth(const struct raft_request *r, struct ar
         return describe_grant(&m.grant);
     case RAFT_REQUEST_AUTH_ROLE_REVOKE_PERMISSION:
         return (struct state_change){OP("role-revoke-permission"), .role = m.revoke.role,
-                               .key = m.revoke.key, .range_end = m.revoke.range_end};
+                                     .key = m.revoke.key, .range_end = m.revoke.range_end};
     default:
         return (struct state_change){0};
     }
@@ -127,9 +128,9 @@ static void report_member(struct state *s, const char *op, const struct pb_membe
 {
     AUTO(buf_fini) struct buf urls = {0};
     report(s, &(struct state_change){.op = slice_str(op),
-                               .member = m->id,
-                               .name = m->name,
-                               .detail = join_urls(m->peer_urls, m->peer_urls_n, &urls)});
+                                     .member = m->id,
+                                     .name = m->name,
+                                     .detail = join_urls(m->peer_urls, m->peer_urls_n, &urls)});
 }
 
 static void report_member_change(struct state *s, const struct raft_request *r, struct arena *a)
@@ -163,9 +164,9 @@ static void report_publication(struct state *s, struct slice body, struct arena 
     decode(&wire_cluster_member_attr_set_request, body, a, &m);
     const struct pb_attributes *said = m.member_attributes;
     if (said)
-        report(s, &(struct state_change){OP("member-publish"), .member = m.member_id, .name = said->name,
-                                   .detail =
-                                       join_urls(said->client_urls, said->client_urls_n, &urls)});
+        report(s, &(struct state_change){
+                      OP("member-publish"), .member = m.member_id, .name = said->name,
+                      .detail = join_urls(said->client_urls, said->client_urls_n, &urls)});
 }
 
 static void report_alarm(struct state *s, struct slice body, struct arena *a)
@@ -176,7 +177,8 @@ static void report_alarm(struct state *s, struct slice body, struct arena *a)
     const char *alarm = m.alarm == PB_ALARM_TYPE_NOSPACE   ? "NOSPACE"
                         : m.alarm == PB_ALARM_TYPE_CORRUPT ? "CORRUPT"
                                                            : "UNKNOWN";
-    report(s, &(struct state_change){slice_str(op), .member = m.member_id, .detail = slice_str(alarm)});
+    report(s, &(struct state_change){slice_str(op), .member = m.member_id,
+                                     .detail = slice_str(alarm)});
 }
 
 /* The line names who is audited from now on, so that a reader can tell when auditing stopped. */
@@ -299,15 +301,15 @@ void changes_end_entry(struct state *s, const struct raft_request *r, enum etcd_
 void changes_put(struct state *s, struct slice key, size_t size, int64_t lease)
 {
     if (s->changes.audited)
-        report(s, &(struct state_change){OP("put"), .key = key, .lease = (uint64_t)lease, .size = size,
-                                   .has_size = true});
+        report(s, &(struct state_change){OP("put"), .key = key, .lease = (uint64_t)lease,
+                                         .size = size, .has_size = true});
 }
 
 void changes_delete(struct state *s, const struct pb_delete_range_request *r, int64_t deleted)
 {
     if (s->changes.audited && deleted > 0)
         report(s, &(struct state_change){OP("delete"), .key = r->key, .range_end = r->range_end,
-                                   .count = r->range_end.n > 0 ? (uint64_t)deleted : 0});
+                                         .count = r->range_end.n > 0 ? (uint64_t)deleted : 0});
 }
 
 void changes_end_lease(struct state *s, const struct lease *l, bool expired,
@@ -321,9 +323,9 @@ void changes_end_lease(struct state *s, const struct lease *l, bool expired,
     if (!s->changes.audited && !for_owner)
         return;
     struct state_change c = {.op = slice_str(expired ? "lease-expire" : "lease-revoke"),
-                       .name = owner,
-                       .lease = (uint64_t)l->id,
-                       .count = n};
+                             .name = owner,
+                             .lease = (uint64_t)l->id,
+                             .count = n};
     report(s, &c);
     c.op = slice_str(expired ? "expire" : "delete");
     c.count = 0;
@@ -354,18 +356,18 @@ void changes_v2(struct state *s, const struct v2_request *r, const struct v2_out
         return;
     if (r->root == V2_ADMIN) {
         report(s, &(struct state_change){slice_str(deletes ? "v2-auth-delete" : "v2-auth-put"),
-                                   .name = r->path});
+                                         .name = r->path});
         return;
     }
     if (!s->changes.audited)
         return;
     struct state_change c = {.op = slice_str(deletes      ? "v2-delete"
-                                       : r->refresh ? "v2-refresh"
-                                                    : "v2-put"),
-                       .key = r->path,
-                       .size = r->value.n,
-                       .has_size = !deletes && !r->refresh && !r->dir,
-                       .dir = r->dir || (deletes && r->recursive)};
+                                             : r->refresh ? "v2-refresh"
+                                                          : "v2-put"),
+                             .key = r->path,
+                             .size = r->value.n,
+                             .has_size = !deletes && !r->refresh && !r->dir,
+                             .dir = r->dir || (deletes && r->recursive)};
     if (r->method == V2_POST) { /* the new node is named after the index */
         buf_append_slice(&created, r->path);
         buf_printf(&created, "/%020" PRIu64, outcome->index);
@@ -381,7 +383,9 @@ void changes_seal(struct state *s)
     if (!s->changes.observer)
         return;
     s->changes.observer->seal(s->changes.observer);
-    kv_flush_add(&s->flush.batch, (struct storage_op){TABLE_META, STORAGE_PUT, SLICE_LIT(META_AUDIT),
+    kv_flush_add(&s->flush.batch, (struct storage_op){TABLE_META,
+                                                      STORAGE_PUT,
+                                                      SLICE_LIT(META_AUDIT),
                                                       {s->changes.row, CHANGES_ROW_BYTES}});
 }
 

@@ -161,7 +161,8 @@ static enum rc begin_again(struct audit_file *f, struct err *err)
     if (strcmp(tail.end.hash, was.hash) == 0)
         return RC_OK; /* no line is missing at the end, and verification checks the others */
     uint64_t next = audit_position_next_index(tail.end.at);
-    marker.change = (struct state_change){SLICE_LIT(AUDIT_GAP), .detail = SLICE_LIT("file-changed")};
+    marker.change =
+        (struct state_change){SLICE_LIT(AUDIT_GAP), .detail = SLICE_LIT("file-changed")};
     marker.from = next <= was.at.index + 1 ? next : 0;
     err_set(&f->warning, RC_CORRUPT, "another program has changed the audit log");
     return audit_file_mark(f, marker, err);

@@ -32,7 +32,6 @@ struct audit_log {
     size_t submitted_bytes;
     uint64_t covered; /* see audit_resume */
     bool started;
-    bool advised;
 };
 
 struct write_job {
@@ -232,14 +231,6 @@ enum rc audit_log_opened(struct audit_log *a, struct member *m, struct err *err)
     if (!a)
         return RC_OK;
     struct state *s = member_state(m);
-    if (!a->advised && !changes_audit_anybody(s))
-        log_warn(a->env->log, "audit.nobody_audited", "path", STR(a->file.path), "what",
-                 STR("no user is audited, so the audit log records changes of users, roles and "
-                     "members, but no changes of keys"),
-                 "fix",
-                 STR("add `audit: true` to the access file, for one user or at the top for "
-                     "everybody, and run: moat access apply access.yaml"));
-    a->advised = true;
     submit(a, false);
     worker_drain(a->env->workers, QUEUE_STORE);
     if (a->observer.failure.rc != RC_OK)
@@ -254,6 +245,17 @@ enum rc audit_log_opened(struct audit_log *a, struct member *m, struct err *err)
         .change = {SLICE_LIT(AUDIT_GAP), .detail = SLICE_LIT("other-data")}};
     audit_warn_of_gap(&a->file, &gap);
     return audit_file_mark(&a->file, gap, err);
+}
+
+void audit_log_advise(const struct audit_log *a, const struct state *s)
+{
+    if (a && !changes_audit_anybody(s))
+        log_warn(a->env->log, "audit.nobody_audited", "path", STR(a->file.path), "what",
+                 STR("no user is audited, so the audit log records changes of users, roles and "
+                     "members, but no changes of keys"),
+                 "fix",
+                 STR("add `audit: true` to the access file, for one user or at the top for "
+                     "everybody, and run: moat access apply access.yaml"));
 }
 
 void audit_log_pause(struct audit_log *a, uint64_t applied)

@@ -26,9 +26,11 @@ void audit_log_close(struct audit_log *a);
 
 /* Return the value for member_options.changes. One log can serve several members in turn. */
 struct changes_observer *audit_log_observer(struct audit_log *a);
-/* Call this after member_open. It warns if nobody is audited, and writes a gap marker if the file
- * has lines of entries that the member's WAL never had. */
+/* Call this after member_open. It writes a gap marker if the file has lines of entries that the
+ * member's WAL never had. */
 MUST_USE enum rc audit_log_opened(struct audit_log *a, struct member *m, struct err *err);
+/* Warn if nobody is audited. Call this once, when the member has caught up. */
+void audit_log_advise(const struct audit_log *a, const struct state *s);
 /* Make all lines durable before the database is replaced by a snapshot. Blocks. `applied` is the
  * last entry that the member has applied. */
 void audit_log_pause(struct audit_log *a, uint64_t applied);

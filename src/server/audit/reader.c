@@ -141,8 +141,8 @@ static enum rc take_unfinished_line(struct audit_reader *r, struct slice line,
     bool is_whole = false;
     if (chain_log_split_line(text, &(struct slice){0}, &json))
         is_whole = audit_record_decode(json, &r->arena, out) == RC_OK ||
-                   (json.n > 0 && audit_record_decode(slice_of(json.p, json.n - 1), &r->arena,
-                                                      out) == RC_OK);
+                   (json.n > 0 &&
+                    audit_record_decode(slice_of(json.p, json.n - 1), &r->arena, out) == RC_OK);
     if (is_whole || text.n == 0 || r->records == 0)
         return take_line(r, line, out, err);
     report(r, r->line + 1,

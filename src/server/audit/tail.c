@@ -114,9 +114,10 @@ static enum rc read_lines(int fd, const struct audit_checkpoint *known, uint64_t
     if (!is_record)
         return RC_FOREIGN;
     /* The log was rotated after the last batch. */
-    t->continues = known && follows && t->cluster == known->cluster && t->member == known->member &&
-                   audit_position_next_index(t->end.at) >= audit_position_next_index(known->end.at) &&
-                   t->end.at.index >= known->end.at.index;
+    t->continues =
+        known && follows && t->cluster == known->cluster && t->member == known->member &&
+        audit_position_next_index(t->end.at) >= audit_position_next_index(known->end.at) &&
+        t->end.at.index >= known->end.at.index;
     if (!t->continues) {
         off_t whole = chain_log_line_start(fd, (off_t)size);
         off_t last = whole > 0 ? chain_log_line_start(fd, whole - 1) : -1;

@@ -1,4 +1,5 @@
-/* api_options - translates the server's configuration into the options of the client services and of the member. */
+/* api_options - translates the server's configuration into the options of the client services and
+ * of the member. */
 #ifndef MOAT_SERVER_RUN_API_OPTIONS_H
 #define MOAT_SERVER_RUN_API_OPTIONS_H
 

@@ -106,8 +106,10 @@ static void announce_progress(struct server *s)
         s->published = true;
         announce_published(&a, s->env->log);
     }
-    if (!s->ready)
+    if (!s->ready) {
+        audit_log_advise(s->audit, member_state(s->member));
         announce_ready(&a, s->env->log);
+    }
     s->ready = true;
 }
 
@@ -254,24 +256,24 @@ static enum rc open_member(struct server *s, struct err *err)
     const struct conf *c = s->conf;
     struct bootstrap plan;
     bootstrap_plan(c, &plan);
-    struct member_options opt = {
-        .env = s->env,
-        .address = s->id.address,
-        .log_dir = s->dir.wal,
-        .alone = c->force_new_cluster && !s->peer_transport.received, /* not at an install */
-        .raises_new_cluster = true,
-        .changes = audit_log_observer(s->audit),
-        .storage_name = s->dir.db,
-        .client_urls = s->client_urls,
-        .beginning = plan.servers ? &plan.beginning : NULL,
-        .joins = plan.joins || s->first_start.undiscovered,
-        .arg = s,
-        .open_storage = open_storage,
-        .loaded = loaded,
-        .wake = on_peer_output,
-        .on_snapshot = on_snapshot,
-        .on_removed = on_removed,
-        .on_stop = on_stop};
+    struct member_options opt = {.env = s->env,
+                                 .address = s->id.address,
+                                 .log_dir = s->dir.wal,
+                                 .alone = c->force_new_cluster &&
+                                          !s->peer_transport.received, /* not at an install */
+                                 .raises_new_cluster = true,
+                                 .changes = audit_log_observer(s->audit),
+                                 .storage_name = s->dir.db,
+                                 .client_urls = s->client_urls,
+                                 .beginning = plan.servers ? &plan.beginning : NULL,
+                                 .joins = plan.joins || s->first_start.undiscovered,
+                                 .arg = s,
+                                 .open_storage = open_storage,
+                                 .loaded = loaded,
+                                 .wake = on_peer_output,
+                                 .on_snapshot = on_snapshot,
+                                 .on_removed = on_removed,
+                                 .on_stop = on_stop};
     member_options_from_conf(c, &opt);
     enum rc rc = member_open(&opt, &s->member, err);
     bootstrap_fini(&plan);

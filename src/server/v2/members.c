@@ -278,8 +278,10 @@ static void propose(struct member_read *read, enum rc rc)
         refuse_change(c, why.error, why.explain);
         return;
     }
-    const struct member_request r = {
-        .field = c->field, .body = buf_slice(&request), .author = v2_login_user(c->call), .origin = c->call->origin};
+    const struct member_request r = {.field = c->field,
+                                     .body = buf_slice(&request),
+                                     .author = v2_login_user(c->call),
+                                     .origin = c->call->origin};
     c->proposal.ops = &ops;
     (void)member_propose(a->member, &c->proposal, &r);
 }

@@ -115,7 +115,8 @@ static void raise_now(struct api *a, struct rpc_call *call, void *request)
             .proposal.ops = &ops, .api = a, .call = call, .level = (unsigned)wanted->level};
         struct auth_who who;
         bool known = access_caller(a, call, &who) == ETCD_OK;
-        (void)member_raise_level(a->member, &r->proposal, r->level, known ? who.user : (struct slice){0});
+        (void)member_raise_level(a->member, &r->proposal, r->level,
+                                 known ? who.user : (struct slice){0});
     }
 }
 

@@ -172,11 +172,12 @@ static void propose(struct write *w, const struct auth_who *who, uint32_t field,
 {
     struct auth_who caller = {0};
     /* A login is not a change, and the token that it may carry must not be renewed. */
-    bool names_caller = !who && field != RAFT_REQUEST_AUTHENTICATE && access_caller(w->api, w->call, &caller) == ETCD_OK;
+    bool names_caller = !who && field != RAFT_REQUEST_AUTHENTICATE &&
+                        access_caller(w->api, w->call, &caller) == ETCD_OK;
     const struct member_request r = {.field = field,
                                      .body = request,
                                      .who = who,
- .author = names_caller ? caller.user : (struct slice){0},
+                                     .author = names_caller ? caller.user : (struct slice){0},
                                      .new_bytes = new_bytes,
                                      .deletes = deletes,
                                      .origin = rpc_call_origin(w->call)};

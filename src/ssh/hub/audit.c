@@ -61,7 +61,8 @@ static enum rc resume(struct audit *a, struct err *err)
     off_t size = lseek(a->fd, 0, SEEK_END);
     off_t whole = chain_log_line_start(a->fd, size);
     if (whole < 0 || (whole < size && ftruncate(a->fd, whole) != 0) ||
-        (whole > 0 && pread(a->fd, a->hash, CHAIN_LOG_HASH_LEN, chain_log_line_start(a->fd, whole - 1)) < 0))
+        (whole > 0 &&
+         pread(a->fd, a->hash, CHAIN_LOG_HASH_LEN, chain_log_line_start(a->fd, whole - 1)) < 0))
         return unusable(a, err);
     a->torn_bytes = (uint64_t)(size - whole);
     if (a->torn_bytes > 0)

@@ -60,7 +60,8 @@ static void test_a_file_cut_at_any_byte_has_no_bad_line(void **state)
     struct audit_end ends[SAMPLE_LINES];
     sample_make(&text, ends);
     for (size_t n = 1, whole = 0; n <= text.n; n++) {
-        whole += whole < SAMPLE_LINES && n + 1 == ends[whole].size; /* only the newline is missing */
+        whole +=
+            whole < SAMPLE_LINES && n + 1 == ends[whole].size; /* only the newline is missing */
         struct outcome o = read_all(slice_of(text.p, n));
         assert_int_equal(o.rc, whole > 0 ? RC_END : RC_FOREIGN);
         assert_int_equal(o.records, whole);
