@@ -135,6 +135,8 @@ static const char *cause_of(const struct yml_error *e, struct slice line)
 {
     if (slice_has_prefix(line, SLICE_LIT("<<<<<<<")) || slice_has_prefix(line, SLICE_LIT("=====")))
         return "the file has a merge conflict; resolve it, and remove the markers";
+    if (slice_has_prefix(line, SLICE_LIT("```")))
+        return "the line is a Markdown code fence; remove it";
     if (is_indented_with_tab(line))
         return "the line is indented with a tab, which YAML does not allow; indent with spaces";
     if (strstr(e->context, "scanning an alias"))
@@ -145,7 +147,7 @@ static const char *cause_of(const struct yml_error *e, struct slice line)
         return "no earlier line defines this alias with &NAME; if the value is a pattern, put it "
                "in "
                "quotes";
-    if (strstr(e->problem, "duplicate anchor") || strstr(e->context, "duplicate anchor"))
+    if (strstr(e->context, "duplicate anchor"))
         return "an earlier line defines an anchor with the same name; rename one of them";
     if (has_curly_quote(line))
         return "the line has typographic quotation marks; replace them with straight ones (')";
@@ -184,14 +186,9 @@ static const struct yml_node *parse(struct reader *r, struct slice text)
 {
     AUTO(yml_fini) struct yml_reader yaml;
     const struct yml_node *root = NULL;
-    struct yml_position at;
     yml_init(&yaml, text);
     if (!yml_check(text, ACCESS_FILE_DEPTH_MAX, &yaml.error) || !yml_read(&yaml, &root))
         fail_syntax(r, text, &yaml.error);
-    else if (yml_find_tag(text, &at)) /* ignoring the tag in "! /secret" would grant the key */
-        reader_fail(r, at,
-                    "YAML reads ! as a tag, which an access file does not use; there are no "
-                    "denials, so list only what is allowed, and quote a key that begins with !");
     else if (!root || reader_is_null(root))
         reader_fail(r, (struct yml_position){1, 1},
                     "the file is empty; it needs at least `users:` (to write one from a cluster, "

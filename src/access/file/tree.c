@@ -141,6 +141,10 @@ static struct yml_node *copy_of(struct arena *a, const struct yml_node *node)
 static const struct yml_node *expand(struct reader *r, const struct yml_node *node, unsigned depth)
 {
     struct yml_node *copy = NULL;
+    if (node->tagged) /* ignoring the tag in "! /secret" would grant the key */
+        reader_fail(r, node->at,
+                    "YAML reads ! as a tag, which an access file does not use; there are no "
+                    "denials, so list only what is allowed, and quote a key that begins with !");
     if (!charge(r, node, depth))
         return node;
     for (size_t i = 0; i < node->n && !r->failed; i++) {

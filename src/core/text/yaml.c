@@ -1,8 +1,10 @@
 #include "core/text/yaml.h"
 
+#include "core/base/buf.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 
+#include <search.h>
 #include <yaml.h>
 
 static struct yml_position position_of(yaml_mark_t mark)
@@ -36,49 +38,134 @@ void yml_fini(struct yml_reader *r)
     arena_fini(&r->arena);
 }
 
-/* libyaml refers to a node by its number, counted from 1. */
-static struct yml_node convert(const yaml_node_t *from, const struct yml_node *all, struct arena *a)
+/* Trees are built from libyaml's events, because its own loader searches a list for each anchor and
+ * alias, which takes quadratic time. The errors are those of that loader. */
+struct builder {
+    struct yml_reader *reader;
+    struct buf nodes; /* pointers: each open collection, followed by its children so far */
+    struct buf open;  /* for each open collection, its index in `nodes` */
+    void *anchors;    /* a search tree of struct anchor */
+};
+
+struct anchor {
+    const char *name;
+    struct yml_node *node;
+};
+
+static int compare_anchors(const void *a, const void *b)
 {
-    struct yml_node to = {.at = position_of(from->start_mark),
-                          .end_line = position_of(from->end_mark).line,
-                          .text = SLICE_LIT("")};
-    if (from->type == YAML_SCALAR_NODE) {
-        to.plain = from->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
-        to.double_quoted = from->data.scalar.style == YAML_DOUBLE_QUOTED_SCALAR_STYLE;
-        struct slice text = slice_of(from->data.scalar.value, from->data.scalar.length);
-        to.text = slice_of(arena_string(a, text), text.n);
-    } else if (from->type == YAML_SEQUENCE_NODE) {
-        const yaml_node_item_t *items = from->data.sequence.items.start;
-        to.kind = YML_SEQUENCE;
-        to.n = (size_t)(from->data.sequence.items.top - items);
-        to.values = arena_alloc(a, to.n * sizeof(void *));
-        for (size_t i = 0; i < to.n; i++)
-            to.values[i] = &all[items[i] - 1];
+    return strcmp(((const struct anchor *)a)->name, ((const struct anchor *)b)->name);
+}
+
+static void keep(void *anchor)
+{
+    (void)anchor; /* the arena owns it */
+}
+
+static void builder_fini(struct builder *b)
+{
+    buf_fini(&b->nodes);
+    buf_fini(&b->open);
+    tdestroy(b->anchors, keep);
+}
+
+static bool add_anchor(struct builder *b, const yaml_char_t *name, struct yml_node *node)
+{
+    struct arena *a = &b->reader->arena;
+    struct anchor *anchor = arena_alloc(a, sizeof(*anchor));
+    *anchor = (struct anchor){arena_string(a, slice_str((const char *)name)), node};
+    struct anchor **found = tsearch(anchor, &b->anchors, compare_anchors);
+    must(found);
+    if (*found != anchor)
+        b->reader->error = (struct yml_error){YML_SYNTAX, node->at, .problem = "second occurrence",
+                                              .context = "found duplicate anchor; first occurrence",
+                                              .context_line = (*found)->node->at.line};
+    return *found == anchor;
+}
+
+static bool add_alias(struct builder *b, const yaml_event_t *e)
+{
+    const struct anchor wanted = {(const char *)e->data.alias.anchor};
+    struct anchor **found = tfind(&wanted, &b->anchors, compare_anchors);
+    if (found)
+        buf_append(&b->nodes, &(*found)->node, sizeof(void *));
+    else
+        b->reader->error =
+            (struct yml_error){YML_SYNTAX, position_of(e->start_mark),
+                               .problem = "found undefined alias", .context = "", .context_line = 1};
+    return found != NULL;
+}
+
+static bool add_node(struct builder *b, const yaml_event_t *e)
+{
+    struct yml_node *node = arena_alloc(&b->reader->arena, sizeof(*node));
+    const yaml_char_t *anchor = NULL;
+    *node = (struct yml_node){.at = position_of(e->start_mark),
+                              .end_line = position_of(e->end_mark).line,
+                              .text = SLICE_LIT("")};
+    if (e->type == YAML_SCALAR_EVENT) {
+        struct slice text = slice_of(e->data.scalar.value, e->data.scalar.length);
+        node->text = slice_of(arena_string(&b->reader->arena, text), text.n);
+        node->plain = e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+        node->double_quoted = e->data.scalar.style == YAML_DOUBLE_QUOTED_SCALAR_STYLE;
+        node->tagged = e->data.scalar.tag != NULL;
+        anchor = e->data.scalar.anchor;
     } else {
-        const yaml_node_pair_t *pairs = from->data.mapping.pairs.start;
-        to.kind = YML_MAPPING;
-        to.n = (size_t)(from->data.mapping.pairs.top - pairs);
-        to.keys = arena_alloc(a, to.n * sizeof(void *));
-        to.values = arena_alloc(a, to.n * sizeof(void *));
-        for (size_t i = 0; i < to.n; i++) {
-            to.keys[i] = &all[pairs[i].key - 1];
-            to.values[i] = &all[pairs[i].value - 1];
-        }
+        bool is_list = e->type == YAML_SEQUENCE_START_EVENT;
+        node->kind = is_list ? YML_SEQUENCE : YML_MAPPING;
+        node->tagged = (is_list ? e->data.sequence_start.tag : e->data.mapping_start.tag) != NULL;
+        anchor = is_list ? e->data.sequence_start.anchor : e->data.mapping_start.anchor;
+        buf_append(&b->open, &(size_t){b->nodes.n / sizeof(void *)}, sizeof(size_t));
     }
-    return to;
+    buf_append(&b->nodes, &node, sizeof(void *));
+    return !anchor || add_anchor(b, anchor, node);
+}
+
+static void end_collection(struct builder *b, const yaml_event_t *e)
+{
+    struct yml_node **nodes = (void *)b->nodes.p;
+    size_t at;
+    must(b->open.n > 0);
+    b->open.n -= sizeof(at);
+    memcpy(&at, b->open.p + b->open.n, sizeof(at));
+    struct yml_node *node = nodes[at++];
+    size_t step = node->kind == YML_MAPPING ? 2 : 1;
+    node->end_line = position_of(e->end_mark).line;
+    node->n = (b->nodes.n / sizeof(void *) - at) / step;
+    node->values = arena_alloc(&b->reader->arena, node->n * sizeof(void *));
+    if (node->kind == YML_MAPPING)
+        node->keys = arena_alloc(&b->reader->arena, node->n * sizeof(void *));
+    for (size_t i = 0; i < node->n; i++) {
+        node->values[i] = nodes[at + step * i + step - 1];
+        if (node->kind == YML_MAPPING)
+            node->keys[i] = nodes[at + step * i];
+    }
+    b->nodes.n = at * sizeof(void *);
+}
+
+static bool add_event(struct builder *b, const yaml_event_t *e)
+{
+    if (e->type == YAML_SCALAR_EVENT || e->type == YAML_SEQUENCE_START_EVENT ||
+        e->type == YAML_MAPPING_START_EVENT)
+        return add_node(b, e);
+    if (e->type == YAML_SEQUENCE_END_EVENT || e->type == YAML_MAPPING_END_EVENT)
+        end_collection(b, e);
+    return e->type != YAML_ALIAS_EVENT || add_alias(b, e);
 }
 
 bool yml_read(struct yml_reader *r, const struct yml_node **root)
 {
-    yaml_document_t doc;
-    if (!yaml_parser_load(r->parser, &doc))
-        return fail(r->parser, &r->error);
-    size_t n = (size_t)(doc.nodes.top - doc.nodes.start);
-    struct yml_node *all = n > 0 ? arena_alloc(&r->arena, n * sizeof(*all)) : NULL;
-    for (size_t i = 0; i < n; i++)
-        all[i] = convert(&doc.nodes.start[i], all, &r->arena);
-    yaml_document_delete(&doc);
-    *root = all;
+    AUTO(builder_fini) struct builder b = {r};
+    for (bool more = true; more;) {
+        AUTO(yaml_event_delete) yaml_event_t e = {0};
+        if (!yaml_parser_parse(r->parser, &e))
+            return fail(r->parser, &r->error);
+        if (!add_event(&b, &e))
+            return false;
+        more = e.type != YAML_DOCUMENT_END_EVENT && e.type != YAML_STREAM_END_EVENT &&
+               e.type != YAML_NO_EVENT;
+    }
+    *root = b.nodes.n > 0 ? *(const struct yml_node **)(void *)b.nodes.p : NULL;
     return true;
 }
 
@@ -103,19 +190,4 @@ bool yml_check(struct slice text, int depth_max, struct yml_error *error)
         }
     }
     return true;
-}
-
-bool yml_find_tag(struct slice text, struct yml_position *at)
-{
-    AUTO(yml_fini) struct yml_reader r;
-    yml_init(&r, text);
-    for (bool more = slice_has_byte(text, '!'); more;) {
-        AUTO(yaml_token_delete) yaml_token_t token = {0};
-        more = yaml_parser_scan(r.parser, &token) && token.type != YAML_STREAM_END_TOKEN;
-        if (token.type == YAML_TAG_TOKEN) {
-            *at = position_of(token.start_mark);
-            return true;
-        }
-    }
-    return false;
 }

@@ -17,6 +17,7 @@ struct yml_node {
     enum { YML_SCALAR, YML_SEQUENCE, YML_MAPPING } kind;
     bool plain;         /* a scalar without quotation marks that is not a block */
     bool double_quoted; /* a scalar in the only style that has escapes */
+    bool tagged; /* it has a tag, such as !name; the tag itself is not kept */
     struct yml_position at;
     unsigned end_line;
     struct slice text;              /* a scalar's text, followed by a NUL; empty for other kinds */
@@ -49,8 +50,5 @@ MUST_USE bool yml_read(struct yml_reader *r, const struct yml_node **root);
 /* Check that text is at most one document, with collections nested at most depth_max deep. This
  * builds no tree, and stops at the first error. */
 MUST_USE bool yml_check(struct slice text, int depth_max, struct yml_error *error);
-
-/* Return true if a node of valid YAML text has a tag, such as !name. The trees omit tags. */
-bool yml_find_tag(struct slice text, struct yml_position *at);
 
 #endif

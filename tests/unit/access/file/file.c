@@ -193,6 +193,8 @@ static const char *const mistakes[][2] = {
     {ANN("limits: {writes: 50}"), "write 50/s"},
     {ANN("limits: {writes: 50/m}"), "per second"},
     {"users: &u\n  ann: *u\n", "an alias refers to the value that contains it"},
+    {"```yaml\n" ANN("") "```\n", "f:1:1: the line is a Markdown code fence"},
+    {ANN("read: &a /a, write: &a /b"), "an anchor with the same name"},
     {"[[[[[[[[[[[[[[[[[[[[", "nested too deeply"},
     {TEST("user: an, can: root"),
      "f:4:12: the test names the unknown user \"an\"; did you mean \"ann\"?"},

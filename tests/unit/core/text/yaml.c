@@ -35,6 +35,22 @@ static void test_an_alias_is_the_node_of_its_anchor(void **state)
     assert_ptr_equal(root->values[0], root);
 }
 
+static void test_an_anchor_is_defined_once_and_for_one_document(void **state)
+{
+    (void)state;
+    AUTO(yml_fini) struct yml_reader twice;
+    AUTO(yml_fini) struct yml_reader later;
+    const struct yml_node *root = NULL;
+    yml_init(&twice, SLICE_LIT("- &a x\n- &a y\n"));
+    assert_false(yml_read(&twice, &root));
+    assert_true(twice.error.at.line == 2 && twice.error.context_line == 1);
+    yml_init(&later, SLICE_LIT("[&a ! x, *a, \"y\"]\n---\n*a\n"));
+    assert_true(yml_read(&later, &root));
+    assert_true(root->values[1]->tagged && !root->tagged && root->values[2]->double_quoted);
+    assert_false(yml_read(&later, &root));
+    assert_string_equal(later.error.problem, "found undefined alias");
+}
+
 static void test_documents_are_read_one_at_a_time(void **state)
 {
     (void)state;
@@ -70,6 +86,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_nodes_have_kinds_texts_and_positions),
         cmocka_unit_test(test_an_alias_is_the_node_of_its_anchor),
+        cmocka_unit_test(test_an_anchor_is_defined_once_and_for_one_document),
         cmocka_unit_test(test_documents_are_read_one_at_a_time),
         cmocka_unit_test(test_the_check_reports_the_first_error),
     };
