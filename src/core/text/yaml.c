@@ -90,9 +90,9 @@ static bool add_alias(struct builder *b, const yaml_event_t *e)
     if (found)
         buf_append(&b->nodes, &(*found)->node, sizeof(void *));
     else
-        b->reader->error =
-            (struct yml_error){YML_SYNTAX, position_of(e->start_mark),
-                               .problem = "found undefined alias", .context = "", .context_line = 1};
+        b->reader->error = (struct yml_error){YML_SYNTAX, position_of(e->start_mark),
+                                              .problem = "found undefined alias", .context = "",
+                                              .context_line = 1};
     return found != NULL;
 }
 
