@@ -232,11 +232,12 @@ static void collect_or_repeat(struct target *t, struct question *q)
 
 /* ---- A run ---- */
 
-static struct fetch_request *fetch(struct target *t, const char *path)
+static struct fetch_request *fetch(struct target *t, const char *path, struct slice token)
 {
     return fetch_request_new(t->shared->loop, &t->at,
                              &(struct fetch_request_options){.method = "GET",
                                                              .target = slice_str(path),
+ .authorization = token,
                                                              .response_max = FETCH_GET_MAX,
                                                              .tls = t->shared->page_tls,
                                                              .kept = &t->idle_pages});
@@ -244,16 +245,24 @@ static struct fetch_request *fetch(struct target *t, const char *path)
 
 void target_fetch_metrics(struct target *t)
 {
-    if (t->page || !t->connected)
+    struct slice token = {0};
+    /* A cluster with tenants shows its metrics only to users. */
+    if (t->page && t->page->rc == RC_OK && t->page->status == 401 && !t->page_with_token &&
+        target_is_trusted(t))
+        token = t->token.n > 0 ? buf_slice(&t->token) : t->shared->opt->token;
+    if ((t->page && token.n == 0) || !t->connected)
         return;
+    fetch_request_free(t->page);
+    t->page_with_token = token.n > 0;
+    t->page_took_ns = 0;
     t->page_sent_ns = blocking_now_ns();
-    t->page = fetch(t, "/metrics");
+    t->page = fetch(t, "/metrics", token);
 }
 
 void target_fetch_v2(struct target *t)
 {
     if (!t->v2_page && t->connected)
-        t->v2_page = fetch(t, "/v2/keys/moat-doctor");
+        t->v2_page = fetch(t, "/v2/keys/moat-doctor", (struct slice){0});
 }
 
 void target_advance(struct target *t)

@@ -129,7 +129,9 @@ bool v2_rights_key(const struct v2_call *call, bool recursive)
 {
     if (!v2_rights_auth_enabled(call->api))
         return true;
-    return !v2_rights_is_closed(call->api) && (roles_allow(call, recursive) || is_v3_root(call));
+    bool by_roles = !limits_has_tenants(call->api->state);
+    return !v2_rights_is_closed(call->api) &&
+           ((by_roles && roles_allow(call, recursive)) || is_v3_root(call));
 }
 
 /* ---- Refusals ---- */
@@ -156,6 +158,10 @@ static bool deny_request(struct v2_call *call, const char *needs, const char *ex
 
 bool v2_rights_admit(struct v2_call *call, bool opens)
 {
+    if (limits_has_tenants(call->api->state) && !is_v3_root(call))
+        return deny_request(call, "v3's root",
+                            "this cluster has tenants, so only a v3 user with the root role may "
+                            "use the v2 API");
     if (!v2_rights_is_closed(call->api) || (opens && is_v3_root(call)))
         return true;
     v2_call_refuse(call, 401, NO_RIGHTS, V2_RIGHTS_CLOSED, true);
@@ -184,7 +190,7 @@ bool v2_rights_changed(struct v2_api *v2)
 {
     const struct auth *auth = state_auth(v2->api->state);
     uint64_t of_v2 = v2_admin_index(state_v2(v2->api->state));
-    uint64_t of_v3 = auth_is_enabled(auth) ? auth_revision(auth) + 1 : 0;
+    uint64_t of_v3 = auth_is_enabled(auth) ? limits_generation(v2->api->state) : 0;
     bool changed = of_v2 != v2->rights_seen.v2 || of_v3 != v2->rights_seen.v3;
     v2->rights_seen.v2 = of_v2;
     v2->rights_seen.v3 = of_v3;

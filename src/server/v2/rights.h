@@ -6,7 +6,8 @@
  *
  * While v3 authentication is on, the v2 API is "closed" (blocked) until a v3 root user "opens" it
  * by enabling v2 authentication. A v3 root user then also has root permission in v2, but a v2 root
- * user has none in v3. The v3 rules decide who may see or change the cluster's members. */
+ * user has none in v3. The v3 rules decide who may see or change the cluster's members.
+ * With `tenants` (db/state/limits.h), only a v3 root user is served, because v2 has no limits. */
 #ifndef MOAT_SERVER_V2_RIGHTS_H
 #define MOAT_SERVER_V2_RIGHTS_H
 

@@ -201,6 +201,20 @@ enum etcd_error access_to_lease(struct api *a, struct rpc_call *call, enum auth_
     return e;
 }
 
+bool access_allows_lease(struct api *a, struct rpc_call *call, const struct lease *l)
+{
+    struct auth_denial why = {0};
+    struct auth_who who;
+    if (!limits_has_tenants(a->state))
+        return true;
+    enum etcd_error e = access_caller(a, call, &who);
+    if (e == ETCD_OK)
+        e = auth_may_know_lease(state_auth(a->state), &who, l, &why);
+    if (e != ETCD_OK)
+        access_deny(a, call, e, &why);
+    return e == ETCD_OK;
+}
+
 bool access_allows_txn(struct api *a, struct rpc_call *call, const struct pb_txn_request *r)
 {
     struct auth_denial why = {0};
@@ -217,12 +231,29 @@ bool access_allows_txn(struct api *a, struct rpc_call *call, const struct pb_txn
 
 /* ---- Methods ---- */
 
-static enum auth_need need_of(struct rpc_call *call, struct slice message)
+static bool is_method(const struct rpc_call *call, enum wire_method_id id)
+{
+    return call->method->spec == &wire_methods[id];
+}
+
+/* With `tenants`, a method that etcd opens to everybody is only for users. The exceptions are the
+ * login, the health checks, and the calls that are refused anyway without a permission on a key. A
+ * watch with an expired token is refused within its stream, where clients expect that. */
+static bool is_for_strangers(const struct rpc_call *call)
+{
+    return is_method(call, METHOD_PUT) || is_method(call, METHOD_RANGE) ||
+           is_method(call, METHOD_DELETE_RANGE) || is_method(call, METHOD_RANGE_STREAM) ||
+           (call->token.p && (is_method(call, METHOD_TXN) || is_method(call, METHOD_WATCH))) ||
+           is_method(call, METHOD_AUTHENTICATE) || is_method(call, METHOD_HEALTH_CHECK) ||
+           is_method(call, METHOD_HEALTH_LIST) || is_method(call, METHOD_HEALTH_WATCH);
+}
+
+static enum auth_need need_of(const struct api *a, struct rpc_call *call, struct slice message)
 {
     struct pb_alarm_request alarm;
     switch (call->method->spec->guard) {
     case WIRE_OPEN:
-        return AUTH_NOTHING;
+        return limits_has_tenants(a->state) && !is_for_strangers(call) ? AUTH_LOGIN : AUTH_NOTHING;
     case WIRE_LOGIN:
         return AUTH_LOGIN;
     case WIRE_LOGIN_READ:
@@ -275,7 +306,7 @@ bool access_admit(void *arg, struct rpc_call *call, struct slice message)
     }
     if (!auth_is_enabled(auth))
         return true;
-    enum auth_need need = need_of(call, message);
+    enum auth_need need = need_of(a, call, message);
     enum etcd_error e = need == AUTH_NOTHING ? ETCD_OK : access_caller(a, call, &who);
     if (e == ETCD_OK)
         e = auth_may(auth, &who, need, none, none, &why);

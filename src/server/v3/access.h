@@ -49,6 +49,8 @@ bool access_may(struct api *a, struct rpc_call *call, enum auth_need need, struc
  * return false. */
 MUST_USE bool access_allows(struct api *a, struct rpc_call *call, enum auth_need need,
                             struct slice key, struct slice range_end);
+/* Check only the owner of a lease (auth_may_know_lease), and answer a denial. l may be NULL. */
+MUST_USE bool access_allows_lease(struct api *a, struct rpc_call *call, const struct lease *l);
 MUST_USE bool access_allows_txn(struct api *a, struct rpc_call *call,
                                 const struct pb_txn_request *r);
 

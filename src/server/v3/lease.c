@@ -68,6 +68,8 @@ static void time_to_live_known(struct leader_rpc *ask, enum rc rc, int64_t left_
         rpc_fail_etcd(t->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED, NULL);
         return;
     }
+    if (!access_allows_lease(t->api, t->call, l)) /* it may have been granted meanwhile */
+        return;
     struct pb_response_header header = api_header(t->api);
     struct pb_lease_time_to_live_response out = {
         .header = &header, .id = t->request->id, .ttl = -1};
@@ -85,6 +87,8 @@ static void time_to_live_now(struct api *a, struct rpc_call *call, void *request
 {
     const struct pb_lease_time_to_live_request *r = request;
     struct lease *l = leases_find(state_leases(a->state), r->id);
+    if (!access_allows_lease(a, call, l))
+        return;
     enum etcd_error e = r->keys ? access_to_lease(a, call, AUTH_READ, l) : ETCD_OK;
     if (e != ETCD_OK) { /* etcd#15814 */
         access_deny(a, call, e, NULL);
@@ -118,19 +122,40 @@ static int compare_ends(const void *a, const void *b)
 }
 
 /* IDs and times in the arena: sorting a million of them takes a fifth of the time of sorting
- * pointers. */
-static struct pb_lease_status *list_by_end(const struct leases *all, struct arena *arena)
+ * pointers. An empty owner selects all leases. */
+static struct pb_lease_status *list_by_end(const struct leases *all, struct slice owner,
+                                           struct arena *arena, size_t *count)
 {
     size_t n = 0;
     struct listed *listed = mem_calloc(leases_count(all) + 1, sizeof(*listed));
     for (const struct lease *l = leases_after(all, NULL); l; l = leases_after(all, l))
-        listed[n++] = (struct listed){l->term.deadline_ns, l->id};
+        if (owner.n == 0 || slice_eq(lease_owner(l), owner))
+            listed[n++] = (struct listed){l->term.deadline_ns, l->id};
     qsort(listed, n, sizeof(*listed), compare_ends);
     struct pb_lease_status *out = arena_alloc(arena, (n + 1) * sizeof(*out));
     for (size_t i = 0; i < n; i++)
         out[i] = (struct pb_lease_status){.id = listed[i].id};
     free(listed);
+    *count = n;
     return out;
+}
+
+/* With `tenants`, a user other than root is shown only its own leases. Otherwise, as in etcd, the
+ * caller must be allowed to read the keys of all leases. */
+static enum etcd_error choose_owner(struct api *a, struct rpc_call *call, struct slice *owner)
+{
+    const struct leases *all = state_leases(a->state);
+    struct auth_who who;
+    enum etcd_error e = ETCD_OK;
+    if (limits_has_tenants(a->state) &&
+        !access_may(a, call, AUTH_ROOT, (struct slice){0}, (struct slice){0})) {
+        e = access_caller(a, call, &who);
+        *owner = who.user;
+        return e == ETCD_OK && who.user.n == 0 ? ETCD_USER_EMPTY : e;
+    }
+    for (struct lease *l = leases_after(all, NULL); l && e == ETCD_OK; l = leases_after(all, l))
+        e = access_to_lease(a, call, AUTH_READ, l);
+    return e;
 }
 
 /* Those that end first come first, as etcd has it. */
@@ -141,16 +166,15 @@ void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
     struct pb_lease_leases_request r;
     if (!api_decode(call, &wire_lease_leases_request, message, &r))
         return;
-    for (struct lease *l = leases_after(all, NULL); l; l = leases_after(all, l)) {
-        enum etcd_error e = access_to_lease(a, call, AUTH_READ, l);
-        if (e == ETCD_OK)
-            continue;
+    struct slice owner = {0};
+    enum etcd_error e = choose_owner(a, call, &owner);
+    if (e != ETCD_OK) {
         access_deny(a, call, e, NULL);
         return;
     }
     struct pb_response_header header = api_header(a);
-    struct pb_lease_leases_response out = {.header = &header, .leases_n = leases_count(all)};
-    out.leases = list_by_end(all, &call->arena);
+    struct pb_lease_leases_response out = {.header = &header};
+    out.leases = list_by_end(all, owner, &call->arena, &out.leases_n);
     if (api_has_room(a, call, wire_encoded_len(&wire_lease_leases_response, &out)))
         api_reply(call, &wire_lease_leases_response, &out);
 }

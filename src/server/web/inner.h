@@ -9,6 +9,10 @@
 void serve_health(void *arg, struct rpc_http_request *req);
 void serve_checks(void *arg, struct rpc_http_request *req); /* /livez, /readyz and their subpaths */
 void serve_metrics(void *arg, struct rpc_http_request *req);
+/* Call the handler, unless `tenants` is set and the caller is not a user. A route that calls this
+ * needs v2_gate_closed as its `closed` callback. */
+void serve_to_users(struct web *w, struct rpc_http_request *req,
+                    void (*serve)(void *arg, struct rpc_http_request *req));
 
 /* Return true if writes that need space are rejected, because of a full disk or a NOSPACE alarm. */
 bool health_lacks_space(const struct api *a);

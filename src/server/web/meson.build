@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'guard.c',
   'health.c',
   'metrics.c',
   'routes.c',

@@ -82,6 +82,16 @@ static void serve_vars(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
+static void serve_vars_to_users(void *arg, struct rpc_http_request *req)
+{
+    serve_to_users(arg, req, serve_vars);
+}
+
+static void serve_metrics_to_users(void *arg, struct rpc_http_request *req)
+{
+    serve_to_users(arg, req, serve_metrics);
+}
+
 /* An etcd that takes this member for one of its own. It logs what it makes of the answer, and tries
  * for ever. */
 static void serve_etcd(void *arg, struct rpc_http_request *req)
@@ -113,18 +123,25 @@ static const struct rpc_route peer_routes[] = {
     {"/version", serve_version, "GET"},
 };
 
-/* --listen-metrics-urls serves all but the last four, as in etcd. */
+/* clang-format off */
+#define HEALTH_ROUTES                                                           \
+    {"/health", serve_health, "GET", .closed = probe_closed},                   \
+    {"/livez", serve_checks, "GET"},                                            \
+    {"/livez/serializable_read", serve_checks, "GET"},                          \
+    {"/readyz", serve_checks, "GET", .closed = probe_closed},                   \
+    {"/readyz/data_corruption", serve_checks, "GET"},                           \
+    {"/readyz/linearizable_read", serve_checks, "GET", .closed = probe_closed}, \
+    {"/readyz/non_learner", serve_checks, "GET"},                               \
+    {"/readyz/serializable_read", serve_checks, "GET"}
+/* clang-format on */
+
+/* What --listen-metrics-urls serves, as in etcd. */
+static const struct rpc_route metrics_routes[] = {HEALTH_ROUTES, {"/metrics", serve_metrics}};
+
 const struct rpc_route web_routes[] = {
-    {"/health", serve_health, "GET", .closed = probe_closed},
-    {"/livez", serve_checks, "GET"},
-    {"/livez/serializable_read", serve_checks, "GET"},
-    {"/metrics", serve_metrics},
-    {"/readyz", serve_checks, "GET", .closed = probe_closed},
-    {"/readyz/data_corruption", serve_checks, "GET"},
-    {"/readyz/linearizable_read", serve_checks, "GET", .closed = probe_closed},
-    {"/readyz/non_learner", serve_checks, "GET"},
-    {"/readyz/serializable_read", serve_checks, "GET"},
-    {"/debug/vars", serve_vars},
+    HEALTH_ROUTES,
+    {"/metrics", serve_metrics_to_users, .closed = v2_gate_closed},
+    {"/debug/vars", serve_vars_to_users, .closed = v2_gate_closed},
     {"/new", serve_v2, .body_max = V2_TOKEN_BODY_MAX, .closed = v2_gate_closed, .classic = true},
     {"/v2/", serve_v2, .body_max = V2_CALL_BODY_MAX, .closed = v2_gate_closed,
      .drained = v2_gate_drained, .classic = true},
@@ -138,8 +155,8 @@ void web_init(struct web *w, struct api *api, struct v2_api *v2, const struct we
 {
     struct rpc_options rpc = {.env = api->opt.env, .arg = w, .budget = api->opt.budget};
     *w = (struct web){.opt = *opt, .api = api, .v2 = v2};
-    rpc.routes = web_routes;
-    rpc.route_count = ARRAY_LEN(web_routes) - 4;
+    rpc.routes = metrics_routes;
+    rpc.route_count = ARRAY_LEN(metrics_routes);
     w->metrics_rpc = rpc_server_new(&rpc);
     rpc.routes = peer_routes;
     rpc.route_count = ARRAY_LEN(peer_routes);

@@ -1,0 +1,117 @@
+"""`tenants: true`: leases have owners, and a caller without a user gets nothing."""
+
+import json
+
+import pb
+from harness import MOAT, check, free_port, has, run, same, test
+from limits import set_limits
+from tenancy import AUTH, DENIED, FLAGS, KV, LEASE, User, add_user, set_up
+from watching import Stream
+
+NO_USER = ("INVALID_ARGUMENT", "etcdserver: user name is empty")
+OBSERVE = "/v3electionpb.Election/Observe"
+
+
+def started(scratch, *flags):
+    server = scratch.server(*FLAGS, *flags)
+    server.start()
+    return server
+
+
+def status_of(url, *options):
+    return run(["curl", "-s", "-o/dev/null", "-w%{http_code}", *options, url])[1].decode()
+
+
+@test("only a lease's owner and root may revoke, renew, inspect or list it, or attach keys to it")
+def owners(scratch):
+    server = started(scratch)
+    root = set_up(server, tenants=True)
+    ann, bob = User(server, "ann"), User(server, "bob")
+    lease, other, roots = ann.grant(), bob.grant(), root.grant()
+    for path in ("LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive"):
+        same(bob.refused(LEASE + path, id=lease), DENIED, path)
+        same(bob.refused(LEASE + path, id=roots), DENIED, path)
+    same(bob.refused(KV + "Put", key=b"/bob/a", lease=lease), DENIED)
+    has(bob.explanation, 'user "bob" does not own the lease')
+    nested = {"txn": {"failure": [{"put": {"key": b"/bob/a", "lease": lease}}]}}
+    same(bob.refused(KV + "Txn", success=[nested]), DENIED)
+    has(bob.refused("/v3lockpb.Lock/Lock", name=b"/bob/lock", lease=lease)[1], DENIED[1])
+
+    ann.put(b"/ann/a", lease=lease)
+    same((ann.leases(), bob.leases(), root.leases()), ({lease}, {other}, {lease, other, roots}))
+    for user in (ann, root):
+        same(user(LEASE + "LeaseKeepAlive", id=lease).ttl, 600)
+        same(user(LEASE + "LeaseTimeToLive", id=lease, keys=True).keys, [b"/ann/a"])
+    root(LEASE + "LeaseRevoke", id=other)
+    ann(LEASE + "LeaseRevoke", id=lease)
+    same(bob(LEASE + "LeaseTimeToLive", id=lease).ttl, -1)
+
+
+@test("a lease from before the switch keeps etcd's rules; a deleted user's lease stays with its name")
+def old_leases(scratch):
+    server = started(scratch)
+    root = set_up(server)
+    ann, bob = User(server, "ann"), User(server, "bob")
+    old = ann.grant()
+    ann.put(b"/ann/a", lease=old)
+    set_limits(root, tenants=True)
+    same(ann(LEASE + "LeaseKeepAlive", id=old).ttl, 600)
+    same(bob.refused(LEASE + "LeaseRevoke", id=old), DENIED)
+    same((ann.leases(), bob.leases(), root.leases()), (set(), set(), {old}))
+
+    owned = ann.grant()
+    root(AUTH + "UserDelete", name="ann")
+    root(AUTH + "RoleDelete", role="ann")
+    same(bob.refused(LEASE + "LeaseRevoke", id=owned), DENIED)
+    add_user(root, "ann")
+    same(User(server, "ann").leases(), {owned})
+    set_limits(root)
+    bob(LEASE + "LeaseRevoke", id=owned)
+
+
+@test("an anonymous caller gets only health and version; users get the metrics; only root gets v2")
+def anonymous(scratch):
+    metrics_url = f"http://127.0.0.1:{free_port()}"
+    server = started(scratch, "--enable-v2", "--listen-metrics-urls", metrics_url)
+    root = set_up(server)
+    same(status_of(server.url + "/v2/auth/enable", "-XPUT", "-uroot:root"), "200")
+    paths = ("/metrics", "/debug/vars", "/v2/keys/", "/v2/stats/self")
+    same([status_of(server.url + path) for path in paths], ["200"] * len(paths))
+    set_limits(root, tenants=True)
+
+    for path in pb.METHODS:
+        if path != AUTH + "Authenticate" and not path.startswith("/grpc.health"):
+            User(server, None).refused(path)
+    same(User(server, None).refused("/etcdserverpb.Cluster/MemberList"), NO_USER)
+    same([status_of(server.url + path) for path in (*paths, "/v2/members")], ["401"] * (len(paths) + 1))
+    for url in (server.url + "/health", server.url + "/version", metrics_url + "/metrics"):
+        same(status_of(url), "200", url)
+    token = User(server, "ann").metadata[0][1]
+    logins = ("-uann:ann", "-HAuthorization: Bearer " + token, "-uann:wrong", "-HAuthorization: wrong.1")
+    same([status_of(server.url + "/metrics", login) for login in logins], ["200", "200", "401", "401"])
+    same([status_of(server.url + "/v2/keys/", login) for login in ("-uann:ann", "-uroot:root")], ["401", "200"])
+
+    said = run([MOAT, "doctor", "--endpoints", server.url, "--user", "root:root", "-w", "json"])[1]
+    print(said)
+
+
+@test("a watch and an election's observer end when their user loses the right to read")
+def lost_rights(scratch):
+    server = started(scratch)
+    root = set_up(server, tenants=True)
+    ann, bob = User(server, "ann"), User(server, "bob")
+    leader = root("/v3electionpb.Election/Campaign", name=b"/ann/e", lease=root.grant(), value=b"first")
+    observe = ann.client.channel.unary_stream(OBSERVE)
+    values = observe(pb.Message(name=(1, bytes)).encode(name=b"/ann/e"), timeout=20, metadata=ann.metadata)
+    check(b"first" in next(values))
+    with Stream(ann.client, metadata=ann.metadata) as anns, Stream(bob.client, metadata=bob.metadata) as bobs:
+        anns.create(b"/ann/", range_end=b"/ann0")
+        bobs.create(b"/bob/a")
+        root(AUTH + "UserRevokeRole", name="ann", role="ann")
+        root.put(leader.leader.key, b"secret")
+        root.put(b"/bob/a")
+        last = anns.next()
+        same((last.canceled, last.events), (True, []))
+        has(last.cancel_reason, DENIED[1])
+        has(bobs.events(1)[0], "+/bob/a")
+    same(list(values), [])
