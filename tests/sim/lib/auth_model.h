@@ -18,6 +18,7 @@
 
 struct auth_model {
     bool enabled; /* authentication is enabled */
+    bool tenants; /* as set by sim/lib/limits_model.h */
     bool users[AUTH_MODEL_MAX];
     bool has[AUTH_MODEL_MAX][AUTH_MODEL_MAX]; /* [user][role]: the user has the role */
     bool roles[AUTH_MODEL_MAX];

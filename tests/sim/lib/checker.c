@@ -21,6 +21,7 @@ void checker_fini(struct checker *j)
 {
     model_fini(&j->model);
     v2_model_fini(&j->v2);
+    limits_model_fini(&j->limits);
     free(j->ids);
     free(j->hashes);
     map_fini(&j->seen);
@@ -135,7 +136,7 @@ static bool is_unanswered(uint32_t field)
 {
     return field == RAFT_REQUEST_LEASE_EXPIRE || field == RAFT_REQUEST_LEASE_REMAINING ||
            is_about_members(field) || field == RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET ||
-           field == RAFT_REQUEST_LEVEL_RAISE || field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST;
+           field == RAFT_REQUEST_LEVEL_RAISE || field == RAFT_REQUEST_TOKEN_RENEW || field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST;
 }
 
 static uint64_t granted_by(const struct model *m, int64_t id)
@@ -177,7 +178,16 @@ static const char *check_first(struct checker *j, const struct raft_request *r,
     enum etcd_error may = rights_judge(&j->auth, &j->model, r);
     if (may != ETCD_OK)
         return reply->error == may ? NULL : "its user has not the right to it";
+    if (r->field == RAFT_REQUEST_LIMITS_SET)
+        return reply->error == limits_model_set(&j->limits, &j->auth, r->body, j->applied + 1)
+                   ? NULL
+                   : "the limits change in another way than in the model";
+    int64_t before = j->model.revision;
     enum etcd_error e = ask_model(j, r, &message, &response, &header);
+    if (e == ETCD_OK)
+        e = limits_model_admit(&j->limits, &j->auth, &j->model, r, before);
+    if (e == ETCD_NO_SPACE && reply->error == ETCD_OK)
+        return "a write takes its user beyond a limit";
     if (e != reply->error)
         return "the error is not the model's";
     if (e != ETCD_OK)
@@ -227,6 +237,11 @@ const char *checker_entry(struct checker *j, uint64_t index, struct slice body,
 const char *checker_v2(const struct checker *j, uint64_t index, struct state *s)
 {
     return index == j->v2_entry ? v2_model_check(&j->v2, state_v2(s)) : NULL;
+}
+
+const char *checker_limits(const struct checker *j, uint64_t index, struct state *s)
+{
+    return index == j->applied ? limits_model_check(&j->limits, &j->auth, &j->model, s) : NULL;
 }
 
 void checker_acknowledge(struct checker *j, uint64_t index, int64_t revision)

@@ -6,6 +6,7 @@
 #include "core/base/map.h"
 #include "db/state/state.h"
 #include "sim/lib/auth_model.h"
+#include "sim/lib/limits_model.h"
 #include "sim/lib/model.h"
 #include "sim/lib/roster.h"
 #include "sim/lib/v2_model.h"
@@ -13,6 +14,7 @@
 struct checker {
     struct model model;
     struct auth_model auth;
+    struct limits_model limits;
     struct roster roster;
     struct v2_model v2;
     uint64_t v2_entry;     /* index of the last entry applied to the v2 model */
@@ -42,6 +44,8 @@ const char *checker_entry(struct checker *j, uint64_t index, struct slice body,
 /* If the entry changed the v2 store, compare the store's nodes with the model. Call this directly
  * after checker_entry. */
 const char *checker_v2(const struct checker *j, uint64_t index, struct state *s);
+/* If the entry is the newest one, compare usage and lease owners with the model. */
+const char *checker_limits(const struct checker *j, uint64_t index, struct state *s);
 /* Record that an entry, and the revision after it, has been acknowledged to a client. */
 void checker_acknowledge(struct checker *j, uint64_t index, int64_t revision);
 /* Check the state that storage held when the node started. */

@@ -4,6 +4,8 @@
 #include "wire/raft_request.h"
 
 #define WRITES_A_SECOND 200u
+#define AUTH_MODEL_PPM   90000u /* of the writes in a limited cluster: about users and roles */
+#define LIMITS_MODEL_PPM 20000u /* of the writes in a limited cluster: new limits */
 
 /* ---- Writes ---- */
 
@@ -62,10 +64,29 @@ static int64_t granted_lease(uint32_t field, struct slice body, struct arena *a)
     return grant.id;
 }
 
-static void write_once(struct site *s)
+static uint32_t make_write(struct site *s)
 {
     struct cluster *c = s->c;
     const struct kv *kv = state_kv(s->node.state);
+    if (c->limited && rng_chance(&c->rng, LIMITS_MODEL_PPM))
+        return limits_model_write(&c->checker.limits, &c->rng, s->node.state, &c->scratch);
+    if (c->limited && rng_chance(&c->rng, AUTH_MODEL_PPM))
+        return auth_model_write(&c->rng, &c->checker.auth, true, &c->scratch);
+    return client_write(&c->rng, ++c->next_id, kv_revision(kv), kv_compacted(kv), &c->arena,
+                        &c->scratch);
+}
+
+/* A client with a certificate, as the member that it talks to identifies it. */
+static struct auth_who somebody(struct site *s)
+{
+    struct rng *rng = &s->c->rng;
+    size_t user = rng_chance(rng, 600000) ? AUTH_MODEL_ROOT : rng_below(rng, AUTH_MODEL_MAX);
+    return (struct auth_who){auth_model_user(user), auth_revision(state_auth(s->node.state))};
+}
+
+static void write_once(struct site *s)
+{
+    struct cluster *c = s->c;
     struct flight *f = free_flight(c);
     if (!f)
         return;
@@ -75,8 +96,8 @@ static void write_once(struct site *s)
     if (rng_chance(&c->rng, V2_MODEL_PPM))
         cost = v2_model_write(&c->checker.v2, &c->rng, node_wall_ns(&s->node), &c->scratch);
     else
-        field = client_write(&c->rng, ++c->next_id, kv_revision(kv), kv_compacted(kv), &c->arena,
-                             &c->scratch);
+        field = make_write(s);
+    const struct auth_who who = c->limited ? somebody(s) : (struct auth_who){0};
     struct slice body = buf_slice(&c->scratch);
     bool adds = field == RAFT_REQUEST_PUT || field == RAFT_REQUEST_TXN;
     *f = (struct flight){.proposal.ops = &ops,
@@ -89,6 +110,7 @@ static void write_once(struct site *s)
     (void)member_propose(s->node.member, &f->proposal,
                          &(struct member_request){.field = field,
                                                   .body = body,
+ .who = c->limited ? &who : NULL,
                                                   .new_bytes = adds ? body.n : cost,
                                                   .origin = rng_below(&c->rng, 8)});
     arena_fini(&c->arena);

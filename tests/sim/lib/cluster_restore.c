@@ -4,6 +4,7 @@
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "db/mvcc/map_storage.h"
+#include "db/state/level.h"
 #include "db/state/meta.h"
 #include "sim/lib/cluster_inner.h"
 
@@ -35,12 +36,23 @@ static bool copy_lease(void *to, struct slice key, struct slice value)
     return true;
 }
 
+/* The feature level is restored only with limits, and then without its mark. */
+static enum rc restore_level(struct storage *from, struct storage *to)
+{
+    AUTO(buf_fini) struct buf row = {0};
+    struct slice limits;
+    bool kept = storage_get(from, TABLE_META, SLICE_LIT(META_LIMITS), &limits) == RC_OK;
+    level_row_encode(LEVEL_4, (struct level_mark){0}, &row);
+    const struct storage_op op = {TABLE_META, kept ? STORAGE_PUT : STORAGE_DELETE,
+                                  SLICE_LIT(META_LEVEL), buf_slice(&row)};
+    return storage_commit(to, &op, 1);
+}
+
 struct storage *restore_back_up(struct storage *from)
 {
     static const uint8_t nowhere[24];
     const struct storage_op unmark[] = {
         {TABLE_META, STORAGE_DELETE, SLICE_LIT(META_INSTALLED)},
-        {TABLE_META, STORAGE_DELETE, SLICE_LIT(META_LEVEL)},
         {TABLE_META, STORAGE_DELETE, SLICE_LIT(META_FOUNDING_LEVEL)}};
     struct storage *to = map_storage_copy(from);
     enum rc rc = storage_scan(from, TABLE_MEMBER, (struct slice){0}, drop_member, to);
@@ -48,6 +60,8 @@ struct storage *restore_back_up(struct storage *from)
         rc = storage_scan(from, TABLE_LEASE, (struct slice){0}, copy_lease, to);
     if (rc == RC_OK)
         rc = storage_commit(to, unmark, ARRAY_LEN(unmark));
+    if (rc == RC_OK)
+        rc = restore_level(from, to);
     must(rc == RC_OK);
     put(to, TABLE_META, SLICE_LIT(META_APPLIED), slice_of(nowhere, sizeof(nowhere)));
     put(to, TABLE_META, SLICE_LIT(META_CONF), SLICE_LIT(""));
@@ -65,7 +79,7 @@ static void forget_log(struct cluster *c)
         c->promises.v[i].granted = 0;
     c->configured = 0;
     c->errand.field = 0;
-    c->levels.raised = false;
+    c->levels.raised = c->checker.limits.version != 0;
     memset(c->led, 0, sizeof(c->led));
 }
 

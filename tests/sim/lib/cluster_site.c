@@ -66,6 +66,8 @@ static void applied(struct member_observer *o, struct state *state, const struct
     const char *wrong = checker_entry(&c->checker, e->index, body, reply, state_hash(state));
     if (!wrong)
         wrong = checker_v2(&c->checker, e->index, state);
+    if (!wrong)
+        wrong = checker_limits(&c->checker, e->index, state);
     if (!wrong && first && s->lost)
         wrong = "it has lost its data, and takes part in the cluster";
     if (!wrong && first)

@@ -27,6 +27,7 @@ lib = static_library('sim', files(
   'cluster_site.c',
   'cluster_trouble.c',
   'lazy.c',
+  'limits_model.c',
   'majority.c',
   'model.c',
   'node.c',

@@ -77,10 +77,22 @@ static enum etcd_error touch(const struct asking *q, bool write, struct slice ke
     return is_root(q) || covers(q, write, key, range_end) ? ETCD_OK : ETCD_PERMISSION_DENIED;
 }
 
-/* Whoever gives a lease a key, or ends it, must be allowed to write all its keys. */
+/* With tenants, only users may use leases. */
+static enum etcd_error enter(const struct asking *q)
+{
+    if (!q->p->tenants || q->user != AUTH_MODEL_NONE)
+        return ETCD_OK;
+    return q->named ? ETCD_PERMISSION_DENIED : ETCD_USER_EMPTY;
+}
+
+/* Whoever gives a lease a key, or ends it, must be allowed to write all its keys. With tenants,
+ * the lease must not be another user's. */
 static enum etcd_error touch_lease(const struct asking *q, int64_t id)
 {
-    enum etcd_error e = ETCD_OK;
+    const struct model_lease *l = model_lease_find(q->m, id);
+    enum etcd_error e = enter(q);
+    if (e == ETCD_OK && q->p->tenants && l && l->owner && l->owner != 1 + q->user && !is_root(q))
+        return ETCD_PERMISSION_DENIED;
     for (size_t i = 0; i < q->m->n && e == ETCD_OK && !is_root(q); i++) {
         const struct model_version *v = model_alive(&q->m->keys[i], INT64_MAX);
         if (v && v->lease == id)
@@ -174,6 +186,10 @@ enum etcd_error rights_judge(const struct auth_model *p, const struct model *m,
         e = ETCD_OK;
     } else if (auth_model_knows(r->field)) {
         e = judge_auth(&q, r, &a);
+    } else if (r->field == RAFT_REQUEST_LIMITS_SET) {
+        e = manage(&q);
+    } else if (r->field == RAFT_REQUEST_LEASE_GRANT) {
+        e = enter(&q);
     } else if (r->field == RAFT_REQUEST_PUT) {
         rc = wire_decode(&wire_put_request, r->body, &a, &put_request);
         e = put(&q, &put_request);
@@ -197,6 +213,12 @@ enum etcd_error rights_read(const struct auth_model *p, const struct auth_who *w
 {
     struct asking q = asking_of(p, NULL, who->user, who->revision);
     return p->enabled ? touch(&q, false, key, range_end) : ETCD_OK;
+}
+
+bool rights_may_write(const struct auth_model *p, size_t user, struct slice key)
+{
+    struct asking q = asking_of(p, NULL, auth_model_user(user), UINT64_MAX);
+    return touch(&q, true, key, (struct slice){0}) == ETCD_OK;
 }
 
 /* ---- Clients ---- */

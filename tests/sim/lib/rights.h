@@ -17,6 +17,8 @@ enum etcd_error rights_judge(const struct auth_model *p, const struct model *m,
 /* Return the expected result of authorizing the user to read this key range now. */
 enum etcd_error rights_read(const struct auth_model *p, const struct auth_who *who,
                             struct slice key, struct slice range_end);
+/* Return whether the user with this index exists and may write the key. */
+bool rights_may_write(const struct auth_model *p, size_t user, struct slice key);
 
 /* Choose the user who sends the next request. Set `manages` if the request changes users or roles.
  * Returns NULL, or a description of what is wrong with the client's token. */

@@ -51,6 +51,8 @@ void world_say(struct world *w, const char *fmt, ...)
 static void check_rights(struct world *w, struct state *s)
 {
     const char *wrong = rights_check(&w->checker.auth, state_auth(s));
+    if (!wrong)
+        wrong = checker_limits(&w->checker, state_applied(s), s);
     if (wrong)
         world_fail(w, "after entry %llu: %s", (unsigned long long)w->checker.applied, wrong);
 }
@@ -384,6 +386,7 @@ void world_run(const struct world_options *opt, struct world_result *out)
     rng_seed(&w->disk_rng, rng_u64(&w->rng));
     w->grows = rng_chance(&w->rng, 250000);
     w->guarded = rng_chance(&w->rng, GUARDED_PPM);
+    w->limited = w->guarded && opt->seed % 2 == 0;
     w->disk = sim_disk_new(&w->disk_rng);
     w->storage = map_storage_new();
     checker_init(&w->checker);
@@ -403,6 +406,7 @@ void world_run(const struct world_options *opt, struct world_result *out)
     out->sim_ns = w->now_ns;
     out->majorities = w->majority.times;
     out->renewals = w->promises.renewed;
+    out->limited = w->checker.limits.refused;
     out->v2_expired = w->checker.v2.expired;
     checker_fini(&w->checker);
     storage_close(w->storage);

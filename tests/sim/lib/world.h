@@ -12,6 +12,8 @@
  * - Every watch meets the guarantees in watchers.h.
  * - Every read and write is allowed by the permissions in force (rights.h). A revoked token is
  *   never accepted, and the auth revision never decreases.
+ * - A write is refused exactly if it would take its user beyond a limit, and only a lease's owner
+ *   or root changes the lease (limits_model.h).
  * - A write is acknowledged only if it is durable on the simulated disk, and never while quorum
  *   is lost (majority.h).
  *
@@ -39,6 +41,7 @@ struct world_result {
     uint64_t writes;
     uint64_t acknowledged;
     uint64_t refused; /* writes denied for lack of permission when they were applied */
+    uint64_t limited; /* writes that a limit refused when they were applied */
     uint64_t reads;
     uint64_t power_losses;
     uint64_t kills;

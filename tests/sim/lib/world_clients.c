@@ -6,6 +6,7 @@
 
 #define AUTH_MODEL_PPM     30000u /* of the writes: about users and roles; … */
 #define AUTH_MODEL_PPM_MAX 90000u /* … in a guarded world */
+#define LIMITS_MODEL_PPM   20000u /* of the writes in a limited world: new limits */
 
 /* Choose the next client. */
 static struct auth_who somebody(struct world *w, bool manages)
@@ -90,6 +91,8 @@ static uint32_t make_write(struct world *w, uint64_t id)
 {
     struct kv *kv = state_kv(w->node.state);
     buf_clear(&w->scratch);
+    if (w->limited && rng_chance(&w->rng, LIMITS_MODEL_PPM))
+        return limits_model_write(&w->checker.limits, &w->rng, w->node.state, &w->scratch);
     if (rng_chance(&w->rng, w->guarded ? AUTH_MODEL_PPM_MAX : AUTH_MODEL_PPM))
         return auth_model_write(&w->rng, &w->checker.auth, w->guarded, &w->scratch);
     return client_write(&w->rng, id, kv_revision(kv), kv_compacted(kv), &w->arena, &w->scratch);
@@ -112,7 +115,7 @@ static void write_once(struct world *w)
         return;
     }
     struct raft_request r = {.field = make_write(w, ++w->next_id)};
-    struct auth_who who = somebody(w, auth_model_knows(r.field));
+    struct auth_who who = somebody(w, auth_model_knows(r.field) || r.field == RAFT_REQUEST_LIMITS_SET);
     r.body = buf_slice(&w->scratch);
     r.username = who.user;
     r.auth_revision = who.revision;

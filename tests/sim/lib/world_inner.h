@@ -66,6 +66,7 @@ struct world {
     bool quiet;   /* clients send no requests */
     bool clean;   /* the node's last run ended with a clean stop */
     bool guarded; /* this run may enable authentication */
+    bool limited; /* this guarded run also sets limits and tenants */
     struct arena arena;
     struct buf scratch;
 };
