@@ -83,6 +83,8 @@ def anonymous(scratch):
         if path != AUTH + "Authenticate" and not path.startswith("/grpc.health"):
             User(server, None).refused(path)
     same(User(server, None).refused("/etcdserverpb.Cluster/MemberList"), NO_USER)
+    listed = json.loads(run(["curl", "-s", "-d{}", server.url + "/v3/cluster/member/list"])[1])
+    same(listed, {"members": [{"clientURLs": [server.url]}]}, "what Patroni needs before its login")
     same([status_of(server.url + path) for path in (*paths, "/v2/members")], ["401"] * (len(paths) + 1))
     for url in (server.url + "/health", server.url + "/version", metrics_url + "/metrics"):
         same(status_of(url), "200", url)

@@ -26,6 +26,7 @@ static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening 
     call->name = (struct slice){0};
     call->user = NULL;
     call->needs_leader = o->needs_leader;
+    call->json = o->json;
     call->gated = (struct rpc_gated){.conn = o->conn, .internal = o->internal};
     call->in = (struct call_inner){
         .ops = o->ops, .transport = o->transport, .origin = o->origin, .leader = o->needs_leader};

@@ -220,7 +220,7 @@ static bool open_call(struct gateway *g)
                                                         .peer = http_conn_peer(conn)->address,
                                                         .name = name,
                                                         .origin = (uintptr_t)conn,
-                                                        .conn = conn});
+                                                        .conn = conn, .json = true});
     if (g->answered) /* at once */
         gateway_close_call(g, GRPC_OK);
     return g->call != NULL;

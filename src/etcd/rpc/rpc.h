@@ -73,6 +73,7 @@ struct rpc_call {
      * of the call. */
     struct slice name;
     bool needs_leader; /* metadata "hasleader: true" (clientv3's WithRequireLeader) */
+    bool json;         /* the call came through the JSON gateway */
     void *user;        /* for use by a streaming method; initially NULL */
     /* For use by the server's gate (etcd/rpc/gate.h). */
     struct rpc_gated {

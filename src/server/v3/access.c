@@ -238,9 +238,12 @@ static bool is_method(const struct rpc_call *call, enum wire_method_id id)
 
 /* With `tenants`, a method that etcd opens to everybody is only for users. The exceptions are the
  * login, the health checks, and the calls that are refused anyway without a permission on a key. A
- * watch with an expired token is refused within its stream, where clients expect that. */
+ * watch with an expired token is refused within its stream, where clients expect that.
+ * Patroni lists the members through the JSON gateway before it sends its password. */
 static bool is_for_strangers(const struct rpc_call *call)
 {
+    if (is_method(call, METHOD_MEMBER_LIST))
+        return call->json && !call->token.p && call->name.n == 0;
     return is_method(call, METHOD_PUT) || is_method(call, METHOD_RANGE) ||
            is_method(call, METHOD_DELETE_RANGE) || is_method(call, METHOD_RANGE_STREAM) ||
            (call->token.p && (is_method(call, METHOD_TXN) || is_method(call, METHOD_WATCH))) ||

@@ -70,8 +70,20 @@ static bool knows_caller(struct api *a, struct rpc_call *call, bool *stranger)
         e = ETCD_USER_EMPTY;
     if (e != ETCD_OK)
         access_deny(a, call, e, NULL);
-    *stranger = nobody && a->opt.member_list == API_MEMBERS_CLIENT_URLS;
+    *stranger = nobody && (a->opt.member_list != API_MEMBERS_FULL || limits_has_tenants(a->state));
     return e == ETCD_OK;
+}
+
+/* With `tenants`, a stranger learns only where to reach the member that it has already reached. */
+static void reply_own_urls(struct api *a, struct rpc_call *call, const struct pb_member *members,
+                           size_t n)
+{
+    struct pb_member own = {0};
+    for (const struct pb_member *m = members; m < members + n; m++)
+        if (m->id == a->opt.self.id)
+            own = (struct pb_member){.client_urls = m->client_urls, .client_urls_n = m->client_urls_n};
+    api_reply(call, &wire_member_list_response,
+              &(struct pb_member_list_response){.members = &own, .members_n = 1});
 }
 
 static void member_list_now(struct api *a, struct rpc_call *call, void *request)
@@ -83,6 +95,10 @@ static void member_list_now(struct api *a, struct rpc_call *call, void *request)
     if (!knows_caller(a, call, &stranger))
         return;
     out.members = api_members(a, &call->arena, &out.members_n);
+    if (stranger && limits_has_tenants(a->state)) {
+        reply_own_urls(a, call, out.members, out.members_n);
+        return;
+    }
     for (size_t i = 0; stranger && i < out.members_n; i++) { /* enough to log in elsewhere */
         out.members[i].name = (struct slice){0};
         out.members[i].peer_urls_n = 0;

@@ -218,6 +218,7 @@ struct observer {
     size_t charged;    /* bytes counted in the budget */
     int64_t shown;     /* revision of the last range; it may be later than changes that the listener
                           reports */
+    uint64_t authorized; /* the limits_generation at the last range */
     bool behind;       /* the client reads slowly; the latest leader is read when it continues */
 };
 
@@ -250,9 +251,10 @@ static void send_leader(struct observer *o, struct pb_response_header header,
 static void read_leader(struct observer *o)
 {
     const struct pb_range_request first = lock_waiter_first(&o->prefix, &o->end);
-    if (!o->internal_call.call)
-        internal_call_begin(&o->internal_call, o->api, o->call, PATH_RANGE, &wire_range_request,
-                            &first);
+    if (o->internal_call.call)
+        return;
+    o->authorized = limits_generation(o->api->state);
+    internal_call_begin(&o->internal_call, o->api, o->call, PATH_RANGE, &wire_range_request, &first);
 }
 
 static void on_change(struct listener *l, const struct change *change)
@@ -264,7 +266,9 @@ static void on_change(struct listener *l, const struct change *change)
     if (o->internal_call.call || o->behind || (o->leader.n > 0 && !of_leader) ||
         change->rev.main <= o->shown)
         return;
-    if (change->deleted) {
+    /* With `tenants`, a range checks the permission again after a change of users or roles. */
+    if (change->deleted ||
+        (limits_has_tenants(o->api->state) && o->authorized != limits_generation(o->api->state))) {
         buf_clear(&o->leader);
         read_leader(o);
     } else if (rpc_queued(o->call) > RPC_QUEUED_MAX) {

@@ -20,6 +20,7 @@ struct watch {
     int64_t id;
     int64_t start; /* revision asked for */
     size_t charged;
+    uint64_t authorized; /* the limits_generation at which its user was last allowed to read */
     bool progress_notify;
     bool told; /* it had events since progress was last due */
     bool fragment;
@@ -35,9 +36,10 @@ struct watch_stream {
     int64_t current_at; /* the revision at which all watches were last found current; 0: none */
     const struct watch *behind; /* a watch that was found not to be current; NULL: none */
     struct timer progress;
-    struct timer retry; /* watches were stopped by the budget, so `drained` will not restart them */
+    struct timer retry; /* restarts or revokes the stopped watches for which `drained` will not come */
     bool stopped;       /* some watches are stopped and must be restarted */
     uint64_t interval_ns;
+    struct buf user; /* who opened the stream; its token may have expired since */
 };
 
 /* ---- What is sent ---- */
@@ -120,9 +122,32 @@ static struct watch *watch_of(struct watcher *w)
     return CONTAINER_OF(w, struct watch, watcher);
 }
 
+/* etcd checks the permission only when a watch is created. With `tenants`, it is checked again
+ * after every change of users or roles. */
+static bool is_authorized(struct watch *w)
+{
+    struct state *state = w->stream->api->state;
+    if (!limits_has_tenants(state) || w->authorized == limits_generation(state))
+        return true;
+    const struct interval *keys = w->watcher.interval;
+    const struct auth_who who = {buf_slice(&w->stream->user), auth_revision(state_auth(state))};
+    struct auth_denial why;
+    if (auth_may(state_auth(state), &who, AUTH_READ, keys->from,
+                 keys->open_end ? SLICE_LIT("\0") : keys->to, &why) != ETCD_OK)
+        return false;
+    w->authorized = limits_generation(state);
+    return true;
+}
+
 static bool can_accept_events(struct watcher *watcher)
 {
     struct watch_stream *s = watch_of(watcher)->stream;
+    if (!is_authorized(watch_of(watcher))) { /* a watcher cannot be closed from its callback */
+        s->stopped = true;
+        if (!timer_active(&s->retry))
+            env_after(s->api->opt.env, &s->retry, 0);
+        return false;
+    }
     const struct http_budget *budget = s->api->opt.budget;
     size_t max = API_WATCH_QUEUE_MAX;
     if (budget && budget->used > budget->max / 2)
@@ -271,6 +296,21 @@ static unsigned kind_of(const struct pb_watch_create_request *r)
     return kind;
 }
 
+static const char *describe_error(enum etcd_error e, char text[ERR_TEXT_MAX])
+{
+    snprintf(text, ERR_TEXT_MAX, "rpc error: code = %s desc = %s",
+             grpc_code_name(etcd_error_code(e)), etcd_error_text(e));
+    return text;
+}
+
+/* While authentication is off, a certificate's name is kept for the time after it is enabled. */
+static void note_user(struct watch_stream *s)
+{
+    struct auth_who who;
+    if (s->user.n == 0 && access_caller(s->api, s->call, &who) == ETCD_OK)
+        buf_append_slice(&s->user, s->call->token.p ? who.user : s->call->name);
+}
+
 /* Check a request in etcd's order: user, range, ID. NULL: the range may be watched; else the
  * reason. */
 static const char *validate_create(struct watch_stream *s, const struct pb_watch_create_request *r,
@@ -280,11 +320,8 @@ static const char *validate_create(struct watch_stream *s, const struct pb_watch
     if (r->start_revision < 0)
         return etcd_error_text(ETCD_COMPACTED);
     enum etcd_error e = access_to_keys(s->api, s->call, AUTH_READ, r->key, r->range_end);
-    if (e != ETCD_OK) {
-        snprintf(text, ERR_TEXT_MAX, "rpc error: code = %s desc = %s",
-                 grpc_code_name(etcd_error_code(e)), etcd_error_text(e));
-        return text;
-    }
+    if (e != ETCD_OK)
+        return describe_error(e, text);
     if (r->range_end.n > 0 && !open_end && slice_cmp(r->key, r->range_end) >= 0)
         return "mvcc: watcher range is empty";
     if (r->watch_id != 0 && is_taken(s, r->watch_id))
@@ -324,6 +361,7 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
             s->next_id++;
         id = s->next_id++;
     }
+    note_user(s);
     struct watch *w = add(s, id);
     w->user = user;
     w->start = r->start_revision;
@@ -404,13 +442,27 @@ static void progress_due(struct timer *t)
 
 /* ---- The stream ---- */
 
+/* The watch's ID stays in use, as after a cancel for compaction. */
+static void revoke(struct watch *w)
+{
+    char text[ERR_TEXT_MAX];
+    const char *reason = describe_error(ETCD_PERMISSION_DENIED, text);
+    watcher_close(&w->watcher);
+    respond(w->stream, &(struct pb_watch_response){.watch_id = w->id,
+                                                   .canceled = true,
+                                                   .cancel_reason = slice_str(reason)});
+}
+
 static void resume_watches(struct watch_stream *s)
 {
     if (!s->stopped)
         return;
     s->stopped = false;
-    for (size_t i = 0; i < s->n; i++)
+    for (size_t i = 0; i < s->n; i++) {
+        if (!is_over(s->v[i]) && !is_authorized(s->v[i]))
+            revoke(s->v[i]);
         watcher_resume(&s->v[i]->watcher);
+    }
 }
 
 static void retry_due(struct timer *t)
@@ -441,6 +493,7 @@ static void watch_closed(void *arg, struct rpc_call *call)
     timer_stop(s->api->opt.env->timers, &s->retry);
     for (size_t i = 0; i < s->n; i++)
         drop(s->v[i]);
+    buf_fini(&s->user);
     free(s->v);
     free(s);
 }
