@@ -1,9 +1,11 @@
 """`tenants: true`: leases have owners, and a caller without a user gets nothing."""
 
 import json
+from pathlib import Path
 
 import pb
-from harness import MOAT, check, free_port, has, run, same, test
+from harness import MOAT, Client, check, free_port, has, run, same, test
+from invited import Local
 from limits import set_limits
 from tenancy import AUTH, DENIED, FLAGS, KV, LEASE, User, add_user, set_up
 from watching import Stream
@@ -75,7 +77,10 @@ def anonymous(scratch):
     server = started(scratch, "--enable-v2", "--listen-metrics-urls", metrics_url)
     root = set_up(server)
     same(status_of(server.url + "/v2/auth/enable", "-XPUT", "-uroot:root"), "200")
-    paths = ("/metrics", "/debug/vars", "/v2/keys/", "/v2/stats/self")
+    guest = json.dumps({"role": "guest", "grant": {"kv": {"read": ["/*"], "write": ["/*"]}}})
+    options = ("-XPUT", "-uroot:root", "-HContent-Type: application/json", "-d" + guest)
+    same(status_of(server.url + "/v2/auth/roles/guest", *options), "200")
+    paths = ("/metrics", "/debug/vars", "/v2/keys/")
     same([status_of(server.url + path) for path in paths], ["200"] * len(paths))
     set_limits(root, tenants=True)
 
@@ -93,8 +98,9 @@ def anonymous(scratch):
     same([status_of(server.url + "/metrics", login) for login in logins], ["200", "200", "401", "401"])
     same([status_of(server.url + "/v2/keys/", login) for login in ("-uann:ann", "-uroot:root")], ["401", "200"])
 
-    said = run([MOAT, "doctor", "--endpoints", server.url, "--user", "root:root", "-w", "json"])[1]
-    print(said)
+    top = run([MOAT, "ctl", "--endpoints", server.url, "--user=root:root", "member", "top", "--once"])[1]
+    has(top.decode().splitlines()[-1], " ms ")  # the fsync latency comes from the metrics
+    print(top.decode())
 
 
 @test("a watch and an election's observer end when their user loses the right to read")
@@ -117,3 +123,36 @@ def lost_rights(scratch):
         has(last.cancel_reason, DENIED[1])
         has(bobs.events(1)[0], "+/bob/a")
     same(list(values), [])
+
+
+def client_of(cluster):
+    """A client with the certificate that `moat init` made for its operator."""
+    found = json.loads(cluster.sh("moat ctl env -w json"))
+    files = [Path(found["ETCDCTL_" + name]).read_bytes() for name in ("CACERT", "KEY", "CERT")]
+    target = found["ETCDCTL_ENDPOINTS"].split(",")[0].removeprefix("https://")
+    client = Client(target)
+    client.channel = client.grpc.secure_channel(target, client.grpc.ssl_channel_credentials(*files))
+    return client, "https://" + target
+
+
+@test("invite, join, renewal and doctor work; a certificate without a user gets only health and version")
+def certificates(scratch):
+    cluster = Local(scratch).form(1)
+    client, url = client_of(cluster)
+    set_limits(client.call, default={"keys": 1, "leases": 1}, tenants=True)
+    cluster.enrol("--user app", "--dir app")
+    cluster.sh("moat doctor")
+    cluster.start("moat join " + cluster.invite("--member")).logs("The server runs until")
+    cluster.sh("moat join --renew --dir app")
+
+    ctl = f"moat ctl --endpoints {url} --cacert app/servers.pem --cert app/cert.pem --key app/key.pem "
+    curl = "curl -s -o/dev/null -w%{http_code} --cacert app/servers.pem --cert app/cert.pem --key app/key.pem"
+    commands = ("lease grant 60", "lease list", "member list", "endpoint status", "alarm list", "auth status")
+    for command in commands:
+        cluster.sh(ctl + command)
+    pages = (f"{url}/metrics", f"-d{{}} {url}/v3/cluster/member/list", f"{url}/health", f"{url}/version")
+    same([cluster.sh(f"{curl} {page}") for page in pages], ["200"] * 4)
+    cluster.sh(f"moat ctl --endpoints {url} user delete app")
+    for command in commands:
+        has(cluster.lab.run(ctl + command, "ann")[2], "permission denied")
+    same([cluster.sh(f"{curl} {page}") for page in pages], ["401", "403", "200", "200"])

@@ -38,6 +38,7 @@ static void free_pages(struct target *t)
     fetch_request_free(t->page);
     fetch_request_free(t->v2_page);
     t->page = t->v2_page = NULL;
+    t->page_with_token = false;
 }
 
 static void forget_run(struct target *t)

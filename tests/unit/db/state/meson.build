@@ -1,5 +1,6 @@
 # The test of check.c counts calls of memcmp.
 foreach name : [
+  'account',
   'alarm',
   'auth',
   'auth_check',
@@ -12,6 +13,8 @@ foreach name : [
   'leases',
   'lessor',
   'level',
+  'limits',
+  'limits_document',
   'members',
   'meta',
   'pending',
