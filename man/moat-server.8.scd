@@ -665,4 +665,5 @@ moat server --listen-client-urls unix:///run/moat/moat.sock \\
 
 # SEE ALSO
 
-*moat*(1), *moat-pki*(1), *moat-recover*(1), docs/howto/secure-cluster.md, docs/reference/operations.md
+*moat*(1), *moat-pki*(1), *moat-recover*(1), docs/howto/secure-cluster.md, docs/reference/operations.md,
+docs/reference/tenants.md

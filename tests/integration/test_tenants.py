@@ -100,7 +100,6 @@ def anonymous(scratch):
 
     top = run([MOAT, "ctl", "--endpoints", server.url, "--user=root:root", "member", "top", "--once"])[1]
     has(top.decode().splitlines()[-1], " ms ")  # the fsync latency comes from the metrics
-    print(top.decode())
 
 
 @test("a watch and an election's observer end when their user loses the right to read")

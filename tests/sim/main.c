@@ -133,8 +133,8 @@ int main(int argc, char **argv)
     for (uint64_t s = o.first; s < o.first + o.count && !(o.stop && failed); s++)
         if (!run(&o, s, &sum) || !run_rounds(s, &round_reads))
             failed++;
-    printf("writes %" PRIu64 ", acknowledged %" PRIu64 ", refused to users %" PRIu64 ", beyond limits %" PRIu64
-           ", reads %" PRIu64 ", power losses %" PRIu64 " (%" PRIu64
+    printf("writes %" PRIu64 ", acknowledged %" PRIu64 ", refused to users %" PRIu64
+           ", beyond limits %" PRIu64 ", reads %" PRIu64 ", power losses %" PRIu64 " (%" PRIu64
            " undid a commit), kills %" PRIu64 ", clean stops %" PRIu64 ", disk errors %" PRIu64
            ", full disks %" PRIu64 ", entries replayed %" PRIu64 ", majorities lost %" PRIu64
            ", turns within an entry %" PRIu64 ", compactions %" PRIu64 ", batches watched %" PRIu64

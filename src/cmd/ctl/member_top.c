@@ -93,15 +93,17 @@ static enum rc read_metrics(struct ctl *ctl, struct cluster_view *r, struct memb
     struct fetch_endpoint at;
     struct metric_histogram now;
     struct err err = {0};
+    struct slice token = s->client ? client_token(s->client) : (struct slice){0};
     enum rc rc = RC_OK;
     fetch_endpoint_parse(url, &at);
     if (at.tls && !r->tls && !(r->tls = ctl_page_tls(ctl, &err)))
         rc = err.rc;
     if (rc == RC_OK)
-        rc = fetch_get(
-            &ctl->loop, &at,
-            &(struct fetch_get_options){.path = "/metrics", .tls = at.tls ? r->tls : NULL},
-            blocking_deadline(ANSWER_MS), &page, &err);
+        rc = fetch_get(&ctl->loop, &at,
+                       &(struct fetch_get_options){.path = "/metrics",
+                                                   .tls = at.tls ? r->tls : NULL,
+                                                   .authorization = token},
+                       blocking_deadline(ANSWER_MS), &page, &err);
     fetch_endpoint_fini(&at);
     metric_histogram_find(buf_slice(&page), fsync_name, &now);
     s->fsync_s = metric_quantile(&now, &s->fsync, 0.99);
@@ -132,6 +134,9 @@ static void poll_member(struct ctl *ctl, struct cluster_view *r, const struct pb
                   call_member(ctl, s->client, &r->arena, METHOD_STATUS, &ask, &s->status) == RC_OK;
     if (s->answered)
         rate_update(&s->entries, (double)s->status.raft_applied_index);
+    /* A cluster with tenants shows its metrics only after the login that the call has made. */
+    if (s->answered && s->fsync.n == 0 && client_token(s->client).n > 0)
+        (void)read_metrics(ctl, r, s, m->client_urls[0]);
 }
 
 /* The leader of the latest term that has one. The given endpoint counts, too: it may be the only

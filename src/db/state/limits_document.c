@@ -20,7 +20,8 @@ static enum rc check_limits(const struct pb_limit *v, size_t n, struct err *err)
         if (v[i].value > INT64_MAX)
             return err_set(err, RC_INVALID, "the limit %s is negative or too large", name);
         if (v[i].unlimited != (v[i].value == 0))
-            return err_set(err, RC_INVALID, "the limit %s must be either unlimited or above 0", name);
+            return err_set(err, RC_INVALID, "the limit %s must be either unlimited or above 0",
+                           name);
     }
     return RC_OK;
 }

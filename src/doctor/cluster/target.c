@@ -238,7 +238,7 @@ static struct fetch_request *fetch(struct target *t, const char *path, struct sl
     return fetch_request_new(t->shared->loop, &t->at,
                              &(struct fetch_request_options){.method = "GET",
                                                              .target = slice_str(path),
- .authorization = token,
+                                                             .authorization = token,
                                                              .response_max = FETCH_GET_MAX,
                                                              .tls = t->shared->page_tls,
                                                              .kept = &t->idle_pages});

@@ -64,7 +64,7 @@ struct target {
     uint64_t dialed_ns;
     struct buf token;
     bool page_with_token; /* the request for the metrics carries the token */
-    bool auth_is_off; /* the login was refused because authentication is off */
+    bool auth_is_off;     /* the login was refused because authentication is off */
     struct list idle_pages;
     struct handshake handshake;
 

@@ -220,7 +220,8 @@ static bool open_call(struct gateway *g)
                                                         .peer = http_conn_peer(conn)->address,
                                                         .name = name,
                                                         .origin = (uintptr_t)conn,
-                                                        .conn = conn, .json = true});
+                                                        .conn = conn,
+                                                        .json = true});
     if (g->answered) /* at once */
         gateway_close_call(g, GRPC_OK);
     return g->call != NULL;

@@ -11,6 +11,7 @@ enum rc fetch_get(struct blocking_loop *loop, const struct fetch_endpoint *at,
                                               .target = slice_str(options->path),
                                               .content_type = post ? "application/json" : NULL,
                                               .body = options->json,
+                                              .authorization = options->authorization,
                                               .response_max = FETCH_GET_MAX,
                                               .tls = options->tls};
     struct fetch_request *x = fetch_request_new(loop->io, at, &opt);

@@ -10,8 +10,9 @@
 
 struct fetch_get_options {
     const char *path;
-    struct slice json; /* the body of a POST request; if empty, the method is GET */
-    struct tls *tls;   /* required for a TLS endpoint */
+    struct slice json;          /* the body of a POST request; if empty, the method is GET */
+    struct tls *tls;            /* required for a TLS endpoint */
+    struct slice authorization; /* the value of the Authorization header, or empty */
 };
 
 /* Send the request and append the response body to out, whatever the HTTP status is. Returns

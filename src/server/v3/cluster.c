@@ -81,7 +81,8 @@ static void reply_own_urls(struct api *a, struct rpc_call *call, const struct pb
     struct pb_member own = {0};
     for (const struct pb_member *m = members; m < members + n; m++)
         if (m->id == a->opt.self.id)
-            own = (struct pb_member){.client_urls = m->client_urls, .client_urls_n = m->client_urls_n};
+            own = (struct pb_member){.client_urls = m->client_urls,
+                                     .client_urls_n = m->client_urls_n};
     api_reply(call, &wire_member_list_response,
               &(struct pb_member_list_response){.members = &own, .members_n = 1});
 }

@@ -219,7 +219,7 @@ struct observer {
     int64_t shown;     /* revision of the last range; it may be later than changes that the listener
                           reports */
     uint64_t authorized; /* the limits_generation at the last range */
-    bool behind;       /* the client reads slowly; the latest leader is read when it continues */
+    bool behind;         /* the client reads slowly; the latest leader is read when it continues */
 };
 
 static void free_state(struct observer *o)
@@ -254,7 +254,8 @@ static void read_leader(struct observer *o)
     if (o->internal_call.call)
         return;
     o->authorized = limits_generation(o->api->state);
-    internal_call_begin(&o->internal_call, o->api, o->call, PATH_RANGE, &wire_range_request, &first);
+    internal_call_begin(&o->internal_call, o->api, o->call, PATH_RANGE, &wire_range_request,
+                        &first);
 }
 
 static void on_change(struct listener *l, const struct change *change)

@@ -36,8 +36,9 @@ struct watch_stream {
     int64_t current_at; /* the revision at which all watches were last found current; 0: none */
     const struct watch *behind; /* a watch that was found not to be current; NULL: none */
     struct timer progress;
-    struct timer retry; /* restarts or revokes the stopped watches for which `drained` will not come */
-    bool stopped;       /* some watches are stopped and must be restarted */
+    struct timer
+        retry;    /* restarts or revokes the stopped watches for which `drained` will not come */
+    bool stopped; /* some watches are stopped and must be restarted */
     uint64_t interval_ns;
     struct buf user; /* who opened the stream; its token may have expired since */
 };

@@ -136,7 +136,8 @@ static bool is_unanswered(uint32_t field)
 {
     return field == RAFT_REQUEST_LEASE_EXPIRE || field == RAFT_REQUEST_LEASE_REMAINING ||
            is_about_members(field) || field == RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET ||
-           field == RAFT_REQUEST_LEVEL_RAISE || field == RAFT_REQUEST_TOKEN_RENEW || field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST;
+           field == RAFT_REQUEST_LEVEL_RAISE || field == RAFT_REQUEST_TOKEN_RENEW ||
+           field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST;
 }
 
 static uint64_t granted_by(const struct model *m, int64_t id)

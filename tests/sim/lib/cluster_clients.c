@@ -3,7 +3,7 @@
 #include "sim/lib/cluster_inner.h"
 #include "wire/raft_request.h"
 
-#define WRITES_A_SECOND 200u
+#define WRITES_A_SECOND  200u
 #define AUTH_MODEL_PPM   90000u /* of the writes in a limited cluster: about users and roles */
 #define LIMITS_MODEL_PPM 20000u /* of the writes in a limited cluster: new limits */
 
@@ -110,7 +110,7 @@ static void write_once(struct site *s)
     (void)member_propose(s->node.member, &f->proposal,
                          &(struct member_request){.field = field,
                                                   .body = body,
- .who = c->limited ? &who : NULL,
+                                                  .who = c->limited ? &who : NULL,
                                                   .new_bytes = adds ? body.n : cost,
                                                   .origin = rng_below(&c->rng, 8)});
     arena_fini(&c->arena);

@@ -163,7 +163,7 @@ struct cluster {
     uint64_t next_id;     /* counter for request IDs */
     uint64_t next_member; /* ID for the next new member */
     bool changes;         /* this run adds and removes members */
-    bool limited; /* clients have users, limits and tenants (sim/lib/limits_model.h) */
+    bool limited;         /* clients have users, limits and tenants (sim/lib/limits_model.h) */
     bool healing;
     uint64_t healed_ns;
     /* fixed delay of every message in a run without faults (calm.h); otherwise 0 */

@@ -159,9 +159,9 @@ static bool admits_write(const struct limits_model *l, const struct auth_model *
 {
     struct weight old = weigh(p, m, user, before, before);
     struct weight new = weigh(p, m, user, m->revision, before);
-    bool keys = new.keys > old.keys && new.keys > enforced(l, p, user, PB_LIMIT_KIND_KEYS);
-    bool bytes = new.data_bytes > old.bytes && new.bytes > old.bytes &&
-                 new.bytes > enforced(l, p, user, PB_LIMIT_KIND_BYTES);
+    bool keys = new.keys > old.keys &&new.keys > enforced(l, p, user, PB_LIMIT_KIND_KEYS);
+    bool bytes = new.data_bytes > old.bytes &&new.bytes > old.bytes &&new.bytes >
+                 enforced(l, p, user, PB_LIMIT_KIND_BYTES);
     if (keys || bytes)
         take_back(m, before);
     return !keys && !bytes;

@@ -30,7 +30,7 @@ struct model_lease {
     int64_t id; /* 0 marks an empty slot */
     int64_t ttl;
     uint64_t granted; /* index of the entry that granted the lease */
-    size_t owner; /* 1 + the index of a user of sim/lib/auth_model.h, or 0 for none */
+    size_t owner;     /* 1 + the index of a user of sim/lib/auth_model.h, or 0 for none */
 };
 
 struct model {

@@ -115,7 +115,8 @@ static void write_once(struct world *w)
         return;
     }
     struct raft_request r = {.field = make_write(w, ++w->next_id)};
-    struct auth_who who = somebody(w, auth_model_knows(r.field) || r.field == RAFT_REQUEST_LIMITS_SET);
+    struct auth_who who =
+        somebody(w, auth_model_knows(r.field) || r.field == RAFT_REQUEST_LIMITS_SET);
     r.body = buf_slice(&w->scratch);
     r.username = who.user;
     r.auth_revision = who.revision;

@@ -1,4 +1,5 @@
-/* The corner cases of the limits on bytes and keys. The simulator compares the rest with a model. */
+/* The corner cases of the limits on bytes and keys. The simulator compares the rest with a model.
+ */
 #include "db/state/account.h"
 
 #include "limited.h"
@@ -11,8 +12,8 @@ static const uint8_t filler[2000];
 
 static void limit(struct lab *l, int32_t kind, uint64_t max)
 {
-    limited_set(l, (struct pb_limits_document){.defaults = &(struct pb_limit){kind, max},
-                                               .defaults_n = 1});
+    limited_set(
+        l, (struct pb_limits_document){.defaults = &(struct pb_limit){kind, max}, .defaults_n = 1});
 }
 
 static struct pb_put_request put_of(const char *key, size_t size)

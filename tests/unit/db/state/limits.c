@@ -12,7 +12,8 @@ static void a_users_own_limits_override_the_defaults_which_spare_root(void **sta
     struct lab l = {0};
     (void)state;
     limited_open(&l);
-    limited_set(&l, (struct pb_limits_document){&alice, 1, defaults, 2, PB_LIMIT_MODE_REPORT, true});
+    limited_set(&l,
+                (struct pb_limits_document){&alice, 1, defaults, 2, PB_LIMIT_MODE_REPORT, true});
     struct user_limits got = limits_of(l.state, alice.name);
     assert_true(got.enforce && got.max[PB_LIMIT_KIND_BYTES] == LIMIT_NONE);
     assert_true(got.max[PB_LIMIT_KIND_KEYS] == 20 && got.max[PB_LIMIT_KIND_READS] == 30);

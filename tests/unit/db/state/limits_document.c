@@ -23,9 +23,8 @@ static enum rc check_entry(struct pb_limits_document *d, unsigned level)
 static void normalizing_sorts_and_drops_users_without_settings(void **state)
 {
     struct pb_limit limits[] = {{PB_LIMIT_KIND_LEASES, 3}, {PB_LIMIT_KIND_BYTES, 0, true}};
-    struct pb_user_limits users[] = {{SLICE_INIT("c"), limits, 2},
-                                     {SLICE_INIT("b")},
-                                     {SLICE_INIT("a"), .audit = true}};
+    struct pb_user_limits users[] = {
+        {SLICE_INIT("c"), limits, 2}, {SLICE_INIT("b")}, {SLICE_INIT("a"), .audit = true}};
     struct pb_limits_document d = {users, 3};
     struct err err = {0};
     (void)state;
