@@ -2,7 +2,7 @@
 #ifndef MOAT_CMD_ACCESS_ACCESS_H
 #define MOAT_CMD_ACCESS_ACCESS_H
 
-#include "cmd/access/connect.h"
+#include "core/cli/cli.h"
 
 #define ACCESS_CONNECTION_FLAGS_N 23 /* rows in ACCESS_CONNECTION_FLAGS (cmd/access/connect.h) */
 

@@ -32,7 +32,6 @@
     BASTION_FLAGS,                                                                                 \
     {"user", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted"}
 /* clang-format on */
-#define ACCESS_CONNECTION_FLAGS_N ARRAY_LEN(((struct flag[]){ACCESS_CONNECTION_FLAGS}))
 
 struct access_connection {
     struct ctl_connection settings;
