@@ -95,6 +95,12 @@ slow watchers and the expiry of certificates. A key without a slash is listed by
 The page never shows values. A section that the user may
 not see, or that etcd does not report, says so.
 
+The section "Who can reach what" is the picture of *moat access graph*, drawn from the cluster's users and
+roles. It requires the root role, and says so if authentication is disabled. With *--access* _FILE_, it
+also shows the SSH keys of that access file, which is read once at the start. The graph follows changes
+within 10 seconds (etcd 3.4: a minute). If there are many users, the reloading page has the first ones and
+a link to all.
+
 *web* also starts while the cluster or the host of *--ssh-url* is down. It asks every member for its status each second and for
 its metrics every 5 seconds. It updates findings about configuration once a minute, and does not compare
 the members' data. Sizes by prefix are updated at most every 10 seconds, and less often if the server
@@ -291,6 +297,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	Serves a status page of the cluster to a browser.
 	See *STATUS PAGE*.
 
+	- *--access*: access file whose SSH keys the graph also shows
 	- *--out*: write the page to this file and exit (- for standard output)
 	- *--port*: port on 127.0.0.1 for the page (default: any free port)
 

@@ -137,6 +137,20 @@ static void print_edges(struct access_graph_edges edges, const char *if_empty, s
         buf_printf(out, "    -> %s\n", if_empty);
 }
 
+void access_graph_user_text(const struct access_graph_user *u, struct buf *out)
+{
+    buf_printf(out, "%s\n", u->label);
+    for (size_t k = 0; k < u->ssh_keys_n; k++) {
+        buf_printf(out, "  SSH key %s in account %s\n", u->ssh_keys[k].fingerprint,
+                   u->ssh_keys[k].account);
+        print_edges(u->ssh_keys[k].addresses, "no address", out);
+    }
+    if (u->has_login) {
+        buf_append_str(out, "  certificate or password -> client API\n");
+        print_edges(u->rights, "no key", out);
+    }
+}
+
 void access_graph_text(const struct access_graph *g, struct buf *out)
 {
     if (g->is_open)
@@ -144,19 +158,8 @@ void access_graph_text(const struct access_graph *g, struct buf *out)
                    g->users_n ? "\nThe rights below apply after \"moat ctl auth enable\".\n" : "");
     else if (g->users_n == 0)
         buf_append_str(out, "There are no users.\n");
-    for (size_t i = 0; i < g->users_n; i++) {
-        const struct access_graph_user *u = &g->users[i];
-        buf_printf(out, "%s\n", u->label);
-        for (size_t k = 0; k < u->ssh_keys_n; k++) {
-            buf_printf(out, "  SSH key %s in account %s\n", u->ssh_keys[k].fingerprint,
-                       u->ssh_keys[k].account);
-            print_edges(u->ssh_keys[k].addresses, "no address", out);
-        }
-        if (!u->has_login)
-            continue;
-        buf_append_str(out, "  certificate or password -> client API\n");
-        print_edges(u->rights, "no key", out);
-    }
+    for (size_t i = 0; i < g->users_n; i++)
+        access_graph_user_text(&g->users[i], out);
 }
 
 /* ---- JSON ---- */

@@ -55,6 +55,7 @@ struct access_graph access_graph_of(const struct access_model *m,
                                     const struct access_ssh_rights *ssh, bool is_open);
 void access_graph_fini(struct access_graph *g);
 
+void access_graph_user_text(const struct access_graph_user *u, struct buf *out);
 /* These two append the whole graph. */
 void access_graph_text(const struct access_graph *g, struct buf *out);
 void access_graph_json(const struct access_graph *g, struct buf *out);

@@ -19,11 +19,6 @@ static const struct diagram_column credentials = {DIAGRAM_MARGIN, 280};
 static const struct diagram_column endpoints = {368, 300};
 static const struct diagram_column prefixes = {732, WIDTH - DIAGRAM_MARGIN - 732};
 
-/* The status page's style sheet replaces these colors in its dark theme. */
-#define FILL_PLAIN "#f6f8fa"
-#define FILL_SSH   "#ddf4ff"
-#define FILL_WIDE  "#fff8c5" /* a right that covers every key */
-
 /* ---- One band ---- */
 
 static const struct diagram_pen *pen_of(const char *verb)
@@ -67,7 +62,7 @@ static const char *fill_of(const struct access_graph_edge *e, struct diagram_col
     bool has_all_keys = e->effect ? strcmp(e->target, access_may_name(ACCESS_MAY_ROOT)) == 0 ||
                                         strcmp(e->target, access_may_name(ACCESS_MAY_SNAPSHOT)) == 0
                                   : key_interval_equal(e->keys, key_interval_all());
-    return c.x == endpoints.x ? FILL_SSH : has_all_keys ? FILL_WIDE : FILL_PLAIN;
+    return c.x == endpoints.x ? PICTURE_FILL_SSH : has_all_keys ? PICTURE_FILL_WIDE : PICTURE_FILL_PLAIN;
 }
 
 /* Draw the edges from the box at the height `top` in one column to the next column. Returns the
@@ -92,7 +87,7 @@ static unsigned draw_edges(struct access_graph_edges edges, struct diagram_colum
                        e->effect ? e->effect : "");
         diagram_begin_group(text_of(&tooltip), out);
         diagram_arrow(pen_of(verb), exit_of(from, top), middle_of(to.x, y), out);
-        diagram_strip(to, y + STRIP_OFFSET, n == 1 ? fill_of(e, to) : FILL_PLAIN, verb,
+        diagram_strip(to, y + STRIP_OFFSET, n == 1 ? fill_of(e, to) : PICTURE_FILL_PLAIN, verb,
                       text_of(&text), out);
         diagram_end_group(out);
     }
@@ -105,7 +100,7 @@ static unsigned draw_ssh_key(const struct access_graph_user *u, const struct acc
     AUTO(mem_free_at) char *detail = mem_printf("SSH key in account %s", key->account);
     AUTO(mem_free_at) char *tooltip = mem_printf("%s: %s, %s", u->label, detail, key->fingerprint);
     diagram_begin_group(tooltip, out);
-    diagram_box(credentials, top, FILL_SSH, u->label, detail, out);
+    diagram_box(credentials, top, PICTURE_FILL_SSH, u->label, detail, out);
     diagram_end_group(out);
     return draw_edges(key->addresses, credentials, endpoints, top, out);
 }
@@ -128,11 +123,11 @@ static unsigned draw_logins(struct band band, const char *detail, unsigned top, 
         for (size_t k = 0; k < n; k++)
             buf_printf(&names, "%s%s", k ? ", " : "", band.users[i + k]->label);
         diagram_begin_group(text_of(&names), out);
-        diagram_box(credentials, y, FILL_PLAIN, n == 1 ? band.users[i]->label : more, detail, out);
+        diagram_box(credentials, y, PICTURE_FILL_PLAIN, n == 1 ? band.users[i]->label : more, detail, out);
         diagram_end_group(out);
         diagram_arrow(pen_of(""), exit_of(credentials, y), middle_of(endpoints.x, top), out);
     }
-    diagram_strip(endpoints, top + STRIP_OFFSET, FILL_PLAIN, "use",
+    diagram_strip(endpoints, top + STRIP_OFFSET, PICTURE_FILL_PLAIN, "use",
                   rights.n ? "client API" : "client API, but no key", out);
     unsigned names_end = top + (unsigned)shown * BOX_STEP;
     unsigned rights_end = draw_edges(rights, endpoints, prefixes, top, out);

@@ -10,6 +10,11 @@
 #define PICTURE_NAMES_MAX  4  /* boxes for the users who share a band */
 #define PICTURE_RIGHTS_MAX 12 /* boxes for the rights of one credential */
 
+/* The colors of boxes, by which a style sheet can select them. */
+#define PICTURE_FILL_PLAIN "#f6f8fa"
+#define PICTURE_FILL_SSH   "#ddf4ff"
+#define PICTURE_FILL_WIDE  "#fff8c5" /* a right that covers every key */
+
 /* Append a whole image. */
 void access_picture(const struct access_graph *g, struct buf *out);
 

@@ -1,4 +1,5 @@
 /* web - the command `web`, which serves the cluster's status page, or writes the page to a file. */
+#include "access/ssh/rights.h"
 #include "cmd/ctl/print.h"
 #include "cmd/ctl/survey_options.h"
 #include "cmd/status/page.h"
@@ -82,6 +83,23 @@ static int write_once(struct sampler *sampler, const char *path)
     return EXIT_OK;
 }
 
+static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, const char *out, uint16_t port)
+{
+    struct survey_options options;
+    ctl->patient = true;
+    int code = ctl_setup(ctl);
+    if (code == EXIT_OK)
+        code = ctl_survey_options(ctl, &options);
+    if (code != EXIT_OK)
+        return code;
+    struct cluster_context context;
+    ctl_cluster_context(ctl, &context);
+    struct sampler *sampler = sampler_new(&ctl->loop, &options, &context, ssh);
+    code = out ? write_once(sampler, out) : serve(ctl, sampler, port);
+    sampler_free(sampler);
+    return code;
+}
+
 int cmd_web(struct ctl *ctl)
 {
     const char *out = flag_given(ctl->flags, "out");
@@ -96,17 +114,14 @@ int cmd_web(struct ctl *ctl)
     if (out && flag_changed(ctl->flags, "port"))
         return cli_fail(EXIT_BAD_ARGS, "--out and --port cannot be used together: with --out, "
                                        "the page is written and not served");
-    struct survey_options options;
-    ctl->patient = true;
-    int code = ctl_setup(ctl);
-    if (code == EXIT_OK)
-        code = ctl_survey_options(ctl, &options);
-    if (code != EXIT_OK)
-        return code;
-    struct cluster_context context;
-    ctl_cluster_context(ctl, &context);
-    struct sampler *sampler = sampler_new(&ctl->loop, &options, &context);
-    code = out ? write_once(sampler, out) : serve(ctl, sampler, (uint16_t)port);
-    sampler_free(sampler);
+    AUTO(access_file_fini) struct access_file file = {0};
+    const char *path = flag_given(ctl->flags, "access");
+    struct access_ssh_rights *ssh = NULL;
+    struct err err = {0};
+    if (path && (access_file_read(path, &file, &err) != RC_OK ||
+                 access_ssh_load(&file, ACCESS_SSH_HUB, &ssh, &err) != RC_OK))
+        return cli_fail(EXIT_BAD_ARGS, "%s", err.text);
+    int code = show(ctl, ssh, out, (uint16_t)port);
+    access_ssh_free(ssh);
     return code;
 }

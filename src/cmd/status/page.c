@@ -2,6 +2,7 @@
 
 #include "cmd/status/chart.h"
 #include "cmd/status/html.h"
+#include "cmd/status/rights_section.h"
 #include "cmd/status/sections.h"
 #include "cmd/status/style.h"
 
@@ -124,6 +125,7 @@ void page_render(const struct view *v, enum page_mode mode, int64_t now_s, struc
         section_certificates(v, out);
         buf_append_str(out, "</div>\n");
         section_users(&v->activity, out);
+        section_rights(&v->rights, mode == PAGE_LIVE, out);
     }
     buf_append_str(out, "</main></body></html>\n");
 }

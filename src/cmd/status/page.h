@@ -5,7 +5,7 @@
 #include "cmd/status/view.h"
 #include "core/base/buf.h"
 
-#define PAGE_BYTES_MAX    100000u /* no view gives a larger page */
+#define PAGE_BYTES_MAX    100000u /* no view gives a larger page, apart from its access graph */
 #define PAGE_RELOAD_S     2
 #define PAGE_OLD_S        10 /* a live page gives no verdict on data that is older than this */
 #define PAGE_PAUSED_QUERY "?paused"

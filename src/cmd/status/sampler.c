@@ -1,6 +1,7 @@
 #include "cmd/status/sampler.h"
 
 #include "cmd/status/inspector.h"
+#include "cmd/status/rights_reader.h"
 #include "cmd/status/tracker.h"
 #include "core/base/mem.h"
 
@@ -12,6 +13,7 @@ struct sampler {
     const struct cluster_context *context;
     struct tracker tracker;
     struct inspector inspector;
+    struct rights_reader rights;
     struct rule_report examination; /* of the last thorough run */
     struct rule_report current;     /* of the last run */
     uint64_t next_ns;
@@ -21,7 +23,7 @@ struct sampler {
 };
 
 struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_options *options,
-                            const struct cluster_context *context)
+                            const struct cluster_context *context, const struct access_ssh_rights *ssh)
 {
     struct survey_options light = *options;
     light.skip_hash = true; /* a hash reads the whole database */
@@ -29,6 +31,7 @@ struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_opti
     s->loop = loop;
     s->survey = survey_new(loop, &light);
     s->context = context;
+    s->rights = (struct rights_reader){loop, options, ssh};
     return s;
 }
 
@@ -39,6 +42,7 @@ void sampler_free(struct sampler *s)
     survey_free(s->survey);
     tracker_fini(&s->tracker);
     inspector_fini(&s->inspector);
+    rights_reader_fini(&s->rights);
     rule_report_fini(&s->examination);
     rule_report_fini(&s->current);
     free(s);
@@ -124,5 +128,6 @@ bool sampler_next(struct sampler *s)
     if (v->answering != answering || v->voters_working != working)
         s->examine_ns = 0;
     inspector_update(&s->inspector, s->survey, r, blocking_deadline(SAMPLER_INSPECT_MS), &s->view);
+    rights_reader_update(&s->rights, r, &s->view.rights);
     return true;
 }

@@ -15,11 +15,12 @@
 #define SAMPLER_EXAMINE_MS 60000u
 #define SAMPLER_INSPECT_MS 500u /* time limit for the inspector's calls in one sample */
 
+struct access_ssh_rights;
 struct sampler;
 
-/* The options are copied. The context must outlive the sampler. */
+/* What the arguments point to must outlive the sampler. ssh may be NULL. */
 struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_options *options,
-                            const struct cluster_context *context);
+                            const struct cluster_context *context, const struct access_ssh_rights *ssh);
 void sampler_free(struct sampler *s); /* accepts NULL */
 
 /* The view lives as long as the sampler, and is consistent whenever the loop runs a callback. */

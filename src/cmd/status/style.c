@@ -1,5 +1,6 @@
 #include "cmd/status/style.h"
 
+#include "access/graph/picture.h"
 #include "core/base/base64.h"
 #include "core/crypto/digest.h"
 
@@ -114,6 +115,19 @@ static const char charts[] =
     ".axis{display:flex;justify-content:space-between;font-size:.75rem;color:var(--dim)}\n"
     ".axis:first-of-type{justify-content:end;margin-top:-.25rem}\n";
 
+/* The picture has the colors of a file of its own, which these rules replace. A narrow screen gets
+ * the text instead, because it would shrink the picture too much. */
+static const char graph[] =
+    ".picture svg{display:block;max-width:100%;height:auto;fill:var(--text)}\n"
+    ".picture text[fill]{fill:var(--dim)}\n"
+    ".picture rect,.picture line{stroke:var(--line)}\n"
+    ".picture rect{fill:var(--page)}\n"
+    ".picture rect[fill='" PICTURE_FILL_SSH "']{fill:var(--good-tint)}\n"
+    ".picture rect[fill='" PICTURE_FILL_WIDE "']{fill:var(--warn-tint)}\n"
+    "#access>p{margin-bottom:.5rem}\n"
+    ".outline{display:none}\n"
+    "@media (max-width:56rem){.picture{display:none}.outline{display:block}}\n";
+
 /* On a narrow screen, a member's row becomes a block with its own labels. */
 static const char narrow[] =
     "@media (max-width:56rem){\n"
@@ -142,7 +156,7 @@ static const char narrow[] =
 
 void style_sheet(struct buf *out)
 {
-    static const char *const parts[] = {colors, base, verdict, tables, charts, narrow};
+    static const char *const parts[] = {colors, base, verdict, tables, charts, graph, narrow};
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         buf_append_str(out, parts[i]);
     buf_printf(out,

@@ -113,6 +113,15 @@ struct view_certificate {
     bool expiring; /* the certificate should have been renewed by now */
 };
 
+struct access_graph;
+
+struct view_rights {
+    enum view_access access; /* to the cluster's users and roles */
+    bool is_old;             /* the last request has failed */
+    bool has_ssh;            /* an access file supplies the SSH keys */
+    const struct access_graph *graph; /* NULL before the first sample */
+};
+
 enum view_series { VIEW_WRITES, VIEW_READS, VIEW_SYNC, VIEW_USED, VIEW_SERIES_COUNT };
 
 struct view {
@@ -141,6 +150,7 @@ struct view {
     struct view_certificate certificates[VIEW_CERTIFICATES_MAX];
     size_t certificates_n;
     bool tls;
+    struct view_rights rights;
     struct series series[VIEW_SERIES_COUNT];
 };
 
