@@ -39,7 +39,7 @@ A user has only the rights that its entry lists. There are no roles, denials or 
 	If *true*, the changes of all callers, including root, go to the audit log.
 
 *hub*
-	The sections of the hub's policy (*moat-hub*(8)).
+	The sections of the hub's policy (*moat-hub*(8), POLICY): *grants*, *owners*, *publish*, *pool*, *reserve* and *limits*.
 
 *tests*
 	A list of statements that must be true of the rights (see TESTS).
@@ -135,17 +135,52 @@ Only moat enforces limits.
 
 # SSH
 
+```
+users:
+  web: {ssh: {account: tunnel, key: keys/web.pub, listen: ['localhost:8001']}}
+  ann: {ssh: {account: ann, key: keys/ann.pub, reach: ['localhost:8001', 'db:5432']}}
+hub: {reserve: ['localhost:2379']}
+```
+
+An SSH entry lets one key forward ports in one account of the SSH server. *moat access ssh* writes the server's files.
+
 *account*
-	The account that the user logs in to. Required.
+	The account that the user logs in to. Required. The name consists of letters, digits and the characters \_ . @ and -.
 
 *key*
-	The user's public key, or the path of its file, relative to the access file. Required.
+	The user's public key, or the path of its file, relative to the access file. Required. The key is in OpenSSH's format or in
+	that of RFC 4716. A private key, a certificate, key options, a second key in the file, and a key that another user also has are
+	errors.
 
 *reach*
-	A list of the addresses that the key may connect to.
+	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. The key reaches a service at such an
+	address, or the tunnel of a key that may listen on it.
 
 *listen*
-	A list of the addresses that the key may listen on.
+	The addresses that the key may listen on, with *ssh -R*. The host must be localhost, and *hub.reserve* takes precedence.
+	On the hub, a key can also connect to its own tunnels.
+
+A key can have 1,000 addresses in each list. An address has one of these forms:
+
+_HOST_:_PORT_, [_IPV6_]:_PORT_
+	The host, the port or both may be \*. localhost, 127.0.0.1 and ::1 are the same host. Other hosts are compared by name, so
+	a right to _db_ is not a right to the IP address of _db_. Only the hub supports a \* inside a host, as in 10.0.0.\*.
+
+_PORT_
+	The same as localhost:_PORT_.
+
+\*
+	Every TCP address. In a *cannot* or *only* test, it also covers Unix sockets.
+
+unix:_PATH_
+	A Unix socket, only on the hub. A \* in the path does not match a slash.
+
+_ACCOUNT_/_ADDRESS_
+	The tunnel endpoint of one account, only for *reach* and only on the hub.
+
+Tests about SSH ask the hub's own decision code about the generated files, and cover every address that a wildcard matches. They
+assume that each owner shares its tunnels as far as *hub.owners* allows. If a question and a rule have different wildcards inside a
+host or path, the test may be refused as undecidable; it is never guessed.
 
 # TESTS
 
@@ -174,7 +209,7 @@ Each test is decided for every possible key, not for samples.
 
 - 'read _PATTERN_' or 'write _PATTERN_'
 - *root*, *snapshot*, *compact* or *inspect*
-- 'reach _HOST_:_PORT_' or 'listen _HOST_:_PORT_'
+- 'reach _ADDRESS_' or 'listen _ADDRESS_' (see SSH)
 - {read: _PATTERN_} or {write: _PATTERN_}, which accept the exact forms of patterns
 
 A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. A counterexample can be pasted
