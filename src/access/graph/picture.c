@@ -62,7 +62,9 @@ static const char *fill_of(const struct access_graph_edge *e, struct diagram_col
     bool has_all_keys = e->effect ? strcmp(e->target, access_may_name(ACCESS_MAY_ROOT)) == 0 ||
                                         strcmp(e->target, access_may_name(ACCESS_MAY_SNAPSHOT)) == 0
                                   : key_interval_equal(e->keys, key_interval_all());
-    return c.x == endpoints.x ? PICTURE_FILL_SSH : has_all_keys ? PICTURE_FILL_WIDE : PICTURE_FILL_PLAIN;
+    return c.x == endpoints.x ? PICTURE_FILL_SSH
+           : has_all_keys     ? PICTURE_FILL_WIDE
+                              : PICTURE_FILL_PLAIN;
 }
 
 /* Draw the edges from the box at the height `top` in one column to the next column. Returns the
@@ -123,7 +125,8 @@ static unsigned draw_logins(struct band band, const char *detail, unsigned top, 
         for (size_t k = 0; k < n; k++)
             buf_printf(&names, "%s%s", k ? ", " : "", band.users[i + k]->label);
         diagram_begin_group(text_of(&names), out);
-        diagram_box(credentials, y, PICTURE_FILL_PLAIN, n == 1 ? band.users[i]->label : more, detail, out);
+        diagram_box(credentials, y, PICTURE_FILL_PLAIN, n == 1 ? band.users[i]->label : more,
+                    detail, out);
         diagram_end_group(out);
         diagram_arrow(pen_of(""), exit_of(credentials, y), middle_of(endpoints.x, top), out);
     }

@@ -19,8 +19,8 @@ struct search {
     size_t keys_n;
     enum access_forward forward;
     struct access_address question;
-    bool everything;  /* the question is "*", so an allowed socket is an example too */
-    struct buf rules; /* of struct address: the user's rights, and then the reserved addresses */
+    bool everything;      /* the question is "*", so an allowed socket is an example too */
+    struct buf rules;     /* of struct address: the user's rights, and then those that forbid */
     uint16_t unlisted[2]; /* a high and a low port that no rule names */
     struct access_answer answer;
     bool asked; /* at least one address matched the question */
@@ -166,6 +166,12 @@ static void add_rights(struct search *s)
     }
 }
 
+static void add_section(struct search *s, enum permit_section section)
+{
+    for (const struct permit_rule *g = s->rights->section.rules[section]; g; g = g->next)
+        buf_append(&s->rules, &g->addr, sizeof(g->addr));
+}
+
 static void find_unlisted_ports(struct search *s, const struct address *rules, size_t n)
 {
     uint8_t named[(UINT16_MAX + 1) / 8] = {0};
@@ -185,8 +191,10 @@ static const struct address *search_rules(struct search *s)
     const struct address *question = &s->question.addr;
     add_rights(s);
     size_t rights_n = s->rules.n / sizeof(struct address);
-    for (const struct permit_rule *g = s->rights->section.rules[PERMIT_RESERVE]; g; g = g->next)
-        buf_append(&s->rules, &g->addr, sizeof(g->addr));
+    if (rights_n > 0) {
+        add_section(s, PERMIT_RESERVE);
+        add_section(s, PERMIT_PUBLISH); /* only root may publish a low port */
+    }
     const struct address *rules = (const void *)s->rules.p;
     size_t n = s->rules.n / sizeof(*rules);
     find_unlisted_ports(s, rules, n);

@@ -83,7 +83,8 @@ static int write_once(struct sampler *sampler, const char *path)
     return EXIT_OK;
 }
 
-static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, const char *out, uint16_t port)
+static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, const char *out,
+                uint16_t port)
 {
     struct survey_options options;
     ctl->patient = true;

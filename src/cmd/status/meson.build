@@ -3,6 +3,8 @@ lib = static_library(folder.underscorify(), files(
   'html.c',
   'inspector.c',
   'page.c',
+  'rights_reader.c',
+  'rights_section.c',
   'sampler.c',
   'sections.c',
   'series.c',

@@ -36,7 +36,12 @@ static enum rc log_in(struct rights_reader *r, const char *url)
         return RC_OK;
     disconnect(r);
     r->calls.timeout_ms = o->timeout_ms ? o->timeout_ms : RIGHTS_CALL_MS;
-    struct client_options opt = {&endpoint, 1, o->user, o->password, o->token, .secure = o->secure,
+    struct client_options opt = {&endpoint,
+                                 1,
+                                 o->user,
+                                 o->password,
+                                 o->token,
+                                 .secure = o->secure,
                                  .dial_timeout_ms = r->calls.timeout_ms};
     if (o->secure || slice_has_prefix(endpoint, SLICE_LIT("https://")) ||
         slice_has_prefix(endpoint, SLICE_LIT("unixs:"))) {
@@ -50,7 +55,8 @@ static enum rc log_in(struct rights_reader *r, const char *url)
 }
 
 /* The page may be served during a request, so the view changes only here. */
-static void show(struct rights_reader *r, const struct access_cluster *cluster, struct view_rights *v)
+static void show(struct rights_reader *r, const struct access_cluster *cluster,
+                 struct view_rights *v)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct access_model model = {0};
@@ -66,7 +72,8 @@ static enum rc refresh(struct rights_reader *r, struct view_rights *v)
     AUTO(access_cluster_fini) struct access_cluster cluster = {0};
     enum rc rc = RC_OK;
     if (v->access == VIEW_AVAILABLE && r->auth_revision > 0) {
-        rc = access_cluster_read_auth(&r->calls, &cluster.auth_enabled, &cluster.auth_revision, NULL);
+        rc = access_cluster_read_auth(&r->calls, &cluster.auth_enabled, &cluster.auth_revision,
+                                      NULL);
         if (rc != RC_OK ||
             (cluster.auth_revision == r->auth_revision && cluster.auth_enabled != r->graph.is_open))
             return rc;

@@ -5,8 +5,8 @@
 #include "cmd/status/view.h"
 #include "core/base/buf.h"
 
-/* Maximum size of the picture; its text form gets a quarter of that. A page that reloads has only the first users, and a link to the paused
- * page. */
+/* Maximum size of the picture; its text form gets a quarter of that. A page that reloads has only
+ * the first users, and a link to the paused page. */
 #define RIGHTS_LIVE_BYTES_MAX  40000u
 #define RIGHTS_STILL_BYTES_MAX 4000000u
 

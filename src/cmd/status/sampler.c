@@ -23,7 +23,8 @@ struct sampler {
 };
 
 struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_options *options,
-                            const struct cluster_context *context, const struct access_ssh_rights *ssh)
+                            const struct cluster_context *context,
+                            const struct access_ssh_rights *ssh)
 {
     struct survey_options light = *options;
     light.skip_hash = true; /* a hash reads the whole database */

@@ -20,7 +20,8 @@ struct sampler;
 
 /* What the arguments point to must outlive the sampler. ssh may be NULL. */
 struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_options *options,
-                            const struct cluster_context *context, const struct access_ssh_rights *ssh);
+                            const struct cluster_context *context,
+                            const struct access_ssh_rights *ssh);
 void sampler_free(struct sampler *s); /* accepts NULL */
 
 /* The view lives as long as the sampler, and is consistent whenever the loop runs a callback. */

@@ -116,9 +116,9 @@ struct view_certificate {
 struct access_graph;
 
 struct view_rights {
-    enum view_access access; /* to the cluster's users and roles */
-    bool is_old;             /* the last request has failed */
-    bool has_ssh;            /* an access file supplies the SSH keys */
+    enum view_access access;          /* to the cluster's users and roles */
+    bool is_old;                      /* the last request has failed */
+    bool has_ssh;                     /* an access file supplies the SSH keys */
     const struct access_graph *graph; /* NULL before the first sample */
 };
 

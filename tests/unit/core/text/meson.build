@@ -1,4 +1,5 @@
 foreach name : [
+  'diagram',
   'edit_distance',
   'gotext',
   'host_pattern',
