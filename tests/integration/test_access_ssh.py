@@ -42,6 +42,7 @@ def serve(lab, server, *settings):
 def ssh(key, arguments):
     account = "etcd" if key in ("monitor", "db") else "tun"
     options = "-o BatchMode=yes -o IdentitiesOnly=yes -o ExitOnForwardFailure=yes"
+    options += " -o KexAlgorithms=curve25519-sha256"  # the default takes ten times as long
     return f"ssh {options} -i keys/{key} -l {account} {arguments}"
 
 
@@ -167,7 +168,7 @@ def ownership(scratch):
         same(lab.run(line)[0], 2, text)
     lab.write("access.yaml", FILE.replace("tun", "etcd"))
     lab.run(f"cat /dev/zero > '{OUT}/filler'")
-    has(lab.run(line)[2], "No space left")
+    has(lab.run(line)[2], "no space left")
     os.remove(f"{OUT}/filler")
     same(contents(), before)
     generate(lab, "sshd")

@@ -1,5 +1,6 @@
 /* users - the `users:` section of an access file. */
 #include "access/file/inner.h"
+#include "core/base/text.h"
 
 static void read_grants(struct reader *r, const struct yml_node *map, struct access_user *u)
 {
@@ -53,6 +54,17 @@ static const struct access_word *read_words(struct reader *r, struct field f, si
     return v;
 }
 
+/* A pasted key may have several lines, and may be a private key, which no message must quote. */
+static struct access_word read_ssh_key(struct reader *r, const struct yml_node *node)
+{
+    struct slice text = text_trim_blanks(node->text);
+    if (!slice_has_byte(text, '\n') && !slice_has_byte(text, '\t'))
+        return reader_word(r, node);
+    if (slice_has_byte(text, 0))
+        reader_fail(r, node->at, "the value contains a NUL byte; remove it");
+    return (struct access_word){slice_of(arena_string(r->arena, text), text.n), node->at.line};
+}
+
 static struct access_ssh read_ssh(struct reader *r, const struct yml_node *map)
 {
     struct access_ssh ssh = {.line = map->at.line};
@@ -66,7 +78,7 @@ static struct access_ssh read_ssh(struct reader *r, const struct yml_node *map)
         return ssh;
     }
     ssh.account = reader_word(r, account);
-    ssh.key = reader_word(r, key);
+    ssh.key = read_ssh_key(r, key);
     ssh.reach = read_words(r, reader_field(r, map, "reach"), &ssh.reach_n);
     ssh.listen = read_words(r, reader_field(r, map, "listen"), &ssh.listen_n);
     return ssh;

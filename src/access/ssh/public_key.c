@@ -21,7 +21,7 @@ static bool is_private(struct slice text)
 bool access_key_is_inline(struct slice value)
 {
     return is_private(value) || contains(value, " AAAA") || contains(value, "\tAAAA") ||
-           contains(value, "\nAAAA") || contains(value, "-----BEGIN") ||
+           slice_has_byte(value, '\n') || contains(value, "-----BEGIN") ||
            ssh_key_type_find(slice_before(value, ' '), false);
 }
 

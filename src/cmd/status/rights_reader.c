@@ -67,10 +67,12 @@ static void show(struct rights_reader *r, const struct access_cluster *cluster,
     v->graph = &r->graph;
 }
 
-static enum rc refresh(struct rights_reader *r, struct view_rights *v)
+static enum rc refresh(struct rights_reader *r, const char *url, struct view_rights *v)
 {
     AUTO(access_cluster_fini) struct access_cluster cluster = {0};
-    enum rc rc = RC_OK;
+    enum rc rc = log_in(r, url);
+    if (rc != RC_OK)
+        return rc;
     if (v->access == VIEW_AVAILABLE && r->auth_revision > 0) {
         rc = access_cluster_read_auth(&r->calls, &cluster.auth_enabled, &cluster.auth_revision,
                                       NULL);
@@ -96,9 +98,12 @@ void rights_reader_update(struct rights_reader *r, const struct survey_result *r
         show(r, NULL, v);
     if (blocking_now_ns() < r->due_ns)
         return;
-    enum rc rc = server ? log_in(r, server->url) : RC_CLOSED;
-    if (rc == RC_OK)
-        rc = refresh(r, v);
+    bool was_connected = r->url != NULL;
+    enum rc rc = server ? refresh(r, server->url, v) : RC_CLOSED;
+    if (rc == RC_PERMISSION && was_connected) { /* authentication may be new since the login */
+        disconnect(r);
+        rc = refresh(r, server->url, v);
+    }
     bool denied = rc == RC_PERMISSION || calls_failed_with(&r->calls, ETCD_AUTH_FAILED) ||
                   calls_failed_with(&r->calls, ETCD_NO_PASSWORD_USER);
     arena_fini(&r->calls.arena);
