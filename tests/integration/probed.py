@@ -1,7 +1,13 @@
 """A moat or etcd server with client certificates and users, for the tests of `moat probe`."""
 
 import base64
+import contextlib
+import functools
 import json
+import select
+import socket
+import ssl
+import threading
 from pathlib import Path
 
 import grpc
@@ -9,12 +15,23 @@ import grpc
 import pb
 from certificates import Certificates
 from etcd import Etcd
-from harness import MOAT, Client, check, free_port, run, same, wait_for
+from harness import MOAT, Client, check, free_port, run, same, test, wait_for
 
 KINDS = ("moat", "3.4", "3.7")
 READ, WRITE, READ_WRITE = 0, 1, 2
 PASSWORD = "correct horse"
 HASH_REPLY = pb.Message(hash=(2, int))
+
+
+def on_each_server(sentence):
+    """Register a function of (scratch, kind) as one test for each kind of server."""
+
+    def register(function):
+        for kind in KINDS:
+            name = "moat" if kind == "moat" else "etcd " + kind
+            test(f"{name}: {sentence}")(functools.wraps(function)(functools.partial(function, kind=kind)))
+
+    return register
 
 
 class TlsEtcd(Etcd):
@@ -24,7 +41,7 @@ class TlsEtcd(Etcd):
 
     def up(self):
         check(self.process.poll() is None, "etcd ended:\n" + self.log())
-        return run(["curl", "-sf", *self.curl_flags, self.url + "/health"])[0] == 0
+        return run(["curl", "-sf", *self.curl_flags, self.url + "/version"])[0] == 0
 
 
 class Report:
@@ -159,3 +176,68 @@ class Probed:
         status, out, err = run([MOAT, "access", "apply", path, "--endpoints", self.url,
                                 *self.credential("root"), *words])
         same(status, 0, (out + err).decode())
+
+
+class Front:
+    """A port without TLS that passes gRPC on to a server, and redirects all other requests.
+
+    With `certificate`, it connects to the server with the certificate of that name."""
+
+    def __init__(self, server, location="", certificate=None):
+        self.port = int(server.url.rpartition(":")[2])
+        self.redirect = f"HTTP/1.1 307 Moved\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n".encode()
+        self.passed = b""
+        self.before_request = lambda: None  # called before the end of `passed` goes to the server
+        self.context = None
+        if certificate:
+            ca, cert, key = server.credential(certificate)[1::2]
+            self.context = ssl.create_default_context(cafile=ca)
+            self.context.load_cert_chain(cert, key)
+            self.context.set_alpn_protocols(["h2"])
+        self.listener = socket.create_server(("127.0.0.1", free_port()))
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self._serve, args=(self.listener.accept()[0],), daemon=True).start()
+
+    def _serve(self, client):
+        with client, contextlib.suppress(OSError):
+            if client.recv(3, socket.MSG_PEEK | socket.MSG_WAITALL) != b"PRI":
+                client.sendall(self.redirect)
+                while client.recv(1 << 16):
+                    pass
+                return
+            server = socket.create_connection(("127.0.0.1", self.port))
+            for end in (client, server):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if self.context:
+                server = self.context.wrap_socket(server, server_hostname="127.0.0.1")
+            with server:
+                self._relay(client, server)
+
+    def _relay(self, client, server):
+        server.setblocking(False)  # a TLS record may hold no data
+        while True:
+            source = select.select([client, server], [], [])[0][0]
+            with contextlib.suppress(ssl.SSLWantReadError):
+                if not (piece := source.recv(1 << 16)):
+                    return
+                if source is client:
+                    self.passed += piece
+                    self.before_request()
+                (server if source is client else client).sendall(piece)
+
+    def probe(self, *words, **options):
+        """Run `moat probe` through this port. Return (status, standard output, standard error)."""
+        url = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
+        status, out, err = run([MOAT, "probe", url, *words], **options)
+        return status, out.decode(), err.decode()

@@ -1,16 +1,14 @@
 """`moat probe` on moat, etcd 3.4 and etcd 3.7: what it reports, and that it changes nothing."""
 
 import contextlib
-import functools
 import signal
-import socket
-import subprocess
-import threading
 
 import grpc
 
-from harness import MOAT, check, free_port, has, peer, plain_environment, run, same, test, wait_for
-from probed import KINDS, PASSWORD, READ, READ_WRITE, WRITE, Probed
+from harness import MOAT, check, free_port, has, plain_environment, run, same, test, wait_for
+from howto import Shell
+from invited import Local
+from probed import PASSWORD, READ, READ_WRITE, WRITE, Front, Probed, Report, on_each_server
 from sshlab import Service, ask
 
 FILE = """\
@@ -23,17 +21,6 @@ users:
 """
 ANN = [(READ, b"/config/", b"/config0"), (READ_WRITE, b"/app/", b"/app0"), (WRITE, b"/drop", b"")]
 LOGIN = ["--user", "ann:" + PASSWORD]
-
-
-def on_each_server(sentence):
-    """Register a function of (scratch, kind) as one test for each kind of server."""
-
-    def register(function):
-        for kind in KINDS:
-            name = "moat" if kind == "moat" else "etcd " + kind
-            test(f"{name}: {sentence}")(functools.wraps(function)(functools.partial(function, kind=kind)))
-
-    return register
 
 
 def with_ann(scratch, kind, *flags, tls=True):
@@ -137,60 +124,6 @@ def full_quota(scratch, kind):
         check(server.state()["alarms"], "etcd 3.4 raised no alarm")
 
 
-class Front:
-    """A port that passes gRPC on to a server without TLS, and redirects all other requests."""
-
-    def __init__(self, server, location=""):
-        self.port = int(server.url.rpartition(":")[2])
-        self.redirect = f"HTTP/1.1 307 Moved\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n".encode()
-        self.passed = b""
-        self.listener = socket.create_server(("127.0.0.1", free_port()))
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self._serve, args=(self.listener.accept()[0],), daemon=True).start()
-
-    def _serve(self, client):
-        with client, contextlib.suppress(OSError):
-            piece = client.recv(1 << 16)
-            if not piece.startswith(b"PRI"):
-                client.sendall(self.redirect)
-                while client.recv(1 << 16):
-                    pass
-                return
-            with socket.create_connection(("127.0.0.1", self.port)) as server:
-                threading.Thread(target=self._answer, args=(server, client), daemon=True).start()
-                while piece:
-                    self.passed += piece
-                    self.before_request()
-                    server.sendall(piece)
-                    piece = client.recv(1 << 16)
-
-    @staticmethod
-    def _answer(server, client):
-        with contextlib.suppress(OSError):
-            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while piece := server.recv(1 << 16):
-                client.sendall(piece)
-
-    def before_request(self):
-        """Called before the last bytes of `passed` go to the server."""
-
-    def probe(self, *words, **options):
-        url = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
-        status, out, err = run([MOAT, "probe", url, *words], **options)
-        return status, out.decode(), err.decode()
-
-
 @test("a probe connects to no advertised member, redirect target or endpoint of a variable")
 def one_server(scratch):
     elsewhere = free_port()
@@ -240,20 +173,14 @@ def interrupted(scratch):
 def hidden_roles(scratch):
     server, access = with_ann(scratch, "3.7")
     server.add_role("ann", "old-ci", (READ, b"/secret/one", b""))
-    port = free_port()
-    command = [peer("etcd-3.7/etcd"), "grpc-proxy", "start", "--endpoints", server.url, "--data-dir",
-               scratch.sub("proxy"), "--listen-addr", f"127.0.0.1:{port}", *server.credential("ann")]
-    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as proxy:
-        try:
-            server.url = f"http://127.0.0.1:{port}"
-            wait_for(lambda: server.probe()[1], 30, "the proxy")
-            report = server.report()
-            same((report.status, report.keys("read", "denied")), (2, []), report)
-            has(report.all["notes"][0], "roles cannot be read")
-            same(server.report(*access).keys("read", "excess"),
-                 [(b"/app/", b"/app0"), (b"/config/", b"/config0")])
-        finally:
-            proxy.kill()
+    with Front(server, certificate="ann") as front:
+        status, out, _ = front.probe("-w", "json")
+        report = Report(status, out)
+        same((status, report.keys("read", "denied", "allowed")), (2, []), report)
+        has(report.all["notes"][0], "roles cannot be read")
+        report = Report(*front.probe("-w", "json", *access)[:2])
+    same(report.keys("read", "excess"), [(b"/app/", b"/app0"), (b"/config/", b"/config0")])
+    check(any(low <= b"/secret/one" and high is None for low, high in report.keys("read", "unknown")), report)
 
 
 @test("reserved roles are rights, and reading one's own certificate for renewal is not in excess")
@@ -277,7 +204,7 @@ def reserved(scratch):
 
 @test("the user may be a certificate's URI, and TLS failures are explained")
 def certificates(scratch):
-    server = Probed(scratch, "moat", "--client-cert-user", "uri")
+    server = Probed(scratch, "moat", "--client-cert-user", "san-uri")
     server.add_user("spiffe://example/ann", *ANN)
     server.enable_auth()
     report = server.report(*server.credential("ann")[2:])  # ca.pem is next to the certificate
@@ -311,3 +238,13 @@ def unix_socket(scratch):
     report = server.report("--access", "-", "--strict", input=FILE.encode(),
                            env={**plain_environment(), "ETCDCTL_USER": "ann:" + PASSWORD})
     same((report.status, report.all["user"]), (0, "ann"), report)
+
+
+@test("docs/howto/probe.md works as written, and the client directory gives the default credential")
+def how_to(scratch):
+    cluster = Local(scratch).form(1)
+    cluster.enrol("--user monitor --read '/service/*'", "--dir monitor")
+    shell = Shell(cluster.lab, "ann")
+    shell.follow("docs/howto/probe.md", "Probe a certificate", "Compare with an access file")
+    has(" ".join(shell.sh("moat probe https://127.0.0.1:2379").split()),
+        "the credential is from the client directory", 'root allowed: role "root"')
