@@ -46,9 +46,6 @@ follows no member list or redirect, and logs in once, with the password that you
 *--command-timeout* _TIME_
 	The timeout for each attempt. The default is 30s.
 
-*--quota-backend-bytes* _N_
-	The quota of an etcd 3.4 or 3.5 that does not serve /metrics at _URL_. See *EFFECTS ON THE SERVER*.
-
 *-w*, *--write-out* *json*
 	Print one object with _url_, _server_, _user_, _file_, _status_ (the exit status), _notes_ and _findings_. Each finding
 	has _action_ and _verdict_, and where they apply _target_, _line_, _detail_ and _keys_. _keys_ is a list of intervals
@@ -100,7 +97,7 @@ _not-tried_ (not tried)
 	never in excess.
 
 *root*
-	Lists the users.
+	Lists the users. While a NOSPACE alarm is active, etcd 3.4 allows this to every client.
 
 *snapshot*
 	Starts a snapshot, and cancels it at the first message. Nothing is saved. A snapshot contains every key.
@@ -129,9 +126,9 @@ _not-tried_ (not tried)
 Keys, revisions, leases, alarms, users and roles stay as they are. The attempts count towards the user's rate limits, and
 the server may log the denials. Write attempts and a login pass through the Raft log, like any other request of their kind.
 
-If the database of etcd 3.4 has reached its quota, any transaction raises the NOSPACE alarm. On etcd before 3.6, the probe
-therefore reads the quota from /metrics, and tries no write if the quota is unknown or less than 64 KiB away. It cannot see
-the other members' databases, so do not probe such a cluster while another member is at its quota.
+If the database of etcd before 3.4.20 or 3.5.7 has reached its quota, any transaction raises the NOSPACE alarm. On these
+releases, the probe reads the quota from /metrics, and tries no write if the quota is unknown or less than 64 KiB away.
+It cannot see the other members' databases, so do not probe such a cluster while another member is at its quota.
 
 # SSH SERVERS
 

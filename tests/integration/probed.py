@@ -181,11 +181,12 @@ class Probed:
 class Front:
     """A port without TLS that passes gRPC on to a server, and redirects all other requests.
 
-    With `certificate`, it connects to the server with the certificate of that name."""
+    If `location` is None, it passes those on too. With `certificate`, it connects to the server with the certificate of that name."""
 
     def __init__(self, server, location="", certificate=None):
         self.port = int(server.url.rpartition(":")[2])
-        self.redirect = f"HTTP/1.1 307 Moved\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n".encode()
+        self.location = location
+        self.edit_reply = lambda piece: piece
         self.passed = b""
         self.before_request = lambda: None  # called before the end of `passed` goes to the server
         self.context = None
@@ -211,8 +212,9 @@ class Front:
 
     def _serve(self, client):
         with client, contextlib.suppress(OSError):
-            if client.recv(3, socket.MSG_PEEK | socket.MSG_WAITALL) != b"PRI":
-                client.sendall(self.redirect)
+            if self.location is not None and client.recv(3, socket.MSG_PEEK | socket.MSG_WAITALL) != b"PRI":
+                client.sendall(b"HTTP/1.1 307 Moved\r\nContent-Length: 0\r\nLocation: %s\r\n\r\n"
+                               % self.location.encode())
                 while client.recv(1 << 16):
                     pass
                 return
@@ -234,7 +236,9 @@ class Front:
                 if source is client:
                     self.passed += piece
                     self.before_request()
-                (server if source is client else client).sendall(piece)
+                    server.sendall(piece)
+                else:
+                    client.sendall(self.edit_reply(piece))
 
     def probe(self, *words, **options):
         """Run `moat probe` through this port. Return (status, standard output, standard error)."""

@@ -1,6 +1,7 @@
 """`moat probe` on moat, etcd 3.4 and etcd 3.7: what it reports, and that it changes nothing."""
 
 import contextlib
+import re
 import signal
 
 import grpc
@@ -117,11 +118,16 @@ def full_quota(scratch, kind):
     same(before["alarms"], [])
     report = server.report(*LOGIN, *access)
     same(server.state(), before)
-    same((report.status, report.names("unknown")), (2, ["write *"]) if kind == "3.4" else (0, []), report)
-    if kind == "3.4":  # the reason for not trying: even an empty transaction raises the alarm
-        has(report.findings("unknown")[0]["detail"], "has reached its quota")
-        server.root.refused(server.call, "KV/Txn")
-        check(server.state()["alarms"], "etcd 3.4 raised no alarm")
+    same(report.status, 0, report)
+    if kind == "3.4":
+        has(probe_as_old_etcd(server, None, *access), "not tried, because the database has reached its quota")
+
+
+def probe_as_old_etcd(server, location, *words):
+    """The report on an etcd 3.4 whose status gives a release that checks each transaction's quota."""
+    with Front(server, location) as front:
+        front.edit_reply = lambda piece: re.sub(rb"\x063\.4\.\d\d", b"\x063.4.19", piece)
+        return " ".join(front.probe(*LOGIN, *words)[1].split())
 
 
 @test("a probe connects to no advertised member, redirect target or endpoint of a variable")
@@ -141,13 +147,24 @@ def one_server(scratch):
     same(decoy.visits, 1, "only the test's own connection")
 
 
-@test("etcd 3.4 without /metrics is not written to until the operator gives the quota")
+@test("on an old etcd, writes are tried only if /metrics shows room below the quota")
 def unknown_quota(scratch):
     server, access = with_ann(scratch, "3.4", tls=False)
-    with Front(server) as front:
-        has(front.probe(*LOGIN, *access)[1], "set --quota-backend-bytes")
-        has(" ".join(front.probe(*LOGIN, *access, "--quota-backend-bytes", "2147483648")[1].split()),
-            "write /app/* allowed")
+    has(probe_as_old_etcd(server, "", *access), "write * could not tell: not tried, because /metrics")
+    has(probe_as_old_etcd(server, None, *access), "etcd 3.4.19", "write /app/* allowed")
+
+
+@test("a rate limit and a limit of one connection slow a probe down, but deny nothing")
+def rate_limits(scratch):
+    server = Probed(scratch, "moat")
+    limited = FILE + "    limits: {reads: 5/s, writes: 5/s, connections: 1}\ntenants: true\n"
+    access = ["--access", server.access_file(limited), "--strict"]
+    server.apply(access[1], "--raise-level")
+    report = server.report(*server.credential("ann"), *access)
+    same((report.status, report.names("unknown")), (0, []), report)
+    stranger = server.report(*server.credential("nobody"), *access)
+    same(stranger.status, 0, stranger)
+    check({"status", "leases list", "members list"} <= set(stranger.names("denied")), stranger)
 
 
 @test("a server that stops answering, or roles that change, make a probe incomplete, not denied")

@@ -4,12 +4,6 @@
 #include "access/probe/inner.h"
 #include "access/rights/key_text.h"
 
-static bool is_before_etcd_3_6(struct slice version)
-{
-    return version.n < 4 || !slice_has_prefix(version, SLICE_LIT("3.")) ||
-           (version.p[2] < '6' && version.p[3] == '.');
-}
-
 static void identify_server(struct probe_run *p)
 {
     struct pb_level_response level;
@@ -27,7 +21,8 @@ static void identify_server(struct probe_run *p)
     if (a.outcome == OUTCOME_UNSERVED)
         p->report->server = "etcd";
     a = probe_link_call(&p->link, METHOD_STATUS, &(struct pb_status_request){0}, &status);
-    p->quota_checks_all = a.outcome != OUTCOME_ALLOWED || is_before_etcd_3_6(status.version);
+    /* Only releases that are newer than the fix deny Status. */
+    p->quota_checks_all = a.outcome != OUTCOME_DENIED && probe_quota_checks_all(status.version);
     p->alarmed = status.errors_n > 0 && slice_has_prefix(status.version, SLICE_LIT("3.4."));
     if (a.outcome == OUTCOME_ALLOWED)
         p->report->server =

@@ -13,7 +13,6 @@ struct probe_etcd_options {
     struct slice user;      /* empty for no login */
     struct slice password;
     uint64_t timeout_ms;              /* for each attempt */
-    uint64_t quota_bytes;             /* the server's quota, or 0 to read it from /metrics */
     const struct access_model *model; /* the access file; NULL exactly if the report has none */
 };
 

@@ -54,6 +54,8 @@ struct probe_answer probe_try_read(struct probe_link *l, struct key_interval key
 
 /* quota.c: return why a transaction could raise the NOSPACE alarm, or NULL if it cannot. */
 const char *probe_quota_risk(struct probe_run *p);
+/* Return true unless this version of etcd is known to exempt transactions without a put. */
+bool probe_quota_checks_all(struct slice version);
 
 /* admin.c: try the operations that do not name keys. */
 void probe_admin(struct probe_run *p);

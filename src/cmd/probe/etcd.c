@@ -143,7 +143,6 @@ int probe_command_etcd(const struct probe_command *c, struct probe_report *repor
                 .key = who.key,
                 .skip_verify = flag_bool(flags, "insecure-skip-tls-verify")},
         .timeout_ms = c->timeout_ms,
-        .quota_bytes = flag_uint(flags, "quota-backend-bytes"),
         .model = c->file ? &c->file->model : NULL};
     enum rc rc = set_login(&who, &arena, &opt, &err);
     if (rc == RC_OK)

@@ -27,8 +27,6 @@ const struct flag probe_flags[] = {
     {"user", FLAG_STRING, NULL, "NAME[:PASSWORD] to log in with; prompts for a missing password"},
     {"password", FLAG_STRING, NULL, "password for --user, whose value is then only the name"},
     {"command-timeout", FLAG_DURATION, "30s", "timeout for each attempt"},
-    {"quota-backend-bytes", FLAG_UINT, NULL,
-     "quota of an etcd 3.4 or 3.5 whose /metrics is not at the URL"},
     {"ssh-id", FLAG_STRING, NULL, "SSH private key file (default: the SSH agent and ~/.ssh)", 'i'},
     {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},
     {"ssh-option", FLAG_STRINGS, NULL, "ssh_config setting, such as UserKnownHostsFile=FILE", 'o',
@@ -69,14 +67,8 @@ static int check_flags_fit(const struct cli *cli, bool ssh)
 {
     static const char *const for_ssh[] = {"ssh-id", "ssh-hostkey", "ssh-option", "ssh-config",
                                           "reach",  "listen",      NULL};
-    static const char *const for_etcd[] = {"cert",
-                                           "key",
-                                           "cacert",
-                                           "insecure-skip-tls-verify",
-                                           "user",
-                                           "password",
-                                           "quota-backend-bytes",
-                                           NULL};
+    static const char *const for_etcd[] = {"cert", "key",      "cacert", "insecure-skip-tls-verify",
+                                           "user", "password", NULL};
     for (const char *const *name = ssh ? for_etcd : for_ssh; *name; name++)
         if (flag_changed(&cli->flags, *name))
             return cli_usage_error(cli, "--%s %s", *name,

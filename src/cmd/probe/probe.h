@@ -5,7 +5,7 @@
 #include "core/cli/cli.h"
 
 extern const char probe_about[];
-extern const struct flag probe_flags[17];
+extern const struct flag probe_flags[16];
 
 int moat_probe(struct cli *cli);
 

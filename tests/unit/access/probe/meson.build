@@ -1,4 +1,5 @@
 foreach name : [
+  'quota',
   'report',
   'target',
 ]
