@@ -320,7 +320,7 @@ def many(scratch):
 
 @test("on a cluster from `moat init`, apply --prune keeps administrators, invitations and renewal")
 def enrolled(scratch):
-    local = Local(scratch).form(1)
+    local = Local(scratch).form(2)
     local.enrol("--user app --write '/app/*'", "--dir ~/app")
     local.enrol("--user wide --read '*'", "--dir ~/wide")
     local.enrol("--user ops --root", "--dir ~/ops")

@@ -10,7 +10,6 @@ struct planner {
     struct arena *a;
     size_t *holders; /* by role: how many users hold it now */
     bool may_role_added[ACCESS_MAY_COUNT];
-    unsigned temporaries; /* the number in the name of the last temporary role */
     struct buf phases[ACCESS_PHASE_COUNT];
 };
 
@@ -73,16 +72,6 @@ static size_t holders_of(const struct planner *p, struct slice name)
 {
     const struct access_role *role = access_cluster_role(p->c, name);
     return role ? p->holders[role - p->c->roles] : 0;
-}
-
-static struct slice new_temporary_role(struct planner *p)
-{
-    AUTO(buf_fini) struct buf name = {0};
-    do {
-        buf_clear(&name);
-        buf_printf(&name, ACCESS_TEMPORARY_PREFIX "%u", ++p->temporaries);
-    } while (access_cluster_role(p->c, buf_slice(&name)));
-    return arena_copy(p->a, buf_slice(&name));
 }
 
 static bool is_named_for(struct slice role, struct slice user)
@@ -155,17 +144,56 @@ static void list_permissions(struct planner *p, struct change *ch)
     ch->perms = perms;
 }
 
+static bool has_permission(const struct pb_permission *v, size_t n, const struct pb_permission *perm)
+{
+    for (size_t i = 0; i < n; i++)
+        if (is_same_range(&v[i], perm) && v[i].perm_type == perm->perm_type)
+            return true;
+    return false;
+}
+
+static bool holds(const struct change *ch, struct slice role)
+{
+    return ch->account && access_account_has_role(ch->account, role);
+}
+
+/* Using the role of an interrupted run lets each run make progress. */
+static bool can_reuse(const struct planner *p, const struct change *ch, const struct access_role *r)
+{
+    bool can = holders_of(p, r->name) == holds(ch, r->name);
+    for (size_t i = 0; can && i < r->perms_n; i++)
+        can = has_permission(ch->perms, ch->perms_n, &r->perms[i]);
+    return can;
+}
+
+static void open_bridge(struct planner *p, struct change *ch)
+{
+    AUTO(buf_fini) struct buf name = {0};
+    const struct access_role *left = NULL;
+    for (unsigned n = 1; name.n == 0 || (left && !can_reuse(p, ch, left)); n++) {
+        buf_clear(&name);
+        buf_printf(&name, ACCESS_TEMPORARY_PREFIX "%u-", n);
+        buf_append_slice(&name, ch->wanted->name);
+        left = access_cluster_role(p->c, buf_slice(&name));
+    }
+    ch->bridge = arena_copy(p->a, buf_slice(&name));
+    if (!left)
+        add_role(p, ch->bridge);
+    if (!holds(ch, ch->bridge))
+        add_user_step(p, ACCESS_STEP_USER_GRANT, ch->wanted->name, ch->bridge);
+}
+
 /* A grant replaces an entry only if that entry is the first with its key, and otherwise adds an
  * entry. A revocation removes all entries of the range. So a range is narrowed by revoking it and
  * granting it again, while a temporary role carries the right that the user keeps. */
 static void narrow(struct planner *p, struct change *ch, const struct pb_permission *perm)
 {
-    if (ch->bridge.n == 0) {
-        ch->bridge = new_temporary_role(p);
-        add_role(p, ch->bridge);
-        add_user_step(p, ACCESS_STEP_USER_GRANT, ch->wanted->name, ch->bridge);
-    }
-    grant_range(p, ACCESS_PHASE_FILL_ROLES, ch->bridge, perm);
+    if (ch->bridge.n == 0)
+        open_bridge(p, ch);
+    const struct access_role *left = access_cluster_role(p->c, ch->bridge);
+    if (!left || !has_permission(left->perms, left->perms_n, perm))
+        grant_range(p, holds(ch, ch->bridge) ? ACCESS_PHASE_GRANT : ACCESS_PHASE_FILL_ROLES,
+                    ch->bridge, perm);
     revoke_range(p, ACCESS_PHASE_REVOKE, ch->own, perm);
     grant_range(p, ACCESS_PHASE_REVOKE, ch->own, perm);
 }
@@ -203,7 +231,7 @@ static void plan_own_role(struct planner *p, struct change *ch)
     list_permissions(p, ch);
     ch->own = choose_own_role(p, ch);
     ch->role = access_cluster_role(p->c, ch->own);
-    ch->held = ch->account && access_account_has_role(ch->account, ch->own);
+    ch->held = holds(ch, ch->own);
     if (!ch->held && ch->perms_n == 0)
         return;
     if (!ch->role)
@@ -218,7 +246,7 @@ static void plan_own_role(struct planner *p, struct change *ch)
     }
     if (!ch->held)
         add_user_step(p, ACCESS_STEP_USER_GRANT, ch->wanted->name, ch->own);
-    if (ch->bridge.n > 0)
+    if (ch->bridge.n > 0 && !access_cluster_role(p->c, ch->bridge)) /* the others go last */
         delete_role(p, ch->bridge);
 }
 
@@ -254,7 +282,7 @@ static enum rc plan_may(struct planner *p, const struct change *ch, enum access_
                        access_may_name(what), key_text_word_str(p->a, ch->wanted->name), name,
                        name);
     }
-    if (ch->account && access_account_has_role(ch->account, role))
+    if (holds(ch, role))
         return RC_OK;
     if (!access_cluster_role(p->c, role) && !p->may_role_added[what])
         add_role(p, role);

@@ -13,9 +13,12 @@
 bool access_is_temporary(struct slice name)
 {
     const struct slice prefix = SLICE_LIT(ACCESS_TEMPORARY_PREFIX);
-    bool is = name.n > prefix.n && slice_has_prefix(name, prefix);
-    for (size_t i = prefix.n; is && i < name.n; i++)
-        is = name.p[i] >= '0' && name.p[i] <= '9';
+    if (!slice_has_prefix(name, prefix))
+        return false;
+    struct slice number = slice_before(slice_skip(name, prefix.n), '-');
+    bool is = number.n > 0;
+    for (size_t i = 0; is && i < number.n; i++)
+        is = number.p[i] >= '0' && number.p[i] <= '9';
     return is;
 }
 

@@ -7,7 +7,7 @@
 
 #include "access/cluster/state.h"
 
-/* With a number, the name of a role or user that exists only during an apply. */
+/* Followed by a number, begins the name of a role or user that exists only during an apply. */
 #define ACCESS_TEMPORARY_PREFIX "moat-apply-"
 
 /* A user of the cluster that the file does not list. */

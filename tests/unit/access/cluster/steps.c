@@ -14,7 +14,7 @@
 
 /* Each of these lists is sorted. */
 static const char *const user_names[] = {"ann", "bob", "cy", "dan"};
-static const char *const role_names[] = {"moat-apply-1", "moat-user-ann",  "moat-user-bob",
+static const char *const role_names[] = {"moat-apply-1-ann", "moat-user-ann",  "moat-user-bob",
                                          "moat-user-cy", "moat-user2-ann", "moat:snapshot",
                                          "root",         "shared",         "team"};
 static const char *const bounds[] = {"a", "b", "c", "d"};
@@ -218,6 +218,24 @@ static void test_every_interruption_is_safe_and_a_second_run_finishes(void **sta
     assert_true(bridges > 20); /* the hardest case was reached */
 }
 
+static void test_runs_of_one_step_each_finish_too(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        AUTO(world_fini) struct world w = {0};
+        AUTO(access_cluster_fini) struct access_cluster c = {0};
+        rng_seed(&w.rng, seed);
+        make_cluster(&w);
+        make_file(&w);
+        access_replay_init(&c, &w.cluster);
+        struct access_steps steps = plan(&w, &c);
+        for (size_t left = 2 * steps.n; steps.n > 0; steps = plan(&w, &c)) {
+            assert_true(left-- > 0);
+            run_step(&w, &c, &steps.v[0]);
+        }
+    }
+}
+
 static void test_a_cluster_needs_no_step_to_reach_its_own_rights(void **state)
 {
     (void)state;
@@ -226,7 +244,7 @@ static void test_a_cluster_needs_no_step_to_reach_its_own_rights(void **state)
         rng_seed(&w.rng, seed);
         make_cluster(&w);
         w.file = access_cluster_model(&w.cluster, &w.arena);
-        if (!access_cluster_role(&w.cluster, SLICE_LIT("moat-apply-1")))
+        if (!access_cluster_role(&w.cluster, SLICE_LIT("moat-apply-1-ann")))
             assert_int_equal(plan(&w, &w.cluster).n, 0);
     }
 }
@@ -273,6 +291,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_interruption_is_safe_and_a_second_run_finishes),
+        cmocka_unit_test(test_runs_of_one_step_each_finish_too),
         cmocka_unit_test(test_a_cluster_needs_no_step_to_reach_its_own_rights),
         cmocka_unit_test(test_a_reserved_role_with_key_permissions_is_not_granted),
         cmocka_unit_test(test_a_pruned_user_stays_limited_until_it_is_deleted),
