@@ -8,6 +8,12 @@ moat-access - test, apply and query one file of users and rights
 
 *moat access test* _FILE_
 
+*moat access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*]
+
+*moat access apply* _FILE_ [*--prune*] [*--raise-level*] [*--strict*]
+
+*moat access export*
+
 *moat access who-can* _QUESTION_ [_FILE_]
 
 *moat access graph* [_FILE_] [*--svg*]
@@ -52,6 +58,39 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	_line_, _test_ (_can_, _cannot_, _only_ or _fits_) and _message_. Where they apply, it also has _user_, _question_,
 	the counterexample as _key_ or _address_, and _allowed\_by_ (_line_, _rule_).
 
+*access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*]
+	Show how each user's effective rights would change. Nothing is changed. A line starts with + if somebody can do more
+	afterwards, and otherwise with -. So a higher or removed limit is a gain, and so is turning *tenants* or *audit* off.
+
+```
++ monitor  read   /service/* except /service/pg/*
+- ann      write  /jobs/*                          (not in the file; removed with --prune)
+```
+
+	*plan* also says if authentication is disabled, and why *apply* would refuse the file. It warns if an *only* test fails for a
+	user that stays without being in the file. On moat, it warns if the limits do not fit the member's quota and retention, or if
+	the member does not compact.
+
+	*--against* compares _FILE_ with an older file, and contacts no server. It then also compares SSH keys and addresses.
+	Any change of the *hub* section counts as a gain. *--no-gain* makes any gain exit with status 1.
+
+	The JSON object has _file_, _auth\_enabled_, the counts _gains_ and _losses_, and the lists _changes_, _notes_, _warnings_ and
+	_refusals_. Each change has _change_ (+ or -), _right_, _what_ and _needs\_prune_. Where they apply, it also has _user_, _note_
+	and _ranges_ (etcd's _key_ and _range\_end_, in base64).
+
+*access apply* _FILE_ [*--prune*] [*--raise-level*] [*--strict*]
+	Decide the file's tests, and if they pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
+
+	*--prune* deletes the users that are not in the file. *--raise-level* allows *apply* to raise the cluster's feature level to 4,
+	which *limits*, *tenants* and *audit* need; moat 0.2 cannot run the cluster afterwards. etcd cannot enforce these settings
+	or *may*, except *root*. *apply* names such lines and applies the rest, or with *--strict* refuses the file.
+
+	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_ and the list of lines _error_.
+
+*access export*
+	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no change for that file.
+	The file has no passwords and no roles, and omits the users of open invitations. There is no JSON form.
+
 *access who-can* _QUESTION_ [_FILE_]
 	List each user that has the right, or a part of it, with that part and the rules that allow it. _QUESTION_ is
 	written as in a test, for example 'write /app/\*' or snapshot. Without _FILE_, *who-can* reads the cluster, and names
@@ -80,6 +119,38 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 	The JSON object has _server\_dir_ and the lists _warnings_ and _files_. Each file has a _name_ and an _action_: _created_,
 	_updated_, _unchanged_, _removed_, or _foreign_ for an authorized\_keys file that the command did not write.
+
+# APPLYING A FILE
+
+*Interruptions.* *apply* sets the limits, grants, and then revokes, with one request for each step. After any step, each user has
+all rights that both the old state and the file give, and no right that neither gives. Run *apply* again to finish.
+
+*Refusals.* Before the first step, *apply* refuses a file that would take the role root from its caller, from the user root or from
+moat-ca. If the caller's name is unknown, as with a simple token in *--auth-jwt-token*, no user may lose that role.
+
+*Other administrators.* *apply* stops with status 1 if another client changes users, roles or limits. On etcd 3.4, which reports no
+auth revision, *apply* compares all users and roles whenever the Raft log has entries from other clients. It cannot notice a changed
+password there. With more than 64 users and roles, it compares only at intervals, and always before it starts to revoke.
+
+*Roles.* A user's keys go into the role moat-user-_NAME_. If another user holds that role, *apply* uses moat-user2-_NAME_ instead.
+The entries of *may* are the roles root, moat:snapshot, moat:compact and moat:inspect. A user loses any other role that gives more than the
+file; the role itself is never changed. A user whose effective rights already match the file is not touched. Names that start with
+moat-apply- and a number are reserved for temporary roles and users, which the next run removes.
+
+*Passwords.* A new user gets a random password that nobody knows. The user can log in with a certificate at once, and with a password
+after *moat ctl user passwd*.
+
+*What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), it also keeps moat-ca, _MEMBER_-admin for each
+current member, and the users of open invitations. A user that can read its renewed certificate in the key /\_moat/cert/_NAME_ keeps that
+right, even if the file does not give it.
+
+*Disabled authentication.* *apply* enables authentication as its last step if its caller will have the role root. It creates the user
+root if necessary. The caller must be root or a root user of the file, and must use one of these:
+
+- *--user*. The supplied password becomes that user's password, because no server checks passwords while authentication is disabled.
+- A certificate, on a server with *--client-cert-auth*. If the server then ignores the certificate's name, *apply* disables authentication again.
+
+Otherwise *apply* writes the users, prints the command that enables authentication, and exits with status 1.
 
 # SSH FILES
 
@@ -118,10 +189,10 @@ On sshd, each remote forward is a real port on localhost, to which the machine's
 	Success.
 
 *1*
-	A finding, such as a failed test.
+	A finding, such as a failed test, a gain with *--no-gain*, or a refusal to apply.
 
 *2*
-	The file or the command line is invalid, or the cluster cannot be read.
+	The file or the command line is invalid, or a request to the cluster has failed.
 
 # EXAMPLES
 

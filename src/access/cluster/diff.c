@@ -2,6 +2,7 @@
 
 #include "access/file/write.h"
 #include "access/rights/key_text.h"
+#include "core/text/utf8.h"
 
 #define ALL_USERS      "(all users)" /* a user with this name would be quoted */
 #define PADDED_LEN_MAX 32            /* a longer text does not widen its column */
@@ -223,6 +224,8 @@ void access_diff_json(const struct access_diff *d, struct json_writer *w)
         JSON_PUT(w, "change", STR(c->gain ? "+" : "-"));
         if (c->user.n > 0)
             json_quote(json_next(w, "user"), w->dialect, c->user);
+        if (!utf8_valid(c->user))
+            json_base64(json_next(w, "user_base64"), c->user);
         JSON_PUT(w, "right", STR(c->right), "what", STR(c->what), "needs_prune", BOOL(c->withheld));
         if (c->note)
             JSON_PUT(w, "note", STR(c->note));

@@ -144,7 +144,8 @@ static void list_permissions(struct planner *p, struct change *ch)
     ch->perms = perms;
 }
 
-static bool has_permission(const struct pb_permission *v, size_t n, const struct pb_permission *perm)
+static bool has_permission(const struct pb_permission *v, size_t n,
+                           const struct pb_permission *perm)
 {
     for (size_t i = 0; i < n; i++)
         if (is_same_range(&v[i], perm) && v[i].perm_type == perm->perm_type)

@@ -14,9 +14,9 @@
 
 /* Each of these lists is sorted. */
 static const char *const user_names[] = {"ann", "bob", "cy", "dan"};
-static const char *const role_names[] = {"moat-apply-1-ann", "moat-user-ann",  "moat-user-bob",
-                                         "moat-user-cy", "moat-user2-ann", "moat:snapshot",
-                                         "root",         "shared",         "team"};
+static const char *const role_names[] = {
+    "moat-apply-1-ann", "moat-user-ann", "moat-user-bob", "moat-user-cy", "moat-user2-ann",
+    "moat:snapshot",    "root",          "shared",        "team"};
 static const char *const bounds[] = {"a", "b", "c", "d"};
 static const char *const keys[] = {"0", "a", "a1", "b", "b1", "c", "c1", "d", "d1"};
 
