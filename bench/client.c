@@ -68,6 +68,7 @@ static nghttp2_nv header(const char *name, const char *value)
 
 void stream_submit(struct connection *c, struct stream *s, enum op op)
 {
+    const char *token = c->load->opt.token;
     const nghttp2_nv headers[] = {
         header(":method", "POST"),
         header(":scheme", c->load->opt.tls ? "https" : "http"),
@@ -76,11 +77,12 @@ void stream_submit(struct connection *c, struct stream *s, enum op op)
         header("content-type", "application/grpc"),
         header("te", "trailers"),
         header("user-agent", "kvload"),
+        header("token", token ? token : ""),
     };
+    size_t n = sizeof(headers) / sizeof(headers[0]) - !token;
     nghttp2_data_provider body = {.source.ptr = s, .read_callback = read_request};
     s->connection = c;
-    s->id = nghttp2_submit_request(c->session, NULL, headers, sizeof(headers) / sizeof(headers[0]),
-                                   &body, s);
+    s->id = nghttp2_submit_request(c->session, NULL, headers, n, &body, s);
     if (s->id < 0) {
         fprintf(stderr, "kvload: cannot submit a request: %s\n", nghttp2_strerror(s->id));
         exit(1);

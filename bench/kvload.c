@@ -38,7 +38,7 @@ static const char usage_text[] =
     "  -v BYTES      of a value (256)              -l N        limit of a list; revision\n"
     "  -L SECONDS    of a lease (3600)             -w N        watchers (1000)\n"
     "  -W            a stream for each watcher     -I SECONDS  hold idle watchers\n"
-    "  -R            TLS, resuming sessions\n"
+    "  -R            TLS, resuming sessions      -A TOKEN    of a logged-in user\n"
     "\n"
     "-r does not correct for coordinated omission: look at max, too, not only at p99.\n";
 
@@ -136,6 +136,9 @@ static void set_option(struct options *o, int letter, char *value)
     case 'P':
         set_prefix(o, value);
         break;
+    case 'A':
+        o->token = value;
+        break;
     case 'T':
         o->tls = true;
         break;
@@ -204,7 +207,7 @@ static struct options parse(int argc, char **argv)
         refuse("what is to be done?");
     o.op = op_of(argv[1]);
     optind = 2;
-    for (int letter; (letter = getopt(argc, argv, "e:c:m:n:t:k:qv:l:P:p:RTL:w:Wr:I:s:")) != -1;)
+    for (int letter; (letter = getopt(argc, argv, "A:e:c:m:n:t:k:qv:l:P:p:RTL:w:Wr:I:s:")) != -1;)
         set_option(&o, letter, optarg);
     if (o.connections < 1 || o.streams < 1 || o.keys < 1 || o.value_bytes < 0 || o.ops < 0)
         refuse("a number is too small");

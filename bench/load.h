@@ -36,6 +36,7 @@ struct options {
     int port;
     bool tls;
     bool resume; /* the session of the connection before */
+    const char *token; /* sent with each call; NULL: none */
     int connections;
     int streams;    /* in flight on each connection */
     int64_t ops;    /* 0: until seconds have passed */

@@ -27,6 +27,10 @@ groups:
         expr: rate(etcd_server_proposals_failed_total[5m]) > 0
         for: 5m
         annotations: {summary: "Writes are failing on {{ $labels.instance }}. Check for a slow disk or overload."}
+      - alert: MoatUserOverLimit
+        expr: sum by (instance, limit, outcome) (rate(moat_limited_requests_total{outcome!="delayed"}[5m])) > 0
+        for: 10m
+        annotations: {summary: "A user keeps exceeding the limit '{{ $labels.limit }}' on {{ $labels.instance }}, and the requests are {{ $labels.outcome }}. Run moat ctl limits to see which user."}
       - alert: MoatRestarts
         expr: changes(process_start_time_seconds{job="moat"}[1h]) > 2
         annotations: {summary: "{{ $labels.instance }} has started more than twice within an hour."}

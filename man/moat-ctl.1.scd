@@ -91,7 +91,7 @@ include options; that program verifies the host key. *--ssh-command* never subst
 *moat ctl web* prints a URL of the form http://127.0.0.1:_PORT_/_SECRET_/ to standard output, and serves
 a status page there until SIGINT or SIGTERM. The page shows whether the cluster serves requests, the
 cluster findings of *moat-doctor*(1), the members, ten minutes of rates, space by prefix, hot prefixes,
-slow watchers and the expiry of certificates. A key without a slash is listed by its name under Space.
+slow watchers, usage by user and the expiry of certificates. A key without a slash is listed by its name under Space.
 The page never shows values. A section that the user may
 not see, or that etcd does not report, says so.
 
@@ -286,6 +286,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 
 *top* [--watch [seconds]]
 	Prints a moat server's busiest prefixes, slow watchers and largest leases.
+	If authentication is enabled, *top* also lists the busiest users, as *limits* shows them.
 	With authentication, *top* requires the role root or moat:inspect, and shows only keys that the user may read.
 
 	- *--cluster*: show the status of all members instead, like `member top`
@@ -300,6 +301,15 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	- *--access*: access file whose SSH keys the graph also shows
 	- *--out*: write the page to this file and exit (- for standard output)
 	- *--port*: port on 127.0.0.1 for the page (default: any free port)
+
+*limits* [user]
+	Prints each user's limits and usage.
+	A cell such as "12 of 50" is the usage and its limit. Bytes, keys and leases are those of the cluster.
+	Rates, watches and connections are those of the member that answers, and rates are averages over the
+	last 5 to 10 seconds. The last column counts the requests beyond a limit since that member started:
+	*delayed*, *refused*, and *reported* (allowed because of *enforce: false*).
+	Without the role root or moat:inspect, *limits* shows only the caller's own usage.
+	To change limits, use *moat access apply*; see *moat-access.yaml*(5).
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.

@@ -11,11 +11,13 @@ import struct
 import threading
 import time
 
+import tenancy
 import test_grpc_proxy
 from certificates import Certificates
 from cluster import Cluster, Etcd
 from exported import Exported
 from harness import MOAT, check, free_port, run, same, test, wait_for
+from limits import set_limits
 from proxies import ask, mocks
 from sshlab import connect
 from test_hub import Site
@@ -131,6 +133,24 @@ def slow_clients(seen, server, client):
     ask(server.port, "/health")
 
 
+def limited_user(seen, scratch):
+    server = scratch.server(*tenancy.FLAGS, data="limited", log="limited.log")
+    server.start()
+    root = tenancy.set_up(server, default={"writes": 1}, enforce=False)
+    ann = tenancy.User(server, "ann")
+    seen.scrape(server)
+    calls = []
+
+    def flood():
+        calls.extend(ann.begin(tenancy.KV + "Put", key=b"/ann/k") for _ in range(10))
+
+    series = 'moat_limited_requests_total{limit="writes",outcome='
+    seen.until(server, series + '"reported"', act=flood)
+    set_limits(root, default={"writes": 1})
+    seen.until(server, "moat_limited_requests_waiting", act=flood)
+    seen.until(server, series + '"refused"')
+
+
 def single_server(seen, scratch):
     port, flags = tls_flags(scratch)
     server = scratch.server(*flags, "--metrics=extensive", f"--quota-backend-bytes={QUOTA}")
@@ -238,6 +258,7 @@ def of_server(scratch):
     seen = Exported()
     left, calls = lose_quorum(seen, promotion(seen, scratch))
     state_in_transit(seen, scratch)
+    limited_user(seen, scratch)
     server = single_server(seen, scratch)
     for call in calls:
         same(call.exception(60).code().name, "UNAVAILABLE")

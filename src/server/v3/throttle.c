@@ -273,9 +273,9 @@ static void wake_by(struct user_load *u, uint64_t due_ns)
 }
 
 /* Return when the first request of a lane can pass, as far as that is known, or expires. */
-static uint64_t due_ns_of(struct user_load *u, enum user_lane lane, uint64_t now)
+static uint64_t due_ns_of(const struct ticket *k, enum user_lane lane, uint64_t now)
 {
-    const struct ticket *k = first_of(u, lane);
+    struct user_load *u = k->call->gated.owner;
     uint64_t expiry_ns = later(k->since_ns + DELAY_NS, u->queues.next_expiry_ns);
     if (lane == LANE_CONNECTION)
         return expiry_ns;
@@ -291,7 +291,7 @@ static void enqueue(struct ticket *k, enum user_lane lane, uint64_t now)
     k->since_ns = now;
     list_add_tail(&u->queues.lanes[lane], &k->link);
     if (first_of(u, lane) == k)
-        wake_by(u, due_ns_of(u, lane, now));
+        wake_by(u, due_ns_of(k, lane, now));
 }
 
 static void move_on(struct ticket *k, enum user_lane first, uint64_t now)
@@ -360,7 +360,7 @@ static void on_wake(struct timer *t)
             k = first_of(u, lane);
         } while (k && serve_first(u, lane, k, now));
         if (k)
-            wake_by(u, later(due_ns_of(u, lane, now), now + NS_PER_MS));
+            wake_by(u, later(due_ns_of(k, lane, now), now + NS_PER_MS));
     }
     u->calls--;
 }

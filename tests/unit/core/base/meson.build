@@ -24,6 +24,7 @@ foreach name : [
   'slice',
   'text',
   'timers',
+  'token_bucket',
   'value',
   'wr',
 ]
