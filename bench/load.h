@@ -35,7 +35,7 @@ struct options {
     char host[HOST_MAX];
     int port;
     bool tls;
-    bool resume; /* the session of the connection before */
+    bool resume;       /* the session of the connection before */
     const char *token; /* sent with each call; NULL: none */
     int connections;
     int streams;    /* in flight on each connection */

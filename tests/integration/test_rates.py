@@ -230,6 +230,15 @@ def watches(scratch):
         wait_for_usage(server, "ann", "watches", 1)
     wait_for_usage(server, "ann", "watches", 0)
 
+    set_limits(root, tenants=True)
+    bob = User(server, "bob")
+    with watching.Stream(bob.client, metadata=bob.metadata) as stream:
+        stream.create(b"/bob/a")
+        root(AUTH + "UserRevokeRole", name="bob", role="bob")
+        root.put(b"/bob/a")
+        check(stream.next().canceled)
+        same(usage(server, "bob")["usage"]["watches"], 0)
+
     set_limits(root, default={"reads": 2})
     begun = time.monotonic()
     with watching.Stream(ann.client, metadata=ann.metadata) as stream:

@@ -449,6 +449,7 @@ static void revoke(struct watch *w)
     char text[ERR_TEXT_MAX];
     const char *reason = describe_error(ETCD_PERMISSION_DENIED, text);
     watcher_close(&w->watcher);
+    throttle_watch_end(&w->user);
     respond(w->stream, &(struct pb_watch_response){.watch_id = w->id,
                                                    .canceled = true,
                                                    .cancel_reason = slice_str(reason)});

@@ -115,9 +115,9 @@ static void a_full_queue_refuses_at_once_and_pauses_the_connection(void **state)
     pass_ms(&l, 2);
     assert_false(paused);
 
-    caller_cancel(&l.caller, lab_call(&l, "/etcdserverpb.Lease/LeaseKeepAlive",
-                                      &wire_lease_keep_alive_request,
-                                      &(struct pb_lease_keep_alive_request){1}));
+    caller_cancel(&l.caller,
+                  lab_call(&l, "/etcdserverpb.Lease/LeaseKeepAlive", &wire_lease_keep_alive_request,
+                           &(struct pb_lease_keep_alive_request){1}));
     caller_refused(put_large(&l, &l.caller), GRPC_RESOURCE_EXHAUSTED, too_many);
     assert_false(paused);
     users_close(&l); /* with requests still waiting */
