@@ -21,7 +21,8 @@ tests:
   - {only: [root, patroni], can: 'write /service/*'}
 ```
 
-A user has only the rights that its entry lists. There are no roles, denials or conditions.
+A user has only the rights that its entry lists. There are no roles, denials or conditions. The one exception is a user
+from *moat-invite*(1), who keeps the right to read its own public certificate, the key /\_moat/cert/_NAME_. Tests ignore that right.
 
 # SECTIONS
 

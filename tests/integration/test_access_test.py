@@ -6,7 +6,8 @@ import os
 import re
 import shutil
 
-from harness import MOAT, check, has, plain_environment, run, same, test
+from etcd import Ctl, Etcd
+from harness import MOAT, check, free_port, has, plain_environment, run, same, test
 from test_admin_roles import start
 
 EXAMPLE = """\
@@ -133,6 +134,18 @@ def who_can_cluster(scratch):
     same(access(scratch, "", "who-can", "root", *flags[:2], "--user", "ann:ann-pw")[0], 2)
     same(run([MOAT, "ctl", *flags, "auth", "disable"], env=plain_environment())[0], 0)
     has(access(scratch, "", "who-can", "write /x", *flags[:2])[1], "everybody: authentication is disabled")
+
+
+@test("who-can knows that the reserved roles allow nothing on etcd")
+def who_can_etcd(scratch):
+    etcd = Etcd(scratch, "3.4", "data", f"http://127.0.0.1:{free_port()}")
+    etcd.start()
+    for line in ("user add ann:pw", "role add moat:snapshot", "user grant-role ann moat:snapshot",
+                 "role grant-permission moat:snapshot read /a /c"):
+        Ctl(etcd.url)(*line.split())
+    for question, users in (("snapshot", []), ("read /b", ["ann"]), ("read /c", [])):
+        out = access(scratch, "", "who-can", question, "--endpoints", etcd.url, "-w", "json")[1]
+        same([user["user"] for user in json.loads(out)["users"]], users, question)
 
 
 @test("the access files in the manual are valid, and their tests pass")

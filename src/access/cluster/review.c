@@ -123,7 +123,7 @@ static const struct access_test *find_broken_test(const struct access_review *r,
     for (size_t i = 0; i < r->file->tests_n; i++) {
         const struct access_test *t = &r->file->tests[i];
         if (t->kind == ACCESS_TEST_ONLY && t->question.kind <= ACCESS_ASK_MAY &&
-            access_answer(&r->target->after, u, &t->question, r->arena).some)
+            access_answer(u, &t->question, r->arena).some)
             return t;
     }
     return NULL;

@@ -44,6 +44,9 @@ static const struct {
     {KEYS("readwrite", "read-write", "read_write", "rw"), "use `write:`, which includes reading"},
     {KEYS("readonly", "read-only", "read_only", "ro"), "use `read:`"},
     {KEYS("deny", "except", "exclude"), "there are no denials, so list only what is allowed"},
+    {KEYS("anchors", "templates", "definitions", "common"),
+     "define an anchor at the first user that has the rights, as in NAME: &NAME {read: [...]}"},
+    {KEYS("defaults"), "default limits belong under `default:` in the top-level `limits:`"},
     {KEYS("grants", "owners", "publish", "pool", "reserve"), "it belongs under `hub:`"},
     {KEYS("range_end", "range-end", "end"), "write a range as the pattern {from: KEY, to: KEY}"},
 };

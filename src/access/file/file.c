@@ -59,11 +59,13 @@ static enum rc read_all(int fd, struct buf *out)
 enum rc access_file_read(const char *path, struct access_file *out, struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
+    char why[ERR_TEXT_MAX];
     bool is_stdin = strcmp(path, "-") == 0;
     int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     enum rc rc = fd < 0 ? rc_of_errno(errno) : read_all(fd, &text);
     if (rc != RC_OK)
-        err_set(err, rc, "cannot read the access file \"%s\": %s", path, strerror(errno));
+        err_set(err, rc, "cannot read the access file \"%s\": %s", path,
+                strerror_r(errno, why, sizeof(why)));
     if (fd >= 0 && !is_stdin)
         close(fd);
     return rc == RC_OK ? access_file_parse(path, buf_slice(&text), out, err) : rc;

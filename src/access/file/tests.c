@@ -81,6 +81,13 @@ static void add_questions(struct reader *r, const struct yml_node *entry, struct
     for (size_t i = 0; i < questions.n && !r->failed; i++) {
         t.question = reader_question(r, questions.v[i]);
         t.line = line_of(entry, questions.v[i], questions.n);
+        /* Such a test would pass, and seem to prove something about a whole prefix. */
+        if (t.kind != ACCESS_TEST_CAN && !access_question_is_ssh(&t.question) &&
+            slice_has_suffix(questions.v[i]->text, SLICE_LIT("/")))
+            reader_warn(r, t.line,
+                        "%s tests only one key; add * for the keys below it, or put the key in "
+                        "double quotes to confirm",
+                        reader_quote(r, questions.v[i]->text));
         for (size_t k = 0; k < copies && !r->failed; k++) {
             t.users = users + k;
             add(r, &t, out);

@@ -34,7 +34,7 @@ enum rc access_ask(const struct access_claims *c, const struct access_user *u,
                    struct err *err)
 {
     if (!access_question_is_ssh(q)) {
-        *out = access_answer(c->model, u, q, a);
+        *out = access_answer(u, q, a);
         return RC_OK;
     }
     if (!c->ssh.answer)
@@ -126,7 +126,7 @@ static enum rc prove_user(struct prover *p)
     const struct access_user *u = p->test->users[0];
     const struct access_question *q = &p->test->question;
     bool can = p->test->kind == ACCESS_TEST_CAN;
-    struct access_answer answer;
+    struct access_answer answer = {0};
     /* A full answer would search all of the user's grants for the line that allows the keys. */
     if (can && is_about_keys(q) && key_set_covers(access_user_keys(u, mode_of(q)), q->keys))
         return RC_OK;
@@ -174,7 +174,7 @@ static enum rc find_by_asking(struct prover *p, const struct access_question *q)
     for (size_t i = 0; i <= list->n; i++) {
         AUTO(arena_fini) struct arena scratch = {0};
         const struct access_user *u = i < list->n ? list->v[i] : p->test->users[0];
-        struct access_answer answer;
+        struct access_answer answer = {0};
         enum rc rc = access_ask(p->claims, u, q, &scratch, &answer, p->err);
         if (rc != RC_OK || (answer.some && !find(p, u)))
             return rc;
@@ -208,7 +208,7 @@ static enum rc prove_only(struct prover *p)
     }
     qsort(p->found.v, p->found.n, sizeof(void *), compare_lines);
     for (size_t i = 0; i < p->found.n && i < p->room && rc == RC_OK; i++) {
-        struct access_answer answer;
+        struct access_answer answer = {0};
         rc = access_ask(p->claims, p->found.v[i], q, p->arena, &answer, p->err);
         if (rc == RC_OK)
             fail_user(p, p->found.v[i], answer);

@@ -78,7 +78,9 @@ static enum rc fail_verb(struct slice verb, struct err *err)
     const char *closest = NULL;
     size_t best = TYPOS_MAX + 1;
     for (size_t i = 0; i < ARRAY_LEN(verbs) + ACCESS_MAY_COUNT; i++) {
-        const char *word = i < ARRAY_LEN(verbs) ? verbs[i] : access_may_name(i - ARRAY_LEN(verbs));
+        const char *word = i < ARRAY_LEN(verbs)
+                               ? verbs[i]
+                               : access_may_name((enum access_may)(i - ARRAY_LEN(verbs)));
         size_t distance = word ? edit_distance(verb, word, EDIT_IGNORE_CASE) : best;
         closest = distance < best ? word : closest;
         best = distance < best ? distance : best;
@@ -193,12 +195,11 @@ static struct access_answer answer_keys(const struct access_user *u, enum access
     return out;
 }
 
-struct access_answer access_answer(const struct access_model *m, const struct access_user *u,
-                                   const struct access_question *q, struct arena *a)
+struct access_answer access_answer(const struct access_user *u, const struct access_question *q,
+                                   struct arena *a)
 {
     static const struct access_user nobody = {0};
     struct access_answer out = {0};
-    (void)m;
     must(!access_question_is_ssh(q));
     u = u ? u : &nobody;
     if (q->kind != ACCESS_ASK_MAY)

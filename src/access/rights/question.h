@@ -57,8 +57,8 @@ struct access_ssh_decider {
 };
 
 /* Answer a READ, WRITE or MAY question. u is NULL for a certificate whose name is not a user. */
-struct access_answer access_answer(const struct access_model *m, const struct access_user *u,
-                                   const struct access_question *q, struct arena *a);
+struct access_answer access_answer(const struct access_user *u, const struct access_question *q,
+                                   struct arena *a);
 
 /* Return an answer in which only `some` and the fields about the rule are set. */
 struct access_answer access_answer_of_may(const struct access_user *u, enum access_may may,

@@ -203,6 +203,14 @@ static int answer(struct search *s, const struct access_claims *claims)
     return 0;
 }
 
+/* Only this release of moat gives the reserved roles a meaning. */
+static void drop_reserved_roles(struct access_model *m)
+{
+    for (size_t i = 0; i < m->users_n; i++)
+        for (enum access_may may = 0; may < ACCESS_MAY_COUNT; may++)
+            m->users[i].may[may] &= may == ACCESS_MAY_ROOT;
+}
+
 static int ask_cluster(const struct cli *cli, struct search *s)
 {
     AUTO(access_disconnect) struct access_connection c = {0};
@@ -211,6 +219,8 @@ static int ask_cluster(const struct cli *cli, struct search *s)
     if (!access_connect(&c, cli))
         return 2;
     struct access_model model = access_cluster_model(&c.cluster, &s->arena);
+    if (c.cluster.server != ACCESS_SERVER_MOAT)
+        drop_reserved_roles(&model);
     if (!c.cluster.auth_enabled)
         s->everybody = "authentication is disabled, so the rights of users are not enforced; to "
                        "enable it, run: moat ctl auth enable";

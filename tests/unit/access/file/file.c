@@ -140,6 +140,7 @@ static const char *const mistakes[][2] = {
     {ANN("") "test: []\n", "did you mean \"tests\"?"},
     {ANN("") "tests: []\n", "\"tests\" is an empty list"},
     {ANN("") "roles: {a: b}\n", "has no roles"},
+    {ANN("") "anchors: {a: b}\n", "define an anchor at the first user"},
     {ANN("") "hub: {reserve: []}\n", "\"reserve\" is an empty list"},
     {ANN("") "tenants: maybe\n", "must be true or false"},
     {ANN("") "limits: {bytes: 1M}\n", "under `default:`"},
@@ -226,6 +227,8 @@ static void likely_mistakes_get_one_warning(void **state)
         {ANN("audit: false") "audit: true\n", "has no effect"},
         {"users: {root: {read: '*'}}", "add `may: [root]`"},
         {"users: {default: {limits: {keys: 1}}}", "a user named default"},
+        {TEST("user: ann, cannot: ['read /a/', 'read \"/b/\"']"),
+         "\"read /a/\" tests only one key"},
         {"users: {}", "has no users"},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

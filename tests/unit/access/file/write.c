@@ -70,7 +70,7 @@ static void names_and_patterns_round_trip(void **state)
         struct rng rng;
         rng_seed(&rng, seed);
         struct slice name = random_bytes(&rng, &a);
-        struct pattern p = {rng_below(&rng, 3), random_bytes(&rng, &a), random_bytes(&rng, &a)};
+        struct pattern p = {pick(&rng, 3), random_bytes(&rng, &a), random_bytes(&rng, &a)};
         if (p.kind == PATTERN_RANGE && slice_cmp(p.first, p.second) >= 0)
             p.kind = PATTERN_FROM;
         struct key_interval keys = pattern_interval(seed % 8 ? p : random_pattern(&rng, &a), &a);
@@ -98,7 +98,7 @@ static void limits_round_trip(void **state)
         AUTO(access_file_fini) struct access_file f = {0};
         struct rng rng;
         rng_seed(&rng, seed);
-        struct access_limits limits = {.enforce = seed % 3};
+        struct access_limits limits = {.enforce = pick(&rng, 3)};
         for (size_t i = 0; i < ACCESS_LIMIT_COUNT; i++)
             limits.value[i] = values[rng_below(&rng, ARRAY_LEN(values))];
         buf_append_str(&text, "users:\n  ann:\n    limits: ");

@@ -24,6 +24,12 @@ static inline struct slice oracle_key(size_t i, uint8_t out[3])
     return slice_of(out, n);
 }
 
+/* A number below `bound`, in a type that converts to an enum. */
+static inline unsigned pick(struct rng *rng, unsigned bound)
+{
+    return (unsigned)rng_below(rng, bound);
+}
+
 struct pattern {
     enum { PATTERN_KEY, PATTERN_PREFIX, PATTERN_RANGE, PATTERN_FROM } kind;
     struct slice first;
@@ -39,7 +45,7 @@ static inline struct slice random_key(struct rng *rng, struct arena *a)
 
 static inline struct pattern random_pattern(struct rng *rng, struct arena *a)
 {
-    struct pattern p = {rng_below(rng, 3), random_key(rng, a), random_key(rng, a)};
+    struct pattern p = {pick(rng, 3), random_key(rng, a), random_key(rng, a)};
     if (p.kind == PATTERN_RANGE && slice_cmp(p.first, p.second) >= 0)
         p.kind = rng_below(rng, 4) ? PATTERN_PREFIX : PATTERN_FROM;
     if (p.kind == PATTERN_PREFIX && rng_below(rng, 20) == 0)

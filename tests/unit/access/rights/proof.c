@@ -27,7 +27,7 @@ static void random_world(struct world *w, struct rng *rng, struct arena *a)
         *p = random_patterns(rng, a);
         for (unsigned k = 0; k < p->n; k++)
             w->grants[i][k] =
-                (struct access_grant){p->intervals[k], 1 + rng_below(rng, 3), 10 * i + k + 1};
+                (struct access_grant){p->intervals[k], 1 + pick(rng, 3), 10 * i + k + 1};
         w->users[i] = (struct access_user){slice_of(&"abcdefgh"[i], 1), 10 * i, w->grants[i], p->n};
         for (size_t may = 0; may < ACCESS_MAY_COUNT; may++)
             w->users[i].may[may] = rng_below(rng, 12) == 0;
@@ -37,9 +37,9 @@ static void random_world(struct world *w, struct rng *rng, struct arena *a)
     for (size_t t = 0; t < TESTS; t++) {
         struct access_test *test = &w->tests[t];
         w->asked[t] = random_pattern(rng, a);
-        *test = (struct access_test){rng_below(rng, 3), .users = w->listed[t], .users_n = 1};
-        test->question = (struct access_question){
-            rng_below(rng, 3), pattern_interval(w->asked[t], a), rng_below(rng, ACCESS_MAY_COUNT)};
+        *test = (struct access_test){pick(rng, 3), .users = w->listed[t], .users_n = 1};
+        test->question = (struct access_question){pick(rng, 3), pattern_interval(w->asked[t], a),
+                                                  pick(rng, ACCESS_MAY_COUNT)};
         size_t first = rng_below(rng, USERS);
         w->listed[t][0] = &w->users[first];
         for (size_t i = first + 1; test->kind == ACCESS_TEST_ONLY && i < USERS; i++)
