@@ -79,6 +79,7 @@ soak: setup ## run the long tests: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5
 	@MOAT_DISKS=3 MOAT_CERTS=200 tests/integration/run space "field by field"
 	@MOAT_CHURN_ROUNDS=20 tests/integration/run "1,000 tunnels"
 	@MOAT_CLUSTER_SEEDS=10 MOAT_CLUSTER_S=300 tests/integration/run "by seed"
+	@MOAT_ACCESS_FILES=1000 MOAT_ACCESS_FIRST=1 tests/integration/run probe_random:
 	@MOAT_ACCESS_FILES=1000 tests/integration/run probe_ssh_random:
 	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
 	@tests/integration/run "kubeadm join"

@@ -124,7 +124,7 @@ _not-tried_ (not tried)
 # EFFECTS ON THE SERVER
 
 Keys, revisions, leases, alarms, users and roles stay as they are. The attempts count towards the user's rate limits, and
-the server may log the denials. Write attempts and a login pass through the Raft log, like any other request of their kind.
+the server may log the denials. The audit log gets no line. Write attempts and a login pass through the Raft log, like any other request of their kind.
 
 If the database of etcd before 3.4.20 or 3.5.7 has reached its quota, any transaction raises the NOSPACE alarm. On these
 releases, the probe reads the quota from /metrics, and tries no write if the quota is unknown or less than 64 KiB away.

@@ -90,27 +90,27 @@ class Probed:
                 self.server.curl_flags = self.credential("root")
         self.server.start()
         self.url = self.server.url
-        self.root = self._connect_root()
+        self.root = self.connect("root")
         wait_for(self._has_leader, 30, "a leader")
 
     def restart(self):
         """Start a stopped server without TLS again, after enable_auth."""
         self.server.start()
-        self.root = self._connect_root()
+        self.root = self.connect("root")
         self._log_in()
 
     def _log_in(self):
         self.metadata = ()
         self.metadata = [("token", self.call("Auth/Authenticate", name="root", password=PASSWORD).token)]
 
-    def _connect_root(self):
+    def connect(self, name):
+        """A client that shows a certificate for this name, if the server has TLS."""
         address = self.url.partition("//")[2]
         client = Client(address)
         if self.tls:
-            self.credential("root")
-            files = [Path(self.scratch.sub(name)).read_bytes() for name in ("ca.pem", "root.key", "root.pem")]
+            ca, cert, key = (Path(path).read_bytes() for path in self.credential(name)[1::2])
             client.channel.close()
-            client.channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(*files),
+            client.channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(ca, key, cert),
                                                  [("grpc.enable_http_proxy", 0)])
         return client
 
@@ -135,7 +135,8 @@ class Probed:
         """Give a user a new role with permissions (type, key, range_end)."""
         self.call("Auth/RoleAdd", name=role)
         for kind, key, end in permissions:
-            self.call("Auth/RoleGrantPermission", name=role, perm={"type": kind, "key": key, "range_end": end})
+            permission = {"type": kind, "key": key, "range_end": end}
+            self.call("Auth/RoleGrantPermission", name=role, perm=permission)
         self.call("Auth/UserGrantRole", user=user, role=role)
 
     def add_user(self, name, *permissions):
@@ -181,7 +182,8 @@ class Probed:
 class Front:
     """A port without TLS that passes gRPC on to a server, and redirects all other requests.
 
-    If `location` is None, it passes those on too. With `certificate`, it connects to the server with the certificate of that name."""
+    If `location` is None, it passes those on too.
+    With `certificate`, it connects to the server with the certificate of that name."""
 
     def __init__(self, server, location="", certificate=None):
         self.port = int(server.url.rpartition(":")[2])

@@ -3,6 +3,7 @@
 import contextlib
 import re
 import signal
+from pathlib import Path
 
 import grpc
 
@@ -165,6 +166,11 @@ def rate_limits(scratch):
     stranger = server.report(*server.credential("nobody"), *access)
     same(stranger.status, 0, stranger)
     check({"status", "leases list", "members list"} <= set(stranger.names("denied")), stranger)
+    with server.connect("ann") as other:
+        other.range(b"/app/a")
+        status, out, err = server.probe(*server.credential("ann"), *access, "--command-timeout", "2s")
+    same((status, out), (2, ""), err)
+    has(err, "too many requests")
 
 
 @test("a server that stops answering, or roles that change, make a probe incomplete, not denied")
@@ -217,6 +223,23 @@ def reserved(scratch):
     same(server.state(), before)
     server.call("Auth/UserGrantRole", user="ann", role="root")
     check({"root", "gateway root"} <= set(server.report(*ann).names("excess")), "root is not reported")
+
+
+@test("a probe of an audited user leaves no line in the audit log")
+def audited(scratch):
+    log = Path(scratch.sub("audit.log"))
+    server = Probed(scratch, "moat", "--audit-log", str(log))
+    path = server.access_file(FILE + "audit: true\n")
+    server.apply(path, "--raise-level")
+
+    def lines_through(key):
+        server.call("KV/Put", key=key.encode())
+        return wait_for(lambda: key in (text := log.read_text("utf-8")) and text.count("\n"), 30, key)
+
+    before = lines_through("/before")
+    for name in ("ann", "root"):
+        same(server.report(*server.credential(name), "--access", path).status, 0)
+    same(lines_through("/after"), before + 1, log.read_text("utf-8"))
 
 
 @test("the user may be a certificate's URI, and TLS failures are explained")

@@ -4,7 +4,8 @@
 The oracle only asks whether a pattern matches a key. Rights change only at the bounds of patterns and of
 measured intervals, so comparing at every bound compares the whole key space.
 
-MOAT_ACCESS_FILES files are tried on each server, with the seeds from MOAT_ACCESS_FIRST on.
+MOAT_ACCESS_FILES files are tried on each server, with the seeds from MOAT_ACCESS_FIRST on. By default,
+each server gets other files.
 """
 
 import contextlib
@@ -19,13 +20,14 @@ import grpc
 import pb
 import runner
 from harness import MOAT, Failure, check, has, knob, run, same
-from probed import READ, READ_WRITE, WRITE, Probed, on_each_server
+from probed import KINDS, READ, READ_WRITE, WRITE, Probed, on_each_server
 
-FILES, FIRST = knob("MOAT_ACCESS_FILES", 24), knob("MOAT_ACCESS_FIRST", 1)
+FILES = knob("MOAT_ACCESS_FILES", 12)
 USERS = ("ann", "bob", "eve")
 PIECES = (b"/", b"/", b"a", b"a", b"b", b"0", b"\0", b"\xff", b"*", b" ", "é".encode())
 SECTIONS = {"read": READ, "write": READ_WRITE, "write-only": WRITE}
 ACTIONS = {"read": (READ, READ_WRITE), "write": (WRITE, READ_WRITE)}
+PLANTED = "planted"
 MAY = ("root", "snapshot", "compact", "inspect")
 
 
@@ -104,7 +106,8 @@ class Rights(NamedTuple):
 def random_users(rng):
     users = {"root": Rights(may=("root",))}
     for name in rng.sample(USERS, rng.randint(2, 3)):
-        grants = [(rng.choice(list(SECTIONS.values())), random_pattern(rng)) for _ in range(rng.randint(0, 6))]
+        kinds = rng.choices(list(SECTIONS.values()), k=rng.randint(0, 6))
+        grants = [(kind, random_pattern(rng)) for kind in kinds]
         may = [right for right in MAY if rng.random() < (0.05 if right == "root" else 0.2)]
         users[name] = Rights(tuple(grants), tuple(may))
     return users
@@ -120,7 +123,7 @@ def compare_keys(report, stated, real):
     """Each key must be in exactly one finding, with the verdict that the oracle gives."""
     verdicts = {(True, True): "allowed", (False, False): "denied", (False, True): "excess"}
     for action in ACTIONS:
-        measured = [(*keys, verdict) for verdict in verdicts.values() for keys in report.keys(action, verdict)]
+        measured = [(*keys, v) for v in verdicts.values() for keys in report.keys(action, v)]
         for key in real.bounds().union(*(interval[:2] for interval in measured)) - {None}:
             found = [verdict for low, high, verdict in measured if low <= key and (not high or key < high)]
             wanted = verdicts[stated.allows(action, key), real.allows(action, key)]
@@ -161,8 +164,8 @@ def compare_who_can(rng, path, users):
           if rights.allows(action, key) or (action == "read" and rights.may_do("snapshot"))}, question)
 
 
-def plant(rng, server, name, stated, role):
-    """Give the user a right that the file does not give. Return its new rights and the guilty role."""
+def plant(rng, server, name, stated):
+    """Give the user a right that the file does not give. Return its new rights and the responsible role."""
     while True:
         kind = rng.choice(list(SECTIONS.values()))
         near = rng.choice(sorted(stated.bounds()))
@@ -176,8 +179,8 @@ def plant(rng, server, name, stated, role):
             server.call("Auth/UserGrantRole", user=name, role=role)
             return stated._replace(may=(*stated.may, right)), role
         if any(real.allows(a, key) != stated.allows(a, key) for a in ACTIONS for key in real.bounds()):
-            server.add_role(name, role, (kind, pattern.key or b"\0", pattern.range_end()))
-            return real, role
+            server.add_role(name, PLANTED, (kind, pattern.key or b"\0", pattern.range_end()))
+            return real, PLANTED
 
 
 def try_file(server, seed):
@@ -196,12 +199,12 @@ def try_file(server, seed):
     same(server.state(), before)
 
     with contextlib.suppress(grpc.RpcError):  # the role may not exist
-        server.call("Auth/RoleDelete", role="planted")
+        server.call("Auth/RoleDelete", role=PLANTED)
     victims = [name for name, rights in users.items() if "root" not in rights.may]
     if not victims:
         return 0
     name = rng.choice(victims)
-    real, role = plant(rng, server, name, users[name], "planted")
+    real, role = plant(rng, server, name, users[name])
     before = server.state()
     for finding in compare_probe(server, path, name, users[name], real).findings("excess"):
         has(finding["detail"], f'role "{role}"')
@@ -214,7 +217,8 @@ def random_files(scratch, kind):
     server = Probed(scratch, kind)
     server.call("Lease/LeaseGrant", ttl=1000000)
     planted = 0
-    for seed in range(FIRST, FIRST + FILES):
+    first = knob("MOAT_ACCESS_FIRST", 1 + KINDS.index(kind) * FILES)
+    for seed in range(first, first + FILES):
         signal.alarm(runner.TEST_S_MAX)  # the time limit is for each file
         try:
             planted += try_file(server, seed)

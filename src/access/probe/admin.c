@@ -17,6 +17,15 @@ struct probe_answer probe_try_compact(struct probe_link *l)
     return a.error == ETCD_FUTURE_REV ? (struct probe_answer){OUTCOME_ALLOWED} : a;
 }
 
+enum probe_verdict probe_verdict_of(struct probe_answer a)
+{
+    static const enum probe_verdict verdicts[] = {[OUTCOME_ALLOWED] = PROBE_ALLOWED,
+                                                  [OUTCOME_DENIED] = PROBE_DENIED,
+                                                  [OUTCOME_UNSERVED] = PROBE_SKIPPED,
+                                                  [OUTCOME_UNKNOWN] = PROBE_UNDECIDED};
+    return verdicts[a.outcome];
+}
+
 static const char *cause_of(struct probe_run *p, enum access_may what)
 {
     if (p->standing == STANDING_AUTH_OFF)
@@ -61,11 +70,7 @@ static void report_may(struct probe_run *p, enum access_may what, struct probe_a
 static void report_common(struct probe_run *p, const char *action, const char *target,
                           struct probe_answer a)
 {
-    static const enum probe_verdict verdicts[] = {[OUTCOME_ALLOWED] = PROBE_ALLOWED,
-                                                  [OUTCOME_DENIED] = PROBE_DENIED,
-                                                  [OUTCOME_UNSERVED] = PROBE_SKIPPED,
-                                                  [OUTCOME_UNKNOWN] = PROBE_UNDECIDED};
-    struct probe_finding f = {action, target, verdicts[a.outcome],
+    struct probe_finding f = {action, target, probe_verdict_of(a),
                               .detail = a.outcome == OUTCOME_DENIED ? NULL : a.why};
     const struct access_model *m = p->opt->model;
     if (a.outcome == OUTCOME_ALLOWED && m && m->tenants && p->standing == STANDING_NO_USER) {

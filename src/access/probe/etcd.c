@@ -12,6 +12,9 @@ static void identify_server(struct probe_run *p)
         probe_link_call(&p->link, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
     p->moat = a.outcome == OUTCOME_ALLOWED || a.outcome == OUTCOME_DENIED;
     if (p->moat) {
+        /* Every caller with a name may read the level, except a stranger under `tenants`. */
+        if (a.error == ETCD_PERMISSION_DENIED && p->standing == STANDING_HIDDEN)
+            p->standing = STANDING_NO_USER;
         p->report->server = "moat";
         if (a.outcome == OUTCOME_ALLOWED)
             p->report->server = probe_report_printf(p->report, "moat %s",

@@ -60,6 +60,8 @@ bool probe_quota_checks_all(struct slice version);
 /* admin.c: try the operations that do not name keys. */
 void probe_admin(struct probe_run *p);
 struct probe_answer probe_try_compact(struct probe_link *l);
+/* Return the verdict for an operation that an access file does not control. */
+enum probe_verdict probe_verdict_of(struct probe_answer a);
 
 /* routes.c: try without the credential, and through the HTTP routes. The gRPC link is closed. */
 void probe_routes(struct probe_run *p);

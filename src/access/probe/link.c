@@ -180,7 +180,9 @@ struct probe_answer probe_link_call(struct probe_link *l, enum wire_method_id m,
             l->broken = a.why;
         if (a.error != ETCD_REQUEST_TOO_MANY_REQUESTS && a.error != ETCD_LEADER_CHANGED)
             return a;
-        if (!pause_before_retry(l, &backoff, deadline_ns))
+        /* A connection that exceeds the user's limit is closed after the refusal. */
+        if (!pause_before_retry(l, &backoff, deadline_ns) ||
+            client_conn_state(l->conn, NULL) != RC_OK)
             l->broken = a.why;
     }
     return (struct probe_answer){OUTCOME_UNKNOWN, ETCD_ERROR_COUNT, l->broken};
@@ -202,7 +204,7 @@ static struct probe_answer answer_of_page(struct probe_link *l, unsigned status,
     if (status == 401 || status == 403)
         return failure(l, OUTCOME_DENIED, "HTTP status %u", status);
     if (status == 404 || status == 405 || status == 415)
-        return failure(l, OUTCOME_UNSERVED, "not served");
+        return failure(l, OUTCOME_UNSERVED, "the server does not serve this path");
     if (status == 429 || strstr(body, etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS)))
         return (struct probe_answer){OUTCOME_UNKNOWN, ETCD_REQUEST_TOO_MANY_REQUESTS,
                                      etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS)};

@@ -11,7 +11,7 @@ static void report_route(struct probe_run *p, struct probe_finding f, struct pro
 {
     if (a.outcome != OUTCOME_ALLOWED) {
         bool ordinary = a.outcome == OUTCOME_DENIED && a.error != ETCD_ERROR_COUNT;
-        f.verdict = a.outcome == OUTCOME_UNKNOWN ? PROBE_UNDECIDED : PROBE_DENIED;
+        f.verdict = probe_verdict_of(a);
         f.detail = ordinary ? NULL : a.why;
         f.line = 0;
     }
