@@ -81,6 +81,7 @@ def kinds(scratch):
 def bad_input(scratch):
     for text, words, cause in (
             (EXAMPLE.replace("write:", "wirte:"), ["test", "access.yaml"], "access.yaml:3:13: unknown key"),
+            (EXAMPLE.replace("reserve", "reserv"), ["test", "access.yaml"], 'did you mean "reserve"?'),
             ("", ["who-can", "root", "access.yaml"], "the file is empty"),
             ("", ["test", "missing.yaml"], "No such file"),
             ("", ["test", "keys"], "Is a directory"),

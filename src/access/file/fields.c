@@ -125,6 +125,9 @@ static void advise(struct buf *out, struct slice key, const struct yml_node *val
 
 void reader_check_fields(struct reader *r, const struct yml_node *map, enum place place)
 {
+    if (map->plain && slice_has_byte(map->text, ':'))
+        reader_fail(r, map->at, "expected a mapping; put a space after the colon in %s",
+                    reader_quote(r, map->text));
     if (map->kind != YML_MAPPING || map->n == 0)
         reader_fail(r, map->at, "expected a mapping, such as %s", places[place].example);
     for (size_t i = 0; i < map->n && !r->failed; i++) {

@@ -48,7 +48,13 @@ const char *reader_quote(struct reader *r, struct slice text)
     size_t n = text.n < QUOTED_BYTES_MAX ? text.n : QUOTED_BYTES_MAX;
     while (n > 0 && n < text.n && (text.p[n] & 0xc0) == 0x80)
         n--;
-    key_text_quoted(&out, slice_of(text.p, n));
-    buf_append_str(&out, n < text.n ? "..." : "");
+    /* A final star is shown as it was typed, not as the escape that it needs in a key. */
+    size_t stem = n;
+    while (stem > 0 && text.p[stem - 1] == '*')
+        stem--;
+    key_text_quoted(&out, slice_of(text.p, stem));
+    out.n--;
+    buf_append_slice(&out, slice_skip(slice_of(text.p, n), stem));
+    buf_append_str(&out, n < text.n ? "\"..." : "\"");
     return arena_string(r->arena, buf_slice(&out));
 }

@@ -120,7 +120,7 @@ static bool is_indented_with_tab(struct slice line)
     return line.n > 0 && line.p[0] == '\t';
 }
 
-static bool has_curly_quote(struct slice line)
+bool reader_has_curly_quote(struct slice line)
 {
     static const char *const quotes[] = {"\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c",
                                          "\xe2\x80\x9d", "\xe2\x80\x9e"};
@@ -149,7 +149,7 @@ static const char *cause_of(const struct yml_error *e, struct slice line)
                "quotes";
     if (strstr(e->context, "duplicate anchor"))
         return "an earlier line defines an anchor with the same name; rename one of them";
-    if (has_curly_quote(line))
+    if (reader_has_curly_quote(line))
         return "the line has typographic quotation marks; replace them with straight ones (')";
     if (strstr(e->problem, "unexpected ':'"))
         return "a colon has no space after it; add the space, or put the value in 'quotes'";

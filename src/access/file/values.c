@@ -14,8 +14,10 @@ static struct slice string(struct reader *r, const struct yml_node *node, bool e
     else if (node->text.n == 0)
         reader_fail(r, node->at, "the value is empty; fill it in, or remove the entry");
     else if (!exact && text_check(node->text, &why) != RC_OK)
-        reader_fail(r, node->at, "%s: %s, and use only straight quotes (') around a value",
-                    reader_quote(r, node->text), why.text);
+        reader_fail(r, node->at, "%s: %s", reader_quote(r, node->text),
+                    reader_has_curly_quote(node->text)
+                        ? "the value has typographic quotation marks; use straight quotes (')"
+                        : why.text);
     return r->failed ? SLICE_LIT("?") : node->text;
 }
 
@@ -99,6 +101,11 @@ static void check_unquoted_pattern(struct reader *r, const struct yml_node *node
                         "%s is not a pattern; write '*' for all keys, remove the entry for no key, "
                         "or put the word in quotes if it is a key",
                         reader_quote(r, node->text));
+    if (slice_has_prefix(node->text, SLICE_LIT("-")) || text_behind_long_dash(node->text).p)
+        reader_fail(r, node->at,
+                    "%s begins with a dash; start a list item with a plain - and a space, or put "
+                    "the key in quotes",
+                    reader_quote(r, node->text));
     if (slice_has_byte(node->text, ' ') || slice_has_byte(node->text, ','))
         reader_fail(r, node->at,
                     "%s looks like several patterns; write a list such as ['/a/*', '/b/*'], or put "

@@ -1,6 +1,7 @@
 #include "ssh/policy/policy.h"
 
 #include "core/base/text.h"
+#include "core/text/edit_distance.h"
 #include "core/text/yaml.h"
 #include "ssh/policy/reach.h"
 #include "ssh/proto/pattern.h"
@@ -67,6 +68,19 @@ static const struct yml_node *item(const struct reader *r, const struct yml_node
     return i < list->n ? list->values[i] : NULL;
 }
 
+static void fail_unknown_key(struct reader *r, const struct yml_node *key, const char *const *names,
+                             const char *known)
+{
+    const char *name = scalar(r, key);
+    while (*names && edit_distance(slice_str(name), *names, EDIT_ALLOW_SWAPS) > strlen(*names) / 3)
+        names++;
+    if (*names)
+        fail(r, key->at, "unknown key \"%s\"; expected one of %s; did you mean \"%s\"?", name,
+             known, *names);
+    else
+        fail(r, key->at, "unknown key \"%s\"; expected one of %s", name, known);
+}
+
 /* Sort a mapping's values by these names, the last of which is NULL. */
 static void take_fields(struct reader *r, const struct yml_node *map, const char *const *names,
                         const struct yml_node **values)
@@ -86,7 +100,7 @@ static void take_fields(struct reader *r, const struct yml_node *map, const char
         while (names[i] && strcmp(names[i], name) != 0)
             i++;
         if (!names[i])
-            fail(r, key->at, "unknown key \"%s\"; expected one of %s", name, (const char *)known.p);
+            fail_unknown_key(r, key, names, (const char *)known.p);
         else if (values[i])
             fail(r, key->at, "duplicate key \"%s\"; merge the two entries", name);
         else

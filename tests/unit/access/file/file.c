@@ -162,6 +162,8 @@ static const char *const mistakes[][2] = {
     {ANN("read: ''"), "the pattern is empty"},
     {ANN("read: [*]"), "put the pattern in quotes"},
     {ANN("read: *web"), "no earlier line defines this alias"},
+    {"users:\n  ann:\n    read:\n      -/a/*\n", "\"-/a/*\" begins with a dash"},
+    {"users:\n  ann:\n    read:[/a]\n", "put a space after the colon"},
     {ANN("read: true"), "is not a pattern"},
     {ANN("read: [/a /b]"), "looks like several patterns"},
     {ANN("read: '/a/*/b'"), "a * before its end"},
