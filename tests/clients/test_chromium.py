@@ -3,14 +3,16 @@
 If MOAT_SCREENSHOTS names a directory, each state is saved there in light and dark, for a desktop and a phone.
 """
 
+import json
 import os
 import re
 import signal
+from pathlib import Path
 
 import setting
 from browser import DESKTOP, PHONE, Browser
 from cluster import Cluster
-from harness import Server, check, has, same, test, wait_for
+from harness import MOAT, Server, check, has, run, same, test, wait_for
 from status_page import SHOWN_S_MAX, Web
 
 KEYS = ["<script>", "<script>alert(1)</script>", "<script>/a", '"><img src=x onerror=alert(1)>/a']
@@ -118,3 +120,24 @@ def updates(scratch):
         web.kill()
         browser.shows("body", "ERR_")  # the browser's own error page
         check("Healthy" not in browser.value("document.title"), "the title still says Healthy")
+
+
+@test("the graph of who can reach what shows names as text, in a picture and on a phone")
+def graph(scratch):
+    key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
+    ssh = {"account": "etcd", "key": key, "reach": ["localhost:2379", "db.example.com:5432"], "listen": 8001}
+    users = {"root": {"may": "root"}, "backup": {"may": "snapshot"}, "monitor": {"read": "/a/*", "ssh": ssh}}
+    users |= {f"web{i}": {"read": "/config/*", "write": "/web/*"} for i in range(6)}
+    users |= {KEYS[i]: {"write": [{"prefix": name} for name in KEYS[i:]]} for i in (1, 3, 4)}
+    path = Path(scratch.sub("access.yaml"))
+    path.write_text(json.dumps({"users": users}), "utf-8")
+    flags = ["--endpoints", scratch.server().url, "--user", "root:pw", "--command-timeout=60s"]
+    status, _, err = run([MOAT, "access", "apply", path, *flags])
+    same(status, 0, err.decode())
+    web = Web(scratch, *flags, "--access", path)
+    with Browser(scratch) as browser:
+        browser.screen(PHONE)
+        browser.open(web.url)
+        browser.shows("#access pre", "<script>alert(1)</script>")
+        has(browser.value("document.querySelector('#access svg').textContent"), KEYS[1], "localhost:2379")
+        looks_right(browser, web, "graph")

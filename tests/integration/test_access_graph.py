@@ -108,7 +108,7 @@ def page(scratch):
 
 @test("with many users, the reloading page stays small and the paused page has them all")
 def many(scratch):
-    server = scratch.server()
+    server = scratch.server("--bcrypt-cost=4")
     server.start()
     users = {f"u{i:03}": {"write": [f"/{i}/a/*", f"/{i}/b/*"]} for i in range(100)}
     file = json.dumps({"users": {**users, "root": {"may": "root"}}})

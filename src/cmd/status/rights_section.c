@@ -53,8 +53,6 @@ static void append_graph(const struct access_graph *g, bool live, struct buf *ou
     size_t bytes_max = live ? RIGHTS_LIVE_BYTES_MAX : RIGHTS_STILL_BYTES_MAX;
     buf_append_str(out, "<div class=picture>");
     end_form(access_picture_inline(g, bytes_max, out), live, out);
-    if (g->users_n == 0)
-        return;
     buf_append_str(out, "<div class=outline><pre>");
     size_t left_out = append_outline(g, bytes_max / 4, out);
     buf_append_str(out, "</pre>");
@@ -68,7 +66,7 @@ void section_rights(const struct view_rights *r, bool live, struct buf *out)
         buf_append_str(out, "SSH keys from the access file");
     buf_append_str(out, "</small></div>\n");
     append_notes(r, out);
-    if (r->graph && (r->graph->users_n > 0 || r->graph->is_open))
+    if (r->graph && r->graph->users_n > 0)
         append_graph(r->graph, live, out);
     buf_append_str(out, "</section>\n");
 }

@@ -461,7 +461,7 @@ static void append_user(const struct view_user *u, struct buf *out)
     append_element("bdi", u->name, SECTION_NAME_MAX, out);
     buf_append_str(out, u->report_only ? "<small>limits not enforced</small></td>" : "</td>");
     for (size_t kind = 0; kind < VIEW_LIMIT_KINDS; kind++) {
-        buf_append_str(out, "<td class=n>");
+        buf_printf(out, "<td class=n data-label=\"%s\">", user_columns[kind].title);
         append_amount(kind, u->used[kind], out);
         if (u->limit[kind] >= 0) {
             buf_append_str(out, "<small>limit ");

@@ -128,13 +128,13 @@ static const char graph[] =
     ".outline{display:none}\n"
     "@media (max-width:56rem){.picture{display:none}.outline{display:block}}\n";
 
-/* On a narrow screen, a member's row becomes a block with its own labels. */
+/* On a narrow screen, the row of a member or a user becomes a block with its own labels. */
 static const char narrow[] =
     "@media (max-width:56rem){\n"
     ".details{grid-template-columns:1fr}\n"
     ".charts{grid-template-columns:1fr 1fr}\n"
     "#members table,#members tbody{display:block}\n"
-    "#members thead{position:absolute;clip-path:inset(50%);width:1px;overflow:hidden;"
+    "#members thead,#users thead{position:absolute;clip-path:inset(50%);width:1px;overflow:hidden;"
     "display:block}\n"
     "#members tbody tr{display:grid;grid-template-columns:repeat(8,1fr);gap:.375rem .25rem;"
     "padding:.625rem 1.125rem}\n"
@@ -145,7 +145,13 @@ static const char narrow[] =
     "#members table tbody tr>:nth-child(3){grid-column:span 8}\n"
     ".release{margin-top:-.375rem;font-size:.8125rem;color:var(--dim)}\n"
     "#members tbody th small{display:block;width:200%}\n"
-    "#members [data-label]::before{content:attr(data-label);display:block;font-size:.75rem;"
+    "#users table,#users tbody{display:block}\n"
+    "#users tbody tr{display:grid;grid-template-columns:repeat(4,1fr);gap:.375rem .25rem;"
+    "padding:.625rem 0}\n"
+    "#users td{padding:0;text-align:left;white-space:normal}\n"
+    "#users td:not([data-label]){grid-column:span 4}\n"
+    "#users td:empty{display:none}\n"
+    "[data-label]::before{content:attr(data-label);display:block;font-size:.75rem;"
     "color:var(--dim)}}\n"
     "@media (max-width:32rem){\n"
     "body{padding:.75rem .75rem 1.5rem}\n"
