@@ -39,7 +39,7 @@ static enum etcd_error may_touch(struct auth *a, const struct auth_who *who, enu
         return ETCD_USER_EMPTY;
     if (who->revision < a->revision)
         return ETCD_AUTH_OLD_REVISION;
-    struct auth_record *u = auth_table_find(&a->users, who->user);
+    struct auth_record *u = auth_table_find_again(&a->users, who->user);
     if (!u)
         return ETCD_PERMISSION_DENIED;
     if (auth_is_root(u))

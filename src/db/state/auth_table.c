@@ -95,6 +95,14 @@ struct auth_record *auth_table_find(const struct auth_table *t, struct slice nam
     return found ? t->v[at] : NULL;
 }
 
+struct auth_record *auth_table_find_again(struct auth_table *t, struct slice name)
+{
+    bool found = t->recent < t->n && slice_eq(t->v[t->recent]->name, name);
+    if (!found)
+        t->recent = place_of(t, name, &found);
+    return found ? t->v[t->recent] : NULL;
+}
+
 static void store(struct auth_table *t, const struct auth_record *r)
 {
     uint8_t key[AUTH_ROW_KEY_LEN];

@@ -38,6 +38,7 @@ struct auth_table {
     size_t cap;
     size_t bytes; /* approximate memory use */
     uint64_t last_id;
+    size_t recent; /* where auth_table_find_again looks first; may be out of date */
 };
 
 void auth_table_fini(struct auth_table *t);
@@ -47,6 +48,9 @@ MUST_USE enum rc auth_table_load(struct auth_table *t, struct storage *storage);
 /* Return the record with this name, or NULL. The pointer is valid until that record is replaced or
  * deleted. */
 struct auth_record *auth_table_find(const struct auth_table *t, struct slice name);
+/* Like auth_table_find, but takes O(1) if the previous call had the same name. One write looks up
+ * its user several times. */
+struct auth_record *auth_table_find_again(struct auth_table *t, struct slice name);
 /* Add a struct pb_user or struct pb_role, or replace the record with the same name. The message may
  * borrow from the record that it replaces. */
 void auth_table_put(struct auth_table *t, const void *message);
