@@ -1,13 +1,16 @@
 """Servers for `moat access plan`, `apply` and `export`, and an independent view of their users."""
 
+import contextlib
 import os
+import re
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import grpc
 
 import pb
-from harness import MOAT, PEERS, Client, Server, check, free_port, peer, run, same, wait_for
+from harness import MOAT, PEERS, Client, Server, check, free_port, peer, plain_environment, run, same, wait_for
 from test_upgrade import PREVIOUS
 
 AUTH = "/etcdserverpb.Auth/"
@@ -100,6 +103,23 @@ def access(*words, status=0):
     found, out, err = run([MOAT, "access", *words], input=b"")
     same(found, status, f"exit status of {words}:\n{out.decode()}{err.decode()}")
     return (out + err).decode()
+
+
+def typed(words, *answers):
+    """Run moat on a terminal, and answer its prompts. Return what it printed."""
+    terminal, side = os.openpty()
+    printed, prompts = b"", 0
+    with subprocess.Popen(
+        ["setsid", "-cw", MOAT, *words], stdin=side, stdout=side, stderr=side, env=plain_environment()
+    ):
+        os.close(side)
+        with contextlib.suppress(OSError), open(terminal, "r+b", buffering=0) as stream:
+            while more := stream.read(4096):
+                printed += more
+                if len(re.findall(rb"(?:Password|again): ", printed)) > prompts:
+                    stream.write(answers[prompts].encode() + b"\n")
+                    prompts += 1
+    return printed.decode()
 
 
 def write(scratch, text, name="access.yaml"):

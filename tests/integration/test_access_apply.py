@@ -4,10 +4,10 @@ import json
 import subprocess
 
 import limits
-from applied import CHANGES, READ, READ_WRITE, ROOT, WRITE, Relay, Store, access, changes, kinds, write
+from applied import CHANGES, READ, READ_WRITE, ROOT, WRITE, Relay, Store, access, changes, kinds, typed, write
 from certificates import Certificates
 from cluster import Cluster
-from harness import MOAT, check, has, plain_environment, run, same, test
+from harness import MOAT, check, has, plain_environment, run, same, terminal_or_leave_out, test
 from invited import Local
 from test_upgrade import Installed, install, level, wait_until_connected
 
@@ -307,6 +307,28 @@ def exports(scratch):
         copy.kill()
 
 
+@test("a user name that is not UTF-8 is exported and changed on etcd 3.4, and refused by newer servers")
+def binary_name(scratch):
+    store = Store(scratch, "etcd-3.4").build({}, {})
+    store.access("apply", write(scratch, "users:\n  {hex: '61ff'}: {read: /a}"), *ROOT)
+    path = write(scratch, store.access("export", *ROOT))
+    has(store.access("plan", path, "--prune", *ROOT), "No changes.")
+    newer = Store(scratch, "moat")
+    has(newer.access("apply", path, *ROOT, status=1), '"a\\xff", because it is not valid UTF-8')
+    same(newer.tables(), ({}, {}))
+
+
+@test("a prompted password that would become root's must be typed twice")
+def confirmation(scratch):
+    terminal_or_leave_out()
+    store = Store(scratch, "moat")
+    words = ["access", "apply", write(scratch, "users: {ann: {}}"), "--endpoints", store.url, "--user", "root"]
+    has(typed(words, "pw", "wp"), "the two passwords differ")
+    same(store.tables(), ({}, {}))
+    has(typed(words, "pw", "pw"), "Authentication is now enabled")
+    store.login()
+
+
 @test("a plan of several hundred steps, which are sent in groups, reaches the file's rights")
 def many(scratch):
     lines = [f"  u{i}: {{write: ['/{i}/*'], read: [/a, /b]}}\n" for i in range(40)]
@@ -338,4 +360,7 @@ def enrolled(scratch):
         has(local.fails(f"{ctl} get /secret"), "permission denied")
     has(local.sh("moat access plan narrow.yaml --prune"), "No changes.")
     has(local.sh(f"moat join --dir ~/late {token}"), "The user late is enrolled.")
+    local.sh("echo 'users: {made: {write: /m}}' | moat access apply -")
+    local.enrol("--user made", "--dir ~/made")
+    local.sh("MOAT_CLIENT_DIR=~/made moat ctl put /m 1")
     has(local.fails("echo 'users: {moat-ca: {}}' | moat access apply -"), "certificate renewal")

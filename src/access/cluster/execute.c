@@ -5,6 +5,7 @@
 #include "core/base/base64.h"
 #include "core/base/secret.h"
 #include "core/os/random.h"
+#include "wire/unset_password.h"
 
 void access_random_password(struct buf *out)
 {
@@ -25,9 +26,12 @@ static struct client_unary *begin_user_add(const struct access_execution *e, str
 {
     AUTO(secret_buf_fini) struct buf random = {0};
     access_random_password(&random);
-    struct slice password = slice_eq(name, e->user) ? e->password : buf_slice(&random);
-    return begin(e, METHOD_USER_ADD,
-                 &(struct pb_auth_user_add_request){.name = name, .password = password});
+    struct pb_auth_user_add_request add = {.name = name,
+                                           .password = buf_slice(&random),
+                                           .hashed_password = SLICE_LIT(UNSET_PASSWORD_MARK)};
+    if (slice_eq(name, e->user))
+        add = (struct pb_auth_user_add_request){.name = name, .password = e->password};
+    return begin(e, METHOD_USER_ADD, &add);
 }
 
 static struct client_unary *begin_step(void *arg, size_t i, void **response)

@@ -7,7 +7,7 @@
 
 /* In a plan with more steps, those that change nobody's rights are sent in groups. */
 #define ACCESS_SERIAL_STEPS_MAX 200u
-/* New users in one group. The server computes a bcrypt hash for each. */
+/* New users in one group. etcd computes a bcrypt hash for each. */
 #define ACCESS_NEW_USERS_MAX  4u
 #define ACCESS_PASSWORD_BYTES 32u /* random bytes in a password that nobody is meant to know */
 

@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/env/env.h"
 #include "core/text/gotext.h"
+#include "core/text/utf8.h"
 #include "setup/invite/authority.h"
 
 #include <inttypes.h>
@@ -113,6 +114,17 @@ void access_review_unenforced(const struct access_review *r, struct access_remar
         name_line(r, m->tenants_line, "tenants", NULL, out);
     if (etcd && m->audit)
         name_line(r, m->audit_line, "audit", NULL, out);
+}
+
+void access_review_names(const struct access_review *r, struct access_remarks *out)
+{
+    const struct access_model *m = &r->file->model;
+    bool any_bytes = r->cluster->auth_revision == 0; /* etcd 3.4 */
+    for (size_t i = 0; i < m->users_n && !any_bytes; i++)
+        if (!utf8_valid(m->users[i].name))
+            access_remark(
+                out, "%s:%u: the server refuses the name %s, because it is not valid UTF-8",
+                r->file->path, m->users[i].line, key_text_word_str(r->arena, m->users[i].name));
 }
 
 /* ---- Users that the tests have not seen ---- */

@@ -33,6 +33,9 @@ void access_review_lockout(const struct access_review *r, struct slice caller,
 /* Name each line of the file that this server cannot enforce. */
 void access_review_unenforced(const struct access_review *r, struct access_remarks *out);
 
+/* Add a refusal for each user name that this server does not accept. */
+void access_review_names(const struct access_review *r, struct access_remarks *out);
+
 /* Warn about users that stay without being in the file, and for whom an `only` test would fail. */
 void access_review_unlisted(const struct access_review *r, struct access_remarks *out);
 

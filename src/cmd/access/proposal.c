@@ -51,8 +51,9 @@ static void describe_auth(struct access_proposal *p)
                   "Authentication is disabled, so every client has all rights and no limits.");
     const char *caller = key_text_word_str(&p->arena, p->caller.name);
     if (!p->enables_auth)
-        return;
-    if (p->caller.kind == CALLER_PASSWORD)
+        access_remark(&p->notes, "apply enables authentication only with --user root, or with a "
+                                 "root user's certificate.");
+    else if (p->caller.kind == CALLER_PASSWORD)
         access_remark(&p->notes,
                       "apply gives %s the password that you supply, and enables "
                       "authentication.",
@@ -104,6 +105,7 @@ static enum rc review(struct access_proposal *p, struct err *err)
                       "list the user root, with `may: [root]`.",
                       p->input.file.path);
     access_review_unenforced(&r, p->strict ? &p->refusals : &p->warnings);
+    access_review_names(&r, &p->refusals);
     access_review_unlisted(&r, &p->warnings);
     if (access_needs_level(&c->cluster, &p->target)) {
         if (moat)

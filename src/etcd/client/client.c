@@ -4,6 +4,7 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "etcd/client/connector.h"
+#include "wire/table.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -294,11 +295,30 @@ static enum rc attempt(struct client_unary *u, struct client_status *status)
     return status->code == GRPC_OK ? RC_OK : RC_CLOSED;
 }
 
+/* etcd 3.4 stores and returns names of users and roles that are not valid UTF-8. */
+static enum rc decode_names(const struct wire_message *m, struct slice in, struct arena *arena,
+                            void *response)
+{
+    struct wire_field fields[WIRE_FIELDS_MAX];
+    struct wire_message lenient = *m;
+    for (size_t i = 0; i < m->fields_n; i++) {
+        fields[i] = m->fields[i];
+        if (fields[i].kind == WIRE_STRING)
+            fields[i].kind = WIRE_BYTES;
+    }
+    lenient.fields = fields;
+    return wire_decode(&lenient, in, arena, response);
+}
+
 static enum rc decode(const struct client_unary *u, struct arena *arena, void *response,
                       struct client_status *status)
 {
     struct slice kept = arena_copy(arena, buf_slice(&u->answer));
-    enum rc rc = wire_decode(wire_methods[u->method].response, kept, arena, response);
+    const struct wire_message *m = wire_methods[u->method].response;
+    bool names = u->method == METHOD_USER_LIST || u->method == METHOD_ROLE_LIST ||
+                 u->method == METHOD_USER_GET;
+    enum rc rc =
+        names ? decode_names(m, kept, arena, response) : wire_decode(m, kept, arena, response);
     if (rc != RC_OK)
         client_status_set(status, GRPC_INTERNAL, "grpc: failed to unmarshal the received message");
     return rc;

@@ -16,6 +16,7 @@
 #include "server/v3/access.h"
 #include "server/v3/passwords.h"
 #include "wire/raft_request.h"
+#include "wire/unset_password.h"
 
 #include <stdlib.h>
 
@@ -272,6 +273,30 @@ static void take_password(struct api *a, struct rpc_call *call, uint32_t field, 
                       password_hashed);
 }
 
+/* The hash has the usual form and cost, so a failed login takes as long as for any other user. Its
+ * digest is random, and so matches no password that anybody can find. */
+static void add_with_unset_password(struct api *a, struct rpc_call *call, struct slice name)
+{
+    static const char letters[] =
+        "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    enum { SALT_END = 28 }; /* the salt's last letter holds only two bits */
+    AUTO(buf_fini) struct buf hash = {0};
+    AUTO(buf_fini) struct buf encoded = {0};
+    AUTO(buf_fini) struct buf request = {0};
+    uint8_t random[PASSWORD_HASH_LEN];
+    a->opt.random(random, sizeof(random));
+    random[SALT_END] &= 0x30;
+    buf_printf(&hash, "$2a$%02u$", a->opt.bcrypt_cost);
+    while (hash.n < PASSWORD_HASH_LEN)
+        buf_append_u8(&hash, (uint8_t)letters[random[hash.n] % (sizeof(letters) - 1)]);
+    base64_encode(buf_slice(&hash), &encoded);
+    wire_encode(
+        &wire_auth_user_add_request,
+        &(struct pb_auth_user_add_request){.name = name, .hashed_password = buf_slice(&encoded)},
+        &request);
+    api_propose(a, call, RAFT_REQUEST_AUTH_USER_ADD, buf_slice(&request), 0);
+}
+
 void serve_user_add(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
@@ -280,7 +305,10 @@ void serve_user_add(void *arg, struct rpc_call *call, struct slice message)
         !has_room(a, call, RAFT_REQUEST_AUTH_USER_ADD))
         return;
     if (!r.options || !r.options->no_password) {
-        take_password(a, call, RAFT_REQUEST_AUTH_USER_ADD, r.name, r.password);
+        if (slice_is(r.hashed_password, UNSET_PASSWORD_MARK))
+            add_with_unset_password(a, call, r.name);
+        else
+            take_password(a, call, RAFT_REQUEST_AUTH_USER_ADD, r.name, r.password);
         return;
     }
     r.password = r.hashed_password = (struct slice){0}; /* it has none, the log neither */
