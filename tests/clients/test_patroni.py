@@ -11,6 +11,7 @@ from pathlib import Path
 import harness
 from cluster import Cluster
 from harness import check, free_port, has, plain_environment, run, same, test, wait_for
+from howto import blocks
 from processes import kill_group
 from setting import DEBIAN, PACKAGES, program, python_module
 
@@ -391,3 +392,74 @@ def invited(scratch):
                          "-d", '{"key":"L3NlY3JldA=="}', f"https://127.0.0.1:{server.port}/v3/kv/range"],
                         cwd=server.directory)
         has(out.decode(), "permission denied")
+
+
+class Tenants(Invited):
+    """The cluster of docs/howto/tenants.md."""
+
+    PAGE = "docs/howto/tenants.md"
+
+    def follow(self, heading, user="sales"):
+        """Run the page's commands for a tenant. Return their output."""
+        printed = ""
+        for block in blocks(self.PAGE, heading):
+            text = block.text.replace("/etc/moat/", self.scratch.sub("") + "/").replace("sales", user)
+            status, out, err = run(
+                ["/bin/sh", "-ec", f'moat() {{ {harness.MOAT} "$@"; }}\n{text}'], cwd=self.scratch.sub("admin"),
+                env={**self.environment("admin"), "MEMBER": f"https://127.0.0.1:{self.port}"})
+            same(status, 0, text + (out + err).decode())
+            block.check_output((out + err).decode())
+            printed += out.decode()
+        return printed
+
+    def node(self, user):
+        """A Patroni node with only the files of moat join."""
+        token = re.search(r"moat1\.\S+", self.follow("Connect Patroni", user))[0]
+        printed = self.moat("postgres", "join", token, "--dir", self.scratch.sub(user))
+        section = textwrap.dedent(re.search(r"^  etcd3:\n(    .*\n)+", printed, re.M)[0])
+        node = Node(self.scratch, "unused", user + "-1")
+        settings = Path(node.configuration)
+        text = settings.read_text("ascii").replace('etcd3: {hosts: "unused"}\n', section)
+        settings.write_text(text.replace("scope: test", "scope: " + user), "ascii")
+        return node
+
+    def refusal(self, user, *words):
+        """What a tenant's command prints if it fails, or None."""
+        status, _, err = run([harness.MOAT, "ctl", *words], env={"MOAT_CLIENT_DIR": self.scratch.sub(user)})
+        return err.decode() if status else None
+
+
+@test("two clusters share one server as tenants, and one that fills its limit does not disturb the other")
+def tenants(scratch):
+    scratch.not_on("etcd-3.4", "has no tenants")
+    scratch.not_on("etcd-3.7", "has no tenants")
+    can_run()
+    server = Tenants(scratch)
+    Path(scratch.sub("admin"), "access.yaml").write_text(blocks(server.PAGE, language="yaml")[0].text, "ascii")
+    server.follow("Describe the tenants")
+    with server.node("sales") as sales, server.node("stock") as stock:
+        for node in (sales, stock):
+            node.wait_for_role("master", "primary")
+        timeline = stock.state()["timeline"]
+        server.follow("Verify the separation")
+
+        def leader():
+            return json.loads(server.moat("admin", "ctl", "get", "/service/stock/leader", "-w", "json"))["kvs"]
+
+        before = leader()
+        lease = f"{before[0]['lease']:x}"
+        has(server.refusal("sales", "get", "/service/stock/leader"), "permission denied")
+        check(server.refusal("sales", "lease", "revoke", lease), "revoked the other tenant's lease")
+        check(server.refusal("sales", "put", "/service/sales/x", "1", "--lease", lease), "attached a key")
+        for n in range(10):
+            server.moat("admin", "ctl", "put", f"/service/sales/ballast/{n}", "v")
+        limited = Path(scratch.sub("admin"), "access.yaml")
+        limited.write_text(limited.read_text("ascii").replace("keys: 1000", "keys: 10"), "ascii")
+        server.follow("Describe the tenants")
+        has(server.refusal("sales", "put", "/service/sales/one-more", "v"), "database space exceeded")
+        same(server.moat("admin", "ctl", "alarm", "list"), "")
+
+        ctl(stock, "edit-config", "--force", "--pg", "work_mem=7MB")
+        wait_for(lambda: stock.sql("show work_mem") == "7MB", START_S_MAX, "the new setting")
+        same((stock.state()["timeline"], leader()[0]["lease"]), (timeline, before[0]["lease"]))
+        same(sales.sql("create table t (n int)"), "CREATE TABLE")
