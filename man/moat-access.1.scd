@@ -168,7 +168,7 @@ policy.yaml
 	Only for the hub's *--policy*: the *hub* section, and the grants that let keys reach tunnels of other accounts.
 
 With these files, a key gets no shell, command, terminal, sftp, agent or X11 forwarding, and only the listed forwards. On sshd,
-the same holds for the whole account: its password and its other keys no longer work. Do not use the authorized\_keys files
+the same holds for the whole account: its password and its other keys do not work while it is in the access file. Do not use the authorized\_keys files
 on sshd without sshd\_config, because key options cannot forbid listening on Unix sockets.
 
 Each file is replaced atomically, and no file changes if the disk is full. The files of accounts that have left the access

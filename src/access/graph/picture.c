@@ -15,9 +15,10 @@ enum {
 };
 
 static const struct diagram_column whole = {DIAGRAM_MARGIN, WIDTH - 2 * DIAGRAM_MARGIN};
-static const struct diagram_column credentials = {DIAGRAM_MARGIN, 280};
-static const struct diagram_column endpoints = {368, 300};
-static const struct diagram_column prefixes = {732, WIDTH - DIAGRAM_MARGIN - 732};
+static const struct diagram_column credentials = {DIAGRAM_MARGIN, 280, .keeps_ends = true};
+static const struct diagram_column endpoints = {368, 300, .keeps_ends = true};
+static const struct diagram_column prefixes = {732, WIDTH - DIAGRAM_MARGIN - 732,
+                                               .keeps_ends = true};
 
 /* ---- One band ---- */
 
@@ -50,10 +51,10 @@ static const char *text_of(struct buf *b)
     return (const char *)b->p;
 }
 
-static void describe(const struct access_graph_edge *e, struct buf *out)
+static void describe(const struct access_graph_edge *e, bool cites, struct buf *out)
 {
     buf_printf(out, "%s%s %s", out->n ? "; " : "", e->verb, e->target);
-    if (*e->source)
+    if (cites && *e->source)
         buf_printf(out, " (%s)", e->source);
 }
 
@@ -69,7 +70,7 @@ static const char *fill_of(const struct access_graph_edge *e, struct diagram_col
 
 /* Draw the edges from the box at the height `top` in one column to the next column. Returns the
  * height at which the next box can start. */
-static unsigned draw_edges(struct access_graph_edges edges, struct diagram_column from,
+static unsigned draw_edges(struct access_graph_edges edges, bool cites, struct diagram_column from,
                            struct diagram_column to, unsigned top, struct buf *out)
 {
     size_t shown = edges.n < PICTURE_RIGHTS_MAX ? edges.n : PICTURE_RIGHTS_MAX;
@@ -81,7 +82,7 @@ static unsigned draw_edges(struct access_graph_edges edges, struct diagram_colum
         const char *verb = n == 1 ? e->verb : "and";
         unsigned y = top + (unsigned)i * STRIP_STEP;
         for (size_t k = 0; k < n; k++)
-            describe(&e[k], &tooltip);
+            describe(&e[k], cites, &tooltip);
         if (n > 1)
             buf_printf(&text, "%zu more rights", n);
         else
@@ -104,7 +105,7 @@ static unsigned draw_ssh_key(const struct access_graph_user *u, const struct acc
     diagram_begin_group(tooltip, out);
     diagram_box(credentials, top, PICTURE_FILL_SSH, u->label, detail, out);
     diagram_end_group(out);
-    return draw_edges(key->addresses, credentials, endpoints, top, out);
+    return draw_edges(key->addresses, true, credentials, endpoints, top, out);
 }
 
 /* Users with the same rights, in the order of their names. */
@@ -133,7 +134,8 @@ static unsigned draw_logins(struct band band, const char *detail, unsigned top, 
     diagram_strip(endpoints, top + STRIP_OFFSET, PICTURE_FILL_PLAIN, "use",
                   rights.n ? "client API" : "client API, but no key", out);
     unsigned names_end = top + (unsigned)shown * BOX_STEP;
-    unsigned rights_end = draw_edges(rights, endpoints, prefixes, top, out);
+    /* Users who share a band get their rights from different lines or roles. */
+    unsigned rights_end = draw_edges(rights, band.n == 1, endpoints, prefixes, top, out);
     return names_end > rights_end ? names_end : rights_end;
 }
 
@@ -217,7 +219,9 @@ static size_t draw(const struct access_graph *g, const char *heading, size_t byt
         unsigned end = draw_band(bands[i], "certificate or password", y, &body);
         if (body.n > bytes_max - FRAME_BYTES) {
             body.n = before;
-            break;
+            if (before > bytes_max / 2)
+                break;
+            continue; /* one huge band must not hide the others */
         }
         y = end;
         left_out -= bands[i].n;

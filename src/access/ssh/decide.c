@@ -5,6 +5,7 @@
 #include "access/ssh/directory.h"
 #include "access/ssh/inner.h"
 #include "core/base/mem.h"
+#include "core/base/must.h"
 #include "ssh/policy/match.h"
 #include "ssh/policy/reach.h"
 
@@ -34,6 +35,34 @@ static enum rc compile_policy(struct access_ssh_rights *r, struct err *err)
     access_ssh_generate_policy(r, &text, &r->origins);
     return text.n ? permit_policy_parse(ACCESS_SSH_POLICY, buf_slice(&text), &r->policy, err)
                   : RC_OK;
+}
+
+static const struct permit_rule *prepend(struct arena *a, const struct permit_rule *rule,
+                                         const struct permit_rule *list)
+{
+    struct permit_rule *copy = arena_alloc(a, sizeof(*copy));
+    *copy = *rule;
+    copy->next = list;
+    return copy;
+}
+
+/* The hub searches all grants for each decision, so a test of all users would take quadratic time.
+ * Leave out the grants that were generated for other keys. */
+static void select_grants(struct access_ssh_rights *r)
+{
+    const struct permit_rule *g = r->policy.rules[PERMIT_GRANTS];
+    const struct permit_rule *common = NULL;
+    for (const struct permit_rule *s = r->section.rules[PERMIT_GRANTS]; s && g; s = s->next) {
+        common = prepend(&r->arena, g, common);
+        g = g->next;
+    }
+    r->grants = arena_alloc(&r->arena, (r->keys_n + 1) * sizeof(void *));
+    for (size_t i = 0; i < r->keys_n; i++) {
+        r->grants[i] = common;
+        for (; g && permit_rule_is_for(g, r->keys[i].account, r->keys[i].fingerprint); g = g->next)
+            r->grants[i] = prepend(&r->arena, g, r->grants[i]);
+    }
+    must(!g);
 }
 
 static enum rc compile_account(struct access_ssh_rights *r, const struct access_ssh_account *a,
@@ -75,6 +104,7 @@ enum rc access_ssh_compile(struct access_ssh_rights *r, struct err *err)
     if (rc != RC_OK)
         return err_set(err, rc, "%s: the server would reject the generated files: %s",
                        r->file->path, why.text);
+    select_grants(r);
     r->logins = arena_zalloc(&r->arena, (r->keys_n + 1) * sizeof(*r->logins));
     for (size_t i = 0; rc == RC_OK && i < r->accounts_n; i++)
         rc = compile_account(r, &r->accounts[i], err);
@@ -88,14 +118,16 @@ struct inquiry {
     const struct access_ssh_key *key;
     const struct permit_login *login;
     struct address asked;
-    struct address name; /* normalized */
+    struct address name;         /* normalized */
+    struct permit_policy policy; /* borrowed; with only this key's grants */
     const char *account; /* the question is about this account's tunnel endpoint; may be NULL */
 };
 
 static struct inquiry inquiry_of(const struct access_ssh_rights *r,
                                  const struct access_ssh_key *key, const struct address *asked)
 {
-    struct inquiry q = {r, key, &r->logins[key - r->keys], *asked, *asked};
+    struct inquiry q = {r, key, &r->logins[key - r->keys], *asked, *asked, r->policy};
+    q.policy.rules[PERMIT_GRANTS] = r->grants[key - r->keys];
     address_normalize(&q.name);
     if (asked->is_path && !permit_name(asked, &q.name))
         q.name = *asked;
@@ -112,8 +144,7 @@ static const struct permit_endpoint *next_endpoint(void *arg, const struct addre
 
 static struct permit_hub hub_of(const struct inquiry *q, struct permit_endpoint *e)
 {
-    return (struct permit_hub){&q->rights->policy, q->rights->server == ACCESS_SSH_SSHD,
-                               next_endpoint, e};
+    return (struct permit_hub){&q->policy, q->rights->server == ACCESS_SSH_SSHD, next_endpoint, e};
 }
 
 static struct access_ssh_decision by_entry(const struct inquiry *q, enum access_forward forward)

@@ -10,6 +10,7 @@
 #include "ssh/policy/match.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 /* ---- The section ---- */
 
@@ -138,11 +139,18 @@ struct listener {
     const struct address *addr;
 };
 
-/* Append the listeners, grouped by account. The accounts share one array of keys. */
+static int by_port(const void *a, const void *b)
+{
+    const struct listener *x = a;
+    const struct listener *y = b;
+    return x->port != y->port ? x->port - y->port : strcmp(x->account, y->account);
+}
+
+/* Append the listeners, sorted by port and account. */
 static void list_listeners(const struct access_ssh_rights *r, struct buf *out)
 {
     for (size_t i = 0; i < r->keys_n; i++) {
-        const struct access_ssh_key *key = r->accounts[0].keys[i];
+        const struct access_ssh_key *key = &r->keys[i];
         for (size_t j = 0; j < key->listed[ACCESS_LISTEN].n; j++) {
             const struct access_address *p = &key->listed[ACCESS_LISTEN].v[j];
             struct listener l = {p->addr.port, key->account, &p->addr};
@@ -150,6 +158,23 @@ static void list_listeners(const struct access_ssh_rights *r, struct buf *out)
                 buf_append(out, &l, sizeof(l));
         }
     }
+    if (out->n > 0)
+        qsort(out->p, out->n / sizeof(struct listener), sizeof(struct listener), by_port);
+}
+
+/* Return the index of the first listener from i on that may have this port, or n. */
+static size_t next_listener(const struct listener *v, size_t n, size_t i, uint16_t port)
+{
+    if (i == n || port == 0 || v[i].port == 0)
+        return i;
+    for (size_t end = n; i < end;) {
+        size_t middle = i + (end - i) / 2;
+        if (v[middle].port < port)
+            i = middle + 1;
+        else
+            end = middle;
+    }
+    return i < n && v[i].port == port ? i : n;
 }
 
 /* A grant with an exact account makes the hub prefer the tunnel endpoint to a real service. A key
@@ -166,9 +191,9 @@ static void write_tunnel_grants(struct writer *w, const struct access_ssh_key *k
     if (strcmp(name.name, "*") == 0)
         snprintf(name.name, sizeof(name.name), "localhost");
     bool is_literal = access_address_is_literal(&p->addr);
-    for (size_t i = 0; i < listeners->n / sizeof(*v); i++) {
-        if ((v[i].port && name.port && v[i].port != name.port) ||
-            !access_address_may_overlap(v[i].addr, &name))
+    size_t n = listeners->n / sizeof(*v);
+    for (size_t i = 0; (i = next_listener(v, n, i, name.port)) < n; i++) {
+        if (!access_address_may_overlap(v[i].addr, &name))
             continue;
         if (is_literal && (strcmp(v[i].account, key->account) == 0 ||
                            permit_match_section(reserved, v[i].account, &name)))
@@ -177,6 +202,8 @@ static void write_tunnel_grants(struct writer *w, const struct access_ssh_key *k
             any_account = true;
         else if (strcmp(granted, v[i].account) != 0)
             write_grant(w, key, granted = v[i].account, &name, p->line);
+        if (!is_literal)
+            break;
     }
     if (any_account)
         write_grant(w, key, "*", &name, p->line);

@@ -26,6 +26,8 @@ struct access_ssh_rights {
     struct permit_login *logins; /* one for each of `keys` */
     struct permit_policy policy; /* empty for sshd */
     struct buf origins;          /* of unsigned: the access file's line for each line of `policy` */
+    const struct permit_rule *
+        *grants; /* for each of `keys`, the grants of `policy` that can apply */
     struct arena arena;
 };
 
@@ -58,7 +60,8 @@ void access_ssh_generate_config(const struct access_ssh_rights *r, const char *d
 
 /* Parse `hub:` into r->section. */
 MUST_USE enum rc access_ssh_read_section(struct access_ssh_rights *r, struct err *err);
-/* Append the hub's policy, and to `origins` what r->origins describes. */
+/* Append the hub's policy, and to `origins` what r->origins describes. The grants of `hub:` come
+ * first, and then those of each key, in the order of r->keys. */
 void access_ssh_generate_policy(const struct access_ssh_rights *r, struct buf *out,
                                 struct buf *origins);
 

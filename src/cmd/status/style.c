@@ -146,7 +146,7 @@ static const char narrow[] =
     ".release{margin-top:-.375rem;font-size:.8125rem;color:var(--dim)}\n"
     "#members tbody th small{display:block;width:200%}\n"
     "#users table,#users tbody{display:block}\n"
-    "#users tbody tr{display:grid;grid-template-columns:repeat(4,1fr);gap:.375rem .25rem;"
+    "#users tbody tr{display:grid;grid-template-columns:3fr 3fr 3fr 4fr;gap:.375rem .25rem;"
     "padding:.625rem 0}\n"
     "#users td{padding:0;text-align:left;white-space:normal}\n"
     "#users td:not([data-label]){grid-column:span 4}\n"

@@ -92,27 +92,32 @@ static void small_text(unsigned x, unsigned y, const char *text, size_t columns,
     buf_append_str(out, "</text>");
 }
 
+static void title_text(struct diagram_column c, unsigned width, const char *title, struct buf *out)
+{
+    size_t columns = width / LETTER - 3;
+    size_t tail = c.keeps_ends ? columns / 2 : 0;
+    escape(title, columns - tail, tail, out);
+    buf_append_str(out, "</text>");
+}
+
 void diagram_box(struct diagram_column c, unsigned y, const char *fill, const char *title,
                  const char *detail, struct buf *out)
 {
     frame(c, y, DIAGRAM_BOX_HEIGHT, fill, out);
     buf_printf(out, "<text x='%u' y='%u' font-family='monospace' font-weight='bold'>",
                c.x + PADDING, y + 19);
-    escape(title, c.width / LETTER - 3, 0, out);
-    buf_append_str(out, "</text>");
+    title_text(c, c.width, title, out);
     small_text(c.x + PADDING, y + 36, detail, c.width / LETTER + 4, out);
 }
 
 void diagram_strip(struct diagram_column c, unsigned y, const char *fill, const char *word,
-                   const char *text, struct buf *out)
+                   const char *title, struct buf *out)
 {
-    size_t columns = (c.width - WORD_WIDTH) / LETTER - 3;
     frame(c, y, DIAGRAM_STRIP_HEIGHT, fill, out);
     small_text(c.x + PADDING, y + 17, word, 10, out);
     buf_printf(out, "<text x='%u' y='%u' font-family='monospace'>", c.x + PADDING + WORD_WIDTH,
                y + 17);
-    escape(text, columns / 2, columns - columns / 2, out);
-    buf_append_str(out, "</text>");
+    title_text(c, c.width - WORD_WIDTH, title, out);
 }
 
 void diagram_arrow(const struct diagram_pen *pen, struct diagram_point from,

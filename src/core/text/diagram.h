@@ -17,6 +17,7 @@ enum {
 struct diagram_column {
     unsigned x;
     unsigned width;
+    bool keeps_ends; /* a long title loses its middle instead of its end */
 };
 
 struct diagram_point {
@@ -49,10 +50,9 @@ void diagram_end_group(struct buf *out);
 /* A box with two lines. */
 void diagram_box(struct diagram_column c, unsigned y, const char *fill, const char *title,
                  const char *detail, struct buf *out);
-/* A box with one line: a word of up to 10 letters, and a text. A long text loses its middle,
- * because keys and addresses tend to differ at the end. */
+/* A box with one line: a word of up to 10 letters, and a title. */
 void diagram_strip(struct diagram_column c, unsigned y, const char *fill, const char *word,
-                   const char *text, struct buf *out);
+                   const char *title, struct buf *out);
 void diagram_arrow(const struct diagram_pen *pen, struct diagram_point from,
                    struct diagram_point to, struct buf *out);
 void diagram_label(struct diagram_point baseline, const char *text, struct buf *out);

@@ -33,7 +33,8 @@ static void long_texts_are_shortened(void **state)
     expect(&out, ">12345&#8230;<");
     diagram_box(narrow, 0, "#fff", "\xe6\x97\xa5\xe6\x97\xa5\xe6\x97\xa5\xe6\x97\xa5", "", &out);
     expect(&out, ">&#26085;&#26085;&#26085;&#8230;<");
-    diagram_strip((struct diagram_column){0, 140}, 0, "#fff", "read", "/abcdefgh/*", &out);
+    diagram_strip((struct diagram_column){0, 140, .keeps_ends = true}, 0, "#fff", "read",
+                  "/abcdefgh/*", &out);
     expect(&out, ">/ab&#8230;h/*<");
 }
 
