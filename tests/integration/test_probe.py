@@ -168,7 +168,7 @@ def rate_limits(scratch):
     check({"status", "leases list", "members list"} <= set(stranger.names("denied")), stranger)
     with server.connect("ann") as other:
         other.range(b"/app/a")
-        status, out, err = server.probe(*server.credential("ann"), *access, "--command-timeout", "2s")
+        status, out, err = server.probe(*server.credential("ann"), *access)
     same((status, out), (2, ""), err)
     has(err, "too many requests")
 
@@ -187,7 +187,7 @@ def interrupted(scratch):
     has(probe_with(lambda: server.add_role("ann", "late", (READ, b"/late", b"")))[1], "roles changed")
     server.call("Auth/RoleDelete", role="late")
     status, out, _ = probe_with(lambda: server.server.process.send_signal(signal.SIGSTOP),
-                                "--command-timeout", "2s")
+                                "--command-timeout", "5s")
     same((status, "DENIED" in out), (2, False), out)
     has(out, "could not tell: the server did not answer", "incomplete: ")
 

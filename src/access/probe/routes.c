@@ -87,7 +87,8 @@ static void try_anonymously(struct probe_run *p)
     struct probe_link l = {p->link.loop, p->link.to, p->link.tls, p->link.timeout_ms, &p->arena};
     struct err err = {0};
     l.tls.cert = l.tls.key = "";
-    enum rc rc = probe_link_open(&l, &err);
+    enum rc rc =
+        p->link.broken ? err_set(&err, RC_CLOSED, "%s", p->link.broken) : probe_link_open(&l, &err);
     if (rc == RC_OK)
         try_anonymous_calls(p, &l);
     else
