@@ -25,6 +25,7 @@ struct outcome {
     const char *detail;
     const char *rule; /* the hub's rule that allows a forward, or NULL */
     bool dials;       /* the hub would connect to a real service */
+    bool is_disabled; /* sshd refuses this port under every host name */
     bool is_virtual;  /* the listener exists only inside the hub */
 };
 

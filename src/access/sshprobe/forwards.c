@@ -264,7 +264,8 @@ struct outcome forwards_listen(struct connection *c, const struct address *addr)
     if (b == BINDING_LOST)
         return connection_lost(c);
     if (b != BINDING_FAILED)
-        return (struct outcome){b == BINDING_DONE ? OUTCOME_ALLOWED : OUTCOME_DENIED};
+        return (struct outcome){b == BINDING_DONE ? OUTCOME_ALLOWED : OUTCOME_DENIED,
+                                .is_disabled = connection_noticed(c, SSHD_DISABLED)};
     if (c->kind == SERVER_OPENSSH)
         return (struct outcome){OUTCOME_ALLOWED,
                                 addr->port ? "the address is in use, or cannot be bound" : NULL};

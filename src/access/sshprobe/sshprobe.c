@@ -35,6 +35,16 @@ struct line {
     const char *fix; /* if the right is in excess */
 };
 
+/* Several names of one port lead to the same further attempts. */
+static bool is_reported(const struct probe_report *r, const struct probe_finding *f)
+{
+    for (size_t i = 0; f->target && i < r->n; i++)
+        if (r->v[i].verdict == f->verdict && r->v[i].target &&
+            strcmp(r->v[i].target, f->target) == 0 && strcmp(r->v[i].action, f->action) == 0)
+            return true;
+    return false;
+}
+
 static void add_line(struct probe *p, const struct line *l)
 {
     struct probe_finding f = {l->action, l->target, .detail = l->outcome.detail};
@@ -54,7 +64,8 @@ static void add_line(struct probe *p, const struct line *l)
     f.line = l->given && f.verdict != PROBE_DENIED ? l->file_line : 0;
     if (fix)
         f.detail = f.detail ? probe_report_printf(p->report, "%s; %s", f.detail, fix) : fix;
-    probe_report_add(p->report, &f);
+    if (!is_reported(p->report, &f))
+        probe_report_add(p->report, &f);
 }
 
 /* ---- The login and sessions ---- */
@@ -202,7 +213,7 @@ static void report_target(struct probe *p, const struct target *t)
     struct outcome other_outcome;
     struct outcome outcome = try_forward(p, f, t->origin == TARGET_NAMED);
     struct line l = line_for(p, f, outcome);
-    bool renamed = outcome.is == OUTCOME_DENIED && try_other_names(p, t, &other, &other_outcome);
+    bool renamed = outcome.is == OUTCOME_DENIED && !outcome.is_disabled && try_other_names(p, t, &other, &other_outcome);
     if (outcome.is == OUTCOME_ALLOWED && !f->addr.is_path && f->addr.port == 0) {
         p->reaches_anything |= !f->listens && target_is_any(&f->addr);
         p->listens_anywhere |= f->listens && strcmp(f->addr.name, "localhost") == 0;

@@ -107,17 +107,18 @@ struct address target_sample(const struct address *pattern)
     bool ipv4 = !pattern->is_path && strpbrk(p, "0123456789") && !p[strspn(p, "0123456789.*?")];
     bool numeric = ipv4 || (!pattern->is_path && strchr(p, ':'));
     unsigned dots = 0;
+    char last = '.';
     if (target_is_any(pattern))
         p = pattern->is_path ? FORWARDS_NO_PATH : FORWARDS_NO_HOST;
-    for (; *p; p++) {
-        bool whole = p == pattern->name || p[-1] == '.' || p[-1] == ':';
+    for (; *p; last = *p++) {
+        bool whole = last == '.' || last == ':';
         dots += *p == '.';
         if (*p == '*')
             buf_append_str(&name, !numeric ? "moat-probe" : whole ? "251" : "");
         else
             buf_append_u8(&name, *p == '?' ? '1' : (uint8_t)*p);
     }
-    for (; ipv4 && p[-1] == '*' && dots < 3; dots++)
+    for (; ipv4 && last == '*' && dots < 3; dots++)
         buf_append_str(&name, ".251");
     return address_set(buf_slice(&name), pattern->port, pattern->is_path, &sample) ? sample
                                                                                    : *pattern;

@@ -68,8 +68,8 @@ static void use_only(struct sshconf_host *host, const char *path, struct arena *
     host->identities_only = true;
 }
 
-static enum rc resolve(const struct probe_command *c, struct arena *arena,
-                       struct sshconf_host **out, struct err *err)
+/* Returns NULL on failure. */
+static struct sshconf_host *resolve(const struct probe_command *c, struct arena *arena, struct err *err)
 {
     /* The first value of a setting wins, so -o overrides these. */
     static const char *const defaults[] = {"StrictHostKeyChecking=yes", "UpdateHostKeys=no",
@@ -81,24 +81,27 @@ static enum rc resolve(const struct probe_command *c, struct arena *arena,
     struct sshconf_query query = {.destination =
                                       arena_string(arena, slice_of(c->url, strcspn(c->url, "?"))),
                                   .file = config ? config : "none"};
+    struct sshconf_host *host = NULL;
     struct host_url parts;
     const char *pin = NULL;
     if (tunnel_url_parse(&url, arena, &parts, &pin, err) != RC_OK)
-        return RC_INVALID;
-    if (!pin && *parts.query)
-        return err_set(err, RC_INVALID, "the URL's hostkey is empty");
+        return NULL;
+    if (!pin && *parts.query) {
+        err_set(err, RC_INVALID, "the URL's hostkey is empty");
+        return NULL;
+    }
     for (size_t i = 0; i < options->list_n; i++)
         sshconf_texts_add(&query.options, arena, options->list[i]);
     for (size_t i = 0; i < ARRAY_LEN(defaults); i++)
         sshconf_texts_add(&query.options, arena, defaults[i]);
     query.options_behind = query.options.n; /* the URL's account and port override -o */
     if (sshconf_query_read_pipe(&query, arena, err) != RC_OK ||
-        sshconf_host_resolve(&query, arena, out, err) != RC_OK)
-        return RC_INVALID;
-    (*out)->pinned_host_key = pin;
+        sshconf_host_resolve(&query, arena, &host, err) != RC_OK)
+        return NULL;
+    host->pinned_host_key = pin;
     if (flag_changed(flags, "ssh-id"))
-        use_only(*out, flag_string(flags, "ssh-id"), arena);
-    return RC_OK;
+        use_only(host, flag_string(flags, "ssh-id"), arena);
+    return host;
 }
 
 static int fail_with_lines(const char *why)
@@ -120,7 +123,6 @@ int probe_command_ssh(const struct probe_command *c, struct probe_report *report
     AUTO(buf_fini) struct buf extras = {0};
     AUTO(mem_free_at) char *why = NULL;
     const struct flag_values *flags = &c->cli->flags;
-    struct sshconf_host *host = NULL;
     struct err err = {0};
     /* An unset shell variable must not select another key, or drop a pin. */
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
@@ -129,7 +131,8 @@ int probe_command_ssh(const struct probe_command *c, struct probe_report *report
     if (add_extras(flags, false, &extras, &err) != RC_OK ||
         add_extras(flags, true, &extras, &err) != RC_OK)
         return cli_usage_error(c->cli, "%s", err.text);
-    if (resolve(c, &arena, &host, &err) != RC_OK)
+    const struct sshconf_host *host = resolve(c, &arena, &err);
+    if (!host)
         return cli_fail(PROBE_EXIT_UNDECIDED, "%s", err.text);
     if (strcasecmp(host->alias, host->hostname) != 0)
         probe_report_note(report, "%s stands for %s port %u", host->alias, host->hostname,
