@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 
 from harness import LeftOut, check, has, same, test, wait_for
+from howto import Shell
 from probed_ssh import Report
 from sshlab import HOST_KEY, WAIT_S, Lab, ask
 from test_ssh_recipes import LOCKED, NOWHERE, REMOTE_ONLY, RESTRICTED
@@ -108,6 +109,16 @@ def recipe_of_the_manual(scratch):
     has(lab.sh(f"moat probe {LOGIN}", "ann"), "passed: nothing beyond forwarding")
 
 
+@test("the how-to for probing an SSH key runs as written")
+def how_to(scratch):
+    lab = Lab(scratch, "tunnel")
+    server = lab.sshd()
+    shell = Shell(lab)
+    reloaded = f"[ $(grep -c 'Server listening on 0' {server.log_path}) = 2 ]"
+    shell.sh(f"systemctl() {{ kill -HUP {server.process.pid}; until {reloaded}; do sleep 0.05; done; }}")
+    shell.follow("docs/howto/probe.md", "Probe an SSH key")
+
+
 # ---- Sessions ----
 
 
@@ -121,6 +132,8 @@ def execution(scratch):
     lab.probe().passes()
     lab.options('restrict,command="eval $SSH_ORIGINAL_COMMAND"')
     has(lab.probe().flags("exec").detail("exec"), "the forced command gives this access")
+    lab.options('restrict,command="exec $SSH_ORIGINAL_COMMAND"')
+    lab.probe().flags("exec")
     lab.options('restrict,command="sh"')
     lab.probe("--command-timeout 2s").flags("shell")
     lab.options("restrict,command=\"printf 'a\\033[2Jb'\"")

@@ -3,7 +3,6 @@ each right that is planted on the server is found.
 
 MOAT_ACCESS_FILES files are tried on each server, from the seed MOAT_ACCESS_FIRST on."""
 
-import functools
 import random
 import re
 from pathlib import Path
@@ -159,7 +158,7 @@ def register():
         for server in ("the hub", "sshd"):
             title = f"random files {seeds[0]} to {seeds[-1]} on {server}"
             test(f"{title}: probe agrees with access test, and finds each planted right")(
-                functools.partial(random_files, is_hub=server != "sshd", seeds=seeds))
+                lambda scratch, case=(server != "sshd", seeds): random_files(scratch, *case))
 
 
 register()

@@ -9,9 +9,10 @@
 #define EXIT_MS    5000u       /* wait for a program to exit at the end of its input */
 #define FORCED_MS  10000u      /* wait for a forced command, which may be meant to run for ever */
 
-/* A program that only repeats the command does not print MARK, because of the quotes. */
-#define COMMAND "echo moat-probe-'was'-run"
+/* The command has no quotes, because a wrapper may run it without a shell. A program that only
+ * repeats the command prints MARK too, but after "echo". */
 #define MARK    "moat-probe-was-run"
+#define COMMAND "echo " MARK
 /* SSH_FXP_INIT, and the type and version of SSH_FXP_VERSION (draft-ietf-secsh-filexfer-02 4). */
 #define SFTP_INIT    "\0\0\0\5\1\0\0\0\3"
 #define SFTP_VERSION "\2\0\0\0\3"
@@ -54,13 +55,22 @@ static void keep(struct buf *kept, struct slice bytes)
         buf_append_slice(kept, bytes);
 }
 
+static size_t count(const struct buf *text, struct slice part)
+{
+    size_t n = 0;
+    const uint8_t *end = text->p + text->n;
+    for (const uint8_t *p = text->p; (p = memmem(p, (size_t)(end - p), part.p, part.n)); p++)
+        n++;
+    return n;
+}
+
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
     struct session *s = session_of(l);
-    if (!s->program)
+    if (!s->program || in.n == 0 || s->output.n >= OUTPUT_MAX)
         return RC_OK;
     keep(&s->output, in);
-    if (memmem(s->output.p, s->output.n, s->program->proof.p, s->program->proof.n))
+    if (count(&s->output, s->program->proof) > count(&s->output, SLICE_LIT(COMMAND)))
         s->settled = s->proven = true;
     return RC_OK;
 }

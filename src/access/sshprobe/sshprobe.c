@@ -213,7 +213,8 @@ static void report_target(struct probe *p, const struct target *t)
     struct outcome other_outcome;
     struct outcome outcome = try_forward(p, f, t->origin == TARGET_NAMED);
     struct line l = line_for(p, f, outcome);
-    bool renamed = outcome.is == OUTCOME_DENIED && !outcome.is_disabled && try_other_names(p, t, &other, &other_outcome);
+    bool renamed = outcome.is == OUTCOME_DENIED && !outcome.is_disabled &&
+                   try_other_names(p, t, &other, &other_outcome);
     if (outcome.is == OUTCOME_ALLOWED && !f->addr.is_path && f->addr.port == 0) {
         p->reaches_anything |= !f->listens && target_is_any(&f->addr);
         p->listens_anywhere |= f->listens && strcmp(f->addr.name, "localhost") == 0;

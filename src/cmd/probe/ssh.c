@@ -69,7 +69,8 @@ static void use_only(struct sshconf_host *host, const char *path, struct arena *
 }
 
 /* Returns NULL on failure. */
-static struct sshconf_host *resolve(const struct probe_command *c, struct arena *arena, struct err *err)
+static struct sshconf_host *resolve(const struct probe_command *c, struct arena *arena,
+                                    struct err *err)
 {
     /* The first value of a setting wins, so -o overrides these. */
     static const char *const defaults[] = {"StrictHostKeyChecking=yes", "UpdateHostKeys=no",
