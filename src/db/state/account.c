@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#define REWRITES_PER_WEIGHING 32u
+
 /* ---- Accounts ---- */
 
 static bool limits_space(const struct user_limits *l)
@@ -231,8 +233,14 @@ static struct space most_growth(size_t cost, bool single)
 static bool exceeds(struct state *s, struct auth_record *u, const struct change *c,
                     enum pb_limit_kind *kind)
 {
-    const struct account *a = &u->account;
-    if ((c->data_bytes <= 0 && c->keys <= 0) || surely_fits(s, a, c->added))
+    struct account *a = &u->account;
+    if (c->data_bytes <= 0 && c->keys <= 0) {
+        /* A user who only rewrites keys needs a tight bound too, or each write is measured. */
+        if (a->rewrites++ % REWRITES_PER_WEIGHING == 0)
+            reweigh(s, u);
+        return false;
+    }
+    if (surely_fits(s, a, c->added))
         return false;
     reweigh(s, u);
     if (c->keys > 0 && a->bound.keys + (uint64_t)c->keys > a->limits.max[PB_LIMIT_KIND_KEYS]) {

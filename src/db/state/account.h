@@ -33,6 +33,7 @@ struct account {
     struct space shared_at;
     uint64_t written;  /* bytes that the user's entries have cost since that compaction */
     int64_t compacted; /* the revision of a compaction */
+    unsigned rewrites; /* measured writes that added nothing */
 };
 
 /* Return true if an entry would now be refused for exceeding an enforced limit, which is stored in
