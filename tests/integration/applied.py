@@ -10,7 +10,8 @@ from pathlib import Path
 import grpc
 
 import pb
-from harness import MOAT, PEERS, Client, Server, check, free_port, peer, plain_environment, run, same, wait_for
+from harness import (MOAT, PEERS, Client, Server, check, free_port, peer, plain_environment, run, same,
+                     wait_for)
 from test_upgrade import PREVIOUS
 
 AUTH = "/etcdserverpb.Auth/"
@@ -89,7 +90,8 @@ class Store(Server):
             found |= {(user, role, None) for role in held if role == "root" or role.startswith("moat:")}
             everything = [(READ_WRITE, b"\0", b"\0")]
             for kind, start, end in (p for r in held for p in (everything if r == "root" else roles[r])):
-                inside = [k for k in keys if (start <= k and (end == b"\0" or k < end) if end else k == start)]
+                end = end or start + b"\0"
+                inside = [key for key in keys if start <= key and (end == b"\0" or key < end)]
                 found |= {(user, "read", key) for key in inside if kind != WRITE}
                 found |= {(user, "write", key) for key in inside if kind != READ}
         return found

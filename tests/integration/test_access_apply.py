@@ -1,5 +1,6 @@
 """`moat access apply` and `export` on moat, moat 0.2, etcd 3.4 and etcd 3.7."""
 
+import itertools
 import json
 import subprocess
 
@@ -97,7 +98,7 @@ def whole(scratch):
         check(relay.paths.count("/etcdserverpb.Auth/UserList") <= 3, kind, "read the users again and again")
         if kind != "etcd-3.4":  # which is asked for its auth status by a login
             same(relay.paths.count("/etcdserverpb.Auth/Authenticate"), 1, kind)
-        check("- gone write-only /jobs/* (not in the file; removed with --prune)" in changes(printed), printed)
+        has("\n".join(changes(printed)), "- gone write-only /jobs/* (not in the file; removed with --prune)")
         same({right for right in store.rights(KEYS) if right[0] != "gone"}, wanted_rights(), kind)
         check("gone" in store.tables()[0], "a user that is not in the file stays")
 
@@ -115,23 +116,27 @@ def whole(scratch):
         store.kill()
 
 
+def interference(store, step):
+    """Another client, which writes a key after each of apply's steps, and adds a role after one step."""
+    steps = itertools.count(1)
+
+    def interfere(_):
+        store.call("/etcdserverpb.KV/Put", key=b"/busy")
+        if next(steps) == step:
+            store.call("RoleAdd", name="other")
+
+    return interfere
+
+
 @test("apply stops when another client changes a role, but not when it writes keys")
 def concurrent(scratch):
     path = write(scratch, FILE)
     for kind in kinds():
         store = Store(scratch, kind).build(ROLES, USERS)
-        seen = []
-
-        def interfere(called, store=store, seen=seen):
-            seen.append(called)
-            store.call("/etcdserverpb.KV/Put", key=b"/busy")
-            if len(seen) == 3:
-                store.call("RoleGrantPermission", name="team", perm={"type": READ, "key": b"/other"})
-
-        with Relay(store, interfere) as relay:
+        with Relay(store, interference(store, 3)) as relay:
             printed = access("apply", path, "--endpoints", relay.url, *ROOT, status=1)
             has(printed, "another client changed users or roles", "stopped after 3 of")
-            same(len(seen), 3, kind)
+            same(sum(called in CHANGES for called in relay.paths), 3, kind)
             has(access("apply", path, "--prune", "--endpoints", relay.url, *ROOT), "Applied")
         same(store.rights(KEYS), wanted_rights(), kind)
         store.kill()
@@ -183,7 +188,8 @@ def enable_by_password(scratch):
 @test("apply enables authentication for a certificate only if the server accepts its name")
 def enable_by_certificate(scratch):
     certificates = Certificates(scratch)
-    own, trusting = certificates.own(), [*certificates.pair(), "--trusted-ca-file", certificates.file("ca.pem")]
+    own = certificates.own()
+    trusting = [*certificates.pair(), "--trusted-ca-file", certificates.file("ca.pem")]
     path = write(scratch, "users: {client: {may: [root]}}")
     for kind in ("moat", "etcd-3.4"):
         for flags in (certificates.pair(), trusting):
@@ -322,7 +328,8 @@ def binary_name(scratch):
 def confirmation(scratch):
     terminal_or_leave_out()
     store = Store(scratch, "moat")
-    words = ["access", "apply", write(scratch, "users: {ann: {}}"), "--endpoints", store.url, "--user", "root"]
+    path = write(scratch, "users: {ann: {}}")
+    words = ["access", "apply", path, "--endpoints", store.url, "--user", "root"]
     has(typed(words, "pw", "wp"), "the two passwords differ")
     same(store.tables(), ({}, {}))
     has(typed(words, "pw", "pw"), "Authentication is now enabled")
@@ -337,6 +344,10 @@ def many(scratch):
         store = Store(scratch, kind).build({}, {})
         has(store.access("apply", path, *ROOT), "Applied in 240 steps")
         has(store.access("plan", path, "--prune", *ROOT), "No changes.")
+        # With so many users, etcd 3.4 is compared only at intervals, but always before a revocation.
+        moved = write(scratch, "users: {u0: {write: ['/0/*'], read: [/a, /c]}}", "moved.yaml")
+        with Relay(store, interference(store, 1)) as relay:
+            has(access("apply", moved, "--endpoints", relay.url, *ROOT, status=1), "stopped after 1 of 2")
         store.kill()
 
 

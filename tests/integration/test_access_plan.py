@@ -21,7 +21,8 @@ def differences(scratch):
                           "tests: [{only: [root], can: 'write /jobs/a'}]\n")
     printed = store.access("plan", path, *ROOT)
     has(printed, "+ monitor  read   /service/* except /service/pg/*\n", "\n- ann      write  /jobs/*  ",
-        "(not in the file; removed with --prune)\n1 gain, 0 losses.", "access.yaml:4: this test does not hold")
+        "(not in the file; removed with --prune)\n1 gain, 0 losses.",
+        "access.yaml:4: this test does not hold")
     has(store.access("plan", path, "--prune", "--no-gain", *ROOT, status=1), "1 gain, 1 loss.", "--no-gain")
     gain, loss = json.loads(store.access("plan", path, "-w", "json", *ROOT))["changes"]
     same((gain["change"], gain["user"], gain["right"], len(gain["ranges"])), ("+", "monitor", "read", 2))
@@ -65,7 +66,7 @@ def against_ssh(scratch):
     (line,) = changes(compare(scratch, old, users("one.pub", "'localhost:1', 'localhost:2'")))
     has(line, "+ u reach localhost:2 with the key SHA256:", "in the account etcd")
     swapped = changes(compare(scratch, old, users("two.pub", "'localhost:1'")))
-    same([line.split()[:3:2] for line in swapped], [["+", "ssh"], ["+", "reach"], ["-", "ssh"], ["-", "reach"]])
+    same([line.split()[:3:2] for line in swapped], [[sign, r] for sign in "+-" for r in ("ssh", "reach")])
     reserved = users("one.pub", "'localhost:1'", "hub: {reserve: ['localhost:1']}")
     has(compare(scratch, reserved, old, "--no-gain", status=1), "hub")
     has(compare(scratch, users("deleted.pub", "'localhost:1'"), old), "key deleted.pub", "file names only")
@@ -85,4 +86,5 @@ def quota(scratch):
 def unreachable(scratch):
     address = f"127.0.0.1:{free_port()}"
     words = ["--endpoints", address, "--command-timeout", "300ms"]
-    has(access("plan", write(scratch, "users: {u: {}}"), *words, status=2), "cannot reach the cluster", address)
+    path = write(scratch, "users: {u: {}}")
+    has(access("plan", path, *words, status=2), "cannot reach the cluster", address)
