@@ -133,6 +133,23 @@ def no_alarm(scratch):
     wait_for(lambda: not ann.begin(KV + "Put", key=b"/ann/a", value=b"x" * 700_000).exception(), 20, "room")
 
 
+@test("a limited user cannot raise NOSPACE with tiny puts that store a large value again")
+def kept_values(scratch):
+    server = started(scratch, "--quota-backend-bytes", str(8 << 20))
+    root = set_up(server, default={"bytes": 1 << 20})
+    ann = User(server, "ann")
+    calls = [ann.begin(KV + "Put", key=b"/ann/a", value=b"x" * 700_000)]
+    calls[0].result()
+    again = {"key": b"/ann/a", "ignore_value": True}
+    for _ in range(20):
+        calls += [ann.begin(KV + "Put", **again) for _ in range(3)]
+        calls += [ann.begin(KV + "Txn", success=[{"txn": {"success": [{"put": again}]}}]) for _ in range(3)]
+        calls[-1].exception()
+    same({call.exception().details() for call in calls if call.exception()}, {NO_SPACE[1]})
+    User(server, "bob").put(b"/bob/a")
+    same(root.alarms(), [])
+
+
 @test("concurrent writes through all members do not overshoot; a member with a snapshot has the limits")
 def cluster_limits(scratch):
     cluster = Cluster(scratch, 3, *FLAGS, "--snapshot-count=20", "--snapshot-catchup-entries=5").start()

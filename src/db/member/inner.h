@@ -52,6 +52,7 @@ struct member {
     } lost_check;
     struct list leader_rpcs; /* pending struct leader_rpc, oldest first */
     uint64_t deletes;        /* number of keys that proposals in the log will delete */
+    size_t new_bytes;        /* bytes that those proposals may add to the database */
     uint64_t next_id;        /* the next request ID */
     uint64_t next_alarm_ns;
     /* Time spent so far on an entry whose application takes several event loop iterations. */

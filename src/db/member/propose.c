@@ -29,6 +29,13 @@ static void fail(struct member_proposal *p, enum etcd_error e, enum member_why w
     finish_refused(p, &(struct state_reply){.error = e}, why);
 }
 
+/* The proposal has left the log, or was applied. */
+static void uncount(struct member *m, const struct member_proposal *p)
+{
+    m->deletes -= p->deletes;
+    m->new_bytes -= p->new_bytes;
+}
+
 /* ---- Time limits ---- */
 
 static bool is_overdue(void *arg, struct waiter *waiter)
@@ -111,9 +118,8 @@ static enum member_why limit_refusal(struct member *m, const struct member_propo
         return kind == PB_LIMIT_KIND_BYTES  ? MEMBER_WHY_USER_BYTES
                : kind == PB_LIMIT_KIND_KEYS ? MEMBER_WHY_USER_KEYS
                                             : MEMBER_WHY_USER_LEASES;
-    size_t in_flight = consensus_pending_bytes(m->consensus) + m->forwarded_bytes;
-    return account_spares_quota(m->state, entry, p->new_bytes, in_flight) ? MEMBER_WHY_RESERVE
-                                                                          : MEMBER_WHY_ERROR;
+    return account_spares_quota(m->state, entry, p->new_bytes, m->new_bytes) ? MEMBER_WHY_RESERVE
+                                                                             : MEMBER_WHY_ERROR;
 }
 
 /* Why a request cannot be proposed now. */
@@ -181,11 +187,13 @@ static bool may_pass(const struct member *m, size_t bytes)
 static void propose(struct member *m, struct member_proposal *p)
 {
     struct list *after = m->proposed.prev;
+    CHECKED(must(m->new_bytes == 0 || !list_empty(&m->proposed) || !list_empty(&m->late)));
     while (after != &m->proposed &&
            CONTAINER_OF(after, struct member_proposal, link)->due_ns > p->due_ns)
         after = after->prev;
     list_add_tail(after->next, &p->link);
     m->deletes += p->deletes;
+    m->new_bytes += p->new_bytes;
     if (p->field == RAFT_REQUEST_LEVEL_RAISE)
         level_note_entry(m, buf_slice(&p->waiter.entry));
     if (consensus_is_leader(m->consensus))
@@ -379,7 +387,7 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
         o->applied(o, m->state, e, p, needs_reply ? &reply : NULL, took_ns);
     }
     if (p) {
-        m->deletes -= p->deletes;
+        uncount(m, p);
         report_outcome(m, p, &reply);
     } else {
         buf_fini(&reply.body);
@@ -391,7 +399,7 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
 
 void propose_again(struct member *m, struct member_proposal *p)
 {
-    m->deletes -= p->deletes;
+    uncount(m, p);
     list_remove(&p->link);
     waiting_add_again(&m->waiting, &p->waiter, p->origin);
 }
@@ -416,7 +424,7 @@ void propose_refused(struct member *m, struct member_proposal *p, enum etcd_erro
                      enum member_why why)
 {
     env_count(m->env, proposals_failed, 1);
-    m->deletes -= p->deletes;
+    uncount(m, p);
     fail(p, e, why);
 }
 

@@ -32,7 +32,7 @@ static struct account *account_of(struct state *s, struct auth_record *u)
 /* Return the user's record with an up-to-date account, or NULL. */
 static struct auth_record *find(struct state *s, struct slice user)
 {
-    struct auth_record *u = auth_table_find(&s->auth->users, user);
+    struct auth_record *u = auth_table_find_again(&s->auth->users, user);
     if (u)
         (void)account_of(s, u);
     return u;
@@ -254,12 +254,13 @@ static bool exceeds(struct state *s, struct auth_record *u, const struct change 
 
 /* ---- When an entry is applied ---- */
 
-static uint64_t *written_since_compaction(const struct state *s, struct account *a)
+static struct account *since_compaction(const struct state *s, struct account *a)
 {
-    if (a->compacted != kv_compacted(s->kv))
-        a->written = 0;
-    a->compacted = kv_compacted(s->kv);
-    return &a->written;
+    int64_t compacted = kv_compacted(s->kv);
+    if (a->compacted != compacted)
+        a->written = a->borrowed = 0;
+    a->compacted = compacted;
+    return a;
 }
 
 static bool note_excess(const struct state *s, const struct user_limits *l, enum pb_limit_kind kind,
@@ -277,7 +278,7 @@ static bool admit(struct state *s, const struct write *w, size_t cost, struct st
     struct space most = most_growth(cost, w->put != NULL);
     enum pb_limit_kind kind;
     if (u)
-        *written_since_compaction(s, &u->account) += cost;
+        since_compaction(s, &u->account)->written += cost;
     if (!u || !limits_space(&u->account.limits) || surely_fits(s, &u->account, most)) {
         note_growth(s, u, most);
         return true;
@@ -313,7 +314,7 @@ bool account_admit_grant(struct state *s, struct state_reply *reply)
     struct auth_record *u = find(s, s->author);
     struct user_limits l = limits_of(s, s->author);
     if (u)
-        *written_since_compaction(s, &u->account) += LEASE_COST;
+        since_compaction(s, &u->account)->written += LEASE_COST;
     return !has_all_leases(s, s->author, &l) || note_excess(s, &l, PB_LIMIT_KIND_LEASES, reply);
 }
 
@@ -363,10 +364,14 @@ bool account_spares_quota(struct state *s, struct slice entry, size_t cost, size
         raft_request_parse(entry, &r) != RC_OK)
         return false;
     struct user_limits l = limits_of(s, r.username);
-    if (!l.enforce || !(limits_space(&l) || l.max[PB_LIMIT_KIND_WRITES] != LIMIT_NONE ||
-                        l.max[PB_LIMIT_KIND_WRITE_BYTES] != LIMIT_NONE))
+    if (!limits_bound_writes(&l))
         return false;
     struct auth_record *u = find(s, r.username);
-    return !u || state_over_quota(s, in_flight + cost) ||
-           *written_since_compaction(s, &u->account) + cost > quota / ACCOUNT_SHARE_PARTS;
+    if (!u || state_over_quota(s, in_flight + cost))
+        return true;
+    struct account *a = since_compaction(s, &u->account);
+    if ((a->written > a->borrowed ? a->written : a->borrowed) + cost > quota / ACCOUNT_SHARE_PARTS)
+        return true;
+    a->borrowed += cost;
+    return false;
 }

@@ -32,6 +32,7 @@ struct account {
     struct space bound;
     struct space shared_at;
     uint64_t written;  /* bytes that the user's entries have cost since that compaction */
+    uint64_t borrowed; /* cost of the proposals that were let into the reserve since then */
     int64_t compacted; /* the revision of a compaction */
     unsigned rewrites; /* measured writes that added nothing */
 };
@@ -41,8 +42,8 @@ struct account {
 bool account_refuses(struct state *s, struct slice entry, size_t cost, enum pb_limit_kind *kind);
 
 /* Return true if an entry must be refused so that its user does not fill the database and raise
- * the NOSPACE alarm for everybody. Only users with an enforced limit on bytes, keys, writes or
- * write-bytes are refused. in_flight is the size of the entries that are not applied yet. */
+ * the NOSPACE alarm for everybody. Only users for whom limits_bound_writes is true are refused.
+ * in_flight is the cost of the entries that are not applied yet. */
 bool account_spares_quota(struct state *s, struct slice entry, size_t cost, size_t in_flight);
 
 #endif

@@ -360,3 +360,20 @@ size_t txn_cost(const struct pb_txn_request *r)
     size_t no = ops_cost(r->failure, r->failure_n);
     return yes > no ? yes : no;
 }
+
+static size_t ops_kept_values(const struct pb_request_op *ops, size_t n)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (ops[i].request_case == PB_OP_PUT)
+            kept += ops[i].request_put->ignore_value;
+        else if (ops[i].request_case == PB_OP_TXN)
+            kept += txn_kept_values(ops[i].request_txn);
+    }
+    return kept;
+}
+
+size_t txn_kept_values(const struct pb_txn_request *r)
+{
+    return ops_kept_values(r->success, r->success_n) + ops_kept_values(r->failure, r->failure_n);
+}

@@ -25,5 +25,7 @@ bool txn_is_serializable(const struct pb_txn_request *r);
  * quota. */
 size_t txn_cost(const struct pb_txn_request *r);
 size_t put_cost(const struct pb_put_request *r);
+/* Return the number of puts with ignore_value, in all branches. */
+size_t txn_kept_values(const struct pb_txn_request *r);
 
 #endif

@@ -85,6 +85,14 @@ struct user_limits limits_of(const struct state *s, struct slice user)
     return out;
 }
 
+bool limits_bound_writes(const struct user_limits *l)
+{
+    return l->enforce &&
+           (l->max[PB_LIMIT_KIND_BYTES] != LIMIT_NONE || l->max[PB_LIMIT_KIND_KEYS] != LIMIT_NONE ||
+            l->max[PB_LIMIT_KIND_WRITES] != LIMIT_NONE ||
+            l->max[PB_LIMIT_KIND_WRITE_BYTES] != LIMIT_NONE);
+}
+
 bool limits_audits(const struct state *s, struct slice user)
 {
     const struct pb_limits_document *d = &s->limits.document;

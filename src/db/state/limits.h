@@ -37,6 +37,8 @@ struct user_limits {
 /* Return a user's limits in O(log users). A name without a user gets the defaults. The empty name,
  * and every name while authentication is disabled, has no limits. */
 struct user_limits limits_of(const struct state *s, struct slice user);
+/* Return true if a limit on bytes, keys, writes or write-bytes is enforced. */
+bool limits_bound_writes(const struct user_limits *l);
 /* Return true if the user's changes are audited. The empty name stands for an anonymous caller. */
 bool limits_audits(const struct state *s, struct slice user);
 /* Return true if `tenants` is set and authentication is enabled. */

@@ -204,6 +204,20 @@ void serve_range(void *arg, struct rpc_call *call, struct slice message)
 
 /*~ 3. A put: decode it, check what does not depend on earlier log entries, and propose it. The
  * client's own message goes into the log; the decoded one is only for the checks. */
+/* etcd counts no value for a put with ignore_value, although the put stores the old value again. A
+ * limited user is charged the largest possible values, because writes in flight may change them. */
+static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
+{
+    struct auth_who who;
+    if (puts == 0 || access_caller(a, call, &who) != ETCD_OK)
+        return 0;
+    struct user_limits l = limits_of(a->state, who.user);
+    uint64_t most = (uint64_t)puts * a->opt.request_bytes_max;
+    if (!limits_bound_writes(&l))
+        return 0;
+    return (size_t)(most < l.max[PB_LIMIT_KIND_BYTES] ? most : l.max[PB_LIMIT_KIND_BYTES]);
+}
+
 void serve_put(void *arg, struct rpc_call *call, struct slice message)
 {
     struct pb_put_request r;
@@ -216,7 +230,8 @@ void serve_put(void *arg, struct rpc_call *call, struct slice message)
     if (e != ETCD_OK)
         rpc_fail_etcd(call, e, NULL);
     else
-        api_propose(arg, call, RAFT_REQUEST_PUT, message, put_cost(&r));
+        api_propose(arg, call, RAFT_REQUEST_PUT, message,
+                    put_cost(&r) + kept_cost(arg, call, r.ignore_value));
 }
 
 void serve_delete_range(void *arg, struct rpc_call *call, struct slice message)
@@ -300,7 +315,8 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
     else if (txn_is_read_only(r))
         api_read(a, call, txn_is_serializable(r), read_txn_now, r);
     else
-        api_propose_deletes(a, call, RAFT_REQUEST_TXN, message, txn_cost(r),
+        api_propose_deletes(a, call, RAFT_REQUEST_TXN, message,
+                            txn_cost(r) + kept_cost(a, call, txn_kept_values(r)),
                             work_deletions(state_kv(a->state), r));
 }
 
