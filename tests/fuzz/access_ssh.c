@@ -17,7 +17,7 @@ static void try_file(struct access_file *file)
         struct access_proof proof;
         struct err err = {0};
         if (access_ssh_load(file, server, &r, &err) != RC_OK) {
-            must(!strstr(err.text, "this key could not log in"));
+            must(!strstr(err.text, "bad key options"));
             return;
         }
         const struct access_claims claims = {&file->model, file->tests, file->tests_n,

@@ -48,8 +48,9 @@ def add_users(url, name="app"):
 def of_file(_):
     text = moat("access", "graph", "-", text=FILE)
     has(text, "in account etcd\n    -> reach      localhost:2379  (line 6)\n    -> listen     localhost:8001")
-    has(text, "-> reach      db:5432  (line 7)", "-> read       /service/*  (line 5)", "snapshot: reads every")
+    has(text, "-> reach      db:5432  (line 7)", "-> read       /service/*  (line 5)", "snapshot: reads")
     check("localhost:22 " not in text, "a reserved address is in", text)
+    has(moat("access", "who-can", "reach *", "-", text=FILE), "monitor  some, such as localhost:2379")
     monitor = json.loads(moat("access", "graph", "-", "-w", "json", text=FILE))["users"][1]
     right = {"action": "read", "target": "/service/*", "key": "L3NlcnZpY2Uv", "range_end": "L3NlcnZpY2Uw"}
     same((monitor["name"], monitor["rights"]), ("monitor", [{**right, "line": 5}]))

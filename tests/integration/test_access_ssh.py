@@ -78,7 +78,7 @@ def on(server):
         serve(lab, server, "GatewayPorts yes", "Subsystem sftp internal-sftp", f"TrustedUserCAKeys {ca}")
         lab.service(2379, b"etcd")
         lab.service(80, b"web")
-        lab.start(ssh("web", "-v -N -R 8001:localhost:80 server")).logs("remote forward success")
+        tunnel = lab.start(ssh("web", "-v -N -R 8001:localhost:80 server")).logs("remote forward success")
         for key, place, greeting in (
             ("monitor", "localhost:2379", "etcd"),
             ("monitor", "127.0.0.1:2379", "etcd"),
@@ -96,6 +96,8 @@ def on(server):
         for key in ("monitor", "wide"):
             line = ssh(key, "-W localhost:2379 server")
             wait_for(lambda c=line: "Permission denied" in lab.run(c)[2], WAIT_S, f"the refusal of {key}")
+        if server == "hub":
+            same(tunnel.ends(), 255, "the session of a removed account")
 
 
 on("hub")
@@ -104,7 +106,8 @@ on("sshd")
 
 @test("hub check and doctor ssh find nothing in the generated files")
 def reviews(scratch):
-    lab = prepared(scratch, FILE.replace("*:*", "localhost:*") + "hub: {reserve: 2379, limits: {channels: 8}}")
+    section = "hub: {reserve: 2379, limits: {channels: 8}}"
+    lab = prepared(scratch, FILE.replace("*:*", "localhost:*") + section)
     for server, flag in (("hub", "--hub"), ("sshd", "")):
         lab.sh(f"moat access ssh access.yaml --for {server} --out /etc/{server}")
         config = lab.config([f"Include /etc/{server}/sshd_config"])

@@ -27,7 +27,9 @@ static bool is_empty(const struct yml_node *node)
 static const struct yml_node *
 find_empty(const struct yml_node *node) /* NOLINT(misc-no-recursion) */
 {
-    const struct yml_node *found = is_empty(node) ? node : NULL;
+    const struct yml_node *found = NULL;
+    if (is_empty(node))
+        return node;
     for (size_t i = 0; !found && i < node->n; i++)
         found = find_empty(node->values[i]);
     return found;

@@ -113,7 +113,7 @@ static enum rc parse_words(struct slice rest, bool has_type, struct buf *blob, s
         return err_set(err, RC_INVALID,
                        "has options or other text before the key; remove that text, because "
                        "reach and listen define the key's rights");
-    if (take_blob(&rest, blob, &key, err) != RC_OK)
+    if (take_blob(&rest, blob, &key, err) != RC_OK || !key.type)
         return RC_INVALID;
     if (has_type && !slice_is(type, key.type->name))
         return err_set(err, RC_INVALID, "contains a key of type %s, but does not start with \"%s\"",

@@ -104,6 +104,15 @@ static void describe_keys(struct search *s, const struct access_answer *answer, 
     h->part = arena_string(&s->arena, buf_slice(&part));
 }
 
+static void describe_addresses(struct search *s, const struct access_answer *answer,
+                               struct holder *h)
+{
+    AUTO(buf_fini) struct buf part = {0};
+    buf_append_str(&part, answer->all ? "" : "some, such as ");
+    buf_append_slice(&part, answer->all ? s->question.address : answer->allowed);
+    h->part = arena_string(&s->arena, buf_slice(&part));
+}
+
 static bool find_holders(struct search *s, const struct access_claims *claims)
 {
     const struct access_model *m = claims->model;
@@ -128,7 +137,7 @@ static bool find_holders(struct search *s, const struct access_claims *claims)
                              answer,
                              1};
         if (access_question_is_ssh(q))
-            h->part = key_text_word_str(&s->arena, answer->all ? q->address : answer->allowed);
+            describe_addresses(s, answer, h);
         else if (q->kind != ACCESS_ASK_MAY)
             describe_keys(s, answer, h);
     }
