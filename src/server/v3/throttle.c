@@ -377,14 +377,16 @@ static bool has_room(const struct user_load *u, size_t bytes)
             q->bytes + bytes <= THROTTLE_WAITING_BYTES_MAX);
 }
 
-/* Each immediate refusal adds a millisecond to the pause of the user's connections. */
+/* Each immediate refusal adds a millisecond to the pause of the user's connections. The pauses
+ * vary, so that the connections do not all resume in one iteration of the event loop. */
 static void pause_connection(struct user_load *u, struct http_conn *conn, uint64_t now)
 {
     const struct user_conn *c = user_conn_of(u->all, conn);
     uint64_t *until = &u->queues.paused_until_ns;
     *until = earlier(later(*until, now) + NS_PER_MS, now + PAUSE_NS_MAX);
+    uint64_t half_ns = (*until - now) / 2;
     if (!c->renews && c->users_n <= (size_t)user_conn_counts(c, u))
-        http_conn_pause_for(conn, *until - now);
+        http_conn_pause_for(conn, half_ns + rng_below(u->all->env->rng, half_ns));
 }
 
 /* Returns true if the request is held or was refused. */
