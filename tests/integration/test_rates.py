@@ -275,7 +275,7 @@ def flood(scratch):
     lease = bob.grant()
     token = ((b"token", ann.metadata[0][1].encode()),)
     message = pb.PUT.encode(key=b"/ann/k", value=b"v")
-    requests = b"".join(h2.request(2 * i + 1, KV + "Put", message, token) for i in range(60))
+    requests = b"".join(h2.request(2 * i + 1, KV + "Put", message, token) for i in range(90))
     rewrites = [ann.begin(KV + "Put", key=b"/ann/large", value=LARGE) for _ in range(20)]
     wires = [h2.Wire(server.address).settle() for _ in range(100)]
     for wire in wires:
@@ -285,9 +285,9 @@ def flood(scratch):
         bob.put(b"/bob/k", lease=lease)
         check(renew(bob, lease) > 0)
         waiting = re.search(r"^moat_limited_requests_waiting (\d+)", metrics(server), re.M)
-        check(int(waiting[1]) <= 4096, waiting[0])
+        check(int(waiting[1]) <= 8192, waiting[0])
         seen = usage(server, "ann")
-        return seen["refused"] + seen["total"]["writes"] == 6020
+        return seen["refused"] + seen["total"]["writes"] == 9020
 
     wait_for(all_answered, 60, "an answer to each request of the flood")
     check(sum(call.exception() is None for call in rewrites) <= 2)

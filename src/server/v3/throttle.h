@@ -15,11 +15,11 @@
 #define THROTTLE_DELAY_MS 1000u /* how long a request waits for one limit */
 /* Waiting requests of one user that are refused per second, so that they do not all expire in one
  * iteration of the event loop. */
-#define THROTTLE_EXPIRIES_PER_S 2000u
+#define THROTTLE_EXPIRIES_PER_S 5000u
 /* Maximum number and size of one user's waiting requests. Further requests are refused at once, and
  * their connection is not read for up to THROTTLE_PAUSE_MS_MAX, unless it also renews leases or
  * serves other users. */
-#define THROTTLE_WAITING_MAX       4096u
+#define THROTTLE_WAITING_MAX       8192u
 #define THROTTLE_WAITING_BYTES_MAX (16u << 20)
 #define THROTTLE_PAUSE_MS_MAX      500u
 /* Replaces THROTTLE_WAITING_MAX while more than half of the memory budget is in use. */

@@ -66,7 +66,7 @@ static void requests_pass_in_order_and_the_rest_expires_gradually(void **state)
     pass_ms(&l, 849);
     assert_int_equal(u->outcomes[OUTCOME_REFUSED], 0);
     pass_ms(&l, 5);
-    assert_in_range(u->outcomes[OUTCOME_REFUSED], 1, 15);
+    assert_in_range(u->outcomes[OUTCOME_REFUSED], 1, 30);
     pass_ms(&l, 50);
     caller_message(r[19]);
     caller_refused(r[99], GRPC_RESOURCE_EXHAUSTED, too_many);
