@@ -366,6 +366,9 @@ the name *etcd* or with kubeadm's flags.
 
 ## Monitoring
 
+*--audit-log*=_PATH_
+	file in which this member records the changes of audited users, and all changes of users, roles and members; see moat-audit(1).
+
 *--enable-pprof*=_true|false_
 	serve Go runtime profiles. Default: false. This flag has no effect: moat has no Go runtime to profile.
 
@@ -518,6 +521,10 @@ _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 _DATA-DIR_/fixtures/client/crl.pem, _DATA-DIR_/fixtures/peer/crl.pem
 	The revocation lists that the server has accepted from the cluster.
 
+_AUDIT-LOG_
+	The file that *--audit-log* names; under the packaged systemd unit, use /var/log/moat/audit.log. Each member needs
+	its own file, and stops if it cannot write to it. *moat-audit*(1) describes what is logged, and rotation.
+
 Only the server's user can access the data files; stop the server before copying them. To
 convert etcd's data directory, use *moat-import*(1).
 
@@ -665,5 +672,5 @@ moat server --listen-client-urls unix:///run/moat/moat.sock \\
 
 # SEE ALSO
 
-*moat*(1), *moat-pki*(1), *moat-recover*(1), docs/howto/secure-cluster.md, docs/reference/operations.md,
+*moat*(1), *moat-audit*(1), *moat-pki*(1), *moat-recover*(1), docs/howto/secure-cluster.md, docs/reference/operations.md,
 docs/reference/tenants.md

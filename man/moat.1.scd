@@ -57,6 +57,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *probe*
 	Report what your own credential can really do on one server: *moat-probe*(1).
 
+*audit*
+	Show, verify and compare a server's audit log of changes: *moat-audit*(1).
+
 *proxy*
 	Run a proxy for the v2 API: *moat-proxy*(1).
 

@@ -53,7 +53,8 @@ def command_of(line, user, environment):
 
 
 def make_directories(unit, user):
-    for kind, top in (("StateDirectory", "/var/lib"), ("RuntimeDirectory", "/run")):
+    for kind, top in (("StateDirectory", "/var/lib"), ("LogsDirectory", "/var/log"),
+                      ("RuntimeDirectory", "/run")):
         for name in settings(unit, kind):
             subprocess.run(["install", "-d", os.path.dirname(f"{top}/{name}")], check=True)
             os.makedirs(f"{top}/{name}", 0o700, exist_ok=True)
