@@ -1,8 +1,10 @@
 """The audit log across kills, and the logs of three members."""
 
 import json
+import os
 import random
 import shutil
+import threading
 import time
 from pathlib import Path
 
@@ -17,24 +19,32 @@ from test_crash import Loader
 LIFE_S_MAX = 0.2
 
 
-@test("kill -9 under load: each acknowledged audited change has exactly one line")
+@test("kill -9 under load and during rotation: each acknowledged audited change has exactly one line")
 def kills(scratch):
     rng = random.Random(knob("MOAT_SEED", 1))
     loader = Loader(rng)
     server, _, path = everybody(scratch, "--quota-backend-bytes", "-1")
     server.kill()
+    rotated = []
     for number in range(knob("MOAT_KILLS", 25)):
         if number % 5 == 4:  # during recovery
             server.spawn()
             time.sleep(rng.random() * 0.03)
             server.kill()
         server.start()
+        if number % 3 == 2:  # before or after the kill
+            rotated.append(f"{path}.{number}")
+            rotation = threading.Timer(rng.random() * LIFE_S_MAX, os.rename, (path, rotated[-1]))
+            rotation.start()
         loader.run_life(server, rng.random() * LIFE_S_MAX)
+        if rotated:
+            rotation.join()
     server.start()
     revision = server.client().range(b"any").header.revision
     server.stop()
     by_revision = {}
-    for record in changes(path):
+    for record in (record for part in (*rotated, path) for record in records(part)):
+        check(record["op"] != "gap", record)
         if record["op"] == "put":
             by_revision.setdefault(record["revision"], []).append((record["key"].encode(), record["size"]))
     same(list(by_revision), list(range(2, revision + 1)), "the revisions with lines")
@@ -42,8 +52,7 @@ def kills(scratch):
     check(acknowledged, "nothing was acknowledged")
     for attempt in acknowledged:
         same(by_revision[attempt.revision], [(key, len(attempt.value)) for key in attempt.keys])
-    same(gaps(path), [])
-    succeeds("verify", path)
+    has(succeeds("verify", path), *rotated)
     return f"{len(loader.lives)} kills, {len(acknowledged)} changes acknowledged"
 
 

@@ -46,6 +46,8 @@ const char *audit_check(const char *dir, int64_t revision)
     while ((rc = audit_reader_next(&reader, &r, NULL)) == RC_OK) {
         if (audit_record_is_gap(&r))
             return "it has a gap line";
+        if (r.follows.n > 0)
+            return "it has lost its first lines";
         audited = audited || slice_is(r.change.op, "limits-set");
         if (r.change.key.n == 0)
             continue;

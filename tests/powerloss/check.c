@@ -273,10 +273,12 @@ static bool middle_life(struct start *s, struct rng *rng)
     return good;
 }
 
-/* Only a clean stop guarantees that all lines are in the file. */
+/* Only a clean stop guarantees that all lines are in the file. A missing sync of the database or
+ * the WAL must be noticed by the data, not by the audit log. */
 static bool compare_audit_log(struct start *s)
 {
-    if (!s->check->separate_log)
+    const struct check *c = s->check;
+    if (!c->separate_log || (c->without >= 0 && !strstr(c->sites->v[c->without].name, "audit_")))
         return true;
     grpc_close(s->server.grpc);
     s->server.grpc = NULL;

@@ -23,17 +23,22 @@ static enum rc failed(const struct chain_log *r, const char *what, struct err *e
                    strerror_r(error, why, sizeof(why)));
 }
 
+/* Without a table, the compiler converts many digits at once. */
+static char hex_char(uint8_t nibble)
+{
+    return (char)(nibble + (nibble < 10 ? '0' : 'a' - 10));
+}
+
 /* Replace the previous line's hash with the hash of the line that has this JSON. */
 static void chain(struct digest *d, char out[CHAIN_LOG_HASH_LEN + 1], struct slice json)
 {
-    static const char digits[] = "0123456789abcdef";
     uint8_t hash[DIGEST_SHA256_LEN];
     digest_add(d, slice_str(out));
     digest_add(d, json);
     digest_restart(d, hash);
     for (size_t i = 0; i < sizeof(hash); i++) {
-        out[2 * i] = digits[hash[i] >> 4];
-        out[2 * i + 1] = digits[hash[i] & 15];
+        out[2 * i] = hex_char(hash[i] >> 4);
+        out[2 * i + 1] = hex_char(hash[i] & 15);
     }
     out[CHAIN_LOG_HASH_LEN] = '\0';
 }

@@ -117,11 +117,12 @@ enum rc audit_file_resume(struct audit_file *f, const struct audit_checkpoint *k
                        f->path);
     if (rc != RC_OK)
         return failed(f, "read", err);
-    if (out->torn_bytes > 0 && ftruncate(f->fd, (off_t)out->end.size) != 0)
+    /* Without the sync, a power loss could mix the removed bytes with the lines that replace them. */
+    if (out->torn_bytes > 0 && (ftruncate(f->fd, (off_t)out->end.size) != 0 || fdatasync(f->fd) != 0))
         return failed(f, "repair", err);
-    /* A process that was killed may have left lines that are only in the page cache. */
-    if (lseek(f->fd, 0, SEEK_END) < 0 || fdatasync(f->fd) != 0 || !sync_name(f->path))
+    if (lseek(f->fd, 0, SEEK_END) < 0 || !sync_name(f->path))
         return failed(f, "sync", err);
+    f->is_dirty = true; /* a killed process may have left lines that are only in the page cache */
     f->end = out->end;
     f->synced = f->end.size;
     return RC_OK;
@@ -211,6 +212,7 @@ enum rc audit_file_write(struct audit_file *f, struct err *err)
     if (fd_write_all(f->fd, buf_slice(&f->lines)) != RC_OK)
         return give_up_unsynced(f, "write to", err);
     f->end.size += f->lines.n;
+    f->is_dirty |= f->lines.n > 0;
     if (f->lines.cap / 4 > AUDIT_WRITE_BYTES)
         buf_fini(&f->lines);
     buf_clear(&f->lines);
@@ -219,8 +221,9 @@ enum rc audit_file_write(struct audit_file *f, struct err *err)
 
 enum rc audit_file_sync(struct audit_file *f, struct err *err)
 {
-    if (f->synced != f->end.size && fdatasync(f->fd) != 0)
+    if (f->is_dirty && fdatasync(f->fd) != 0)
         return give_up_unsynced(f, "sync", err);
     f->synced = f->end.size;
+    f->is_dirty = false;
     return RC_OK;
 }

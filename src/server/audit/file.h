@@ -18,7 +18,8 @@ struct audit_file {
     uint64_t cluster;
     uint64_t member;
     struct audit_end end; /* size counts only the written lines; the rest includes `lines` */
-    uint64_t synced;      /* size at the last sync */
+    uint64_t synced;      /* size at the last sync, or when the file was resumed */
+    bool is_dirty; /* the file needs a sync */
     struct buf lines;     /* formatted, but not yet written */
     struct digest *digest;
     struct audit_clock clock;
@@ -31,7 +32,7 @@ MUST_USE enum rc audit_file_open(struct audit_file *f, struct env *env, const ch
                                  struct err *err);
 void audit_file_close(struct audit_file *f); /* accepts a zeroed struct */
 
-/* Find the end of the file, repair it, and make it durable (server/audit/tail.h). */
+/* Find the end of the file and repair it (server/audit/tail.h). */
 MUST_USE enum rc audit_file_resume(struct audit_file *f, const struct audit_checkpoint *known,
                                    struct audit_tail *out, struct err *err);
 /* Write and sync a marker. Its time, cluster and member are filled in. In an empty file, the marker

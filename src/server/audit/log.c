@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#define SPARE_BYTES_MAX (1u << 20)
+
 /* A queue is a sequence of entries. Each is a struct queued_entry and the user's name, followed by
  * its changes. Each change is a struct state_change, followed by the bytes of its slices. */
 struct queued_entry {
@@ -25,11 +27,11 @@ struct audit_log {
     struct env *env;
     struct audit_file file; /* belongs to QUEUE_STORE while that has jobs */
     struct buf queue;
+    struct buf spare; /* an empty queue; reusing its memory avoids page faults */
     size_t entry_at;           /* offset in `queue` of the entry that is being applied */
     struct queued_entry entry; /* that entry; `parts` is 0 between entries */
     struct timer due;
     uint64_t submitted_ns;
-    size_t submitted_bytes;
     uint64_t covered; /* see audit_resume */
     bool started;
 };
@@ -110,7 +112,11 @@ static void write_done(struct job *job)
     if (w->warning.rc != RC_OK)
         log_warn(w->log->env->log, "audit.file_changed", "path", STR(w->log->file.path), "what",
                  STR(w->warning.text));
-    buf_fini(&w->queue);
+    buf_clear(&w->queue);
+    if (w->log->spare.cap == 0 && w->queue.cap <= SPARE_BYTES_MAX)
+        w->log->spare = w->queue;
+    else
+        buf_fini(&w->queue);
     free(w);
 }
 
@@ -119,9 +125,9 @@ static void submit(struct audit_log *a, bool syncs)
 {
     struct write_job *w = mem_alloc(sizeof(*w));
     *w = (struct write_job){{write_run, write_done}, a, a->queue, syncs};
-    a->submitted_bytes = a->queue.n;
     a->submitted_ns = env_now_ns(a->env);
-    a->queue = (struct buf){0};
+    a->queue = a->spare;
+    a->spare = (struct buf){0};
     timer_stop(a->env->timers, &a->due);
     worker_submit(a->env->workers, QUEUE_STORE, &w->job);
 }
@@ -154,8 +160,6 @@ static void changed(struct changes_observer *o, struct slice user, const struct 
 {
     struct audit_log *a = log_of(o);
     const struct slice *slices[] = CHANGE_SLICES(c);
-    if (a->queue.cap == 0) /* avoids growing the queue step by step */
-        buf_reserve(&a->queue, a->submitted_bytes < AUDIT_WRITE_BYTES ? a->submitted_bytes : 0);
     if (a->entry.parts++ == 0) {
         a->entry_at = a->queue.n;
         a->entry.user_n = user.n;
@@ -218,6 +222,7 @@ void audit_log_close(struct audit_log *a)
                  STR(a->file.end.hash));
     audit_file_close(&a->file);
     buf_fini(&a->queue);
+    buf_fini(&a->spare);
     free(a);
 }
 

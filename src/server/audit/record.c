@@ -1,5 +1,5 @@
-/* Every audited put is encoded here, so the encoder appends literals instead of using a
- * json_writer. */
+/* Every audited put is encoded here, so the encoder writes directly into the buffer instead of
+ * using a json_writer. */
 #include "server/audit/record.h"
 
 #include "core/base/base64.h"
@@ -39,10 +39,36 @@ static bool is_text(struct slice s)
     return !high || (utf8_valid(s) && !text_hidden(s));
 }
 
-/* `head` is the comma and the field's name, without the closing quotation mark. */
-static void put_bytes(struct buf *out, struct slice head, struct slice value)
+/* Room for the name of a field, its punctuation and a number. */
+#define FIELD_ROOM 64u
+
+/* Return the place for a field whose value has `more` bytes; end_field ends it. */
+static inline uint8_t *begin_field(struct buf *out, struct slice head, size_t more)
 {
-    buf_append_slice(out, head);
+    if (out->cap - out->n < FIELD_ROOM + more)
+        buf_reserve(out, FIELD_ROOM + more);
+    return mempcpy(out->p + out->n, head.p, head.n);
+}
+
+static inline void end_field(struct buf *out, const uint8_t *end)
+{
+    out->n = (size_t)(end - out->p);
+}
+
+/* Copy the text, and return true if it needs no escape. */
+static inline bool copy_plain(uint8_t *to, struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.p[i];
+        if (c < ' ' || c >= 0x7f || c == '"' || c == '\\')
+            return false;
+        to[i] = c;
+    }
+    return true;
+}
+
+static void put_special(struct buf *out, struct slice value)
+{
     if (is_text(value)) {
         buf_append_str(out, "\":");
         json_quote(out, JSON_PROTO, value);
@@ -52,10 +78,28 @@ static void put_bytes(struct buf *out, struct slice head, struct slice value)
     }
 }
 
-static void put_number(struct buf *out, struct slice head, uint64_t value)
+/* `head` is the comma and the field's name, without the closing quotation mark. */
+static inline void put_bytes(struct buf *out, struct slice head, struct slice value)
 {
-    buf_append_slice(out, head);
-    json_unsigned(out, value);
+    uint8_t *after_name = begin_field(out, head, value.n);
+    uint8_t *text = mempcpy(after_name, "\":\"", 3);
+    if (copy_plain(text, value)) {
+        end_field(out, mempcpy(text + value.n, "\"", 1));
+        return;
+    }
+    end_field(out, after_name);
+    put_special(out, value);
+}
+
+static inline void put_number(struct buf *out, struct slice head, uint64_t value)
+{
+    uint8_t *end = begin_field(out, head, 0) + 1;
+    for (uint64_t power = 1, tenth = value / 10; power <= tenth; power *= 10)
+        end++;
+    end_field(out, end);
+    do
+        *--end = (uint8_t)('0' + value % 10);
+    while ((value /= 10) > 0);
 }
 
 /* IDs are written as etcdctl prints them: leases with 16 digits, the others without padding. */
@@ -65,9 +109,8 @@ static void put_id(struct buf *out, struct slice head, uint64_t id, size_t digit
     size_t at = sizeof(digits);
     for (; id > 0 || sizeof(digits) - at < digits_min; id >>= 4)
         digits[--at] = "0123456789abcdef"[id & 15];
-    buf_append_slice(out, head);
-    buf_append(out, digits + at, sizeof(digits) - at);
-    buf_append_u8(out, '"');
+    uint8_t *end = mempcpy(begin_field(out, head, 0), digits + at, sizeof(digits) - at);
+    end_field(out, mempcpy(end, "\"", 1));
 }
 
 /* These leave out a field that is empty or 0. */
@@ -96,12 +139,10 @@ static void put_change(struct buf *out, const struct state_change *c)
 void audit_record_encode(const struct audit_record *r, struct buf *out)
 {
     bool has_part = audit_record_is_marker(r) ? r->at.part < r->at.parts : r->at.parts > 1;
-    if (r->time.n > 0) {
-        buf_append_str(out, "{\"time\":");
-        json_quote(out, JSON_PROTO, r->time);
-    }
-    put_number(out, r->time.n > 0 ? SLICE_LIT(",\"index\":") : SLICE_LIT("{\"index\":"),
-               r->at.index);
+    size_t start = out->n;
+    PUT_BYTES(out, "time", r->time);
+    put_number(out, SLICE_LIT(",\"index\":"), r->at.index);
+    out->p[start] = '{'; /* in place of the first comma */
     if (has_part) {
         PUT_COUNT(out, "part", r->at.part);
         PUT_COUNT(out, "parts", r->at.parts);
@@ -112,7 +153,7 @@ void audit_record_encode(const struct audit_record *r, struct buf *out)
     PUT_ID(out, "cluster", r->cluster, 1);
     PUT_COUNT(out, "from", r->from);
     PUT_BYTES(out, "follows", r->follows);
-    buf_append_u8(out, '}');
+    end_field(out, begin_field(out, SLICE_LIT("}"), 0));
 }
 
 /* ---- Decoding ---- */

@@ -10,15 +10,18 @@ static bool load_checkpoint(const struct changes_start *at, struct audit_checkpo
 }
 
 /* Without this row, a crash before the first batch would look like a new data directory. */
-static enum rc store_checkpoint(const struct audit_file *f, const struct changes_start *at,
+static enum rc store_checkpoint(struct audit_file *f, const struct changes_start *at,
                                 struct err *err)
 {
+    enum rc rc = audit_file_sync(f, err);
+    if (rc != RC_OK)
+        return rc;
     uint8_t row[CHANGES_ROW_BYTES];
     const struct storage_op put = {TABLE_META, STORAGE_PUT, SLICE_INIT(META_AUDIT),
                                    slice_of(row, sizeof(row))};
     audit_checkpoint_encode(&(struct audit_checkpoint){f->cluster, f->member, at->index, f->end},
                             row);
-    enum rc rc = storage_commit(at->storage, &put, 1);
+    rc = storage_commit(at->storage, &put, 1);
     if (rc == RC_OK)
         rc = storage_sync(at->storage);
     storage_refresh(at->storage);
