@@ -17,8 +17,8 @@ from limits import set_limits
 from test_auth import AUTH, BOTH, CHEAP, KV, Session, perm
 
 LEASE = "/etcdserverpb.Lease/"
-STRANGE = [b"line\nbreak", b"\x1b[2J\x9b", b"\xff\xfe\x00", 'quote" \\ = \u202e\u2028'.encode(), b"star*", b"-",
-           "caf\u00e9".encode(), b"long" * 100000]
+STRANGE = [b"line\nbreak", b"\x1b[2J\x9b", b"\xff\xfe\x00", 'quote" \\ = \u202e\u2028'.encode(), b"star*",
+           b"-", "caf\u00e9".encode(), b"long" * 100000]
 
 
 def everybody(scratch, *flags):
@@ -44,7 +44,7 @@ def with_users(scratch):
     session.good(None, AUTH + "RoleGrantPermission", name="all", perm=perm(BOTH, b"\0", b"\0"))
     for name, role in (("root", "root"), ("ann", "all"), ("bob", "all")):
         session.good(None, AUTH + "UserAdd", name=name, password=name + "-secret")
-        session.good(None, AUTH + "UserGrantRole", user=name, role=role)
+        session.good(None, AUTH + "UserGrantRole", **{"user": name, "role": role})
     wait_for(lambda: session.client.call("/moatpb.Limits/Get").level >= 4, 20, "feature level 4")
     set_limits(session.client.call, users={"ann": {"audit": True}})
     session.good(None, AUTH + "AuthEnable")
@@ -199,9 +199,10 @@ def verification(scratch):
         status, out, err = audit("verify", copy)
         return status, out + err
 
+    intact = f"ok: {last} intact lines in {copy}; the last hash is {lines[-1][:64].decode()}\n"
     for saved in (whole.replace(b"\n", b"\r\n"), b"\xef\xbb\xbf" + whole, whole[:-1], whole + b"\n \n",
                   whole.replace(b"\n", b" \t\n"), gzip.compress(whole)):
-        same(verdict(saved), (0, f"ok: {last} intact lines in {copy}; the last hash is {lines[-1][:64].decode()}\n"))
+        same(verdict(saved), (0, intact))
     for edited, line in ((whole.replace(b"/key/2", b"/key/9"), last - 2), (b"".join(lines[1:]), 1),
                          (b"".join(lines[:2] + lines[3:]), 3), (b"".join(lines[:3] + lines[2:]), 4),
                          (b"x" + whole[1:], 1), (whole[:-1] + b"x", last), (whole + b"note\n", last + 1)):
@@ -213,15 +214,15 @@ def verification(scratch):
     same(status, 0, said)
     has(said, "incomplete last line")
     hub = b"0" * 64 + b' {"time":"2026-01-05T09:30:00.120Z","event":"login"}\n'
-    for other, why in ((b"", "is empty"), (whole.decode().encode("utf-16"), "UTF-16"), (hub, "moat hub audit"),
-                       (b"text\n" * 20, "not the audit log"), (os.urandom(50), ""),
+    for other, why in ((b"", "is empty"), (whole.decode().encode("utf-16"), "UTF-16"),
+                       (hub, "moat hub audit"), (b"text\n" * 20, "not the audit log"), (bytes(50), ""),
                        (gzip.compress(whole)[:-20], "damaged or incomplete")):
         status, said = verdict(other)
         same(status, 2, said)
         has(said, why)
     same(audit("verify", "-", input=whole)[0], 0)
-    for words in (["verify", scratch.sub("missing")], ["verify", scratch.path], ["show", path, "--since", "x"],
-                  ["show", path, "--key", ""], ["show", path, "-w", "xml"], ["compare", path],
+    for words in (["verify", scratch.sub("missing")], ["verify", scratch.path], ["compare", path],
+                  ["show", path, "--since", "x"], ["show", path, "--key", ""], ["show", path, "-w", "xml"],
                   ["compare", path, path]):
         same(audit(*words)[0], 2, words)
     found = records(path)

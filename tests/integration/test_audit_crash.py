@@ -98,7 +98,7 @@ def three_members(scratch):
         client.put(b"/missed/%d" % number)
     leader.logs("saved snapshot")
     for member in (leader, other):
-        wait_for(lambda m=member: cluster.trims(m) or m.log().count("saved snapshot") > 1, 20, "a trimmed log")
+        wait_for(lambda m=member: cluster.trims(m) or m.log().count("saved snapshot") > 1, 20, "trimming")
     cluster.start_member(lagging)
     lagging.logs("applied snapshot")
     for key in (b"/after", b"/seen-by-all"):
@@ -106,12 +106,14 @@ def three_members(scratch):
     logged(third, b"/seen-by-all")
     lagging.stop()
     client.put(b"/late")
-    logged(second, b"/late")
+    for path in (first, second):
+        logged(path, b"/late")
     cluster.kill()
-    (gap,) = gaps(third)
+    (gap,), late = gaps(third), changes(first)[-1]
     same(gap["detail"], "snapshot")
+    missed = range(gap["from"], gap["index"] + 1)
     same([(r["index"], r["op"]) for r in changes(third)],
-         [(r["index"], r["op"]) for r in changes(first)[:-1] if not gap["from"] <= r["index"] <= gap["index"]])
+         [(r["index"], r["op"]) for r in changes(first) if r["index"] not in missed and r != late])
     has(succeeds("compare", first, second, third), "ok: the 3 logs agree", "has a gap line", "ends earlier")
     same(audit("compare", first, "-", input=Path(third).read_bytes())[0], 0)
 
@@ -129,5 +131,6 @@ def three_members(scratch):
         has(out, f"the logs differ at index {index}:", "failed: 1 difference and 0 bad lines")
         said = json.loads(audit("compare", forged, third, "-w", "json")[1])
         same((said["ok"], [d["index"] for d in said["differences"]]), (False, [index]))
-    has(audit("compare", first, forge(forged, [{**found[0], "cluster": "1"}] + found[1:]))[2], "different clusters")
+    forge(forged, [{**found[0], "cluster": "1"}] + found[1:])
+    has(audit("compare", first, forged)[2], "different clusters")
     same(audit("compare", first, forge(forged, found[:1]))[0], 2, "logs that have nothing in common")

@@ -19,7 +19,7 @@ bool audit_output_format(const struct cli *cli, bool *json)
 
 const char *audit_log_path(const struct cli *cli)
 {
-    const char *variable = getenv("ETCD_AUDIT_LOG");
+    const char *variable = secure_getenv("ETCD_AUDIT_LOG");
     if (cli->args.n > 0)
         return cli->args.v[0];
     return variable && *variable ? variable : DEFAULT_LOG;

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -15,8 +14,10 @@
 
 static char *directory_of(const char *path)
 {
-    AUTO(mem_free_at) char *copy = mem_strdup(path);
-    return mem_strdup(dirname(copy));
+    const char *slash = strrchr(path, '/');
+    if (!slash)
+        return mem_strdup(".");
+    return mem_printf("%.*s", slash == path ? 1 : (int)(slash - path), path);
 }
 
 static enum rc cannot_open(const char *path, int error, struct err *err)

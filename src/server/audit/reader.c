@@ -29,8 +29,8 @@ static void report(struct audit_reader *r, size_t line, const char *what, bool h
 
 static bool is_chained(const char *previous, struct slice line)
 {
-    char hash[CHAIN_LOG_HASH_LEN + 1] = "";
-    memcpy(hash, previous, strlen(previous));
+    char hash[CHAIN_LOG_HASH_LEN + 1];
+    memcpy(hash, previous, strlen(previous) + 1);
     return chain_log_verify_line(hash, line, &(struct slice){0});
 }
 
