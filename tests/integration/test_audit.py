@@ -44,7 +44,7 @@ def with_users(scratch):
     session.good(None, AUTH + "RoleGrantPermission", name="all", perm=perm(BOTH, b"\0", b"\0"))
     for name, role in (("root", "root"), ("ann", "all"), ("bob", "all")):
         session.good(None, AUTH + "UserAdd", name=name, password=name + "-secret")
-        session.good(None, AUTH + "UserGrantRole", **{"user": name, "role": role})
+        session.client.call(AUTH + "UserGrantRole", user=name, role=role)
     wait_for(lambda: session.client.call("/moatpb.Limits/Get").level >= 4, 20, "feature level 4")
     set_limits(session.client.call, users={"ann": {"audit": True}})
     session.good(None, AUTH + "AuthEnable")

@@ -5,7 +5,8 @@
 
 #include "grpc.h"
 
-#define AUDIT_PATH "%s/root/data/audit.log" /* in a directory that nothing else syncs afterwards */
+#define AUDIT_PATH "%s/root/data/audit.log" /* in a directory that nothing else syncs afterwards   \
+                                             */
 
 /* Make a new server audit everybody. Returns false if it does not. */
 bool audit_everybody(struct grpc *g);

@@ -118,8 +118,10 @@ enum rc audit_file_resume(struct audit_file *f, const struct audit_checkpoint *k
                        f->path);
     if (rc != RC_OK)
         return failed(f, "read", err);
-    /* Without the sync, a power loss could mix the removed bytes with the lines that replace them. */
-    if (out->torn_bytes > 0 && (ftruncate(f->fd, (off_t)out->end.size) != 0 || fdatasync(f->fd) != 0))
+    /* Without the sync, a power loss could mix the removed bytes with the lines that replace them.
+     */
+    if (out->torn_bytes > 0 &&
+        (ftruncate(f->fd, (off_t)out->end.size) != 0 || fdatasync(f->fd) != 0))
         return failed(f, "repair", err);
     if (lseek(f->fd, 0, SEEK_END) < 0 || !sync_name(f->path))
         return failed(f, "sync", err);

@@ -19,7 +19,7 @@ struct audit_file {
     uint64_t member;
     struct audit_end end; /* size counts only the written lines; the rest includes `lines` */
     uint64_t synced;      /* size at the last sync, or when the file was resumed */
-    bool is_dirty; /* the file needs a sync */
+    bool is_dirty;        /* the file needs a sync */
     struct buf lines;     /* formatted, but not yet written */
     struct digest *digest;
     struct audit_clock clock;

@@ -27,7 +27,7 @@ struct audit_log {
     struct env *env;
     struct audit_file file; /* belongs to QUEUE_STORE while that has jobs */
     struct buf queue;
-    struct buf spare; /* an empty queue; reusing its memory avoids page faults */
+    struct buf spare;          /* an empty queue; reusing its memory avoids page faults */
     size_t entry_at;           /* offset in `queue` of the entry that is being applied */
     struct queued_entry entry; /* that entry; `parts` is 0 between entries */
     struct timer due;

@@ -98,7 +98,7 @@ void audit_warn_of_gap(const struct audit_file *f, const struct audit_record *ga
 enum rc audit_resume(struct audit_file *f, const struct changes_start *at, uint64_t covered,
                      struct err *err)
 {
-    struct audit_checkpoint known;
+    struct audit_checkpoint known = {0};
     struct audit_tail tail;
     struct audit_record next;
     bool had_log = load_checkpoint(at, &known);

@@ -171,7 +171,7 @@ void audit_source_find(const char *path, struct audit_names *out)
     AUTO(audit_names_fini) struct audit_names rotated = {0};
     AUTO(mem_free_at) char *own_path = mem_strdup(path);
     const struct head own = read_head(own_path);
-    struct stat st;
+    struct stat st = {0};
     bool exists = strcmp(path, "-") == 0 || stat(path, &st) == 0;
     bool is_empty = strcmp(path, "-") != 0 && (!exists || (S_ISREG(st.st_mode) && st.st_size == 0));
     if (own.follows || is_empty)
