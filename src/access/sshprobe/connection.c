@@ -78,14 +78,28 @@ void connection_close(struct connection *c)
 }
 
 struct waiting {
-    const struct connection *connection;
+    struct connection *connection;
     const bool *done;
 };
+
+/* sshd holds a small packet back until its previous one is acknowledged (Nagle's algorithm), and
+ * the kernel delays that acknowledgment by 40 ms unless there is data to send. */
+static void acknowledge(struct connection *c)
+{
+    struct ssh_session *s = link_session(c->link);
+    if (s && ssh_session_facts(s)->bytes_in != c->acknowledged) {
+        c->acknowledged = ssh_session_facts(s)->bytes_in;
+        ssh_session_send_ignore(s);
+    }
+}
 
 static bool is_over(void *arg)
 {
     const struct waiting *w = arg;
-    return *w->done || w->connection->lost;
+    if (*w->done || w->connection->lost)
+        return true;
+    acknowledge(w->connection);
+    return false;
 }
 
 bool connection_wait(struct connection *c, const bool *done, uint32_t ms)

@@ -38,10 +38,11 @@ struct connection {
     bool ready;
     char *lost; /* why no more answers can be expected, or NULL */
     enum server_kind kind;
-    bool strict;          /* the hub runs with --strict-openssh */
-    const char *key_line; /* FILE:LINE of the key's options as sshd reported it, or NULL */
-    bool has_command;     /* sshd reported a command= option */
-    struct buf notices;   /* debug messages since the last request began */
+    bool strict;           /* the hub runs with --strict-openssh */
+    const char *key_line;  /* FILE:LINE of the key's options as sshd reported it, or NULL */
+    bool has_command;      /* sshd reported a command= option */
+    struct buf notices;    /* debug messages since the last request began */
+    uint64_t acknowledged; /* bytes received at the last forced acknowledgment */
     bool replied;
     enum rc reply_rc;
     struct buf reply;

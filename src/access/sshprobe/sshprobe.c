@@ -49,7 +49,7 @@ static void add_line(struct probe *p, const struct line *l)
 {
     struct probe_finding f = {l->action, l->target, .detail = l->outcome.detail};
     const char *fix = NULL;
-    if (p->c.lost) /* report_end explains all attempts that are left */
+    if (p->c.lost && l->outcome.is == OUTCOME_UNKNOWN) /* report_end explains them all */
         return;
     if (l->outcome.is == OUTCOME_UNKNOWN) {
         f.verdict = PROBE_UNDECIDED;
