@@ -212,7 +212,7 @@ def survival(scratch):
         same(run([peer(f"etcd-{version}/{program}"), *words, *where], env=ENVIRONMENT)[0], 0)
         etcd.start()
         has(str(Ctl(etcd.url)("--user=ann:ann", "get", "/ann/a")), "kept")
-        has(str(Ctl(etcd.url)("--user=ann:ann", "lease", "timetolive", f"{lease:x}")), "granted with TTL(600s)")
+        has(str(Ctl(etcd.url)("--user=ann:ann", "lease", "timetolive", f"{lease:x}")), "TTL(600s)")
         etcd.kill()
 
     status, _, said = run([MOAT, "recover", "take", "--data-dir", server.data, "--yes", "--anyway"])

@@ -96,7 +96,8 @@ def anonymous(scratch):
     token = User(server, "ann").metadata[0][1]
     logins = ("-uann:ann", "-HAuthorization: Bearer " + token, "-uann:wrong", "-HAuthorization: wrong.1")
     same([status_of(server.url + "/metrics", login) for login in logins], ["200", "200", "401", "401"])
-    same([status_of(server.url + "/v2/keys/", login) for login in ("-uann:ann", "-uroot:root")], ["401", "200"])
+    logins = ("-uann:ann", "-uroot:root")
+    same([status_of(server.url + "/v2/keys/", login) for login in logins], ["401", "200"])
 
     top = run([MOAT, "ctl", "--endpoints", server.url, "--user=root:root", "member", "top", "--once"])[1]
     has(top.decode().splitlines()[-1], " ms ")  # the fsync latency comes from the metrics

@@ -148,6 +148,7 @@ static bool run(const struct options *o, uint64_t seed, struct cluster_result *s
     struct cluster_result first;
     struct cluster_result again;
     opt.seed = seed;
+    opt.limits = seed % 4 == 0;
     cluster_run(&opt, &first);
     add(sum, &first);
     bool ok = !first.failed;

@@ -208,10 +208,10 @@ static void measure_ops(struct change *c, const struct pb_txn_request *r, struct
 static struct change measure(struct state *s, const struct write *w)
 {
     struct change c = {.s = s};
-    if (w->put) {
+    if (w->put)
         measure_put(&c, w->put);
+    if (!w->txn)
         return c;
-    }
     w->path->at = 0;
     measure_ops(&c, w->txn, w->path, PB_OP_DELETE_RANGE);
     range_set_merge(&c.deleted); /* a key that is deleted twice frees its space once */
@@ -334,7 +334,7 @@ static bool refuses_write(struct state *s, struct auth_record *u, const struct r
              wire_decode(&wire_txn_request, r->body, &arena, &txn) == RC_OK &&
              txn_decide(s, &txn, &path) == RC_OK)
         w = (struct write){.txn = &txn, .path = &path};
-    struct change c = w.put || w.txn ? measure(s, &w) : (struct change){0};
+    struct change c = measure(s, &w);
     buf_fini(&path.taken);
     return exceeds(s, u, &c, kind);
 }

@@ -202,8 +202,6 @@ void serve_range(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Writes ---- */
 
-/*~ 3. A put: decode it, check what does not depend on earlier log entries, and propose it. The
- * client's own message goes into the log; the decoded one is only for the checks. */
 /* etcd counts no value for a put with ignore_value, although the put stores the old value again. A
  * limited user is charged the largest possible values, because writes in flight may change them. */
 static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
@@ -218,6 +216,8 @@ static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
     return (size_t)(most < l.max[PB_LIMIT_KIND_BYTES] ? most : l.max[PB_LIMIT_KIND_BYTES]);
 }
 
+/*~ 3. A put: decode it, check what does not depend on earlier log entries, and propose it. The
+ * client's own message goes into the log; the decoded one is only for the checks. */
 void serve_put(void *arg, struct rpc_call *call, struct slice message)
 {
     struct pb_put_request r;

@@ -246,6 +246,7 @@ void cluster_free(struct cluster *c)
     c->out->sim_ns = c->now_ns;
     net_free(c);
     c->out->v2_expired = c->checker.v2.expired;
+    c->out->limited = c->checker.limits.refused;
     checker_fini(&c->checker);
     arena_fini(&c->arena);
     buf_fini(&c->scratch);

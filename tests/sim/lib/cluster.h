@@ -47,6 +47,7 @@ struct cluster_options {
     uint64_t seconds;  /* simulated time until the faults stop */
     uint64_t lies;     /* syncs per million that report success but do nothing */
     bool mixed_levels; /* force members to run different releases; otherwise the seed decides */
+    bool limits;       /* give the clients users, limits and tenants, unless the releases differ */
     bool verbose;      /* log events to standard error */
 };
 
@@ -76,6 +77,7 @@ struct cluster_result {
     uint64_t upgrades, downgrades; /* changes of a member's release */
     uint64_t raises;               /* raises of the feature level */
     uint64_t not_capable;          /* proposals rejected because the feature level was too low */
+    uint64_t limited;              /* writes that a limit refused when they were applied */
     uint64_t newer_entries;        /* entries that required the raised feature level */
     uint64_t shut_out;             /* members rejected as too old for the raised feature level */
     uint64_t losses[LOSS_KINDS];

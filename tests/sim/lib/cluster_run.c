@@ -93,7 +93,7 @@ static void begin(struct cluster *c)
     c->client_ns = c->admin_ns = c->now_ns;
     c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
     levels_begin(c);
-    c->limited = !c->levels.mixed && c->opt.seed % 4 == 0;
+    c->limited = c->opt.limits && !c->levels.mixed;
     if (kind == 0) { /* one that was always alone, and grows */
         c->changes = true;
         site_make(&c->sites[0], c->next_member++, NULL, false);

@@ -9,6 +9,7 @@ foreach name : [
   'cluster_trouble',
   'disk',
   'lazy',
+  'limits_model',
   'majority',
   'model',
   'promises',
