@@ -405,7 +405,8 @@ class Tenants(Invited):
         for block in blocks(self.PAGE, heading):
             text = block.text.replace("/etc/moat/", self.scratch.sub("") + "/").replace("sales", user)
             status, out, err = run(
-                ["/bin/sh", "-ec", f'moat() {{ {harness.MOAT} "$@"; }}\n{text}'], cwd=self.scratch.sub("admin"),
+                ["/bin/sh", "-ec", f'moat() {{ {harness.MOAT} "$@"; }}\n{text}'],
+                cwd=self.scratch.sub("admin"),
                 env={**self.environment("admin"), "MEMBER": f"https://127.0.0.1:{self.port}"})
             same(status, 0, text + (out + err).decode())
             block.check_output((out + err).decode())
@@ -435,7 +436,8 @@ def tenants(scratch):
     scratch.not_on("etcd-3.7", "has no tenants")
     can_run()
     server = Tenants(scratch)
-    Path(scratch.sub("admin"), "access.yaml").write_text(blocks(server.PAGE, language="yaml")[0].text, "ascii")
+    access = Path(scratch.sub("admin"), "access.yaml")
+    access.write_text(blocks(server.PAGE, language="yaml")[0].text, "ascii")
     server.follow("Describe the tenants")
     with server.node("sales") as sales, server.node("stock") as stock:
         for node in (sales, stock):
@@ -444,7 +446,8 @@ def tenants(scratch):
         server.follow("Verify the separation")
 
         def leader():
-            return json.loads(server.moat("admin", "ctl", "get", "/service/stock/leader", "-w", "json"))["kvs"]
+            printed = server.moat("admin", "ctl", "get", "/service/stock/leader", "-w", "json")
+            return json.loads(printed)["kvs"]
 
         before = leader()
         lease = f"{before[0]['lease']:x}"
@@ -453,8 +456,7 @@ def tenants(scratch):
         check(server.refusal("sales", "put", "/service/sales/x", "1", "--lease", lease), "attached a key")
         for n in range(10):
             server.moat("admin", "ctl", "put", f"/service/sales/ballast/{n}", "v")
-        limited = Path(scratch.sub("admin"), "access.yaml")
-        limited.write_text(limited.read_text("ascii").replace("keys: 1000", "keys: 10"), "ascii")
+        access.write_text(access.read_text("ascii").replace("keys: 1000", "keys: 10"), "ascii")
         server.follow("Describe the tenants")
         has(server.refusal("sales", "put", "/service/sales/one-more", "v"), "database space exceeded")
         same(server.moat("admin", "ctl", "alarm", "list"), "")

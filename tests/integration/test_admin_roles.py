@@ -26,7 +26,7 @@ def start(scratch, users, *flags):
         session.good(None, AUTH + "RoleGrantPermission", name=name,
                      perm=perm(BOTH, f"/{name}/".encode(), f"/{name}0".encode()))
         for role in (name, *("moat:" + task for task in tasks)):
-            session.good(None, AUTH + "UserGrantRole", user=name, role=role)
+            same(session(None, AUTH + "UserGrantRole", user=name, role=role)[0], "OK")
     move_in(session)
     for name in ("root", *users):
         same(session.login(name, name + "-pw")[0], "OK")
