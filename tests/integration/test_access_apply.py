@@ -313,6 +313,17 @@ def exports(scratch):
         copy.kill()
 
 
+@test("export gives no right for a permission with an empty key that was restored from etcd 3.4")
+def empty_key(scratch):
+    old = Store(scratch, "etcd-3.4").build({"r": [(READ, b"", b"\0")]}, {"void": ["r"]})
+    for words in (["--endpoints", old.url, *ROOT, "snapshot", "save", scratch.sub("db")],
+                  ["snapshot", "restore", scratch.sub("db"), "--data-dir", scratch.sub("restored")]):
+        same(run([MOAT, "ctl", *words])[0], 0, words)
+    store = Store(scratch, "moat", "--data-dir", scratch.sub("restored"))
+    store.rpc.refused(store.call, "/etcdserverpb.KV/Range", store.login("void"), key=b"z")
+    has(store.access("export", *ROOT), "void: {}")
+
+
 @test("a user name that is not UTF-8 is exported and changed on etcd 3.4, and refused by newer servers")
 def binary_name(scratch):
     store = Store(scratch, "etcd-3.4").build({}, {})

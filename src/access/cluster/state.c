@@ -60,10 +60,12 @@ bool access_cluster_grant(const struct access_cluster *c, const struct pb_permis
                           struct arena *a, struct access_grant *out)
 {
     struct key_interval keys;
-    /* Older releases of etcd accept an empty key, but order it after all other keys
-     * (pkg/adt, BytesAffineComparable). */
-    if (mode_of(p) == 0 || (p->key.n == 0 && c->server == ACCESS_SERVER_ETCD) ||
-        !key_interval_of_range(a, p->key, p->range_end, &keys))
+    /* Only etcd 3.4 accepts an empty key, which it orders after all other keys (pkg/adt,
+     * BytesAffineComparable). In imported data, moat orders it first, and then reads the range_end
+     * "\0" as an ordinary key (db/authz/range_set.c). */
+    bool void_range = p->key.n == 0 &&
+                      (c->server == ACCESS_SERVER_ETCD || slice_eq(p->range_end, SLICE_LIT("\0")));
+    if (mode_of(p) == 0 || void_range || !key_interval_of_range(a, p->key, p->range_end, &keys))
         return false;
     *out = (struct access_grant){.keys = keys, .mode = (enum access_mode)mode_of(p)};
     return true;
