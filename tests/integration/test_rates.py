@@ -14,7 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 import h2
 import pb
 import watching
-from harness import MOAT, check, has, plain_environment, run, same, test, wait_for
+from etcd import Ctl
+from harness import MOAT, check, free_port, has, plain_environment, run, same, test, wait_for
 from limits import set_limits
 from status_page import Web, text_of
 from tenancy import AUTH, FLAGS, KV, LEASE, User, add_user, set_up
@@ -168,6 +169,10 @@ def large_writes(scratch):
     check(renew(ann, lease) > 0)
     same(ann(KV + "Range", key=b"/ann/k", count_only=True).count, 1)
     check(server.anon_kb() - before < 30_000, "the bodies of waiting requests were received")
+    with open(scratch.sub("large.json"), "w", encoding="ascii") as file:
+        json.dump({"key": encoded(b"/bob/k"), "value": encoded(LARGE)}, file)
+    curl = ["curl", "-s", "-H", f"Authorization: {bob.metadata[0][1]}", "-d", "@" + file.name]
+    has(run([*curl, server.url + "/v3/kv/put"])[1].decode(), TOO_MANY[1])
     same({call.exception().details() for call in calls}, {TOO_MANY[1]})
     check(700_000 < usage(server, "bob")["total"]["write-bytes"] < 700_100)
 
@@ -264,6 +269,23 @@ def connections(scratch):
     same(post(server, second, "/v3/kv/range", {"key": encoded(b"/ann/k")})[0], 200)
     wait_for_usage(server, "ann", "connections", 1)
     third.put(b"/ann/k")
+
+
+@test("a user with a certificate is limited over TLS, and etcdctl reports the refusal")
+def certificates(scratch):
+    pki, url = scratch.sub("pki"), f"https://127.0.0.1:{free_port()}"
+    for words in ("init", "issue m --profile server --host 127.0.0.1", "issue ann --profile client"):
+        same(run([MOAT, "pki", *words.split(), "--dir", pki])[0], 0)
+    server = scratch.server(*FLAGS, "--client-cert-auth", "--trusted-ca-file", f"{pki}/issued/m/ca.pem")
+    server.flags += ["--cert-file", f"{pki}/issued/m/cert.pem", "--key-file", f"{pki}/issued/m/key.pem"]
+    server.flags += ["--listen-client-urls", f"{server.url},{url}", "--advertise-client-urls", url]
+    server.start()
+    set_up(server, default={"write-bytes": 10})
+    files = [f"{pki}/issued/ann/{name}.pem" for name in ("servers", "cert", "key")]
+    put = ["--cacert", files[0], "--cert", files[1], "--key", files[2], "put", "/ann/k", "x" * 100_000]
+    Ctl(url)(*put)
+    has(Ctl(url).refused(*put), TOO_MANY[1])
+    same(usage(server, "ann")["total"]["writes"], 1)
 
 
 @test("a flood over many connections gets bounded memory, and costs another user nothing")
