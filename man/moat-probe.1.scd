@@ -30,7 +30,8 @@ follows no member list or redirect, and logs in once, with the password that you
 	Also fail on the verdicts _missing_ and _inherent_.
 
 *--cert* _FILE_, *--key* _FILE_
-	The client certificate and its private key.
+	The client certificate and its private key. If _URL_ has no TLS and there is no *--user*, the certificate's rights
+	are _unknown_.
 
 *--user* _NAME_[:_PASSWORD_], *--password* _PASSWORD_
 	Log in with a password. A missing password is read from the terminal or from standard input. If you also give a
@@ -70,7 +71,8 @@ _missing_ (DENIED, but in the file)
 	other than root on etcd.
 
 _inherent_ (allowed by the server itself)
-	No access file can remove the right. etcd 3.4 lets every client compact, and v3 users do not protect its v2 API.
+	No access file can remove the right. etcd 3.4 lets every client compact, and v3 users do not protect its v2 API. See also
+	*nested*.
 
 _unknown_ (could not tell)
 	The attempt proves nothing, for example after a timeout. A request that a rate limit refuses is repeated until it
@@ -96,6 +98,11 @@ _not-tried_ (not tried)
 	*moat invite* lets a user read /\_moat/cert/_NAME_, which holds the user's public certificate. That permission is
 	never in excess.
 
+*nested*
+	After a denied read or write, tries all keys inside a nested transaction, again in a branch that is never executed. The
+	finding appears only if this attempt is not denied. etcd 3.4.23 checks no permission there, so *every client that can
+	connect can read and write every key*. The verdict is _inherent_: use *--strict* to fail on it.
+
 *root*
 	Lists the users. While a NOSPACE alarm is active, etcd 3.4 allows this to every client.
 
@@ -119,7 +126,7 @@ _not-tried_ (not tried)
 	Request a missing v2 key and /metrics, with the certificate but without a password.
 
 *anonymous*
-	Connects without the certificate and the password, and tries to count all keys and to compact.
+	Connects without the certificate and the password, and tries to count all keys, to compact, and the *nested* attempts.
 
 # EFFECTS ON THE SERVER
 

@@ -8,6 +8,7 @@ import select
 import socket
 import ssl
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import grpc
@@ -177,6 +178,38 @@ class Probed:
         status, out, err = run([MOAT, "access", "apply", path, "--endpoints", self.url,
                                 *self.credential("root"), *words])
         same(status, 0, (out + err).decode())
+
+
+class Refusing(grpc.GenericRpcHandler):
+    """A gRPC proxy for a server without TLS. It refuses requests `times` times, and passes on the next.
+
+    `calls` has each request, and whether it was passed on."""
+
+    def __init__(self, server, times):
+        self.channel, self.times, self.calls = server.root.channel, times, []
+        self.proxy = grpc.server(ThreadPoolExecutor(2), [self])
+        self.url = f"http://127.0.0.1:{self.proxy.add_insecure_port(f'127.0.0.1:{free_port()}')}"
+
+    def __enter__(self):
+        self.proxy.start()
+        return self
+
+    def __exit__(self, *_):
+        self.proxy.stop(None).wait()
+
+    def service(self, handler_call_details):
+        return grpc.unary_unary_rpc_method_handler(functools.partial(self._answer, handler_call_details))
+
+    def _answer(self, details, request, context):
+        passes = len(self.calls) % (self.times + 1) == self.times
+        self.calls.append((request, passes))
+        if not passes:
+            context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, "etcdserver: too many requests")
+        token = [(name, value) for name, value in details.invocation_metadata if name == "token"]
+        try:
+            return self.channel.unary_unary(details.method)(request, 20, token)
+        except grpc.RpcError as error:
+            return context.abort(error.code(), error.details())
 
 
 class Front:

@@ -7,10 +7,12 @@ from pathlib import Path
 
 import grpc
 
+import pb
+from certificates import Certificates
 from harness import MOAT, check, free_port, has, plain_environment, run, same, test, wait_for
 from howto import Shell
 from invited import Local
-from probed import PASSWORD, READ, READ_WRITE, WRITE, Front, Probed, Report, on_each_server
+from probed import PASSWORD, READ, READ_WRITE, WRITE, Front, Probed, Refusing, Report, on_each_server
 from sshlab import Service, ask
 
 FILE = """\
@@ -23,6 +25,7 @@ users:
 """
 ANN = [(READ, b"/config/", b"/config0"), (READ_WRITE, b"/app/", b"/app0"), (WRITE, b"/drop", b"")]
 LOGIN = ["--user", "ann:" + PASSWORD]
+NESTED = ["nested read *", "nested write *"]
 
 
 def with_ann(scratch, kind, *flags, tls=True):
@@ -43,7 +46,7 @@ def excess(scratch, kind):
     same((report.status, report.names("excess", "missing", "unknown")), (0, []), report)
     same(report.keys("read", "allowed"), [(b"/app/", b"/app0"), (b"/config/", b"/config0")])
     same(report.keys("write", "allowed"), [(b"/app/", b"/app0"), (b"/drop", b"/drop\0")])
-    same(report.names("inherent"), ["compact"] if kind == "3.4" else [])
+    same(report.names("inherent"), [*NESTED, "compact"] if kind == "3.4" else [])
     same(server.report(*ann, "--strict").status, int(kind == "3.4"))
     check("anonymous connect" in report.names("denied"), report)
 
@@ -62,6 +65,48 @@ def excess(scratch, kind):
     same((stranger.status, stranger.names("denied")[:3]), (0, ["read *", "write *", "root"]), stranger)
     has(stranger.all["notes"][0], "its name is not a user")
     same(server.state(), before)
+
+
+@on_each_server("a probe reports nested transactions exactly if they reach a denied key")
+def nested(scratch, kind):
+    server, access = with_ann(scratch, kind)
+    server.call("KV/Put", key=b"/secret", value=b"hidden value")
+    request = pb.METHODS["/etcdserverpb.KV/Txn"][0].encode(
+        success=[{"txn": {"success": [{"range": {"key": b"/secret"}}]}}])
+    reply = b""
+    with server.connect("ann") as ann, contextlib.suppress(grpc.RpcError):
+        reply = ann.channel.unary_unary("/etcdserverpb.KV/Txn")(request, 20)
+    same(b"hidden value" in reply, kind == "3.4", "ann has read the key")
+    report = server.report(*server.credential("ann"), *access)
+    same([f["verdict"] for f in report.all["findings"] if f["action"] == "nested"],
+         ["inherent"] * 2 if kind == "3.4" else [], report)
+
+
+@test("a certificate that a URL without TLS cannot carry does not pass the probe")
+def unused_certificate(scratch):
+    server, access = with_ann(scratch, "moat", tls=False)
+    certificates = Certificates(scratch)
+    certificates.sign("ann", "DNS:ann.example")
+    report = server.report(*certificates.own(name="ann"), *access)
+    same((report.status, report.names("unknown")), (2, ["certificate"]), report)
+    same(server.report(*certificates.own(name="ann"), *LOGIN, *access).status, 0)
+
+
+@test("a request that gets `too many requests` is repeated, and its later answer counts")
+def repeated(scratch):
+    server, access = with_ann(scratch, "moat", tls=False)
+    server.add_role("ann", "old-ci", (READ, b"/jobs/1", b""))
+    wanted = server.report(*LOGIN, *access)
+    same((wanted.status, wanted.names("excess")), (1, ["read /jobs/1"]), wanted)
+    with Refusing(server, times=2) as front:
+        status, out, _ = run([MOAT, "probe", front.url, *LOGIN, *access, "-w", "json"])
+    report = Report(status, out)
+    same(status, 1, report)
+    for action in ("read", "write", "root", "compact"):
+        same(report.findings("allowed", "denied", "excess", "unknown", action=action),
+             wanted.findings("allowed", "denied", "excess", "unknown", action=action))
+    same([answered for request, answered in front.calls if request.startswith(b"\n\x07/jobs/1")],
+         [False, False, True], "the read of the excess key")
 
 
 @on_each_server("disabled authentication fails the probe of every credential, also of root")
@@ -83,7 +128,8 @@ def passwords(scratch, kind):
     before = server.state()
     report = server.report(*LOGIN, *access)
     same((report.status, report.all["user"]), (0, "ann"), report)
-    same(report.names("inherent"), ["compact", "v2 read", "anonymous compact"] if kind == "3.4" else [])
+    of_old_etcd = [*NESTED, "compact", "v2 read", "anonymous compact", *("anonymous " + n for n in NESTED)]
+    same(report.names("inherent"), of_old_etcd if kind == "3.4" else [])
     check({"gateway read *", "gateway root", "anonymous read *"} <= set(report.names("denied")), report)
     same(server.report("--user", "ann", *access, input=PASSWORD.encode() + b"\r\n").all, report.all)
     anonymous = server.report(*access)

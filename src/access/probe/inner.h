@@ -51,6 +51,9 @@ void probe_confirm_roles(struct probe_run *p);
 /* keys.c: try to read and to write each cell of the key space. */
 void probe_keys(struct probe_run *p);
 struct probe_answer probe_try_read(struct probe_link *l, struct key_interval keys);
+/* After a denial on the link, try all keys in a nested transaction. A second denial adds no
+ * finding. */
+void probe_nested(struct probe_run *p, struct probe_link *l, enum access_mode mode);
 
 /* quota.c: return why a transaction could raise the NOSPACE alarm, or NULL if it cannot. */
 const char *probe_quota_risk(struct probe_run *p);

@@ -38,6 +38,23 @@ static struct probe_answer try_write(struct probe_link *l, struct key_interval k
     return probe_link_call(l, METHOD_TXN, &txn, NULL);
 }
 
+/* Some releases of etcd authorize only the outermost operations of a transaction. */
+static struct probe_answer try_nested(struct probe_link *l, enum access_mode mode)
+{
+    const struct key_interval keys = key_interval_all();
+    struct slice end = key_interval_range_end(keys);
+    struct pb_range_request range = {.key = keys.from, .range_end = end, .count_only = true};
+    struct pb_delete_range_request removal = {.key = keys.from, .range_end = end};
+    struct pb_request_op op = {.request_case = PB_OP_RANGE, .request_range = &range};
+    if (mode == ACCESS_WRITE)
+        op = (struct pb_request_op){.request_case = PB_OP_DELETE_RANGE,
+                                    .request_delete_range = &removal};
+    struct pb_txn_request inner = {.failure = &op, .failure_n = 1};
+    struct pb_request_op nested = {.request_case = PB_OP_TXN, .request_txn = &inner};
+    const struct pb_txn_request txn = {.failure = &nested, .failure_n = 1};
+    return probe_link_call(l, METHOD_TXN, &txn, NULL);
+}
+
 /* ---- Cells ---- */
 
 struct intervals {
@@ -174,11 +191,28 @@ static void report_group(const struct sweep *s, const struct probe_finding *resu
     free(cells);
 }
 
+void probe_nested(struct probe_run *p, struct probe_link *l, enum access_mode mode)
+{
+    if (probe_quota_risk(p))
+        return;
+    struct probe_answer a = try_nested(l, mode);
+    struct probe_finding f = {l == &p->link ? "nested" : "anonymous nested",
+                              mode == ACCESS_READ ? "read *" : "write *", probe_verdict_of(a),
+                              .detail = a.why};
+    if (a.outcome == OUTCOME_ALLOWED) {
+        f.verdict = p->moat ? probe_report_verdict(p->report, true, false) : PROBE_INHERENT;
+        f.detail = "this server does not check permissions inside nested transactions; upgrade it";
+    }
+    if (a.outcome != OUTCOME_DENIED)
+        probe_report_add(p->report, &f);
+}
+
 static void sweep_cells(const struct sweep *s)
 {
     struct probe_run *p = s->run;
     struct probe_finding *results = arena_alloc(&p->arena, s->cells_n * sizeof(*results));
     bool *reported = arena_zalloc(&p->arena, s->cells_n * sizeof(*reported));
+    bool denied = false;
     const char *risk = s->mode == ACCESS_WRITE ? probe_quota_risk(p) : NULL;
     for (size_t i = 0; i < s->cells_n; i++) {
         struct probe_answer a = {OUTCOME_UNKNOWN, ETCD_ERROR_COUNT, risk};
@@ -187,6 +221,7 @@ static void sweep_cells(const struct sweep *s)
         else if (!risk)
             a = try_write(&p->link, s->cells[i]);
         results[i] = finding_of(s, s->cells[i], a);
+        denied |= a.outcome == OUTCOME_DENIED;
     }
     for (size_t i = 0; i < s->cells_n; i++)
         if (!reported[i] && results[i].verdict != PROBE_DENIED)
@@ -194,6 +229,8 @@ static void sweep_cells(const struct sweep *s)
     for (size_t i = 0; i < s->cells_n; i++)
         if (!reported[i])
             report_group(s, results, i, reported);
+    if (denied)
+        probe_nested(p, &p->link, s->mode);
 }
 
 void probe_keys(struct probe_run *p)

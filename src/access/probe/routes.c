@@ -80,6 +80,10 @@ static void try_anonymous_calls(struct probe_run *p, struct probe_link *l)
         compact.detail = "this version of etcd needs no login for it; require client certificates";
     }
     report_route(p, compact, probe_try_compact(l));
+    if (read.outcome == OUTCOME_DENIED) {
+        probe_nested(p, l, ACCESS_READ);
+        probe_nested(p, l, ACCESS_WRITE);
+    }
 }
 
 static void try_anonymously(struct probe_run *p)
