@@ -21,6 +21,10 @@ static inline size_t tree_check(const struct program *p)
         assert_int_equal(strchr(c->path, ' ') != NULL, parent != NULL);
         assert_true(!parent || parent < c);
         parents += command_is_parent(p, c);
+        /* The compiler fills an array that has fewer rows than its declaration with zeros. */
+        for (size_t i = 0; i < c->flags_n; i++)
+            if (!c->flags[i].name)
+                fail_msg("the flags of \"%s\" have %zu rows, but their declaration says %zu", c->path, i, c->flags_n);
         command_flags(p, c, &values);
         for (size_t i = 0; i < values.n; i++) {
             const struct flag *f = values.v[i].flag;
