@@ -1,5 +1,7 @@
 #include "access/rights/holders.h"
 
+#include "core/base/mem.h"
+
 #include <stdlib.h>
 
 /* The middle element of a run is the root of that run's subtree. */
@@ -16,12 +18,29 @@ static struct key_set visible_keys(const struct access_user *u, enum access_mode
     return access_user_keys(u, mode);
 }
 
-static int compare_holdings(const void *a, const void *b)
+/* An interval during the sort. The bytes of its bounds are packed with those of the others: in the
+ * model they are scattered over the parsed file, where each comparison would miss the CPU's cache. */
+struct entry {
+    const uint8_t *bounds; /* the lower bound, followed by the upper bound */
+    size_t from_n;
+    size_t to_n;
+    const struct access_user *user;
+};
+
+static int compare_entries(const void *a, const void *b)
 {
-    const struct access_holding *x = a;
-    const struct access_holding *y = b;
-    int c = slice_cmp(x->keys.from, y->keys.from);
-    return c ? c : slice_cmp(x->user->name, y->user->name);
+    const struct entry *x = a;
+    const struct entry *y = b;
+    int c = slice_cmp(slice_of(x->bounds, x->from_n), slice_of(y->bounds, y->from_n));
+    return c ? c : (x->user > y->user) - (x->user < y->user); /* the users are sorted by name */
+}
+
+static struct entry entry_of(struct arena *a, struct key_interval keys, const struct access_user *u)
+{
+    uint8_t *bounds = memcpy(arena_alloc(a, keys.from.n + keys.to.n), keys.from.p, keys.from.n);
+    if (keys.to.n > 0)
+        memcpy(bounds + keys.from.n, keys.to.p, keys.to.n);
+    return (struct entry){bounds, keys.from.n, keys.to.n, u};
 }
 
 static struct slice higher(struct slice x, struct slice y)
@@ -49,12 +68,18 @@ struct access_holders access_holders_of(const struct access_model *m, enum acces
     for (size_t i = 0; i < m->users_n; i++)
         total += visible_keys(&m->users[i], mode).n;
     struct access_holders h = {arena_alloc(a, (total + 1) * sizeof(*h.v))};
+    AUTO(mem_free_at) struct entry *entries = mem_alloc((total + 1) * sizeof(*entries));
     for (size_t i = 0; i < m->users_n; i++) {
         struct key_set keys = visible_keys(&m->users[i], mode);
         for (size_t k = 0; k < keys.n; k++)
-            h.v[h.n++] = (struct access_holding){keys.v[k], .user = &m->users[i]};
+                entries[h.n++] = entry_of(a, keys.v[k], &m->users[i]);
     }
-    qsort(h.v, h.n, sizeof(*h.v), compare_holdings);
+    qsort(entries, h.n, sizeof(*entries), compare_entries);
+    for (size_t i = 0; i < h.n; i++) {
+        const struct entry *e = &entries[i];
+        h.v[i] = (struct access_holding){
+            {slice_of(e->bounds, e->from_n), slice_of(e->bounds + e->from_n, e->to_n)}, .user = e->user};
+    }
     if (h.n > 0)
         compute_highest(h.v, h.n);
     return h;

@@ -26,12 +26,13 @@ static int compare_users(const void *x, const void *y)
 
 void access_model_finish(struct access_model *m, struct arena *a)
 {
-    if (m->users_n > 1)
-        qsort(m->users, m->users_n, sizeof(*m->users), compare_users);
+    /* Before the sort, the grants are visited in the order in which they were allocated. */
     for (size_t i = 0; i < m->users_n; i++) {
         m->users[i].read = granted_keys(&m->users[i], ACCESS_READ, a);
         m->users[i].write = granted_keys(&m->users[i], ACCESS_WRITE, a);
     }
+    if (m->users_n > 1)
+        qsort(m->users, m->users_n, sizeof(*m->users), compare_users);
 }
 
 const struct access_user *access_model_find(const struct access_model *m, struct slice name)
