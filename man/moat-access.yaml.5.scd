@@ -85,7 +85,8 @@ A pattern is one key, or a prefix followed by \*. Put patterns in single quotes.
 '\*'
 	All keys.
 
-A \* anywhere else is an error. The following forms are exact for any keys, and have no wildcard:
+A \* anywhere else is an error. A pattern that looks like another notation, such as '/app/.\*' or '/a, /b', gets a warning,
+and is an error in a question. The following forms are exact for any keys, and have no wildcard:
 
 {key: _KEY_}
 	Only this key.
@@ -231,7 +232,8 @@ users:
   web3: {<<: *web, audit: true}
 ```
 
-A key next to *<<* replaces the merged key; it does not add to it. A user name such as *no* or *123* is always a string.
+A key next to *<<* replaces the merged key; it does not add to it. If two merged mappings have the same key, the first
+wins, with a warning. A user name such as *no* or *123* is always a string.
 
 The file may be UTF-8 or UTF-16, with any line endings. The following are errors, reported with line and column:
 

@@ -73,6 +73,14 @@ static void mark_overridden(struct reader *r, struct pair *v, size_t n)
         if (v[i].overridden && !v[i].merged && !r->failed)
             reader_fail(r, key->at, "duplicate key %s, first in line %u; merge the two entries",
                         reader_quote(r, key->text), before->at.line);
+        /* `<<: [*a, *b]` looks like the union of both, but YAML keeps only the first value. */
+        if (v[i].overridden && v[i - 1].merged && !v[i - 1].overridden &&
+            v[i].value != v[i - 1].value)
+            reader_warn(
+                r, key->at.line,
+                "a merge key ignores this %s, because the one in line %u is merged first; to "
+                "combine lists, write them next to <<, as in read: [*a, *b]",
+                reader_quote(r, key->text), before->at.line);
     }
 }
 

@@ -132,6 +132,13 @@ struct key_interval reader_pattern(struct reader *r, const struct yml_node *node
         reader_warn(r, node->at.line,
                     "%s is one key; add * for the keys below it, or write {key: ...} to confirm",
                     reader_quote(r, text));
+    const char *foreign = access_pattern_foreign_syntax(text);
+    if (foreign)
+        reader_warn(
+            r, node->at.line,
+            "%s looks like %s, but is taken literally, except for a final *; write a pattern "
+            "such as '/app/*', or {key: ...} or {prefix: ...} to confirm",
+            reader_quote(r, text), foreign);
     if (text.p[0] == '!')
         reader_warn(r, node->at.line,
                     "%s allows keys that begin with !, and denies nothing; write {key: ...} or "

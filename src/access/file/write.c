@@ -1,6 +1,7 @@
 #include "access/file/write.h"
 
 #include "access/rights/key_text.h"
+#include "access/rights/question.h"
 #include "core/base/text.h"
 #include "core/text/utf8.h"
 
@@ -63,7 +64,11 @@ void access_write_user_key(struct buf *out, struct slice name)
 /* Return true if the reader accepts the key or prefix as a short pattern, without a warning. */
 static bool has_short_form(struct slice stem, bool is_key)
 {
+    AUTO(buf_fini) struct buf text = {0};
+    buf_append_slice(&text, stem);
+    buf_append_str(&text, is_key ? "" : "*");
     return utf8_valid(stem) && !slice_has_byte(stem, '*') &&
+           !access_pattern_foreign_syntax(buf_slice(&text)) &&
            !slice_has_prefix(stem, SLICE_LIT("!")) &&
            !(is_key && slice_has_suffix(stem, SLICE_LIT("/")));
 }

@@ -121,8 +121,12 @@ enum rc probe_etcd(struct blocking_loop *loop, const struct probe_etcd_options *
     if (!to.tls && *opt->tls.cert) {
         probe_report_note(report, "the certificate is not used, because the URL has no TLS");
         if (opt->user.n == 0) /* the rights of anonymous clients say nothing about its rights */
-            probe_report_add(report, &(struct probe_finding){"certificate", .verdict = PROBE_UNDECIDED,
-                .detail = "probe a URL with TLS, or give no certificate to probe anonymous clients"});
+            probe_report_add(
+                report,
+                &(struct probe_finding){
+                    "certificate", .verdict = PROBE_UNDECIDED,
+                    .detail =
+                        "probe a URL with TLS, or give no certificate to probe anonymous clients"});
         p.link.tls.cert = p.link.tls.key = "";
     }
     enum rc rc = run_steps(&p, err);

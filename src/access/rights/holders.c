@@ -19,7 +19,8 @@ static struct key_set visible_keys(const struct access_user *u, enum access_mode
 }
 
 /* An interval during the sort. The bytes of its bounds are packed with those of the others: in the
- * model they are scattered over the parsed file, where each comparison would miss the CPU's cache. */
+ * model they are scattered over the parsed file, where each comparison would miss the CPU's cache.
+ */
 struct entry {
     const uint8_t *bounds; /* the lower bound, followed by the upper bound */
     size_t from_n;
@@ -72,13 +73,14 @@ struct access_holders access_holders_of(const struct access_model *m, enum acces
     for (size_t i = 0; i < m->users_n; i++) {
         struct key_set keys = visible_keys(&m->users[i], mode);
         for (size_t k = 0; k < keys.n; k++)
-                entries[h.n++] = entry_of(a, keys.v[k], &m->users[i]);
+            entries[h.n++] = entry_of(a, keys.v[k], &m->users[i]);
     }
     qsort(entries, h.n, sizeof(*entries), compare_entries);
     for (size_t i = 0; i < h.n; i++) {
         const struct entry *e = &entries[i];
         h.v[i] = (struct access_holding){
-            {slice_of(e->bounds, e->from_n), slice_of(e->bounds + e->from_n, e->to_n)}, .user = e->user};
+            {slice_of(e->bounds, e->from_n), slice_of(e->bounds + e->from_n, e->to_n)},
+            .user = e->user};
     }
     if (h.n > 0)
         compute_highest(h.v, h.n);

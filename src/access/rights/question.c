@@ -32,6 +32,26 @@ enum rc access_pattern_parse(struct arena *a, struct slice text, struct key_inte
     return RC_OK;
 }
 
+const char *access_pattern_foreign_syntax(struct slice text)
+{
+    if (slice_is(text, ".*") || slice_has_suffix(text, SLICE_LIT("/.*")) ||
+        slice_has_prefix(text, SLICE_LIT("^")))
+        return "a regular expression";
+    if (slice_has_suffix(text, SLICE_LIT("\\*")))
+        return "an escaped star";
+    if (slice_has_suffix(text, SLICE_LIT("\xef\xbc\x8a")) || /* U+FF0A and U+2217 */
+        slice_has_suffix(text, SLICE_LIT("\xe2\x88\x97")))
+        return "a typographic star";
+    if (slice_has_suffix(text, SLICE_LIT(" --prefix")) ||
+        slice_has_suffix(text, SLICE_LIT(" --from-key")))
+        return "an option of etcdctl";
+    if (text.n > 0 && (memmem(text.p, text.n, ", /", 3) || memmem(text.p, text.n, ",/", 2)))
+        return "a list";
+    if (text.n > 0 && (memmem(text.p, text.n, "${", 2) || memmem(text.p, text.n, "{{", 2)))
+        return "a template variable";
+    return NULL;
+}
+
 static enum rc parse_quoted_keys(struct arena *a, struct slice text, struct key_interval *out,
                                  struct err *err)
 {
@@ -66,6 +86,17 @@ static enum rc parse_keys(struct arena *a, struct slice text, struct key_interva
                        "%s contains a %s; ask one question for each pattern, or put one key in "
                        "double quotes",
                        text_quote(text, shown), slice_has_byte(text, ' ') ? "space" : "comma");
+    /* Taken literally, these name keys that nobody has, so `cannot` and `only` would pass. */
+    static const char *const all_keys[] = {"all", "any", "anything", "everything"};
+    const char *foreign = access_pattern_foreign_syntax(text);
+    for (size_t i = 0; i < ARRAY_LEN(all_keys); i++)
+        if (slice_eq_fold(text, slice_str(all_keys[i])))
+            foreign = "a word for all keys";
+    if (foreign)
+        return err_set(err, RC_INVALID,
+                       "%s looks like %s, but the only wildcard is a final *; write a pattern such "
+                       "as /app/* or *, or put a literal key or prefix in double quotes",
+                       text_quote(text, shown), foreign);
     if (access_pattern_parse(a, text, out, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s; put a key that contains a star in double quotes",
                        why.text);

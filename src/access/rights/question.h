@@ -22,6 +22,9 @@ struct access_question {
 /* Parse a key, or a prefix with a final "*". The error gives only the reason. */
 MUST_USE enum rc access_pattern_parse(struct arena *a, struct slice text, struct key_interval *out,
                                       struct err *err);
+/* If a valid pattern looks like another notation, return a phrase such as "a regular expression".
+ * Otherwise return NULL. */
+const char *access_pattern_foreign_syntax(struct slice text);
 /* Parse "read PATTERN", "write PATTERN", "reach ADDRESS", "listen ADDRESS" or a word of `may:`. The
  * key or prefix may be quoted as by key_text_quoted. The error gives only the reason. */
 MUST_USE enum rc access_question_parse(struct arena *a, struct slice text,

@@ -219,12 +219,31 @@ static void each_mistake_is_named(void **state)
         check_error(slice_str(mistakes[i][0]), mistakes[i][1]);
 }
 
+static void a_question_that_would_prove_nothing_is_refused(void **state)
+{
+    (void)state;
+    AUTO(access_file_fini) struct access_file f = {0};
+    check_error(SLICE_LIT(TEST("user: ann, cannot: 'write .*'")), "a regular expression");
+    check_error(SLICE_LIT(TEST("user: ann, cannot: 'read /a/\\*'")), "an escaped star");
+    check_error(SLICE_LIT(TEST("only: ann, can: 'write anything'")), "a word for all keys");
+    parse(SLICE_LIT(TEST("user: ann, cannot: ['read \"all\"', 'read \"/a/.\"*']")), &f);
+    assert_int_equal(f.tests_n, 2);
+}
+
 static void likely_mistakes_get_one_warning(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
         {ANN("read: &a /app/, write: *a"), "dir/f:2: warning: \"/app/\" is one key"},
         {ANN("read: '!/a/*'"), "denies nothing"},
+        {ANN("read: '/a/.*'"), "looks like a regular expression"},
+        {ANN("read: '/a/\\*'"), "looks like an escaped star"},
+        {ANN("read: '/a/\xef\xbc\x8a'"), "looks like a typographic star"},
+        {ANN("read: '/a --prefix'"), "looks like an option of etcdctl"},
+        {ANN("read: '/a, /b/*'"), "looks like a list"},
+        {ANN("read: ['/${USER}/*', {prefix: '/a/.'}]"), "looks like a template variable"},
+        {"users:\n  a: &a {read: /a}\n  b: &b {read: /b}\n  c: {<<: [*a, *b]}\n",
+         "dir/f:3: warning: a merge key ignores this \"read\", because the one in line 2"},
         {ANN("limits: {bytes: 10}"), "only 10 bytes"},
         {ANN("audit: false") "audit: true\n", "has no effect"},
         {"users: {root: {read: '*'}}", "add `may: [root]`"},
@@ -288,6 +307,7 @@ int main(void)
         cmocka_unit_test(encodings_and_line_endings_do_not_matter),
         cmocka_unit_test(anchors_share_rights_and_names_stay_strings),
         cmocka_unit_test(each_mistake_is_named),
+        cmocka_unit_test(a_question_that_would_prove_nothing_is_refused),
         cmocka_unit_test(likely_mistakes_get_one_warning),
         cmocka_unit_test(sizes_are_limited),
         cmocka_unit_test(a_file_cut_at_any_byte_is_read_or_refused),

@@ -24,7 +24,8 @@ static inline size_t tree_check(const struct program *p)
         /* The compiler fills an array that has fewer rows than its declaration with zeros. */
         for (size_t i = 0; i < c->flags_n; i++)
             if (!c->flags[i].name)
-                fail_msg("the flags of \"%s\" have %zu rows, but their declaration says %zu", c->path, i, c->flags_n);
+                fail_msg("the flags of \"%s\" have %zu rows, but their declaration says %zu",
+                         c->path, i, c->flags_n);
         command_flags(p, c, &values);
         for (size_t i = 0; i < values.n; i++) {
             const struct flag *f = values.v[i].flag;
