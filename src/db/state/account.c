@@ -236,7 +236,7 @@ static bool exceeds(struct state *s, struct auth_record *u, const struct change 
     struct account *a = &u->account;
     if (c->data_bytes <= 0 && c->keys <= 0) {
         /* A user who only rewrites keys needs a tight bound too, or each write is measured. */
-        if (a->rewrites++ % REWRITES_PER_WEIGHING == 0)
+        if (!a->weighed || ++a->rewrites % REWRITES_PER_WEIGHING == 0)
             reweigh(s, u);
         return false;
     }
