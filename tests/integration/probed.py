@@ -206,10 +206,10 @@ class Refusing(grpc.GenericRpcHandler):
         if not passes:
             context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, "etcdserver: too many requests")
         token = [(name, value) for name, value in details.invocation_metadata if name == "token"]
-        try:
-            return self.channel.unary_unary(details.method)(request, 20, token)
-        except grpc.RpcError as error:
-            return context.abort(error.code(), error.details())
+        call = self.channel.unary_unary(details.method).future(request, 20, token)
+        if call.code() != grpc.StatusCode.OK:
+            context.abort(call.code(), call.details())
+        return call.result()
 
 
 class Front:

@@ -85,11 +85,11 @@ def nested(scratch, kind):
 @test("a certificate that a URL without TLS cannot carry does not pass the probe")
 def unused_certificate(scratch):
     server, access = with_ann(scratch, "moat", tls=False)
-    certificates = Certificates(scratch)
-    certificates.sign("ann", "DNS:ann.example")
-    report = server.report(*certificates.own(name="ann"), *access)
+    issuer = Certificates(scratch)
+    issuer.sign("ann", "DNS:ann.example")
+    report = server.report(*issuer.own(name="ann"), *access)
     same((report.status, report.names("unknown")), (2, ["certificate"]), report)
-    same(server.report(*certificates.own(name="ann"), *LOGIN, *access).status, 0)
+    same(server.report(*issuer.own(name="ann"), *LOGIN, *access).status, 0)
 
 
 @test("a request that gets `too many requests` is repeated, and its later answer counts")

@@ -3,6 +3,7 @@
 #include "access/rights/holders.h"
 #include "access/rights/key_text.h"
 #include "access/rights/quota.h"
+#include "core/base/mem.h"
 
 #include <stdlib.h>
 
@@ -190,22 +191,60 @@ static int compare_lines(const void *a, const void *b)
                               : slice_cmp(u->name, v->name);
 }
 
-/* A certificate whose name is not a user has no roles, so no question is true of it. */
-static enum rc prove_only(struct prover *p)
+/* Set p->found to the users that have the right, but are not listed. A certificate whose name is
+ * not a user has no roles, so no question is true of it. */
+static enum rc find_unlisted(struct prover *p)
 {
     const struct access_question *q = &p->test->question;
-    enum rc rc = RC_OK;
     p->found.n = 0;
     for (size_t i = 0; i < p->test->users_n; i++)
         *seen_of(p, p->test->users[i]) = p->number;
-    if (is_about_keys(q)) {
-        struct access_holders *h = &p->holders[mode_of(q)];
-        if (!h->v)
-            *h = access_holders_of(p->claims->model, mode_of(q), p->arena);
-        access_holders_visit(h, q->keys, find, p);
-    } else {
-        rc = find_by_asking(p, q);
+    if (!is_about_keys(q))
+        return find_by_asking(p, q);
+    struct access_holders *h = &p->holders[mode_of(q)];
+    if (!h->v)
+        *h = access_holders_of(p->claims->model, mode_of(q), p->arena);
+    access_holders_visit(h, q->keys, find, p);
+    return RC_OK;
+}
+
+struct keyed_test {
+    struct slice from;
+    size_t index;
+};
+
+static int compare_keyed(const void *a, const void *b)
+{
+    return slice_cmp(((const struct keyed_test *)a)->from, ((const struct keyed_test *)b)->from);
+}
+
+/* Return for each test whether it is an `only` test about keys that passes. They are decided in the
+ * order of their keys, so that each search finds its part of the index in the CPU's cache. */
+static const bool *pass_in_key_order(struct prover *p)
+{
+    const struct access_claims *c = p->claims;
+    bool *passed = arena_zalloc(p->arena, c->tests_n * sizeof(*passed));
+    AUTO(mem_free_at) struct keyed_test *order = mem_alloc((c->tests_n + 1) * sizeof(*order));
+    size_t n = 0;
+    for (size_t i = 0; i < c->tests_n; i++)
+        if (c->tests[i].kind == ACCESS_TEST_ONLY && is_about_keys(&c->tests[i].question))
+            order[n++] = (struct keyed_test){c->tests[i].question.keys.from, i};
+    qsort(order, n, sizeof(*order), compare_keyed);
+    p->room = 0;
+    for (size_t i = 0; i < n; i++) {
+        p->test = &c->tests[order[i].index];
+        p->number = i + 1;
+        passed[order[i].index] = find_unlisted(p) == RC_OK && p->found.n == 0;
     }
+    memset(p->seen, 0, c->model->users_n * sizeof(*p->seen));
+    p->number = 0;
+    return passed;
+}
+
+static enum rc prove_only(struct prover *p)
+{
+    const struct access_question *q = &p->test->question;
+    enum rc rc = find_unlisted(p);
     qsort(p->found.v, p->found.n, sizeof(void *), compare_lines);
     for (size_t i = 0; i < p->found.n && i < p->room && rc == RC_OK; i++) {
         struct access_answer answer = {0};
@@ -253,13 +292,14 @@ enum rc access_prove(const struct access_claims *c, struct arena *a, struct acce
     *out = (struct access_proof){0};
     p.seen = arena_zalloc(a, (c->model->users_n + 1) * sizeof(*p.seen));
     p.found.v = arena_alloc(a, (c->model->users_n + 1) * sizeof(void *));
+    const bool *passed = pass_in_key_order(&p);
     while (p.number < c->tests_n && rc == RC_OK) {
         size_t before = out->failures_n;
         p.test = &c->tests[p.number++];
         p.room = before < ACCESS_FAILURES_MAX ? ACCESS_FAILURES_MAX : ACCESS_FAILURES_LATE_MAX;
         if (p.test->kind == ACCESS_TEST_FITS)
             prove_fits(&p);
-        else
+        else if (!passed[p.number - 1])
             rc = p.test->kind == ACCESS_TEST_ONLY ? prove_only(&p) : prove_user(&p);
         out->failures_n = p.failures.n / sizeof(*out->failures);
         out->failed += out->failures_n > before;
