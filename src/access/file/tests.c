@@ -70,6 +70,21 @@ static unsigned line_of(const struct yml_node *entry, const struct yml_node *que
     return n > 1 && inside ? question->at.line : entry->at.line;
 }
 
+/* Return true if the test passes only because its key has no leading slash. */
+static bool lacks_slash(const struct access_test *t)
+{
+    const struct access_question *q = &t->question;
+    bool is_read = q->kind == ACCESS_ASK_READ;
+    if (t->kind != ACCESS_TEST_CANNOT || (!is_read && q->kind != ACCESS_ASK_WRITE) ||
+        q->keys.from.p[0] == '/' || q->keys.from.p[0] == 0)
+        return false;
+    AUTO(buf_fini) struct buf key = {0};
+    struct key_set keys = access_user_keys(t->users[0], is_read ? ACCESS_READ : ACCESS_WRITE);
+    buf_append_u8(&key, '/');
+    buf_append_slice(&key, q->keys.from);
+    return !key_set_overlaps(keys, q->keys) && key_set_has(keys, buf_slice(&key));
+}
+
 /* Add a copy of `t` for each question, and for each user unless it is an `only` test. */
 static void add_questions(struct reader *r, const struct yml_node *entry, struct field f,
                           struct access_test t, struct buf *out)
@@ -91,6 +106,12 @@ static void add_questions(struct reader *r, const struct yml_node *entry, struct
         for (size_t k = 0; k < copies && !r->failed; k++) {
             t.users = users + k;
             add(r, &t, out);
+            struct slice text = questions.v[i]->text;
+            if (text.n > 0 && !slice_has_byte(text, '"') && lacks_slash(&t))
+                reader_warn(r, t.line,
+                            "%s passes only because the key has no leading /; add the slash, or "
+                            "put the key in double quotes to confirm",
+                            reader_quote(r, text));
         }
     }
 }

@@ -136,6 +136,10 @@ static void read_user(struct reader *r, const struct yml_node *key, const struct
                     reader_quote(r, u->name));
     else if (value->kind != YML_MAPPING || value->n > 0)
         read_rights(r, value, u);
+    if (key->plain && slice_has_byte(u->name, ','))
+        reader_warn(r, u->line,
+                    "%s is one user; give each user an entry, or put the name in quotes to confirm",
+                    reader_quote(r, u->name));
     warn_about_user(r, u);
 }
 

@@ -60,6 +60,16 @@ struct slice reader_name(struct reader *r, const struct yml_node *node)
 
 /* ---- patterns ---- */
 
+/* A lower bound with a final star looks like a prefix, but would also allow all later keys. */
+static struct slice bound(struct reader *r, const struct yml_node *node)
+{
+    if (!node->double_quoted && slice_has_suffix(node->text, SLICE_LIT("*")))
+        reader_fail(r, node->at,
+                    "`from:` and `to:` have no wildcard; write a prefix as a pattern such as "
+                    "'/app/*', or put a bound that ends with a star in double quotes");
+    return bytes(r, node);
+}
+
 static struct key_interval exact_pattern(struct reader *r, const struct yml_node *map)
 {
     reader_check_fields(r, map, PLACE_RANGE);
@@ -81,7 +91,7 @@ static struct key_interval exact_pattern(struct reader *r, const struct yml_node
                     "expected {key: KEY}, {prefix: KEY}, {from: KEY} or {from: KEY, to: KEY}");
         return key_interval_all();
     }
-    struct key_interval i = {bytes(r, from), to ? bytes(r, to) : (struct slice){0}};
+    struct key_interval i = {bound(r, from), to ? bound(r, to) : (struct slice){0}};
     if (to && slice_cmp(i.from, i.to) >= 0)
         reader_fail(r, map->at,
                     "the range contains no key, because %s does not sort before %s; `to:` is "

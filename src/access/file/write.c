@@ -73,6 +73,15 @@ static bool has_short_form(struct slice stem, bool is_key)
            !(is_key && slice_has_suffix(stem, SLICE_LIT("/")));
 }
 
+/* In a prefix or a bound, the reader accepts a final star only in double quotes. */
+static void write_bound(struct buf *out, struct slice s)
+{
+    if (utf8_valid(s) && slice_has_suffix(s, SLICE_LIT("*")))
+        key_text_quoted(out, s);
+    else
+        write_string(out, s);
+}
+
 void access_write_pattern(struct buf *out, struct key_interval keys)
 {
     struct slice stem = keys.from;
@@ -88,13 +97,13 @@ void access_write_pattern(struct buf *out, struct key_interval keys)
         return;
     }
     buf_append_str(out, is_key ? "{key: " : is_prefix ? "{prefix: " : "{from: ");
-    if (is_prefix && utf8_valid(stem) && slice_has_suffix(stem, SLICE_LIT("*")))
-        key_text_quoted(out, stem);
-    else
+    if (is_key)
         write_string(out, stem);
+    else
+        write_bound(out, stem);
     if (!is_key && !is_prefix && keys.to.n > 0) {
         buf_append_str(out, ", to: ");
-        write_string(out, keys.to);
+        write_bound(out, keys.to);
     }
     buf_append_u8(out, '}');
 }

@@ -45,7 +45,10 @@ const char *access_pattern_foreign_syntax(struct slice text)
     if (slice_has_suffix(text, SLICE_LIT(" --prefix")) ||
         slice_has_suffix(text, SLICE_LIT(" --from-key")))
         return "an option of etcdctl";
-    if (text.n > 0 && (memmem(text.p, text.n, ", /", 3) || memmem(text.p, text.n, ",/", 2)))
+    if (slice_has_prefix(text, SLICE_LIT("`")))
+        return "Markdown code";
+    if (text.n > 0 &&
+        (text.p[0] == '[' || memmem(text.p, text.n, " /", 2) || memmem(text.p, text.n, ",/", 2)))
         return "a list";
     if (text.n > 0 && (memmem(text.p, text.n, "${", 2) || memmem(text.p, text.n, "{{", 2)))
         return "a template variable";

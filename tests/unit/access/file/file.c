@@ -225,9 +225,20 @@ static void a_question_that_would_prove_nothing_is_refused(void **state)
     AUTO(access_file_fini) struct access_file f = {0};
     check_error(SLICE_LIT(TEST("user: ann, cannot: 'write .*'")), "a regular expression");
     check_error(SLICE_LIT(TEST("user: ann, cannot: 'read /a/\\*'")), "an escaped star");
+    check_error(SLICE_LIT(TEST("user: ann, cannot: 'read [/a]'")), "a list");
     check_error(SLICE_LIT(TEST("only: ann, can: 'write anything'")), "a word for all keys");
     parse(SLICE_LIT(TEST("user: ann, cannot: ['read \"all\"', 'read \"/a/.\"*']")), &f);
     assert_int_equal(f.tests_n, 2);
+}
+
+static void a_bound_has_no_wildcard(void **state)
+{
+    (void)state;
+    AUTO(access_file_fini) struct access_file f = {0};
+    check_error(SLICE_LIT(ANN("read: {from: '/a/*'}")), "have no wildcard");
+    check_error(SLICE_LIT(ANN("read: {from: /a, to: '/b/*'}")), "have no wildcard");
+    parse(SLICE_LIT(ANN("read: {from: \"/a/*\", to: \"/b/*\"}")), &f);
+    assert_true(slice_is(f.model.users[0].grants[0].keys.to, "/b/*"));
 }
 
 static void likely_mistakes_get_one_warning(void **state)
@@ -244,6 +255,11 @@ static void likely_mistakes_get_one_warning(void **state)
         {ANN("read: ['/${USER}/*', {prefix: '/a/.'}]"), "looks like a template variable"},
         {"users:\n  a: &a {read: /a}\n  b: &b {read: /b}\n  c: {<<: [*a, *b]}\n",
          "dir/f:3: warning: a merge key ignores this \"read\", because the one in line 2"},
+        {ANN("read: '/a /b/*'"), "looks like a list"},
+        {ANN("read: '`/a`'"), "looks like Markdown code"},
+        {"users:\n  ann, bob: {read: /a}\n  'x,y': {}\n", "\"ann, bob\" is one user"},
+        {ANN("read: '/a/*'") "tests: {user: ann, cannot: ['read a/*', 'read b/*', 'read \"a/\"*']}",
+         "\"read a/*\" passes only because the key has no leading /"},
         {ANN("limits: {bytes: 10}"), "only 10 bytes"},
         {ANN("audit: false") "audit: true\n", "has no effect"},
         {"users: {root: {read: '*'}}", "add `may: [root]`"},
@@ -308,6 +324,7 @@ int main(void)
         cmocka_unit_test(anchors_share_rights_and_names_stay_strings),
         cmocka_unit_test(each_mistake_is_named),
         cmocka_unit_test(a_question_that_would_prove_nothing_is_refused),
+        cmocka_unit_test(a_bound_has_no_wildcard),
         cmocka_unit_test(likely_mistakes_get_one_warning),
         cmocka_unit_test(sizes_are_limited),
         cmocka_unit_test(a_file_cut_at_any_byte_is_read_or_refused),
