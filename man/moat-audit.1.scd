@@ -8,7 +8,7 @@ moat-audit - show, verify and compare a server's audit log of changes
 
 *moat audit show* [_FILE_ ...] [*--key* _PATTERN_] [*--user* _NAME_] [*--since* _TIME_] [*--until* _TIME_] [*--follow*]++
 *moat audit verify* [_FILE_ ...]++
-*moat audit compare* _FILE_ _FILE_ ...
+*moat audit compare* _FILE_ _FILE_ ... [*--since* _TIME_] [*--until* _TIME_]
 
 # DESCRIPTION
 
@@ -29,7 +29,8 @@ including root and callers without a user. The server logs *audit.nobody_audited
 
 For audited users
 	Puts, deletes, the executed operations of transactions, locks and elections, lease grants and revocations,
-	compactions and v2 writes. A range delete is one line, with the number of deleted keys.
+	compactions and v2 writes. A range delete is one line, with the number of deleted keys. If a bound of the range is
+	longer than 1024 bytes, the line has a slightly wider range, and *detail=widened*.
 
 For the leases of audited users
 	The revocation or expiry, and one line for each key that it deletes. If anybody is audited, the expiry of a v2 key,
@@ -65,9 +66,15 @@ the request.
 
 *compare*
 	Verify the logs of two or more members, and compare them change by change. A line that was changed, removed or inserted
-	on one member is a difference, even if the chain was recomputed. Times are not compared. Neither are the changes before
-	a log begins, in its gaps or after it ends, or the lines before a restore; each such part is listed as *not compared*.
-	Check that you can explain each one, because a forger can also add a gap line or remove the last lines.
+	on one member is a difference, even if the chain was recomputed. Times are not compared.
+
+	If a log begins later than another, ends earlier or has a gap line, the changes that it lacks are listed as *not compared*,
+	and the exit status is 3. Lag, a snapshot or rotation can be the cause, but so can a forger, and the files do not show
+	which. The same applies if the lines before a restore are not the same in all logs.
+
+	*--since* _TIME_ and *--until* _TIME_ accept such missing changes outside a period, by their time in the logs that have
+	them. Use *--until 1m* while clients are writing, and *--since* to skip a gap that you have explained. Differences are
+	reported outside the period too.
 
 # GAPS
 
@@ -103,17 +110,21 @@ If the file cannot be written, for example on a full disk, the member logs the c
 start until the file can be written. It then writes the missing lines. To keep a full data disk from stopping a member,
 put the audit log on another file system.
 
+Any audited user who can write or grant leases can make the log grow, and compaction does not shrink it. A line takes about
+200 bytes plus the key. Give untrusted users *writes* and *write-bytes* limits (*moat-access.yaml*(5)), and rotate the log by size.
+
 # EXIT STATUS
 
 0 if the logs are intact. 1 if a line fails verification, or the logs differ. 2 if a file cannot be read, is empty or is
-not an audit log, if the logs have no change in common, or for a usage error.
+not an audit log, if the logs have no change in common, or for a usage error. 3 if *compare* finds no difference, but a log
+lacks changes that another log has.
 
 # EXAMPLES
 
 ```
 moat audit show --key /service/pg/leader --since 2d
 moat audit show --user patroni --follow -w json
-moat audit compare audit.log <(ssh root@etcd-2 cat /var/log/moat/audit.log)
+moat audit compare --until 1m audit.log <(ssh root@etcd-2 cat /var/log/moat/audit.log)
 ```
 
 # SEE ALSO

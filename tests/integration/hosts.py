@@ -18,7 +18,7 @@ from howto import CHECKOUT, Shell
 from sshlab import HOST_KEY, OPENSSH, Lab
 
 OWN_DIRECTORIES = ("/etc/moat /etc/etcd /etc/prometheus /var/lib/moat /var/lib/moat-ca /var/lib/etcd "
-                   "/var/backups /var/log/moat /home/root /run/host")
+                   "/var/lib/logrotate /var/backups /var/log/moat /home/root /run/host")
 BOOT = f"""set -e
 hostname $1
 for directory in {OWN_DIRECTORIES}; do mount -t tmpfs -o mode=755 none $directory; done

@@ -185,6 +185,37 @@ def strange_keys(scratch):
         same(succeeds("show", path, "--key", '"star*"' if word == "star*" else word), line + "\n")
 
 
+@test("huge range bounds and keys full of escapes take little space, and are still found")
+def huge_lines(scratch):
+    server, client, path = everybody(scratch)
+    padding = b"\x01" * 500000
+    for key, begin, end in ((b"/b", b"/a" + padding, b"/b" + padding),
+                            (b"/c\xff", b"/c", b"/c" + b"\xff" * 5000),
+                            (b"\xff\xff", b"\xff", b"\xff" * 5000)):
+        client.put(key)
+        same(client.call(KV + "DeleteRange", key=begin, range_end=end).deleted, 1)
+    client.put(b"/e" + padding)
+    server.stop()
+    check(os.path.getsize(path) < 1.4 * len(padding), os.path.getsize(path))
+    same(field(changes(path)[-1], "key"), b"/e" + padding)
+    same([(field(r, "key"), field(r, "range_end"), r["detail"]) for r in changes(path) if "count" in r],
+         [(b"/a" + padding[:1022], b"/b" + padding[:1021] + b"\x02", "widened"),
+          (b"/c", b"/d", "widened"), (b"\xff", b"\0", "widened")])
+    has(succeeds("show", path, "--key", "/b"), "put /b", "count=1 detail=widened")
+
+
+@test("a transaction whose large delete takes several turns has one line for each operation")
+def large_delete(scratch):
+    server, client, path = everybody(scratch, "--max-txn-ops", "5000")
+    for batch in range(6):
+        client.txn(success=[pb.REQUEST_OP.encode(put={"key": b"/k/%d/%d" % (batch, n)}) for n in range(5000)])
+    client.txn(success=[pb.REQUEST_OP.encode(put={"key": b"/x"}),
+                        pb.REQUEST_OP.encode(delete_range={"key": b"/k/", "range_end": b"/k0"})])
+    server.stop()
+    same([brief(r, "key", "count") for r in changes(path) if "key" in r][30000:],
+         ["put /x", "delete /k/ 30000"])
+
+
 @test("verify names the first bad line, accepts a file as people save it, and says what another file is")
 def verification(scratch):
     server, client, path = everybody(scratch)

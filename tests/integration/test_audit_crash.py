@@ -80,7 +80,7 @@ def torn_ends(scratch):
         same((keys_of(path), gaps(path)), (["/durable", "/0", "/1", "/2"], []), rest)
 
 
-@test("a snapshot leaves a gap line; compare accepts gaps and lag, and finds edits with a recomputed chain")
+@test("a snapshot leaves a gap line; compare lists gaps and lag, and finds edits with a recomputed chain")
 def three_members(scratch):
     cluster = Cluster(scratch, 3, "--snapshot-count", "10", "--snapshot-catchup-entries", "5")
     for member in cluster.members:
@@ -114,8 +114,11 @@ def three_members(scratch):
     missed = range(gap["from"], gap["index"] + 1)
     same([(r["index"], r["op"]) for r in changes(third)],
          [(r["index"], r["op"]) for r in changes(first) if r["index"] not in missed and r != late])
-    has(succeeds("compare", first, second, third), "ok: the 3 logs agree", "has a gap line", "ends earlier")
-    same(audit("compare", first, "-", input=Path(third).read_bytes())[0], 0)
+    has(succeeds("compare", first, second), "ok: the 2 logs agree")
+    status, out, _ = audit("compare", first, second, third)
+    same(status, 3, out)
+    has(out, "incomplete: ", "has a gap line", "audit.gap", "ends earlier", "--until 1m")
+    same(audit("compare", first, "-", input=Path(third).read_bytes())[0], 3)
 
     found = records(second)
     at = next(i for i, record in enumerate(found) if record.get("key") == "/after")

@@ -6,6 +6,7 @@
 
 extern const char audit_about[];
 extern const struct flag audit_flags[1];
+extern const struct flag audit_compare_flags[2];
 extern const struct flag audit_show_flags[5];
 
 int moat_audit_compare(struct cli *cli);

@@ -1,6 +1,7 @@
 #include "cmd/audit/filter.h"
 
 #include "core/cli/time_arg.h"
+#include "core/os/clock.h"
 #include "core/text/utf8.h"
 
 void audit_filter_fini(struct audit_filter *f)
@@ -71,6 +72,30 @@ enum rc audit_filter_user(struct audit_filter *f, const char *name, struct err *
     if (!*name)
         return err_set(err, RC_INVALID, "the name is empty; use - for changes without a user");
     return strcmp(name, "-") == 0 ? RC_OK : take_word(slice_str(name), &f->user, err);
+}
+
+static enum rc read_time(const struct cli *cli, const char *flag, bool *given, int64_t *out_ms,
+                         struct err *err)
+{
+    struct clock clock;
+    os_clock_init(&clock);
+    *given = flag_changed(&cli->flags, flag);
+    if (!*given)
+        return RC_OK;
+    return time_arg_parse(flag_string(&cli->flags, flag),
+                          (int64_t)(clock.wall_ns(&clock) / NS_PER_MS), out_ms, err);
+}
+
+const char *audit_filter_period(struct audit_filter *f, const struct cli *cli, struct err *err)
+{
+    if (read_time(cli, "since", &f->by_since, &f->since_ms, err) != RC_OK)
+        return "since";
+    if (read_time(cli, "until", &f->by_until, &f->until_ms, err) != RC_OK)
+        return "until";
+    if (!f->by_since || !f->by_until || f->since_ms <= f->until_ms)
+        return NULL;
+    err_set(err, RC_INVALID, "the time is before --since");
+    return "until";
 }
 
 bool audit_filter_selects_time(const struct audit_filter *f, const struct audit_record *r)

@@ -6,8 +6,9 @@
 #include "core/text/json_write.h"
 #include "server/audit/reader.h"
 
-#define AUDIT_EXIT_FINDING 1
-#define AUDIT_EXIT_UNKNOWN 2
+#define AUDIT_EXIT_FINDING    1
+#define AUDIT_EXIT_UNKNOWN    2
+#define AUDIT_EXIT_INCOMPLETE 3
 /* Number of bad lines, and of differences, that are printed. The rest are only counted. */
 #define AUDIT_FINDINGS_MAX 20u
 

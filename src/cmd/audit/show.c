@@ -2,8 +2,6 @@
 #include "cmd/audit/audit.h"
 #include "cmd/audit/filter.h"
 #include "cmd/audit/inner.h"
-#include "core/cli/time_arg.h"
-#include "core/os/clock.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -26,18 +24,6 @@ static void showing_fini(struct showing *s)
     audit_reader_fini(&s->reader);
 }
 
-static enum rc read_time(const struct cli *cli, const char *flag, bool *given, int64_t *out_ms,
-                         struct err *err)
-{
-    struct clock clock;
-    os_clock_init(&clock);
-    *given = flag_changed(&cli->flags, flag);
-    if (!*given)
-        return RC_OK;
-    return time_arg_parse(flag_string(&cli->flags, flag),
-                          (int64_t)(clock.wall_ns(&clock) / NS_PER_MS), out_ms, err);
-}
-
 /* Returns the name of an invalid flag, or NULL. */
 static const char *read_filter(const struct cli *cli, struct audit_filter *f, struct err *err)
 {
@@ -47,14 +33,7 @@ static const char *read_filter(const struct cli *cli, struct audit_filter *f, st
     if (flag_changed(&cli->flags, "user") &&
         audit_filter_user(f, flag_string(&cli->flags, "user"), err) != RC_OK)
         return "user";
-    if (read_time(cli, "since", &f->by_since, &f->since_ms, err) != RC_OK)
-        return "since";
-    if (read_time(cli, "until", &f->by_until, &f->until_ms, err) != RC_OK)
-        return "until";
-    if (!f->by_since || !f->by_until || f->since_ms <= f->until_ms)
-        return NULL;
-    err_set(err, RC_INVALID, "the time is before --since");
-    return "until";
+    return audit_filter_period(f, cli, err);
 }
 
 /* A search must not look complete if it is not, so what is missing goes to standard error. */

@@ -303,7 +303,7 @@ static const struct cmd commands[] = {
     {"audit", NULL, "read a server's audit log: who changed a key, and when",
      .is.text = audit_about, COMMAND_FLAGS(audit_flags)},
     {"audit compare", "FILE FILE...", "find tampering by comparing the audit logs of members",
-     .run = moat_audit_compare},
+     COMMAND_FLAGS(audit_compare_flags), .run = moat_audit_compare},
     {"audit show", "[FILE...]", "print the changes in an audit log",
      COMMAND_FLAGS(audit_show_flags), .run = moat_audit_show},
     {"audit verify", "[FILE...]", "verify the hash chain of an audit log",

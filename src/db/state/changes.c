@@ -11,6 +11,10 @@
 
 #include <inttypes.h>
 
+/* Longer bounds of a range delete are shortened. Unlike keys, bounds are never stored, so no quota
+ * would keep a user from filling the audit log's disk with them. */
+#define CHANGES_BOUND_MAX 1024u
+
 #define OP(name) .op = SLICE_LIT(name)
 
 enum rc changes_observe(struct state *s, struct changes_observer *o,
@@ -305,11 +309,37 @@ void changes_put(struct state *s, struct slice key, size_t size, int64_t lease)
                                          .size = size, .has_size = true});
 }
 
+/* Return a bound of at most CHANGES_BOUND_MAX bytes that is after `end`, which is longer. */
+static struct slice shorten_end(struct slice end, uint8_t out[CHANGES_BOUND_MAX])
+{
+    size_t n = CHANGES_BOUND_MAX;
+    while (n > 0 && end.p[n - 1] == UINT8_MAX)
+        n--;
+    if (n == 0)
+        return SLICE_LIT("\0");
+    memcpy(out, end.p, n);
+    out[n - 1]++;
+    return slice_of(out, n);
+}
+
+static void report_delete(struct state *s, const struct pb_delete_range_request *r, int64_t deleted)
+{
+    uint8_t end[CHANGES_BOUND_MAX];
+    struct state_change c = {OP("delete"), .key = r->key, .range_end = r->range_end,
+                             .count = r->range_end.n > 0 ? (uint64_t)deleted : 0};
+    if (c.range_end.n > 0 && c.key.n > CHANGES_BOUND_MAX)
+        c.key.n = CHANGES_BOUND_MAX;
+    if (c.range_end.n > CHANGES_BOUND_MAX)
+        c.range_end = shorten_end(c.range_end, end);
+    if (c.key.n != r->key.n || c.range_end.n != r->range_end.n)
+        c.detail = SLICE_LIT("widened");
+    report(s, &c);
+}
+
 void changes_delete(struct state *s, const struct pb_delete_range_request *r, int64_t deleted)
 {
     if (s->changes.audited && deleted > 0)
-        report(s, &(struct state_change){OP("delete"), .key = r->key, .range_end = r->range_end,
-                                         .count = r->range_end.n > 0 ? (uint64_t)deleted : 0});
+        report_delete(s, r, deleted);
 }
 
 void changes_end_lease(struct state *s, const struct lease *l, bool expired,

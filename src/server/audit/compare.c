@@ -21,15 +21,61 @@ static void begin_pass(struct audit_side *s)
         audit_names_add(&s->reader.files, s->files.v[i]);
 }
 
-/* `changes` is the number of changes before the marker. */
-static void take_marker(struct audit_side *s, const struct audit_record *r, size_t changes)
+static struct slice without_time(struct audit_record r, struct buf *out)
+{
+    r.time = (struct slice){0};
+    buf_clear(out);
+    audit_record_encode(&r, out);
+    return buf_slice(out);
+}
+
+static bool is_required(const struct audit_comparison *c, const struct audit_record *r)
+{
+    return !c->is_required || c->is_required(c->arg, r);
+}
+
+static void count(struct audit_uncovered *u, const struct audit_record *r)
+{
+    u->first = u->n++ == 0 ? r->at.index : u->first;
+    u->last = r->at.index;
+    if (memcmp(r->time.p, u->newest, AUDIT_TIME_LEN) > 0)
+        memcpy(u->newest, r->time.p, AUDIT_TIME_LEN);
+}
+
+/* The changes that the first pass has read so far. */
+struct history {
+    struct audit_uncovered required;
+    struct digest *digest;
+    bool has_grown; /* since the indexes last began again */
+    struct buf text;
+};
+
+static void take_change(const struct audit_comparison *c, struct history *h,
+                        const struct audit_record *r)
+{
+    digest_add(h->digest, without_time(*r, &h->text));
+    h->has_grown = true;
+    if (is_required(c, r))
+        count(&h->required, r);
+}
+
+static void end_history(struct audit_side *s, struct history *h)
+{
+    s->earlier = h->required;
+    digest_restart(h->digest, s->earlier_hash);
+    digest_add(h->digest, slice_of(s->earlier_hash, sizeof(s->earlier_hash)));
+    h->has_grown = false;
+}
+
+static void take_marker(struct audit_side *s, struct history *h, const struct audit_record *r)
 {
     bool begins_again = s->reader.records == 1 || (audit_record_is_gap(r) && r->from == 0) ||
                         r->at.index < s->end.index;
     s->cluster = r->cluster;
     s->member = r->change.member;
     if (begins_again) {
-        s->earlier = changes;
+        if (h->has_grown)
+            end_history(s, h);
         s->skipped = s->reader.records;
         s->start = r->at;
         buf_clear(&s->gaps);
@@ -41,24 +87,39 @@ static void take_marker(struct audit_side *s, const struct audit_record *r, size
 
 static enum rc survey(struct audit_comparison *c, struct audit_side *s, struct err *err)
 {
+    struct history h = {.digest = digest_begin()};
     struct audit_record r;
-    size_t changes = 0;
     enum rc rc;
     begin_pass(s);
     s->reader.on_flaw = c->on_flaw;
     s->reader.arg = c->arg;
     while ((rc = audit_reader_next(&s->reader, &r, err)) == RC_OK) {
         if (audit_record_is_marker(&r))
-            take_marker(s, &r, changes);
+            take_marker(s, &h, &r);
         else
-            changes++;
+            take_change(c, &h, &r);
         s->end = r.at;
     }
+    digest_abandon(h.digest);
+    buf_fini(&h.text);
     s->records = s->reader.records;
     c->flaws += s->reader.flaws;
     if (rc == RC_END && s->records == 0)
         return err_set(err, RC_INVALID, "%s is empty", s->name);
     return rc == RC_END ? RC_OK : rc;
+}
+
+static void compare_earlier(struct audit_comparison *c)
+{
+    bool agree = true;
+    for (size_t i = 1; i < c->n; i++)
+        agree &= memcmp(c->sides[i].earlier_hash, c->sides[0].earlier_hash, DIGEST_SHA256_LEN) == 0;
+    c->compared += agree && c->n > 1 ? c->sides[0].earlier.n : 0;
+    for (size_t i = 0; i < c->n; i++) {
+        if (agree)
+            c->sides[i].earlier = (struct audit_uncovered){0};
+        c->unconfirmed += c->sides[i].earlier.n;
+    }
 }
 
 /* Read the next change that is compared, if there is one. */
@@ -91,24 +152,23 @@ static enum audit_absence absence_of(const struct audit_side *s, struct audit_po
     return AUDIT_ABSENCES;
 }
 
-static void place(struct audit_side *s, struct audit_position at)
+static void place(struct audit_side *s, const struct audit_record *r, bool required)
 {
-    s->has = s->is_pending && audit_position_cmp(s->record.at, at) == 0;
-    enum audit_absence why = s->has ? AUDIT_ABSENCES : absence_of(s, at);
+    s->has = s->is_pending && audit_position_cmp(s->record.at, r->at) == 0;
+    enum audit_absence why = s->has ? AUDIT_ABSENCES : absence_of(s, r->at);
     s->covers = why == AUDIT_ABSENCES;
-    if (s->covers)
-        return;
-    struct audit_uncovered *u = &s->uncovered[why];
-    u->first = u->n++ == 0 ? at.index : u->first;
-    u->last = at.index;
+    if (!s->covers && required)
+        count(&s->uncovered[why], r);
 }
 
-static struct slice without_time(struct audit_record r, struct buf *out)
+/* One log that has the change in the required period is enough, because a time can be forged. */
+static bool is_required_by_any(const struct audit_comparison *c, struct audit_position at)
 {
-    r.time = (struct slice){0};
-    buf_clear(out);
-    audit_record_encode(&r, out);
-    return buf_slice(out);
+    for (const struct audit_side *s = c->sides; s < c->sides + c->n; s++)
+        if (s->is_pending && audit_position_cmp(s->record.at, at) == 0 &&
+            is_required(c, &s->record))
+            return true;
+    return false;
 }
 
 /* Compare the position of the line that `first` has. */
@@ -118,15 +178,17 @@ static void compare_position(struct audit_comparison *c, const struct audit_side
     AUTO(buf_fini) struct buf found = {0};
     size_t covering = 0;
     bool differs = false;
+    bool required = is_required_by_any(c, first->record.at);
     (void)without_time(first->record, &wanted);
     for (struct audit_side *s = c->sides; s < c->sides + c->n; s++) {
-        place(s, first->record.at);
+        place(s, &first->record, required);
         covering += s->covers;
         if (s != first && s->covers)
             differs |= !s->has || !slice_eq(without_time(s->record, &found), buf_slice(&wanted));
     }
     c->compared += covering > 1;
     c->differences += differs;
+    c->unconfirmed += required && covering < c->n;
     if (differs)
         c->on_difference(c->arg, c, first->record.at);
 }
@@ -159,6 +221,8 @@ enum rc audit_compare(struct audit_comparison *c, struct err *err)
         if (rc == RC_OK)
             rc = check_cluster(&c->sides[0], &c->sides[i], err);
     }
+    if (rc == RC_OK)
+        compare_earlier(c);
     for (size_t i = 0; rc == RC_OK && i < c->n; i++) {
         begin_pass(&c->sides[i]);
         rc = advance(&c->sides[i], err);

@@ -11,8 +11,9 @@
 #include <stddef.h>
 #include <time.h>
 
-#define BASE64_SUFFIX "_base64"
-#define PART_ALL      UINT32_MAX /* `part` and `parts` of the position after a whole entry */
+#define BASE64_SUFFIX     "_base64"
+#define ESCAPE_BYTES_FREE 256u /* text stays text up to this many bytes more than base64 needs */
+#define PART_ALL          UINT32_MAX /* `part` and `parts` of the position after a whole entry */
 
 struct slice audit_time_text(struct audit_clock *c, uint64_t ms)
 {
@@ -67,15 +68,20 @@ static inline bool copy_plain(uint8_t *to, struct slice text)
     return true;
 }
 
+/* An escape can take six bytes. Text that needs many is written in base64, so that a key cannot
+ * take much more space in the log than in the database. */
 static void put_special(struct buf *out, struct slice value)
 {
+    size_t start = out->n;
     if (is_text(value)) {
         buf_append_str(out, "\":");
         json_quote(out, JSON_PROTO, value);
-    } else {
-        buf_append_str(out, BASE64_SUFFIX "\":");
-        json_base64(out, value);
+        if (out->n - start <= value.n + value.n / 3 + ESCAPE_BYTES_FREE)
+            return;
+        out->n = start;
     }
+    buf_append_str(out, BASE64_SUFFIX "\":");
+    json_base64(out, value);
 }
 
 /* `head` is the comma and the field's name, without the closing quotation mark. */
