@@ -385,7 +385,8 @@ because a real remote forward would reserve a name. Neither request changes anyt
 *list-rules@moat*
 	Lists the addresses in the key's *permitopen* and *permitlisten* options and in the policy's grants
 	to the key. For a key without such options, the list has the addresses of *PermitOpen*,
-	*PermitListen* and the *PermitStreamLocal* keywords.
+	*PermitListen* and the *PermitStreamLocal* keywords, if the key may forward in that direction. A rule with a wildcard
+	is followed by the addresses that these keywords leave of it.
 
 # DIFFERENCES FROM SSHD
 

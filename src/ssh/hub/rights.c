@@ -52,6 +52,8 @@ void rights_check(struct client_conn *cc, struct slice body)
         check_listen(cc, &f.addr);
     } else {
         permit_open(&cc->hub->permit, &cc->login, &f.addr, &o);
+        if (o.verdict.allowed) /* the text names the account that has the tunnel endpoint */
+            o.verdict.text[0] = '\0';
         answer(cc, &o.verdict, (struct ssh_forward_answer){.dials = o.dials});
     }
 }

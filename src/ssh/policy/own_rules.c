@@ -1,5 +1,6 @@
 /* Lists the addresses that the rules name for one login (ssh/policy/reach.h). The list contains
  * nothing about other keys or about the tunnel endpoints that exist. */
+#include "ssh/policy/gate.h"
 #include "ssh/policy/match.h"
 #include "ssh/policy/reach.h"
 #include "ssh/proto/rights.h"
@@ -7,6 +8,7 @@
 #include <stdio.h>
 
 struct page {
+    const struct sshconf_rules *rules;
     size_t skip;
     size_t n;
     struct ssh_forward *out;
@@ -23,37 +25,84 @@ static void add(struct page *p, bool listens, const struct address *addr, const 
     snprintf(f->account, sizeof(f->account), "%s", account ? account : "");
 }
 
-static void add_list(struct page *p, bool listens, const struct sshconf_permits *list)
+static const struct sshconf_permits *ceiling_of(const struct sshconf_rules *r, bool listens,
+                                                bool is_path)
+{
+    if (is_path)
+        return listens ? &r->permit_stream_local_listen : &r->permit_stream_local_open;
+    return listens ? &r->permit_listen : &r->permit_open;
+}
+
+static bool is_any(const struct address *addr)
+{
+    return strcmp(addr->name, addr->is_path ? "any" : "*") == 0;
+}
+
+/* Narrow an entry of sshd_config to its part inside the pattern. Returns false if there is none. */
+static bool intersect(const struct address *pattern, struct address *entry)
+{
+    struct permit_rule rule = {.addr = *pattern};
+    if (pattern->is_path != entry->is_path)
+        return false;
+    entry->port = entry->port ? entry->port : pattern->port;
+    if (is_any(entry))
+        memcpy(entry->name, pattern->name, sizeof(entry->name));
+    struct address name = *entry;
+    address_normalize(&name);
+    address_normalize(&rule.addr);
+    return permit_match_rule(&rule, NULL, &name) != PERMIT_MISSES;
+}
+
+/* A list in sshd_config can leave only a few addresses of a wildcard rule, which a client could
+ * not guess. So these addresses follow the rule. */
+static void add_rule(struct page *p, bool listens, const struct address *addr, const char *account)
+{
+    const struct sshconf_permits *ceiling = ceiling_of(p->rules, listens, addr->is_path);
+    struct address part;
+    add(p, listens, addr, account);
+    if (!is_any(addr) && !strpbrk(addr->name, "*?") && (addr->is_path || addr->port))
+        return;
+    for (size_t i = 0; i < ceiling->n && p->n < SSH_RULES_PAGE_MAX; i++)
+        if (permit_address_of(&ceiling->entries[i], &part) && intersect(addr, &part) &&
+            !address_eq(&part, addr))
+            add(p, listens, &part, account);
+}
+
+static void add_list(struct page *p, bool listens, const struct sshconf_permits *list, bool is_own)
 {
     struct address addr;
     for (size_t i = 0; i < list->n && p->n < SSH_RULES_PAGE_MAX; i++)
         if (permit_address_of(&list->entries[i], &addr))
-            add(p, listens, &addr, NULL);
+            (is_own ? add_rule : add)(p, listens, &addr, NULL);
 }
 
-/* The lists of sshd_config give rights only to a key without a list of its own. */
-static void add_direction(struct page *p, bool listens, const struct permit_login *l)
+/* The lists of sshd_config give rights only to a key without a list of its own. They can name
+ * other tenants' addresses, so a key that may not forward in this direction must not see them. */
+static void add_direction(struct page *p, bool listens, const struct permit_hub *hub,
+                          const struct permit_login *l)
 {
+    const struct permit_gate gate = {hub, l, listens ? SSHCONF_TO_LISTEN : SSHCONF_TO_OPEN};
     const struct sshconf_permits *own = listens ? &l->options.listen : &l->options.open;
     const struct sshconf_rules *r = &l->rules;
-    add_list(p, listens, own);
-    if (own->n > 0)
+    add_list(p, listens, own, true);
+    if (own->n > 0 || permit_gate_is_one_way(&gate) ||
+        !(r->allow_tcp_forwarding.value & (listens ? SSHCONF_ALLOW_REMOTE : SSHCONF_ALLOW_LOCAL)))
         return;
-    add_list(p, listens, listens ? &r->permit_listen : &r->permit_open);
-    add_list(p, listens, listens ? &r->permit_stream_local_listen : &r->permit_stream_local_open);
+    add_list(p, listens, ceiling_of(r, listens, false), false);
+    add_list(p, listens, ceiling_of(r, listens, true), false);
 }
 
 size_t permit_own_rules(const struct permit_hub *hub, const struct permit_login *login, size_t skip,
                         struct ssh_forward *out)
 {
-    struct page p = {.skip = skip, .out = out};
+    struct page p = {&login->rules, .skip = skip, .out = out};
     if (login->options.no_port_forwarding || login->rules.disable_forwarding.value)
         return 0;
-    add_direction(&p, false, login);
-    add_direction(&p, true, login);
+    add_direction(&p, false, hub, login);
+    add_direction(&p, true, hub, login);
     const struct permit_rule *r = hub->strict ? NULL : hub->policy->rules[PERMIT_GRANTS];
     for (; r && p.n < SSH_RULES_PAGE_MAX; r = r->next)
         if (permit_match_login(r, login))
-            add(&p, false, &r->addr, r->account);
+            add_rule(&p, false, &r->addr, r->account);
     return p.n;
 }
