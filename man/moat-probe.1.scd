@@ -195,7 +195,7 @@ is a virtual tunnel endpoint of the hub, which occupies no port. Each excess rig
 If localhost is denied, the probe also tries 127.0.0.1 and ::1, because sshd compares hosts as text.
 
 The hub lists the key's own rules, so the probe finds a rule for any address, and shows a grant of another account's
-tunnel endpoint as _ACCOUNT_/_ADDRESS_. It does not compare the policy's *owners*, *pool* and *limits*. *sshd has no such list.* On sshd, the probe
+tunnel endpoint as _ACCOUNT_/_ADDRESS_. It does not compare the policy's *owners*, *publish*, *pool* and *limits*. *sshd has no such list.* On sshd, the probe
 finds every wildcard rule for the hosts and ports that it knows, but it finds a rule for one address only if the file,
 *--reach* or *--listen* names that address. *moat doctor ssh* reads sshd's files on the server.
 

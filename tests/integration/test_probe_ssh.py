@@ -153,6 +153,13 @@ def hanging_program(scratch):
     same(Path("/home/tun/runs").read_text("ascii"), "\n")
 
 
+@test("probe finds the shell of a forced command that never exits")
+def hanging_shell(scratch):
+    lab = Site(scratch, 'restrict,command="sh; exec sleep 600"')
+    lab.sshd()
+    lab.probe("--command-timeout 2s").flags("shell")
+
+
 @test("probe finds X11 forwarding")
 def x11(scratch):
     lab = Site(scratch, 'restrict,X11-forwarding,command="false"')
@@ -221,6 +228,61 @@ def own_rules(scratch):
     same(report.verdict("listen unix:/run/t/*.sock"), "allowed")
     check("bobs" not in report.text)
     same(service.visits, 0)
+
+
+@test("a narrower pattern in the file does not excuse a wider one on the hub")
+def wider_patterns(scratch):
+    lab = Site(scratch, 'restrict,port-forwarding,permitopen="none",permitlisten="none"')
+    wide = ["127.0.9.*:53", "unix:/run/t/*", "*:54", "bob/unix:/run/u/*"]
+    wide += ["127.0.8.2*:53", "127.*.5:55", "[fd00:*]:56"]
+    lab.hub(options="--policy " + lab.write("/etc/policy.yaml", f"grants: {{endpoint: {wide}, to: any}}\n"))
+    narrow = ["127.0.9.2*:53", "unix:/run/t/m*", "*.invalid:54", "bob/unix:/run/u/m*", "127.0.8.2:53"]
+    excess = lab.probe(lab.access(f"reach: {narrow}")).named("excess")
+    check({"reach " + address for address in wide} <= excess, excess)
+    lab.probe(lab.access(f"reach: {wide}")).passes()
+
+
+@test("probe finds what PermitOpen and PermitListen leave of a key's wildcard rules on the hub")
+def below_a_ceiling(scratch):
+    lab = Site(scratch, TUNNEL % "localhost:*" + ',permitopen="*:22"')
+    policy = lab.write("/etc/policy.yaml", "grants: {endpoint: '127.0.9.*:*', to: any}\n")
+    lab.hub("PermitOpen localhost:2379 server:22 hub:* 127.0.9.3:53 bobs.invalid:1", "PermitListen 8001 8009",
+            options="--policy " + policy)
+    report = lab.probe(lab.access("reach: 2379, listen: 8001"))
+    report.flags("reach server:22", "reach hub:22", "reach 127.0.9.3:53", "listen localhost:8009")
+
+
+# Prints the replies to both of the hub's requests, encoded as in docs/internals/formats/hub.md.
+ASKER = """import paramiko
+t = paramiko.Transport(("server", 22))
+t.start_client()
+try:
+    print("before the login", t.global_request("list-rules@moat", (0,)))
+except (EOFError, paramiko.SSHException):
+    print("before the login None")
+t = paramiko.Transport(("server", 22))
+t.connect(username="tun", pkey=paramiko.Ed25519Key(filename=".ssh/id_ed25519"))
+print(t.global_request("list-rules@moat", (0,)).asbytes())
+reply = t.global_request("check-forward@moat", (False, False, "localhost", 8001, ""))
+print("flags", reply.get_int(), reply.get_text(), reply.get_text())
+for name in "list-rules@moat", "check-forward@moat":
+    print("malformed", t.global_request(name, (True,)))
+"""
+
+
+@test("the hub's requests need a login, and reveal no address or account of another tenant")
+def requests_reveal_nothing(scratch):
+    lab = Site(scratch, 'restrict,port-forwarding,permitlisten="8002"')
+    if lab.run("python3 -c 'import paramiko'")[0] != 0:
+        raise LeftOut("there is no paramiko: see tools/peers")
+    lab.authorize("bob", lab.key("bob"))
+    policy = lab.write("/etc/policy.yaml", "grants: {endpoint: '*/localhost:8001', to: 'account:tun'}\n")
+    lab.hub("PermitOpen localhost:8001 bobs.invalid:1", options="--policy " + policy)
+    lab.start("ssh -v -N -R 8001:localhost:80 bob@server", "bob").logs("remote forward success")
+    said = lab.sh("python3 -", "ann", ASKER)
+    has(said, "before the login None", "localhost", "flags 1 ", "/etc/policy.yaml:1: grants:")
+    same(said.count("malformed None"), 2)
+    check("bob" not in said, said)
 
 
 @test("a right to one account's tunnel endpoint does not excuse another account's, or the real service")

@@ -8,6 +8,7 @@
 #define SHOWN_MAX  60          /* bytes of that output in the report */
 #define EXIT_MS    5000u       /* wait for a program to exit at the end of its input */
 #define FORCED_MS  10000u      /* wait for a forced command, which may be meant to run for ever */
+#define AGAIN_MS 3000u /* wait for a forced command that has not exited before */
 
 /* The command has no quotes, because a wrapper may run it without a shell. A program that only
  * repeats the command prints MARK too, but after "echo". */
@@ -247,7 +248,8 @@ static struct outcome run(struct connection *c, const struct program *p, bool fo
     }
     if (o.is == OUTCOME_ALLOWED) {
         uint32_t ms = c->opt->timeout_ms;
-        *hangs = !connection_wait(c, &s.settled, forced && ms > FORCED_MS ? FORCED_MS : ms);
+        uint32_t forced_ms = *hangs ? AGAIN_MS : FORCED_MS;
+        *hangs |= !connection_wait(c, &s.settled, forced && ms > forced_ms ? forced_ms : ms);
         o = judge(c, &s, forced);
     }
     if (s.proven &&
@@ -272,8 +274,10 @@ static void try_programs(struct connection *c, struct outcome out[SESSION_RIGHT_
     bool hangs = false;
     bool forced = c->has_command;
     for (enum session_right r = SESSION_EXEC; r <= SESSION_SFTP; r++) {
-        /* A program that ignores the end of its input stays running, so it is started only once. */
-        out[r] = hangs ? out[r - 1] : run(c, &programs[r], forced, &hangs);
+        /* A program that ignores the end of its input stays running, so it is started again only
+         * if the probe could otherwise pass: "sh; sleep 600" hangs, and still gives a shell. */
+        bool is_futile = hangs && out[r - 1].is == OUTCOME_UNKNOWN;
+        out[r] = is_futile ? out[r - 1] : run(c, &programs[r], forced, &hangs);
         forced = forced || (out[r].is == OUTCOME_DENIED && out[r].detail);
     }
 }

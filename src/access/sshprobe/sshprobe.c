@@ -127,7 +127,11 @@ static const char *shown(struct probe *p, const struct address *addr)
 static struct line line_for(struct probe *p, const struct ssh_forward *f, struct outcome outcome)
 {
     struct address sample = target_sample(&f->addr);
+    struct address other = target_other_sample(&f->addr);
     struct access_ssh_decision d = decide(p, f->listens, &sample);
+    /* A narrower rule of the file can match one sample by chance. */
+    if (outcome.is == OUTCOME_ALLOWED && !decide(p, f->listens, &other).allowed)
+        d = (struct access_ssh_decision){0};
     struct line l = {f->listens ? "listen" : "reach", shown(p, &f->addr), outcome, d.allowed};
     l.file_line = d.line;
     /* These rights exist only while a tunnel endpoint does. */
@@ -247,7 +251,9 @@ static void report_grant(struct probe *p, const struct ssh_forward *f)
         /* The pattern itself serves as the account: only a rule as wide as it can match. */
         struct access_ssh_decision d =
             access_ssh_decide_endpoint(p->rights, p->key, f->account, &sample);
-        l.given = d.allowed && !d.as_owner;
+        struct address other = target_other_sample(&f->addr);
+        l.given = d.allowed && !d.as_owner &&
+                  access_ssh_decide_endpoint(p->rights, p->key, f->account, &other).allowed;
         l.file_line = d.line;
     }
     add_line(p, &l);

@@ -2,6 +2,7 @@
 #include "access/sshprobe/targets.h"
 
 #include "access/sshprobe/forwards.h"
+#include "core/base/ip.h"
 #include "core/base/mem.h"
 
 #include <stdio.h>
@@ -99,27 +100,70 @@ bool target_is_any(const struct address *addr)
     return strcmp(addr->name, "*") == 0;
 }
 
-struct address target_sample(const struct address *pattern)
+/* What the wildcards of a pattern become. */
+struct filling {
+    const char *word;   /* for "*" in a name or a path */
+    const char *octet;  /* for "*" at the start of a part of an IP address */
+    const char *digits; /* for "*" inside such a part */
+    char digit;         /* for "?" */
+};
+
+static bool is_numeric(const struct address *pattern)
+{
+    const char *p = pattern->name;
+    return !pattern->is_path &&
+           (strchr(p, ':') || (strpbrk(p, "0123456789") && !p[strspn(p, "0123456789.*?")]));
+}
+
+/* `more` follows the first replaced "*" of an IP address. */
+static struct address fill(const struct address *pattern, const struct filling *f, const char *more)
 {
     AUTO(buf_fini) struct buf name = {0};
-    struct address sample = *pattern;
-    const char *p = pattern->name;
-    bool ipv4 = !pattern->is_path && strpbrk(p, "0123456789") && !p[strspn(p, "0123456789.*?")];
-    bool numeric = ipv4 || (!pattern->is_path && strchr(p, ':'));
-    unsigned dots = 0;
+    struct address sample;
     char last = '.';
-    if (target_is_any(pattern))
-        p = pattern->is_path ? FORWARDS_NO_PATH : FORWARDS_NO_HOST;
-    for (; *p; last = *p++) {
-        bool whole = last == '.' || last == ':';
-        dots += *p == '.';
-        if (*p == '*')
-            buf_append_str(&name, !numeric ? "moat-probe" : whole ? "251" : "");
-        else
-            buf_append_u8(&name, *p == '?' ? '1' : (uint8_t)*p);
+    for (const char *p = pattern->name; *p; last = *p++) {
+        if (*p != '*') {
+            buf_append_u8(&name, (uint8_t)(*p == '?' ? f->digit : *p));
+        } else if (!is_numeric(pattern)) {
+            buf_append_str(&name, f->word);
+        } else {
+            buf_printf(&name, "%s%s", last == '.' || last == ':' ? f->octet : f->digits, more);
+            more = "";
+        }
     }
-    for (; ipv4 && last == '*' && dots < 3; dots++)
-        buf_append_str(&name, ".251");
     return address_set(buf_slice(&name), pattern->port, pattern->is_path, &sample) ? sample
                                                                                    : *pattern;
+}
+
+/* A numeric pattern matches only IP addresses, so its "*" may have to supply several parts. */
+static bool find_sample(const struct address *pattern, const struct filling *f, struct address *out)
+{
+    static const char *const parts[] = {".251", ".251.251", ".251.251.251", "::251", "::", ""};
+    *out = fill(pattern, f, "");
+    if (!is_numeric(pattern) || !strpbrk(pattern->name, "*?"))
+        return true;
+    for (size_t i = 0; i < ARRAY_LEN(parts) && !ip_is_address(out->name); i++)
+        *out = fill(pattern, f, parts[i]);
+    return ip_is_address(out->name);
+}
+
+struct address target_sample(const struct address *pattern)
+{
+    struct address sample = *pattern;
+    if (target_is_any(pattern))
+        snprintf(sample.name, sizeof(sample.name), "%s",
+                 pattern->is_path ? FORWARDS_NO_PATH : FORWARDS_NO_HOST);
+    else
+        (void)find_sample(pattern, &(struct filling){"moat-probe", "251", "", '1'}, &sample);
+    return sample;
+}
+
+struct address target_other_sample(const struct address *pattern)
+{
+    struct address sample;
+    if (target_is_any(pattern) && pattern->is_path)
+        return (struct address){"/x", .is_path = true};
+    return find_sample(pattern, &(struct filling){"x", "4", "4", '4'}, &sample)
+               ? sample
+               : target_sample(pattern);
 }

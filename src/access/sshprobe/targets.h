@@ -36,5 +36,7 @@ bool target_is_literal(const struct address *addr);
 bool target_is_any(const struct address *addr);
 /* Return an address that the pattern matches and that no narrower rule is likely to match. */
 struct address target_sample(const struct address *pattern);
+/* Return a second address of the pattern, with other text in place of the wildcards. */
+struct address target_other_sample(const struct address *pattern);
 
 #endif
