@@ -169,6 +169,7 @@ A key can have 1,000 addresses in each list. An address has one of these forms:
 _HOST_:_PORT_, [_IPV6_]:_PORT_
 	The host, the port or both may be \*. localhost, 127.0.0.1 and ::1 are the same host. Other hosts are compared by name, so
 	a right to _db_ is not a right to the IP address of _db_. Only the hub supports a \* inside a host, as in 10.0.0.\*.
+	Other addresses that lead to 127.0.0.1 or ::1, such as 0.0.0.0 and 127.1, are errors.
 
 _PORT_
 	The same as localhost:_PORT_.

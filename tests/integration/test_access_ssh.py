@@ -35,7 +35,8 @@ def generate(lab, server):
 def serve(lab, server, *settings):
     include = f'Include "{OUT}/sshd_config"'
     if server == "hub":
-        return lab.hub(include, options=f"--policy '{OUT}/policy.yaml'")
+        trusted = [line for line in settings if line.startswith("TrustedUserCAKeys")]
+        return lab.hub(include, *trusted, options=f"--policy '{OUT}/policy.yaml'")
     return lab.sshd(include, *settings)
 
 
@@ -140,6 +141,35 @@ def unenforced(scratch):
     has(err, 'access.yaml:4: warning: "listen: localhost:8002" has no effect')
     permits = re.findall(r'permit\w+="(.*?)"', lab.sh(f"cat '{OUT}/tun.authorized_keys'"))
     same(set(permits), {"255.255.255.255:9"})
+
+
+@test("a change that can lock out the administrator, or that frees an account, gets a warning")
+def lockout(scratch):
+    lab = prepared(scratch, FILE.replace("tun", "root"))
+    has(generate(lab, "sshd")[1], "can lock you out", '"root"')
+    lab.write("access.yaml", FILE)
+    err = generate(lab, "sshd")[1]
+    has(err, 'no longer restricts the account "root"')
+    check("lock you out" not in err, err)
+    line = f"moat access ssh access.yaml --for sshd --out '{OUT}'"
+    has(lab.run(line, SUDO_USER="tun")[2], "can lock you out", '"tun"')
+    same(lab.run(line + " --server-dir /etc/ssh/moat", SUDO_USER="tun")[2], "")
+    has(generate(lab, "hub")[1], "had files for sshd")
+    same(generate(lab, "hub")[1], "")
+
+
+@test("no other spelling of localhost can get past a test about localhost")
+def localhost_in_disguise(scratch):
+    lab = prepared(scratch)
+    refusals = ["0.0.0.0", "0", "127.1", "2130706433", "0x7f.1", "[::]", "[::ffff:127.0.0.1]", "0.0.*"]
+    for host in (*refusals, "127.0.0.2", "10.0.0.*", "[2001:db8::1]", "*"):
+        grant = f"hub: {{grants: {{endpoint: '{host}:2379', to: any}}}}"
+        for text, line in ((FILE.replace("*:*", host + ":2379"), 5), (FILE + grant, 6)):
+            lab.write("access.yaml", text)
+            status, _, err = lab.run("moat access graph access.yaml")
+            same(status, 2 if host in refusals else 0, host + err)
+            if status:
+                has(err, f"access.yaml:{line}:", "would reach localhost")
 
 
 @test("only generated files are replaced or removed, and a failure changes nothing")

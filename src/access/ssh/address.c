@@ -6,6 +6,7 @@
 #include "ssh/policy/match.h"
 #include "ssh/policy/reach.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 
 #define DIGITS        "0123456789"
@@ -144,6 +145,39 @@ bool access_address_covers(const struct address *pattern, const struct address *
 {
     return permit_match_rule(&(struct permit_rule){.addr = *pattern}, NULL, literal) !=
            PERMIT_MISSES;
+}
+
+/* The resolver accepts every form of inet_aton(3), such as 127.1 and 0x7f000001. */
+static bool is_disguised_loopback(const char *host)
+{
+    struct in_addr v4;
+    struct in6_addr v6;
+    if (inet_pton(AF_INET6, host, &v6) == 1 && !IN6_IS_ADDR_V4MAPPED(&v6))
+        return IN6_IS_ADDR_UNSPECIFIED(&v6);
+    if (inet_pton(AF_INET6, host, &v6) == 1)
+        memcpy(&v4, &v6.s6_addr[sizeof(v6) - sizeof(v4)], sizeof(v4));
+    else if (!inet_aton(host, &v4))
+        return false;
+    return ntohl(v4.s_addr) == INADDR_ANY || ntohl(v4.s_addr) == INADDR_LOOPBACK;
+}
+
+enum rc access_address_check_reach(const struct address *p, struct err *err)
+{
+    static const struct address aliases[] = {{"0.0.0.0"}, {"::"}, {"::ffff:127.0.0.1"}};
+    struct address pattern = *p;
+    char text[ADDRESS_TEXT_MAX];
+    pattern.port = 0;
+    if (p->is_path || access_address_covers(&pattern, &(struct address){"localhost"}))
+        return RC_OK;
+    const char *alias = is_disguised_loopback(p->name) ? p->name : NULL;
+    for (size_t i = 0; !alias && i < ARRAY_LEN(aliases); i++)
+        alias = access_address_covers(&pattern, &aliases[i]) ? aliases[i].name : NULL;
+    if (!alias)
+        return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "%s would reach localhost through the address %s, and tests about localhost "
+                   "would miss that; write localhost:PORT, or *:PORT for every host",
+                   access_address_format(p, text), alias);
 }
 
 /* Compare the characters before the first wildcard, and those after the last. */

@@ -49,4 +49,8 @@ bool access_address_covers(const struct address *pattern, const struct address *
  * are partial. */
 bool access_address_may_overlap(const struct address *x, const struct address *y);
 
+/* Refuse a normalized address or pattern that reaches localhost under a name that the servers'
+ * rules treat as another host, such as 0.0.0.0. */
+MUST_USE enum rc access_address_check_reach(const struct address *p, struct err *err);
+
 #endif

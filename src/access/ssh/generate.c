@@ -222,8 +222,10 @@ static void write_match(const struct access_ssh_rights *r, const struct access_s
 void access_ssh_generate_config(const struct access_ssh_rights *r, const char *dir, struct buf *out)
 {
     if (r->server == ACCESS_SSH_HUB) {
-        buf_append_str(out, "# Include this file in the first line of the hub's configuration.\n");
+        buf_append_str(out, "# Include this file in the first line of the hub's configuration.\n"
+                            "# Never include it in sshd's: it replaces every account's keys.\n");
         write_keys_setting(dir, out);
+        buf_append_str(out, "TrustedUserCAKeys none\n");
         return;
     }
     buf_append_str(out, "# Include this file before all other Match blocks, and reload sshd.\n"

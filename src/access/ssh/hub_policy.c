@@ -43,7 +43,12 @@ enum rc access_ssh_read_section(struct access_ssh_rights *r, struct err *err)
         return err_set(err, RC_INVALID,
                        "%s:%u:%u: a value under hub is empty; fill it in, or remove its key",
                        r->file->path, empty->at.line, empty->at.column);
-    return hub ? permit_policy_of_yaml(r->file->path, hub, &r->section, err) : RC_OK;
+    struct err why = {0};
+    enum rc rc = hub ? permit_policy_of_yaml(r->file->path, hub, &r->section, err) : RC_OK;
+    for (const struct permit_rule *g = r->section.rules[PERMIT_GRANTS]; g; g = g->next)
+        if (access_address_check_reach(&g->addr, &why) != RC_OK)
+            return err_set(err, RC_INVALID, "%s:%u: %s", r->file->path, g->at.line, why.text);
+    return rc;
 }
 
 void access_ssh_visit_grants(const struct access_ssh_rights *r, const struct access_ssh_key *key,

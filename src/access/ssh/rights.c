@@ -82,7 +82,8 @@ static enum rc add_address(struct access_ssh_rights *r, struct access_ssh_key *k
     struct access_addresses *list = &key->listed[forward];
     struct access_address p;
     struct err why = {0};
-    if (access_address_parse(&r->arena, word.text, forward, &p, &why) != RC_OK)
+    if (access_address_parse(&r->arena, word.text, forward, &p, &why) != RC_OK ||
+        access_address_check_reach(&p.addr, &why) != RC_OK)
         return fail(r, word.line, why.text, err);
     if (is_listed(list, &p))
         return RC_OK;

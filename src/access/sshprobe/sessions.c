@@ -8,7 +8,7 @@
 #define SHOWN_MAX  60          /* bytes of that output in the report */
 #define EXIT_MS    5000u       /* wait for a program to exit at the end of its input */
 #define FORCED_MS  10000u      /* wait for a forced command, which may be meant to run for ever */
-#define AGAIN_MS 3000u /* wait for a forced command that has not exited before */
+#define AGAIN_MS   3000u       /* wait for a forced command that has not exited before */
 
 /* The command has no quotes, because a wrapper may run it without a shell. A program that only
  * repeats the command prints MARK too, but after "echo". */

@@ -7,6 +7,7 @@
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
 
+#include <stdlib.h>
 #include <sys/stat.h>
 
 const char access_ssh_about[] =
@@ -91,6 +92,55 @@ static void warn_of_foreign_files(const struct request *q, const struct access_s
                     q->server == ACCESS_SSH_HUB ? "; the hub will accept its keys" : "");
 }
 
+/* The caller's own account matters only if the files are for this machine. */
+static bool is_administrator(const struct request *q, const char *account)
+{
+    static const char *const variables[] = {"SUDO_USER", "USER"};
+    for (size_t i = 0; !q->server_dir && i < ARRAY_LEN(variables); i++) {
+        const char *name = secure_getenv(variables[i]);
+        if (name && strcmp(name, account) == 0)
+            return true;
+    }
+    return strcmp(account, "root") == 0;
+}
+
+/* sshd confines an account exactly as long as the generated sshd_config has its Match block. */
+static void warn_of_accounts(const struct request *q, const struct access_ssh_written *w)
+{
+    for (size_t i = 0; i < w->n; i++) {
+        const struct access_ssh_change *c = &w->changes[i];
+        if (c->action == ACCESS_SSH_FOREIGN ||
+            !slice_has_suffix(slice_str(c->name), SLICE_LIT(ACCESS_SSH_KEYS_SUFFIX)))
+            continue;
+        AUTO(mem_free_at) char *account = mem_strdup(c->name);
+        char quoted[TEXT_QUOTED_MAX];
+        account[strlen(account) - strlen(ACCESS_SSH_KEYS_SUFFIX)] = '\0';
+        text_quote(slice_str(account), quoted);
+        if (c->action == ACCESS_SSH_REMOVED)
+            fprintf(stderr,
+                    "warning: after a reload, sshd no longer restricts the account %s: its "
+                    "password and the keys in its ~/.ssh/authorized_keys work again. Check them "
+                    "before you reload sshd\n",
+                    quoted);
+        else if (is_administrator(q, account))
+            fprintf(stderr,
+                    "warning: these files can lock you out: after a reload, sshd gives the account "
+                    "%s no shell, with any key or password. If you administer the server with "
+                    "that account, name another account in the access file\n",
+                    quoted);
+    }
+}
+
+/* The first two files are sshd_config and the policy, and only a hub's directory has the policy. */
+static void warn_of_other_server(const struct access_ssh_written *w)
+{
+    if (w->changes[0].action == ACCESS_SSH_UPDATED && w->changes[1].action == ACCESS_SSH_CREATED)
+        fputs("warning: the directory had files for sshd. If sshd includes them, its next reload "
+              "locks out all other keys; run this command again with --for sshd, and give the hub "
+              "its own directory\n",
+              stderr);
+}
+
 /* ---- Output ---- */
 
 static void print_json(const struct access_ssh_rights *r, const struct access_ssh_written *written)
@@ -121,7 +171,8 @@ static void print_next_steps(const struct request *q, const struct access_ssh_wr
     if (config == ACCESS_SSH_UNCHANGED)
         return;
     if (q->server == ACCESS_SSH_HUB)
-        printf("\nStart the hub with --policy %s, and make this the first line of its "
+        printf("\nThe hub will accept only these keys, so it must not share its configuration with "
+               "sshd.\nStart the hub with --policy %s, and make this the first line of its "
                "configuration:\n",
                policy_word);
     else
@@ -159,6 +210,10 @@ static int write_files(const struct request *q, const struct access_ssh_rights *
     else if (!q->server_dir)
         check_modes(written.server_dir);
     warn_of_foreign_files(q, &written);
+    if (q->server == ACCESS_SSH_SSHD)
+        warn_of_accounts(q, &written);
+    else
+        warn_of_other_server(&written);
     if (q->json)
         print_json(r, &written);
     else
