@@ -166,6 +166,17 @@ static uint64_t size_of(const struct pb_key_value *pair)
     return codec_range_prefix_len(len) + len;
 }
 
+/* Return the size of a stored pair after its numbers have changed from those of `old` to those of
+ * `pair`. Its value is not read. */
+static uint64_t size_with_kept_value(uint64_t size, const struct pb_key_value *old,
+                                     const struct pb_key_value *pair)
+{
+    size_t len = size - codec_range_prefix_len(size);
+    len += codec_range_prefix_len(len) + len < size; /* the length's prefix was a byte shorter */
+    len = len - codec_key_value_len(old) + codec_key_value_len(pair);
+    return codec_range_prefix_len(len) + len;
+}
+
 struct put_usage usage_of_put(const struct kv *kv, const struct pb_put_request *r, int64_t lease)
 {
     struct index_hit hit;
@@ -183,10 +194,10 @@ struct put_usage usage_of_put(const struct kv *kv, const struct pb_put_request *
     struct pb_key_value same = pair;
     same.mod_revision = hit.mod.main;
     same.version = hit.version;
-    same.lease = lease;
     if (!r->ignore_value)
         return (struct put_usage){hit.size, size_of(&pair), size_of(&same)};
-    /* The value's length is not known. The prefix with the pair's length may grow by a byte. */
-    uint64_t after = hit.size + codec_key_value_len(&pair) - codec_key_value_len(&same) + 1;
-    return (struct put_usage){hit.size, after, hit.size};
+    struct pb_key_value old = same;
+    old.lease = lease;
+    return (struct put_usage){hit.size, size_with_kept_value(hit.size, &old, &pair),
+                              size_with_kept_value(hit.size, &old, &same)};
 }

@@ -58,8 +58,8 @@ struct index_weight usage_of_range(const struct kv *kv, struct slice from, struc
 /* Sizes of a key-value pair, as index_weight counts them. */
 struct put_usage {
     uint64_t before; /* 0 if the key does not exist */
-    uint64_t after;  /* an upper bound if the put keeps the value; exact otherwise */
-    /* The size after the put if the pair kept its revisions, its version and its lease. */
+    uint64_t after;
+    /* The size after the put if the pair kept its revisions and its version. */
     uint64_t same_revisions;
 };
 

@@ -154,6 +154,23 @@ static bool note_key(void *arg, struct slice key, struct slice value)
     return true;
 }
 
+/* No RPC reports a lease's owner, so the owner is taken from the snapshot. A lease with the same ID
+ * but another TTL was granted after the snapshot, perhaps to another user. */
+static enum rc encode_lease(const struct follow *f, struct slice key, struct pb_lease lease,
+                            struct buf *out)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct pb_lease old;
+    struct slice row;
+    enum rc rc = storage_get(f->storage, TABLE_LEASE, key, &row);
+    if (rc == RC_OK)
+        rc = wire_decode(&wire_lease, row, &arena, &old);
+    if (rc == RC_OK && old.ttl == lease.ttl)
+        lease.owner = old.owner;
+    wire_encode(&wire_lease, &lease, out);
+    return rc == RC_NOT_FOUND ? RC_OK : rc;
+}
+
 enum rc follow_leases(struct follow *f, const struct pb_lease *leases, size_t n, struct err *err)
 {
     struct buf old = {0};
@@ -169,7 +186,9 @@ enum rc follow_leases(struct follow *f, const struct pb_lease *leases, size_t n,
         uint8_t *key = arena_alloc(&arena, 8);
         struct buf value = {0};
         store_u64_big(key, (uint64_t)leases[i].id);
-        wire_encode(&wire_lease, &leases[i], &value);
+        rc = encode_lease(f, slice_of(key, 8), leases[i], &value);
+        if (rc != RC_OK)
+            err_set(err, rc, "cannot read the leases: %s", rc_text(rc));
         kv_flush_add(&f->batch,
                      (struct storage_op){.table = TABLE_LEASE,
                                          .change = STORAGE_PUT,

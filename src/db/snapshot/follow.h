@@ -29,8 +29,8 @@ int64_t follow_revision(const struct follow *f);
 MUST_USE enum rc follow_apply(struct follow *f, const struct pb_event *events, size_t n,
                               struct err *err);
 
-/* Replace all leases in the imported data. A server refuses to start on the imported data until
- * this has been done. */
+/* Replace all leases in the imported data. A lease that was in the snapshot keeps its owner. A
+ * server refuses to start on the imported data until this has been done. */
 MUST_USE enum rc follow_leases(struct follow *f, const struct pb_lease *leases, size_t n,
                                struct err *err);
 

@@ -27,6 +27,7 @@ struct import {
     size_t bytes;   /* of the batch */
     uint64_t total; /* of all */
     int64_t swept;
+    bool has_limits;
     struct v2_loader v2; /* judges those rows as a start would */
 };
 
@@ -109,6 +110,10 @@ static bool import_lease(void *arg, struct slice key, struct slice value)
     /* The index of another log would hide which leases the new one has granted since. */
     AUTO(buf_fini) struct buf row = {0};
     lease.granted = 0;
+    /* Without limits the feature level is not raised. A member that runs an older release would
+     * drop the owner, and would later disagree with the other members about it. */
+    if (!im->has_limits)
+        lease.owner = (struct slice){0};
     wire_encode(&wire_lease, &lease, &row);
     return add(im, TABLE_LEASE, key, arena_copy(&im->arena, buf_slice(&row)));
 }
@@ -211,6 +216,7 @@ static bool import_limits(void *arg, struct slice key, struct slice value)
         row.version > INT64_MAX)
         return damaged(im, "a row is not a valid limits document");
     AUTO(buf_fini) struct buf level = {0};
+    im->has_limits = true;
     level_row_encode(LEVEL_4, (struct level_mark){0}, &level);
     return add(im, TABLE_META, SLICE_LIT(META_LEVEL), arena_copy(&im->arena, buf_slice(&level))) &&
            add(im, TABLE_META, key, value);
@@ -224,13 +230,13 @@ static const struct {
 } buckets[] = {
     {"key", import_key, true},
     {"meta", import_meta, true},
+    {SNAPSHOT_LIMITS, import_limits, false}, /* before the leases */
     {"lease", import_lease, false},
     {"alarm", import_alarm, false},
     {"auth", import_auth, false},
     {"authUsers", import_user, false},
     {"authRoles", import_role, false},
     {SNAPSHOT_V2, import_v2, false},
-    {SNAPSHOT_LIMITS, import_limits, false},
 };
 
 static enum rc import_bucket(struct import *im, size_t which)

@@ -168,8 +168,9 @@ struct change {
     struct space added; /* upper bound of the growth of any set of keys */
     int64_t bytes;      /* net growth */
     int64_t keys;
-    /* Net growth without that of revision numbers and lease IDs. Rewriting a value with one of the
-     * same length must pass, although its revisions may need another byte. */
+    /* Net growth without that of revision numbers. Rewriting a value with one of the same length
+     * must pass, although its revisions may need another byte. A lease ID does count, because a
+     * user could otherwise trade it for a longer value again and again. */
     int64_t data_bytes;
 };
 

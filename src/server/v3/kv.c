@@ -213,7 +213,12 @@ static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
     uint64_t most = (uint64_t)puts * a->opt.request_bytes_max;
     if (!limits_bound_writes(&l))
         return 0;
-    return (size_t)(most < l.max[PB_LIMIT_KIND_BYTES] ? most : l.max[PB_LIMIT_KIND_BYTES]);
+    uint64_t stored = l.max[PB_LIMIT_KIND_BYTES];
+    if (stored < most) { /* the values may be older than the limit, or written by another user */
+        uint64_t used = limits_usage(a->state, who.user).bytes;
+        stored = used > stored ? used : stored;
+    }
+    return (size_t)(most < stored ? most : stored);
 }
 
 /*~ 3. A put: decode it, check what does not depend on earlier log entries, and propose it. The

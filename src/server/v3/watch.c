@@ -45,9 +45,9 @@ struct watch_stream {
 
 /* ---- What is sent ---- */
 
-static void respond(struct watch_stream *s, struct pb_watch_response *msg)
+static void respond_with(struct watch_stream *s, struct pb_response_header header,
+                         struct pb_watch_response *msg)
 {
-    struct pb_response_header header = api_header(s->api);
     struct buf body = {0};
     msg->header = &header;
     rpc_body_begin(&body);
@@ -56,13 +56,22 @@ static void respond(struct watch_stream *s, struct pb_watch_response *msg)
     rpc_send(s->call, &body);
 }
 
-/* A create that failed is answered as created and canceled at once. */
+static void respond(struct watch_stream *s, struct pb_watch_response *msg)
+{
+    respond_with(s, api_header(s->api), msg);
+}
+
+/* A create that failed is answered as created and canceled at once. Any token opens a stream, so
+ * with `tenants` only a user is shown the revision and the IDs in the header. */
 static void send_refusal(struct watch_stream *s, const char *reason)
 {
-    respond(s, &(struct pb_watch_response){.watch_id = NO_WATCH,
-                                           .created = true,
-                                           .canceled = true,
-                                           .cancel_reason = slice_str(reason)});
+    bool stranger = limits_has_tenants(s->api->state) &&
+                    !access_may(s->api, s->call, AUTH_LOGIN, (struct slice){0}, (struct slice){0});
+    respond_with(s, stranger ? (struct pb_response_header){0} : api_header(s->api),
+                 &(struct pb_watch_response){.watch_id = NO_WATCH,
+                                             .created = true,
+                                             .canceled = true,
+                                             .cancel_reason = slice_str(reason)});
 }
 
 /* All of a WatchResponse but its events. */

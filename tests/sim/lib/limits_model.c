@@ -104,12 +104,12 @@ static uint64_t enforced(const struct limits_model *l, const struct auth_model *
 
 /* ---- Usage ---- */
 
-/* The size of a pair in a range response, with the revisions and lease of v. */
+/* The size of a pair in a range response, with the revisions of v. */
 static uint64_t size_of(const struct model_key *k, const struct model_version *v,
-                        const struct buf *value)
+                        const struct model_version *data)
 {
-    struct pb_key_value pair = {buf_slice(&k->name), v->create,        v->main,
-                                v->version,          buf_slice(value), v->lease};
+    struct pb_key_value pair = {buf_slice(&k->name),     v->create,  v->main, v->version,
+                                buf_slice(&data->value), data->lease};
     return wire_encoded_len(&wire_range_response,
                             &(struct pb_range_response){.kvs = &pair, .kvs_n = 1});
 }
@@ -117,7 +117,7 @@ static uint64_t size_of(const struct model_key *k, const struct model_version *v
 struct weight {
     uint64_t bytes;
     uint64_t keys;
-    uint64_t data_bytes; /* as if each key still had the revisions and lease that it had at `old` */
+    uint64_t data_bytes; /* as if each key still had the revisions that it had at `old` */
 };
 
 static struct weight weigh(const struct auth_model *p, const struct model *m, size_t user,
@@ -130,8 +130,8 @@ static struct weight weigh(const struct auth_model *p, const struct model *m, si
         if (!v || !rights_may_write(p, user, buf_slice(&k->name)))
             continue;
         w.keys++;
-        w.bytes += size_of(k, v, &v->value);
-        w.data_bytes += size_of(k, was ? was : v, &v->value);
+        w.bytes += size_of(k, v, v);
+        w.data_bytes += size_of(k, was ? was : v, v);
     }
     return w;
 }
