@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"testing"
 	"time"
 
@@ -47,6 +48,8 @@ var (
 	scheme = runtime.NewScheme()
 	codec  = apitesting.TestCodec(serializer.NewCodecFactory(scheme), examplev1.SchemeGroupVersion)
 	pods   = schema.GroupResource{Resource: "pods"}
+	// If tenant is not empty, it is the user, the password and the --etcd-prefix of the store.
+	tenant = os.Getenv("TENANT")
 )
 
 func init() {
@@ -76,6 +79,7 @@ type setting struct {
 func newSetting(t *testing.T) *setting {
 	client, err := kubernetes.New(clientv3.Config{
 		Endpoints: []string{os.Getenv("ENDPOINT")}, DialTimeout: 20 * time.Second, Logger: zap.NewNop(),
+		Username: tenant, Password: tenant,
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { client.Close() })
@@ -90,7 +94,7 @@ func newSetting(t *testing.T) *setting {
 	t.Cleanup(compactor.Stop)
 	versioner := storage.APIObjectVersioner{}
 	s.transformer = &changeable{storagetesting.NewPrefixTransformer([]byte(valuePrefix), false)}
-	store, err := etcd3.New(client, compactor, codec, newPod, newPodList, "", keyPrefix, pods,
+	store, err := etcd3.New(client, compactor, codec, newPod, newPodList, tenant, keyPrefix, pods,
 		s.transformer, etcd3.NewDefaultLeaseManagerConfig(), etcd3.NewDefaultDecoder(codec, versioner), versioner)
 	require.NoError(t, err)
 	t.Cleanup(store.Close)
@@ -137,7 +141,7 @@ func (s *setting) UpdatePrefixTransformer(change storagetesting.PrefixTransforme
 
 // stored checks what a create left on the server.
 func (s *setting) stored(ctx context.Context, t *testing.T, key string) {
-	found, err := s.client.KV.Get(ctx, key)
+	found, err := s.client.KV.Get(ctx, path.Join("/", tenant, key))
 	require.NoError(t, err)
 	require.Len(t, found.Kvs, 1)
 	object, err := runtime.Decode(codec, found.Kvs[0].Value[len(valuePrefix):])
