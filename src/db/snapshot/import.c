@@ -148,6 +148,23 @@ static bool import_user(void *arg, struct slice key, struct slice value)
     return import_named(im, TABLE_AUTH_USER, key, value, user.name);
 }
 
+/* etcd 3.4 stores a permission with an empty key, but orders that key after all others, so the
+ * permission allows nothing. moat orders it first, and would allow every key below range_end. The
+ * check itself cannot change, because members of all releases must authorize entries alike. */
+static struct slice without_empty_keys(struct import *im, struct pb_role role, struct slice value)
+{
+    AUTO(buf_fini) struct buf row = {0};
+    size_t n = role.key_permission_n;
+    role.key_permission_n = 0;
+    for (size_t i = 0; i < n; i++)
+        if (role.key_permission[i].key.n > 0)
+            role.key_permission[role.key_permission_n++] = role.key_permission[i];
+    if (role.key_permission_n == n)
+        return value;
+    wire_encode(&wire_role, &role, &row);
+    return arena_copy(&im->arena, buf_slice(&row));
+}
+
 static bool import_role(void *arg, struct slice key, struct slice value)
 {
     struct import *im = arg;
@@ -155,7 +172,7 @@ static bool import_role(void *arg, struct slice key, struct slice value)
     if (wire_decode(&wire_role, value, &im->arena, &role) != RC_OK)
         return damaged(im, "a value is not a valid Role");
     im->result.roles++;
-    return import_named(im, TABLE_AUTH_ROLE, key, value, role.name);
+    return import_named(im, TABLE_AUTH_ROLE, key, without_empty_keys(im, role, value), role.name);
 }
 
 static bool import_auth(void *arg, struct slice key, struct slice value)
