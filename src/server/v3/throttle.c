@@ -10,6 +10,7 @@
 #define PAUSE_NS_MAX ((uint64_t)THROTTLE_PAUSE_MS_MAX * NS_PER_MS)
 /* The cost of a response may delay the user's next read, but must not cause its refusal. */
 #define RESPONSE_DELAY_NS (DELAY_NS / 10 * 9)
+#define AUTH_SERVICE "/etcdserverpb.Auth/"
 #define PASSED            LANE_COUNT
 
 enum ticket_state {
@@ -438,13 +439,22 @@ static bool settle(struct ticket *k, const struct request_cost *cost)
 }
 
 /* The internal calls of a lock or an election are covered by the client's request. */
+/* Limits on a root user are for its keys. They must not stop `moat access apply`, which makes many
+ * requests about users and roles, and is the command that repairs a wrong limit. */
+static bool is_administration(struct throttle *t, struct rpc_call *call)
+{
+    return t->by_user &&
+           strncmp(call->method->spec->path, AUTH_SERVICE, strlen(AUTH_SERVICE)) == 0 &&
+           access_may(t->api, call, AUTH_ROOT, (struct slice){0}, (struct slice){0});
+}
+
 static bool holds(struct rpc_gate *gate, struct rpc_call *call, struct slice message)
 {
     struct throttle *t = CONTAINER_OF(gate, struct throttle, gate);
     if (!owner_of(t, call) || call->gated.internal)
         return false;
     const struct request_cost cost =
-        request_cost_of(call->method->spec, message, state_kv(t->users.state));
+        is_administration(t, call) ? (struct request_cost){.exempt = true} : request_cost_of(call->method->spec, message, state_kv(t->users.state));
     struct ticket *k = call->gated.ticket;
     if (k && k->state != TICKET_REFUSED)
         return settle(k, &cost);
