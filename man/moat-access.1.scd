@@ -8,7 +8,7 @@ moat-access - test, apply and query one file of users and rights
 
 *moat access test* _FILE_
 
-*moat access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*]
+*moat access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
 
 *moat access apply* _FILE_ [*--prune*] [*--raise-level*] [*--strict*]
 
@@ -58,7 +58,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	_line_, _test_ (_can_, _cannot_, _only_ or _fits_) and _message_. Where they apply, it also has _user_, _question_,
 	the counterexample as _key_ or _address_, and _allowed\_by_ (_line_, _rule_).
 
-*access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*]
+*access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
 	Show how each user's effective rights would change. Nothing is changed. A line starts with + if somebody can do more
 	afterwards, and otherwise with -. So a higher or removed limit is a gain, and so is turning *tenants* or *audit* off.
 
@@ -69,10 +69,11 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 	*plan* also says if authentication is disabled, and why *apply* would refuse the file. It warns if an *only* test fails for a
 	user that stays without being in the file. On moat, it warns if the limits do not fit the member's quota and retention, or if
-	the member does not compact.
+	the member does not compact. With *--strict*, *plan* exits with status 1 if *apply --strict* would refuse the file.
 
 	*--against* compares _FILE_ with an older file, and contacts no server. It then also compares SSH keys and addresses.
 	Any change of the *hub* section counts as a gain. *--no-gain* makes any gain exit with status 1.
+	Key files are found relative to each access file. To notice a replaced key file, keep _OLD_ with its own key files in another directory.
 
 	The JSON object has _file_, _auth\_enabled_, the counts _gains_ and _losses_, and the lists _changes_, _notes_, _warnings_ and
 	_refusals_. Each change has _change_ (+ or -), _right_, _what_ and _needs\_prune_. Where they apply, it also has _user_, _note_
@@ -83,13 +84,14 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 	*--prune* deletes the users that are not in the file. *--raise-level* allows *apply* to raise the cluster's feature level to 4,
 	which *limits*, *tenants* and *audit* need; moat 0.2 cannot run the cluster afterwards. etcd cannot enforce these settings
-	or *may*, except *root*. *apply* names such lines and applies the rest, or with *--strict* refuses the file.
+	or *may*, except *root*. *apply* names such lines and applies the rest, or with *--strict* refuses the file. *--strict* also
+	refuses the file if an *only* test fails for a user that stays without being in the file.
 
 	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_ and the list of lines _error_.
 
 *access export*
 	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no change for that file.
-	The file has no passwords and no roles, and omits the users of open invitations. There is no JSON form.
+	The file has no passwords and no roles. Temporary users and the users of open invitations get only a comment. There is no JSON form.
 
 *access who-can* _QUESTION_ [_FILE_]
 	List each user that has the right, or a part of it, with that part and the rules that allow it. _QUESTION_ is
@@ -127,6 +129,11 @@ all rights that both the old state and the file give, and no right that neither 
 
 *Refusals.* Before the first step, *apply* refuses a file that would take the role root from its caller, from the user root or from
 moat-ca. If the caller's name is unknown, as with a simple token in *--auth-jwt-token*, no user may lose that role.
+*apply* also refuses to lower its caller's limit on *connections*. It refuses a file without users if that file would delete a user, or
+loosen *limits*, *tenants* or *audit*.
+
+*Omitted settings.* The file replaces the cluster's *limits*, *tenants* and *audit*, and the limits and *audit* of each user that it lists.
+A setting that the file omits is turned off, also without *--prune*. *apply* then ends with a warning.
 
 *Other administrators.* *apply* stops with status 1 if another client changes users, roles or limits. On etcd 3.4, which reports no
 auth revision, *apply* compares all users and roles whenever the Raft log has entries from other clients. It cannot notice a changed
@@ -142,13 +149,16 @@ after *moat ctl user passwd*.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), it also keeps moat-ca, _MEMBER_-admin for each
 current member, and the users of open invitations. A user that can read its renewed certificate in the key /\_moat/cert/_NAME_ keeps that
-right, even if the file does not give it.
+right, even if the file does not give it. The file's tests count neither this right nor the kept users that the file does not list.
+*plan* and *apply* name each kept user that has the right of an *only* test. List those users in the file to include them in the tests.
 
 *Disabled authentication.* *apply* enables authentication as its last step if its caller will have the role root. It creates the user
 root if necessary. The caller must be root or a root user of the file, and must use one of these:
 
 - *--user*. The supplied password becomes that user's password, because no server checks passwords while authentication is disabled.
 - A certificate, on a server with *--client-cert-auth*. If the server then ignores the certificate's name, *apply* disables authentication again.
+  For that, it creates a temporary root user whose password is derived from the certificate's private key. If *apply* is killed at that
+  moment, the next *apply* with the same key disables authentication, and deletes the user.
 
 Otherwise *apply* writes the users, prints the command that enables authentication, and exits with status 1.
 

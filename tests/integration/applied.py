@@ -1,6 +1,7 @@
 """Servers for `moat access plan`, `apply` and `export`, and an independent view of their users."""
 
 import contextlib
+import http.client
 import os
 import re
 import subprocess
@@ -17,6 +18,8 @@ from test_upgrade import PREVIOUS
 AUTH = "/etcdserverpb.Auth/"
 READ, WRITE, READ_WRITE = 0, 1, 2
 ROOT = ["--user", "root:pw"]
+# No test here crashes a server, and etcd writes every query about users to its log.
+QUICK = ["--bcrypt-cost", "4", "--unsafe-no-fsync", "--heartbeat-interval", "40", "--election-timeout", "200"]
 CHANGES = tuple(
     AUTH + name
     for name in ("UserAdd", "UserDelete", "UserGrantRole", "UserRevokeRole", "RoleAdd", "RoleDelete",
@@ -35,14 +38,22 @@ class Store(Server):
 
     def __init__(self, scratch, kind, *flags):
         name = f"{len(scratch.servers)}-{kind}"
-        super().__init__(scratch, "--bcrypt-cost", "4", *flags, data=name, log=name + ".log")
+        super().__init__(scratch, *QUICK, *flags, data=name, log=name + ".log")
         self.kind = kind
         self.token = None
         scratch.servers.append(self)
         self.start()
         self.rpc = Client(self.address)
         if not self.secure:
-            wait_for(lambda: run(["curl", "-sfm5", self.url + "/health"])[0] == 0, 30, "a healthy server")
+            wait_for(self.is_healthy, 30, "a healthy server")
+
+    def is_healthy(self):
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=5)) as connection:
+            try:
+                connection.request("GET", "/health")
+                return connection.getresponse().status == 200
+            except (OSError, http.client.HTTPException):
+                return False
 
     def command(self):
         if self.kind.startswith("etcd"):
@@ -135,15 +146,25 @@ def changes(printed):
 
 
 class Relay(grpc.GenericRpcHandler):
-    """Forwards calls to a store, and calls `after(path)` before it returns the reply to a change."""
+    """Forwards calls to a store, and calls `after(path)` before it returns the reply to a change.
 
-    def __init__(self, store, after):
+    With `certificates`, it demands a client certificate, whose name the store never learns.
+    """
+
+    def __init__(self, store, after, certificates=None):
         self.store = store
         self.after = after
         self.paths = []
         self.url = f"127.0.0.1:{free_port()}"
         self.server = grpc.server(ThreadPoolExecutor(4), handlers=[self])
-        check(self.server.add_insecure_port(self.url), "the relay has no port")
+        if not certificates:
+            check(self.server.add_insecure_port(self.url), "the relay has no port")
+            return
+        names = ("server.key", "server.pem", "ca.pem")
+        key, own, ca = (Path(certificates.file(name)).read_bytes() for name in names)
+        credentials = grpc.ssl_server_credentials([(key, own)], ca, require_client_auth=True)
+        check(self.server.add_secure_port(self.url, credentials), "the relay has no port")
+        self.url = "https://" + self.url
 
     def __enter__(self):
         self.server.start()

@@ -2,15 +2,17 @@
 
 import itertools
 import json
+import os
 import subprocess
 
 import limits
-from applied import CHANGES, READ, READ_WRITE, ROOT, WRITE, Relay, Store, access, changes, kinds, typed, write
+from applied import (AUTH, CHANGES, READ, READ_WRITE, ROOT, WRITE, Relay, Store, access, changes, kinds,
+                     typed, write)
 from certificates import Certificates
 from cluster import Cluster
-from harness import MOAT, check, has, plain_environment, run, same, terminal_or_leave_out, test
+from harness import MOAT, PEERS, check, has, peer, plain_environment, run, same, terminal_or_leave_out, test
 from invited import Local
-from test_upgrade import Installed, install, level, wait_until_connected
+from test_upgrade import PREVIOUS, Installed, install, level, wait_until_connected
 
 KEYS = [b"/a", b"/a/1", b"/b/1", b"/jobs/1", b"/old/1", b"/team/1", b"/team/x/1", b"/z"]
 ROLES = {
@@ -55,11 +57,11 @@ def wanted_rights():
     return found
 
 
-def apply_one_step(store, path):
-    """Kill apply when the server has made one change. Return False if apply had nothing to do."""
+def apply_until(store, is_last, *words, certificates=None):
+    """Kill apply after a change for which `is_last(path)` is true. Return False if apply has finished."""
     running = []
-    with Relay(store, lambda _: running[0].kill()) as relay:
-        command = [MOAT, "access", "apply", path, "--prune", "--endpoints", relay.url, *ROOT]
+    with Relay(store, lambda path: is_last(path) and running[0].kill(), certificates) as relay:
+        command = [MOAT, "access", "apply", *words, "--endpoints", relay.url, "--command-timeout", "60s"]
         with subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=plain_environment()
         ) as process:
@@ -69,20 +71,31 @@ def apply_one_step(store, path):
     return process.returncode != 0
 
 
-@test("apply that is killed after each step never gives more or less than both states, and finishes")
+def rights_after_each_step(store, path, interval):
+    """Kill apply at this interval of steps and run it again, until it finishes."""
+    states = []
+
+    def record(_):
+        states.append(store.rights(KEYS))
+        return len(states) % interval == 0
+
+    while apply_until(store, record, path, "--prune", *ROOT):
+        check(len(states) < 100, store.kind, "never finishes")
+    return states
+
+
+@test("after each step, apply has given no more and no less than both states, and it finishes if killed")
 def interrupted(scratch):
     path, new = write(scratch, FILE), wanted_rights()
     for kind in kinds():
         store = Store(scratch, kind).build(ROLES, USERS)
         old = store.rights(KEYS)
-        steps = 0
-        while apply_one_step(store, path):
-            steps += 1
-            now = store.rights(KEYS)
-            same(now - old - new, set(), f"{kind}, step {steps}: rights that neither state gives")
-            same((old & new) - now, set(), f"{kind}, step {steps}: lost rights that both states give")
-            check(steps < 100, kind, "never finishes")
-        check(steps > 15, kind, "took only", steps, "steps")
+        # The next run plans alike for every server, so one server is enough for a kill after each step.
+        states = rights_after_each_step(store, path, 1 if kind == "moat" else 7)
+        for step, now in enumerate(states, 1):
+            same(now - old - new, set(), f"{kind}, step {step}: rights that neither state gives")
+            same((old & new) - now, set(), f"{kind}, step {step}: lost rights that both states give")
+        check(len(states) > 15, kind, "took only", len(states), "steps")
         same(store.rights(KEYS), new, kind)
         same([role for role in store.tables()[1] if "apply" in role or "gone" in role], [], kind)
         store.kill()
@@ -111,7 +124,8 @@ def whole(scratch):
         same(refused[0], "PERMISSION_DENIED", kind)
 
         with Relay(store, lambda _: None) as relay:
-            has(access("apply", path, "--endpoints", relay.url, *ROOT), "No changes.")
+            printed = access("apply", path, "--endpoints", relay.url, *ROOT)
+        has(printed, "No changes to the users in the file.")
         same([called for called in relay.paths if called in CHANGES], [], kind)
         store.kill()
 
@@ -194,7 +208,9 @@ def enable_by_certificate(scratch):
     for kind in ("moat", "etcd-3.4"):
         for flags in (certificates.pair(), trusting):
             store = Store(scratch, kind, *flags)
-            has(store.access("apply", path, *own, status=1), "still disabled", "--client-cert-auth")
+            printed = store.access("apply", path, *own, status=1)
+            has(printed, "still disabled", "--client-cert-auth")
+            check("auth enable" not in printed, "nobody knows the password of a new root:\n", printed)
             exported = store.access("export", *own)
             has(exported, "authentication is disabled")
             store.kill()
@@ -205,6 +221,82 @@ def enable_by_certificate(scratch):
         demoting = write(scratch, "users: {client: {read: '*'}}", "demoting.yaml")
         has(store.access("apply", demoting, *own, status=1), "lock you out")
         store.kill()
+
+
+def is_enable(path):
+    return path == AUTH + "AuthEnable"
+
+
+@test("apply that was killed after it locked out its certificate recovers when it runs again")
+def killed_while_enabling(scratch):
+    certificates = Certificates(scratch)
+    own = certificates.own()
+    path = write(scratch, "users: {client: {may: [root]}}")
+    for kind in ("moat", "etcd-3.4"):
+        store = Store(scratch, kind)
+        check(apply_until(store, is_enable, path, *own, certificates=certificates), kind)
+        with Relay(store, lambda _: None, certificates) as relay:
+            words = [path, "--endpoints", relay.url]
+            has(access("plan", *words, *own, status=2), "role root")
+            has(access("apply", *words, *certificates.own(name="elsewhere"), status=2), "role root")
+            store.rpc.refused(store.call, "UserList")
+            has(access("apply", *words, *own, status=1), "is now disabled again", "--client-cert-auth")
+        same(store.call("UserList").names, ["client", "root"], kind)
+        store.kill()
+
+
+@test("a temporary user that an interrupted apply has left is reported and deleted, and its name is reserved")
+def leftover(scratch):
+    store = Store(scratch, "moat").build({}, {"moat-apply-7": ["root"]})
+    exported = store.access("export", *ROOT)
+    has(exported, "# The cluster also has the temporary user moat-apply-7 (may: root)")
+    reserved = write(scratch, "users: {moat-apply-8: {}}")
+    has(store.access("apply", reserved, *ROOT, status=1), "access.yaml:1: the name moat-apply-8 is reserved")
+    printed = store.access("apply", write(scratch, exported), *ROOT)
+    same(changes(printed), ["- moat-apply-7 may root (not in the file; the user is deleted)"])
+    same(list(store.tables()[0]), ["root"])
+
+
+@test("a file without users deletes no user and loosens no limit")
+def no_users(scratch):
+    store = Store(scratch, "moat")
+    store.call("UserAdd", name="ann", password="pw")
+    path = write(scratch, "users: {}")
+    has(store.access("apply", path, "--prune", *ROOT, status=1), "--prune would delete all of them")
+    store.build({}, {})
+    for settings in ({"tenants": True}, {"audit": True}, {"default": {"keys": 5}}):
+        limits.set_limits(store.call, **settings)
+        before = store.call(limits.GET).document
+        has(store.access("apply", path, *ROOT, status=1), "lists no users, and would loosen")
+        same(store.call(limits.GET).document, before)
+    same(list(store.tables()[0]), ["ann", "root"])
+
+
+@test("--prune and export take a user for an invitation only if it has just that invitation's keys")
+def false_invitations(scratch):
+    roles = {"own": [(READ_WRITE, b"/_moat/invite/a/", b"/_moat/invite/a0")],
+             "all": [(READ_WRITE, b"/_moat/invite/", b"/_moat/invite/\xff")]}
+    users = {"moat-ca": ["root"], "invite-a": ["own"], "invite-b": ["own"], "invite-c": ["all"],
+             "invite-d": ["root"], "gone-admin": ["root"]}
+    store = Store(scratch, "moat").build(roles, users)
+    has(store.access("export", *ROOT), "1 user for open invitations", "invite-b:", "invite-c:", "invite-d:")
+    printed = store.access("apply", write(scratch, "users: {root: {may: [root]}}"), "--prune", *ROOT)
+    has(printed, "invite-a is not in the file, but is always kept")
+    same(list(store.tables()[0]), ["invite-a", "moat-ca", "root"])
+
+
+@test("limits on a root user do not stop apply, and apply does not limit its caller's connections")
+def limited_caller(scratch):
+    store = Store(scratch, "moat").build({}, {"boss": ["root"]})
+    path = write(scratch, "users: {root: {may: [root], limits: {connections: 1}}}")
+    has(store.access("apply", path, *ROOT, status=1), "access.yaml:1: the limit `connections` for root could")
+    store.access("apply", path, "--user", "boss:pw")
+    store.access("apply", write(scratch, "users: {root: {may: [root]}}"), "--user", "boss:pw")
+    lines = "".join(f"  u{i}: {{read: [/a, /b]}}\n" for i in range(41))
+    path = write(scratch, "users:\n  root: {may: [root], limits: {reads: 5/s, writes: 1/s}}\n" + lines)
+    has(store.access("apply", path, *ROOT), "Applied in 206 steps")  # some go in groups
+    store.access("apply", write(scratch, "users: {root: {may: [root]}}"), *ROOT)
+    same(store.call(limits.GET).version, 0)
 
 
 LIMITED = """\
@@ -264,9 +356,10 @@ def limit_changes(scratch):
     path = write(scratch, "users: {ann: {write: ['/a/*'], may: [compact]}}")
     with Relay(store, lambda _: limits.set_limits(store.call, audit=True)) as relay:
         printed = access("apply", path, "--prune", "--endpoints", relay.url, *ROOT, status=1)
-    has(printed, "another client changed the limits")
+    has(printed, "another client changed the limits", "apply has turned off 4 settings")
     for line in ("+ (all users) tenants true -> false", "+ ann limit bytes 10M -> unlimited",
-                 "+ (all users) limit writes 50/s -> unlimited (the default)", "+ ann audit true -> false"):
+                 "+ (all users) limit writes 50/s -> unlimited (limits.default; root users are exempt)",
+                 "+ ann audit true -> false"):
         check(line in changes(printed), line, "is not in:\n", printed)
     report = json.loads(store.access("apply", path, "-w", "json", *ROOT))
     same((report["applied"], report["steps"], report["changes"][0]["right"]), (True, 1, "audit"))
@@ -313,15 +406,42 @@ def exports(scratch):
         copy.kill()
 
 
-@test("export gives no right for a permission with an empty key that was restored from etcd 3.4")
+def restore(scratch, source, kind):
+    """Start a server of this kind from a snapshot of another."""
+    file, data = scratch.sub(kind + ".db"), scratch.sub(kind + "-restored")
+    same(run([MOAT, "ctl", "--endpoints", source.url, *ROOT, "snapshot", "save", file])[0], 0)
+    tool = {"moat": [MOAT, "ctl"], "moat-0.2": [PREVIOUS, "ctl"], "etcd-3.4": [peer("etcd-3.4/etcdctl")],
+            "etcd-3.7": [os.path.join(PEERS, "etcd-3.7/etcdutl")]}[kind]
+    status, _, err = run([*tool, "snapshot", "restore", file, "--data-dir", data])
+    same(status, 0, err.decode())
+    return Store(scratch, kind, "--data-dir", data)
+
+
+@test("a permission with an empty key, which allows nothing on etcd 3.4, allows nothing after a restore")
 def empty_key(scratch):
-    old = Store(scratch, "etcd-3.4").build({"r": [(READ, b"", b"\0")]}, {"void": ["r"]})
-    for words in (["--endpoints", old.url, *ROOT, "snapshot", "save", scratch.sub("db")],
-                  ["snapshot", "restore", scratch.sub("db"), "--data-dir", scratch.sub("restored")]):
-        same(run([MOAT, "ctl", *words])[0], 0, words)
-    store = Store(scratch, "moat", "--data-dir", scratch.sub("restored"))
-    store.rpc.refused(store.call, "/etcdserverpb.KV/Range", store.login("void"), key=b"z")
-    has(store.access("export", *ROOT), "void: {}")
+    void = [(READ, b"", b"\0"), (READ_WRITE, b"", b"zz"), (READ, b"", b"")]
+    old = Store(scratch, "etcd-3.4").build({"r": [*void, (READ, b"/a", b"")]}, {"ann": ["r"]})
+    new = restore(scratch, old, "moat")
+    for store in (old, new):
+        token = store.login("ann")
+        store.call("/etcdserverpb.KV/Range", token, key=b"/a")
+        for method in ("Range", "Put"):
+            refused = store.rpc.refused(store.call, "/etcdserverpb.KV/" + method, token, key=b"z")
+            same(refused[0], "PERMISSION_DENIED", store.kind)
+    same(new.access("export", *ROOT), old.access("export", *ROOT))
+
+
+@test("a user that apply has created has no usable password, also after a restore into another server")
+def unset_password(scratch):
+    store = Store(scratch, "moat")
+    store.access("apply", write(scratch, "users: {new: {read: /a}}"), *ROOT)
+    store.token = store.login()
+    store.call("UserAdd", name="raw", password="pw", hashed_password="moat:unset")
+    for server in (store, *(restore(scratch, store, kind) for kind in kinds() if kind != "moat")):
+        for user, password in itertools.product(("new", "raw"), ("", "pw", "moat:unset")):
+            has(server.rpc.refused(server.login, user, password)[1], "authentication failed")
+        server.call("UserChangePassword", server.login(), name="new", password="pw")
+        server.login("new")
 
 
 @test("a user name that is not UTF-8 is exported and changed on etcd 3.4, and refused by newer servers")
@@ -370,7 +490,7 @@ def enrolled(scratch):
     local.enrol("--user ops --root", "--dir ~/ops")
     token = local.invite("--user late --read /late")
     exported = local.sh("moat access export | tee all.yaml")
-    check("invite-" not in exported, exported)
+    check("invite-" not in exported and "/_moat/cert/wide" not in exported, exported)
     has(local.sh("moat access test all.yaml && moat access plan all.yaml --prune"), "No changes.")
 
     local.sh("echo 'users: {app: {read: /app/*}, wide: {read: /w}, ops: {read: /o}}' >narrow.yaml")

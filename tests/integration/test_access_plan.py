@@ -29,6 +29,22 @@ def differences(scratch):
     same((loss["needs_prune"], loss["ranges"]), (True, [{"key": "L2pvYnMv", "range_end": "L2pvYnMw"}]))
 
 
+@test("a test that fails for an unlisted user has a counterexample, and fails plan and apply with --strict")
+def unlisted(scratch):
+    store = Store(scratch, "moat").build({"jobs": [(READ_WRITE, b"/jobs/nightly", b"")]},
+                                         {"old": ["jobs"], "moat-ca": ["root"]})
+    path = write(scratch, "users: {root: {may: [root]}}\ntests: [{only: [root], can: 'write /jobs/*'}]\n")
+    failure = ("access.yaml:2: this test does not hold", "/jobs/nightly is allowed by the role jobs",
+               "delete the user with --prune")
+    for command in ("plan", "apply"):
+        has(store.access(command, path, *ROOT), *failure, "access.yaml:2: moat-ca also has this right",
+            "No changes to the users in the file. --prune would delete 1 other user.")
+        has(store.access(command, path, "--strict", *ROOT, status=1), *failure)
+    has(store.access("apply", path, "--prune", "--dry-run", *ROOT, status=2), "moat access plan")
+    for command in ("plan", "apply"):
+        has(store.access(command, path, "--strict", "--prune", *ROOT), "- old ")
+
+
 @test("plan --against compares rights, not their spelling, and counts every loosening as a gain")
 def against(scratch):
     for old, new, wanted in (
@@ -38,7 +54,7 @@ def against(scratch):
         ("{read: /a}", "{may: [root]}", ["+ u may root"]),
         ("{may: [root]}", "{may: [snapshot]}", ["- u may root"]),
         ("{}", "{may: [snapshot]}", ["+ u may snapshot (a snapshot contains every key)"]),
-        ("{}", "{}, v: {}", ["+ v user without rights"]),
+        ("{}", "{}, v: {}", ["+ v user without key rights"]),
         ("{}, v: {read: /a}", "{}", ["- v read /a (not in the file; removed with --prune)"]),
         ("{limits: {keys: 5}}", "{limits: {keys: 4}}", ["- u limit keys 5 -> 4"]),
         ("{limits: {keys: 5}}", "{}", ["+ u limit keys 5 -> unlimited"]),
@@ -50,6 +66,7 @@ def against(scratch):
         same(changes(printed), wanted, f"{old} -> {new}")
     printed = compare(scratch, "users: {u: {}}\ntenants: true", "users: {u: {}}\naudit: true")
     same(changes(printed), ["+ (all users) tenants true -> false", "- (all users) audit false -> true"])
+    has(printed, "+ means looser, and - means stricter")
     has(compare(scratch, "users: {u: {raed: /a}}", "users: {u: {}}", status=2), "old.yaml:1")
     has(access("plan", scratch.sub("access.yaml"), "--against", "", status=2), "--against is empty")
 

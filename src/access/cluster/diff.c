@@ -66,6 +66,8 @@ static void add_switch(struct access_diff *d, struct slice user, const char *nam
     if (before != after)
         access_diff_add(d,
                         (struct access_change){.gain = before,
+                                               .setting = true,
+                                               .lifted = before,
                                                .user = user,
                                                .right = name,
                                                .what = before ? "true -> false" : "false -> true"});
@@ -83,11 +85,14 @@ static void add_limit(struct access_diff *d, struct slice user, enum access_limi
     access_write_limit(&text, limit, before);
     buf_append_str(&text, " -> ");
     access_write_limit(&text, limit, after);
-    access_diff_add(d, (struct access_change){.gain = after > before,
-                                              .user = user,
-                                              .right = "limit",
-                                              .what = arena_string(d->arena, buf_slice(&text)),
-                                              .note = user.n ? NULL : "the default"});
+    access_diff_add(
+        d, (struct access_change){.gain = after > before,
+                                  .setting = true,
+                                  .lifted = after == ACCESS_UNLIMITED,
+                                  .user = user,
+                                  .right = "limit",
+                                  .what = arena_string(d->arena, buf_slice(&text)),
+                                  .note = user.n ? NULL : "limits.default; root users are exempt"});
 }
 
 static void add_settings(struct access_diff *d, const struct access_model *before,
@@ -130,7 +135,7 @@ static void add_whole_user(struct access_diff *d, struct access_change like,
     like.user = u->name;
     add_surplus(d, like, u, &nobody);
     like.right = "user";
-    like.what = "without rights";
+    like.what = "without key rights";
     if (d->n == n)
         access_diff_add(d, like);
 }
@@ -188,7 +193,9 @@ void access_diff_text(const struct access_diff *d, struct buf *out)
     int user_width = 0;
     int right_width = (int)strlen("write");
     int what_width = 0;
+    bool settings = false;
     for (size_t i = 0; i < d->n; i++) {
+        settings = settings || d->v[i].setting;
         user_width = widen(user_width, user_text(d, &d->v[i]));
         right_width = widen(right_width, d->v[i].right);
         what_width = widen(what_width, d->v[i].what);
@@ -201,6 +208,8 @@ void access_diff_text(const struct access_diff *d, struct buf *out)
             buf_printf(out, "  (%s)", c->note);
         buf_append_u8(out, '\n');
     }
+    if (settings)
+        buf_append_str(out, "For limits and switches, + means looser, and - means stricter.\n");
 }
 
 static void put_ranges(struct json_writer *w, struct key_set keys)

@@ -18,6 +18,8 @@ struct access_change {
     const char *what;  /* such as the keys, or the old and the new value */
     const char *note;  /* may be NULL */
     struct key_set keys;
+    bool setting;  /* a limit or a switch, not a right */
+    bool lifted;   /* a limit is removed, or a switch is turned off */
     bool withheld; /* the change is made only with --prune */
 };
 

@@ -6,7 +6,8 @@
 #include "core/base/buf.h"
 
 /* Append a file that gives each user exactly its effective rights. The users of open invitations
- * are left out, because applying the file later would create them again. */
+ * and temporary users get only a comment, because applying the file later would create them again.
+ */
 void access_export(const struct access_cluster *c, struct buf *out);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "access/cluster/limits.h"
 #include "access/rights/key_text.h"
+#include "access/rights/proof.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/env/env.h"
@@ -53,6 +54,30 @@ static void refuse_demotion(const struct access_review *r, struct slice name, co
                       "--prune would delete the user %s, %s. Add the user to %s, with `may: "
                       "[root]`.",
                       word, why, r->file->path);
+}
+
+static uint64_t connections_of(const struct access_model *m, const struct access_user *u)
+{
+    const struct access_limits limits = u ? access_user_limits(m, u) : (struct access_limits){0};
+    uint64_t most = limits.value[ACCESS_LIMIT_CONNECTIONS];
+    return limits.enforce == ACCESS_ON && most > 0 ? most : ACCESS_UNLIMITED;
+}
+
+void access_review_connections(const struct access_review *r, struct slice caller,
+                               struct access_remarks *out)
+{
+    const struct access_model *before = &r->target->before;
+    const struct access_model *file = &r->file->model;
+    for (size_t i = 0; i < file->users_n && r->cluster->server != ACCESS_SERVER_ETCD; i++) {
+        const struct access_user *u = &file->users[i];
+        if (u->may[ACCESS_MAY_ROOT] && (caller.n == 0 || slice_eq(u->name, caller)) &&
+            connections_of(file, u) < connections_of(before, access_model_find(before, u->name)))
+            access_remark(out,
+                          "%s:%u: the limit `connections` for %s could lock you out, because other "
+                          "clients of that user can use all of them. Remove the limit, or run "
+                          "apply as another root user.",
+                          r->file->path, u->limits.line, key_text_word_str(r->arena, u->name));
+    }
 }
 
 void access_review_lockout(const struct access_review *r, struct slice caller,
@@ -120,39 +145,70 @@ void access_review_names(const struct access_review *r, struct access_remarks *o
 {
     const struct access_model *m = &r->file->model;
     bool any_bytes = r->cluster->auth_revision == 0; /* etcd 3.4 */
-    for (size_t i = 0; i < m->users_n && !any_bytes; i++)
-        if (!utf8_valid(m->users[i].name))
-            access_remark(
-                out, "%s:%u: the server refuses the name %s, because it is not valid UTF-8",
-                r->file->path, m->users[i].line, key_text_word_str(r->arena, m->users[i].name));
+    for (size_t i = 0; i < m->users_n; i++) {
+        const struct access_user *u = &m->users[i];
+        if (!any_bytes && !utf8_valid(u->name))
+            access_remark(out,
+                          "%s:%u: the server refuses the name %s, because it is not valid UTF-8",
+                          r->file->path, u->line, key_text_word_str(r->arena, u->name));
+        if (access_is_temporary(u->name))
+            access_remark(out,
+                          "%s:%u: the name %s is reserved for the temporary users of apply. Choose "
+                          "another name.",
+                          r->file->path, u->line, key_text_word_str(r->arena, u->name));
+    }
 }
 
 /* ---- Users that the tests have not seen ---- */
 
-static const struct access_test *find_broken_test(const struct access_review *r,
-                                                  const struct access_user *u)
+static bool breaks(const struct access_review *r, const struct access_test *t,
+                   const struct access_user *u, struct access_answer *answer)
 {
-    for (size_t i = 0; i < r->file->tests_n; i++) {
-        const struct access_test *t = &r->file->tests[i];
-        if (t->kind == ACCESS_TEST_ONLY && t->question.kind <= ACCESS_ASK_MAY &&
-            access_answer(u, &t->question, r->arena).some)
-            return t;
-    }
-    return NULL;
+    if (t->kind != ACCESS_TEST_ONLY || t->question.kind > ACCESS_ASK_MAY)
+        return false;
+    *answer = access_answer(u, &t->question, r->arena);
+    return answer->some;
 }
 
-void access_review_unlisted(const struct access_review *r, struct access_remarks *out)
+static void name_breaker(const struct access_review *r, const struct access_test *t,
+                         const struct access_user *u, const struct access_answer *answer,
+                         struct access_remarks *out)
+{
+    AUTO(buf_fini) struct buf example = {0};
+    if (answer->allowed.n > 0) {
+        buf_append_str(&example, "the key ");
+        key_text_word(&example, answer->allowed);
+        buf_append_str(&example, " is ");
+    }
+    buf_append_str(&example, "allowed by ");
+    access_answer_cite(&example, answer);
+    access_remark(out,
+                  "%s:%u: this test does not hold in the cluster, because it fails for %s, who is "
+                  "not in the file: %s. Add the user to the file, or delete the user with --prune.",
+                  r->file->path, t->line, key_text_word_str(r->arena, u->name),
+                  arena_string(r->arena, buf_slice(&example)));
+}
+
+void access_review_unlisted(const struct access_review *r, struct access_remarks *failures,
+                            struct access_remarks *notes)
 {
     for (size_t i = 0; i < r->target->unlisted_n; i++) {
-        const struct access_user *u =
-            access_model_find(&r->target->after, r->target->unlisted[i].user->name);
-        bool ordinary = u && !r->target->unlisted[i].needed;
-        const struct access_test *broken = ordinary ? find_broken_test(r, u) : NULL;
-        if (broken)
-            access_remark(out,
-                          "%s:%u: this test does not hold in the cluster, because it fails for %s, "
-                          "who is not in the file",
-                          r->file->path, broken->line, key_text_word_str(r->arena, u->name));
+        const struct access_unlisted *unlisted = &r->target->unlisted[i];
+        const struct access_user *u = access_model_find(&r->target->after, unlisted->user->name);
+        struct access_answer answer;
+        size_t k = 0;
+        while (u && k < r->file->tests_n && !breaks(r, &r->file->tests[k], u, &answer))
+            k++;
+        if (!u || k == r->file->tests_n)
+            continue;
+        if (!unlisted->needed)
+            name_breaker(r, &r->file->tests[k], u, &answer, failures);
+        else
+            access_remark(notes,
+                          "%s:%u: %s also has this right. Tests do not count the users that are "
+                          "always kept, unless the file lists them.",
+                          r->file->path, r->file->tests[k].line,
+                          key_text_word_str(r->arena, u->name));
     }
 }
 

@@ -30,14 +30,21 @@ struct access_review {
 void access_review_lockout(const struct access_review *r, struct slice caller,
                            struct access_remarks *out);
 
+/* Add a refusal if the caller would get a lower limit on its connections. If `caller` is empty,
+ * that holds for every root user. */
+void access_review_connections(const struct access_review *r, struct slice caller,
+                               struct access_remarks *out);
+
 /* Name each line of the file that this server cannot enforce. */
 void access_review_unenforced(const struct access_review *r, struct access_remarks *out);
 
-/* Add a refusal for each user name that this server does not accept. */
+/* Add a refusal for each user name that this server does not accept, or that is reserved. */
 void access_review_names(const struct access_review *r, struct access_remarks *out);
 
-/* Warn about users that stay without being in the file, and for whom an `only` test would fail. */
-void access_review_unlisted(const struct access_review *r, struct access_remarks *out);
+/* Name the users that stay without being in the file, and for whom an `only` test would fail. Those
+ * that are never pruned go to `notes`. */
+void access_review_unlisted(const struct access_review *r, struct access_remarks *failures,
+                            struct access_remarks *notes);
 
 /* Return true if the target's limits cannot be set at the cluster's feature level. */
 bool access_needs_level(const struct access_cluster *c, const struct access_target *t);

@@ -61,7 +61,8 @@ bool access_cluster_grant(const struct access_cluster *c, const struct pb_permis
 {
     struct key_interval keys;
     /* Only etcd 3.4 accepts an empty key, which it orders after all other keys (pkg/adt,
-     * BytesAffineComparable). moat 0.2 imported such permissions. moat orders the key first, and then reads the range_end
+     * BytesAffineComparable). moat 0.2 imported such permissions. moat orders the key first, and
+     * then reads the range_end
      * "\0" as an ordinary key (db/authz/range_set.c). */
     bool void_range = p->key.n == 0 &&
                       (c->server == ACCESS_SERVER_ETCD || slice_eq(p->range_end, SLICE_LIT("\0")));

@@ -30,13 +30,21 @@ bool access_has_authority(const struct access_cluster *c)
 
 bool access_is_invitation(const struct access_cluster *c, const struct access_user *u)
 {
-    bool is =
-        slice_has_prefix(u->name, SLICE_LIT(ACCOUNTS_INVITATION_PREFIX)) && access_has_authority(c);
+    const struct slice prefix = SLICE_LIT(ACCOUNTS_INVITATION_PREFIX);
+    AUTO(buf_fini) struct buf mailbox = {0};
+    AUTO(arena_fini) struct arena a = {0};
+    bool is = slice_has_prefix(u->name, prefix) && access_has_authority(c);
     for (enum access_may what = 0; what < ACCESS_MAY_COUNT; what++)
         is = is && !u->may[what];
+    if (!is)
+        return false;
+    /* The user may have no keys but those of its own invitation. */
+    buf_append_str(&mailbox, MAILBOX_INVITE_PREFIX);
+    buf_append_slice(&mailbox, slice_skip(u->name, prefix.n));
+    buf_append_u8(&mailbox, '/');
+    const struct key_interval own = key_interval_of_prefix(&a, buf_slice(&mailbox));
     for (size_t i = 0; is && i < u->grants_n; i++)
-        is = slice_has_prefix(u->grants[i].keys.from, SLICE_LIT(MAILBOX_INVITE_PREFIX)) &&
-             slice_has_prefix(u->grants[i].keys.to, SLICE_LIT(MAILBOX_INVITE_PREFIX));
+        is = key_interval_equal(u->grants[i].keys, own);
     return is;
 }
 

@@ -13,11 +13,11 @@ extern const struct flag access_test_flags[1];
 int moat_access_test(struct cli *cli);
 
 extern const char access_plan_about[];
-extern const struct flag access_plan_flags[ACCESS_CONNECTION_FLAGS_N + 4];
+extern const struct flag access_plan_flags[ACCESS_CONNECTION_FLAGS_N + 5];
 int moat_access_plan(struct cli *cli);
 
 extern const char access_apply_about[];
-extern const struct flag access_apply_flags[ACCESS_CONNECTION_FLAGS_N + 4];
+extern const struct flag access_apply_flags[ACCESS_CONNECTION_FLAGS_N + 5];
 int moat_access_apply(struct cli *cli);
 
 extern const char access_export_about[];

@@ -4,6 +4,7 @@
 #include "cmd/access/access.h"
 #include "cmd/access/enable.h"
 #include "cmd/access/proposal.h"
+#include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
@@ -24,9 +25,11 @@ const char access_apply_about[] =
     "answer.";
 
 const struct flag access_apply_flags[] = {
+    {"dry-run", FLAG_BOOL, NULL, NULL}, /* only to point to `plan` */
     {"prune", FLAG_BOOL, NULL, "delete the users that are not in the file"},
     {"raise-level", FLAG_BOOL, NULL, "raise the cluster's feature level if the file needs that"},
-    {"strict", FLAG_BOOL, NULL, "refuse a file that the server cannot enforce completely"},
+    {"strict", FLAG_BOOL, NULL,
+     "refuse lines that the server cannot enforce, and tests that fail there"},
     ACCESS_CONNECTION_FLAGS,
     ACCESS_FORMAT_FLAG,
 };
@@ -91,7 +94,8 @@ static void explain_disabled(const struct access_proposal *p, const struct cli *
             &o->error,
             "Your certificate would not log you in with the role root. That needs "
             "--client-cert-auth on the server, and a root user's name in the certificate.");
-    if (access_model_find(&p->target.after, ACCESS_ROOT))
+    /* If this run has created root, nobody knows its password, and that command locks all out. */
+    if (access_model_find(&p->target.before, ACCESS_ROOT))
         access_remark(&o->error,
                       "If root has a password that you know, run: moat ctl auth enable%s",
                       p->connection.ctl_flags);
@@ -162,16 +166,33 @@ static void print_advice(struct access_proposal *p)
         puts("The cluster does not store SSH rights. Write them with `moat access ssh`.");
 }
 
+/* Leaving out a user keeps the user, so it can surprise that leaving out a setting turns it off. */
+static void warn_of_lifted(const struct access_proposal *p)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < p->diff.n; i++)
+        n += p->diff.v[i].lifted;
+    if (n > 0)
+        fprintf(stderr,
+                "warning: apply has turned off %zu setting%s of `limits`, `tenants` or `audit`; "
+                "see the + lines above. The file replaces these settings. To restore one, add it "
+                "to the file and apply the file again.\n",
+                n, n == 1 ? "" : "s");
+}
+
 static void print_outcome(struct access_proposal *p, const struct outcome *o)
 {
-    if (o->status == 0 && p->steps.n == 0 && !p->enables_auth) {
-        puts("No changes.");
-    } else if (o->status == 0) {
-        printf("Applied in %zu step%s.%s\n", p->steps.n, p->steps.n == 1 ? "" : "s",
-               p->enables_auth ? " Authentication is now enabled." : "");
+    AUTO(mem_free_at)
+    char *applied = mem_printf("Applied in %zu step%s.%s", p->steps.n, p->steps.n == 1 ? "" : "s",
+                               p->enables_auth ? " Authentication is now enabled." : "");
+    bool changed = p->steps.n > 0 || p->enables_auth;
+    if (o->status == 0)
+        access_proposal_print_summary(p, changed ? applied : NULL);
+    if (o->status == 0 && changed)
         print_advice(p);
-    }
     fflush(stdout);
+    if (o->steps_done > 0) /* the limits are the first step */
+        warn_of_lifted(p);
     const char *first = access_remarks_next(&o->error, NULL);
     for (const char *s = first; s; s = access_remarks_next(&o->error, s))
         fprintf(stderr, "%s%s\n", s == first ? "Error: " : "", s);
@@ -194,11 +215,15 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
 int moat_access_apply(struct cli *cli)
 {
     AUTO(access_proposal_fini)
-    struct access_proposal p = {.prune = flag_bool(&cli->flags, "prune"),
+    struct access_proposal p = {.applying = true,
+                                .prune = flag_bool(&cli->flags, "prune"),
                                 .strict = flag_bool(&cli->flags, "strict"),
                                 .raise_level = flag_bool(&cli->flags, "raise-level")};
     struct outcome o = {0};
     bool json = false;
+    if (flag_changed(&cli->flags, "dry-run"))
+        return cli_fail(2, "apply has no --dry-run. To see the changes without making them, use "
+                           "`moat access plan` with the same file.");
     if (cli->args.n != 1)
         return cli_usage_error(cli,
                                "expected one access file, as in: moat access apply access.yaml");

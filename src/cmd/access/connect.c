@@ -73,11 +73,22 @@ static enum rc read_cluster(struct access_connection *c, struct err *err)
 
 bool access_connect(struct access_connection *c, const struct cli *cli)
 {
+    return access_connect_or_recover(c, cli, NULL);
+}
+
+bool access_connect_or_recover(struct access_connection *c, const struct cli *cli,
+                               bool (*recover)(struct access_connection *c))
+{
     struct err err = {0};
     *c = (struct access_connection){0};
     if (!ctl_connection_open(&c->settings, &cli->flags, NULL, false))
         return false;
     enum rc rc = read_cluster(c, &err);
+    if (rc == RC_PERMISSION && recover && recover(c)) {
+        err = (struct err){0};
+        access_cluster_fini(&c->cluster);
+        rc = access_cluster_read(&c->calls, &c->cluster, &err);
+    }
     if (rc == RC_OK)
         return true;
     if (rc != RC_PERMISSION && c->trouble.rc != RC_OK &&

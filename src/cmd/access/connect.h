@@ -46,6 +46,10 @@ struct access_connection {
 /* Connect, log in, and read c->cluster. Returns false after printing an error; the exit status is
  * then 2. Call access_disconnect in either case. {0} is valid for access_disconnect. */
 MUST_USE bool access_connect(struct access_connection *c, const struct cli *cli);
+/* Like access_connect, but if the server refuses the caller, call `recover`, which may be NULL. If
+ * it returns true, read the cluster again. */
+MUST_USE bool access_connect_or_recover(struct access_connection *c, const struct cli *cli,
+                                        bool (*recover)(struct access_connection *c));
 void access_disconnect(struct access_connection *c);
 
 /* Create another client for the same endpoints, which has no certificate unless `certificate` is

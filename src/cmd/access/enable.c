@@ -1,8 +1,12 @@
 #include "cmd/access/enable.h"
 
-#include "access/cluster/execute.h"
+#include "access/cluster/target.h"
+#include "core/base/base64.h"
 #include "core/base/secret.h"
-#include "core/os/random.h"
+#include "core/base/wr.h"
+#include "core/crypto/digest.h"
+#include "core/os/atomic_file.h"
+#include "core/x509/key.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -33,55 +37,100 @@ bool access_ignores_certificates(struct access_connection *c)
     return served;
 }
 
-static enum rc disable_as(struct access_connection *c, struct slice user, struct slice password,
-                          struct err *err)
+/* ---- The temporary user ---- */
+
+/* A server with --trusted-ca-file but without --client-cert-auth demands a certificate, and ignores
+ * its name. Nothing reveals that until authentication is enabled, so a temporary root user exists
+ * to undo the step. Its name and password are derived from the caller's private key, so that the
+ * next run knows them if this one is killed. */
+struct rescuer {
+    struct buf name;
+    struct buf password;
+};
+
+static void rescuer_fini(struct rescuer *r)
+{
+    buf_fini(&r->name);
+    secret_buf_fini(&r->password);
+}
+
+static enum rc derive_rescuer(const struct access_connection *c, struct rescuer *out,
+                              struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    AUTO(secret_buf_fini) struct buf secret = {0};
+    struct pki_key *key = NULL;
+    uint8_t digest[DIGEST_SHA256_LEN];
+    enum rc rc = atomic_file_read(c->settings.survey.tls.key, &pem, err);
+    if (rc == RC_OK)
+        rc = pki_key_read(buf_slice(&pem), NULL, &key, err);
+    if (rc != RC_OK)
+        return RC_INVALID;
+    pki_key_write(key, &secret); /* the same bytes however the file was saved */
+    pki_key_free(key);
+    digest_hmac(buf_slice(&secret), SLICE_LIT("moat access apply: user name"), digest);
+    buf_printf(&out->name, ACCESS_TEMPORARY_PREFIX "%" PRIu64, load_u64_big(digest));
+    digest_hmac(buf_slice(&secret), SLICE_LIT("moat access apply: password"), digest);
+    base64_encode(slice_of(digest, sizeof(digest)), &out->password);
+    secret_wipe(digest, sizeof(digest));
+    return RC_OK;
+}
+
+static bool disable_as(struct access_connection *c, const struct rescuer *r)
 {
     AUTO(calls_fini) struct calls rescue = {.timeout_ms = c->calls.timeout_ms};
-    rescue.client = access_connect_as(c, user, password, true, NULL);
+    rescue.client = access_connect_as(c, buf_slice(&r->name), buf_slice(&r->password), true, NULL);
     enum rc rc = rescue.client ? client_login(rescue.client, &rescue.status) : RC_INVALID;
     if (rc == RC_OK)
         rc = calls_run(&rescue, METHOD_AUTH_DISABLE, &(struct pb_auth_disable_request){0}, NULL);
     client_free(rescue.client);
-    if (rc == RC_OK)
-        return rc;
-    /* Without this password, the operator might have no way back in. */
-    return err_set(err, RC_IO,
-                   "authentication may be enabled, but the server did not accept your certificate. "
-                   "To disable authentication, run: moat ctl auth disable%s --user %.*s:%.*s",
-                   c->ctl_flags, (int)user.n, (const char *)user.p, (int)password.n,
-                   (const char *)password.p);
+    return rc == RC_OK;
 }
 
-static enum rc try_certificate(struct access_connection *c, struct slice user,
-                               struct slice password, struct err *err)
+bool access_undo_enable(struct access_connection *c)
+{
+    AUTO(rescuer_fini) struct rescuer r = {0};
+    AUTO(arena_fini) struct arena a = {0};
+    if (access_caller_of(&c->settings.survey, &a).kind != CALLER_CERTIFICATE ||
+        !calls_failed_with(&c->calls, ETCD_USER_EMPTY) || derive_rescuer(c, &r, NULL) != RC_OK ||
+        !disable_as(c, &r))
+        return false;
+    fputs("warning: an interrupted apply had enabled authentication, but the server ignores the "
+          "name in your certificate. Authentication is now disabled again.\n",
+          stderr);
+    return true;
+}
+
+/* ---- Enabling ---- */
+
+static enum rc try_certificate(struct access_connection *c, const struct rescuer *r,
+                               struct err *err)
 {
     struct err failure = {0};
     enum rc rc = enable(&c->calls, &failure);
     if (list_users(&c->calls) == RC_OK)
-        return rc == RC_OK ? rc : err_set(err, rc, "%s", failure.text);
-    rc = disable_as(c, user, password, err);
-    return rc == RC_OK ? RC_PERMISSION : rc;
+        return rc == RC_OK ? rc : err_set(err, RC_INVALID, "%s", failure.text);
+    if (disable_as(c, r))
+        return RC_PERMISSION;
+    return err_set(err, RC_IO,
+                   "authentication may be enabled, but the server did not accept your certificate. "
+                   "Use the same --cert and --key for the next run of apply, which undoes that.");
 }
 
-/* A server with --trusted-ca-file but without --client-cert-auth demands a certificate, and ignores
- * its name. Nothing reveals that until authentication is enabled, so a temporary root user with a
- * password exists to undo the step. */
 static enum rc enable_for_certificate(struct access_connection *c, struct err *err)
 {
-    AUTO(secret_buf_fini) struct buf password = {0};
-    AUTO(buf_fini) struct buf name = {0};
-    uint64_t number;
-    os_random(&number, sizeof(number));
-    buf_printf(&name, ACCESS_TEMPORARY_PREFIX "%" PRIu64, number);
-    access_random_password(&password);
-    const struct pb_auth_user_add_request add = {buf_slice(&name), buf_slice(&password)};
-    enum rc rc = calls_run(&c->calls, METHOD_USER_ADD, &add, NULL);
+    AUTO(rescuer_fini) struct rescuer r = {0};
+    enum rc rc = derive_rescuer(c, &r, err);
+    if (rc != RC_OK)
+        return rc;
+    const struct pb_auth_user_add_request add = {buf_slice(&r.name), buf_slice(&r.password)};
+    rc = calls_run(&c->calls, METHOD_USER_ADD, &add, NULL);
     if (rc == RC_OK)
         rc = calls_run(&c->calls, METHOD_USER_GRANT_ROLE,
                        &(struct pb_auth_user_grant_role_request){add.name, ACCESS_ROOT}, NULL);
     if (rc != RC_OK)
         return calls_explain(&c->calls, RC_INVALID, "create a temporary user", err);
-    rc = try_certificate(c, add.name, add.password, err);
+    rc = try_certificate(c, &r, err);
     if (rc != RC_OK && rc != RC_PERMISSION)
         return rc;
     if (calls_run(&c->calls, METHOD_USER_DELETE, &(struct pb_auth_user_delete_request){add.name},
@@ -97,7 +146,7 @@ enum rc access_enable(struct access_connection *c, const struct access_caller *c
     sigset_t before;
     if (caller->kind == CALLER_PASSWORD)
         return enable(&c->calls, err) == RC_OK ? RC_OK : RC_INVALID;
-    /* The temporary user's password exists only in this process. */
+    /* Stopping in between would leave the temporary user until the next run. */
     sigemptyset(&stops);
     sigaddset(&stops, SIGINT);
     sigaddset(&stops, SIGTERM);

@@ -15,4 +15,8 @@ bool access_ignores_certificates(struct access_connection *c);
 MUST_USE enum rc access_enable(struct access_connection *c, const struct access_caller *caller,
                                struct err *err);
 
+/* Call this after the server has refused the caller. If an interrupted access_enable with the same
+ * private key is the cause, disable authentication again, print a warning, and return true. */
+bool access_undo_enable(struct access_connection *c);
+
 #endif

@@ -2,18 +2,21 @@
 #include "access/cluster/diff_ssh.h"
 #include "cmd/access/access.h"
 #include "cmd/access/proposal.h"
+#include "core/base/mem.h"
 
 const char access_plan_about[] =
     "Shows how each user's effective rights would change if FILE were applied: + for a gain, - "
     "for\n"
     "a loss. Nothing is changed. The cluster is found as by `moat ctl`, and may be moat or etcd.\n"
     "With --against, FILE is compared with an older file, and no server is contacted.\n\n"
-    "Exit status: 0 success, 1 a gain with --no-gain, 2 invalid input or no answer.";
+    "Exit status: 0 success, 1 a gain with --no-gain or a refusal with --strict, 2 invalid input\n"
+    "or no answer.";
 
 const struct flag access_plan_flags[] = {
     {"against", FLAG_STRING, NULL, "compare with this older access file, not with the cluster"},
     {"no-gain", FLAG_BOOL, NULL, "exit with status 1 if any user gains anything"},
     {"prune", FLAG_BOOL, NULL, "also plan to delete the users that are not in the file"},
+    {"strict", FLAG_BOOL, NULL, "exit with status 1 if `apply --strict` would refuse the file"},
     ACCESS_CONNECTION_FLAGS,
     ACCESS_FORMAT_FLAG,
 };
@@ -43,11 +46,10 @@ static void print_summary(const struct access_proposal *p)
 {
     size_t gains = access_diff_count(&p->diff, true);
     size_t losses = access_diff_count(&p->diff, false);
-    if (gains + losses == 0)
-        puts("No changes.");
-    else
-        printf("%zu gain%s, %zu loss%s.\n", gains, gains == 1 ? "" : "s", losses,
-               losses == 1 ? "" : "es");
+    AUTO(mem_free_at)
+    char *counts = mem_printf("%zu gain%s, %zu loss%s.", gains, gains == 1 ? "" : "s", losses,
+                              losses == 1 ? "" : "es");
+    access_proposal_print_summary(p, gains + losses > 0 ? counts : NULL);
 }
 
 static void print_json(const struct access_proposal *p, bool offline)
@@ -64,7 +66,8 @@ static void print_json(const struct access_proposal *p, bool offline)
 int moat_access_plan(struct cli *cli)
 {
     AUTO(access_proposal_fini)
-    struct access_proposal p = {.prune = flag_bool(&cli->flags, "prune")};
+    struct access_proposal p = {.prune = flag_bool(&cli->flags, "prune"),
+                                .strict = flag_bool(&cli->flags, "strict")};
     AUTO(access_file_fini) struct access_file old = {0};
     bool offline = flag_changed(&cli->flags, "against");
     const char *against = flag_string(&cli->flags, "against");
@@ -89,8 +92,10 @@ int moat_access_plan(struct cli *cli)
         print_summary(&p);
         access_print_remarks(&p.refusals, "warning: apply will refuse: ", stderr);
     }
+    fflush(stdout);
+    if (p.strict && p.refusals.n > 0)
+        return cli_fail(1, "`apply --strict` would refuse the file");
     if (!flag_bool(&cli->flags, "no-gain") || access_diff_count(&p.diff, true) == 0)
         return 0;
-    fflush(stdout);
     return cli_fail(1, "the file gives more access than before, which --no-gain forbids");
 }

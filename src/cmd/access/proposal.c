@@ -86,6 +86,26 @@ static void describe_unlisted(struct access_proposal *p)
     }
 }
 
+/* A file without users is more likely to come from a failed script than to be meant. */
+static void refuse_empty_file(struct access_proposal *p)
+{
+    bool deletes = false;
+    bool loosens = false;
+    if (p->input.file.model.users_n > 0)
+        return;
+    for (size_t i = 0; i < p->target.unlisted_n; i++)
+        deletes = deletes || (p->prune && !p->target.unlisted[i].needed);
+    for (size_t i = 0; i < p->diff.n; i++)
+        loosens = loosens || (p->diff.v[i].gain && p->diff.v[i].user.n == 0);
+    if (deletes || loosens)
+        access_remark(&p->refusals,
+                      "%s lists no users, %s. If you mean that, list the user root, with `may: "
+                      "[root]`.",
+                      p->input.file.path,
+                      deletes ? "so --prune would delete all of them"
+                              : "and would loosen the cluster's limits, `tenants` or `audit`");
+}
+
 static enum rc review(struct access_proposal *p, struct err *err)
 {
     struct access_connection *c = &p->connection;
@@ -98,15 +118,13 @@ static enum rc review(struct access_proposal *p, struct err *err)
      * proxy in between has its own certificate, for example. */
     bool known = has_root(&p->target.before, p->caller.name);
     access_review_lockout(&r, known ? p->caller.name : (struct slice){0}, &p->refusals);
-    if (p->prune && p->input.file.model.users_n == 0 &&
-        p->target.after.users_n < p->target.before.users_n)
-        access_remark(&p->refusals,
-                      "%s lists no users, so --prune would delete all of them. If you mean that, "
-                      "list the user root, with `may: [root]`.",
-                      p->input.file.path);
+    if (c->cluster.auth_enabled || p->enables_auth)
+        access_review_connections(&r, known || p->enables_auth ? p->caller.name : (struct slice){0},
+                                  &p->refusals);
+    refuse_empty_file(p);
     access_review_unenforced(&r, p->strict ? &p->refusals : &p->warnings);
     access_review_names(&r, &p->refusals);
-    access_review_unlisted(&r, &p->warnings);
+    access_review_unlisted(&r, p->strict ? &p->refusals : &p->warnings, &p->notes);
     if (access_needs_level(&c->cluster, &p->target)) {
         if (moat)
             rc = calls_run(&c->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &levels);
@@ -141,7 +159,7 @@ bool access_proposal_make(struct access_proposal *p, const struct cli *cli)
     const struct access_cluster *cluster = &p->connection.cluster;
     struct err refused = {0};
     struct err err = {0};
-    if (!access_connect(&p->connection, cli))
+    if (!access_connect_or_recover(&p->connection, cli, p->applying ? access_undo_enable : NULL))
         return false;
     p->caller = access_caller_of(&p->connection.settings.survey, &p->arena);
     p->enables_auth = !cluster->auth_enabled && can_enable_auth(p);
@@ -173,6 +191,20 @@ void access_print_remarks(const struct access_remarks *r, const char *label, FIL
     fflush(stdout); /* keeps the order if both streams go to one file */
     for (const char *s = access_remarks_next(r, NULL); s; s = access_remarks_next(r, s))
         fprintf(to, "%s%s\n", label, s);
+}
+
+void access_proposal_print_summary(const struct access_proposal *p, const char *done)
+{
+    size_t spared = 0;
+    for (size_t i = 0; i < p->target.unlisted_n && !p->prune; i++)
+        spared += !p->target.unlisted[i].needed;
+    fputs(done         ? done
+          : spared > 0 ? "No changes to the users in the file."
+                       : "No changes.",
+          stdout);
+    if (spared > 0)
+        printf(" --prune would delete %zu other user%s.", spared, spared == 1 ? "" : "s");
+    putchar('\n');
 }
 
 void access_proposal_print(const struct access_proposal *p)

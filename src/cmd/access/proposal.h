@@ -13,8 +13,9 @@
 
 /* Set the options, and leave the rest zero. The struct must not be moved afterwards. */
 struct access_proposal {
+    bool applying; /* false for plan, which must not change the cluster */
     bool prune;
-    bool strict;      /* refuse a file that the server cannot enforce completely */
+    bool strict;      /* refuse a file that would not hold completely in this cluster */
     bool raise_level; /* the cluster's feature level may be raised */
 
     struct access_input input;
@@ -41,7 +42,9 @@ MUST_USE bool access_proposal_make(struct access_proposal *p, const struct cli *
 
 /* Print the differences and the notes, and on standard error the warnings. */
 void access_proposal_print(const struct access_proposal *p);
-/* Append the same as members of the open object, with the refusals. */
+/* Print the last line, which starts with `done`. NULL means that nothing changes. */
+void access_proposal_print_summary(const struct access_proposal *p, const char *done);
+/* Append what access_proposal_print prints as members of the open object, with the refusals. */
 void access_proposal_json(const struct access_proposal *p, struct json_writer *w);
 
 void access_print_remarks(const struct access_remarks *r, const char *label, FILE *to);

@@ -10,7 +10,7 @@
 #define PAUSE_NS_MAX ((uint64_t)THROTTLE_PAUSE_MS_MAX * NS_PER_MS)
 /* The cost of a response may delay the user's next read, but must not cause its refusal. */
 #define RESPONSE_DELAY_NS (DELAY_NS / 10 * 9)
-#define AUTH_SERVICE "/etcdserverpb.Auth/"
+#define AUTH_SERVICE      "/etcdserverpb.Auth/"
 #define PASSED            LANE_COUNT
 
 enum ticket_state {
@@ -454,7 +454,9 @@ static bool holds(struct rpc_gate *gate, struct rpc_call *call, struct slice mes
     if (!owner_of(t, call) || call->gated.internal)
         return false;
     const struct request_cost cost =
-        is_administration(t, call) ? (struct request_cost){.exempt = true} : request_cost_of(call->method->spec, message, state_kv(t->users.state));
+        is_administration(t, call)
+            ? (struct request_cost){.exempt = true}
+            : request_cost_of(call->method->spec, message, state_kv(t->users.state));
     struct ticket *k = call->gated.ticket;
     if (k && k->state != TICKET_REFUSED)
         return settle(k, &cost);
