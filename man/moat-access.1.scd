@@ -171,7 +171,7 @@ _ACCOUNT_.authorized\_keys
 
 sshd\_config
 	The settings that the keys need. Name this file with *Include* in the first line of the server's configuration. The hub
-	then reads the keys of all accounts from _DIR_. sshd gets a *Match User* block for each account in the access file, and
+	then accepts only the keys in _DIR_, for all accounts, so sshd must never include the hub's file. sshd gets a *Match User* block for each account in the access file, and
 	must be reloaded when sshd\_config changes.
 
 policy.yaml
@@ -179,7 +179,11 @@ policy.yaml
 
 With these files, a key gets no shell, command, terminal, sftp, agent or X11 forwarding, and only the listed forwards. On sshd,
 the same holds for the whole account: its password and its other keys do not work while it is in the access file. Do not use the authorized\_keys files
-on sshd without sshd\_config, because key options cannot forbid listening on Unix sockets.
+on sshd without sshd\_config, because key options cannot forbid listening on Unix sockets. *--for sshd* warns if the file lists
+root or your own account, and if an account leaves the file and so regains its other logins.
+
+On the hub, *GatewayPorts* and *Match* blocks in the rest of the configuration still apply, and the tests do not see them.
+*moat-probe*(1) checks the running server.
 
 Each file is replaced atomically, and no file changes if the disk is full. The files of accounts that have left the access
 file are removed. The first line of each file marks it as generated; *access ssh* never replaces or removes a file without
