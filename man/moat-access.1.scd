@@ -81,6 +81,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 *access apply* _FILE_ [*--prune*] [*--raise-level*] [*--strict*]
 	Decide the file's tests, and if they pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
+	*--dry-run* is refused; use *plan* instead.
 
 	*--prune* deletes the users that are not in the file. *--raise-level* allows *apply* to raise the cluster's feature level to 4,
 	which *limits*, *tenants* and *audit* need; moat 0.2 cannot run the cluster afterwards. etcd cannot enforce these settings

@@ -200,6 +200,7 @@ Each test is decided for every possible key, not for samples.
 {only: [_USER_, ...], can: _QUESTION_}
 	No other user has the right for any key of the pattern. Users with *may: [root]* must be listed too. A certificate
 	whose name is not a user has none of these rights. The test does not require that the listed users have the right.
+	It counts only the users in the file, so not moat-ca or another user that *apply* always keeps (*moat-access*(1)).
 
 {fits: _SIZE_, retention: _TIME_}
 	The users cannot fill the quota _SIZE_ (the server's *--quota-backend-bytes*) if the history is compacted after _TIME_
