@@ -29,17 +29,18 @@ static char hex_char(uint8_t nibble)
     return (char)(nibble + (nibble < 10 ? '0' : 'a' - 10));
 }
 
-/* Replace the previous line's hash with the hash of the line that has this JSON. */
-static void chain(struct digest *d, char out[CHAIN_LOG_HASH_LEN + 1], struct slice json)
+/* Finish a line's hash, and make d ready for the next line. */
+static void finish_hash(struct digest *d, char out[CHAIN_LOG_HASH_LEN + 1])
 {
     uint8_t hash[DIGEST_SHA256_LEN];
-    digest_add(d, slice_str(out));
-    digest_add(d, json);
+    uint8_t nibbles[CHAIN_LOG_HASH_LEN];
     digest_restart(d, hash);
     for (size_t i = 0; i < sizeof(hash); i++) {
-        out[2 * i] = hex_char(hash[i] >> 4);
-        out[2 * i + 1] = hex_char(hash[i] & 15);
+        nibbles[2 * i] = hash[i] >> 4;
+        nibbles[2 * i + 1] = hash[i] & 15;
     }
+    for (size_t i = 0; i < sizeof(nibbles); i++)
+        out[i] = hex_char(nibbles[i]);
     out[CHAIN_LOG_HASH_LEN] = '\0';
 }
 
@@ -179,7 +180,9 @@ bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line,
 {
     struct digest *d = digest_begin();
     *json = slice_skip(line, line.n > CHAIN_LOG_HASH_LEN ? CHAIN_LOG_HASH_LEN + 1 : line.n);
-    chain(d, hash, *json);
+    digest_add(d, slice_str(hash));
+    digest_add(d, *json);
+    finish_hash(d, hash);
     digest_abandon(d);
     return json->n > 0 && line.p[CHAIN_LOG_HASH_LEN] == ' ' &&
            memcmp(line.p, hash, CHAIN_LOG_HASH_LEN) == 0;
@@ -188,15 +191,20 @@ bool chain_log_verify_line(char hash[CHAIN_LOG_HASH_LEN + 1], struct slice line,
 size_t chain_log_begin_line(struct buf *out)
 {
     size_t start = out->n;
-    buf_extend(out, CHAIN_LOG_HASH_LEN + 1)[CHAIN_LOG_HASH_LEN] = ' ';
+    buf_extend(out, CHAIN_LOG_HASH_LEN + 1);
     return start;
 }
 
 void chain_log_end_line(struct digest *d, char hash[CHAIN_LOG_HASH_LEN + 1], size_t start,
                         struct buf *out)
 {
-    chain(d, hash, slice_skip(buf_slice(out), start + CHAIN_LOG_HASH_LEN + 1));
-    memcpy(out->p + start, hash, CHAIN_LOG_HASH_LEN);
+    /* The previous hash is put in front of the JSON for a moment: one piece is hashed faster. */
+    uint8_t *line = out->p + start;
+    memcpy(line + 1, hash, CHAIN_LOG_HASH_LEN);
+    digest_add(d, slice_skip(buf_slice(out), start + 1 + (hash[0] ? 0 : CHAIN_LOG_HASH_LEN)));
+    finish_hash(d, hash);
+    memcpy(line, hash, CHAIN_LOG_HASH_LEN);
+    line[CHAIN_LOG_HASH_LEN] = ' ';
     buf_append_u8(out, '\n');
 }
 

@@ -8,13 +8,25 @@
 #define SPARE_BYTES_MAX (1u << 20)
 
 /* A queue is a sequence of entries. Each is a struct queued_entry and the user's name, followed by
- * its changes. Each change is a struct state_change, followed by the bytes of its slices. */
+ * its changes. Each change is a struct queued_change, followed by the bytes of its slices. */
 struct queued_entry {
     uint64_t time_ms;
     uint64_t index;
     uint64_t revision;
     uint32_t parts;
-    size_t user_n;
+    uint32_t user_n;
+};
+
+/* A struct state_change without pointers. Every byte of a queue moves between two processors'
+ * caches, which is most of what a line costs the event loop. */
+struct queued_change {
+    uint64_t size;
+    uint64_t count;
+    uint64_t lease;
+    uint64_t member;
+    uint32_t lengths[6]; /* of CHANGE_SLICES */
+    bool has_size;
+    bool dir;
 };
 
 #define CHANGE_SLICES(c)                                                                           \
@@ -69,9 +81,16 @@ static enum rc write_entry(struct audit_file *f, struct slice *queue, struct err
     struct slice *slices[] = CHANGE_SLICES(&r.change);
     enum rc rc = RC_OK;
     for (; rc == RC_OK && r.at.part <= e.parts; r.at.part++) {
-        memcpy(&r.change, take(queue, sizeof(r.change)).p, sizeof(r.change));
+        struct queued_change c;
+        memcpy(&c, take(queue, sizeof(c)).p, sizeof(c));
+        r.change.size = c.size;
+        r.change.count = c.count;
+        r.change.lease = c.lease;
+        r.change.member = c.member;
+        r.change.has_size = c.has_size;
+        r.change.dir = c.dir;
         for (size_t i = 0; i < ARRAY_LEN(slices); i++)
-            *slices[i] = take(queue, slices[i]->n);
+            *slices[i] = take(queue, c.lengths[i]);
         if (audit_position_cmp(r.at, f->end.at) > 0) /* otherwise written before a crash */
             rc = audit_file_add(f, &r, err);
     }
@@ -160,16 +179,22 @@ static void changed(struct changes_observer *o, struct slice user, const struct 
 {
     struct audit_log *a = log_of(o);
     const struct slice *slices[] = CHANGE_SLICES(c);
+    struct queued_change q = {c->size,      c->count, c->lease, c->member, .has_size = c->has_size,
+                              .dir = c->dir};
+    size_t n = sizeof(q);
+    _Static_assert(ARRAY_LEN(slices) == ARRAY_LEN(q.lengths), "each slice has a length");
+    for (size_t i = 0; i < ARRAY_LEN(slices); i++)
+        n += q.lengths[i] = (uint32_t)slices[i]->n;
     if (a->entry.parts++ == 0) {
         a->entry_at = a->queue.n;
-        a->entry.user_n = user.n;
+        a->entry.user_n = (uint32_t)user.n;
         buf_extend(&a->queue, sizeof(a->entry));
         buf_append_slice(&a->queue, user);
     }
-    buf_append(&a->queue, c, sizeof(*c));
+    uint8_t *to = mempcpy(buf_extend(&a->queue, n), &q, sizeof(q));
     for (size_t i = 0; i < ARRAY_LEN(slices); i++)
         if (slices[i]->n > 0)
-            buf_append_slice(&a->queue, *slices[i]);
+            to = mempcpy(to, slices[i]->p, slices[i]->n);
 }
 
 static void applied(struct changes_observer *o, uint64_t index, int64_t revision, bool valid)

@@ -56,16 +56,35 @@ static inline void end_field(struct buf *out, const uint8_t *end)
     out->n = (size_t)(end - out->p);
 }
 
+#define EACH_BYTE(c) (UINT64_C(0x0101010101010101) * (c))
+
+/* Return true if all eight bytes are printable ASCII other than the quotation mark and backslash.
+ * A byte that is not sets the high bit in one of the terms. */
+static inline bool is_plain_word(uint64_t w)
+{
+    uint64_t special = w | (w - EACH_BYTE(' ')) | (w + EACH_BYTE(1)) |
+                       ((w ^ EACH_BYTE('"')) - EACH_BYTE(1)) |
+                       ((w ^ EACH_BYTE('\\')) - EACH_BYTE(1));
+    return (special & EACH_BYTE(0x80)) == 0;
+}
+
 /* Copy the text, and return true if it needs no escape. */
 static inline bool copy_plain(uint8_t *to, struct slice text)
 {
-    for (size_t i = 0; i < text.n; i++) {
-        uint8_t c = text.p[i];
-        if (c < ' ' || c >= 0x7f || c == '"' || c == '\\')
-            return false;
-        to[i] = c;
+    uint64_t w = EACH_BYTE('a');
+    bool plain = true;
+    if (text.n < sizeof(w)) {
+        for (size_t i = 0; i < text.n; i++)
+            w = w << 8 | (to[i] = text.p[i]);
+        return is_plain_word(w);
     }
-    return true;
+    for (size_t i = 0; i < text.n; i += sizeof(w)) {
+        size_t at = i + sizeof(w) <= text.n ? i : text.n - sizeof(w); /* the last word overlaps */
+        memcpy(&w, text.p + at, sizeof(w));
+        memcpy(to + at, &w, sizeof(w));
+        plain &= is_plain_word(w);
+    }
+    return plain;
 }
 
 /* An escape can take six bytes. Text that needs many is written in base64, so that a key cannot

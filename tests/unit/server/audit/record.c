@@ -48,6 +48,24 @@ static void test_every_pair_of_bytes_comes_back(void **state)
     }
 }
 
+static void test_a_special_byte_is_noticed_at_every_position(void **state)
+{
+    (void)state;
+    uint8_t key[20];
+    for (size_t n = 1; n <= sizeof(key); n++) {
+        for (size_t i = 0; i < n * 256; i++) {
+            AUTO(buf_fini) struct buf json = {0};
+            uint8_t c = (uint8_t)i;
+            memset(key, 'k', n);
+            key[i / 256] = c;
+            audit_record_encode(&(struct audit_record){.change.key = {key, n}}, &json);
+            const struct slice head = SLICE_LIT("{\"index\":0,\"key\":\"");
+            bool is_copied = json.n == head.n + n + 2 && memcmp(json.p + head.n, key, n) == 0;
+            assert_int_equal(is_copied, c >= ' ' && c <= '~' && c != '"' && c != '\\');
+        }
+    }
+}
+
 static enum rc decode(struct slice json)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -84,6 +102,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_put_has_the_documented_text),
         cmocka_unit_test(test_every_pair_of_bytes_comes_back),
+        cmocka_unit_test(test_a_special_byte_is_noticed_at_every_position),
         cmocka_unit_test(test_malformed_records_are_rejected),
     };
     return cmocka_run_group_tests_name("record", tests, NULL, NULL);
