@@ -4,24 +4,25 @@
 #include "server/v3/request_cost.h"
 
 #include "core/base/must.h"
-#include "db/mvcc/kv.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static uint64_t no_value(void *arg, struct slice key)
+{
+    (void)arg;
+    (void)key;
+    return 0;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct timers timers = {0};
-    struct rng rng;
-    struct env env = {.timers = &timers, .rng = &rng};
-    rng_seed(&rng, 1);
-    struct kv *kv = kv_new(&env, NULL); /* it has no keys, so storage is never read */
+    const struct stored_sizes stored = {no_value, NULL};
     for (size_t id = 0; id < METHOD_COUNT; id++) {
-        struct request_cost cost = request_cost_of(&wire_methods[id], slice_of(data, size), kv);
+        struct request_cost cost =
+            request_cost_of(&wire_methods[id], slice_of(data, size), &stored);
         uint64_t operations = cost.amount[RATE_WRITES] + cost.amount[RATE_READS];
         must(operations > 0 || cost.exempt || id == METHOD_WATCH);
         must(operations <= size + 1 && cost.amount[RATE_WRITE_BYTES] <= size);
     }
-    kv_free(kv);
-    timers_fini(&timers);
     return 0;
 }

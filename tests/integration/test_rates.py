@@ -18,7 +18,7 @@ from etcd import Ctl
 from harness import MOAT, check, free_port, has, plain_environment, run, same, test, wait_for
 from limits import set_limits
 from status_page import Web, text_of
-from tenancy import AUTH, FLAGS, KV, LEASE, User, add_user, set_up
+from tenancy import AUTH, DENIED, FLAGS, KV, LEASE, User, add_user, set_up
 
 TOO_MANY = ("RESOURCE_EXHAUSTED", "etcdserver: too many requests")
 LOCK, OBSERVE = "/v3lockpb.Lock/", "/v3electionpb.Election/Observe"
@@ -186,6 +186,33 @@ def large_writes(scratch):
         ann.put(b"/ann/k", LARGE)
     for _ in range(3):
         same(post(server, bob, "/v3/kv/put", {"key": encoded(b"/bob/k"), "value": encoded(LARGE)})[0], 200)
+
+
+@test("a put that keeps a value pays for it, and reveals nothing about another user's key")
+def kept_values(scratch):
+    server, root = started(scratch, default={"write-bytes": 60_000})
+    ann, bob = User(server, "ann"), User(server, "bob")
+    root.put(b"/bob/secret", b"x" * 10_000)
+    put = {"key": b"/bob/secret", "ignore_value": True}
+    same(ann.refused(KV + "Put", **put), DENIED)
+    same(ann.refused(KV + "Txn", success=[{"put": put}]), DENIED)
+    check(usage(server, "ann")["total"]["write-bytes"] < 100)
+    bob(KV + "Put", **put)
+    check(10_000 < usage(server, "bob")["total"]["write-bytes"] < 10_100)
+
+    ann.put(b"/ann/k")  # the value is still small when the puts that keep it arrive
+    token = ((b"token", ann.metadata[0][1].encode()),)
+    puts = [{"value": b"x" * 50_000}] + [{"ignore_value": True}] * 200
+    messages = [pb.PUT.encode(key=b"/ann/k", **fields) for fields in puts]
+    with h2.Wire(server.address).settle() as wire:
+        wire.send(b"".join(h2.request(2 * i + 1, KV + "Put", m, token) for i, m in enumerate(messages)))
+        for _ in messages:
+            while not wire.until(h2.HEADERS, seconds=30)[1] & h2.END_STREAM:
+                pass
+    written = 50_000 * (ann(KV + "Range", key=b"/ann/k").kvs[0].version - 1)
+    check(written < usage(server, "ann")["total"]["write-bytes"] < written + 5000, written)
+    if written > 60 * 60_000:
+        same(ann.refused(KV + "Put", key=b"/ann/k"), TOO_MANY)
 
 
 @test("a change of the limits applies at once, and enforce: false only reports")

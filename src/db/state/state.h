@@ -111,6 +111,7 @@ struct state_reply {
     struct auth_denial denial;
     /* The user's limit that the request exceeded, if any. Borrows from the entry. */
     struct limit_excess excess;
+    uint64_t rewritten;   /* bytes of stored values that puts with ignore_value wrote again */
     struct buf body;      /* the encoded response message, when error is ETCD_OK */
     int64_t sweep;        /* if not 0, respond only once state_swept is true for this revision */
     struct v2_outcome v2; /* outcome of a v2 write, whose body is JSON */

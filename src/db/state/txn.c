@@ -180,6 +180,7 @@ struct carrying {
     bool with_body; /* somebody waits for the answer */
     bool cut;       /* it would have exceeded the room for it */
     size_t room;    /* bytes of pairs that still fit */
+    uint64_t rewritten;
 };
 
 /* May n more bytes of pairs go into the answer? */
@@ -219,6 +220,7 @@ static enum rc do_put(struct carrying *c, const struct pb_put_request *r,
            r->ignore_lease ? old.lease : r->lease);
     changes_put(s, r->key, r->ignore_value ? old.value.n : r->value.n,
                 r->ignore_lease ? old.lease : r->lease);
+    c->rewritten += r->ignore_value ? old.value.n : 0;
     env_count(s->env, mvcc_puts, 1);
     env_count(s->env, put_bytes, r->key.n + r->value.n);
     struct pb_response_header h = *header;
@@ -383,6 +385,7 @@ static struct carrying carrying_of(struct state *s, struct path *path,
 static void finish_write(const struct carrying *c, enum rc rc, struct state_reply *reply)
 {
     reply->too_large = c->cut;
+    reply->rewritten = c->rewritten;
     if (rc == RC_OK)
         return;
     reply->error = ETCD_CORRUPT;

@@ -1,6 +1,5 @@
 #include "server/v3/request_cost.h"
 
-#include "db/mvcc/kv.h"
 #include "wire/scan.h"
 
 /* Field numbers in etcd's rpc.proto. */
@@ -30,10 +29,9 @@ static uint64_t larger(uint64_t a, uint64_t b)
 }
 
 /* A put with ignore_value is tiny, but adds the whole stored value to the history. */
-static uint64_t rewritten_bytes(struct slice put, struct kv *kv)
+static uint64_t rewritten_bytes(struct slice put, const struct stored_sizes *stored)
 {
     struct slice key = {0};
-    struct slice stored;
     struct scan_field f;
     bool keeps_value = false;
     while (scan_next(&put, &f) == RC_OK) {
@@ -42,13 +40,15 @@ static uint64_t rewritten_bytes(struct slice put, struct kv *kv)
         else if (f.tag == SCAN_TAG(PUT_IGNORE_VALUE, SCAN_VARINT))
             keeps_value = f.value != 0;
     }
-    return keeps_value && key.n > 0 && kv_get(kv, key, &stored) == RC_OK ? stored.n : 0;
+    return keeps_value && key.n > 0 ? stored->size_of(stored->arg, key) : 0;
 }
 
-static void add_txn(struct slice txn, struct kv *kv, unsigned depth, struct operations *sum);
+static void add_txn(struct slice txn, const struct stored_sizes *stored, unsigned depth,
+                    struct operations *sum);
 
 /* NOLINTNEXTLINE(misc-no-recursion): add_txn limits the depth */
-static void add_operation(struct slice op, struct kv *kv, unsigned depth, struct operations *sum)
+static void add_operation(struct slice op, const struct stored_sizes *stored, unsigned depth,
+                          struct operations *sum)
 {
     struct scan_field f;
     while (scan_next(&op, &f) == RC_OK) {
@@ -58,26 +58,27 @@ static void add_operation(struct slice op, struct kv *kv, unsigned depth, struct
             sum->writes++;
         } else if (f.tag == SCAN_TAG(OP_PUT, SCAN_BYTES)) {
             sum->writes++;
-            sum->rewritten += rewritten_bytes(f.bytes, kv);
+            sum->rewritten += rewritten_bytes(f.bytes, stored);
             sum->puts = true;
         } else if (f.tag == SCAN_TAG(OP_TXN, SCAN_BYTES)) {
             sum->nested = true;
-            add_txn(f.bytes, kv, depth + 1, sum);
+            add_txn(f.bytes, stored, depth + 1, sum);
         }
     }
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): a deeper request is rejected when it is decoded */
-static void add_txn(struct slice txn, struct kv *kv, unsigned depth, struct operations *sum)
+static void add_txn(struct slice txn, const struct stored_sizes *stored, unsigned depth,
+                    struct operations *sum)
 {
     struct operations success = {0};
     struct operations failure = {0};
     struct scan_field f;
     while (depth < WIRE_DEPTH_MAX && scan_next(&txn, &f) == RC_OK) {
         if (f.tag == SCAN_TAG(TXN_SUCCESS, SCAN_BYTES))
-            add_operation(f.bytes, kv, depth, &success);
+            add_operation(f.bytes, stored, depth, &success);
         else if (f.tag == SCAN_TAG(TXN_FAILURE, SCAN_BYTES))
-            add_operation(f.bytes, kv, depth, &failure);
+            add_operation(f.bytes, stored, depth, &failure);
     }
     sum->writes += larger(success.writes, failure.writes);
     sum->reads += larger(success.reads, failure.reads);
@@ -87,14 +88,16 @@ static void add_txn(struct slice txn, struct kv *kv, unsigned depth, struct oper
 }
 
 /* A nested transaction goes through the log even if it only reads (txn_is_read_only). */
-static struct request_cost cost_of_txn(struct slice txn, struct kv *kv)
+static struct request_cost cost_of_txn(struct slice txn, const struct stored_sizes *stored)
 {
     struct operations ops = {0};
-    add_txn(txn, kv, 0, &ops);
+    add_txn(txn, stored, 0, &ops);
     if (ops.writes == 0 && !ops.nested)
         return (struct request_cost){.amount[RATE_READS] = larger(ops.reads, 1)};
-    return (struct request_cost){{larger(ops.writes, 1), txn.n + ops.rewritten, ops.reads},
-                                 ops.puts ? ADDS_DATA : ADDS_NOTHING};
+    return (struct request_cost){
+        .amount = {larger(ops.writes, 1), txn.n + ops.rewritten, ops.reads},
+        .adds = ops.puts ? ADDS_DATA : ADDS_NOTHING,
+        .rewritten = ops.rewritten};
 }
 
 static bool creates_watch(struct slice request)
@@ -107,15 +110,16 @@ static bool creates_watch(struct slice request)
 }
 
 struct request_cost request_cost_of(const struct wire_method *method, struct slice request,
-                                    struct kv *kv)
+                                    const struct stored_sizes *stored)
 {
     if (method == &wire_methods[METHOD_TXN])
-        return cost_of_txn(request, kv);
+        return cost_of_txn(request, stored);
     if (method == &wire_methods[METHOD_WATCH] && !creates_watch(request))
         return (struct request_cost){0};
     struct request_cost cost = request_cost_estimate(method, request.n);
     if (method == &wire_methods[METHOD_PUT])
-        cost.amount[RATE_WRITE_BYTES] += rewritten_bytes(request, kv);
+        cost.rewritten = rewritten_bytes(request, stored);
+    cost.amount[RATE_WRITE_BYTES] += cost.rewritten;
     return cost;
 }
 

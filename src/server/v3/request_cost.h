@@ -7,8 +7,6 @@
 
 #include "wire/method.h"
 
-struct kv;
-
 /* In the order of the kinds of limits, from PB_LIMIT_KIND_WRITES on. */
 enum rate { RATE_WRITES, RATE_WRITE_BYTES, RATE_READS, RATE_COUNT };
 
@@ -18,12 +16,18 @@ enum request_adds { ADDS_NOTHING, ADDS_DATA, ADDS_WATCH, ADDS_COUNT };
 struct request_cost {
     uint64_t amount[RATE_COUNT];
     enum request_adds adds;
-    bool exempt; /* no limit may delay or refuse the request */
+    bool exempt;        /* no limit may delay or refuse the request */
+    uint64_t rewritten; /* the part of the bytes that is for stored values (ignore_value) */
 };
 
-/* Return the cost of a request. kv is used for a put that writes a stored value again. */
+/* Finds the size of the value that a put with ignore_value would write again. */
+struct stored_sizes {
+    uint64_t (*size_of)(void *arg, struct slice key);
+    void *arg;
+};
+
 struct request_cost request_cost_of(const struct wire_method *method, struct slice request,
-                                    struct kv *kv);
+                                    const struct stored_sizes *stored);
 /* Return the likely cost of a request of which only the size is known. */
 struct request_cost request_cost_estimate(const struct wire_method *method, size_t bytes);
 

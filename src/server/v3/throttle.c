@@ -168,16 +168,18 @@ static bool join(struct user_load *u, const struct rpc_call *call, bool exempt)
     if (!call->gated.conn)
         return true;
     struct user_conn *c = user_conn_of(u->all, call->gated.conn);
+    bool counts = c->last == u || user_conn_counts(c, u);
     c->renews = c->renews || is_method(call, METHOD_LEASE_KEEP_ALIVE);
-    if (c->last == u || user_conn_counts(c, u))
-        return true;
-    if (u->connections >= u->limits.max[PB_LIMIT_KIND_CONNECTIONS]) {
+    if (!counts && u->connections >= u->limits.max[PB_LIMIT_KIND_CONNECTIONS]) {
         u->queues.cause[LANE_CONNECTION] = PB_LIMIT_KIND_CONNECTIONS;
         if (u->limits.enforce)
             return exempt;
         user_load_report(u, PB_LIMIT_KIND_CONNECTIONS);
     }
-    user_conn_add(c, u);
+    if (!counts)
+        user_conn_add(c, u);
+    /* Otherwise the first renewal could arrive while the connection is paused. */
+    c->renews = c->renews || is_method(call, METHOD_LEASE_GRANT);
     return true;
 }
 
@@ -368,26 +370,30 @@ static void on_wake(struct timer *t)
 
 /* ---- Arriving requests ---- */
 
-static bool has_room(const struct user_load *u, size_t bytes)
+static bool may_pause(struct user_load *u, struct http_conn *conn)
+{
+    const struct user_conn *c = conn ? user_conn_of(u->all, conn) : NULL;
+    return c && !c->renews && c->users_n <= (size_t)user_conn_counts(c, u);
+}
+
+static bool has_room(const struct user_load *u, size_t bytes, size_t factor)
 {
     const struct http_budget *budget = throttle_of(u)->api->opt.budget;
     const struct user_queues *q = &u->queues;
     bool is_short = budget && budget->used > budget->max / 2;
     return q->waiting == 0 ||
-           (q->waiting < (is_short ? THROTTLE_WAITING_SHORT : THROTTLE_WAITING_MAX) &&
-            q->bytes + bytes <= THROTTLE_WAITING_BYTES_MAX);
+           (q->waiting < (is_short ? THROTTLE_WAITING_SHORT : factor * THROTTLE_WAITING_MAX) &&
+            q->bytes + bytes <= factor * THROTTLE_WAITING_BYTES_MAX);
 }
 
 /* Each immediate refusal adds a millisecond to the pause of the user's connections. The pauses
  * vary, so that the connections do not all resume in one iteration of the event loop. */
 static void pause_connection(struct user_load *u, struct http_conn *conn, uint64_t now)
 {
-    const struct user_conn *c = user_conn_of(u->all, conn);
     uint64_t *until = &u->queues.paused_until_ns;
     *until = earlier(later(*until, now) + NS_PER_MS, now + PAUSE_NS_MAX);
     uint64_t half_ns = (*until - now) / 2;
-    if (!c->renews && c->users_n <= (size_t)user_conn_counts(c, u))
-        http_conn_pause_for(conn, half_ns + rng_below(u->all->env->rng, half_ns));
+    http_conn_pause_for(conn, half_ns + rng_below(u->all->env->rng, half_ns));
 }
 
 /* Returns true if the request is held or was refused. */
@@ -404,8 +410,9 @@ static bool arrive(struct rpc_call *call, const struct request_cost *cost, size_
             user_load_count(u, cost, now);
         return false;
     }
-    if (!has_room(u, bytes)) {
-        if (call->gated.conn)
+    bool pausable = may_pause(u, call->gated.conn);
+    if (!has_room(u, bytes, pausable ? 1 : THROTTLE_UNPAUSED_FACTOR)) {
+        if (pausable)
             pause_connection(u, call->gated.conn, now);
         return refuse(call, u->queues.cause[lane]);
     }
@@ -453,10 +460,10 @@ static bool holds(struct rpc_gate *gate, struct rpc_call *call, struct slice mes
     struct throttle *t = CONTAINER_OF(gate, struct throttle, gate);
     if (!owner_of(t, call) || call->gated.internal)
         return false;
-    const struct request_cost cost =
-        is_administration(t, call)
-            ? (struct request_cost){.exempt = true}
-            : request_cost_of(call->method->spec, message, state_kv(t->users.state));
+    const struct stored_sizes stored = {user_load_stored_size, call->gated.owner};
+    const struct request_cost cost = is_administration(t, call)
+                                         ? (struct request_cost){.exempt = true}
+                                         : request_cost_of(call->method->spec, message, &stored);
     struct ticket *k = call->gated.ticket;
     if (k && k->state != TICKET_REFUSED)
         return settle(k, &cost);

@@ -17,11 +17,13 @@
  * iteration of the event loop. */
 #define THROTTLE_EXPIRIES_PER_S 5000u
 /* Maximum number and size of one user's waiting requests. Further requests are refused at once, and
- * their connection is not read for up to THROTTLE_PAUSE_MS_MAX, unless it also renews leases or
- * serves other users. */
+ * their connection is not read for up to THROTTLE_PAUSE_MS_MAX. */
 #define THROTTLE_WAITING_MAX       8192u
 #define THROTTLE_WAITING_BYTES_MAX (16u << 20)
 #define THROTTLE_PAUSE_MS_MAX      500u
+/* A connection that also holds leases or serves other users must never be paused, so only waiting
+ * slows its client down. Its requests may fill the queues to this multiple of the maximums. */
+#define THROTTLE_UNPAUSED_FACTOR 4u
 /* Replaces THROTTLE_WAITING_MAX while more than half of the memory budget is in use. */
 #define THROTTLE_WAITING_SHORT 16u
 /* A response counts as one more read for each of this many bytes. */

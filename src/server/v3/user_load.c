@@ -4,7 +4,9 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/text.h"
+#include "db/mvcc/kv.h"
 #include "db/state/auth.h"
+#include "db/state/state.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -122,6 +124,7 @@ void user_load_refresh(struct user_load *u)
     u->generation = u->all->generation;
     u->limits = limits_of(u->all->state, u->name);
     u->rated = false;
+    u->rewrites_paid = 0;
     for (size_t r = 0; r < RATE_COUNT; r++) {
         uint64_t rate = u->limits.max[PB_LIMIT_KIND_WRITES + r];
         u->rated = u->rated || rate != LIMIT_NONE;
@@ -131,6 +134,18 @@ void user_load_refresh(struct user_load *u)
 }
 
 /* ---- Counts ---- */
+
+uint64_t user_load_stored_size(void *arg, struct slice key)
+{
+    const struct user_load *u = arg;
+    struct auth *auth = state_auth(u->all->state);
+    const struct auth_who who = {u->name, auth_revision(auth)};
+    struct auth_denial why;
+    struct slice stored;
+    if (auth_may(auth, &who, AUTH_WRITE, key, (struct slice){0}, &why) != ETCD_OK)
+        return 0;
+    return kv_get(state_kv(u->all->state), key, &stored) == RC_OK ? stored.n : 0;
+}
 
 static void begin_period_if_due(struct user_load *u, uint64_t now_ns)
 {
@@ -151,6 +166,20 @@ void user_load_count(struct user_load *u, const struct request_cost *cost, uint6
     begin_period_if_due(u, now_ns);
     for (size_t r = 0; r < RATE_COUNT; r++)
         u->total[r] += cost->amount[r];
+    u->rewrites_paid += cost->rewritten;
+}
+
+void user_load_count_rewritten(struct user_load *u, uint64_t bytes)
+{
+    uint64_t now_ns = env_now_ns(u->all->env);
+    user_load_refresh(u);
+    uint64_t paid = bytes < u->rewrites_paid ? bytes : u->rewrites_paid;
+    u->rewrites_paid -= paid;
+    user_load_count(u, &(struct request_cost){.amount[RATE_WRITE_BYTES] = bytes - paid}, now_ns);
+    if (u->limits.enforce && u->limits.max[PB_LIMIT_KIND_WRITE_BYTES] != LIMIT_NONE) {
+        token_bucket_refill(&u->buckets[RATE_WRITE_BYTES], now_ns);
+        token_bucket_take(&u->buckets[RATE_WRITE_BYTES], (double)(bytes - paid));
+    }
 }
 
 void user_load_count_outcome(struct user_load *u, enum pb_limit_kind kind, enum limit_outcome o)

@@ -41,6 +41,7 @@ struct user_load {
     struct token_bucket buckets[RATE_COUNT]; /* valid for the rates that are limited */
 
     uint64_t total[RATE_COUNT]; /* since the member started */
+    uint64_t rewrites_paid;     /* request_cost.rewritten of the puts that were not applied yet */
     struct {
         uint64_t begun_ns;
         uint64_t at_begin[RATE_COUNT]; /* `total` when the current period began */
@@ -69,7 +70,7 @@ struct user_conn {
     struct http_conn *conn;
     struct user_load **users; /* the users for which the connection counts */
     size_t users_n;
-    bool renews; /* a lease has been renewed on this connection */
+    bool renews; /* a lease has been granted or renewed on this connection */
     /* The most recent caller, who is one of `users`, so that a request needs no lookup. */
     struct user_load *last;
     struct secret last_token; /* p is NULL if the caller sent no token */
@@ -104,7 +105,13 @@ struct user_load *user_load_after(const struct user_loads *all, const struct use
 
 /* Bring u->limits up to date. The bucket of a rate that has changed is full afterwards. */
 void user_load_refresh(struct user_load *u);
+/* For struct stored_sizes; arg is a struct user_load. The size is 0 for a key that the user may not
+ * write, because the user's usage would otherwise reveal that key. */
+uint64_t user_load_stored_size(void *arg, struct slice key);
 void user_load_count(struct user_load *u, const struct request_cost *cost, uint64_t now_ns);
+/* Count the stored values that an applied request wrote again, as far as the request has not paid
+ * for them. A write that was in flight when the request arrived may have enlarged the values. */
+void user_load_count_rewritten(struct user_load *u, uint64_t bytes);
 void user_load_count_outcome(struct user_load *u, enum pb_limit_kind kind, enum limit_outcome o);
 /* Store the recent amounts in out. Returns the length of the time in which they were counted, in
  * milliseconds, but at least 1000. */

@@ -130,10 +130,19 @@ static bool handle_excess(const struct write *w, struct state_reply *reply, enum
     return true;
 }
 
+/* The client may be gone by now, so its user is looked up again. */
+static void count_rewritten(const struct write *w, uint64_t bytes)
+{
+    struct auth_who who;
+    if (bytes > 0 && access_caller(w->api, w->call, &who) == ETCD_OK && who.user.n > 0)
+        user_load_count_rewritten(user_load_of(&w->api->throttle.users, who.user), bytes);
+}
+
 static void write_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
 {
     struct write *w = CONTAINER_OF(p, struct write, proposal);
     count_duration(w, why == MEMBER_WHY_ERROR && reply->error != ETCD_LEADER_CHANGED);
+    count_rewritten(w, reply->rewritten);
     if (handle_excess(w, reply, why))
         return;
     if (w->then)

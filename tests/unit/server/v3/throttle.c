@@ -114,13 +114,37 @@ static void a_full_queue_refuses_at_once_and_pauses_the_connection(void **state)
     assert_true(paused);
     pass_ms(&l, 2);
     assert_false(paused);
+    users_close(&l); /* with requests still waiting */
+}
 
+static void fill_the_queue_without_a_pause(struct lab *l, const struct user_load *u)
+{
+    l->caller.below.pause = note_pause;
+    caller_message(put_large(l, &l->caller));
+    while (u->queues.bytes <= THROTTLE_WAITING_BYTES_MAX)
+        assert_false(put_large(l, &l->caller)->ended);
+    l->budget.max = l->budget.used / 2 * 3; /* memory is short */
+    caller_refused(put_large(l, &l->caller), GRPC_RESOURCE_EXHAUSTED, too_many);
+    assert_false(paused);
+}
+
+static void a_connection_with_leases_is_slowed_by_waiting_instead_of_pauses(void **state)
+{
+    struct lab l;
+    (void)state;
+    const struct user_load *u = open_limited(&l, PB_LIMIT_KIND_WRITE_BYTES, 1000);
     caller_cancel(&l.caller,
                   lab_call(&l, "/etcdserverpb.Lease/LeaseKeepAlive", &wire_lease_keep_alive_request,
                            &(struct pb_lease_keep_alive_request){1}));
-    caller_refused(put_large(&l, &l.caller), GRPC_RESOURCE_EXHAUSTED, too_many);
-    assert_false(paused);
-    users_close(&l); /* with requests still waiting */
+    fill_the_queue_without_a_pause(&l, u);
+    users_close(&l);
+
+    u = open_limited(&l, PB_LIMIT_KIND_WRITE_BYTES, 1000);
+    caller_message(lab_call(&l, "/etcdserverpb.Lease/LeaseGrant", &wire_lease_grant_request,
+                            &(struct pb_lease_grant_request){.ttl = 60}));
+    pass_ms(&l, 10); /* the bucket is full again */
+    fill_the_queue_without_a_pause(&l, u);
+    users_close(&l);
 }
 
 static void a_large_response_delays_the_next_read_without_refusing_it(void **state)
@@ -233,6 +257,7 @@ int main(void)
         cmocka_unit_test(requests_pass_in_order_and_the_rest_expires_gradually),
         cmocka_unit_test(lifting_a_limit_releases_the_waiting_requests),
         cmocka_unit_test(a_full_queue_refuses_at_once_and_pauses_the_connection),
+        cmocka_unit_test(a_connection_with_leases_is_slowed_by_waiting_instead_of_pauses),
         cmocka_unit_test(a_large_response_delays_the_next_read_without_refusing_it),
         cmocka_unit_test(a_connection_waits_for_another_to_close),
         cmocka_unit_test(the_connections_of_a_user_share_one_origin_once_limits_are_set),
