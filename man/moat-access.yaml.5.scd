@@ -97,7 +97,7 @@ and is an error in a question. The following forms are exact for any keys, and h
 {from: _KEY_, to: _KEY_}
 	The keys from the first up to, but not including, the second, in byte order. Without *to*, the range has no end.
 
-A prefix or a bound that ends with a star must be in double quotes.
+A final star in a prefix or a bound is an error, or in double quotes a literal star with a warning. Use *hex* to avoid both.
 
 A _KEY_ in these forms, or a user name, may be written in double quotes with YAML's escapes, as in "a\\tb". For bytes
 that are not valid UTF-8, write {hex: '6162ff'}.

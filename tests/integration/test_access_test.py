@@ -130,8 +130,9 @@ def who_can_cluster(scratch):
     flags = ["--endpoints", server.address, "--user", "root:root-pw"]
     status, out, _ = access(scratch, "", "who-can", "read /ann/x", *flags)
     same((status, rows(out)), (0, [["ann", "/ann/x", "allowed by the role ann (write: /ann/*)"],
-                                   ["bob", "/ann/x through a snapshot", "allowed by may: snapshot"],
-                                   ["root", "/ann/x", "allowed by may: root"]]))
+                                   ["bob", "/ann/x through a snapshot",
+                                    "allowed by the role moat:snapshot (may: snapshot)"],
+                                   ["root", "/ann/x", "allowed by the role root (may: root)"]]))
     same(access(scratch, "", "who-can", "root", *flags[:2], "--user", "ann:ann-pw")[0], 2)
     same(run([MOAT, "ctl", *flags, "auth", "disable"], env=plain_environment())[0], 0)
     has(access(scratch, "", "who-can", "write /x", *flags[:2])[1], "everybody: authentication is disabled")

@@ -58,6 +58,11 @@ def excess(scratch, kind):
     has(" ".join(out.split()), 'write "/config/one key\\x1b" ALLOWED, but not in the file: role "old-ci"',
         'read /drop ALLOWED, but not in the file: role "old-ci"', "write /app/* allowed, as in line 5",
         "read /config/* DENIED, but in the file (line 4)", "defrag not tried", "FAILED: 2 rights beyond")
+    same(server.state(), before)
+    server.add_role("ann", "letters", (READ, b"a", b"f"))
+    has(" ".join(server.probe(*ann)[1].split()), "action target result", "read [a, f) ALLOWED",
+        "the server lacks 1 right of the file")
+    before = server.state()
     root = server.report(*server.credential("root"), *access, "--strict")
     same(root.status, 0, root)
     check({"read *", "write *", "root", "snapshot", "compact"} <= set(root.names("allowed")), root)

@@ -156,6 +156,12 @@ static const char *cause_of(const struct yml_error *e, struct slice line)
     return NULL;
 }
 
+static bool is_item_without_space(struct slice line)
+{
+    line = text_trim_blanks(line);
+    return line.n > 1 && line.p[0] == '-' && !strchr(" \t-", line.p[1]);
+}
+
 static void fail_syntax(struct reader *r, struct slice text, const struct yml_error *e)
 {
     const char *cause = NULL;
@@ -170,6 +176,9 @@ static void fail_syntax(struct reader *r, struct slice text, const struct yml_er
         reader_fail(r, at, "the line has a character that YAML does not allow; remove it");
     } else if ((cause = cause_of(e, line_of(text, e->at.line))))
         reader_fail(r, e->at, "%s", cause);
+    else if (*e->context && is_item_without_space(line_of(text, e->context_line)))
+        reader_fail(r, (struct yml_position){e->context_line, 1},
+                    "the dash of the list item has no space after it; add the space");
     else if (*e->context && e->context_line != e->at.line)
         reader_fail(r, e->at,
                     "invalid YAML: %s %s that begins in line %u; check the indentation, brackets "

@@ -60,13 +60,17 @@ struct slice reader_name(struct reader *r, const struct yml_node *node)
 
 /* ---- patterns ---- */
 
-/* A lower bound with a final star looks like a prefix, but would also allow all later keys. */
-static struct slice bound(struct reader *r, const struct yml_node *node)
+/* A final star is literal in a prefix or a bound, but looks like a wildcard. With it, a prefix
+ * would allow almost no key, and a lower bound would allow all later keys. */
+static struct slice bound(struct reader *r, const struct yml_node *node, const char *advice)
 {
-    if (!node->double_quoted && slice_has_suffix(node->text, SLICE_LIT("*")))
-        reader_fail(r, node->at,
-                    "`from:` and `to:` have no wildcard; write a prefix as a pattern such as "
-                    "'/app/*', or put a bound that ends with a star in double quotes");
+    bool has_star = slice_has_suffix(node->text, SLICE_LIT("*"));
+    if (has_star && node->double_quoted)
+        reader_warn(r, node->at.line,
+                    "the * in %s is a literal star; %s, or write {hex: ...} to confirm",
+                    reader_quote(r, node->text), advice);
+    else if (has_star)
+        reader_fail(r, node->at, "%s, or write {hex: ...} for a literal final star", advice);
     return bytes(r, node);
 }
 
@@ -79,19 +83,16 @@ static struct key_interval exact_pattern(struct reader *r, const struct yml_node
     const struct yml_node *to = reader_field(r, map, "to").value;
     if (key && map->n == 1)
         return key_interval_of_key(r->arena, bytes(r, key));
-    if (prefix && map->n == 1) {
-        if (!prefix->double_quoted && slice_has_suffix(prefix->text, SLICE_LIT("*")))
-            reader_fail(r, prefix->at,
-                        "`prefix:` needs no *; remove it, or put a prefix that ends with a star in "
-                        "double quotes");
-        return key_interval_of_prefix(r->arena, bytes(r, prefix));
-    }
+    if (prefix && map->n == 1)
+        return key_interval_of_prefix(r->arena,
+                                      bound(r, prefix, "`prefix:` needs no *; remove it"));
     if (!from || key || prefix) {
         reader_fail(r, map->at,
                     "expected {key: KEY}, {prefix: KEY}, {from: KEY} or {from: KEY, to: KEY}");
         return key_interval_all();
     }
-    struct key_interval i = {bound(r, from), to ? bound(r, to) : (struct slice){0}};
+    const char *advice = "`from:` and `to:` have no wildcard; use a pattern such as '/app/*'";
+    struct key_interval i = {bound(r, from, advice), to ? bound(r, to, advice) : (struct slice){0}};
     if (to && slice_cmp(i.from, i.to) >= 0)
         reader_fail(r, map->at,
                     "the range contains no key, because %s does not sort before %s; `to:` is "

@@ -10,13 +10,18 @@
 /* YAML allows 1024 characters in a key that has no "?" before it. */
 #define IMPLICIT_KEY_MAX 1000
 
+static void write_hex(struct buf *out, struct slice s)
+{
+    buf_append_str(out, "{hex: '");
+    for (size_t i = 0; i < s.n; i++)
+        buf_printf(out, "%02x", s.p[i]);
+    buf_append_str(out, "'}");
+}
+
 static void write_string(struct buf *out, struct slice s)
 {
     if (!utf8_valid(s)) {
-        buf_append_str(out, "{hex: '");
-        for (size_t i = 0; i < s.n; i++)
-            buf_printf(out, "%02x", s.p[i]);
-        buf_append_str(out, "'}");
+        write_hex(out, s);
     } else if (key_text_printable_len(s) < s.n || slice_has_byte(s, '\'') ||
                text_check(s, NULL) != RC_OK) {
         key_text_quoted(out, s);
@@ -73,11 +78,11 @@ static bool has_short_form(struct slice stem, bool is_key)
            !(is_key && slice_has_suffix(stem, SLICE_LIT("/")));
 }
 
-/* In a prefix or a bound, the reader accepts a final star only in double quotes. */
+/* In a prefix or a bound, the reader accepts a final star without a warning only in hex. */
 static void write_bound(struct buf *out, struct slice s)
 {
-    if (utf8_valid(s) && slice_has_suffix(s, SLICE_LIT("*")))
-        key_text_quoted(out, s);
+    if (slice_has_suffix(s, SLICE_LIT("*")))
+        write_hex(out, s);
     else
         write_string(out, s);
 }

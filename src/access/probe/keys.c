@@ -169,6 +169,24 @@ static bool are_alike(const struct probe_finding *x, const struct probe_finding 
            strcmp(x->detail ? x->detail : "", y->detail ? y->detail : "") == 0;
 }
 
+static bool has_grant(const struct access_grant *grants, size_t n, struct key_interval keys)
+{
+    for (size_t i = 0; i < n; i++)
+        if (key_interval_equal(grants[i].keys, keys))
+            return true;
+    return false;
+}
+
+/* A range that the file or a role names is shown as that range, not as several prefixes. */
+static const char *text_of(struct probe_run *p, struct key_set keys)
+{
+    if (keys.n == 1 &&
+        (has_grant(p->roles.grants, p->roles.grants_n, keys.v[0]) ||
+         (p->stated && has_grant(p->stated->grants, p->stated->grants_n, keys.v[0]))))
+        return key_text_interval_str(&p->arena, keys.v[0]);
+    return key_text_set_str(&p->arena, keys);
+}
+
 /* Add one finding for the cell `first` and all later cells with the same result. */
 static void report_group(const struct sweep *s, const struct probe_finding *results, size_t first,
                          bool *reported)
@@ -185,8 +203,7 @@ static void report_group(const struct sweep *s, const struct probe_finding *resu
     }
     f.action = s->mode == ACCESS_READ ? "read" : "write";
     f.keys = key_set_of(&p->arena, cells, n);
-    f.target = f.verdict == PROBE_DENIED && n < s->cells_n ? "all other keys"
-                                                           : key_text_set_str(&p->arena, f.keys);
+    f.target = f.verdict == PROBE_DENIED && n < s->cells_n ? "all other keys" : text_of(p, f.keys);
     probe_report_add(p->report, &f);
     free(cells);
 }

@@ -128,8 +128,8 @@ static void append_line(struct buf *out, const char *label, const char *text)
 
 static void append_findings(const struct probe_report *r, struct buf *out)
 {
-    size_t action_columns = 0;
-    size_t target_columns = 0;
+    size_t action_columns = strlen("action");
+    size_t target_columns = strlen("target");
     for (size_t i = 0; i < r->n; i++) {
         size_t action = strlen(r->v[i].action);
         size_t target = r->v[i].target ? strlen(r->v[i].target) : 0;
@@ -138,6 +138,9 @@ static void append_findings(const struct probe_report *r, struct buf *out)
         if (target > target_columns && target <= TARGET_COLUMNS_MAX)
             target_columns = target;
     }
+    append_column(out, "action", action_columns);
+    append_column(out, "target", target_columns);
+    buf_append_str(out, "result\n");
     for (size_t i = 0; i < r->n; i++) {
         const struct probe_finding *f = &r->v[i];
         append_column(out, f->action, action_columns);
@@ -151,10 +154,11 @@ static void append_findings(const struct probe_report *r, struct buf *out)
     }
 }
 
-static void append_count(struct buf *out, size_t n, const char *noun, const char *rest)
+static void append_count(struct buf *out, const char *start, size_t n, const char *noun,
+                         const char *rest)
 {
     if (n > 0)
-        buf_printf(out, "; %zu %s%s %s", n, noun, n == 1 ? "" : "s", rest);
+        buf_printf(out, "; %s%zu %s%s%s", start, n, noun, n == 1 ? "" : "s", rest);
 }
 
 static void append_summary(const struct probe_report *r, bool strict, struct buf *out)
@@ -168,9 +172,10 @@ static void append_summary(const struct probe_report *r, bool strict, struct buf
     else
         buf_append_str(out, undecided > 0 ? "found nothing beyond " : "nothing beyond ");
     append_shown(out, r->file ? r->file : "forwarding between single addresses");
-    append_count(out, count(r, PROBE_MISSING), "right", "of the file missing on the server");
-    append_count(out, count(r, PROBE_INHERENT), "right", "that no access file can remove");
-    append_count(out, undecided, "attempt", "without a definite answer");
+    append_count(out, "the server lacks ", count(r, PROBE_MISSING), "right", " of the file");
+    append_count(out, "the server itself gives ", count(r, PROBE_INHERENT), "more right",
+                 ", which no access file can remove");
+    append_count(out, "", undecided, "attempt", " got no definite answer");
     buf_append_u8(out, '\n');
 }
 

@@ -4,6 +4,7 @@
 #include "access/rights/key_text.h"
 #include "access/rights/quota.h"
 #include "core/base/mem.h"
+#include "core/base/must.h"
 
 #include <stdlib.h>
 
@@ -52,6 +53,7 @@ void access_answer_cite(struct buf *out, const struct access_answer *answer)
         buf_append_str(out, "the role ");
         key_text_word(out, answer->role);
     } else {
+        must(answer->rule);
         buf_append_str(out, answer->rule);
         return;
     }

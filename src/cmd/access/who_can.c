@@ -81,6 +81,15 @@ static bool parse_arguments(struct cli *cli, struct search *s)
 
 /* ---- the answer ---- */
 
+/* In a cluster, a right of `may:` has no line, but comes from a role. */
+static struct access_answer with_role(const struct search *s, struct access_answer answer,
+                                      const struct access_user *u, enum access_may may)
+{
+    if (!s->path)
+        answer.role = access_may_role(u->may[may] ? may : ACCESS_MAY_ROOT);
+    return answer;
+}
+
 /* List every grant that takes part, because removing only the first would not remove the right. */
 static void describe_keys(struct search *s, const struct access_answer *answer, struct holder *h)
 {
@@ -91,9 +100,9 @@ static void describe_keys(struct search *s, const struct access_answer *answer, 
     bool snapshot = mode == ACCESS_READ && !answer->all && u->may[ACCESS_MAY_SNAPSHOT];
     h->rules = rules;
     h->rules_n = 0;
+    enum access_may may = u->may[ACCESS_MAY_ROOT] ? ACCESS_MAY_ROOT : ACCESS_MAY_SNAPSHOT;
     if (u->may[ACCESS_MAY_ROOT] || snapshot)
-        rules[h->rules_n++] = access_answer_of_may(
-            u, u->may[ACCESS_MAY_ROOT] ? ACCESS_MAY_ROOT : ACCESS_MAY_SNAPSHOT, &s->arena);
+        rules[h->rules_n++] = with_role(s, access_answer_of_may(u, may, &s->arena), u, may);
     for (size_t i = 0; i < u->grants_n; i++)
         if ((u->grants[i].mode & mode) && key_interval_intersect(u->grants[i].keys, keys, NULL))
             rules[h->rules_n++] = access_answer_of_grant(&u->grants[i], &s->arena);
@@ -140,6 +149,8 @@ static bool find_holders(struct search *s, const struct access_claims *claims)
             describe_addresses(s, answer, h);
         else if (q->kind != ACCESS_ASK_MAY)
             describe_keys(s, answer, h);
+        else
+            *answer = with_role(s, *answer, u, q->may);
     }
     return true;
 }

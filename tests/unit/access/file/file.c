@@ -231,6 +231,15 @@ static void a_question_that_would_prove_nothing_is_refused(void **state)
     assert_int_equal(f.tests_n, 2);
 }
 
+static void a_dash_without_a_space_is_named(void **state)
+{
+    (void)state;
+    check_error(SLICE_LIT("users:\n  a:\n    read:\n    - /a/*\n    -/b/*\n"),
+                "f:5:1: the dash of the list item has no space");
+    check_error(SLICE_LIT("users:\n  a:\n    read:\n      - /a/*\n      -/b/*\n      - /c\n"),
+                "f:5:1: the dash of the list item has no space");
+}
+
 static void a_bound_has_no_wildcard(void **state)
 {
     (void)state;
@@ -256,6 +265,8 @@ static void likely_mistakes_get_one_warning(void **state)
         {"users:\n  a: &a {read: /a}\n  b: &b {read: /b}\n  c: {<<: [*a, *b]}\n",
          "dir/f:3: warning: a merge key ignores this \"read\", because the one in line 2"},
         {ANN("read: '/a /b/*'"), "looks like a list"},
+        {ANN("read: {prefix: \"/a/*\"}"), "is a literal star; `prefix:` needs no *"},
+        {ANN("read: {from: \"/a/*\"}"), "is a literal star; `from:` and `to:` have no wildcard"},
         {ANN("read: '`/a`'"), "looks like Markdown code"},
         {"users:\n  ann, bob: {read: /a}\n  'x,y': {}\n", "\"ann, bob\" is one user"},
         {ANN("read: '/a/*'") "tests: {user: ann, cannot: ['read a/*', 'read b/*', 'read \"a/\"*']}",
@@ -325,6 +336,7 @@ int main(void)
         cmocka_unit_test(each_mistake_is_named),
         cmocka_unit_test(a_question_that_would_prove_nothing_is_refused),
         cmocka_unit_test(a_bound_has_no_wildcard),
+        cmocka_unit_test(a_dash_without_a_space_is_named),
         cmocka_unit_test(likely_mistakes_get_one_warning),
         cmocka_unit_test(sizes_are_limited),
         cmocka_unit_test(a_file_cut_at_any_byte_is_read_or_refused),

@@ -55,8 +55,9 @@ static void test_text_from_a_server_cannot_control_the_terminal(void **state)
     assert_string_equal((char *)out.p, "server: http://a:1, etcd\\n\n"
                                        "user:   a\\rb\n"
                                        "note:   \\x1b[2J\n\n"
-                                       "read   /a/*  allowed, as in line 4\n"
-                                       "write  /b    ALLOWED, but not in the file: x\\ny\n\n"
+                                       "action  target  result\n"
+                                       "read    /a/*    allowed, as in line 4\n"
+                                       "write   /b      ALLOWED, but not in the file: x\\ny\n\n"
                                        "FAILED: 1 right beyond f\n");
 }
 
