@@ -155,4 +155,5 @@ def certificates(scratch):
     cluster.sh(f"moat ctl --endpoints {url} user delete app")
     for command in commands:
         has(cluster.lab.run(ctl + command, "ann")[2], "permission denied")
+    has(cluster.lab.run(ctl + "put /a b", "ann")[2], 'user "app" does not exist')
     same([cluster.sh(f"{curl} {page}") for page in pages], ["401", "403", "200", "200"])

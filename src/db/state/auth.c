@@ -77,6 +77,11 @@ bool auth_is_enabled(const struct auth *a)
     return a->enabled;
 }
 
+bool auth_has_user(const struct auth *a, struct slice name)
+{
+    return auth_table_find(&a->users, name) != NULL;
+}
+
 uint64_t auth_revision(const struct auth *a)
 {
     return a->revision;

@@ -53,6 +53,7 @@ const char *auth_admin_role(enum auth_need need);
 
 struct auth *state_auth(struct state *s);
 bool auth_is_enabled(const struct auth *a);
+bool auth_has_user(const struct auth *a, struct slice name);
 uint64_t auth_revision(const struct auth *a);
 
 /* Return the approximate memory use of users and roles. */

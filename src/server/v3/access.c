@@ -74,15 +74,17 @@ static void append_keys(struct buf *out, const struct auth_denial *why)
     }
 }
 
-static void explain_denial(struct buf *out, const struct auth_denial *why)
+static void explain_denial(struct buf *out, const struct auth *auth, const struct auth_denial *why)
 {
     buf_append_str(out, "user ");
     access_append_quoted(out, why->user);
-    if (why->need == AUTH_LOGIN || why->need == AUTH_OWNER) {
-        buf_append_str(out,
-                       why->need == AUTH_LOGIN
-                           ? " does not exist, and this cluster serves only its users (tenants)"
-                           : " does not own the lease (tenants)");
+    if (!auth_has_user(auth, why->user)) {
+        buf_append_str(out, " does not exist; ask the operator to add the user");
+        return;
+    }
+    if (why->need == AUTH_OWNER) {
+        buf_append_str(out, " does not own the lease; only root and the user who granted a lease may "
+                            "use it");
         return;
     }
     if (why->need != AUTH_READ && why->need != AUTH_WRITE) {
@@ -137,7 +139,7 @@ void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
         return;
     }
     log_denial(a, call, why);
-    explain_denial(&text, why);
+    explain_denial(&text, state_auth(a->state), why);
     buf_append_u8(&text, 0);
     rpc_fail_etcd(call, e, (const char *)text.p);
     buf_fini(&text);

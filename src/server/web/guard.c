@@ -14,7 +14,7 @@ static void refuse(struct v2_call *call)
     call->http = NULL;
     v2_call_end(call, false);
     buf_append_str(&out.body,
-                   "this cluster serves only its users (tenants): send a user's certificate, "
+                   "this cluster serves only its users: send a user's certificate, "
                    "password or token, or use a listener of --listen-metrics-urls\n");
     rpc_http_answer(req, &out);
 }

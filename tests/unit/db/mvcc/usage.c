@@ -186,6 +186,31 @@ static void long_prefixes_stay_unsplit(void **state)
     lab_close(&l);
 }
 
+/* The lengths cross the point at which a pair's length needs a second byte. */
+static void the_size_after_a_put_that_keeps_the_value_is_exact(void **state)
+{
+    static const uint8_t value[150] = {0};
+    static const int64_t leases[] = {0, INT64_MAX, 1, -1, 0};
+    const struct slice key = SLICE_LIT("k");
+    struct lab l;
+    (void)state;
+    lab_open(&l);
+    for (size_t n = 0; n <= sizeof(value); n++) {
+        for (size_t i = 0; i < ARRAY_LEN(leases); i++) {
+            const struct pb_put_request r = {.key = key,
+                                             .value = slice_of(value, i == 0 ? n : 0),
+                                             .lease = leases[i],
+                                             .ignore_value = i > 0};
+            struct put_usage u = usage_of_put(l.kv, &r, i > 0 ? leases[i - 1] : 0);
+            kv_begin(l.kv);
+            kv_put(l.kv, key, slice_of(value, n), leases[i]);
+            kv_end(l.kv);
+            assert_int_equal(u.after, usage_of_range(l.kv, key, (struct slice){0}).bytes);
+        }
+    }
+    lab_close(&l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -195,6 +220,7 @@ int main(void)
         cmocka_unit_test(the_work_is_bounded),
         cmocka_unit_test(it_goes_down_so_far),
         cmocka_unit_test(long_prefixes_stay_unsplit),
+        cmocka_unit_test(the_size_after_a_put_that_keeps_the_value_is_exact),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
