@@ -90,7 +90,7 @@ def refusals(scratch):
 
     lease = ann.grant()
     same(ann.refused(LEASE + "LeaseGrant", ttl=60), NO_SPACE)
-    has(ann.explanation, "limit of 1 leases")
+    has(ann.explanation, "limit of 1 lease (1 in use)")
     for path in ("/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign"):
         has(ann.refused(path, name=b"/ann/lock", lease=lease)[1], NO_SPACE[1])
     ann(LEASE + "LeaseRevoke", id=lease)

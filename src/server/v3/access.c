@@ -83,8 +83,9 @@ static void explain_denial(struct buf *out, const struct auth *auth, const struc
         return;
     }
     if (why->need == AUTH_OWNER) {
-        buf_append_str(out, " does not own the lease; only root and the user who granted a lease may "
-                            "use it");
+        buf_append_str(out,
+                       " does not own the lease; only root and the user who granted a lease may "
+                       "use it");
         return;
     }
     if (why->need != AUTH_READ && why->need != AUTH_WRITE) {

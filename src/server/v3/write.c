@@ -7,6 +7,7 @@
 #include "wire/raft_request.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 struct write { /* in its call's arena */
     struct member_proposal proposal;
@@ -101,12 +102,13 @@ static void refuse_excess(const struct write *w, const struct limit_excess *e)
     AUTO(buf_fini) struct buf text = {0};
     struct user_usage used = limits_usage(w->api->state, e->user);
     bool leases = e->kind == PB_LIMIT_KIND_LEASES;
+    const char *unit = limit_kind_name(e->kind); /* a plural that ends in "s" */
     buf_append_str(&text, "user ");
     access_append_quoted(&text, e->user);
     buf_printf(&text,
-               " would exceed its limit of %" PRIu64 " %s (%" PRIu64 " in use); no alarm was "
+               " would exceed its limit of %" PRIu64 " %.*s (%" PRIu64 " in use); no alarm was "
                "raised; %s, or ask the operator to raise the limit",
-               e->limit, limit_kind_name(e->kind),
+               e->limit, (int)strlen(unit) - (e->limit == 1), unit,
                leases                          ? used.leases
                : e->kind == PB_LIMIT_KIND_KEYS ? used.keys
                                                : used.bytes,

@@ -13,9 +13,8 @@ static void refuse(struct v2_call *call)
                                  .extra_value = "Basic realm=\"moat\""};
     call->http = NULL;
     v2_call_end(call, false);
-    buf_append_str(&out.body,
-                   "this cluster serves only its users: send a user's certificate, "
-                   "password or token, or use a listener of --listen-metrics-urls\n");
+    buf_append_str(&out.body, "this cluster serves only its users: send a user's certificate, "
+                              "password or token, or use a listener of --listen-metrics-urls\n");
     rpc_http_answer(req, &out);
 }
 
