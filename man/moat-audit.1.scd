@@ -45,7 +45,7 @@ the request.
 
 # COMMANDS
 
-*show*
+*audit show*
 	Print one line for each change: the time, the user (*-* if there is none), the operation, and then the key and other
 	fields. Text with spaces, control characters or invalid UTF-8 is quoted, with escapes such as *\\n* and *\\xff*.
 	With *-w json*, print one JSON object on each line; a field that is not plain text is in base64, under a name such as
@@ -59,12 +59,12 @@ the request.
 
 	*--follow* then prints each new change, also after the log is rotated.
 
-*verify*
+*audit verify*
 	Check the hash chain, the order of the lines, and that each rotated file continues the previous one. Print the file and
 	line number of each bad line (at most 20), the gaps, and the last hash. The chain has no secret: whoever can write the
 	file can recompute the chain, or remove the last lines. To detect that, use *compare*.
 
-*compare*
+*audit compare*
 	Verify the logs of two or more members, and compare them change by change. A line that was changed, removed or inserted
 	on one member is a difference, even if the chain was recomputed. Times are not compared.
 
