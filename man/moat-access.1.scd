@@ -188,7 +188,7 @@ On the hub, *GatewayPorts* and *Match* blocks in the rest of the configuration s
 
 Each file is replaced atomically, and no file changes if the disk is full. The files of accounts that have left the access
 file are removed. The first line of each file marks it as generated; *access ssh* never replaces or removes a file without
-that line. The hub ends the sessions of a removed key, but sshd does not.
+that line, and refuses a directory that has the files for the other kind of server. The hub ends the sessions of a removed key, but sshd does not.
 
 sshd cannot enforce the following. *--for sshd* leaves out each such line and names it in a warning:
 

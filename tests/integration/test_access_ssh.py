@@ -89,6 +89,9 @@ def on(server):
         ):
             same(lab.sh(ssh(key, f"-W {place} server")), greeting, f"{key} to {place}")
         only_forwards(lab)
+        if server == "hub":
+            refused(lab, "monitor", "-W localhost:80 server", "key's reach list in the access file")
+            refused(lab, "db", "-v -N -R 80:localhost:80 server", "key's listen list in the access file")
         check(not re.search(r"(0\.0\.0\.0|\*):8001", lab.sh("ss -ltn")), "the tunnel is on every address")
         has(lab.run("ssh -o BatchMode=yes -N etcd@server")[2], "Permission denied")
 
@@ -154,8 +157,10 @@ def lockout(scratch):
     line = f"moat access ssh access.yaml --for sshd --out '{OUT}'"
     has(lab.run(line, SUDO_USER="tun")[2], "can lock you out", '"tun"')
     same(lab.run(line + " --server-dir /etc/ssh/moat", SUDO_USER="tun")[2], "")
-    has(generate(lab, "hub")[1], "had files for sshd")
-    same(generate(lab, "hub")[1], "")
+    has(lab.sh(line + " --server-dir /etc/other"), "only forward ports: etcd, tun.")
+    status, _, err = lab.run(line.replace("--for sshd", "--for hub"))
+    same((status, os.path.exists(f"{OUT}/policy.yaml")), (2, False))
+    has(err, "has the files for sshd")
 
 
 @test("no other spelling of localhost can get past a test about localhost")
@@ -203,7 +208,9 @@ def ownership(scratch):
     lab.run(f"cat /dev/zero > '{OUT}/filler'")
     has(lab.run(line)[2], "no space left")
     os.remove(f"{OUT}/filler")
+    has(lab.run(line.replace("--for hub", "--for sshd"))[2], "has the files for the hub")
     same(contents(), before)
+    os.remove(f"{OUT}/sshd_config")
     generate(lab, "sshd")
     same(set(contents()), {"sshd_config", *(f"{a}.authorized_keys" for a in ("etcd", "ann", "copy"))})
 

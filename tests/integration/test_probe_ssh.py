@@ -106,7 +106,7 @@ def recipe_of_the_manual(scratch):
     report = lab.probe(access).passes()
     same((report.verdict("reach 127.0.0.1:2379"), report.findings["reach 127.0.0.1:2379"]["line"]),
          ("allowed", 3))
-    has(lab.sh(f"moat probe {LOGIN}", "ann"), "passed: nothing beyond forwarding")
+    has(lab.sh(f"moat probe {LOGIN}", "ann"), "passed: nothing beyond what a tunnel's key needs")
 
 
 @test("the how-to for probing an SSH key runs as written")

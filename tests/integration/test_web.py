@@ -175,7 +175,7 @@ def once(scratch):
     same(ctl("web", "--endpoints", server.url, "--out", path, PATIENT), "")
     with open(path, encoding="utf-8") as file:
         page = file.read()
-    has(text_of(page), "As of 2", "Healthy. Cannot lose a member.", "Writes 0/s")
+    has(text_of(page), "As of 2", "Healthy. Stops if 1 member fails.", "Writes 0/s")
     check("refresh" not in page and "Content-Security-Policy" in page, page)
     has(ctl("web", "--endpoints", f"127.0.0.1:{free_port()}", "--out", "-"), "<title>Unreachable.")
     for words, wanted, message in (

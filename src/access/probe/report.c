@@ -171,7 +171,8 @@ static void append_summary(const struct probe_report *r, bool strict, struct buf
         buf_printf(out, "%zu right%s beyond ", excess, excess == 1 ? "" : "s");
     else
         buf_append_str(out, undecided > 0 ? "found nothing beyond " : "nothing beyond ");
-    append_shown(out, r->file ? r->file : "forwarding between single addresses");
+    append_shown(out,
+                 r->file ? r->file : "what a tunnel's key needs (forwards for single addresses)");
     append_count(out, "the server lacks ", count(r, PROBE_MISSING), "right", " of the file");
     append_count(out, "the server itself gives ", count(r, PROBE_INHERENT), "more right",
                  ", which no access file can remove");

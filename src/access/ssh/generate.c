@@ -146,6 +146,9 @@ static void write_comment(struct slice name, struct buf *out)
 void access_ssh_generate_keys(const struct access_ssh_rights *r,
                               const struct access_ssh_account *account, struct buf *out)
 {
+    if (r->server == ACCESS_SSH_SSHD)
+        buf_append_str(out, "# " SSHD_NOWHERE " means \"no address\": sshd reads a missing option "
+                            "as \"every address\".\n");
     for (size_t i = 0; i < account->n; i++) {
         const struct access_ssh_key *key = account->keys[i];
         /* The command denies a shell even to an sshd that lacks the generated sshd_config. */
@@ -232,5 +235,5 @@ void access_ssh_generate_config(const struct access_ssh_rights *r, const char *d
                         "# The accounts below can only forward TCP connections.\n");
     for (size_t i = 0; i < r->accounts_n; i++)
         write_match(r, &r->accounts[i], dir, out);
-    buf_append_str(out, "\nMatch all\n");
+    buf_append_str(out, ACCESS_SSH_SSHD_END "\n");
 }

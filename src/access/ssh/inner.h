@@ -37,6 +37,8 @@ const char *access_ssh_printf(struct access_ssh_rights *r, const char *fmt, ...)
 
 /* ---- generate.c ---- */
 
+#define ACCESS_SSH_SSHD_END "\nMatch all" /* only in the sshd_config for sshd */
+
 /* How the generated files grant a listed address. */
 enum access_ssh_means {
     ACCESS_BY_OPTION, /* permitopen or permitlisten */

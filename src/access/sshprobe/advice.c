@@ -42,10 +42,14 @@ const char *advice_for_excess(struct connection *c, const struct ssh_forward *f,
                          : SAY(c, "remove or narrow the rule at %s", rule);
     }
     if (f->addr.is_path)
-        return setting(c, "AllowStreamLocalForwarding no");
+        return SAY(c, "the key can use any Unix socket that its account can; %s",
+                   setting(c, "AllowStreamLocalForwarding no"));
     if (target_is_literal(&f->addr))
         return SAY(c, "limit %s in %s to the other addresses", option, key_line(c));
-    return SAY(c, "list each address as %s=\"HOST:PORT\" in %s, or %s", option, key_line(c),
+    return SAY(c,
+               "the key is not limited to single addresses; list each address as %s=\"HOST:PORT\" "
+               "in %s, or %s",
+               option, key_line(c),
                setting(c, f->listens ? "AllowTcpForwarding local" : "AllowTcpForwarding remote"));
 }
 

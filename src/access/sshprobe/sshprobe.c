@@ -160,7 +160,7 @@ static struct outcome try_forward(struct probe *p, const struct ssh_forward *f, 
     /* The rule is known already, so there is no need to bind a port that a tunnel may use. */
     if (p->listens_anywhere && p->c.kind == SERVER_OPENSSH &&
         strcmp(f->addr.name, "localhost") == 0 && f->addr.port >= FIRST_UNPRIVILEGED_PORT)
-        return (struct outcome){OUTCOME_ALLOWED, "like every port"};
+        return (struct outcome){OUTCOME_ALLOWED, "the key may listen on every port"};
     return forwards_listen(&p->c, &sample);
 }
 

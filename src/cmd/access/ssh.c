@@ -131,16 +131,6 @@ static void warn_of_accounts(const struct request *q, const struct access_ssh_wr
     }
 }
 
-/* The first two files are sshd_config and the policy, and only a hub's directory has the policy. */
-static void warn_of_other_server(const struct access_ssh_written *w)
-{
-    if (w->changes[0].action == ACCESS_SSH_UPDATED && w->changes[1].action == ACCESS_SSH_CREATED)
-        fputs("warning: the directory had files for sshd. If sshd includes them, its next reload "
-              "locks out all other keys; run this command again with --for sshd, and give the hub "
-              "its own directory\n",
-              stderr);
-}
-
 /* ---- Output ---- */
 
 static void print_json(const struct access_ssh_rights *r, const struct access_ssh_written *written)
@@ -162,6 +152,22 @@ static void print_json(const struct access_ssh_rights *r, const struct access_ss
     cli_print(&out, stdout);
 }
 
+static void print_steps_for_sshd(const struct access_ssh_written *w)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < w->n; i++) {
+        const struct access_ssh_change *c = &w->changes[i];
+        if (c->action == ACCESS_SSH_FOREIGN || c->action == ACCESS_SSH_REMOVED ||
+            !slice_has_suffix(slice_str(c->name), SLICE_LIT(ACCESS_SSH_KEYS_SUFFIX)))
+            continue;
+        printf("%s%.*s", n++ ? ", " : "\nThese accounts will only forward ports: ",
+               (int)(strlen(c->name) - strlen(ACCESS_SSH_KEYS_SUFFIX)), c->name);
+    }
+    if (n > 0)
+        fputs(".\nThey lose their shell, password and other SSH keys.", stdout);
+    puts("\nMake sure that this is the first line of sshd's configuration, and reload sshd:");
+}
+
 static void print_next_steps(const struct request *q, const struct access_ssh_written *w)
 {
     AUTO(mem_free_at) char *policy = mem_printf("%s/" ACCESS_SSH_POLICY, w->server_dir);
@@ -176,10 +182,7 @@ static void print_next_steps(const struct request *q, const struct access_ssh_wr
                "configuration:\n",
                policy_word);
     else
-        printf(
-            "\nThese accounts will only forward ports: they lose their shell, password and other "
-            "SSH keys.\nMake sure that this is the first line of sshd's configuration, and "
-            "reload sshd:\n");
+        print_steps_for_sshd(w);
     printf("  Include %s%s/" ACCESS_SSH_CONFIG "%s\n", quote, w->server_dir, quote);
 }
 
@@ -212,8 +215,6 @@ static int write_files(const struct request *q, const struct access_ssh_rights *
     warn_of_foreign_files(q, &written);
     if (q->server == ACCESS_SSH_SSHD)
         warn_of_accounts(q, &written);
-    else
-        warn_of_other_server(&written);
     if (q->json)
         print_json(r, &written);
     else

@@ -44,7 +44,7 @@ static struct verdict healthy(const struct view *v)
     struct verdict out = counted(v, VERDICT_GOOD, "Healthy", "");
     size_t spare = v->voters_working - quorum(v);
     if (spare == 0)
-        snprintf(out.consequence, sizeof(out.consequence), "Cannot lose a member.");
+        snprintf(out.consequence, sizeof(out.consequence), "Stops if 1 member fails.");
     else
         snprintf(out.consequence, sizeof(out.consequence), "Can lose %zu member%s.", spare,
                  html_plural(spare));
@@ -58,7 +58,7 @@ static struct verdict degraded(const struct view *v)
         snprintf(margin, sizeof(margin), "Can still lose %zu member%s.",
                  v->voters_working - quorum(v), html_plural(v->voters_working - quorum(v)));
     else if (v->voters_working == quorum(v))
-        snprintf(margin, sizeof(margin), "Cannot lose another member.");
+        snprintf(margin, sizeof(margin), "The cluster stops if another member fails.");
     else /* The others may be working, and unreachable only from this machine. */
         snprintf(margin, sizeof(margin), "The cluster still reports a leader.");
     struct verdict out = counted(v, VERDICT_WARNING, "Degraded", margin);

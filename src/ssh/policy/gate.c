@@ -91,6 +91,15 @@ bool permit_gate_refuse(const struct permit_gate *g, enum permit_cause cause, co
     return false;
 }
 
+bool permit_gate_refuse_generated(const struct permit_gate *g)
+{
+    return permit_gate_refuse(g, PERMIT_BY_RULE,
+                              "key %s may not %s %.100s; add the address to the key's %s list in "
+                              "the access file, and run \"moat access ssh\" again",
+                              g->login->fingerprint, listens(g) ? "listen on" : "connect to",
+                              g->shown, listens(g) ? "listen" : "reach");
+}
+
 /* ---- Switches ---- */
 
 static bool pass_direction(const struct permit_gate *g, const char *keyword,

@@ -20,6 +20,8 @@ static bool pass_key(const struct permit_gate *g)
     permit_gate_cite_key(g);
     if (permit_gate_key_passes(g) && !permit_gate_is_one_way(g))
         return true;
+    if (g->login->is_generated)
+        return permit_gate_refuse_generated(g);
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
         "key %s may not listen on %.100s; add permitlisten=\"%s\" to its line in %s",

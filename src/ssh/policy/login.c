@@ -365,6 +365,13 @@ static bool options_agree(struct trial *t, struct sshconf_at at,
                   t->login.account, t->address, t->address, o->from);
 }
 
+static bool is_generated(const struct permit_file *f)
+{
+    struct slice first = slice_before(f->text, '\n');
+    return first.n > 0 && first.p[0] == '#' &&
+           memmem(first.p, first.n, PERMIT_GENERATED_MARK, strlen(PERMIT_GENERATED_MARK));
+}
+
 static bool line_admits(struct trial *t, const struct permit_file *f,
                         const struct permit_line *line)
 {
@@ -376,6 +383,7 @@ static bool line_admits(struct trial *t, const struct permit_file *f,
         return false;
     enum rc rc = permit_line_parse(t->keys, f, line, &l->arena, &parsed, &why);
     l->at = parsed.at;
+    l->is_generated = is_generated(f);
     l->options = parsed.options;
     if (t->kind != CERTIFICATE)
         l->comment =

@@ -228,6 +228,8 @@ static bool sshd_opens(const struct permit_gate *g)
     permit_gate_cite_key(g);
     if (permit_gate_key_passes(g))
         return permit_gate_allow(g, "connects to the real network address %s", g->shown);
+    if (g->login->is_generated)
+        return permit_gate_refuse_generated(g);
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
         "key %s may not connect to %.100s; add permitopen=\"%s\" to its line in %s",
@@ -252,6 +254,8 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
                              g->shown);
         permit_gate_allow(g, "connects to the tunnel endpoint %s/%s once a key listens on it",
                           promised, g->shown);
+    } else if (g->login->is_generated) {
+        permit_gate_refuse_generated(g);
     } else {
         refuse_open(s);
     }

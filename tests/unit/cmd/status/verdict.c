@@ -32,8 +32,8 @@ static void assert_verdict(const struct view *v, enum verdict_level level, const
 static void a_healthy_cluster_says_what_it_can_lose(void **state)
 {
     (void)state;
-    assert_verdict(cluster(1, 1, 1), VERDICT_GOOD, "Healthy", "Cannot lose a member.");
-    assert_verdict(cluster(2, 2, 2), VERDICT_GOOD, "Healthy", "Cannot lose a member.");
+    assert_verdict(cluster(1, 1, 1), VERDICT_GOOD, "Healthy", "Stops if 1 member fails.");
+    assert_verdict(cluster(2, 2, 2), VERDICT_GOOD, "Healthy", "Stops if 1 member fails.");
     assert_verdict(cluster(3, 3, 3), VERDICT_GOOD, "Healthy", "Can lose 1 member.");
     assert_verdict(cluster(4, 4, 4), VERDICT_GOOD, "Healthy", "Can lose 1 member.");
     assert_verdict(cluster(7, 7, 7), VERDICT_GOOD, "Healthy", "Can lose 3 members.");
@@ -43,7 +43,8 @@ static void a_missing_member_degrades_the_cluster(void **state)
 {
     (void)state;
     assert_verdict(cluster(3, 2, 2), VERDICT_WARNING, "Degraded", "1 member is unreachable.");
-    assert_true(slice_has_prefix(slice_str(verdict_of(&view).detail), SLICE_LIT("Cannot lose")));
+    assert_true(
+        slice_has_prefix(slice_str(verdict_of(&view).detail), SLICE_LIT("The cluster stops")));
     assert_verdict(cluster(7, 5, 5), VERDICT_WARNING, "Degraded", "2 members are unreachable.");
     assert_true(
         slice_has_prefix(slice_str(verdict_of(&view).detail), SLICE_LIT("Can still lose 1")));
