@@ -12,7 +12,7 @@ static const char too_many[] = "etcdserver: too many requests";
 /* Limit root, who may write all keys. A value of 0 removes the limits. */
 static void set_limit(struct lab *l, enum pb_limit_kind kind, uint64_t value)
 {
-    struct pb_limit limit = {.kind = kind, .value = value};
+    struct pb_limit limit = {.kind = (int32_t)kind, .value = value};
     struct pb_user_limits user = {.name = SLICE_LIT("root"), .limits = &limit, .limits_n = 1};
     struct pb_limits_document document = {.users = &user, .users_n = value > 0};
     const struct pb_limits_set_request r = {&document, limits_version(l->state)};
