@@ -305,6 +305,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *limits* [user]
 	Prints each user's limits and usage.
 	A cell such as "12 of 50" is the usage and its limit. Bytes, keys and leases are those of the cluster.
+	Sizes have the units of the access file, which are powers of 1024.
 	Rates, watches and connections are those of the member that answers, and rates are averages over the
 	last 5 to 10 seconds. The last column counts the requests beyond a limit since that member started:
 	*delayed*, *refused*, and *reported* (allowed because of *enforce: false*).

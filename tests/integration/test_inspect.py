@@ -281,5 +281,5 @@ def not_moat(scratch):
     etcd.start()
     for words in (["du"], ["du", "/a", "-w", "json"], ["top"], ["top", "--watch"]):
         said = refused(etcd.url, *words)
-        check(said[0].startswith("Error: the server does not support du and top"), said)
+        check(said[0].startswith(f"Error: the server does not support {words[0]}: "), said)
         same(len(said), 1, said)

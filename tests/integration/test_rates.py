@@ -99,6 +99,7 @@ def delay_then_refuse(scratch):
     passed, explanations = burst(ann, 300, KV + "Put", key=b"/ann/k")
     check(passed <= 5 + 5 * (time.monotonic() - begun), passed)
     check(time.monotonic() - begun >= 1, "a refusal comes only after a delay")
+    check(server.log().count("request stats") <= 50 + passed, "refusals are logged as slow requests")
     has(explanations[0], 'user "ann"', "writes: 5/s", "moat ctl limits")
     same(ann(KV + "Range", key=b"/ann/k").kvs[0].version, 8 + passed)
     for other, key in ((root, b"/k"), (User(server, "bob"), b"/bob/k")):
@@ -232,6 +233,9 @@ def changes(scratch):
     is_limited(ann, "writes", KV + "Put", {"key": b"/ann/k"})
     set_limits(root)
     same(burst(ann, 100, KV + "Put", key=b"/ann/k")[0], 100)
+    server.stop()  # the totals are logged now at the latest
+    for fields in ("max=1 action=refused", "action=refused more=", "action=allowed more="):
+        has(" ".join(server.log().split()), "limits.exceeded user=ann limit=writes " + fields)
 
 
 @test("a watch beyond the limit is refused alone, and every way of ending a watch releases it")
@@ -376,12 +380,12 @@ def usage_by_user(scratch):
     same((seen["limits"], seen["usage"]["keys"], seen["total"]["writes"]), ({}, 1, 1))
     check(5000 < seen["usage"]["bytes"] < 5100)
 
-    set_limits(root, default={"keys": 10, "writes": 50})
+    set_limits(root, default={"keys": 10, "writes": 50, "write-bytes": 100 << 10})
     for words in (["limits"], ["top"], ["top", "-w", "table"]):
         shown = ctl(server, "root", *words)
-        check(re.search(r"bob\W+5\.0 kB\W+1 of 10\W", shown), shown)
+        check(re.search(r"bob\W+4\.9K\W+1 of 10\W", shown), shown)
         has(shown, r'"<b>\x1b[2J eve"')
-    has(ctl(server, "root", "limits"), "default limits: keys 10, writes 50/s")
+    has(ctl(server, "root", "limits"), "default limits: keys 10, writes 50/s, write-bytes 100K/s")
     has(ctl(server, "root", "top", "-w", "fields"), '"User" : "bob"', '"UserKeysLimit" : 10')
     top = json.loads(ctl(server, "root", "top", "-w", "json"))
     same({user["name"] for user in top["users"]}, {"root", "ann", "bob", name})
@@ -397,7 +401,7 @@ def usage_by_user(scratch):
         check("bob" in shown and "/bob/" not in shown, shown)
 
     web = Web(scratch, "--endpoints", server.url, "--user", "root:root")
-    page = web.shows("users", r"bob 5\.0 kB 1 limit 10")
+    page = web.shows("users", r"bob 4\.9K 1 limit 10")
     has(text_of(page, "users"), r"<b>\x1b[2J eve")
 
     for i in range(300):

@@ -1,6 +1,7 @@
 #include "access/rights/quota.h"
 
 #include "access/rights/key_text.h"
+#include "core/text/binary_size.h"
 
 #include <inttypes.h>
 
@@ -56,32 +57,18 @@ void access_space_explain_user(struct buf *out, const struct access_model *m,
         buf_printf(out, "has no bytes limit%s", rate ? "" : " and no write-bytes limit");
 }
 
-/* Append a size in the units of the access file, rounded to a tenth if it is not whole. */
-static void put_size(struct buf *out, uint64_t n)
-{
-    static const char units[] = "BKMGTPE";
-    unsigned power = 0;
-    while (units[power + 1] && n >> 10 * (power + 1) > 0)
-        power++;
-    uint64_t one = UINT64_C(1) << 10 * power;
-    if (n % one == 0)
-        buf_printf(out, "%" PRIu64 "%c", n / one, units[power]);
-    else
-        buf_printf(out, "%.1f%c", (double)n / (double)one, units[power]);
-}
-
 void access_space_explain(struct buf *out, const struct access_space *s, uint64_t quota,
                           uint64_t retention_s)
 {
     uint64_t needed = access_space_needed(s, retention_s);
     buf_append_str(out, "the limits allow ");
-    put_size(out, needed);
+    binary_size_append(out, needed);
     buf_append_str(out, " (");
-    put_size(out, s->bytes);
+    binary_size_append(out, s->bytes);
     buf_append_str(out, " of keys, and ");
-    put_size(out, s->write_bytes);
+    binary_size_append(out, s->write_bytes);
     buf_printf(out, "/s of history for %" PRIu64 " s), which is ", retention_s);
-    put_size(out, needed > quota ? needed - quota : quota - needed);
+    binary_size_append(out, needed > quota ? needed - quota : quota - needed);
     buf_printf(out, " %s than the quota of ", needed > quota ? "more" : "less");
-    put_size(out, quota);
+    binary_size_append(out, quota);
 }

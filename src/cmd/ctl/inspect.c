@@ -21,8 +21,8 @@
 static int no_answer(struct ctl *ctl)
 {
     if (ctl->status.code == GRPC_UNIMPLEMENTED)
-        return cli_fail(EXIT_ERROR,
-                        "the server does not support du and top: it is etcd or an older moat");
+        return cli_fail(EXIT_ERROR, "the server does not support %s: it is etcd or an older moat",
+                        ctl->command->is.path);
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 

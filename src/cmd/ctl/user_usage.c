@@ -3,6 +3,7 @@
 #include "cmd/ctl/print.h"
 #include "core/base/text.h"
 #include "core/cli/table.h"
+#include "core/text/binary_size.h"
 #include "core/text/gotext.h"
 
 #include <inttypes.h>
@@ -55,7 +56,7 @@ static const struct pb_limit *find_limit(const struct pb_limit *limits, size_t n
 static void append_amount(size_t kind, uint64_t amount, struct buf *out)
 {
     if (kinds[kind].bytes)
-        go_size(amount, out);
+        binary_size_append(out, amount);
     else
         buf_printf(out, "%" PRIu64, amount);
 }

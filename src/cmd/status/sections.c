@@ -2,6 +2,7 @@
 
 #include "cmd/status/html.h"
 #include "cmd/status/page.h"
+#include "core/text/binary_size.h"
 #include "core/text/gotext.h"
 
 #define QUOTA_WARNING 0.8 /* share of the quota from which the bar is colored */
@@ -440,10 +441,12 @@ static const struct {
 
 static void append_amount(size_t kind, double amount, struct buf *out)
 {
-    if (user_columns[kind].bytes)
-        append_size(amount, out);
-    else
+    if (!user_columns[kind].bytes)
         html_measure(amount, out);
+    else if (amount >= 0 && amount < BYTES_MAX)
+        binary_size_append(out, (uint64_t)amount);
+    else
+        buf_append_str(out, HTML_DASH);
 }
 
 static void append_excess(uint64_t count, const char *what, struct buf *out)

@@ -36,8 +36,12 @@ static void report_counts(struct log_limit *r)
     struct log *log = r->env->log;
     for (size_t i = 0; i < r->n; i++) {
         const struct log_limit_kind *kind = &r->kinds[i];
-        if (kind->more > 0)
-            log_warn(log, r->event, "user", BYTES(buf_slice(&kind->user)), "method",
+        if (kind->more > 0 && r->action)
+            log_warn(log, r->event, "user", BYTES(buf_slice(&kind->user)), r->method_field,
+                     STR(kind->method), "action", STR(r->action), "more", U64(kind->more), "within",
+                     NS(LOG_LIMIT_NS));
+        else if (kind->more > 0)
+            log_warn(log, r->event, "user", BYTES(buf_slice(&kind->user)), r->method_field,
                      STR(kind->method), "more", U64(kind->more), "within", NS(LOG_LIMIT_NS));
     }
     if (r->others > 0)
@@ -69,7 +73,8 @@ static void tick(struct timer *t)
 
 void log_limit_init(struct log_limit *r, struct env *env, const char *event)
 {
-    *r = (struct log_limit){.env = env, .event = event, .tick.fire = tick};
+    *r =
+        (struct log_limit){.env = env, .event = event, .method_field = "method", .tick.fire = tick};
 }
 
 void log_limit_fini(struct log_limit *r)

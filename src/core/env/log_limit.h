@@ -36,6 +36,9 @@ bool log_bucket_take(struct log_bucket *b, uint64_t now_ms, uint64_t every_ms, u
 struct log_limit {
     struct env *env;
     const char *event;
+    /* The caller may set these two after log_limit_init. */
+    const char *method_field; /* the name of the field for the method; initially "method" */
+    const char *action;       /* if not NULL, the value of the field "action" in each total */
     /* active while there are unlogged counts, or (user, method) pairs to remove */
     struct timer tick;
     struct log_limit_kind {

@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'address.c',
+  'binary_size.c',
   'diagram.c',
   'edit_distance.c',
   'gotext.c',

@@ -122,9 +122,10 @@ void limits_report(struct state *s, const struct limit_excess *e)
 {
     struct limits *l = &s->limits;
     const char *kind = limit_kind_name(e->kind);
-    if (log_limit_first(&l->log, e->user, kind))
-        log_warn(s->env->log, l->log.event, "user", BYTES(e->user), "limit", STR(kind), "max",
-                 U64(e->limit), "action", STR(e->refused ? "refused" : "allowed"));
+    struct log_limit *log = &l->logs[e->refused];
+    if (log_limit_first(log, e->user, kind))
+        log_warn(s->env->log, log->event, "user", BYTES(e->user), "limit", STR(kind), "max",
+                 U64(e->limit), "action", STR(log->action));
     if (l->observer)
         l->observer(l->observer_arg, e);
 }
@@ -139,12 +140,18 @@ void limits_observe(struct state *s, void (*fn)(void *arg, const struct limit_ex
 
 void limits_init(struct state *s)
 {
-    log_limit_init(&s->limits.log, s->env, "limits.exceeded");
+    for (size_t refused = 0; refused < ARRAY_LEN(s->limits.logs); refused++) {
+        struct log_limit *log = &s->limits.logs[refused];
+        log_limit_init(log, s->env, "limits.exceeded");
+        log->method_field = "limit";
+        log->action = refused ? "refused" : "allowed";
+    }
 }
 
 void limits_fini(struct state *s)
 {
-    log_limit_fini(&s->limits.log);
+    for (size_t i = 0; i < ARRAY_LEN(s->limits.logs); i++)
+        log_limit_fini(&s->limits.logs[i]);
     buf_fini(&s->limits.row);
     arena_fini(&s->limits.arena);
 }

@@ -16,9 +16,9 @@ struct limits {
     uint64_t changes; /* number of documents since startup */
     /* Upper bound of all growth that may have fallen into another user's ranges. It only rises. */
     struct space shared;
-    uint64_t weighings;  /* since weighed_at */
-    uint64_t weighed_at; /* a value of limits_generation */
-    struct log_limit log;
+    uint64_t weighings;       /* since weighed_at */
+    uint64_t weighed_at;      /* a value of limits_generation */
+    struct log_limit logs[2]; /* indexed by limit_excess.refused */
     void (*observer)(void *arg, const struct limit_excess *e);
     void *observer_arg;
 };

@@ -3,10 +3,18 @@
 #include "etcd/rpc/inbox.h"
 #include "etcd/rpc/inner.h"
 
+/* Otherwise each request of a flood would be logged as slow. */
+static void discount_delay(struct rpc_call *call)
+{
+    if (!call->method->stream)
+        call->in.begun_ns = env_now_ns(call->server->opt.env);
+}
+
 void rpc_gate_release(struct rpc_call *call)
 {
     if (rpc_gone(call) || call->in.finished)
         return;
+    discount_delay(call);
     if (inbox_is_held(call))
         call_deliver_held(call);
     else
@@ -15,6 +23,7 @@ void rpc_gate_release(struct rpc_call *call)
 
 void rpc_gate_reject(struct rpc_call *call, enum etcd_error error, const char *explain)
 {
+    discount_delay(call);
     call_reject(call, etcd_error_code(error), etcd_error_text(error), explain);
 }
 

@@ -174,12 +174,13 @@ static void serve_etcd(struct peer_call *call, const struct peer_request *reques
 static void etcd_is_not_moat(void **state)
 {
     (void)state;
-    static const char sentence[] = "Error: the server does not support du and top: "
-                                   "it is etcd or an older moat\n";
+    static const char du[] = "Error: the server does not support du: it is etcd or an older moat\n";
+    static const char top[] =
+        "Error: the server does not support top: it is etcd or an older moat\n";
     static const struct lab_case cases[] = {
-        {{"du"}, 1, "", sentence},
-        {{"top"}, 1, "", sentence},
-        {{"top", "--watch"}, 1, "", sentence},
+        {{"du"}, 1, "", du},
+        {{"top"}, 1, "", top},
+        {{"top", "--watch"}, 1, "", top},
     };
     lab_run(serve_etcd, cases, ARRAY_LEN(cases));
 }

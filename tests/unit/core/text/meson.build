@@ -1,4 +1,5 @@
 foreach name : [
+  'binary_size',
   'diagram',
   'edit_distance',
   'gotext',
