@@ -5,8 +5,8 @@
 
 #include "grpc.h"
 
-#define AUDIT_PATH "%s/root/data/audit.log" /* in a directory that nothing else syncs afterwards   \
-                                             */
+/* The log is in a directory that nothing else syncs afterwards. */
+#define AUDIT_PATH "%s/root/data/audit.log"
 
 /* Make a new server audit everybody. Returns false if it does not. */
 bool audit_everybody(struct grpc *g);

@@ -72,19 +72,9 @@ enum rc auth_restore(struct auth *a, struct storage *storage, struct err *err)
     return RC_OK;
 }
 
-bool auth_is_enabled(const struct auth *a)
-{
-    return a->enabled;
-}
-
 bool auth_has_user(const struct auth *a, struct slice name)
 {
     return auth_table_find(&a->users, name) != NULL;
-}
-
-uint64_t auth_revision(const struct auth *a)
-{
-    return a->revision;
 }
 
 size_t auth_bytes(const struct auth *a)
@@ -149,12 +139,6 @@ static size_t role_place(const struct pb_user *u, struct slice role)
     while (at < u->roles_n && slice_cmp(u->roles[at], role) < 0)
         at++;
     return at;
-}
-
-bool auth_has_role(const struct pb_user *u, struct slice role)
-{
-    size_t at = role_place(u, role);
-    return at < u->roles_n && slice_eq(u->roles[at], role);
 }
 
 static struct pb_user with_role(struct arena *arena, const struct pb_user *u, struct slice role)

@@ -5,6 +5,25 @@
 #include "db/state/auth_inner.h"
 #include "wire/admin_roles.h"
 
+bool auth_is_enabled(const struct auth *a)
+{
+    return a->enabled;
+}
+
+uint64_t auth_revision(const struct auth *a)
+{
+    return a->revision;
+}
+
+bool auth_has_role(const struct pb_user *u, struct slice role)
+{
+    for (size_t i = 0; i < u->roles_n; i++) {
+        if (slice_eq(u->roles[i], role))
+            return true;
+    }
+    return false;
+}
+
 void auth_merge_permissions(struct auth *a, struct auth_record *u)
 {
     if (u->known_at == a->changes)

@@ -43,8 +43,8 @@ static void add_state(struct api *a, struct arena *arena, struct pb_user_usage *
     out->limits = arena_zalloc(arena, LIMIT_KINDS * sizeof(*out->limits));
     for (size_t kind = 0; kind < LIMIT_KINDS; kind++)
         if (limits.max[kind] != LIMIT_NONE)
-            out->limits[out->limits_n++] = (struct pb_limit){
-                .kind = (int32_t)kind, .value = limits.max[kind]};
+            out->limits[out->limits_n++] =
+                (struct pb_limit){.kind = (int32_t)kind, .value = limits.max[kind]};
     out->report_only = out->limits_n > 0 && !limits.enforce;
 }
 
