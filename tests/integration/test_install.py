@@ -10,12 +10,13 @@ from harness import MOAT, LeftOut, check, free_port, has, run, same, test
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKOUT = os.path.dirname(os.path.dirname(HERE))
 COMMAND_PAGES = [
-    "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway", "grpc-proxy", "import", "init",
-    "invite", "join", "pki", "proxy", "recover", "relay", "tunnel", "verify",
+    "access", "audit", "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway", "grpc-proxy",
+    "import", "init", "invite", "join", "pki", "probe", "proxy", "recover", "relay", "tunnel", "verify",
 ]
 MAN_PAGES = {
     *(f"share/man/man1/moat-{command}.1" for command in COMMAND_PAGES),
     "share/man/man1/moat.1",
+    "share/man/man5/moat-access.yaml.5",
     "share/man/man8/moat-hub.8",
     "share/man/man8/moat-server.8",
 }
@@ -101,7 +102,7 @@ def completion(scratch):
 
 def pages_named(text):
     """The installed paths of the pages of moat that a text cites as NAME(SECTION)."""
-    found = re.findall(r"(moat[a-z0-9-]*)\*?\((\d)\)", text)
+    found = re.findall(r"(moat[a-z0-9.-]*)\*?\((\d)\)", text)
     return {f"share/man/man{section}/{name}.{section}" for name, section in found}
 
 
@@ -114,7 +115,7 @@ def help_and_manuals(_scratch):
     same(pages_named(said) - MAN_PAGES, set())
     same(pages_named(overview), MAN_PAGES)
     commands = {"moat-" + command for command in re.findall("(?m)^  ([a-z-]+)  ", said)}
-    same({Path(page).stem for page in MAN_PAGES | MAN_LINKS}, commands | {"moat", "moat-ctl-v2"})
+    same({Path(page).stem for page in MAN_PAGES | MAN_LINKS}, commands | {"moat", "moat-ctl-v2", "moat-access.yaml"})
 
 
 @test("the installed documents are complete, their links work, and they include what the man pages cite")

@@ -215,14 +215,16 @@ def try_file(server, seed):
 @on_each_server("after apply of random files, probe measures what test computes, and finds planted rights")
 def random_files(scratch, kind):
     server = Probed(scratch, kind)
-    server.call("Lease/LeaseGrant", ttl=1000000)
     planted = 0
     first = knob("MOAT_ACCESS_FIRST", 1 + KINDS.index(kind) * FILES)
     for seed in range(first, first + FILES):
         signal.alarm(runner.TEST_S_MAX)  # the time limit is for each file
+        # A lease for each file, because the checkpoint of an older lease would change the hash.
+        lease = server.call("Lease/LeaseGrant", ttl=1000000).id
         try:
             planted += try_file(server, seed)
         except Failure as failure:
             users = file_text(random_users(random.Random(seed))).partition("tests:")[0]
             raise Failure(f"MOAT_ACCESS_FIRST={seed}: {failure}\n{users}") from failure
+        server.call("Lease/LeaseRevoke", id=lease)
     return f"{FILES} files, {planted} planted rights"
