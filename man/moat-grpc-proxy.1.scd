@@ -60,7 +60,7 @@ The proxy combines requests, but only among clients with the same token and cert
 	The address for clients (default: 127.0.0.1:23790).
 
 *--namespace* _PREFIX_
-	Prepend _PREFIX_ to every key. With *--namespace*, clients cannot take snapshots or revoke leases that
+	Prepend _PREFIX_ to every key. With *--namespace*, clients cannot take snapshots, read or set limits, or revoke leases that
 	have keys outside the namespace. Despite *--namespace*, revisions, compaction, lease IDs, members, users
 	and roles remain cluster-wide; see SECURITY.md.
 

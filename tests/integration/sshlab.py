@@ -209,6 +209,9 @@ class Lab:
             _mount(source, "/run/lab/" + name)
         for folder in ("/etc", "/home", "/var/lib", "/var/log"):
             _mount("tmpfs", folder, "tmpfs", 0)
+        # A killed faketime leaves a semaphore here, which fails a later faketime with the same pid.
+        _mount("tmpfs", "/dev/shm", "tmpfs", 0)
+        os.chmod("/dev/shm", 0o1777)
         if not os.path.exists(checkout):
             _mount("/run/lab/checkout", checkout)
         for name in ("alternatives", "ld.so.cache", "ssl", "services", "protocols"):

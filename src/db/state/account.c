@@ -195,7 +195,8 @@ static void measure_ops(struct change *c, const struct pb_txn_request *r, struct
 {
     bool success;
     struct branch b = next_branch(path, r, &success);
-    for (const struct pb_request_op *op = b.ops; op != b.ops + b.n; op++) {
+    for (size_t i = 0; i < b.n; i++) {
+        const struct pb_request_op *op = &b.ops[i];
         if (op->request_case == PB_OP_TXN)
             measure_ops(c, op->request_txn, path, kind);
         else if (op->request_case == PB_OP_PUT && kind == PB_OP_PUT)

@@ -246,7 +246,8 @@ static const struct {
 
 enum namespace_rule namespace_rule(enum wire_method_id m)
 {
-    if (m == METHOD_SNAPSHOT || m == METHOD_TOP || m == METHOD_DIAGNOSE)
+    if (m == METHOD_SNAPSHOT || m == METHOD_TOP || m == METHOD_DIAGNOSE || m == METHOD_LIMITS_GET ||
+        m == METHOD_LIMITS_SET || m == METHOD_LIMITS_USAGE)
         return NAMESPACE_REFUSE;
     return rewrites[m].request || rewrites[m].response ? NAMESPACE_REWRITE : NAMESPACE_PASS;
 }

@@ -100,7 +100,8 @@ static bool ask(struct lab *l, struct asker *a, uint32_t field, const struct wir
     struct buf body = {0};
     *a = (struct asker){.proposal.ops = &ops};
     wire_encode(m, request, &body);
-    const struct member_request r = {.field = field, .body = buf_slice(&body), .deletes = deletes};
+    const struct member_request r = {
+        .field = field, .body = buf_slice(&body), .new_bytes = l->new_bytes, .deletes = deletes};
     bool taken = member_propose(l->node.member, &a->proposal, &r);
     buf_fini(&body);
     return taken;

@@ -93,8 +93,8 @@ static void where_the_disk_is_full_nobody_waits_for_room(void **state)
     struct asker a[6];
     lab_open(&l);
     for (size_t i = 0; i < ARRAY_LEN(a); i++) {
+        l.new_bytes = i == 2 ? 0 : 500; /* one needs none */
         assert_true(lab_put(&l, &a[i], "k", 500));
-        a[i].proposal.new_bytes = i == 2 ? 0 : 500; /* one needs none */
     }
     sim_disk_set_capacity(l.disk, 0);
     map_storage_set_capacity(l.storage, 0);
