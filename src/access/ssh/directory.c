@@ -147,7 +147,7 @@ static enum rc check_server(const struct writing *w)
     enum rc rc = read_generated(w, ACCESS_SSH_CONFIG, &old, w->err);
     if (rc != RC_OK) /* stage reports the problem, if there is one */
         return RC_OK;
-    bool was_sshd = memmem(old.p, old.n, ACCESS_SSH_SSHD_END, strlen(ACCESS_SSH_SSHD_END));
+    bool was_sshd = old.p && memmem(old.p, old.n, ACCESS_SSH_SSHD_END, strlen(ACCESS_SSH_SSHD_END));
     if (was_sshd == (w->rights->server == ACCESS_SSH_SSHD))
         return RC_OK;
     return err_set(w->err, RC_EXISTS,
