@@ -1,9 +1,17 @@
+/* Incremental digests use OpenSSL's older SHA256 functions. The EVP functions allocate memory for
+ * each message, which costs about as much as hashing a line of the audit log. */
+#define OPENSSL_SUPPRESS_DEPRECATED
+
 #include "core/crypto/digest.h"
 
+#include "core/base/mem.h"
 #include "core/base/must.h"
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/sha.h>
+#include <stdlib.h>
+#include <string.h>
 
 static void digest(const EVP_MD *md, struct slice in, uint8_t *out)
 {
@@ -29,41 +37,39 @@ void digest_hmac(struct slice key, struct slice in, uint8_t out[DIGEST_SHA256_LE
     must(done && n == DIGEST_SHA256_LEN);
 }
 
-/* OpenSSL's context, under a name of ours. */
-static EVP_MD_CTX *context(struct digest *d)
-{
-    return (EVP_MD_CTX *)(void *)d;
-}
+struct digest {
+    SHA256_CTX context;
+};
 
 struct digest *digest_begin(void)
 {
-    EVP_MD_CTX *c = EVP_MD_CTX_new();
-    int ok = c ? EVP_DigestInit_ex(c, EVP_sha256(), NULL) : 0;
+    struct digest *d = mem_alloc(sizeof(*d));
+    int ok = SHA256_Init(&d->context);
     must(ok == 1);
-    return (struct digest *)(void *)c;
+    return d;
 }
 
 void digest_add(struct digest *d, struct slice in)
 {
-    int ok = EVP_DigestUpdate(context(d), in.p, in.n);
+    int ok = SHA256_Update(&d->context, in.p, in.n);
     must(ok == 1);
 }
 
 void digest_end(struct digest *d, uint8_t out[DIGEST_SHA256_LEN])
 {
-    int ok = EVP_DigestFinal_ex(context(d), out, NULL);
-    must(ok == 1);
-    EVP_MD_CTX_free(context(d));
+    digest_restart(d, out);
+    digest_abandon(d);
 }
 
 void digest_restart(struct digest *d, uint8_t out[DIGEST_SHA256_LEN])
 {
-    int ok =
-        EVP_DigestFinal_ex(context(d), out, NULL) && EVP_DigestInit_ex2(context(d), NULL, NULL);
+    int ok = SHA256_Final(out, &d->context) && SHA256_Init(&d->context);
     must(ok == 1);
 }
 
 void digest_abandon(struct digest *d)
 {
-    EVP_MD_CTX_free(context(d));
+    if (d)
+        explicit_bzero(d, sizeof(*d)); /* the input may be a secret */
+    free(d);
 }

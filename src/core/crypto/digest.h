@@ -18,7 +18,7 @@ struct digest;
 struct digest *digest_begin(void);
 void digest_add(struct digest *d, struct slice in);
 void digest_end(struct digest *d, uint8_t out[DIGEST_SHA256_LEN]); /* frees d */
-/* Like digest_end, but begin a new computation in d, which is much faster than digest_begin. */
+/* Like digest_end, but keep d, and begin a new computation in it. */
 void digest_restart(struct digest *d, uint8_t out[DIGEST_SHA256_LEN]);
 void digest_abandon(struct digest *d); /* frees d without a result; accepts NULL */
 

@@ -108,23 +108,30 @@ static bool has_all_writes(const struct member *m)
 }
 
 /* The reason for which the user's limits refuse a request, or MEMBER_WHY_ERROR if there is none. */
-static enum member_why limit_refusal(struct member *m, const struct member_proposal *p)
+static enum member_why limit_refusal(struct member *m, const struct member_proposal *p,
+                                     const struct raft_request *r)
 {
-    struct slice entry = buf_slice(&p->waiter.entry);
+    struct raft_request parsed;
     enum pb_limit_kind kind;
     if (p->new_bytes == 0 || limits_version(m->state) == 0)
         return MEMBER_WHY_ERROR;
-    if (has_all_writes(m) && account_refuses(m->state, entry, p->new_bytes, &kind))
+    if (!r) {
+        enum rc rc = raft_request_parse(buf_slice(&p->waiter.entry), &parsed);
+        must(rc == RC_OK); /* this member made the entry, or parsed it when it arrived */
+        r = &parsed;
+    }
+    if (has_all_writes(m) && account_refuses(m->state, r, p->new_bytes, &kind))
         return kind == PB_LIMIT_KIND_BYTES  ? MEMBER_WHY_USER_BYTES
                : kind == PB_LIMIT_KIND_KEYS ? MEMBER_WHY_USER_KEYS
                                             : MEMBER_WHY_USER_LEASES;
-    return account_spares_quota(m->state, entry, p->new_bytes, m->new_bytes) ? MEMBER_WHY_RESERVE
-                                                                             : MEMBER_WHY_ERROR;
+    return account_spares_quota(m->state, r, p->new_bytes, m->new_bytes) ? MEMBER_WHY_RESERVE
+                                                                         : MEMBER_WHY_ERROR;
 }
 
-/* Why a request cannot be proposed now. */
+/* Why a request cannot be proposed now. r describes the proposal's entry, which saves parsing it;
+ * r may be NULL. */
 static enum etcd_error refusal(struct member *m, const struct member_proposal *p,
-                               enum member_why *why)
+                               const struct raft_request *r, enum member_why *why)
 {
     size_t new_bytes = p->new_bytes;
     uint64_t deletes = p->deletes;
@@ -146,7 +153,7 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         *why = MEMBER_WHY_QUOTA;
         return ETCD_NO_SPACE;
     }
-    *why = limit_refusal(m, p);
+    *why = limit_refusal(m, p, r);
     if (*why != MEMBER_WHY_ERROR)
         return ETCD_NO_SPACE;
     if (new_bytes > 0 && state_over_quota(m->state, new_bytes)) {
@@ -229,13 +236,15 @@ static void make_entry(struct member *m, struct member_proposal *p, const struct
 bool member_propose(struct member *m, struct member_proposal *p, const struct member_request *r)
 {
     const struct auth_who author = {.user = r->author};
+    const struct auth_who *who = r->who ? r->who : &author;
+    const struct raft_request entry = {.username = who->user, .field = r->field, .body = r->body};
     struct state_reply reply = {0};
     enum member_why why = MEMBER_WHY_ERROR;
     bool authorizes = r->who && !r->authorized;
-    make_entry(m, p, r->who ? r->who : &author, r->field, r->body);
+    make_entry(m, p, who, r->field, r->body);
     p->new_bytes = r->new_bytes;
     p->deletes = r->deletes;
-    if (!size_is_allowed(m, r->who ? r->who : &author, r->field, r->body)) {
+    if (!size_is_allowed(m, who, r->field, r->body)) {
         reply.error = ETCD_REQUEST_TOO_LARGE;
         why = MEMBER_WHY_TOO_LARGE;
     } else if (authorizes && limits_version(m->state) != 0) {
@@ -244,7 +253,7 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
         authorizes = false;
     }
     if (reply.error == ETCD_OK)
-        reply.error = refusal(m, p, &why);
+        reply.error = refusal(m, p, &entry, &why);
     /* As in etcd, whoever asks. */
     if (reply.error == ETCD_OK && r->who)
         reply.error = alarm_refusal(m->state, r->field, 0);
@@ -262,7 +271,7 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
 void propose_entry(struct member *m, struct member_proposal *p)
 {
     enum member_why why = MEMBER_WHY_ERROR;
-    enum etcd_error e = refusal(m, p, &why);
+    enum etcd_error e = refusal(m, p, NULL, &why);
     if (e == ETCD_OK)
         propose_or_queue(m, p);
     else
@@ -276,7 +285,7 @@ bool propose_now(struct member *m, struct member_proposal *p, uint32_t field, st
     make_entry(m, p, &nobody, field, body);
     p->stays = true;
     p->term = consensus_term(m->consensus);
-    if (!consensus_is_leader(m->consensus) || refusal(m, p, &why) != ETCD_OK ||
+    if (!consensus_is_leader(m->consensus) || refusal(m, p, NULL, &why) != ETCD_OK ||
         !may_pass(m, p->waiter.entry.n)) {
         buf_fini(&p->waiter.entry);
         return false;
@@ -303,7 +312,7 @@ void propose_waiting(struct member *m)
                               (next = waiting_next(&m->waiting, load_of(m)));) {
         struct member_proposal *p = proposal_of(next);
         enum member_why why = MEMBER_WHY_ERROR;
-        enum etcd_error e = refusal(m, p, &why);
+        enum etcd_error e = refusal(m, p, NULL, &why);
         if (e == ETCD_OK && p->ops->gone && p->ops->gone(p))
             e = ETCD_CANCELED;
         if (p->stays && p->term != consensus_term(m->consensus))

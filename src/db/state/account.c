@@ -341,34 +341,33 @@ static bool refuses_write(struct state *s, struct auth_record *u, const struct r
     return exceeds(s, u, &c, kind);
 }
 
-bool account_refuses(struct state *s, struct slice entry, size_t cost, enum pb_limit_kind *kind)
+bool account_refuses(struct state *s, const struct raft_request *r, size_t cost,
+                     enum pb_limit_kind *kind)
 {
-    struct raft_request r;
-    if (!limits_are_active(s) || raft_request_parse(entry, &r) != RC_OK)
+    if (!limits_are_active(s))
         return false;
-    if (r.field == RAFT_REQUEST_LEASE_GRANT) {
-        struct user_limits l = limits_of(s, r.username);
+    if (r->field == RAFT_REQUEST_LEASE_GRANT) {
+        struct user_limits l = limits_of(s, r->username);
         *kind = PB_LIMIT_KIND_LEASES;
-        return l.enforce && has_all_leases(s, r.username, &l);
+        return l.enforce && has_all_leases(s, r->username, &l);
     }
-    struct auth_record *u = find(s, r.username);
+    struct auth_record *u = find(s, r->username);
     return u && u->account.limits.enforce && limits_space(&u->account.limits) &&
-           !surely_fits(s, &u->account, most_growth(cost, r.field == RAFT_REQUEST_PUT)) &&
-           refuses_write(s, u, &r, kind);
+           !surely_fits(s, &u->account, most_growth(cost, r->field == RAFT_REQUEST_PUT)) &&
+           refuses_write(s, u, r, kind);
 }
 
-bool account_spares_quota(struct state *s, struct slice entry, size_t cost, size_t in_flight)
+bool account_spares_quota(struct state *s, const struct raft_request *r, size_t cost,
+                          size_t in_flight)
 {
-    struct raft_request r;
     uint64_t quota = (uint64_t)s->quota;
     if (!limits_are_active(s) ||
-        !state_over_quota(s, in_flight + cost + quota / ACCOUNT_RESERVE_PARTS) ||
-        raft_request_parse(entry, &r) != RC_OK)
+        !state_over_quota(s, in_flight + cost + quota / ACCOUNT_RESERVE_PARTS))
         return false;
-    struct user_limits l = limits_of(s, r.username);
+    struct user_limits l = limits_of(s, r->username);
     if (!limits_bound_writes(&l))
         return false;
-    struct auth_record *u = find(s, r.username);
+    struct auth_record *u = find(s, r->username);
     if (!u || state_over_quota(s, in_flight + cost))
         return true;
     struct account *a = since_compaction(s, &u->account);

@@ -11,6 +11,7 @@
 #define MOAT_DB_STATE_ACCOUNT_H
 
 #include "db/state/limits.h"
+#include "wire/raft_request.h"
 
 /* The last 1/ACCOUNT_RESERVE_PARTS of the quota is closed to each limited user who has written more
  * than 1/ACCOUNT_SHARE_PARTS of the quota since the last compaction. */
@@ -39,11 +40,13 @@ struct account {
 
 /* Return true if an entry would now be refused for exceeding an enforced limit, which is stored in
  * *kind. The entry must be well-formed and authorized. cost is member_request.new_bytes. */
-bool account_refuses(struct state *s, struct slice entry, size_t cost, enum pb_limit_kind *kind);
+bool account_refuses(struct state *s, const struct raft_request *r, size_t cost,
+                     enum pb_limit_kind *kind);
 
 /* Return true if an entry must be refused so that its user does not fill the database and raise
  * the NOSPACE alarm for everybody. Only users for whom limits_bound_writes is true are refused.
  * in_flight is the cost of the entries that are not applied yet. */
-bool account_spares_quota(struct state *s, struct slice entry, size_t cost, size_t in_flight);
+bool account_spares_quota(struct state *s, const struct raft_request *r, size_t cost,
+                          size_t in_flight);
 
 #endif
