@@ -43,7 +43,7 @@ struct audit_log {
     size_t entry_at;           /* offset in `queue` of the entry that is being applied */
     struct queued_entry entry; /* that entry; `parts` is 0 between entries */
     struct timer due;
-    uint64_t submitted_ns;
+    uint64_t next_write_ns;
     uint64_t covered; /* see audit_resume */
     bool started;
 };
@@ -144,7 +144,8 @@ static void submit(struct audit_log *a, bool syncs)
 {
     struct write_job *w = mem_alloc(sizeof(*w));
     *w = (struct write_job){{write_run, write_done}, a, a->queue, syncs};
-    a->submitted_ns = env_now_ns(a->env);
+    uint64_t interval_ms = a->queue.n >= AUDIT_BUSY_BYTES ? AUDIT_BUSY_WRITE_MS : AUDIT_WRITE_MS;
+    a->next_write_ns = env_now_ns(a->env) + interval_ms * NS_PER_MS;
     a->queue = a->spare;
     a->spare = (struct buf){0};
     timer_stop(a->env->timers, &a->due);
@@ -209,11 +210,10 @@ static void applied(struct changes_observer *o, uint64_t index, int64_t revision
         a->queue.n = a->entry_at;
     if (timer_active(&a->due))
         return;
-    uint64_t due_ns = a->submitted_ns + (uint64_t)AUDIT_WRITE_MS * NS_PER_MS;
-    if (due_ns <= env_now_ns(a->env))
+    if (a->next_write_ns <= env_now_ns(a->env))
         submit(a, false);
     else
-        timer_start(a->env->timers, &a->due, due_ns);
+        timer_start(a->env->timers, &a->due, a->next_write_ns);
 }
 
 static void seal(struct changes_observer *o)

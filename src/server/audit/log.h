@@ -13,8 +13,11 @@
 #include "db/member/member.h"
 #include "db/state/changes.h"
 
-/* Minimum interval between writes to the file, so that a busy server writes many lines at once. */
-#define AUDIT_WRITE_MS 5u
+/* Minimum interval between writes to the file, so that a busy server writes many lines at once.
+ * The longer one applies after a write of a queue with at least AUDIT_BUSY_BYTES. */
+#define AUDIT_WRITE_MS      5u
+#define AUDIT_BUSY_WRITE_MS 25u
+#define AUDIT_BUSY_BYTES    8192u
 
 struct audit_log;
 
