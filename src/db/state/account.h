@@ -38,6 +38,8 @@ struct account {
     unsigned rewrites; /* measured writes that added nothing */
 };
 
+/* The next two functions read only the username, field and body of the entry r. */
+
 /* Return true if an entry would now be refused for exceeding an enforced limit, which is stored in
  * *kind. The entry must be well-formed and authorized. cost is member_request.new_bytes. */
 bool account_refuses(struct state *s, const struct raft_request *r, size_t cost,
