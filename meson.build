@@ -40,6 +40,8 @@ libraries = {
   'jansson': ['jansson', '>=2.13', 'libjansson-dev'],
   'yaml': ['yaml-0.1', '>=0.2', 'libyaml-dev'],
   'zlib': ['zlib', '>=1.2', 'zlib1g-dev'],
+  'zstd': ['libzstd', '>=1.4', 'libzstd-dev'],
+  'expat': ['expat', '>=2.4', 'libexpat1-dev'],
 }
 if get_option('tests')
   libraries += {'cmocka': ['cmocka', '>=1.1', 'libcmocka-dev']}
@@ -68,6 +70,7 @@ src = include_directories('src')
 library_of_header = {
   'crypt.h': crypt, 'jansson.h': jansson, 'lmdb.h': lmdb, 'nghttp2': nghttp2, 'openssl': openssl,
   'pthread.h': threads, 'raft.h': raft, 'resolv.h': resolv, 'uv.h': uv, 'yaml.h': yaml, 'zlib.h': zlib,
+  'zstd.h': zstd, 'expat.h': expat,
 }
 math = cc.find_library('m') # linked only where a function of it is called
 
