@@ -1,0 +1,39 @@
+/* prefetch - reads objects in parallel, and returns them in the order in which they were added.
+ *
+ * Worker threads with their own handles read ahead of the caller, which hides the latency of a
+ * bucket. All functions must be called by one thread. */
+#ifndef MOAT_BACKUP_STORE_PREFETCH_H
+#define MOAT_BACKUP_STORE_PREFETCH_H
+
+#include "backup/store/store.h"
+
+#define BACKUP_PREFETCH_THREADS 16u
+/* Limits on the objects that are being read or wait for the caller. An object that is larger than
+ * the limit is read alone. */
+#define BACKUP_PREFETCH_OBJECTS_MAX 256u
+#define BACKUP_PREFETCH_BYTES_MAX   (64u << 20)
+
+struct backup_prefetch;
+
+/* The store is cloned, so the caller can keep using it. backup_store_cancel on that store also
+ * cancels the prefetcher. The store must outlive the prefetcher. */
+MUST_USE enum rc backup_prefetch_new(struct backup_store *store, struct backup_prefetch **out,
+                                     struct err *err);
+/* Cancel the remaining reads, and wait for the threads. Accepts NULL. */
+void backup_prefetch_free(struct backup_prefetch *p);
+
+/* Add an object to the queue, which has no limit. The name is copied. `size` is the expected size,
+ * as in a listing, and counts towards BACKUP_PREFETCH_BYTES_MAX. size_max is as for
+ * backup_store_get. */
+void backup_prefetch_add(struct backup_prefetch *p, const char *name, size_t size, size_t size_max);
+/* Like backup_prefetch_add, but read the object with backup_store_get_start. */
+void backup_prefetch_add_start(struct backup_prefetch *p, const char *name, size_t size);
+/* Return the number of objects that were added and not yet returned. */
+size_t backup_prefetch_pending(const struct backup_prefetch *p);
+
+/* Wait for the oldest object in the queue, and replace the contents of out with it. Returns RC_END
+ * if the queue is empty, and otherwise the result of reading that object. After a failure, the next
+ * call continues with the next object. */
+MUST_USE enum rc backup_prefetch_next(struct backup_prefetch *p, struct buf *out, struct err *err);
+
+#endif
