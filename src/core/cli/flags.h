@@ -9,7 +9,7 @@
 #include "core/base/buf.h"
 #include "core/base/err.h"
 
-#define FLAGS_MAX 48 /* maximum options of one command, including global ones */
+#define FLAGS_MAX 64 /* maximum options of one command, including global ones */
 
 enum flag_type { FLAG_BOOL, FLAG_STRING, FLAG_STRINGS, FLAG_INT, FLAG_UINT, FLAG_DURATION };
 

@@ -1,0 +1,21 @@
+/* target - opens the bucket or directory that the settings name, and checks that the keys belong
+ * to the backup there. Nothing is printed. The functions block. */
+#ifndef MOAT_BACKUP_CONFIG_TARGET_H
+#define MOAT_BACKUP_CONFIG_TARGET_H
+
+#include "backup/config/config.h"
+
+struct store;
+
+/* Open a handle (backup/store) without making a request. Each thread needs its own handle. */
+MUST_USE enum rc backup_target_open(const struct backup_config *c, struct store **out,
+                                    struct err *err);
+
+/* Read the marker object, verify it, and complete c->keys. If c->keys.can_verify is set, the marker
+ * must have the same verify keys and the same `plaintext`. Otherwise one of c->keys.identities must
+ * be the backup's restore key, and the other keys are derived from it or taken from the marker.
+ * Returns RC_NOT_FOUND if there is no marker, RC_FOREIGN if the keys belong to another backup,
+ * RC_CORRUPT or RC_VERSION for a marker that cannot be used, or the store's error. */
+MUST_USE enum rc backup_target_check(struct backup_config *c, struct store *store, struct err *err);
+
+#endif

@@ -1,0 +1,20 @@
+/* key_file - reads and writes restore.key, which is an age identity file.
+ *
+ * The file is read on the day of a disaster, after it has been through a password manager, an email
+ * or a printer. The reader therefore searches the text for keys instead of parsing lines: it
+ * accepts UTF-16, either case, quotation marks, labels, and keys that were wrapped or written in
+ * groups. The key's checksum rules out a wrong result. */
+#ifndef MOAT_BACKUP_SEAL_KEY_FILE_H
+#define MOAT_BACKUP_SEAL_KEY_FILE_H
+
+#include "backup/seal/keys.h"
+
+/* Add the identities in text to k->identities. Fails if there is none; err then gives only the
+ * reason, such as what kind of file this is instead, and never quotes a secret. */
+MUST_USE enum rc key_file_parse(struct slice text, struct backup_keys *k, struct err *err);
+
+/* Append the text of a key file. `location` is the backup's URL with any flags that reach it. Free
+ * out with secret_buf_fini. */
+void key_file_format(const struct age_identity *id, const char *location, struct buf *out);
+
+#endif

@@ -1,0 +1,63 @@
+/* common - what the subcommands of `moat backup` share: settings, keys, the store and the cluster.
+ *
+ * To add a subcommand, write NAME.c, and NAME.h like init.h: a help text, an array with only the
+ * subcommand's own flags, and its function. Then add the header and one row to
+ * cmd/main/command_table.c. The row `backup` gives every subcommand the flags in flags.c: --config,
+ * --key, --s3-*, and the connection flags of `moat ctl`. A subcommand's own flag that has the name
+ * of a setting, such as --keep, overrides that setting in s->config; give such a flag no default.
+ *
+ * Functions that return an int return 0, or print an error and return the exit status. */
+#ifndef MOAT_CMD_BACKUP_COMMON_H
+#define MOAT_CMD_BACKUP_COMMON_H
+
+#include "backup/config/target.h"
+#include "core/cli/cli.h"
+
+#define BACKUP_EXIT_FAILED  1 /* a finding, or a failed operation */
+#define BACKUP_EXIT_UNKNOWN 2 /* bad usage or settings, or the command could not find out */
+
+/* Rows for a subcommand's own flags. */
+/* clang-format off */
+#define BACKUP_FLAG_WRITE_OUT                                                                      \
+    {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'}
+#define BACKUP_FLAG_EVERY                                                                          \
+    {"every", FLAG_DURATION, NULL, "upload new revisions this often (default 10s)"}
+#define BACKUP_FLAG_BASE_EVERY                                                                     \
+    {"base-every", FLAG_DURATION, NULL, "upload a full snapshot this often (default 24h)"}
+#define BACKUP_FLAG_KEEP                                                                           \
+    {"keep", FLAG_DURATION, NULL, "keep every revision restorable for this long (default 14d)"}
+#define BACKUP_FLAG_NO_PRUNE                                                                       \
+    {"no-prune", FLAG_BOOL, NULL, "do not delete objects that are older than --keep"}
+#define BACKUP_FLAG_LISTEN_METRICS_URLS                                                            \
+    {"listen-metrics-urls", FLAG_STRING, NULL, "serve /metrics and /health at these URLs"}
+/* clang-format on */
+
+/* What a subcommand needs besides the verify keys, which it always gets. Combine them with |. */
+enum backup_needs {
+    BACKUP_VERIFIES = 0,
+    BACKUP_DECRYPTS = 1,     /* an identity from --key, unless the backup is in plaintext */
+    BACKUP_SIGNS = 2,        /* the writer's signing key, and recipients or `plaintext` */
+    BACKUP_SIGNS_DRILLS = 4, /* the drill's signing key, which only restore.key gives */
+};
+
+struct backup_session { /* {0} is valid for backup_close */
+    const struct cli *cli;
+    /* backup.yaml, overridden by the flags and the URL argument. config.keys has all the keys. */
+    struct backup_config config;
+    struct store *store;  /* backup_target_open opens more handles, for other threads */
+    bool json;            /* -w json was given */
+    const char *key_file; /* the --key that is the restore key, or "" */
+    /* For suggested commands: the URL, --config and --s3-* flags as they were given, quoted, each
+     * with a blank before it. --key is not included. */
+    const char *flags;
+};
+
+/* Load the settings and the keys, open the store, and check the marker. The command's only
+ * argument, which is optional, is the backup's URL. Call backup_close in either case. */
+MUST_USE int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs);
+/* Like backup_open, but make no request, for a command that waits for an unavailable bucket. The
+ * caller must call backup_target_check before it reads or writes any object. */
+MUST_USE int backup_open_unchecked(struct backup_session *s, const struct cli *cli, unsigned needs);
+void backup_close(struct backup_session *s);
+
+#endif
