@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'backup_report.c',
   'etcd.c',
   'json_decode.c',
   'json_encode.c',

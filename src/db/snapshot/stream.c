@@ -6,6 +6,7 @@
 #include "db/bbolt/writer.h"
 #include "db/mvcc/write_buffer.h"
 #include "db/state/meta.h"
+#include "wire/etcd.h"
 
 #include <stdlib.h>
 
@@ -24,6 +25,10 @@ struct snapshot_stream {
     struct buf parts;           /* each a struct part_head and its bytes; empty: not copied yet */
     uint8_t end[REVISION_TOMBSTONE_LEN]; /* the first key of table `key` after the snapshot's
                                             revision */
+
+    int64_t revision;
+    bool omit_keys;
+    uint8_t digest[DIGEST_SHA256_LEN];
 
     struct buf *out;
 
@@ -54,6 +59,11 @@ struct snapshot_stream *snapshot_stream_new(struct storage *storage,
     return s;
 }
 
+void snapshot_stream_omit_keys(struct snapshot_stream *s)
+{
+    s->omit_keys = true;
+}
+
 void snapshot_stream_free(struct snapshot_stream *s)
 {
     if (!s)
@@ -68,7 +78,74 @@ uint64_t snapshot_stream_size(const struct snapshot_stream *s)
     return s->counted ? bbolt_shape_bytes(&s->shape) : 0;
 }
 
+int64_t snapshot_stream_revision(const struct snapshot_stream *s)
+{
+    return s->revision;
+}
+
+struct slice snapshot_stream_digest(const struct snapshot_stream *s)
+{
+    return slice_of(s->digest, sizeof(s->digest));
+}
+
 /* ---- The copy ---- */
+
+struct part_view {
+    enum part part;
+    struct slice key, value;
+    size_t next; /* offset of the following part */
+};
+
+static struct part_view part_at(const struct snapshot_stream *s, size_t at)
+{
+    struct part_head head;
+    memcpy(&head, s->parts.p + at, sizeof(head));
+    struct slice key = slice_of(s->parts.p + at + sizeof(head), head.key_n);
+    return (struct part_view){head.part, key, slice_of(key.p + key.n, head.value_n),
+                              at + sizeof(head) + head.key_n + head.value_n};
+}
+
+static void digest_field(struct digest *d, struct slice field)
+{
+    uint8_t length[8];
+    store_u64_big(length, field.n);
+    digest_add(d, slice_of(length, sizeof(length)));
+    digest_add(d, field);
+}
+
+/* The leader's checkpoints rewrite the remaining TTL although nobody has changed the lease. */
+static struct slice without_remaining_ttl(struct slice row, struct buf *scratch)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct pb_lease lease;
+    if (wire_decode(&wire_lease, row, &arena, &lease) != RC_OK)
+        return row;
+    lease.remaining_ttl = 0;
+    buf_clear(scratch);
+    wire_encode(&wire_lease, &lease, scratch);
+    return buf_slice(scratch);
+}
+
+static void digest_copy(struct snapshot_stream *s)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    struct digest *d = digest_begin();
+    struct slice bucket = {0};
+    for (size_t at = 0; at < s->parts.n;) {
+        struct part_view p = part_at(s, at);
+        at = p.next;
+        if (p.part == PART_BUCKET)
+            bucket = p.key;
+        if (p.part != PART_ROW || slice_is(bucket, "meta") || slice_is(bucket, "members") ||
+            slice_is(bucket, "members_removed"))
+            continue;
+        digest_field(d, bucket);
+        digest_field(d, p.key);
+        digest_field(d, slice_is(bucket, "lease") ? without_remaining_ttl(p.value, &scratch)
+                                                  : p.value);
+    }
+    digest_end(d, s->digest);
+}
 
 static void add_part(struct snapshot_stream *s, enum part part, struct slice key,
                      struct slice value)
@@ -83,7 +160,7 @@ static void copy_begin(void *arg, struct slice bucket)
 {
     struct snapshot_stream *s = arg;
     add_part(s, PART_BUCKET, bucket, (struct slice){0});
-    if (slice_eq(bucket, SLICE_LIT(SNAPSHOT_KEYS)))
+    if (!s->omit_keys && slice_eq(bucket, SLICE_LIT(SNAPSHOT_KEYS)))
         add_part(s, PART_KEYS, (struct slice){0}, (struct slice){0});
 }
 
@@ -111,9 +188,12 @@ static enum rc copy(struct snapshot_stream *s)
     }
     if (rc != RC_OK && rc != RC_NOT_FOUND)
         return rc;
-    last.main++;
+    s->revision = last.main++;
     revision_key_store(s->end, last, false);
-    return snapshot_rows_but_keys(&s->src, &sink);
+    rc = snapshot_rows_but_keys(&s->src, &sink);
+    if (rc == RC_OK && s->omit_keys)
+        digest_copy(s);
+    return rc;
 }
 
 /* ---- A pass ---- */
@@ -168,19 +248,16 @@ static bool put_keys(struct snapshot_stream *s)
 static void put_parts(struct snapshot_stream *s)
 {
     while (s->at < s->parts.n && !s->full && s->rc == RC_OK) {
-        struct part_head head;
-        memcpy(&head, s->parts.p + s->at, sizeof(head));
-        struct slice key = slice_of(s->parts.p + s->at + sizeof(head), head.key_n);
-        struct slice value = slice_of(key.p + key.n, head.value_n);
-        if (head.part == PART_BUCKET)
-            bbolt_bucket_begin(s->writer, key);
-        else if (head.part == PART_ROW)
-            put(s, key, value);
-        else if (head.part == PART_END)
+        struct part_view p = part_at(s, s->at);
+        if (p.part == PART_BUCKET)
+            bbolt_bucket_begin(s->writer, p.key);
+        else if (p.part == PART_ROW)
+            put(s, p.key, p.value);
+        else if (p.part == PART_END)
             bbolt_bucket_end(s->writer);
         else if (!put_keys(s))
             break;
-        s->at += sizeof(head) + key.n + value.n;
+        s->at = p.next;
     }
     if (s->rc == RC_OK)
         s->rc = bbolt_writer_rc(s->writer);

@@ -11,6 +11,7 @@
 #define MOAT_DB_SNAPSHOT_STREAM_H
 
 #include "core/base/buf.h"
+#include "core/crypto/digest.h"
 #include "db/snapshot/rows.h"
 
 /* Bytes that one snapshot_stream_step writes. The step may exceed this by one row. */
@@ -25,6 +26,9 @@ struct snapshot_stream;
  * caller may empty between steps. */
 struct snapshot_stream *snapshot_stream_new(struct storage *storage,
                                             const struct snapshot_source *src, struct buf *out);
+/* Leave the bucket `key` empty. Call this before the first step. Such a snapshot needs no
+ * kv_hold_sweep. */
+void snapshot_stream_omit_keys(struct snapshot_stream *s);
 void snapshot_stream_free(struct snapshot_stream *s);
 
 /* Run one step on a worker thread. Output begins once all rows have been counted. Returns RC_END
@@ -34,5 +38,12 @@ MUST_USE enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err
 
 /* Return the size of the whole file in bytes, or 0 while the rows are still being counted. */
 uint64_t snapshot_stream_size(const struct snapshot_stream *s);
+
+/* Return the snapshot's revision. It is known after the first step. */
+int64_t snapshot_stream_revision(const struct snapshot_stream *s);
+/* Return a SHA-256 of the users, roles, leases, limits, alarms and the v2 store. It does not depend
+ * on the member, the keys, or the remaining TTL of a lease. It is known after the first step, and
+ * only with snapshot_stream_omit_keys. */
+struct slice snapshot_stream_digest(const struct snapshot_stream *s);
 
 #endif

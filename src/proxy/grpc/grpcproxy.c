@@ -13,6 +13,7 @@ static void make_methods(struct grpcproxy *p)
     m[METHOD_LOCK].stream = m[METHOD_CAMPAIGN].stream = &relay_wait_ops;
     m[METHOD_RANGE_STREAM].stream = m[METHOD_SNAPSHOT].stream = &relay_stream_ops;
     m[METHOD_OBSERVE].stream = m[METHOD_HEALTH_WATCH].stream = &relay_stream_ops;
+    m[METHOD_BACKUP_META].stream = &relay_stream_ops;
     m[METHOD_WATCH].serve = m[METHOD_LEASE_KEEP_ALIVE].serve = NULL;
     m[METHOD_WATCH].stream = &grpcproxy_watch_ops;
     m[METHOD_LEASE_KEEP_ALIVE].stream = &grpcproxy_keep_alive_ops;

@@ -247,7 +247,8 @@ static const struct {
 enum namespace_rule namespace_rule(enum wire_method_id m)
 {
     if (m == METHOD_SNAPSHOT || m == METHOD_TOP || m == METHOD_DIAGNOSE || m == METHOD_LIMITS_GET ||
-        m == METHOD_LIMITS_SET || m == METHOD_LIMITS_USAGE)
+        m == METHOD_LIMITS_SET || m == METHOD_LIMITS_USAGE || m == METHOD_BACKUP_META ||
+        m == METHOD_BACKUP_REPORT || m == METHOD_BACKUP_LIST || m == METHOD_BACKUP_FORGET)
         return NAMESPACE_REFUSE;
     return rewrites[m].request || rewrites[m].response ? NAMESPACE_REWRITE : NAMESPACE_PASS;
 }

@@ -31,6 +31,7 @@ static void set_paths(struct datadir *d, const char *data_dir, const char *wal_d
     d->wal_apart = *wal_dir;
     d->wal = d->wal_apart ? mem_strdup(wal_dir) : mem_printf("%s/wal", d->home);
     d->keys = mem_printf("%s/peer-keys", d->root);
+    d->backups = mem_printf("%s/backup-reports", d->root);
     d->spool = mem_printf("%s/" TEMPORARY, d->root);
 }
 
@@ -203,5 +204,6 @@ void datadir_fini(struct datadir *d)
     free(d->wal);
     free(d->keys);
     free(d->spool);
+    free(d->backups);
     *d = (struct datadir){0};
 }

@@ -19,6 +19,7 @@ struct datadir {
     char *wal;
     char *keys;     /* pinned keys of other members (server/peer/identity.h) */
     char *spool;    /* path prefix of temporary files (server/v3/spool.h) */
+    char *backups;  /* reports of backup writers (server/v3/backup_reports.h) */
     bool wal_apart; /* --wal-dir was given */
     /* There is no database yet. If a WAL exists, the database can be rebuilt from it. */
     bool fresh;

@@ -337,6 +337,7 @@ static void make_api(struct server *s)
                 .budget = &s->budget,
                 .examiner = &s->examiner.api,
                 .spool_path = s->dir.spool,
+                .backups_path = s->dir.backups,
                 .jwt = s->jwt,
                 .random = os_random},
         .web = {.more_metrics = write_metrics, .unhealthy_reason = unhealthy_reason, .arg = s}};

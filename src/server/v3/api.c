@@ -70,6 +70,7 @@ struct api *api_new(const struct api_options *opt)
     readiness_init(a);
     throttle_init(&a->throttle, a);
     probes_init(a);
+    a->backups = backup_reports_open(opt->env, opt->backups_path);
     a->rpc = rpc_server_new(&(struct rpc_options){
         .env = opt->env,
         .methods = api_methods,
@@ -148,6 +149,7 @@ void api_free(struct api *a)
     api_stop_diagnoses(a);
     api_stop_views(a);
     api_stop_range_streams(a);
+    backup_reports_close(a->backups);
     range_cursors_fini(&a->cursors);
     rpc_server_free(a->rpc);
     throttle_fini(&a->throttle);

@@ -106,6 +106,8 @@ struct api_options {
     /* Path prefix of the temporary files that hold responses for slow readers. If NULL, such
      * responses are kept in memory only. */
     const char *spool_path;
+    /* The file that keeps the reports of backup writers. If NULL, a restart loses them. */
+    const char *backups_path;
     bool json;                      /* serve the JSON gateway */
     bool v3alpha;                   /* also serve the JSON gateway below /v3alpha/ */
     struct rpc_access access;       /* allowed origins, hosts and proxies of the client listeners */

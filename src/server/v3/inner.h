@@ -8,6 +8,7 @@
 #include "db/state/alarm.h"
 #include "db/state/downgrade.h"
 #include "server/v3/api.h"
+#include "server/v3/backup_reports.h"
 #include "server/v3/probe.h"
 #include "server/v3/range_cursor.h"
 #include "server/v3/readiness.h"
@@ -34,7 +35,7 @@ struct api {
     size_t hashing_n;
     struct rpc_call *diagnoses[API_DIAGNOSES_MAX]; /* Diagnose calls in progress */
     size_t diagnoses_n;
-    struct list views; /* Snapshot and Hash calls in progress */
+    struct list views; /* Snapshot, Meta and Hash calls in progress */
     size_t views_n;
     uint64_t view_growth_max; /* API_VIEW_GROWTH_MAX, unless a test changes it */
     size_t lazy_ranges;
@@ -59,6 +60,7 @@ struct api {
     struct readiness readiness;
     struct throttle throttle;
     struct probes probes;
+    struct backup_reports *backups;
     /* Histograms of apply durations for each entry type: index 0 for failures, 1 for successes. */
     struct metric_histogram applies[APPLY_KINDS][2];
     bool damaged; /* a read has found corrupt data in the database */
@@ -206,6 +208,10 @@ void serve_hash_kv(void *arg, struct rpc_call *call, struct slice message);
 void serve_move_leader(void *arg, struct rpc_call *call, struct slice message);
 void serve_snapshot(void *arg, struct rpc_call *call, struct slice message);
 extern const struct rpc_stream_ops api_snapshot_stream;
+void serve_backup_meta(void *arg, struct rpc_call *call, struct slice message);
+void serve_backup_report(void *arg, struct rpc_call *call, struct slice message);
+void serve_backup_list(void *arg, struct rpc_call *call, struct slice message);
+void serve_backup_forget(void *arg, struct rpc_call *call, struct slice message);
 void serve_status(void *arg, struct rpc_call *call, struct slice message);
 void serve_member_list(void *arg, struct rpc_call *call, struct slice message);
 void serve_top(void *arg, struct rpc_call *call, struct slice message);

@@ -2,6 +2,8 @@ lib = static_library(folder.underscorify(), files(
   'access.c',
   'api.c',
   'auth.c',
+  'backup.c',
+  'backup_reports.c',
   'cluster.c',
   'diagnose.c',
   'election.c',

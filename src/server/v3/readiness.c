@@ -49,7 +49,9 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
     return is_method(call, METHOD_SNAPSHOT) || is_method(call, METHOD_HASH) ||
            is_method(call, METHOD_HASH_KV) || is_method(call, METHOD_TOP) ||
            is_method(call, METHOD_USAGE) || is_method(call, METHOD_LIMITS_USAGE) ||
-           is_method(call, METHOD_DIAGNOSE);
+           is_method(call, METHOD_DIAGNOSE) || is_method(call, METHOD_BACKUP_META) ||
+           is_method(call, METHOD_BACKUP_REPORT) || is_method(call, METHOD_BACKUP_LIST) ||
+           is_method(call, METHOD_BACKUP_FORGET);
 }
 
 /* gRPC's health service does not read the state. Status shows operators how far a restarted member

@@ -140,6 +140,8 @@ struct request_cost request_cost_estimate(const struct wire_method *method, size
     case METHOD_ALARM: /* health checks list the alarms */
     case METHOD_SNAPSHOT:
     case METHOD_HASH:
+    case METHOD_BACKUP_REPORT: /* neither goes through the log */
+    case METHOD_BACKUP_FORGET:
         return (struct request_cost){{0, 0, 1}};
     /* A limit must not end a lease, fail a login or a health check, or prevent its own repair. */
     case METHOD_LEASE_KEEP_ALIVE:

@@ -1,4 +1,5 @@
-/* Maintenance.Snapshot and Maintenance.Hash. For both, a worker thread reads the whole database.
+/* Maintenance.Snapshot, Maintenance.Hash and Backup.Meta. For each, a worker thread reads the
+ * database.
  *
  * A snapshot first waits until the database contains everything that was applied at the time of the
  * request. It then counts what goes into the file (db/snapshot/stream.h), and produces the file
@@ -7,7 +8,7 @@
  *
  * During that time, compactions delete nothing. While a compaction waits, the database may grow by
  * API_VIEW_GROWTH_MAX. Beyond that, slow downloads are aborted, and new snapshots wait until the
- * compaction has finished. */
+ * compaction has finished. Backup.Meta is a snapshot without keys, so it delays no compaction. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/crypto/digest.h"
@@ -21,6 +22,8 @@
 #define BLOB_BYTES (32u << 10) /* in one message, as etcd */
 #define QUEUED_FEW (32u << 10) /* the next piece is sent when no more than this waits */
 
+enum view_kind { VIEW_SNAPSHOT, VIEW_META, VIEW_HASH };
+
 struct view_call {
     struct job job;
     struct list link; /* in views */
@@ -28,7 +31,8 @@ struct view_call {
     struct rpc_call *call; /* NULL: the client is gone */
     uint64_t index;        /* storage must have this entry */
     uint64_t begun_ns;
-    bool hash_only;
+    enum view_kind kind;
+    uint8_t known[DIGEST_SHA256_LEN]; /* VIEW_META: the digest that the client has, or zeros */
     bool begun;
     bool busy; /* the job is on its way */
     enum rc rc;
@@ -117,11 +121,21 @@ static void fail(struct view_call *v)
 
 static void send_blob(struct view_call *v, struct slice blob, uint64_t remaining)
 {
-    struct pb_snapshot_response out = {
-        .remaining_bytes = remaining, .blob = blob, .version = slice_str(v->version)};
     struct buf body = {0};
     rpc_body_begin(&body);
-    wire_encode(&wire_snapshot_response, &out, &body);
+    if (v->kind == VIEW_META) {
+        struct pb_response_header header = api_header(v->api);
+        struct pb_backup_meta_response out = {.header = &header,
+                                              .remaining_bytes = remaining,
+                                              .blob = blob,
+                                              .revision = snapshot_stream_revision(v->stream),
+                                              .digest = snapshot_stream_digest(v->stream)};
+        wire_encode(&wire_backup_meta_response, &out, &body);
+    } else {
+        struct pb_snapshot_response out = {
+            .remaining_bytes = remaining, .blob = blob, .version = slice_str(v->version)};
+        wire_encode(&wire_snapshot_response, &out, &body);
+    }
     rpc_send(v->call, &body);
 }
 
@@ -191,7 +205,9 @@ static void send_end(struct view_call *v)
     digest_end(v->digest, sum);
     v->digest = NULL;
     send_blob(v, slice_of(sum, sizeof(sum)), 0);
-    env_observe_ns(v->api->opt.env, backend_snapshot, env_now_ns(v->api->opt.env) - v->begun_ns);
+    if (v->kind == VIEW_SNAPSHOT)
+        env_observe_ns(v->api->opt.env, backend_snapshot,
+                       env_now_ns(v->api->opt.env) - v->begun_ns);
     rpc_end(v->call);
     free_view(v);
 }
@@ -219,7 +235,7 @@ static void set_limit(struct view_call *v)
 {
     uint64_t size = snapshot_stream_size(v->stream);
     uint64_t ms = API_VIEW_HOLD_MS + size / API_VIEW_BYTES_PER_MS;
-    if (size > 0 && !timer_active(&v->overdue))
+    if (v->held && size > 0 && !timer_active(&v->overdue))
         env_after(v->api->opt.env, &v->overdue, ms * NS_PER_MS);
 }
 
@@ -231,6 +247,11 @@ static void piece_made(struct job *job)
         free_view(v);
     } else if (v->rc != RC_OK && v->rc != RC_END) {
         fail(v);
+    } else if (v->kind == VIEW_META &&
+               slice_eq(snapshot_stream_digest(v->stream), slice_of(v->known, sizeof(v->known)))) {
+        send_blob(v, (struct slice){0}, 0);
+        rpc_end(v->call);
+        free_view(v);
     } else {
         set_limit(v);
         continue_snapshot(v);
@@ -269,7 +290,7 @@ static bool may_begin(struct view_call *v)
     struct kv *kv = state_kv(v->api->state);
     if (v->begun || state_flushed(v->api->state) < v->index)
         return false;
-    if (v->hash_only)
+    if (v->kind != VIEW_SNAPSHOT)
         return true;
     if (!v->held && (kv_swept(kv, v->after) || kv_sweep_is_damaged(kv)))
         hold_sweep(v);
@@ -282,12 +303,14 @@ static void begin_if_stored(struct view_call *v)
     if (!may_begin(v))
         return;
     v->begun = true;
-    if (v->hash_only) {
+    if (v->kind == VIEW_HASH) {
         submit(v, hash, hashed);
         return;
     }
     struct snapshot_source src = source_of(v);
     v->stream = snapshot_stream_new(a->opt.storage, &src, &v->piece);
+    if (v->kind == VIEW_META)
+        snapshot_stream_omit_keys(v->stream);
     v->digest = digest_begin();
     continue_snapshot(v);
 }
@@ -316,7 +339,7 @@ static void hold_sweep_if_allowed(struct view_call *v)
         hold_sweep(v);
 }
 
-static struct view_call *new_view(struct api *a, struct rpc_call *call, bool hash_only)
+static struct view_call *new_view(struct api *a, struct rpc_call *call, enum view_kind kind)
 {
     if (a->views_n >= API_VIEWS_MAX) {
         rpc_fail_etcd(
@@ -327,7 +350,7 @@ static struct view_call *new_view(struct api *a, struct rpc_call *call, bool has
     struct view_call *v = mem_zalloc(sizeof(*v));
     v->api = a;
     v->call = call;
-    v->hash_only = hash_only;
+    v->kind = kind;
     v->stall.fire = stalled;
     v->overdue.fire = overdue;
     v->index = state_applied(a->state);
@@ -336,7 +359,7 @@ static struct view_call *new_view(struct api *a, struct rpc_call *call, bool has
     snprintf(v->version, sizeof(v->version), "%s", api_cluster_version(a));
     list_add_tail(&a->views, &v->link);
     a->views_n++;
-    if (!hash_only)
+    if (kind == VIEW_SNAPSHOT)
         hold_sweep_if_allowed(v);
     return v;
 }
@@ -346,9 +369,23 @@ void serve_snapshot(void *arg, struct rpc_call *call, struct slice message)
     struct pb_snapshot_request r;
     if (!api_decode(call, &wire_snapshot_request, message, &r))
         return;
-    struct view_call *v = new_view(arg, call, false);
+    struct view_call *v = new_view(arg, call, VIEW_SNAPSHOT);
     if (!v)
         return;
+    call->user = v;
+    begin_if_stored(v);
+}
+
+void serve_backup_meta(void *arg, struct rpc_call *call, struct slice message)
+{
+    struct pb_backup_meta_request r;
+    if (!api_decode(call, &wire_backup_meta_request, message, &r))
+        return;
+    struct view_call *v = new_view(arg, call, VIEW_META);
+    if (!v)
+        return;
+    if (r.known_digest.n == sizeof(v->known))
+        memcpy(v->known, r.known_digest.p, sizeof(v->known));
     call->user = v;
     begin_if_stored(v);
 }
@@ -358,7 +395,7 @@ void serve_hash(void *arg, struct rpc_call *call, struct slice message)
     struct pb_hash_request r;
     if (!api_decode(call, &wire_hash_request, message, &r))
         return;
-    struct view_call *v = new_view(arg, call, true);
+    struct view_call *v = new_view(arg, call, VIEW_HASH);
     if (!v)
         return;
     begin_if_stored(v);

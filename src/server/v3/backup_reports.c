@@ -1,0 +1,191 @@
+#include "server/v3/backup_reports.h"
+
+#include "core/base/crc32c.h"
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "core/os/atomic_file.h"
+
+#include <stdlib.h>
+
+#define CRC_LEN 4u
+
+struct backup_reports {
+    struct env *env;
+    const char *path;
+    struct buf encoded;                  /* a BackupListResponse, as in the file */
+    struct arena arena;                  /* of list */
+    struct pb_backup_list_response list; /* decoded from `encoded` */
+    bool dirty;                          /* the file is out of date */
+    bool saving;                         /* the job is running; it owns the fields below */
+    bool failing;                        /* the last save has failed, which has been logged */
+    struct timer due;
+    struct job job;
+    struct buf file;
+    enum rc rc;
+    struct err err;
+};
+
+static int64_t wall_ms(const struct backup_reports *b)
+{
+    return (int64_t)(b->env->clock->wall_ns(b->env->clock) / NS_PER_MS);
+}
+
+/* Take over *encoded as the new list. If it is not valid, the list is empty afterwards. */
+static bool adopt(struct backup_reports *b, struct buf *encoded)
+{
+    buf_fini(&b->encoded);
+    arena_fini(&b->arena);
+    b->encoded = *encoded;
+    b->arena = (struct arena){0};
+    *encoded = (struct buf){0};
+    bool valid = wire_decode(&wire_backup_list_response, buf_slice(&b->encoded), &b->arena,
+                             &b->list) == RC_OK &&
+                 b->list.reports_n <= BACKUP_REPORTS_MAX;
+    for (size_t i = 0; valid && i < b->list.reports_n; i++)
+        valid = !backup_report_check(&b->list.reports[i]);
+    if (!valid)
+        b->list = (struct pb_backup_list_response){0};
+    return valid;
+}
+
+/* ---- The file ---- */
+
+static enum rc load(struct backup_reports *b, struct err *err)
+{
+    AUTO(buf_fini) struct buf file = {0};
+    enum rc rc = atomic_file_read(b->path, &file, err);
+    if (rc != RC_OK)
+        return rc;
+    if (file.n < CRC_LEN)
+        return err_set(err, RC_CORRUPT, "%s is truncated", b->path);
+    file.n -= CRC_LEN;
+    struct rd sum = {.in = slice_of(file.p + file.n, CRC_LEN)};
+    if (rd_u32(&sum) != crc32c(0, buf_slice(&file)) || !adopt(b, &file))
+        return err_set(err, RC_CORRUPT, "%s is damaged", b->path);
+    return RC_OK;
+}
+
+static void write_file(struct job *job)
+{
+    struct backup_reports *b = CONTAINER_OF(job, struct backup_reports, job);
+    b->err = (struct err){0};
+    b->rc = atomic_file_write(b->path, buf_slice(&b->file), ATOMIC_FILE_SECRET, &b->err);
+}
+
+static void save_after(struct backup_reports *b, uint64_t delay_ms)
+{
+    b->dirty = b->path != NULL;
+    if (b->dirty && (delay_ms == 0 || !timer_active(&b->due)))
+        env_after(b->env, &b->due, delay_ms * NS_PER_MS);
+}
+
+static void written(struct job *job)
+{
+    struct backup_reports *b = CONTAINER_OF(job, struct backup_reports, job);
+    b->saving = false;
+    if (b->rc != RC_OK && !b->failing)
+        log_warn(b->env->log, "backup.reports_not_saved", "why", STR(b->err.text));
+    b->failing = b->rc != RC_OK;
+    if (b->failing)
+        save_after(b, BACKUP_REPORTS_SAVE_MS);
+    else if (b->dirty && !timer_active(&b->due)) /* the timer fired during this save */
+        save_after(b, 0);
+}
+
+static void save(struct timer *t)
+{
+    struct backup_reports *b = CONTAINER_OF(t, struct backup_reports, due);
+    if (b->saving || !b->dirty)
+        return;
+    uint8_t sum[CRC_LEN];
+    store_u32(sum, crc32c(0, buf_slice(&b->encoded)));
+    buf_clear(&b->file);
+    buf_append_slice(&b->file, buf_slice(&b->encoded));
+    buf_append(&b->file, sum, sizeof(sum));
+    b->dirty = false;
+    b->saving = true;
+    b->job = (struct job){.run = write_file, .done = written};
+    worker_submit(b->env->workers, QUEUE_POOL, &b->job);
+}
+
+struct backup_reports *backup_reports_open(struct env *env, const char *path)
+{
+    struct backup_reports *b = mem_zalloc(sizeof(*b));
+    struct err err = {0};
+    b->env = env;
+    b->path = path;
+    b->due.fire = save;
+    enum rc rc = path ? load(b, &err) : RC_OK;
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
+        log_warn(env->log, "backup.reports_ignored", "why", STR(err.text));
+    return b;
+}
+
+void backup_reports_close(struct backup_reports *b)
+{
+    if (b->saving)
+        worker_drain(b->env->workers, QUEUE_POOL);
+    save(&b->due);
+    if (b->saving)
+        worker_drain(b->env->workers, QUEUE_POOL);
+    timer_stop(b->env->timers, &b->due);
+    buf_fini(&b->encoded);
+    buf_fini(&b->file);
+    arena_fini(&b->arena);
+    free(b);
+}
+
+/* ---- Changes ---- */
+
+static size_t index_of(const struct backup_reports *b, struct slice target)
+{
+    size_t i = 0;
+    while (i < b->list.reports_n && !slice_eq(b->list.reports[i].target, target))
+        i++;
+    return i;
+}
+
+/* Replace the report at an index, append one, or remove one if `report` is NULL. */
+static void replace(struct backup_reports *b, size_t at, const struct pb_backup_report *report)
+{
+    struct pb_backup_report reports[BACKUP_REPORTS_MAX];
+    struct pb_backup_list_response list = {.reports = reports};
+    struct buf encoded = {0};
+    for (size_t i = 0; i <= b->list.reports_n; i++) {
+        if (i == at && report)
+            reports[list.reports_n++] = *report;
+        else if (i != at && i < b->list.reports_n)
+            reports[list.reports_n++] = b->list.reports[i];
+    }
+    save_after(b, list.reports_n == b->list.reports_n ? BACKUP_REPORTS_SAVE_MS : 0);
+    wire_encode(&wire_backup_list_response, &list, &encoded);
+    adopt(b, &encoded);
+}
+
+bool backup_reports_put(struct backup_reports *b, const struct pb_backup_report *report)
+{
+    struct pb_backup_report stamped = *report;
+    size_t at = index_of(b, report->target);
+    if (at == BACKUP_REPORTS_MAX)
+        return false;
+    stamped.received_ms = wall_ms(b);
+    replace(b, at, &stamped);
+    return true;
+}
+
+bool backup_reports_forget(struct backup_reports *b, struct slice target)
+{
+    size_t at = index_of(b, target);
+    if (at == b->list.reports_n)
+        return false;
+    replace(b, at, NULL);
+    return true;
+}
+
+struct pb_backup_list_response backup_reports_list(struct backup_reports *b)
+{
+    struct pb_backup_list_response list = b->list;
+    list.now_ms = wall_ms(b);
+    return list;
+}

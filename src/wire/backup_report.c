@@ -1,0 +1,32 @@
+#include "wire/backup_report.h"
+
+const char *backup_report_check(const struct pb_backup_report *r)
+{
+    if (!r || r->target.n == 0)
+        return "the report names no target";
+    const struct slice texts[] = {r->target, r->host, r->drill_error, r->error};
+    const int64_t numbers[] = {r->sent_ms,      r->started_ms, r->every_ms, r->base_every_ms,
+                               r->confirmed_ms, r->base_ms,    r->drill_ms, r->received_ms};
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        if (texts[i].n > BACKUP_REPORT_TEXT_MAX)
+            return "a text in the report is longer than 1024 bytes";
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+        if (numbers[i] < 0 || numbers[i] > BACKUP_REPORT_NUMBER_MAX)
+            return "a time in the report is negative or too large";
+    if (r->oldest_revision < 0 || r->newest_revision < 0)
+        return "a revision in the report is negative";
+    return r->gaps_n > BACKUP_REPORT_GAPS_MAX ? "the report lists more than 8 gaps" : NULL;
+}
+
+int64_t backup_report_silence_ms(const struct pb_backup_report *r, int64_t now_ms)
+{
+    const int64_t now = now_ms > BACKUP_REPORT_NUMBER_MAX ? BACKUP_REPORT_NUMBER_MAX : now_ms;
+    return now > r->received_ms ? now - r->received_ms : 0;
+}
+
+int64_t backup_report_since_ms(const struct pb_backup_report *r, int64_t then_ms, int64_t now_ms)
+{
+    if (then_ms == 0)
+        return -1;
+    return (r->sent_ms > then_ms ? r->sent_ms - then_ms : 0) + backup_report_silence_ms(r, now_ms);
+}

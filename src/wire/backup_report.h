@@ -1,0 +1,26 @@
+/* backup_report - the limits of a backup writer's report (moatpb.BackupReport), and the arithmetic
+ * on its times.
+ *
+ * A report has times from two clocks, the writer's and the member's. The functions here subtract
+ * only times of the same clock, so an age is right even if the two clocks differ. */
+#ifndef MOAT_WIRE_BACKUP_REPORT_H
+#define MOAT_WIRE_BACKUP_REPORT_H
+
+#include "wire/etcd.h"
+
+#define BACKUP_REPORTS_MAX       16u                /* targets whose reports a member keeps */
+#define BACKUP_REPORT_TEXT_MAX   1024u              /* bytes of each text in a report */
+#define BACKUP_REPORT_GAPS_MAX   8u                 /* gaps that a report lists */
+#define BACKUP_REPORT_NUMBER_MAX (INT64_C(1) << 60) /* leaves room to add and subtract times */
+
+/* Return NULL if the report is within the limits, and otherwise a sentence that says why not. The
+ * other functions need a report that has passed this check. */
+const char *backup_report_check(const struct pb_backup_report *r);
+
+/* Return the milliseconds since the member received the report. now_ms is the member's clock. */
+int64_t backup_report_silence_ms(const struct pb_backup_report *r, int64_t now_ms);
+/* Return the milliseconds since then_ms, which is one of the writer's times in the report, or -1 if
+ * then_ms is 0 (never). */
+int64_t backup_report_since_ms(const struct pb_backup_report *r, int64_t then_ms, int64_t now_ms);
+
+#endif
