@@ -5,6 +5,8 @@
 
 #include <time.h>
 
+#define DAY_MS INT64_C(86400000)
+
 /* Consume the next byte if it is one of `any`. */
 static bool take(struct slice *s, const char *any)
 {
@@ -85,18 +87,28 @@ bool time_arg_absolute(struct slice text, int64_t *out_ms)
     return true;
 }
 
+static bool parse_recent_time_of_day(struct slice text, int64_t now_ms, int64_t *out_ms)
+{
+    int64_t day_ms = 0;
+    int64_t ahead_ms = 0;
+    if (!take_time_of_day(&text, &day_ms) || !parse_zone(text, &ahead_ms))
+        return false;
+    *out_ms = now_ms - ((now_ms - day_ms + ahead_ms) % DAY_MS + DAY_MS) % DAY_MS;
+    return true;
+}
+
 enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct err *err)
 {
     struct slice s = text_trim(slice_str(text));
     char quoted[TEXT_QUOTED_MAX];
     int64_t ago_ns = 0;
-    if (time_arg_absolute(s, out_ms))
+    if (time_arg_absolute(s, out_ms) || parse_recent_time_of_day(s, now_ms, out_ms))
         return RC_OK;
     (void)take(&s, "-"); /* journalctl writes "one hour ago" as -1h */
     if (value_duration(s, &ago_ns, NULL) != RC_OK || ago_ns < 0)
         return err_set(err, RC_INVALID,
                        "%s is not a time; expected a duration such as 90m or 2d, or a UTC time "
-                       "such as 2026-01-05, \"2026-01-05 09:30\" or 2026-01-05T09:30:00Z",
+                       "such as 09:30, 2026-01-05, \"2026-01-05 09:30\" or 2026-01-05T09:30:00Z",
                        text_quote(slice_str(text), quoted));
     *out_ms = now_ms - ago_ns / 1000000;
     return RC_OK;

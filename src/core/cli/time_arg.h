@@ -5,8 +5,9 @@
 #include "core/base/err.h"
 #include "core/base/slice.h"
 
-/* Parse a duration before now_ms, such as 90m or 2d, or a time as time_arg_absolute does. Times are
- * in milliseconds since 1970. On failure, err lists the accepted forms. */
+/* Parse a duration before now_ms, such as 90m or 2d, a time as time_arg_absolute does, or a time of
+ * day such as 14:00, which means its most recent occurrence. Times are in milliseconds since 1970.
+ * On failure, err lists the accepted forms. */
 MUST_USE enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct err *err);
 
 /* Parse a date, optionally followed by "T" or a space, HH:MM[:SS[.FRACTION]] and a time zone ("Z"

@@ -25,6 +25,11 @@ static void test_accepted_forms(void **state)
         {"2026-01-05T10:30+01", NOW_MS},
         {"2026-01-05", NOW_MS - 34200000},
         {"2024-02-29", 1709164800000},
+        {"09:30", NOW_MS},
+        {"09:29:59.5Z", NOW_MS - 500},
+        {"09:31", NOW_MS + 60000 - 86400000},
+        {"10:00+01:00", NOW_MS - 1800000},
+        {"23:30 -10", NOW_MS},
         {"90m", NOW_MS - 5400000},
         {"-1h", NOW_MS - 3600000},
         {"2d", NOW_MS - 172800000},
@@ -40,7 +45,7 @@ static void test_accepted_forms(void **state)
 static void test_rejected_forms(void **state)
 {
     static const char *const cases[] = {"",
-                                        "15",
+                                        "15", "24:00", "09:30 CET",
                                         "--1h",
                                         "2026-02-29",
                                         "2026-00-10",
