@@ -114,6 +114,7 @@ struct hash_kv {
     struct index *index;
     struct row_hash rows;
     struct revision last;
+    const int64_t *assumed; /* the compaction revision to assume, or NULL for the file's own */
     enum rc rc;
 };
 
@@ -124,18 +125,26 @@ static bool index_row(void *arg, struct slice key, struct slice value)
     return h->rc == RC_OK;
 }
 
+static bool is_visible_at(const struct hash_kv *h, struct slice key, struct revision rev,
+                          int64_t at)
+{
+    struct index_hit hit;
+    return index_get(h->index, key, at, &hit) == RC_OK && revision_cmp(hit.mod, rev) == 0;
+}
+
 static bool hash_row(void *arg, struct slice key, struct slice value)
 {
     struct hash_kv *h = arg;
     struct revision rev = {0};
     bool tombstone = false;
     struct pb_key_value pair;
-    struct index_hit hit;
     if (!parse(key, value, &rev, &tombstone, &pair) || rev.main > h->rows.revision)
         return false;
+    /* The assumed compaction would have removed this row. */
+    if (h->assumed && rev.main <= *h->assumed && !is_visible_at(h, pair.key, rev, *h->assumed))
+        return true;
     bool kept = row_hash_needs_kept(&h->rows, rev.main) && !tombstone &&
-                index_get(h->index, pair.key, h->rows.revision, &hit) == RC_OK &&
-                revision_cmp(hit.mod, rev) == 0;
+                is_visible_at(h, pair.key, rev, h->rows.revision);
     row_hash_add(&h->rows, key, value, kept);
     return true;
 }
@@ -152,6 +161,10 @@ static enum etcd_error hash_of(struct hash_kv *h, const struct bbolt *file,
     compacted = compacted > swept ? compacted : swept;
     int64_t current = h->last.main > compacted ? h->last.main : compacted;
     current = current > 1 ? current : 1;
+    /* -1 and 0 both mean that nothing is compacted. */
+    if (h->assumed && compacted > 0 && *h->assumed < compacted)
+        return ETCD_COMPACTED;
+    compacted = h->assumed ? *h->assumed : compacted;
     if (revision > 0 && revision < compacted)
         return ETCD_COMPACTED;
     if (revision > current)
@@ -161,10 +174,10 @@ static enum etcd_error hash_of(struct hash_kv *h, const struct bbolt *file,
     return h->rc == RC_OK ? ETCD_OK : ETCD_CORRUPT;
 }
 
-enum etcd_error snapshot_hash_kv(const struct bbolt *file, int64_t revision,
+static enum etcd_error hash_file(const struct bbolt *file, int64_t revision, const int64_t *assumed,
                                  struct kv_hash_value *out, struct err *err)
 {
-    struct hash_kv h = {.index = index_new()};
+    struct hash_kv h = {.index = index_new(), .assumed = assumed};
     struct bbolt_bucket bucket;
     enum etcd_error e = ETCD_CORRUPT;
     h.rc = bbolt_find(file, SLICE_LIT("key"), &bucket);
@@ -177,4 +190,17 @@ enum etcd_error snapshot_hash_kv(const struct bbolt *file, int64_t revision,
                 (long long)h.last.main, rc_text(h.rc));
     index_free(h.index);
     return e;
+}
+
+enum etcd_error snapshot_hash_kv(const struct bbolt *file, int64_t revision,
+                                 struct kv_hash_value *out, struct err *err)
+{
+    return hash_file(file, revision, NULL, out, err);
+}
+
+enum etcd_error snapshot_hash_kv_compacted(const struct bbolt *file, int64_t revision,
+                                           int64_t compacted, struct kv_hash_value *out,
+                                           struct err *err)
+{
+    return hash_file(file, revision, &compacted, out, err);
 }

@@ -23,5 +23,11 @@ MUST_USE enum rc snapshot_status(const struct bbolt *file, struct snapshot_statu
  * ETCD_FUTURE_REV, or with ETCD_CORRUPT and a message in err. */
 MUST_USE enum etcd_error snapshot_hash_kv(const struct bbolt *file, int64_t revision,
                                           struct kv_hash_value *out, struct err *err);
+/* Like snapshot_hash_kv, but as if the file had been compacted at `compacted`: the hash of a server
+ * that has the same history and reports this compaction revision. Fails with ETCD_COMPACTED if the
+ * file is compacted at a later revision. */
+MUST_USE enum etcd_error snapshot_hash_kv_compacted(const struct bbolt *file, int64_t revision,
+                                                    int64_t compacted, struct kv_hash_value *out,
+                                                    struct err *err);
 
 #endif

@@ -45,7 +45,9 @@ static void test_accepted_forms(void **state)
 static void test_rejected_forms(void **state)
 {
     static const char *const cases[] = {"",
-                                        "15", "24:00", "09:30 CET",
+                                        "15",
+                                        "24:00",
+                                        "09:30 CET",
                                         "--1h",
                                         "2026-02-29",
                                         "2026-00-10",

@@ -46,6 +46,26 @@ static void hash_kv_is_etcds(void **state)
     lab_close(&l);
 }
 
+static void an_assumed_compaction_gives_the_hash_of_a_real_one(void **state)
+{
+    (void)state;
+    struct lab l;
+    struct bbolt b;
+    struct kv_hash_value own;
+    struct kv_hash_value later;
+    lab_open(&l);
+    struct buf file = lab_snapshot(&l);
+    assert_int_equal(bbolt_open(buf_slice(&file), &b), RC_OK);
+    assert_int_equal(snapshot_hash_kv_compacted(&b, 5, 3, &own, &l.err), ETCD_OK);
+    assert_int_equal(own.hash, 988126676);
+    assert_int_equal(snapshot_hash_kv_compacted(&b, 5, 4, &later, &l.err), ETCD_OK);
+    assert_int_equal(later.compacted, 4);
+    assert_int_not_equal(later.hash, own.hash);
+    assert_int_equal(snapshot_hash_kv_compacted(&b, 5, 2, &later, &l.err), ETCD_COMPACTED);
+    buf_fini(&file);
+    lab_close(&l);
+}
+
 /* A bucket "key" with these two keys, both of the pair "k". */
 static void put_two(struct bbolt_writer *w, void *arg)
 {
@@ -104,6 +124,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(status_counts_what_is_alive),
         cmocka_unit_test(hash_kv_is_etcds),
+        cmocka_unit_test(an_assumed_compaction_gives_the_hash_of_a_real_one),
         cmocka_unit_test(revisions_that_no_server_gives_are_damage),
         cmocka_unit_test(a_cut_file_gives_no_numbers),
     };
