@@ -1,0 +1,70 @@
+/* summary - what a backup can restore, its gaps, its age and its last drill.
+ *
+ * The manifests, the newest objects of each timeline and the last drill are verified, so a forged
+ * name cannot make a backup look newer. The other logs count by their names, unless they have been
+ * rejected; call backup/catalog/verify.h first to check them too. */
+#ifndef MOAT_BACKUP_CATALOG_SUMMARY_H
+#define MOAT_BACKUP_CATALOG_SUMMARY_H
+
+#include "backup/catalog/catalog.h"
+
+/* Consecutive revisions that can each be restored. */
+struct backup_range {
+    int64_t first;
+    int64_t last;
+    int64_t first_ms; /* the time of the range's oldest base; --time works from here */
+    int64_t last_ms;  /* the latest time of an object that shows revision `last` */
+};
+
+/* Consecutive revisions that cannot be restored, although older ones can. */
+struct backup_gap {
+    char timeline[BACKUP_TIMELINE_MAX]; /* the timeline that has the gap, or begins after it */
+    int64_t first;
+    int64_t last;
+    /* BACKUP_CAUSE_DAMAGED within a timeline; otherwise why the timeline began. */
+    enum backup_cause cause;
+};
+
+struct backup_timeline_summary {
+    struct backup_timeline *timeline;
+    struct backup_origin origin;
+    struct backup_range *ranges; /* ascending; none if no base is usable */
+    size_t ranges_n;
+    /* The verified log, mark or manifest with the highest revision, and among those the latest. A
+     * writer continues from newest.at. */
+    struct backup_header newest;
+    bool newest_restorable;
+    int64_t active_ms; /* the latest time of a verified log, mark or manifest */
+    /* The latest time at which the cluster had nothing that this timeline cannot restore, or 0. */
+    int64_t complete_ms;
+    /* The verified log with the highest revision; name.last is 0 if there is none. A writer can
+     * watch from its first revision, and so compare more than one revision. */
+    struct backup_header last_log;
+    struct backup_header last_base; /* the newest usable base; name.last is 0 if there is none */
+    size_t bases_n;                 /* usable bases */
+};
+
+struct backup_summary {
+    /* The timelines that have a verified object, by descending active_ms. The first is the current
+     * one: the writer continues it, and restore uses it by default. */
+    struct backup_timeline_summary *timelines;
+    size_t timelines_n;
+    struct backup_gap *gaps; /* oldest first */
+    size_t gaps_n;
+    /* Of the current timeline, or 0: the newest revision that can be restored, the time from which
+     * the age is measured, and the time of the newest usable base. */
+    int64_t revision;
+    int64_t complete_ms;
+    int64_t base_ms;
+    struct backup_header drill; /* the last verified drill; name.time_ms is 0 if there is none */
+};
+
+/* The summary points into the catalog. Damage is not a failure. */
+MUST_USE enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out,
+                                  struct err *err);
+void backup_summary_fini(struct backup_summary *s);
+
+/* Append a sentence without a final period, which gives the gap's revisions and its cause. */
+void backup_gap_describe(const struct backup_gap *gap, struct buf *out);
+
+#endif
