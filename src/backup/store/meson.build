@@ -1,2 +1,6 @@
 lib = static_library(folder.underscorify(), files(
+  'directory.c',
+  'prefetch.c',
+  'store.c',
+  'target.c',
 ), kwargs: folder_options)

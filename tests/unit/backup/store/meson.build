@@ -1,0 +1,11 @@
+foreach name : [
+  'directory',
+  'prefetch',
+  'store',
+  'target',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [fixtures['backup/store'], folders['backup/store'], cmocka]),
+    kwargs: tap)
+endforeach
