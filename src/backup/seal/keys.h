@@ -44,6 +44,7 @@ void backup_keys_generate(struct backup_keys *k);
 /* Call backup_keys_derive for the one of k->identities from which `writer` derives. Returns false,
  * and changes nothing, if there is none. */
 MUST_USE bool backup_keys_select(struct backup_keys *k, const struct verify_key *writer);
+bool backup_keys_has_recipient(const struct backup_keys *k, const struct age_recipient *r);
 /* Add a recipient unless it is already there. Returns false if there are too many. */
 MUST_USE bool backup_keys_add_recipient(struct backup_keys *k, const struct age_recipient *r);
 void backup_keys_fini(struct backup_keys *k); /* wipes k */

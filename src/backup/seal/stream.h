@@ -9,7 +9,7 @@
 #include "backup/seal/keys.h"
 
 /* keys must have a recipient, or `plaintext` set; the process aborts otherwise. They are not used
- * after the call. A sealer needs about 2 MB. Both functions append to out, from which the caller
+ * after the call. A sealer needs about 4 MB. Both functions append to out, from which the caller
  * may remove bytes between calls. */
 struct sealer *sealer_new(const struct backup_keys *keys);
 void sealer_add(struct sealer *s, struct slice plain, struct buf *out);

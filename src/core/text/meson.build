@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'binary_size.c',
   'diagram.c',
   'edit_distance.c',
+  'encoding.c',
   'gotext.c',
   'host_pattern.c',
   'host_url.c',
