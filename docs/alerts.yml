@@ -59,6 +59,14 @@ groups:
         for: 15m
         annotations: {summary: "The revocation list {{ $labels.file }} on {{ $labels.instance }} expires within a week. Check that the service moat-ca is running on the CA's machine."}
 
+  # The standby and the leader both report the lag, so the alert fires in either site.
+  - name: moat-standby
+    rules:
+      - alert: MoatStandbyLags
+        expr: max without (instance) (moat_learner_lag_seconds) > 30
+        for: 1m
+        annotations: {summary: "The standby {{ $labels.learner }} may lack the writes of the last {{ $value | humanizeDuration }}. Check that it is running and can reach the leader. See docs/howto/standby.md."}
+
   - name: moat-hub
     rules:
       - alert: MoatHubDown

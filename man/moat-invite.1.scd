@@ -8,7 +8,7 @@ moat-invite - create a token with which a member or a client joins the cluster
 
 *moat invite --member* [*--host* _HOST_] [*--replace* _NAME_] [*--standby*] [_OPTION_ ...]
 
-*moat invite --user* _NAME_ [*--read* _PATTERN_] [*--write* _PATTERN_] [*--root*] [_OPTION_ ...]
+*moat invite --user* _NAME_ [*--read* _PATTERN_] [*--write* _PATTERN_] [*--may* _TASK_] [*--root*] [_OPTION_ ...]
 
 *moat invite --list*
 
@@ -44,7 +44,8 @@ foreground, or *moat pki attend*.
 	or the name of a member that was already removed. Repeating the command prints the same token.
 
 *--standby*
-	Keep the member a learner. *moat ctl member promote* makes it a voter.
+	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes it a voter. See
+	docs/howto/standby.md.
 
 While the cluster has fewer members than *moat init* was asked for, a learner is promoted only if the number of voters
 then becomes odd. The second member of three therefore stays a learner until the third has caught up.
@@ -54,15 +55,19 @@ then becomes odd. The second member of three therefore stays a learner until the
 *--user* _NAME_
 	Invite a client that authenticates as this user. When the token is used, the user is created without a password, with
 	the role moat-user-_NAME_. _NAME_ has up to 64 letters, digits and the characters . \_ - @ and :.
-	Without *--read*, *--write* or *--root*, a new user can read only metrics, and the command warns about that.
+	Without *--read*, *--write*, *--may* or *--root*, a new user can read only metrics, and the command warns about that.
 
 	Invite an existing user again for each further machine, or after its certificate has expired. The user keeps its
 	rights and its other certificates. If a key was stolen, first run *moat pki revoke* _NAME_.
-	*--read* and *--write* are refused for a user that has the role root. If the user was deleted, its old role is deleted too.
+	*--read*, *--write* and *--may* are refused for a user that has the role root. If the user was deleted, its old role is deleted too.
 
 *--read* _PATTERN_, *--write* _PATTERN_
 	Allow reading, or reading and writing. A pattern that ends in \* is a prefix, and any other pattern is one key. Put
 	the pattern in quotation marks. For several patterns, repeat the option or separate them with commas.
+
+*--may* _TASK_
+	Allow the task *snapshot*, *compact* or *inspect* without the role root, by granting its reserved role; see
+	*moat-server*(8). For several tasks, repeat the option or separate them with commas.
 
 *--root*
 	Give the user the role root. A new user without any rights can read only the metrics.
@@ -103,6 +108,7 @@ cancelled during the wait.
 
 ```
 moat invite --user patroni --write '/service/*'
+moat invite --user backup --read '*' --may snapshot
 moat invite --member --host 10.0.0.4
 moat invite --member --replace etcd-2
 ```

@@ -10,7 +10,7 @@ moat-join - join a cluster as a member or as a client
 
 *moat join* [*--dir* _DIR_]
 
-*moat join --renew* [*--follow*] [*--dir* _DIR_]
+*moat join --renew* [*--follow* | *--endpoints* _URLS_] [*--dir* _DIR_]
 
 # DESCRIPTION
 
@@ -96,6 +96,10 @@ is 90 days old. The key does not change.
 
 *--renew*
 	Renew instead of joining.
+
+*--endpoints* _URLS_
+	With *--renew*, find the cluster at these comma-separated URLs, and store them in the client directories. Use this when
+	no member is left at the stored endpoints. A directory is changed only if a member of its cluster answers there.
 
 *--follow*
 	With *--renew*, keep running, and renew whenever that is due.

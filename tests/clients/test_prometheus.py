@@ -87,6 +87,9 @@ def alerts(scratch):
     check(len(asked) > 5, "it asks for", asked)
     peers = f"https://127.0.0.1:{free_port()}"  # what certificates have is there with TLS alone
     server = scratch.server("--peer-auto-tls", "--listen-peer-urls", peers)
+    learner = ["member", "add", "standby", "--learner", "--peer-urls", f"https://127.0.0.1:{free_port()}"]
+    same(run([MOAT, "ctl", "--endpoints", server.url, *learner])[0], 0)
+    wait_for(lambda: "moat_learner_lag" in fetch(server.url + "/metrics"), 30, "the learner's lag")
     port, key = free_port(), scratch.sub("host_key")
     same(run([MOAT, "hub", "keygen", key])[0], 0)
     hub = [MOAT, "hub", "-De", "-f", os.devnull, "-h", key, "-p", str(free_port()), "--metrics", str(port)]
@@ -104,6 +107,8 @@ def expiring(kind, days):
     }
 
 
+LAG = 'moat_learner_lag_seconds{instance="%s",learner="etcd-4",learner_id="4"}'
+
 # Series with a sample each minute, and all alerts that fire after half an hour.
 SITUATIONS = [
     (expiring("certificate", 8), []),
@@ -115,6 +120,9 @@ SITUATIONS = [
     (expiring("ca", 89), ["MoatCAExpires"]),
     (expiring("crl", 8), []),
     (expiring("crl", -1), ["MoatRevocationListExpires"]),
+    ({LAG % "leader": "1+0x29 45", LAG % "standby": "1+0x30"}, []),
+    ({LAG % "leader": "1+0x25 60+60x5"}, ["MoatStandbyLags"]),
+    ({LAG % "leader": "1+0x30", LAG % "standby": "1+0x25 60+60x5"}, ["MoatStandbyLags"]),
     ({'up{job="moat-hub"}': "1+0x10 0 1+0x20"}, []),
     ({'up{job="moat-hub"}': "1+0x20 0+0x10"}, ["MoatHubDown"]),
     ({'process_start_time_seconds{job="moat-hub"}': "1 2 3+0x30"}, []),
@@ -132,7 +140,7 @@ SITUATIONS = [
 ]
 
 
-@test("each alert for certificates and for the hub fires when it should, and only then")
+@test("each alert for certificates, the standby and the hub fires when it should, and only then")
 def alerts_fire(scratch):
     with open(ALERTS, encoding="utf-8") as file:
         rules = file.read().partition("- name: moat-certificates")[2]

@@ -11,6 +11,7 @@ from test_metrics import Families
 
 # Series that differ only in these labels count as one. The reasons of TLS are in test_tls_matrix.py.
 OPEN_LABELS = {"Local", "Remote", "To", "From", "server_id", "file", "endpoint", "reason", "grpc_code"}
+OPEN_LABELS |= {"learner", "learner_id"}
 OPEN_LABELS |= {"limit"}  # test_rates.py has the kinds of limits
 # Each method has its own series of grpc_server_started_total; in the other families any method will do.
 METHOD_LABELS = {"grpc_method", "grpc_service", "grpc_type"}

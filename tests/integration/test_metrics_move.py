@@ -231,6 +231,7 @@ def promotion(seen, scratch):
     seen.until(learner, "etcd_snap_db_save_total_duration_seconds_count")
     cluster.caught_up(learner)
     seen.until(learner, "etcd_server_is_learner")
+    seen.until(learner, "moat_learner_lag_seconds", lambda _: "moat_learner_lag_seconds" in seen.moved)
     seen.until(learner, APPLYING, lambda value: value == 0)
     seen.until(leader, "etcd_server_heartbeat_send_failures_total", act=lambda: pause(leader))
     seen.until(leader, "etcd_network_peer_round_trip_time_seconds_count")

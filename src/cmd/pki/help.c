@@ -10,6 +10,8 @@ const struct flag invite_flags[] = {
     {"cancel", FLAG_STRING, NULL, "cancel the invitation with this ID"},
     {"host", FLAG_STRING, NULL, "the only address or DNS name that the new member may use"},
     {"list", FLAG_BOOL, NULL, "list the invitations, and who has used them"},
+    {"may", FLAG_STRINGS, NULL,
+     "task that the user may do without root: snapshot, compact, inspect"},
     {"member", FLAG_BOOL, NULL, "invite a new member"},
     {"no-wait", FLAG_BOOL, NULL, "print the token and exit; another attendant must be running"},
     {"passphrase-file", FLAG_STRING, NULL,

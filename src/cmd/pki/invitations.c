@@ -36,6 +36,7 @@ void invitations_describe(const struct invitation_terms *t, struct buf *out)
     buf_printf(out, "the user %s%s", t->user, t->rights.root ? " (role root)" : "");
     describe_patterns("read", t->rights.read, &separator, out);
     describe_patterns("write", t->rights.write, &separator, out);
+    describe_patterns("may", t->rights.may, &separator, out);
     buf_append_str(out, *separator == ',' ? ")" : "");
 }
 
@@ -64,6 +65,7 @@ void invitations_put_json(struct json_writer *w, const struct invitation *i, int
         JSON_PUT(w, "user", STR(t->user), "root", BOOL(t->rights.root));
         put_texts(w, "read", t->rights.read);
         put_texts(w, "write", t->rights.write);
+        put_texts(w, "may", t->rights.may);
     }
     if (i->used_s) {
         JSON_PUT(w, "used_by", STR(i->request.from));

@@ -26,8 +26,9 @@ static const char *find_misuse(const struct flag_values *f)
     bool member = flag_bool(f, "member") || flag_changed(f, "replace") || flag_bool(f, "standby");
     bool user = flag_changed(f, "user");
     int actions = member + user + flag_bool(f, "list") + flag_changed(f, "cancel");
-    if (!user && (flag_changed(f, "read") || flag_changed(f, "write") || flag_bool(f, "root")))
-        return "--read, --write and --root need --user NAME";
+    bool limited = flag_changed(f, "read") || flag_changed(f, "write") || flag_changed(f, "may");
+    if (!user && (limited || flag_bool(f, "root")))
+        return "--read, --write, --may and --root need --user NAME";
     if (actions == 0)
         return "specify what to invite with --member or --user NAME, or use --list or --cancel ID";
     if (actions > 1)
@@ -35,8 +36,8 @@ static const char *find_misuse(const struct flag_values *f)
                "--cancel";
     if (!member && flag_changed(f, "host"))
         return "--host needs --member";
-    if (flag_bool(f, "root") && (flag_changed(f, "read") || flag_changed(f, "write")))
-        return "--root grants all rights, so it cannot be used with --read or --write";
+    if (flag_bool(f, "root") && limited)
+        return "--root grants all rights, so it cannot be used with --read, --write or --may";
     if (flag_duration(f, "valid") < (int64_t)NS_PER_S ||
         flag_duration(f, "valid") / (int64_t)NS_PER_S > INVITATION_VALID_S_MAX)
         return "--valid must be from 1s to 30d";
@@ -47,13 +48,25 @@ static const char *find_misuse(const struct flag_values *f)
 static const char *find_empty(const struct flag_values *f)
 {
     static const char *const texts[] = {"user", "host", "replace", "cancel", "ca-dir"};
-    static const char *const lists[] = {"read", "write"};
+    static const char *const lists[] = {"read", "write", "may"};
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (flag_changed(f, texts[i]) && text_trim(slice_str(flag_string(f, texts[i]))).n == 0)
             return texts[i];
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
         if (flag_changed(f, lists[i]) && flag_strings(f, lists[i])->list_n == 0)
             return lists[i];
+    return NULL;
+}
+
+static const char *find_unknown_task(const struct flag_values *f)
+{
+    const struct flag_value *tasks = flag_strings(f, "may");
+    for (size_t i = 0; i < tasks->list_n; i++) {
+        struct slice task = text_trim(slice_str(tasks->list[i]));
+        AUTO(mem_free_at) char *word = mem_printf("%.*s", (int)task.n, (const char *)task.p);
+        if (!accounts_task_role(word))
+            return tasks->list[i];
+    }
     return NULL;
 }
 
@@ -80,14 +93,14 @@ static struct invitation_terms read_terms(struct invite *v)
         host[n - 1] = '\0';
         host++;
     }
-    return (struct invitation_terms){
-        .kind = flag_changed(f, "user") ? TOKEN_USER : TOKEN_MEMBER,
-        .valid_s = pki_seconds(v->pki.cli, "valid"),
-        .user = read_word(v, "user"),
-        .rights = {flag_bool(f, "root"), read_patterns(v, "read"), read_patterns(v, "write")},
-        .host = host,
-        .replace = read_word(v, "replace"),
-        .standby = flag_bool(f, "standby")};
+    return (struct invitation_terms){.kind = flag_changed(f, "user") ? TOKEN_USER : TOKEN_MEMBER,
+                                     .valid_s = pki_seconds(v->pki.cli, "valid"),
+                                     .user = read_word(v, "user"),
+                                     .rights = {flag_bool(f, "root"), read_patterns(v, "read"),
+                                                read_patterns(v, "write"), read_patterns(v, "may")},
+                                     .host = host,
+                                     .replace = read_word(v, "replace"),
+                                     .standby = flag_bool(f, "standby")};
 }
 
 /* ---- Output ---- */
@@ -280,6 +293,7 @@ int moat_invite(struct cli *cli)
     struct invite v = {.stop_fd = -1};
     const char *misuse = find_misuse(&cli->flags);
     const char *empty = find_empty(&cli->flags);
+    const char *unknown = find_unknown_task(&cli->flags);
     int status = 0;
     if (cli->args.n > 0)
         return cli_usage_error(cli,
@@ -290,6 +304,9 @@ int moat_invite(struct cli *cli)
         return cli_usage_error(cli, "--%s is empty", empty);
     if (misuse)
         return cli_usage_error(cli, "%s", misuse);
+    if (unknown)
+        return cli_usage_error(
+            cli, "unknown task \"%s\": --may accepts snapshot, compact and inspect", unknown);
     if (!pki_begin(&v.pki, cli, 0, 0, &status))
         return status;
     enum rc rc = pki_require_cluster_ca(&v.pki, "ca-dir");

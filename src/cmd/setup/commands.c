@@ -41,6 +41,7 @@ const struct flag setup_init_flags[] = {
 const struct flag setup_join_flags[] = {
     MEMBER_FLAGS,
     {"dir", FLAG_STRING, NULL, "keep all files in this directory, and use no system service"},
+    {"endpoints", FLAG_STRINGS, NULL, "with --renew, the new URLs of a cluster that has moved"},
     {"follow", FLAG_BOOL, NULL, "with --renew, keep running and renew whenever that is due"},
     {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
     {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},

@@ -7,7 +7,7 @@
 extern const char setup_init_about[];
 extern const char setup_join_about[];
 extern const struct flag setup_init_flags[15];
-extern const struct flag setup_join_flags[11];
+extern const struct flag setup_join_flags[12];
 
 /* Each returns the exit status. */
 int moat_init(struct cli *cli);

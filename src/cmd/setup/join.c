@@ -3,6 +3,7 @@
 #include "cmd/setup/commands.h"
 #include "cmd/setup/joining.h"
 #include "core/base/secret.h"
+#include "core/base/text.h"
 #include "core/cli/input.h"
 #include "setup/profile/renew.h"
 
@@ -25,6 +26,24 @@ static void exit_quietly(int signum)
     _exit(0);
 }
 
+static int renew_moved(struct cli *cli, const char *dir)
+{
+    const struct flag_value *given = flag_strings(&cli->flags, "endpoints");
+    AUTO(arena_fini) struct arena arena = {0};
+    struct slice urls[PROFILE_ENDPOINTS_MAX];
+    if (flag_bool(&cli->flags, "follow"))
+        return cli_usage_error(cli, "--endpoints cannot be used with --follow");
+    if (given->list_n == 0 || given->list_n > ARRAY_LEN(urls))
+        return cli_usage_error(cli, "--endpoints needs 1 to %zu URLs", ARRAY_LEN(urls));
+    for (size_t i = 0; i < given->list_n; i++) {
+        urls[i] = slice_str(arena_string(&arena, text_trim(slice_str(given->list[i]))));
+        if (!profile_endpoint_valid(urls[i]))
+            return cli_usage_error(
+                cli, "--endpoints: \"%s\" is not a URL such as https://HOST:2379", given->list[i]);
+    }
+    return renew_all_moved(dir, urls, given->list_n).failed > 0;
+}
+
 static int renew(struct cli *cli)
 {
     const char *dir = flag_string(&cli->flags, "dir");
@@ -35,6 +54,8 @@ static int renew(struct cli *cli)
         return cli_usage_error(cli, "--renew needs no token: it uses the existing certificate");
     if (unfit)
         return cli_usage_error(cli, "--%s cannot be used with --renew", unfit);
+    if (flag_changed(&cli->flags, "endpoints"))
+        return renew_moved(cli, *dir ? dir : NULL);
     if (!flag_bool(&cli->flags, "follow"))
         return renew_all(*dir ? dir : NULL, false).failed > 0;
     /* Files are replaced atomically. Process 1 of a container has no default action for these. */
@@ -102,6 +123,8 @@ int moat_join(struct cli *cli)
         return renew(cli);
     if (flag_bool(&cli->flags, "follow"))
         return cli_usage_error(cli, "--follow needs --renew");
+    if (flag_changed(&cli->flags, "endpoints"))
+        return cli_usage_error(cli, "--endpoints needs --renew: a token has the cluster's URLs");
     child_catch_signals();
     if (cli->args.n == 0)
         return join_again(cli);

@@ -93,3 +93,8 @@ bool member_is_published(const struct member *m)
         return m->serving.all && state_members(m->state)->n == 0;
     return m->opt.name && publish_is_known(m, self);
 }
+
+void member_await_writes(struct member *m, struct read_waiter *w)
+{
+    consensus_read(m->consensus, w);
+}

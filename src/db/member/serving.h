@@ -38,4 +38,8 @@ bool member_has_joined(const struct member *m);
  * true for a member that has always been alone and therefore publishes nothing. */
 bool member_is_published(const struct member *m);
 
+/* Call w->ready with RC_OK once this member has applied every write that was acknowledged before
+ * this call. Unlike member_read, this never times out. consensus_read_cancel cancels it. */
+void member_await_writes(struct member *m, struct read_waiter *w);
+
 #endif

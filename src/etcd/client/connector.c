@@ -99,7 +99,8 @@ void connector_call_failed(struct connector *k, unsigned turn, bool served,
         connector_call_succeeded(k);
     else
         note_failure(k, err.text);
-    if (status->code != GRPC_UNAVAILABLE || k->count == 1)
+    bool learner = client_status_is(status, ETCD_NOT_SUPPORTED_FOR_LEARNER);
+    if ((status->code != GRPC_UNAVAILABLE && !learner) || k->count == 1)
         return;
     drop(k);
     k->at = (k->at + 1) % k->count;

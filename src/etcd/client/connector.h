@@ -49,9 +49,9 @@ void connector_expire(struct connector *k);
 /* Record that a call has succeeded on the current endpoint. */
 void connector_call_succeeded(struct connector *k);
 /* Record that a call made on connection attempt number `turn` failed with `status` and will be
- * retried. Switches to the next endpoint if the current one is unavailable. `served` is true if the
- * server had responded on the call before the failure. If several calls report the same failure,
- * the endpoint is switched only once. */
+ * retried. Switches to the next endpoint if the current one is unavailable or a learner.
+ * `served` is true if the server had responded on the call before the failure. If several calls
+ * report the same failure, the endpoint is switched only once. */
 void connector_call_failed(struct connector *k, unsigned turn, bool served,
                            const struct client_status *status);
 

@@ -8,6 +8,7 @@ lib = static_library(folder.underscorify(), files(
   'installing.c',
   'join.c',
   'jwt_load.c',
+  'learner_lag.c',
   'peer_transport.c',
   'pki_dir.c',
   'remote_members.c',

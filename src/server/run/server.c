@@ -117,7 +117,7 @@ static void announce_progress(struct server *s)
 static void on_turn(void *arg)
 {
     struct server *s = arg;
-    api_turn(s->services.api);
+    services_turn(&s->services);
     if (member_turn(s->member))
         io_loop_again(s->loop);
     peers_turn(s->peer_transport.peers);
@@ -302,6 +302,7 @@ static void write_metrics(void *arg, struct buf *out)
     revocations_metrics(&s->revocations, out);
     if (s->peer_transport.peers)
         peers_metrics(s->peer_transport.peers, out);
+    learner_lag_metrics(&s->services.lag, out);
     process_write_metrics(out);
 }
 

@@ -9,13 +9,21 @@ void services_open(struct services *s, const struct services_options *opt)
     s->api = api_new(&api);
     v2_api_init(&s->v2, s->api, opt->v2_listeners);
     web_init(&s->web, s->api, &s->v2, &opt->web);
+    learner_lag_start(&s->lag, api.env, api.member, api.self.id);
+}
+
+void services_turn(struct services *s)
+{
+    api_turn(s->api);
+    learner_lag_turn(&s->lag);
 }
 
 void services_close(struct services *s)
 {
     if (!s->api)
         return;
-    api_free(s->api); /* first: the requests that it fails still use v2 and web */
+    learner_lag_stop(&s->lag);
+    api_free(s->api); /* the requests that it fails still use v2 and web */
     s->api = NULL;
     web_fini(&s->web);
     v2_api_fini(&s->v2);

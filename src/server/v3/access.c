@@ -279,7 +279,8 @@ static enum auth_need need_of(const struct api *a, struct rpc_call *call, struct
     return AUTH_ROOT;
 }
 
-/* A learner may lag far behind, so it serves what says so, as in etcd. */
+/* A learner may lag, so it serves only what may be stale on a follower too. Unlike etcd's, it also
+ * serves watches, and the login that a reader with a password needs. */
 static bool is_for_learners(struct rpc_call *call, struct slice message)
 {
     const struct wire_method *m = call->method->spec;
@@ -288,6 +289,7 @@ static bool is_for_learners(struct rpc_call *call, struct slice message)
         return wire_decode(&wire_range_request, message, &call->arena, &range) == RC_OK &&
                range.serializable;
     return m == &wire_methods[METHOD_STATUS] || m == &wire_methods[METHOD_SNAPSHOT] ||
+           m == &wire_methods[METHOD_WATCH] || m == &wire_methods[METHOD_AUTHENTICATE] ||
            m == &wire_methods[METHOD_HEALTH_CHECK] || m == &wire_methods[METHOD_HEALTH_WATCH] ||
            m == &wire_methods[METHOD_HEALTH_LIST] || m == &wire_methods[METHOD_BACKUP_META] ||
            m == &wire_methods[METHOD_BACKUP_REPORT] || m == &wire_methods[METHOD_BACKUP_LIST] ||

@@ -41,6 +41,7 @@ struct watch_stream {
     bool stopped; /* some watches are stopped and must be restarted */
     uint64_t interval_ns;
     struct buf user; /* who opened the stream; its token may have expired since */
+    bool on_learner; /* the member was a learner when a watch was created */
 };
 
 /* ---- What is sent ---- */
@@ -133,11 +134,13 @@ static struct watch *watch_of(struct watcher *w)
 }
 
 /* etcd checks the permission only when a watch is created. With `tenants`, it is checked again
- * after every change of users or roles. */
+ * after every change of users or roles. The same applies on a learner, which may have accepted the
+ * watch with permissions that were revoked long before. */
 static bool is_authorized(struct watch *w)
 {
     struct state *state = w->stream->api->state;
-    if (!limits_has_tenants(state) || w->authorized == limits_generation(state))
+    bool rechecked = limits_has_tenants(state) || w->stream->on_learner;
+    if (!rechecked || w->authorized == limits_generation(state))
         return true;
     const struct interval *keys = w->watcher.interval;
     const struct auth_who who = {buf_slice(&w->stream->user), auth_revision(state_auth(state))};
@@ -317,6 +320,7 @@ static const char *describe_error(enum etcd_error e, char text[ERR_TEXT_MAX])
 static void note_user(struct watch_stream *s)
 {
     struct auth_who who;
+    s->on_learner |= api_is_learner(s->api);
     if (s->user.n == 0 && access_caller(s->api, s->call, &who) == ETCD_OK)
         buf_append_slice(&s->user, s->call->token.p ? who.user : s->call->name);
 }

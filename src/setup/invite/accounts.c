@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/calls.h"
+#include "wire/admin_roles.h"
 #include "wire/mailbox.h"
 
 #define ROOT "root"
@@ -63,6 +64,17 @@ static enum rc grant(struct calls *c, const char *role, const struct pb_auth_rol
     return calls_run(c, METHOD_ROLE_GRANT_PERMISSION, &r, NULL);
 }
 
+const char *accounts_task_role(const char *task)
+{
+    static const char *const roles[][2] = {{"snapshot", ADMIN_ROLE_SNAPSHOT},
+                                           {"compact", ADMIN_ROLE_COMPACT},
+                                           {"inspect", ADMIN_ROLE_INSPECT}};
+    for (size_t i = 0; i < ARRAY_LEN(roles); i++)
+        if (strcmp(task, roles[i][0]) == 0)
+            return roles[i][1];
+    return NULL;
+}
+
 static enum rc add_with_rights(struct calls *c, const char *user,
                                const struct accounts_rights *rights)
 {
@@ -79,6 +91,11 @@ static enum rc add_with_rights(struct calls *c, const char *user,
         rc = grant(c, role, &has, rights->read.v[i], PB_PERMISSION_TYPE_READ);
     for (size_t i = 0; i < rights->write.n && rc == RC_OK; i++)
         rc = grant(c, role, &has, rights->write.v[i], PB_PERMISSION_TYPE_READWRITE);
+    for (size_t i = 0; i < rights->may.n && rc == RC_OK; i++) {
+        const char *reserved = accounts_task_role(rights->may.v[i]);
+        if (reserved) /* a task that only a later release knows grants nothing */
+            rc = add_user(c, user, reserved);
+    }
     return rc;
 }
 

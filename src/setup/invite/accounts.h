@@ -18,7 +18,11 @@ struct accounts_rights {
     bool root;
     struct texts read;
     struct texts write; /* includes the right to read */
+    struct texts may;   /* administrative tasks, such as "snapshot" */
 };
+
+/* Return the reserved role that allows an administrative task, or NULL for an unknown task. */
+const char *accounts_task_role(const char *task);
 
 /* Create a user without a password, unless it exists, and add the rights to those that it has. The
  * user may also read its renewed certificate. */

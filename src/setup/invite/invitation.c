@@ -24,6 +24,7 @@ static const struct field invitation_fields[] = {
     {"root", FIELD_BOOL, AT(terms.rights.root)},
     {"read", FIELD_TEXTS, AT(terms.rights.read)},
     {"write", FIELD_TEXTS, AT(terms.rights.write)},
+    {"may", FIELD_TEXTS, AT(terms.rights.may)},
     {"host", FIELD_TEXT, AT(terms.host)},
     {"replace", FIELD_TEXT, AT(terms.replace)},
     {"standby", FIELD_BOOL, AT(terms.standby)},

@@ -186,7 +186,7 @@ static enum rc check_not_root(struct step *s, const char *user)
         return rc;
     return err_set(
         s->err, RC_EXISTS,
-        "the user %s has the role root, so --read and --write would not limit the token: "
+        "the user %s has the role root, so --read, --write and --may would not limit the token: "
         "choose another user name, or run: moat invite --user %s --root",
         user, user);
 }
@@ -199,7 +199,7 @@ static void warn(const struct step *s, const char *text)
 
 static enum rc review_user(struct step *s, const struct invitation_terms *t)
 {
-    bool has_patterns = t->rights.read.n + t->rights.write.n > 0;
+    bool limited = t->rights.read.n + t->rights.write.n + t->rights.may.n > 0;
     bool certified = false;
     bool exists = false;
     enum rc rc = authority_check_name(TOKEN_USER, t->user, s->err);
@@ -209,7 +209,7 @@ static enum rc review_user(struct step *s, const struct invitation_terms *t)
         rc = check_patterns(t->rights.write, s->err);
     if (rc == RC_OK)
         rc = check_user_certificates(s, t->user, &certified);
-    if (rc == RC_OK && has_patterns)
+    if (rc == RC_OK && limited)
         rc = check_not_root(s, t->user);
     if (rc == RC_OK)
         rc = accounts_find(s->calls.client, t->user, &exists, s->err);
@@ -225,7 +225,7 @@ static enum rc review_user(struct step *s, const struct invitation_terms *t)
                     "revoke %s",
                     t->user, t->user));
     /* This suits Prometheus or a proxy, but is often an oversight. */
-    if (!t->rights.root && !has_patterns)
+    if (!t->rights.root && !limited)
         warn(s,
              step_printf(s,
                          "warning: the new user %s will have no rights on keys, and can read only "

@@ -343,17 +343,24 @@ static enum rc renew_by(const struct profile *p, const char *ssh_url, uint64_t t
     return rc;
 }
 
-enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out, struct err *err)
+static enum rc read_dir(struct profile *p, const char *dir, struct err *err)
 {
-    AUTO(profile_fini) struct profile p = {0};
     struct err why = {0};
-    enum rc rc = profile_read(&p, dir, &why);
+    enum rc rc = profile_read(p, dir, &why);
     if (rc == RC_NOT_FOUND)
         return err_set(err, rc,
                        "there is no client directory to renew (%s); `moat join TOKEN` creates one",
                        why.text);
+    return rc == RC_OK ? rc : profile_damaged(p, &why, err);
+}
+
+enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out, struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    struct err why = {0};
+    enum rc rc = read_dir(&p, dir, err);
     if (rc != RC_OK)
-        return profile_damaged(&p, &why, err);
+        return rc;
     rc = renew_by(&p, p.settings.ssh_url, timeout_ms, out, &why);
     /* A member's SSH key belongs to the server's account, and the sandbox of moat-renew@root hides
      * it even from root. The member on this machine can be reached without SSH. With %h the
@@ -362,6 +369,22 @@ enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out
         renew_by(&p, "", timeout_ms, out, &(struct err){0}) == RC_OK)
         return RC_OK;
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
+}
+
+enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n,
+                        struct renew_result *out, struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    enum rc rc = read_dir(&p, dir, err);
+    if (rc != RC_OK)
+        return rc;
+    p.settings.endpoints = endpoints;
+    p.settings.endpoints_n = n;
+    rc = renew_by(&p, p.settings.ssh_url, RENEW_TIMEOUT_MS, out, err);
+    if (rc != RC_OK || out->endpoints_changed) /* the member list has been stored */
+        return rc;
+    out->endpoints_changed = true;
+    return profile_set_endpoints(&p, endpoints, n, err);
 }
 
 void renew_if_due(const struct profile *p, struct blocking_loop *loop)

@@ -37,6 +37,11 @@ struct renew_result {
 MUST_USE enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out,
                            struct err *err);
 
+/* Like renew_dir, for a cluster whose members have all moved: ask these endpoints (valid and
+ * NUL-terminated) instead of the stored ones, and store them once a member has answered. */
+MUST_USE enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n,
+                                 struct renew_result *out, struct err *err);
+
 /* If the certificate is due for renewal and the directory is writable, try briefly to renew it on
  * the caller's loop. Nothing is printed. */
 struct blocking_loop;
@@ -59,6 +64,9 @@ struct renew_summary {
  * exist. Results are printed on standard output, and problems on standard error. If `quiet` is set,
  * unchanged directories are not mentioned. Having no directory at all counts as one failure. */
 struct renew_summary renew_all(const char *dir, bool quiet);
+
+/* Like renew_all, with renew_moved_dir. A directory of another cluster fails and is not changed. */
+struct renew_summary renew_all_moved(const char *dir, const struct slice *endpoints, size_t n);
 
 /* Call renew_all repeatedly until stop_fd becomes readable; with -1, until the process ends. A
  * problem is printed only when it first appears. This can run on a thread of its own. */

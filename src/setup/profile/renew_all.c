@@ -99,8 +99,10 @@ enum rc renew_remember(const char *dir, struct err *err)
 
 struct round {
     bool quiet;
-    struct pki_list problems; /* the failures and overdue renewals of this round */
-    bool hurry;               /* a renewal is due, or a directory has failed */
+    struct pki_list problems;  /* the failures and overdue renewals of this round */
+    bool hurry;                /* a renewal is due, or a directory has failed */
+    const struct slice *moved; /* the endpoints that replace the stored ones; may be NULL */
+    size_t moved_n;
 };
 
 static void note_problem(struct round *r, enum rc rc, const char *text)
@@ -113,7 +115,8 @@ static void renew_one(struct round *r, const char *dir)
 {
     struct renew_result result;
     struct err err = {0};
-    enum rc rc = renew_dir(dir, RENEW_TIMEOUT_MS, &result, &err);
+    enum rc rc = r->moved ? renew_moved_dir(dir, r->moved, r->moved_n, &result, &err)
+                          : renew_dir(dir, RENEW_TIMEOUT_MS, &result, &err);
     if (rc != RC_OK) {
         note_problem(r, rc, err.text);
         return;
@@ -126,7 +129,7 @@ static void renew_one(struct round *r, const char *dir)
     if (result.endpoints_changed && !r->quiet && dir) {
         char shown[ERR_TEXT_MAX];
         text_show(slice_str(dir), shown, sizeof(shown));
-        printf("%s: updated the endpoints from the member list\n", shown);
+        printf("%s: updated the endpoints%s\n", shown, r->moved ? "" : " from the member list");
     }
     fflush(stdout);
 }
@@ -152,9 +155,8 @@ static void run_round(struct round *r, const char *dir)
         renew_one(r, first); /* to report that it is missing */
 }
 
-struct renew_summary renew_all(const char *dir, bool quiet)
+static struct renew_summary run_and_report(struct round r, const char *dir)
 {
-    struct round r = {.quiet = quiet};
     run_round(&r, dir);
     for (size_t i = 0; i < r.problems.n; i++)
         fprintf(stderr, "moat: %s\n", r.problems.v[i].text);
@@ -162,6 +164,16 @@ struct renew_summary renew_all(const char *dir, bool quiet)
                                     r.hurry ? RENEW_RETRY_S : RENEW_INTERVAL_S};
     pki_list_fini(&r.problems);
     return summary;
+}
+
+struct renew_summary renew_all(const char *dir, bool quiet)
+{
+    return run_and_report((struct round){.quiet = quiet}, dir);
+}
+
+struct renew_summary renew_all_moved(const char *dir, const struct slice *endpoints, size_t n)
+{
+    return run_and_report((struct round){.moved = endpoints, .moved_n = n}, dir);
 }
 
 /* A cluster that does not answer may just be starting, so that is reported only if it lasts. */
