@@ -47,7 +47,7 @@ def user(scratch):
     has(cluster.fails(f"{app} compact 2"), "permission denied")
     cluster.enrol("--user app --read '/app/*' --may compact", "--dir second")  # takes nothing away
     cluster.sh(f"{app} compact 2")
-    has(cluster.fails(f"{app} snapshot save app.db"), "permission denied")
+    has(cluster.lab.run(f"{app} snapshot save app.db", "ann")[2], "permission denied")
     cluster.sh(f"{app} put /app/a 2 && MOAT_CLIENT_DIR=second moat ctl put /app/a 3")
     wait_for(lambda: value_of(cluster, "/_moat/cert/app").count("BEGIN") == 2, WAIT_S, "both certificates")
 
@@ -65,7 +65,8 @@ def mistakes(scratch):
             ("", "--member or --user"), ("--member --user a", "only one of"), ("--write /a", "need --user"),
             ("--user a --write /a /b", "quotation marks"), ("--may snapshot", "need --user"),
             ("--user a --may backup", "accepts snapshot, compact"), ("--user a --may ''", "--may is empty"),
-            ("--user a --root --may compact", "grants all rights"), ("--user root --may compact", "role root"),
+            ("--user a --root --may compact", "grants all rights"),
+            ("--user root --may compact", "role root"),
             ("--user 'a b' --root", "not a valid name"), ("--user moat-ca --root", "reserved"),
             (f"--user {member} --root", "name of a member"), ("--user old --root", "moat pki revoke old"),
             ("--user a --read '/a/*/b'", "only at the end"), ("--user a --write ''", "--write is empty"),

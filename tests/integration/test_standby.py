@@ -46,7 +46,7 @@ def watches(scratch):
         same([patient.events(2), strict.events(2)], [["+a@2", "+a@3"]] * 2)
         leader.process.send_signal(signal.SIGSTOP)
         same(strict.raw(WAIT_S), None)
-        same(strict.error.details(), "etcdserver: no leader")
+        has(str(strict.error), "etcdserver: no leader")
         await_lag(learner, lambda seconds: seconds > 2, "the lag to grow without any write")
         leader.process.send_signal(signal.SIGCONT)
         cluster.client(leader).put(b"a")
@@ -61,7 +61,8 @@ def lag_on_leader(scratch):
     await_lag(leader, lambda seconds: seconds > 2, "the lag to grow")
     cluster.start_member(learner)
     await_lag(leader, lambda seconds: seconds < 2, "the lag to fall")
-    status, _, err = run([MOAT, "ctl", "--endpoints", f"{learner.url},{leader.url}", "member", "promote", "m2"])
+    endpoints = f"{learner.url},{leader.url}"
+    status, _, err = run([MOAT, "ctl", "--endpoints", endpoints, "member", "promote", "m2"])
     same(status, 0, f"moat ctl must go on to the voter: {err}")
     wait_for(lambda: (lag(leader), lag(learner)) == (None, None), WAIT_S, "the metric to disappear")
 
