@@ -3,6 +3,7 @@
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/crypto/digest.h"
+#include "core/os/disk.h"
 #include "db/lmdb/dbfile.h"
 #include "db/lmdb/store.h"
 #include "db/snapshot/stream.h"
@@ -273,6 +274,17 @@ static enum rc check_members(const struct conf *conf, struct err *err)
     return conf_check_bootstrap(conf, err);
 }
 
+enum rc restore_check(const struct conf *conf, struct err *err)
+{
+    AUTO(datadir_fini) struct datadir dir = {0};
+    struct disk disk;
+    os_disk_init(&disk);
+    enum rc rc = check_members(conf, err);
+    if (rc == RC_OK)
+        rc = datadir_find(conf->data_dir, conf->wal_dir, &dir, err);
+    return rc == RC_OK ? check_empty(conf, &dir, &disk, err) : rc;
+}
+
 enum rc restore_snapshot(const struct conf *conf, const struct restore_options *opt,
                          struct import_result *out, struct err *err)
 {
@@ -280,8 +292,10 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
     struct filling f = {.conf = conf, .opt = opt};
     struct io_loop *loop = NULL;
     enum rc rc = check_members(conf, err);
-    bool own = is_store(opt->path);
-    if (rc == RC_OK && !own)
+    bool own = !opt->snapshot && is_store(opt->path);
+    if (opt->snapshot)
+        f.file = (struct restore_file){.bbolt = *opt->snapshot, .has_hash = true};
+    else if (rc == RC_OK && !own)
         rc = restore_open(opt->path, !opt->skip_hash_check, &f.file, err);
     if (rc == RC_OK && !f.file.has_hash && !opt->skip_hash_check)
         rc = err_set(err, RC_INVALID, "snapshot missing hash but --skip-hash-check=false");

@@ -11,9 +11,10 @@
 #include "etcd/conf/conf.h"
 
 struct restore_options {
-    const char *path;     /* a snapshot file, or the database of a stopped moat server */
-    bool skip_hash_check; /* accept a file that does not end with a SHA-256 */
-    bool as_etcd;         /* a new data directory gets etcd's layout (server/datadir/layout.h) */
+    const char *path;             /* a snapshot file, or the database of a stopped moat server */
+    const struct bbolt *snapshot; /* if set, a verified snapshot that is used instead of path */
+    bool skip_hash_check;         /* accept a file that does not end with a SHA-256 */
+    bool as_etcd; /* a new data directory gets etcd's layout (server/datadir/layout.h) */
     /* Allow path to be etcd's database inside the data directory, which is then converted
      * (server/datadir/convert.h). */
     bool may_convert;
@@ -32,6 +33,10 @@ struct restore_file {
 MUST_USE enum rc restore_open(const char *path, bool check_hash, struct restore_file *out,
                               struct err *err);
 void restore_close(struct restore_file *f);
+
+/* Make the checks of conf and its data directory with which restore_snapshot begins. Nothing is
+ * changed. */
+MUST_USE enum rc restore_check(const struct conf *conf, struct err *err);
 
 /* Restore a snapshot into conf's data directory, which must not contain moat data. The member and
  * cluster IDs come from conf; if conf sets none, they are set at the first start. */
