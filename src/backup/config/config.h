@@ -29,7 +29,7 @@ struct backup_config {
     const char *s3_profile;
     const char *s3_credential_command;
 
-    int64_t every_ms; /* all three are positive */
+    int64_t every_ms; /* all three are positive, but `prune --keep 0` is allowed */
     int64_t base_every_ms;
     int64_t keep_ms;
     bool no_prune;
@@ -40,6 +40,8 @@ struct backup_config {
         const char *seeds;
         const char *discovery_srv;
         const char *discovery_srv_name;
+        bool insecure_discovery; /* this and the next are true by default, as in etcdctl */
+        bool discovery_srv_require_domain;
         const char *cacert;
         const char *cert;
         const char *cert_key;

@@ -1,2 +1,6 @@
 lib = static_library(folder.underscorify(), files(
+  'config.c',
+  'parse.c',
+  'settings.c',
+  'target.c',
 ), kwargs: folder_options)

@@ -9,13 +9,15 @@
 #include "cmd/backup/common.h"
 #include "cmd/ctl/survey_options.h"
 #include "etcd/client/client.h"
+#include "ssh/client/bastion.h"
 
 #define BACKUP_CALL_MS 10000u /* timeout of a call, unless --command-timeout is set */
 
 struct backup_cluster { /* {0} is valid for backup_cluster_close; must not be moved */
     /* settings.loop goes through --ssh-url, and settings.survey has the endpoints. */
     struct ctl_connection settings;
-    uint64_t timeout_ms; /* for one call */
+    struct bastion_options route; /* for bastion_open on another loop */
+    uint64_t timeout_ms;          /* for one call */
     /* The following fields are used by backup_cluster_connect and backup_cluster_call. */
     struct client *client;
     struct client_status status;
@@ -23,11 +25,12 @@ struct backup_cluster { /* {0} is valid for backup_cluster_close; must not be mo
 };
 
 /* Resolve the settings, and create no client. An SSH host that is unreachable is only a warning,
- * because each new connection tries it again. Call backup_cluster_close in either case. */
+ * because each new connection tries it again. This changes the environment, so no other thread may
+ * be running. Call backup_cluster_close in either case. */
 MUST_USE int backup_cluster_open(struct backup_cluster *c, const struct backup_session *s);
 /* Fill in the options for client_new(c->settings.loop, out): endpoints, credentials, TLS, timeouts
  * and keepalive. The caller may then set the callbacks. Call this once for each client, because
- * the client takes over out->tls. */
+ * the client takes over out->tls. Any thread may call this. */
 MUST_USE enum rc backup_cluster_options(const struct backup_cluster *c, struct client_options *out,
                                         struct err *err);
 
@@ -44,6 +47,10 @@ MUST_USE enum rc backup_cluster_call(struct backup_cluster *c, enum wire_method_
                                      struct err *err);
 /* Describe the failure in c->status as backup_cluster_call does, and return the same code. */
 enum rc backup_cluster_failed(const struct backup_cluster *c, struct err *err);
+
+/* If the certificate comes from the client directory and is due for renewal, try briefly to renew
+ * it, on c->settings.loop. A command that runs for months must call this regularly. */
+void backup_cluster_renew(struct backup_cluster *c);
 
 /* Free all other clients on the loop first. */
 void backup_cluster_close(struct backup_cluster *c);

@@ -44,9 +44,9 @@ struct backup_session { /* {0} is valid for backup_close */
     const struct cli *cli;
     /* backup.yaml, overridden by the flags and the URL argument. config.keys has all the keys. */
     struct backup_config config;
-    struct store *store;  /* backup_target_open opens more handles, for other threads */
-    bool json;            /* -w json was given */
-    const char *key_file; /* the --key that is the restore key, or "" */
+    struct backup_store *store; /* backup_store_clone gives more handles, for other threads */
+    bool json;                  /* -w json was given */
+    const char *key_file;       /* the --key that is the restore key, or "" */
     /* For suggested commands: the URL, --config and --s3-* flags as they were given, quoted, each
      * with a blank before it. --key is not included. */
     const char *flags;

@@ -207,6 +207,8 @@ bool ctl_connection_open(struct ctl_connection *c, const struct flag_values *giv
     c->source = sources.n > 0 ? arena_string(&ctl->arena, buf_slice(&sources)) : "the defaults";
     if (ctl->directory.applies)
         c->ca_dir = ctl->directory.profile.settings.ca_dir;
+    c->flags = ctl->flags;
+    c->identity = ctl->directory.identity ? &ctl->directory.profile : NULL;
     const struct bastion_options route = bastion_options_of(ctl->flags);
     if (bastion_open(ctl->loop.io, &route, &c->failure) != RC_INVALID)
         return true;

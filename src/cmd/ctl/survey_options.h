@@ -7,6 +7,7 @@
 #include "doctor/cluster/rules.h"
 
 struct ctl;
+struct profile;
 
 /* Call these after ctl_setup. The results are valid until the command ends. ctl_survey_options may
  * prompt for a password; it returns 0, or an exit code after printing the error. */
@@ -21,7 +22,9 @@ struct ctl_connection {
     const char *source; /* where the settings came from, such as "the client directory /a" */
     const struct machine_server *server; /* whose endpoints are used, or NULL */
     bool guessed;                        /* nothing named an endpoint, so the default is used */
-    const char *ca_dir; /* the CA directory that the client directory names, or "" */
+    const char *ca_dir;              /* the CA directory that the client directory names, or "" */
+    const struct flag_values *flags; /* the effective values of the global flags of `moat ctl` */
+    const struct profile *identity;  /* the client directory whose certificate is used, or NULL */
     struct err failure; /* why the settings cannot be used; the fields above are then not set */
     struct ctl *ctl;
 };

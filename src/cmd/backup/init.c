@@ -1,0 +1,463 @@
+/* init - `moat backup init`.
+ *
+ * The local files are written before the marker, so a backup never exists without its key. No file
+ * and no object is ever replaced. */
+#include "cmd/backup/init.h"
+
+#include "backup/config/settings.h"
+#include "backup/format/marker.h"
+#include "backup/seal/key_file.h"
+#include "cmd/backup/cluster.h"
+#include "cmd/backup/settings.h"
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/cli/environment.h"
+#include "core/os/clock.h"
+#include "core/os/random.h"
+#include "core/text/json_write.h"
+#include "core/text/shell_quote.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PASSWORD_FILE    "backup.password"
+#define CLUSTER_CHECK_MS 3000u /* timeout of each request that checks the connection settings */
+
+const char backup_init_about[] =
+    "Creates a backup at s3://BUCKET/PREFIX, file:///DIR or DIR. Tests that objects can be put,\n"
+    "listed, read and deleted there, and writes two files, which are never overwritten:\n\n"
+    "  backup.yaml   the settings of `moat backup run`; nothing in it decrypts the backup\n"
+    "  restore.key   the key that decrypts and verifies the backup; keep it somewhere else\n\n"
+    "The files are written to the current directory, or to the directory of --config. The\n"
+    "connection flags are stored in backup.yaml. With --key, that key is used instead of a new\n"
+    "one; this also writes backup.yaml again for an existing backup.";
+
+const struct flag backup_init_flags[] = {
+    BACKUP_FLAG_BASE_EVERY,
+    BACKUP_FLAG_EVERY,
+    BACKUP_FLAG_KEEP,
+    BACKUP_FLAG_LISTEN_METRICS_URLS,
+    BACKUP_FLAG_NO_PRUNE,
+    {"plaintext", FLAG_BOOL, NULL, "do not encrypt: whoever can read the bucket can read all keys"},
+    {"recipient", FLAG_STRINGS, NULL, "also encrypt for this age public key (age1...); repeatable"},
+    BACKUP_FLAG_WRITE_OUT,
+};
+
+struct init {
+    struct backup_session s;
+    struct backup_keys extra; /* the recipients from --recipient */
+    bool plaintext;
+    char *dir; /* where the files go */
+    char *config_path;
+    char *key_path;         /* NULL if --key is given */
+    char *password_path;    /* NULL unless a password must be stored */
+    struct buf password;    /* the contents of that file */
+    bool has_marker;        /* the target had a marker before */
+    bool has_objects;       /* the target had a backup before, even if its marker was lost */
+    const char *written[3]; /* the files that have been created */
+    size_t written_n;
+};
+
+static char *path_in(const struct init *in, const char *name)
+{
+    return strcmp(in->dir, ".") == 0 ? mem_strdup(name) : mem_printf("%s/%s", in->dir, name);
+}
+
+static bool exists(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) == 0;
+}
+
+static int store_failed(enum rc rc, const struct err *err)
+{
+    bool settings = rc == RC_INVALID || rc == RC_FOREIGN;
+    return cli_fail(settings ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err->text);
+}
+
+/* ---- The command line ---- */
+
+static int read_recipients(struct init *in)
+{
+    const struct flag_value *v = flag_strings(&in->s.cli->flags, "recipient");
+    if (v->changed && in->plaintext)
+        return cli_usage_error(in->s.cli, "--plaintext and --recipient cannot be used together");
+    if (v->changed && v->list_n == 0)
+        return cli_usage_error(in->s.cli, "--recipient is empty");
+    for (size_t i = 0; i < v->list_n; i++) {
+        struct age_recipient r;
+        struct err err = {0};
+        if (age_recipient_parse(text_trim(slice_str(v->list[i])), &r, &err) != RC_OK)
+            return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --recipient: %s", err.text);
+        if (!backup_keys_add_recipient(&in->extra, &r))
+            return cli_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
+                            AGE_RECIPIENTS_MAX);
+    }
+    return 0;
+}
+
+static int choose_paths(struct init *in)
+{
+    const char *path = flag_given(&in->s.cli->flags, "config");
+    const char *variable = environment_get(BACKUP_CONFIG_VARIABLE);
+    path = path ? path : variable && *variable ? variable : BACKUP_CONFIG_FILE;
+    AUTO(mem_free_at) char *copy = mem_strdup(path);
+    in->config_path = mem_strdup(path);
+    in->dir = mem_strdup(dirname(copy));
+    if (exists(path))
+        return cli_fail(BACKUP_EXIT_UNKNOWN,
+                        "%s already exists, and is never overwritten; run init in another "
+                        "directory, or name a new file with --config",
+                        path);
+    if (*in->s.key_file)
+        return 0;
+    in->key_path = path_in(in, BACKUP_KEY_FILE);
+    AUTO(mem_free_at) char *word = shell_word(in->key_path);
+    if (exists(in->key_path))
+        return cli_fail(BACKUP_EXIT_UNKNOWN,
+                        "%s already exists, and is never overwritten; to use that key, add --key "
+                        "%s, and for a new key, run init in another directory",
+                        in->key_path, word);
+    return 0;
+}
+
+static int read_command_line(struct init *in, const struct cli *cli)
+{
+    const char *cert_key = NULL;
+    int status = backup_session_begin(&in->s, cli);
+    in->plaintext = flag_bool(&cli->flags, "plaintext");
+    if (status == 0 && cli->args.n == 0)
+        status = cli_usage_error(cli, "the URL is missing: s3://BUCKET/PREFIX, file:///DIR or DIR");
+    if (status == 0)
+        status = backup_session_read_keys(&in->s, &in->s.config.keys, &cert_key);
+    if (status == 0)
+        status = backup_session_override(&in->s, cert_key);
+    if (status == 0)
+        status = read_recipients(in);
+    return status == 0 ? choose_paths(in) : status;
+}
+
+/* ---- The cluster ---- */
+
+static bool names_cluster(const struct backup_config *c)
+{
+    for (size_t i = 0; i < backup_settings_n; i++)
+        if (backup_settings[i].group == BACKUP_GROUP_CLUSTER &&
+            !backup_setting_is_default(c, &backup_settings[i]))
+            return true;
+    return false;
+}
+
+/* The writer runs unattended, so a password that was typed goes into a file of its own. */
+static int keep_password(struct init *in, struct slice password)
+{
+    struct backup_config *c = &in->s.config;
+    if (password.n == 0 || *c->cluster.password_file)
+        return 0;
+    in->password_path = path_in(in, PASSWORD_FILE);
+    AUTO(mem_free_at) char *word = shell_word(in->password_path);
+    if (exists(in->password_path))
+        return cli_fail(BACKUP_EXIT_UNKNOWN,
+                        "%s already exists, and is never overwritten; to use it, give --user "
+                        "without a password, and --password-file %s",
+                        in->password_path, word);
+    secret_buf_reserve(&in->password, password.n + 1);
+    buf_append_slice(&in->password, password);
+    buf_append_u8(&in->password, '\n');
+    c->cluster.password_file = PASSWORD_FILE;
+    return 0;
+}
+
+/* A backup may be prepared before its cluster, so a failure is only a warning. */
+static void try_cluster(struct backup_cluster *cluster)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct pb_range_request all = {
+        .key = SLICE_LIT("\0"), .range_end = SLICE_LIT("\0"), .count_only = true};
+    struct pb_range_response response;
+    struct err err = {0};
+    cluster->timeout_ms = CLUSTER_CHECK_MS;
+    if (backup_cluster_login(cluster, &err) != RC_OK)
+        fprintf(stderr, "warning: %s\n", err.text);
+    else if (backup_cluster_call(cluster, METHOD_RANGE, &all, &arena, &response, &err) ==
+             RC_PERMISSION)
+        fprintf(stderr, "warning: the backup's user may not read all keys: %s\n", err.text);
+}
+
+static int check_cluster(struct init *in)
+{
+    struct backup_cluster cluster = {0};
+    if (!names_cluster(&in->s.config))
+        return 0;
+    int status = backup_cluster_open(&cluster, &in->s);
+    if (status == 0)
+        status = keep_password(in, cluster.settings.survey.password);
+    if (status == 0 && cluster.settings.failure.rc == RC_OK)
+        try_cluster(&cluster);
+    backup_cluster_close(&cluster);
+    return status;
+}
+
+/* ---- The target ---- */
+
+static int refuse_existing(const struct init *in)
+{
+    return cli_fail(BACKUP_EXIT_UNKNOWN,
+                    "%s already holds a backup; to write backup.yaml for it again, add --key with "
+                    "its restore.key, and for a new backup, choose another URL",
+                    backup_store_url(in->s.store));
+}
+
+/* Take the keys of the backup that the target holds, if it holds one. */
+static int find_existing(struct init *in)
+{
+    struct backup_config *c = &in->s.config;
+    struct err err = {0};
+    enum rc rc = backup_target_check(c, in->s.store, &err);
+    in->has_marker = rc != RC_NOT_FOUND;
+    if (!in->has_marker) {
+        err = (struct err){0};
+        rc = backup_target_recognize(c, in->s.store, &err);
+    }
+    in->has_objects = rc == RC_OK;
+    if (rc == RC_FOREIGN && c->keys.identities_n == 0)
+        return refuse_existing(in);
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
+        return store_failed(rc, &err);
+    if (rc == RC_OK && c->keys.plaintext != in->plaintext)
+        return cli_fail(BACKUP_EXIT_UNKNOWN, "the backup in %s is %s --plaintext",
+                        backup_store_url(in->s.store),
+                        in->plaintext ? "encrypted; remove" : "not encrypted; to continue it, add");
+    return 0;
+}
+
+/* The restore key's own recipient comes first; backup_target_check relies on that. */
+static int choose_keys(struct init *in)
+{
+    struct backup_keys *k = &in->s.config.keys;
+    if (k->identities_n == 0) {
+        backup_keys_generate(k);
+    } else if (!k->can_verify) {
+        backup_keys_derive(k, &k->identities[0]);
+        k->recipients[k->recipients_n++] = k->identities[0].recipient;
+    }
+    k->plaintext = in->plaintext;
+    k->recipients_n = in->plaintext ? 0 : k->recipients_n;
+    for (size_t i = 0; i < in->extra.recipients_n; i++)
+        if (!backup_keys_add_recipient(k, &in->extra.recipients[i]))
+            return cli_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
+                            AGE_RECIPIENTS_MAX);
+    return 0;
+}
+
+static enum rc count_entry(void *arg, const struct backup_store_entry *entry)
+{
+    (void)entry;
+    ++*(size_t *)arg;
+    return RC_OK;
+}
+
+static enum rc read_back(struct backup_store *store, const char *name, struct slice bytes,
+                         struct err *err)
+{
+    AUTO(buf_fini) struct buf read = {0};
+    size_t listed = 0;
+    enum rc rc = backup_store_list(store, name, NULL, count_entry, &listed, err);
+    if (rc == RC_OK)
+        rc = backup_store_get(store, name, BACKUP_MARKER_MAX, &read, err);
+    if (rc == RC_OK && (listed == 0 || !slice_eq(buf_slice(&read), bytes)))
+        return err_set(err, RC_CORRUPT, "%s cannot hold a backup: a test object %s",
+                       backup_store_url(store),
+                       listed == 0 ? "is missing from the listing" : "came back changed");
+    return rc;
+}
+
+static int probe_target(struct backup_store *store)
+{
+    const struct slice bytes = SLICE_LIT("`moat backup init` wrote this object as a test.\n");
+    struct err err = {0};
+    struct err undeleted = {0};
+    uint64_t id;
+    os_random(&id, sizeof(id));
+    AUTO(mem_free_at) char *name = mem_printf("probe-%016" PRIx64, id);
+    enum rc rc = backup_store_put(store, name, bytes, &err);
+    if (rc != RC_OK)
+        return store_failed(rc, &err);
+    rc = read_back(store, name, bytes, &err);
+    if (backup_store_delete(store, name, &undeleted) != RC_OK && rc == RC_OK)
+        fprintf(stderr,
+                "warning: %s\nThe writer cannot prune with these credentials. Set no-prune: true "
+                "in backup.yaml, and run `moat backup prune` with other credentials.\n",
+                undeleted.text);
+    return rc == RC_OK ? 0 : store_failed(rc, &err);
+}
+
+static int open_target(struct init *in)
+{
+    struct backup_store_options opt = backup_target_options(&in->s.config);
+    struct err err = {0};
+    opt.create = true;
+    enum rc rc = backup_store_open(&opt, &in->s.store, &err);
+    int status = rc == RC_OK ? find_existing(in) : store_failed(rc, &err);
+    if (status == 0)
+        status = choose_keys(in);
+    return status == 0 ? probe_target(in->s.store) : status;
+}
+
+/* ---- The files ---- */
+
+static void close_at(const int *fd)
+{
+    if (*fd >= 0)
+        close(*fd);
+}
+
+static bool sync_directory(const char *path)
+{
+    AUTO(close_at) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 && fsync(fd) == 0;
+}
+
+static int create_file(struct init *in, const char *path, struct slice bytes)
+{
+    AUTO(close_at) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        in->written[in->written_n++] = path;
+    if (fd < 0 || fd_write_all(fd, bytes) != RC_OK || fsync(fd) != 0 || !sync_directory(in->dir))
+        return cli_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, strerrordesc_np(errno));
+    return 0;
+}
+
+static int write_files(struct init *in)
+{
+    AUTO(secret_buf_fini) struct buf key = {0};
+    AUTO(secret_buf_fini) struct buf config = {0};
+    AUTO(buf_fini) struct buf location = {0};
+    const struct backup_config *c = &in->s.config;
+    AUTO(mem_free_at) char *url = shell_word(c->target);
+    int status = 0;
+    /* Other accounts must be able to enter a directory such as /etc/moat. */
+    if (mkdir(in->dir, 0755) != 0 && errno != EEXIST)
+        return cli_fail(BACKUP_EXIT_FAILED, "cannot create the directory %s: %s", in->dir,
+                        strerrordesc_np(errno));
+    if (in->key_path) {
+        buf_append_str(&location, url);
+        backup_append_s3_flags(c, &location);
+        buf_append_u8(&location, '\0');
+        key_file_format(&c->keys.identities[0], (const char *)location.p, &key);
+        status = create_file(in, in->key_path, buf_slice(&key));
+    }
+    if (status == 0 && in->password_path)
+        status = create_file(in, in->password_path, buf_slice(&in->password));
+    backup_config_format(c, &config);
+    return status == 0 ? create_file(in, in->config_path, buf_slice(&config)) : status;
+}
+
+static int write_marker(struct init *in)
+{
+    AUTO(buf_fini) struct buf marker = {0};
+    struct err err = {0};
+    struct clock clock;
+    os_clock_init(&clock);
+    backup_marker_sign(&in->s.config.keys, (int64_t)(clock.wall_ns(&clock) / NS_PER_MS), &marker);
+    enum rc rc = backup_store_put(in->s.store, BACKUP_MARKER_NAME, buf_slice(&marker), &err);
+    if (rc == RC_OK)
+        return 0;
+    if (rc == RC_EXISTS)
+        return refuse_existing(in);
+    int status = store_failed(rc, &err);
+    if (in->key_path) { /* the marker may have arrived all the same, so its key must stay */
+        AUTO(mem_free_at) char *word = shell_word(in->key_path);
+        in->written[0] = in->written[--in->written_n];
+        fprintf(stderr, "Run the same command again with --key %s\n", word);
+    }
+    return status;
+}
+
+/* ---- The report ---- */
+
+static void print_json(const struct init *in)
+{
+    const struct backup_keys *k = &in->s.config.keys;
+    char text[AGE_RECIPIENT_TEXT_MAX];
+    struct buf out = {0};
+    struct json_writer w = json_begin(&out, JSON_GO);
+    JSON_PUT(&w, "target", STR(in->s.config.target), "config", STR(in->config_path), "key",
+             STR(in->key_path ? in->key_path : in->s.key_file), "created", BOOL(!in->has_objects),
+             "encrypted", BOOL(!k->plaintext));
+    json_begin_array(&w, "recipients");
+    for (size_t i = 0; i < k->recipients_n; i++)
+        json_put_value(&w, NULL, STR(age_recipient_text(&k->recipients[i], text)));
+    json_finish_line(&w);
+    cli_print(&out, stdout);
+}
+
+static void print_text(const struct init *in)
+{
+    AUTO(mem_free_at) char *config = shell_word(in->config_path);
+    bool is_found = strcmp(in->config_path, BACKUP_CONFIG_FILE) == 0;
+    const char *kind = in->plaintext ? "a backup WITHOUT ENCRYPTION" : "an encrypted backup";
+    printf("%s %s in %s. A test object was put, listed and read.\n",
+           in->has_objects ? "Found" : "Created", kind, in->s.config.target);
+    printf("Wrote %s, the writer's settings.\n", in->config_path);
+    if (in->password_path)
+        printf("Wrote %s, the password with which the writer logs in.\n", in->password_path);
+    if (in->key_path)
+        printf("Wrote %s, the key that %s the backup.\n\n"
+               "Move %s to a safe place away from the cluster and the bucket, such as a\n"
+               "password manager. The writer does not need it, %s.\n",
+               in->key_path, in->plaintext ? "verifies" : "decrypts and verifies", in->key_path,
+               in->plaintext ? "but a restore without backup.yaml does"
+                             : "and WITHOUT IT THE BACKUP CANNOT BE RESTORED");
+    printf("\nNothing is backed up until the writer runs:\n  moat backup run%s%s\n",
+           is_found ? "" : " --config ", is_found ? "" : config);
+}
+
+static void warn_if_key_is_in_backup(const struct init *in)
+{
+    const char *target = backup_store_directory(in->s.store);
+    AUTO(mem_free_at) char *backup = target ? realpath(target, NULL) : NULL;
+    AUTO(mem_free_at) char *dir = realpath(in->dir, NULL);
+    if (!backup || !dir || !in->key_path || !slice_has_prefix(slice_str(dir), slice_str(backup)))
+        return;
+    if (dir[strlen(backup)] == '\0' || dir[strlen(backup)] == '/')
+        fprintf(stderr,
+                "warning: %s is inside the backup's directory, so whoever gets the backup also "
+                "gets its key; move the key now\n",
+                in->key_path);
+}
+
+int moat_backup_init(struct cli *cli)
+{
+    struct init in = {0};
+    int status = read_command_line(&in, cli);
+    if (status == 0)
+        status = check_cluster(&in);
+    if (status == 0)
+        status = open_target(&in);
+    if (status == 0)
+        status = write_files(&in);
+    if (status == 0 && !in.has_marker)
+        status = write_marker(&in);
+    if (status == 0) {
+        (in.s.json ? print_json : print_text)(&in);
+        warn_if_key_is_in_backup(&in);
+    }
+    while (status != 0 && in.written_n > 0)
+        unlink(in.written[--in.written_n]);
+    secret_buf_fini(&in.password);
+    free(in.password_path);
+    free(in.key_path);
+    free(in.config_path);
+    free(in.dir);
+    backup_close(&in.s);
+    return status;
+}

@@ -1,0 +1,33 @@
+/* settings - applies a command line and the ETCDCTL_ variables to the settings of a backup.
+ *
+ * Functions that return an int return 0, or print an error and return the exit status. */
+#ifndef MOAT_CMD_BACKUP_SETTINGS_H
+#define MOAT_CMD_BACKUP_SETTINGS_H
+
+#include "cmd/backup/common.h"
+
+/* Prepare s: check the arguments and -w, and set s->config to the defaults. */
+MUST_USE int backup_session_begin(struct backup_session *s, const struct cli *cli);
+
+/* Read each --key file, and add its identities to *keys. A TLS private key is remembered in
+ * *cert_key instead, which is otherwise unchanged. */
+MUST_USE int backup_session_read_keys(struct backup_session *s, struct backup_keys *keys,
+                                      const char **cert_key);
+
+/* Override s->config with the variables, the flags and the URL argument. cert_key may be NULL. */
+MUST_USE int backup_session_override(struct backup_session *s, const char *cert_key);
+
+/* Append the --s3-* flags that reach the bucket, quoted, each with a blank before it. */
+void backup_append_s3_flags(const struct backup_config *c, struct buf *out);
+
+/* Return the name of the flag of `moat ctl` that corresponds to a flag of `moat backup`. */
+const char *backup_ctl_flag_name(const char *name);
+/* Append the name of the ETCDCTL_ variable for a flag of `moat backup`, with a NUL. */
+void backup_variable_name(const char *name, struct buf *out);
+/* Return that variable's value, or NULL if it is not set or empty. */
+const char *backup_variable(const char *name);
+
+/* Return the value of a flag as text that flag_value_set accepts. The caller frees it. */
+char *backup_flag_text(const struct flag_value *v);
+
+#endif
