@@ -1,8 +1,13 @@
 lib = static_library(folder.underscorify(), files(
+  'bytes.c',
   'cluster.c',
   'common.c',
+  'drill.c',
   'flags.c',
   'init.c',
+  'log.c',
   'progress.c',
   'settings.c',
+  'undo.c',
+  'undo_report.c',
 ), kwargs: folder_options)

@@ -1,0 +1,4 @@
+lib = static_library(folder.underscorify(), files(
+  'check.c',
+  'load.c',
+), kwargs: folder_options)

@@ -1,0 +1,4 @@
+lib = static_library(folder.underscorify(), files(
+  'apply.c',
+  'plan.c',
+), kwargs: folder_options)

@@ -1,0 +1,94 @@
+"""moat backup log lists the changes in a backup, and says what it cannot list."""
+
+import base64
+import os
+import shutil
+import time
+
+import pb
+from backed_up import BackedUp, damage
+from harness import check, has, same, test
+
+
+def changes(b, *words, status=0):
+    return [(e["revision"], e["op"], e.get("key")) for e in b.json("log", *words, status=status)]
+
+
+def with_three_logs(scratch):
+    """Revision 2 is in the base, and revisions 3, 4 and 5 have a log each."""
+    b = BackedUp(scratch)
+    for key in (b"a", b"b", b"c", b"d"):
+        b.client.put(key, b"v")
+        b.save()
+        time.sleep(0.002)  # times have milliseconds
+    return b
+
+
+for server_kind in ("moat", "3.4"):
+    @test(f"{server_kind}: each change is listed once, with its revision, and without raw bytes")
+    def _(scratch, kind=server_kind):
+        b = BackedUp(scratch, kind)
+        b.client.put(b"/s/compacted", b"0")
+        b.client.compact(b.client.delete(b"/s/compacted").header.revision, physical=True)
+        b.client.put(b"/s/a", b"secret")
+        b.save()
+        lease = b.grant(600)
+        b.client.put(b"/s/b c", b"\x1b[2J\xff", lease=lease)
+        b.client.put(b"/t\n\xff", b"")
+        b.client.delete(b"/s/", range_end=pb.prefix_end(b"/s/"))
+        b.save()
+        b.server.kill()
+        same(changes(b, "--prefix=/s/"), [(4, "put", "/s/a"), (5, "put", "/s/b c"), (7, "delete", "/s/a"),
+                                          (7, "delete", "/s/b c")])
+        said = b.read("log")
+        has(said, "revision 4  put /s/a  6 B", f'Z  revision 5  put "/s/b c"  5 B  lease {lease:x}',
+            'put "/t\\n\\xff"', "revision 7  delete /s/a\n")
+        check("secret" not in said, said)
+        has(b.read("log", "--values"), '/s/a  "secret"', '"\\x1b[2J\\xff"')
+        events = b.json("log", "--values")
+        same(base64.b64decode(events[1]["value_base64"]), b"\x1b[2J\xff")
+        same(base64.b64decode(events[2]["key_base64"]), b"/t\n\xff")
+        same(os.listdir(scratch.sub("tmp")), [])
+
+
+@test("--since and --until accept the times that log prints, and a time of day")
+def _(scratch):
+    b = with_three_logs(scratch)
+    at = {e["revision"]: e.get("time") for e in b.json("log")}
+    same(changes(b, "--since", at[4]), [(4, "put", "c"), (5, "put", "d")])
+    same(changes(b, "--since", at[4], "--until", at[4]), [(4, "put", "c")])
+    same(changes(b, "--until", at[3]), [(2, "put", "a"), (3, "put", "b")])
+    same(changes(b, "--since", at[5][11:]), [(5, "put", "d")])
+    has(b.read("log", "--since=1h"), "revision 3  put b", "revision 2  put a")
+    has(b.read("log", "--since=2999-01-01"), "No change since 2999-01-01T00:00:00Z", "ends at revision 5")
+    has(b.read("log", "--prefix=x"), "No change matches")
+    has(b.read("log", "--since=noon", status=2), 'invalid --since: "noon" is not a time')
+    has(b.read("log", "--since=1h", "--until=2h", status=2), "before --since")
+    has("".join(b.backup("log", status=2)), "--key")
+
+
+@test("a damaged or missing log is reported, and the other revisions are listed")
+def _(scratch):
+    b = with_three_logs(scratch)
+    middle = b.objects("*/log/*")[-2]
+    rest = [(2, "put", "a"), (3, "put", "b"), (5, "put", "d")]
+    damage(middle)
+    same(changes(b, status=1), rest)
+    has(b.read("log", status=1), os.path.basename(middle), "revisions 4 to 4")
+    os.unlink(middle)
+    same(changes(b, status=1), rest)
+
+
+@test("each timeline is listed under its name, and can be selected")
+def _(scratch):
+    b = with_three_logs(scratch)
+    b.server.stop()
+    shutil.rmtree(b.server.data)
+    b.server.start()
+    b.client = b.server.client()
+    b.client.put(b"other", b"v")
+    b.save()
+    timelines = {e["key"]: e["timeline"] for e in b.json("log")}
+    has(b.read("log"), f"Timeline {timelines['a']}:", f"Timeline {timelines['other']}:")
+    same(changes(b, "--timeline", timelines["other"]), [(2, "put", "other")])
+    has(b.read("log", "--timeline=none", status=1), timelines["a"])
