@@ -1,0 +1,159 @@
+moat-backup(1)
+
+# NAME
+
+moat-backup - back up a cluster continuously to S3 or a directory, and restore any revision
+
+# SYNOPSIS
+
+*moat backup init* _URL_ [*--key* _FILE_] [*--recipient* _KEY_]... [*--plaintext*] [_options_]++
+*moat backup run* [*--every* _DURATION_] [*--base-every* _DURATION_] [*--keep* _DURATION_] [*--no-prune*] [*--once*]++
+*moat backup status* [*--max-age* _DURATION_]++
+*moat backup log* *--key* _FILE_ [*--prefix* _PREFIX_] [*--since* _TIME_] [*--until* _TIME_] [*--values*]++
+*moat backup restore* *--key* _FILE_ [*--revision* _N_ | *--time* _TIME_] *--out* _FILE_ | *--data-dir* _DIR_++
+*moat backup restore* *--key* _FILE_ [*--revision* _N_ | *--time* _TIME_] *--prefix* _PREFIX_ *--to-cluster*++
+*moat backup drill* *--key* _FILE_++
+*moat backup prune* [*--keep* _DURATION_] [*--dry-run*]
+
+# DESCRIPTION
+
+*moat backup* copies every revision of a moat or etcd cluster to an S3 bucket or a directory, and restores the cluster, or
+some of its keys, to any of these revisions. The copy is compressed with zstd, encrypted in the age format, and signed.
+
+The _writer_ (*moat backup run*) is an ordinary client of the cluster. It uploads a full snapshot, called a _base_, once a
+day, and the new revisions, called a _log_, every 10 seconds. A _timeline_ is one unbroken history of bases and logs. A
+_drill_ proves that the backup can be restored.
+
+_URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster needs its own _URL_.
+
+# INIT
+
+*init* puts, lists, reads and deletes a test object at _URL_, creates the backup, and writes two files with mode 0600 to
+the current directory, or to the directory of *--config*. It creates a missing directory, but no bucket. It never
+overwrites a file or a backup.
+
+_backup.yaml_
+	The writer's settings (*moat-backup.yaml*(5)), including the options that *init* was given. Nothing in it decrypts.
+
+_restore.key_
+	The key that decrypts the backup and verifies its signatures. *Without it, the backup cannot be restored.* Keep a copy
+	away from the cluster and from the bucket. The writer does not need it.
+
+If connection options or *ETCDCTL\_* variables are given, *init* stores them, tries them, and warns if the cluster does not
+answer or the user may not read all keys. A password is stored in a third file, _backup.password_, unless it comes from
+*--password-file*. The bucket's credentials are never stored.
+
+*--key* _FILE_
+	Use this key instead of a new one; a key from *age-keygen*(1) works too. If _URL_ already holds the backup of this key,
+	*init* writes _backup.yaml_ again, and replaces the object _moat-backup_ if that is missing.
+
+*--recipient* _KEY_
+	Also encrypt for this age public key (*age1*...), up to 15 times. The matching secret key works with *age*(1), and as
+	*--key* of *log* and *restore* together with _backup.yaml_.
+
+*--plaintext*
+	Do not encrypt. Whoever can read the bucket can then read all keys and values. Objects are still signed. The choice is
+	recorded in the backup and cannot be changed later.
+
+*--every*, *--base-every*, *--keep*, *--no-prune*, *--listen-metrics-urls*
+	Store these options of *run*.
+
+# RUN
+
+*run* is the writer.
+
+# STATUS
+
+*status* shows what can be restored.
+
+# LOG
+
+*log* lists the changes in the backup.
+
+# RESTORE
+
+*restore* writes a snapshot file or data directories.
+
+# RESTORE TO A RUNNING CLUSTER
+
+*restore --to-cluster* puts back deleted or overwritten keys.
+
+# DRILL
+
+*drill* restores the newest revision, and compares it with the cluster.
+
+# PRUNE
+
+*prune* deletes old bases and their logs.
+
+# STORAGE
+
+A backup is kept in an S3 bucket or a directory.
+
+# COMMON OPTIONS
+
+*--config* _FILE_
+	The settings. The default is $MOAT\_BACKUP\_CONFIG, or else _./backup.yaml_, or else _/etc/moat/backup.yaml_. Options
+	override the settings.
+
+_URL_
+	Every command accepts the backup's URL as its argument. With *--key*, no _backup.yaml_ is needed: after a disaster,
+	_restore.key_, the URL and the bucket's credentials are enough. The comments in _restore.key_ name the URL.
+
+*--key* _FILE_
+	The restore key; *-* is standard input. Only the line that begins with *AGE-SECRET-KEY-1* matters. The key may be
+	wrapped, quoted, written in groups or in lower case. If one character is mistyped, the error names its position.
+
+*-w json*
+	Print the result as JSON. *run* does not have this option.
+
+# CONNECTING TO THE CLUSTER
+
+*run*, *drill* and *restore --to-cluster* connect to the cluster. Each setting comes from the first of: an option, an
+*ETCDCTL\_* variable, _backup.yaml_, the client directory (*moat-join*(1)).
+
+The options are those of *moat-ctl*(1), such as *--endpoints*, *--cacert*, *--cert*, *--user* and *--ssh-url*, and:
+
+*--cert-key* _FILE_
+	The private key for *--cert*. Together with *--cert*, a PEM file is also accepted as *--key*, as in etcdctl; give
+	*--key* a second time for the restore key.
+
+*--password-file* _FILE_
+	Read the password for *--user* from the first line of _FILE_.
+
+The writer's user needs the right to read all keys and the right to take snapshots:
+*moat invite --user backup --read '\*' --may snapshot*. On etcd, only the role root may take snapshots.
+
+# SERVICES
+
+_moat-backup.service_ runs the writer, and _moat-backup-drill.timer_ runs a drill every day. Both run as the account
+*moat-backup*, use that account's client directory, and read these files:
+
+_/etc/moat/backup.yaml_
+	If root runs *init* with *--config /etc/moat/backup.yaml*, this file gets the group *moat-backup* and mode 0640, and an
+	empty backup directory is given to that account.
+
+_/etc/moat/backup.env_
+	Optional: the bucket's credentials, as lines such as *AWS_ACCESS_KEY_ID=*... Create it with mode 0600.
+
+_/etc/moat/restore.key_
+	Only for the drill, to which systemd passes it; leave it readable only by root. A machine that runs only the writer
+	should not keep this file.
+
+The services can write to a backup directory below _/var/backups/moat_. For another directory, add *ReadWritePaths=* to
+both units with *systemctl edit*.
+
+# EXIT STATUS
+
+*0*
+	Success.
+
+*1*
+	A finding or a failed operation, such as a stale backup, a gap, a failed drill or a damaged object.
+
+*2*
+	Invalid usage or settings, such as a wrong key, or the command could not read the backup at all.
+
+# SEE ALSO
+
+*moat*(1), *moat-backup.yaml*(5), *moat-ctl*(1), *moat-doctor*(1), *age*(1), *zstd*(1), docs/howto/backup-and-restore.md

@@ -1,0 +1,101 @@
+moat-backup.yaml(5)
+
+# NAME
+
+moat-backup.yaml - the settings of moat backup
+
+# DESCRIPTION
+
+*moat backup init* writes _backup.yaml_, and the other commands of *moat-backup*(1) read it. Each line has the form
+_NAME_*:* _VALUE_. A setting has the same name and meaning as the option that overrides it. Restart the writer after a
+change.
+
+An unknown or repeated setting is an error. A relative file name starts from the directory of _backup.yaml_. A duration
+has a unit, such as *10s*, *90m*, *24h* or *14d*. A list is a YAML list or comma-separated.
+
+Nothing in the file decrypts the backup. Only *signing-key* is secret.
+
+# THE BACKUP
+
+*target*
+	The backup's URL: *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Required.
+
+*s3-endpoint*, *s3-region*, *s3-path-style*, *s3-cacert*, *s3-profile*, *s3-credential-command*
+	How to reach the bucket; see STORAGE in *moat-backup*(1).
+
+# THE WRITER
+
+*every*
+	How often new revisions are uploaded. The default is 10s.
+
+*base-every*
+	How often a full snapshot is uploaded. The default is 24h.
+
+*keep*
+	How long every revision stays restorable. The default is 14d.
+
+*no-prune*
+	If *true*, the writer does not delete old objects; run *moat backup prune* elsewhere.
+
+*listen-metrics-urls*
+	The list of URLs at which the writer serves /metrics and /health.
+
+# THE CLUSTER
+
+*endpoints*, *seeds*, *discovery-srv*, *discovery-srv-name*, *discovery-srv-require-domain*, *insecure-discovery*
+	Where the members are, as in *moat-ctl*(1).
+
+*cacert*, *cert*, *cert-key*, *insecure-skip-tls-verify*, *insecure-transport*
+	TLS, as in *moat-ctl*(1). *cert-key* is etcdctl's *--key*.
+
+*user*, *password-file*
+	The user's name, and the file whose first line is the password.
+
+*ssh-url*, *ssh-id*, *ssh-hostkey*, *ssh-command*
+	The SSH host through which the members are reached, as in *moat-ctl*(1). The bucket is reached directly.
+
+*client-dir*
+	The client directory (*moat-join*(1)) that supplies what is not set here. $MOAT\_CLIENT\_DIR overrides it. The default
+	is that of the account that runs the command.
+
+*command-timeout*
+	The timeout of one request. The default is 10s.
+
+# KEYS
+
+No option overrides these settings. Every command checks them against the signed object _moat-backup_ in the backup.
+
+*recipients*
+	The list of age public keys for which objects are encrypted, at most 16. It must include the public key of
+	_restore.key_. A key that you add decrypts only the objects that are written afterwards.
+
+*plaintext*
+	*true* for a backup that was created with *--plaintext*. Either this or *recipients* is required.
+
+*verify-key*, *drill-verify-key*
+	The public keys that verify the writer's signatures and the results of drills. Required.
+
+*signing-key*
+	The secret key with which the writer signs objects. Whoever has it and can write to the bucket can forge objects. Only
+	*moat backup run* needs it, so remove it from copies of the file.
+
+# EXAMPLE
+
+```
+target: s3://acme/etcd
+s3-endpoint: https://s3.example.org
+keep: 30d
+endpoints: [https://10.0.0.1:2379, https://10.0.0.2:2379]
+cacert: ca.pem
+user: backup
+password-file: backup.password
+recipients:
+  - age1...
+verify-key: moat-verify-key-1...
+drill-verify-key: moat-verify-key-1...
+signing-key: MOAT-SIGNING-KEY-1...
+```
+
+# SEE ALSO
+
+*moat-backup*(1), *moat-ctl*(1)
