@@ -19,13 +19,15 @@
 
 enum backup_state {
     BACKUP_LISTED,   /* only the name and the size are known */
-    BACKUP_SIGNED,   /* the header and the size are verified */
+    BACKUP_SIGNED,   /* a manifest is verified, and its parts have the right sizes */
     BACKUP_VERIFIED, /* all bytes are verified */
     BACKUP_REJECTED, /* damaged, forged or gone; for a manifest, also if one of its parts is */
 };
 
 struct backup_entry {
-    int64_t first; /* a log's first revision, or a part's number */
+    /* A log's first revision, a part's number, or the first revision that a base can restore (0
+     * until its manifest has been read). */
+    int64_t first;
     int64_t last;
     int64_t time_ms;
     uint32_t run;
@@ -45,6 +47,8 @@ struct backup_entries {
 struct backup_timeline {
     char id[BACKUP_TIMELINE_MAX];
     struct backup_entries objects[BACKUP_TIMELINE_KINDS]; /* by enum backup_kind */
+    /* Private: the newest mark, which is read at once because the writer soon deletes it. */
+    struct backup_header mark;
 };
 
 struct backup_catalog_options {
@@ -68,7 +72,8 @@ struct backup_catalog {
     uint64_t read;    /* objects that were read */
     uint64_t read_bytes;
     /* Rejected objects. Each message names the object and the cause; callers show them as warnings.
-     * A mark or drill result that was deleted after the listing is not a problem. */
+     * An object that was deleted after the listing is rejected too, but counts as vanished. */
+    uint64_t vanished;
     uint64_t problems_n;
     char *problems[BACKUP_CATALOG_PROBLEMS_MAX]; /* the first ones; the rest are NULL */
 };

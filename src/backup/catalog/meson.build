@@ -1,2 +1,9 @@
 lib = static_library(folder.underscorify(), files(
+  'catalog.c',
+  'newest.c',
+  'plan.c',
+  'ranges.c',
+  'summary.c',
+  'target.c',
+  'verify.c',
 ), kwargs: folder_options)

@@ -54,6 +54,11 @@ MUST_USE enum rc backup_plan_make(struct backup_catalog *c, const struct backup_
                                   struct backup_plan *out, struct err *err);
 void backup_plan_fini(struct backup_plan *p);
 
+/* Find the revision that backup_plan_make's error names, for a suggested command. Returns
+ * RC_NOT_FOUND, without setting err, if there is none. */
+MUST_USE enum rc backup_plan_last_good(struct backup_catalog *c, const struct backup_target *target,
+                                       struct backup_target *out, struct err *err);
+
 /* Select logs that cover the revisions from first to last, as far as they do so without a gap. *out
  * is an array for the caller to free. Returns the last revision covered, or first - 1. */
 int64_t backup_plan_logs(const struct backup_timeline *t, int64_t first, int64_t last,

@@ -30,8 +30,8 @@ struct backup_timeline_summary {
     struct backup_origin origin;
     struct backup_range *ranges; /* ascending; none if no base is usable */
     size_t ranges_n;
-    /* The verified log, mark or manifest with the highest revision, and among those the latest. A
-     * writer continues from newest.at. */
+    /* The verified log, mark or manifest with the highest revision, and among those the latest that
+     * has a digest. A writer continues from newest.at. */
     struct backup_header newest;
     bool newest_restorable;
     int64_t active_ms; /* the latest time of a verified log, mark or manifest */
@@ -51,8 +51,8 @@ struct backup_summary {
     size_t timelines_n;
     struct backup_gap *gaps; /* oldest first */
     size_t gaps_n;
-    /* Of the current timeline, or 0: the newest revision that can be restored, the time from which
-     * the age is measured, and the time of the newest usable base. */
+    /* Of the first timeline that has a range, or 0: the newest revision that can be restored, the
+     * time from which the age is measured, and the time of the newest usable base. */
     int64_t revision;
     int64_t complete_ms;
     int64_t base_ms;
@@ -64,6 +64,13 @@ MUST_USE enum rc backup_summarize(struct backup_catalog *c, struct backup_summar
                                   struct err *err);
 void backup_summary_fini(struct backup_summary *s);
 
+/* Set *revision to the highest revision that a verified manifest, log or mark of the timeline shows
+ * to have arrived by time_ms, or to 0. */
+MUST_USE enum rc backup_revision_by(struct backup_catalog *c, const struct backup_timeline *t,
+                                    int64_t time_ms, int64_t *revision, struct err *err);
+
+/* Append "revision 5" or "revisions 5 to 9". */
+void backup_revisions_describe(int64_t first, int64_t last, struct buf *out);
 /* Append a sentence without a final period, which gives the gap's revisions and its cause. */
 void backup_gap_describe(const struct backup_gap *gap, struct buf *out);
 

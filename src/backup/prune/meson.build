@@ -1,2 +1,3 @@
 lib = static_library(folder.underscorify(), files(
+  'prune.c',
 ), kwargs: folder_options)

@@ -1,0 +1,182 @@
+/* summary - combines the timelines' ranges and newest objects into the state of the backup. */
+#include "backup/catalog/summary.h"
+
+#include "backup/catalog/inner.h"
+#include "core/base/mem.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* Verify the objects at the end of each range, and take the range's time from them. */
+static enum rc verify_range_ends(struct backup_catalog *c, const struct backup_evidence *newest,
+                                 struct backup_timeline_summary *s, struct err *err)
+{
+    for (size_t i = 0; i < s->ranges_n; i++) {
+        struct backup_evidence end = *newest;
+        struct backup_bound bound = {s->ranges[i].last, INT64_MAX};
+        if (bound.revision < newest->newest.name.last) {
+            enum rc rc = backup_evidence_find(c, s->timeline, bound, &end, err);
+            if (rc != RC_OK)
+                return rc;
+        }
+        s->ranges[i].last_ms = end.active_ms;
+        s->complete_ms = end.complete_ms;
+    }
+    return RC_OK;
+}
+
+static enum rc summarize_once(struct backup_catalog *c, struct backup_timeline *t,
+                              struct backup_timeline_summary *s, struct err *err)
+{
+    const struct backup_entries *bases = &t->objects[BACKUP_MANIFEST];
+    struct backup_evidence found;
+    enum rc rc = backup_evidence_find(c, t, BACKUP_UNBOUNDED, &found, err);
+    if (rc != RC_OK)
+        return rc;
+    free(s->ranges);
+    *s = (struct backup_timeline_summary){
+        .timeline = t,
+        .origin = found.base.base.origin,
+        .newest = found.newest,
+        .active_ms = found.active_ms,
+        .last_log = found.log,
+        .last_base = found.base,
+    };
+    s->ranges = backup_ranges_compute(t, &s->ranges_n);
+    s->newest_restorable = backup_ranges_contain(s->ranges, s->ranges_n, s->newest.name.last);
+    for (size_t i = 0; i < bases->n; i++)
+        s->bases_n += bases->v[i].state != BACKUP_REJECTED;
+    return verify_range_ends(c, &found, s, err);
+}
+
+/* Each object that is rejected on the way can change the ranges. */
+static enum rc summarize_timeline(struct backup_catalog *c, struct backup_timeline *t,
+                                  struct backup_timeline_summary *s, struct err *err)
+{
+    for (;;) {
+        uint64_t rejected = c->problems_n + c->vanished;
+        enum rc rc = summarize_once(c, t, s, err);
+        if (rc != RC_OK || c->problems_n + c->vanished == rejected)
+            return rc;
+    }
+}
+
+static int compare_most_active_first(const void *x, const void *y)
+{
+    const struct backup_timeline_summary *a = x;
+    const struct backup_timeline_summary *b = y;
+    if (a->active_ms != b->active_ms)
+        return a->active_ms < b->active_ms ? 1 : -1;
+    return strcmp(b->timeline->id, a->timeline->id);
+}
+
+static void add_gap(struct backup_summary *s, const struct backup_timeline *t, int64_t after,
+                    int64_t before, enum backup_cause cause)
+{
+    if (before <= after + 1)
+        return;
+    s->gaps = mem_realloc(s->gaps, (s->gaps_n + 1) * sizeof(*s->gaps));
+    struct backup_gap *gap = &s->gaps[s->gaps_n++];
+    *gap = (struct backup_gap){.first = after + 1, .last = before - 1, .cause = cause};
+    memcpy(gap->timeline, t->id, sizeof(gap->timeline));
+}
+
+/* The timeline that the origin names may have nothing to restore, because its writer was stopped
+ * during the first base. The closest older one takes its place then. */
+static const struct backup_timeline_summary *predecessor(const struct backup_summary *s, size_t i)
+{
+    const struct backup_timeline_summary *closest = NULL;
+    for (size_t k = s->timelines_n; k-- > 0;) {
+        const struct backup_timeline_summary *t = &s->timelines[k];
+        if (k == i || t->ranges_n == 0)
+            continue;
+        if (strcmp(t->timeline->id, s->timelines[i].origin.timeline) == 0)
+            return t;
+        if (k > i && strcmp(t->timeline->id, s->timelines[i].timeline->id) < 0)
+            closest = t;
+    }
+    return closest;
+}
+
+static void find_gaps(struct backup_summary *s, size_t i)
+{
+    const struct backup_timeline_summary *t = &s->timelines[i];
+    enum backup_cause cause = t->origin.cause;
+    if (t->ranges_n == 0)
+        return;
+    /* Revision numbers of different histories cannot be compared. */
+    const struct backup_timeline_summary *before = predecessor(s, i);
+    if (before && cause != BACKUP_CAUSE_DIVERGED && cause != BACKUP_CAUSE_OTHER_CLUSTER)
+        add_gap(s, t->timeline, before->newest.name.last, t->ranges[0].first,
+                cause == BACKUP_CAUSE_FIRST ? BACKUP_CAUSE_COMPACTED : cause);
+    for (size_t k = 0; k < t->ranges_n; k++)
+        add_gap(s, t->timeline, t->ranges[k].last,
+                k + 1 < t->ranges_n ? t->ranges[k + 1].first : t->newest.name.last + 1,
+                BACKUP_CAUSE_DAMAGED);
+}
+
+enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out, struct err *err)
+{
+    struct backup_summary s = {.timelines = mem_calloc(c->timelines_n + 1, sizeof(*s.timelines))};
+    enum rc rc = backup_verify_manifests(c, err);
+    for (size_t i = 0; rc == RC_OK && i < c->timelines_n; i++) {
+        struct backup_timeline_summary t = {0};
+        rc = summarize_timeline(c, &c->timelines[i], &t, err);
+        if (t.newest.name.last > 0)
+            s.timelines[s.timelines_n++] = t;
+        else
+            free(t.ranges);
+    }
+    if (rc == RC_OK)
+        rc = backup_newest_of(c, &c->drills, BACKUP_UNBOUNDED, &s.drill, err);
+    if (rc != RC_OK) {
+        backup_summary_fini(&s);
+        return rc;
+    }
+    qsort(s.timelines, s.timelines_n, sizeof(*s.timelines), compare_most_active_first);
+    for (size_t i = s.timelines_n; i-- > 0;) {
+        const struct backup_timeline_summary *t = &s.timelines[i];
+        find_gaps(&s, i);
+        if (t->ranges_n == 0)
+            continue;
+        s.revision = t->ranges[t->ranges_n - 1].last;
+        s.complete_ms = t->complete_ms;
+        s.base_ms = t->last_base.name.time_ms;
+    }
+    *out = s;
+    return RC_OK;
+}
+
+void backup_summary_fini(struct backup_summary *s)
+{
+    for (size_t i = 0; i < s->timelines_n; i++)
+        free(s->timelines[i].ranges);
+    free(s->timelines);
+    free(s->gaps);
+    *s = (struct backup_summary){0};
+}
+
+enum rc backup_revision_by(struct backup_catalog *c, const struct backup_timeline *t,
+                           int64_t time_ms, int64_t *revision, struct err *err)
+{
+    struct backup_evidence found;
+    enum rc rc = backup_evidence_find(c, t, (struct backup_bound){INT64_MAX, time_ms}, &found, err);
+    if (rc == RC_OK)
+        *revision = found.newest.name.last;
+    return rc;
+}
+
+void backup_revisions_describe(int64_t first, int64_t last, struct buf *out)
+{
+    if (first == last)
+        buf_printf(out, "revision %" PRId64, first);
+    else
+        buf_printf(out, "revisions %" PRId64 " to %" PRId64, first, last);
+}
+
+void backup_gap_describe(const struct backup_gap *gap, struct buf *out)
+{
+    backup_revisions_describe(gap->first, gap->last, out);
+    buf_printf(out, " cannot be restored, because %s (timeline %s)", backup_cause_text(gap->cause),
+               gap->timeline);
+}
