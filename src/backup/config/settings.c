@@ -44,6 +44,7 @@ const struct backup_setting backup_settings[] = {
     ROW("ssh-id", FILE, CLUSTER, cluster.ssh_id),
     ROW("ssh-hostkey", TEXT, CLUSTER, cluster.ssh_hostkey),
     ROW("ssh-command", COMMAND, CLUSTER, cluster.ssh_command),
+    ROW("client-dir", FILE, CLUSTER, cluster.client_dir),
     ROW("command-timeout", DURATION, CLUSTER, cluster.command_timeout_ms),
 };
 const size_t backup_settings_n = ARRAY_LEN(backup_settings);

@@ -71,6 +71,8 @@ static int make_ctl_flags(const struct backup_session *s, struct flag_values *ou
         AUTO(mem_free_at) char *text = backup_flag_text(v);
         set_flag(out, name, text);
     }
+    if (*cluster->client_dir) /* NOLINTNEXTLINE(concurrency-mt-unsafe): see the header */
+        setenv("MOAT_CLIENT_DIR", cluster->client_dir, 1);
     if (*cluster->password_file && !*cluster->user)
         return cli_fail(BACKUP_EXIT_UNKNOWN, "there is a password file but no user; add --user");
     if (*cluster->cert && !*cluster->cert_key)

@@ -8,6 +8,7 @@
 #include "backup/format/marker.h"
 #include "backup/seal/key_file.h"
 #include "cmd/backup/cluster.h"
+#include "cmd/backup/service.h"
 #include "cmd/backup/settings.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
@@ -18,6 +19,7 @@
 #include "core/os/random.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
+#include "setup/profile/profile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -55,6 +57,7 @@ struct init {
     struct backup_session s;
     struct backup_keys extra; /* the recipients from --recipient */
     bool plaintext;
+    struct backup_service service;
     char *dir; /* where the files go */
     char *config_path;
     char *key_path;         /* NULL if --key is given */
@@ -112,6 +115,7 @@ static int choose_paths(struct init *in)
     AUTO(mem_free_at) char *copy = mem_strdup(path);
     in->config_path = mem_strdup(path);
     in->dir = mem_strdup(dirname(copy));
+    in->service = backup_service_find(path);
     if (exists(path))
         return cli_fail(BACKUP_EXIT_UNKNOWN,
                         "%s already exists, and is never overwritten; run init in another "
@@ -195,6 +199,9 @@ static void try_cluster(struct backup_cluster *cluster)
 static int check_cluster(struct init *in)
 {
     struct backup_cluster cluster = {0};
+    const char **client_dir = &in->s.config.cluster.client_dir;
+    AUTO(mem_free_at) char *profile = mem_printf("%s/" PROFILE_SETTINGS_FILE, *client_dir);
+    *client_dir = exists(profile) ? *client_dir : "";
     if (!names_cluster(&in->s.config))
         return 0;
     int status = backup_cluster_open(&cluster, &in->s);
@@ -309,7 +316,10 @@ static int open_target(struct init *in)
     int status = rc == RC_OK ? find_existing(in) : store_failed(rc, &err);
     if (status == 0)
         status = choose_keys(in);
-    return status == 0 ? probe_target(in->s.store) : status;
+    if (status != 0)
+        return status;
+    backup_service_give_directory(&in->service, in->s.store);
+    return probe_target(in->s.store);
 }
 
 /* ---- The files ---- */
@@ -331,7 +341,8 @@ static int create_file(struct init *in, const char *path, struct slice bytes)
     AUTO(close_at) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0)
         in->written[in->written_n++] = path;
-    if (fd < 0 || fd_write_all(fd, bytes) != RC_OK || fsync(fd) != 0 || !sync_directory(in->dir))
+    bool ready = fd >= 0 && (path == in->key_path || backup_service_share_file(&in->service, fd));
+    if (!ready || fd_write_all(fd, bytes) != RC_OK || fsync(fd) != 0 || !sync_directory(in->dir))
         return cli_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, strerrordesc_np(errno));
     return 0;
 }
@@ -417,7 +428,10 @@ static void print_text(const struct init *in)
                in->key_path, in->plaintext ? "verifies" : "decrypts and verifies", in->key_path,
                in->plaintext ? "but a restore without backup.yaml does"
                              : "and WITHOUT IT THE BACKUP CANNOT BE RESTORED");
-    printf("\nNothing is backed up until the writer runs:\n  moat backup run%s%s\n",
+    if (in->service.applies)
+        backup_service_print_steps(in->s.store);
+    else
+        printf("\nNothing is backed up until the writer runs:\n  moat backup run%s%s\n",
            is_found ? "" : " --config ", is_found ? "" : config);
 }
 

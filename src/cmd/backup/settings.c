@@ -222,7 +222,10 @@ const char *backup_ctl_flag_name(const char *name)
 
 void backup_variable_name(const char *name, struct buf *out)
 {
-    environment_name(&ctl_program, backup_ctl_flag_name(name), out);
+    if (strcmp(name, "client-dir") == 0)
+        buf_append_str(out, "MOAT_CLIENT_DIR");
+    else
+        environment_name(&ctl_program, backup_ctl_flag_name(name), out);
     buf_append_u8(out, '\0');
 }
 

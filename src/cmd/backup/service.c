@@ -1,0 +1,77 @@
+#include "cmd/backup/service.h"
+
+#include "backup/config/config.h"
+#include "core/base/mem.h"
+#include "core/text/shell_quote.h"
+#include "setup/profile/places.h"
+
+#include <pwd.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* These are in debian/system/moat-backup.service. */
+#define ACCOUNT          "moat-backup"
+#define WRITABLE_DIR     "/var/backups/moat"
+#define CREDENTIALS_FILE "/etc/moat/backup.env"
+
+struct backup_service backup_service_find(const char *config_path)
+{
+    AUTO(mem_free_at) char *path = places_absolute(config_path);
+    char strings[4096];
+    struct passwd entry;
+    struct passwd *found = NULL;
+    if (geteuid() != 0 || strcmp(path, BACKUP_CONFIG_SYSTEM) != 0 ||
+        getpwnam_r(ACCOUNT, &entry, strings, sizeof(strings), &found) != 0 || !found)
+        return (struct backup_service){0};
+    return (struct backup_service){.applies = true, .uid = found->pw_uid, .gid = found->pw_gid};
+}
+
+/* The file can name commands that root runs, so it must not belong to the service. */
+bool backup_service_share_file(const struct backup_service *s, int fd)
+{
+    return !s->applies || (fchown(fd, 0, s->gid) == 0 && fchmod(fd, 0640) == 0);
+}
+
+static enum rc stop_at_entry(void *arg, const struct backup_store_entry *entry)
+{
+    (void)arg;
+    (void)entry;
+    return RC_EXISTS;
+}
+
+void backup_service_give_directory(const struct backup_service *s, struct backup_store *store)
+{
+    const char *dir = backup_store_directory(store);
+    struct err ignored = {0};
+    struct stat st;
+    if (!s->applies || !dir || stat(dir, &st) != 0 || st.st_uid == s->uid)
+        return;
+    /* A shared directory such as /tmp is not the backup's own. */
+    bool unused = st.st_uid == 0 && !(st.st_mode & (S_IWGRP | S_IWOTH)) &&
+                  backup_store_list(store, NULL, NULL, stop_at_entry, NULL, &ignored) == RC_OK;
+    if (unused && chown(dir, s->uid, s->gid) == 0)
+        return;
+    AUTO(mem_free_at) char *word = shell_word(dir);
+    fprintf(stderr,
+            "warning: moat-backup.service may be unable to write to %s. If the directory holds "
+            "only this backup, run:\n  chown -R " ACCOUNT ": %s\n",
+            word, word);
+}
+
+void backup_service_print_steps(const struct backup_store *store)
+{
+    const char *dir = backup_store_directory(store);
+    if (!dir && access(CREDENTIALS_FILE, F_OK) != 0)
+        printf("\nThe service reads the bucket's credentials, such as AWS_ACCESS_KEY_ID=..., "
+               "from\n" CREDENTIALS_FILE ". Create that file with mode 0600.\n");
+    if (dir && strcmp(dir, WRITABLE_DIR) != 0 &&
+        !slice_has_prefix(slice_str(dir), SLICE_LIT(WRITABLE_DIR "/"))) {
+        AUTO(mem_free_at) char *word = shell_word(dir);
+        printf("\nThe services can write only below " WRITABLE_DIR ". With `systemctl edit`, add "
+               "these\nlines to moat-backup and moat-backup-drill:\n"
+               "  [Service]\n  ReadWritePaths=%s\n",
+               word);
+    }
+    printf("\nNothing is backed up until the writer runs:\n  systemctl enable --now moat-backup\n");
+}

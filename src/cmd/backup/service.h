@@ -1,0 +1,30 @@
+/* service - prepares what `moat backup init` creates for moat-backup.service, which runs under its
+ * own account.
+ *
+ * This applies only when root writes /etc/moat/backup.yaml and the account exists. */
+#ifndef MOAT_CMD_BACKUP_SERVICE_H
+#define MOAT_CMD_BACKUP_SERVICE_H
+
+#include "backup/store/store.h"
+
+#include <sys/types.h>
+
+struct backup_service {
+    bool applies; /* otherwise the functions do nothing */
+    uid_t uid;
+    gid_t gid;
+};
+
+struct backup_service backup_service_find(const char *config_path);
+
+/* Let the service read, but not change, an open file. Returns false and sets errno on failure. */
+MUST_USE bool backup_service_share_file(const struct backup_service *s, int fd);
+
+/* Give a directory target to the service if it is empty and belongs to root. A failure is only a
+ * warning, because some network file systems do not allow this. */
+void backup_service_give_directory(const struct backup_service *s, struct backup_store *store);
+
+/* Print how to start the service, and what it needs first. */
+void backup_service_print_steps(const struct backup_store *store);
+
+#endif
