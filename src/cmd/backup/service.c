@@ -1,6 +1,7 @@
 #include "cmd/backup/service.h"
 
 #include "backup/config/config.h"
+#include "backup/store/target.h"
 #include "core/base/mem.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
@@ -31,6 +32,19 @@ struct backup_service backup_service_find(const char *config_path)
 bool backup_service_share_file(const struct backup_service *s, int fd)
 {
     return !s->applies || (fchown(fd, 0, s->gid) == 0 && fchmod(fd, 0640) == 0);
+}
+
+void backup_service_make_parents(const struct backup_service *s, const char *url)
+{
+    AUTO(backup_target_fini) struct backup_target t = {0};
+    if (!s->applies || backup_target_parse(url, &t, NULL) != RC_OK || !t.directory)
+        return;
+    mode_t mask = umask(0);
+    for (char *slash = t.directory; (slash = strchr(slash + 1, '/')); *slash = '/') {
+        *slash = '\0';
+        mkdir(t.directory, 0755); /* opening the target reports a failure */
+    }
+    umask(mask);
 }
 
 static enum rc stop_at_entry(void *arg, const struct backup_store_entry *entry)

@@ -20,6 +20,9 @@ struct backup_service backup_service_find(const char *config_path);
 /* Let the service read, but not change, an open file. Returns false and sets errno on failure. */
 MUST_USE bool backup_service_share_file(const struct backup_service *s, int fd);
 
+/* Create the missing parents of a directory target, so that the service can enter them. */
+void backup_service_make_parents(const struct backup_service *s, const char *url);
+
 /* Give a directory target to the service if it is empty and belongs to root. A failure is only a
  * warning, because some network file systems do not allow this. */
 void backup_service_give_directory(const struct backup_service *s, struct backup_store *store);
