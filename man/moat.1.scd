@@ -60,6 +60,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *audit*
 	Show, verify and compare a server's audit log of changes: *moat-audit*(1).
 
+*backup*
+	Back up a cluster continuously to S3 or a directory, and restore any revision: *moat-backup*(1).
+
 *proxy*
 	Run a proxy for the v2 API: *moat-proxy*(1).
 

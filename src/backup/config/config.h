@@ -53,7 +53,7 @@ struct backup_config {
         const char *ssh_id;
         const char *ssh_hostkey;
         const char *ssh_command;
-        const char *client_dir; /* overridden by $MOAT_CLIENT_DIR; there is no flag */
+        const char *client_dir;     /* overridden by $MOAT_CLIENT_DIR; there is no flag */
         int64_t command_timeout_ms; /* 0 if not set */
     } cluster;
 

@@ -433,7 +433,7 @@ static void print_text(const struct init *in)
         backup_service_print_steps(in->s.store);
     else
         printf("\nNothing is backed up until the writer runs:\n  moat backup run%s%s\n",
-           is_found ? "" : " --config ", is_found ? "" : config);
+               is_found ? "" : " --config ", is_found ? "" : config);
 }
 
 static void warn_if_key_is_in_backup(const struct init *in)

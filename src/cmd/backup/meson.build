@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'init.c',
   'log.c',
   'progress.c',
+  'service.c',
   'settings.c',
   'undo.c',
   'undo_report.c',

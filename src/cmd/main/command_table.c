@@ -1,6 +1,8 @@
 /* command_table - moat's own commands, with their options. */
 #include "cmd/access/access.h"
 #include "cmd/audit/audit.h"
+#include "cmd/backup/flags.h"
+#include "cmd/backup/init.h"
 #include "cmd/common/cmd.h"
 #include "cmd/doctor/doctor.h"
 #include "cmd/pki/help.h"
@@ -308,6 +310,10 @@ static const struct cmd commands[] = {
      COMMAND_FLAGS(audit_show_flags), .run = moat_audit_show},
     {"audit verify", "[FILE...]", "verify the hash chain of an audit log",
      .run = moat_audit_verify},
+    {"backup", NULL, "back up a cluster continuously, and restore any revision",
+     .is.text = backup_about, COMMAND_FLAGS(backup_flags)},
+    {"backup init", "<url>", "create a backup in an S3 bucket or a directory, and its keys",
+     .is.text = backup_init_about, COMMAND_FLAGS(backup_init_flags), .run = moat_backup_init},
     {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
     {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,
