@@ -168,10 +168,15 @@ static bool parse_string(enum type type, struct slice text, void *field)
             if (slice_is(text, causes[i].word))
                 *(enum backup_cause *)field = (enum backup_cause)i;
         return true;
-    default:
+    case MESSAGE:
         text_show(text, field, ERR_TEXT_MAX);
         return true;
+    case COUNT:
+    case UNSIGNED:
+    case FLAG:
+        break;
     }
+    return false;
 }
 
 static bool parse_value(struct json_lex *l, enum type type, void *field, struct buf *scratch)
