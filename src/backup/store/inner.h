@@ -20,7 +20,8 @@ struct store_listing {
 };
 
 /* The names are already validated. `put` returns RC_EXISTS without setting err, whatever the
- * existing object contains. `list` passes on the RC_END of the callback. */
+ * existing object contains. `list` passes on the RC_END of the callback. RC_CANCELED needs no
+ * message. */
 struct store_ops {
     enum rc (*put)(struct backup_store *s, const char *name, struct slice bytes, struct err *err);
     enum rc (*get)(struct backup_store *s, const struct store_read *r, struct buf *out,
@@ -34,12 +35,15 @@ struct backup_store {
     char *url;
     char *directory; /* NULL for a bucket */
     struct s3 *s3;   /* NULL for a directory */
-    uint32_t retry_ms;
+    char *prefix;    /* of the keys in a bucket; NULL for a directory */
     atomic_bool canceled;
     int cancel_fd; /* an eventfd that becomes readable when `canceled` is set */
 };
 
 extern const struct store_ops store_directory_ops;
+extern const struct store_ops store_bucket_ops;
+
+bool store_is_valid_name(const char *name);
 
 /* Read an object, with the same checks as backup_store_get. */
 MUST_USE enum rc store_read(struct backup_store *s, const struct store_read *r, struct buf *out,

@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'bucket.c',
   'directory.c',
   'prefetch.c',
   'store.c',

@@ -1,5 +1,6 @@
 #include "backup/store/store.h"
 
+#include "backup/s3/s3.h"
 #include "backup/store/inner.h"
 #include "backup/store/target.h"
 #include "core/base/mem.h"
@@ -13,15 +14,13 @@
 
 #define RETRY_MS_DEFAULT 5000u
 
-static enum rc store_new(const char *url, uint32_t retry_ms, struct backup_store **out,
-                         struct err *err)
+static enum rc store_new(const char *url, struct backup_store **out, struct err *err)
 {
     int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (fd < 0)
         return err_set(err, RC_NO_FDS, "cannot open %s: %s", url, strerrordesc_np(errno));
     *out = mem_alloc(sizeof(**out));
     **out = (struct backup_store){.url = mem_strdup(url), .cancel_fd = fd};
-    backup_store_set_retry(*out, retry_ms);
     return RC_OK;
 }
 
@@ -56,6 +55,23 @@ static enum rc open_directory(struct backup_store *s, const struct backup_target
     return RC_OK;
 }
 
+static enum rc open_bucket(struct backup_store *s, const struct backup_target *target,
+                           const struct backup_store_options *opt, struct err *err)
+{
+    const struct s3_options s3 = {.bucket = target->bucket,
+                                  .endpoint = opt->s3_endpoint,
+                                  .region = opt->s3_region,
+                                  .cacert = opt->s3_cacert,
+                                  .profile = opt->s3_profile,
+                                  .credential_command = opt->s3_credential_command,
+                                  .path_style = opt->s3_path_style};
+    s->ops = &store_bucket_ops;
+    s->prefix = mem_strdup(target->prefix);
+    enum rc rc = s3_new(&s3, s->cancel_fd, &s->s3, err);
+    backup_store_set_retry(s, opt->retry_ms);
+    return rc;
+}
+
 enum rc backup_store_open(const struct backup_store_options *opt, struct backup_store **out,
                           struct err *err)
 {
@@ -63,10 +79,10 @@ enum rc backup_store_open(const struct backup_store_options *opt, struct backup_
     struct backup_store *s = NULL;
     enum rc rc = backup_target_parse(opt->url, &target, err);
     if (rc == RC_OK)
-        rc = store_new(target.url, opt->retry_ms, &s, err);
+        rc = store_new(target.url, &s, err);
     if (s)
         rc = target.directory ? open_directory(s, &target, opt, err)
-                              : err_set(err, RC_INVALID, "%s is not a directory", target.url);
+                              : open_bucket(s, &target, opt, err);
     if (rc == RC_OK)
         *out = s;
     else
@@ -77,11 +93,13 @@ enum rc backup_store_open(const struct backup_store_options *opt, struct backup_
 enum rc backup_store_clone(const struct backup_store *s, struct backup_store **out, struct err *err)
 {
     struct backup_store *copy = NULL;
-    enum rc rc = store_new(s->url, s->retry_ms, &copy, err);
+    enum rc rc = store_new(s->url, &copy, err);
     if (!copy)
         return rc;
     copy->ops = s->ops;
     copy->directory = s->directory ? mem_strdup(s->directory) : NULL;
+    copy->prefix = s->prefix ? mem_strdup(s->prefix) : NULL;
+    copy->s3 = s->s3 ? s3_clone(s->s3, copy->cancel_fd) : NULL;
     *out = copy;
     return RC_OK;
 }
@@ -90,7 +108,9 @@ void backup_store_close(struct backup_store *s)
 {
     if (!s)
         return;
+    s3_free(s->s3);
     close(s->cancel_fd);
+    free(s->prefix);
     free(s->directory);
     free(s->url);
     free(s);
@@ -106,9 +126,24 @@ const char *backup_store_directory(const struct backup_store *s)
     return s->directory;
 }
 
+char *backup_store_endpoint(const struct backup_store *s)
+{
+    if (!s->s3 || !s3_settings_of(s->s3)->endpoint_given)
+        return NULL;
+    const struct s3_endpoint *endpoint = &s3_settings_of(s->s3)->endpoint;
+    AUTO(mem_free_at) char *origin = s3_endpoint_origin(endpoint);
+    return mem_printf("%s%s", origin, endpoint->path);
+}
+
+const char *backup_store_warning(const struct backup_store *s)
+{
+    return s->s3 ? s3_warning(s->s3) : NULL;
+}
+
 void backup_store_set_retry(struct backup_store *s, uint32_t retry_ms)
 {
-    s->retry_ms = retry_ms ? retry_ms : RETRY_MS_DEFAULT;
+    if (s->s3)
+        s3_set_retry(s->s3, retry_ms ? retry_ms : RETRY_MS_DEFAULT);
 }
 
 void backup_store_cancel(struct backup_store *s)
@@ -119,20 +154,27 @@ void backup_store_cancel(struct backup_store *s)
     errno = saved;
 }
 
-static enum rc canceled(const struct backup_store *s, struct err *err)
+static enum rc explain_cancel(const struct backup_store *s, enum rc rc, struct err *err)
 {
+    if (rc != RC_CANCELED || !s->canceled)
+        return rc;
     return err_set(err, RC_CANCELED, "access to %s was canceled", s->url);
 }
 
 /* Names can come from a listing or a manifest, and must not lead out of the target. */
+bool store_is_valid_name(const char *name)
+{
+    size_t n = strlen(name);
+    return n > 0 && n < BACKUP_STORE_NAME_MAX && name[0] != '.' && name[0] != '/' &&
+           name[n - 1] != '/' && !strstr(name, "/.") && !strstr(name, "//");
+}
+
 static enum rc check_call(const struct backup_store *s, const char *name, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
-    size_t n = strlen(name);
     if (s->canceled)
-        return canceled(s, err);
-    if (n == 0 || n >= BACKUP_STORE_NAME_MAX || name[0] == '.' || name[0] == '/' ||
-        name[n - 1] == '/' || strstr(name, "/.") || strstr(name, "//"))
+        return RC_CANCELED;
+    if (!store_is_valid_name(name))
         return err_set(err, RC_INVALID, "%s is not a valid name for an object in %s",
                        text_quote(slice_str(name), quoted), s->url);
     return RC_OK;
@@ -159,14 +201,14 @@ enum rc backup_store_put(struct backup_store *s, const char *name, struct slice 
     enum rc rc = check_call(s, name, err);
     if (rc == RC_OK)
         rc = s->ops->put(s, name, bytes, err);
-    return rc == RC_EXISTS ? compare_existing(s, name, bytes, err) : rc;
+    return rc == RC_EXISTS ? compare_existing(s, name, bytes, err) : explain_cancel(s, rc, err);
 }
 
 enum rc store_read(struct backup_store *s, const struct store_read *r, struct buf *out,
                    struct err *err)
 {
     enum rc rc = check_call(s, r->name, err);
-    return rc == RC_OK ? s->ops->get(s, r, out, err) : rc;
+    return explain_cancel(s, rc == RC_OK ? s->ops->get(s, r, out, err) : rc, err);
 }
 
 enum rc backup_store_get(struct backup_store *s, const char *name, size_t size_max, struct buf *out,
@@ -186,13 +228,11 @@ enum rc backup_store_list(struct backup_store *s, const char *prefix, const char
 {
     const struct store_listing l = {prefix ? prefix : "", start_after ? start_after : "", fn, arg};
     enum rc rc = s->canceled ? RC_CANCELED : s->ops->list(s, &l, err);
-    if (rc == RC_CANCELED && s->canceled)
-        return canceled(s, err);
-    return rc == RC_END ? RC_OK : rc;
+    return rc == RC_END ? RC_OK : explain_cancel(s, rc, err);
 }
 
 enum rc backup_store_delete(struct backup_store *s, const char *name, struct err *err)
 {
     enum rc rc = check_call(s, name, err);
-    return rc == RC_OK ? s->ops->remove(s, name, err) : rc;
+    return explain_cancel(s, rc == RC_OK ? s->ops->remove(s, name, err) : rc, err);
 }

@@ -59,6 +59,12 @@ void backup_store_close(struct backup_store *s); /* accepts NULL */
 const char *backup_store_url(const struct backup_store *s);
 /* Return the absolute path of a directory target, or NULL for a bucket. */
 const char *backup_store_directory(const struct backup_store *s);
+/* Return the URL of the S3 server, whether a flag, a variable or a profile gave it. Returns NULL
+ * for a directory and for AWS's default endpoint. The caller frees the result. */
+char *backup_store_endpoint(const struct backup_store *s);
+/* Return a sentence about a fault that this handle has worked around so far (a wrong clock or
+ * region), or NULL. It is valid until the next call. */
+const char *backup_store_warning(const struct backup_store *s);
 /* Change retry_ms (see struct backup_store_options) for this handle and its future clones. */
 void backup_store_set_retry(struct backup_store *s, uint32_t retry_ms);
 
@@ -91,7 +97,8 @@ struct backup_store_entry {
 typedef enum rc backup_store_list_fn(void *arg, const struct backup_store_entry *entry);
 
 /* Call fn for each object whose name begins with prefix and sorts after start_after, in bytewise
- * order. Both may be NULL or "". Names that do not fit BACKUP_STORE_NAME_MAX are skipped. */
+ * order. Both may be NULL or "". Objects with invalid or longer names than BACKUP_STORE_NAME_MAX
+ * allows are skipped. */
 MUST_USE enum rc backup_store_list(struct backup_store *s, const char *prefix,
                                    const char *start_after, backup_store_list_fn *fn, void *arg,
                                    struct err *err);

@@ -1,0 +1,12 @@
+lib = static_library(folder.underscorify(), files(
+  'credentials.c',
+  'endpoint.c',
+  'failure.c',
+  'profile.c',
+  'request.c',
+  's3.c',
+  'settings.c',
+  'sigv4.c',
+  'transfer.c',
+  'xml.c',
+), kwargs: folder_options)
