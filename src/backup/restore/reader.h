@@ -33,4 +33,8 @@ MUST_USE enum rc backup_reader_find(struct backup_reader *r, struct backup_reque
 void backup_reader_report(const struct backup_reader *r, const char *what, const char *unit,
                           uint64_t done, uint64_t total);
 
+/* Describe a failure to unseal or parse an object. Returns RC_FOREIGN if rc is RC_FOREIGN, and
+ * otherwise RC_CORRUPT. */
+enum rc backup_reader_explain(const char *name, enum rc rc, const struct err *why, struct err *err);
+
 #endif

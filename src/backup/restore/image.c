@@ -1,0 +1,288 @@
+/* Assembles an image. An attempt that meets a damaged object rejects it in the catalog, and the
+ * next attempt follows a plan without it. */
+#include "backup/restore/image.h"
+
+#include "backup/restore/history.h"
+#include "backup/restore/inner.h"
+#include "core/base/mem.h"
+#include "db/state/meta.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct attempt {
+    struct backup_image *image;
+    const struct backup_plan *plan;
+    struct backup_history history;
+    struct backup_entry *suspect; /* the object to reject if the result is RC_CORRUPT */
+    bool bad_lease;
+};
+
+/* ---- Users, roles and leases ---- */
+
+static bool add_lease_row(void *arg, struct slice key, struct slice value)
+{
+    struct attempt *a = arg;
+    a->bad_lease = !backup_lease_set_add_row(&a->image->leases, key, value);
+    return !a->bad_lease;
+}
+
+static enum rc open_rest(struct attempt *a, struct err *err)
+{
+    struct backup_image *image = a->image;
+    char name[BACKUP_NAME_MAX];
+    image->rest = a->plan->meta ? &image->meta : &image->base;
+    a->suspect = a->plan->meta ? a->plan->meta : a->plan->base;
+    image->facts.meta = backup_catalog_name(image->reader->catalog, a->suspect);
+    enum rc rc = a->plan->meta
+                     ? backup_source_open_meta(&image->meta, image->reader, a->plan->meta, err)
+                     : RC_OK;
+    if (rc == RC_OK)
+        backup_source_rows(image->rest, SLICE_LIT("lease"), add_lease_row, a);
+    if (a->bad_lease)
+        return err_set(err, RC_CORRUPT, "%s is damaged: it holds a lease that is not valid",
+                       backup_name_text(&image->facts.meta, name));
+    return rc;
+}
+
+static bool count_row(void *count, struct slice key, struct slice value)
+{
+    (void)key;
+    (void)value;
+    ++*(uint64_t *)count;
+    return true;
+}
+
+static bool note_auth(void *enabled, struct slice key, struct slice value)
+{
+    if (slice_is(key, META_AUTH_ENABLED))
+        *(bool *)enabled = slice_eq(value, SLICE_LIT("\1"));
+    return true;
+}
+
+static void require_lease(void *leases, int64_t id)
+{
+    backup_lease_set_require(leases, id, BACKUP_LEASE_TTL_UNKNOWN_S);
+}
+
+static void complete_rest(struct backup_image *image)
+{
+    struct backup_image_facts *f = &image->facts;
+    backup_key_rows_leases(&image->keys, require_lease, &image->leases);
+    f->leases = image->leases.n;
+    f->leases_unknown = image->leases.unknown;
+    backup_source_rows(image->rest, SLICE_LIT("authUsers"), count_row, &f->users);
+    backup_source_rows(image->rest, SLICE_LIT("authRoles"), count_row, &f->roles);
+    backup_source_rows(image->rest, SLICE_LIT("alarm"), count_row, &f->alarms);
+    backup_source_rows(image->rest, SLICE_LIT("auth"), note_auth, &f->auth_enabled);
+}
+
+/* ---- Keys ---- */
+
+static enum rc open_base(struct attempt *a, struct err *err)
+{
+    struct backup_image *image = a->image;
+    char name[BACKUP_NAME_MAX];
+    a->suspect = a->plan->base;
+    enum rc rc = backup_source_open_base(&image->base, image->reader, &a->plan->manifest, err);
+    if (rc == RC_OK && image->base.compacted > image->facts.revision)
+        return err_set(err, RC_CORRUPT,
+                       "%s does not match its snapshot, which is compacted up to revision %" PRId64,
+                       backup_name_text(&image->facts.base, name), image->base.compacted);
+    return rc;
+}
+
+static enum rc on_revision(void *arg, struct backup_revision *revision, struct err *err)
+{
+    struct backup_image *image = ((struct attempt *)arg)->image;
+    image->facts.arrival_ms = revision->arrival_ms;
+    image->facts.events += revision->events_n;
+    return backup_key_rows_add(&image->keys, revision, err);
+}
+
+static void on_lease(void *arg, int64_t id, int64_t ttl_s)
+{
+    struct attempt *a = arg;
+    bool newer = a->history.at.revision >= a->image->facts.meta.last;
+    backup_lease_set_note_ttl(&a->image->leases, id, ttl_s, newer);
+}
+
+static enum rc read_keys(struct attempt *a, struct err *err)
+{
+    struct backup_image *image = a->image;
+    char name[BACKUP_NAME_MAX];
+    int64_t differs = 0;
+    a->suspect = a->plan->base;
+    a->history = (struct backup_history){.timeline = a->plan->target.timeline,
+                                         .at = a->plan->manifest.header.at,
+                                         .chained = true,
+                                         .last = image->facts.revision,
+                                         .revision = on_revision,
+                                         .lease = on_lease,
+                                         .arg = a};
+    enum rc rc = backup_scratch_open(&image->keys.log, image->reader->scratch_dir, err);
+    if (rc == RC_OK)
+        rc = backup_history_read(image->reader, &a->history, err);
+    if (rc == RC_OK)
+        rc = backup_key_rows_finish(&image->keys, &differs, err);
+    if (differs != 0)
+        return err_set(err, RC_CORRUPT,
+                       "%s belongs to another history: it differs from the log at revision %" PRId64,
+                       backup_name_text(&image->facts.base, name), differs);
+    return rc;
+}
+
+static void choose_compaction(struct backup_image *image)
+{
+    struct backup_image_facts *f = &image->facts;
+    f->compact_revision = image->keys.compact ? f->revision : image->base.compacted;
+    /* etcd 3.4 takes its revision from the last row and the last finished compaction. */
+    bool finished = image->keys.compact || image->keys.last_row < f->revision;
+    image->swept = finished ? f->compact_revision : image->base.swept;
+}
+
+/* ---- Attempts ---- */
+
+/* Returns RC_AGAIN after an object has been rejected. */
+static enum rc follow_plan(struct backup_image *image, const struct backup_plan *plan,
+                           struct err *err)
+{
+    struct attempt a = {.image = image, .plan = plan};
+    struct err why = {0};
+    image->facts.base = plan->manifest.header.name;
+    image->facts.cluster_id = plan->manifest.header.cluster_id;
+    enum rc rc = open_base(&a, &why);
+    if (rc == RC_OK)
+        rc = open_rest(&a, &why);
+    if (rc == RC_OK)
+        rc = read_keys(&a, &why);
+    if (rc == RC_CORRUPT && a.suspect->state != BACKUP_REJECTED)
+        backup_catalog_reject(image->reader->catalog, a.suspect, why.text);
+    if (rc == RC_CORRUPT || rc == RC_NOT_FOUND)
+        return RC_AGAIN;
+    if (rc != RC_OK)
+        return err_set(err, rc, "%s", why.text);
+    complete_rest(image);
+    choose_compaction(image);
+    return backup_image_measure(image, err);
+}
+
+/* Return the oldest rejected meta object that is newer than the plan's source of users and roles,
+ * and not after the target; or NULL. */
+static const struct backup_entry *lost_meta(const struct backup_plan *plan)
+{
+    const struct backup_entries *metas = &plan->target.timeline->objects[BACKUP_META];
+    const struct backup_entry *used = plan->meta ? plan->meta : plan->base;
+    for (size_t i = 0; i < metas->n; i++) {
+        const struct backup_entry *e = &metas->v[i];
+        bool newer = e->last > used->last || (e->last == used->last && e->time_ms > used->time_ms);
+        bool wanted = e->last <= plan->target.revision &&
+                      (plan->target.time_ms == 0 || e->time_ms <= plan->target.time_ms);
+        if (e->state == BACKUP_REJECTED && newer && wanted)
+            return e;
+    }
+    return NULL;
+}
+
+/* Sets *lost, and returns RC_NOT_FOUND without a message, if only a meta object is lacking. */
+static enum rc attempt(struct backup_image *image, const struct backup_image_options *opt,
+                       const struct backup_entry **lost, int64_t *last, struct err *err)
+{
+    struct backup_plan plan = {0};
+    enum rc rc = backup_plan_make(image->reader->catalog, &opt->target, &plan, err);
+    *last = plan.last;
+    *lost = rc == RC_OK && !opt->older_meta ? lost_meta(&plan) : NULL;
+    if (rc == RC_OK)
+        rc = *lost ? RC_NOT_FOUND : follow_plan(image, &plan, err);
+    backup_plan_fini(&plan);
+    return rc;
+}
+
+static enum rc load(struct backup_reader *r, const struct backup_image_options *opt,
+                    struct backup_image **out, const struct backup_entry **lost, int64_t *last,
+                    struct err *err)
+{
+    enum rc rc = RC_AGAIN;
+    while (rc == RC_AGAIN) {
+        struct backup_image *image = mem_zalloc(sizeof(*image));
+        image->reader = r;
+        image->facts.revision = opt->target.revision;
+        image->keys = (struct backup_key_rows){
+            .base = &image->base, .revision = opt->target.revision, .compact = opt->compact};
+        backup_lease_set_init(&image->leases);
+        rc = attempt(image, opt, lost, last, err);
+        if (rc == RC_OK)
+            *out = image;
+        else
+            backup_image_free(image);
+    }
+    return rc;
+}
+
+/* Return the last revision up to this one that a load accepts, by trying; or 0. */
+static int64_t last_loadable(struct backup_reader *r, struct backup_timeline *timeline,
+                             int64_t revision)
+{
+    while (revision > 0) {
+        const struct backup_image_options opt = {.target = {timeline, revision}};
+        const struct backup_entry *lost = NULL;
+        struct backup_image *image = NULL;
+        int64_t last = 0;
+        enum rc rc = load(r, &opt, &image, &lost, &last, &(struct err){0});
+        backup_image_free(image);
+        if (rc != RC_NOT_FOUND)
+            return rc == RC_OK ? revision : 0;
+        last = lost ? lost->last - 1 : last;
+        revision = last < revision ? last : 0;
+    }
+    return 0;
+}
+
+enum rc backup_image_load(struct backup_reader *r, const struct backup_image_options *opt,
+                          struct backup_image **out, struct backup_image_loss *loss,
+                          struct err *err)
+{
+    const struct backup_entry *lost = NULL;
+    int64_t last = 0;
+    char name[BACKUP_NAME_MAX];
+    enum rc rc = load(r, opt, out, &lost, &last, err);
+    if (rc != RC_NOT_FOUND)
+        return rc;
+    if (lost) {
+        last = last_loadable(r, opt->target.timeline, lost->last - 1);
+        AUTO(mem_free_at)
+        char *rest = last ? mem_printf("the last revision that can be restored is %" PRId64, last)
+                          : mem_strdup("no earlier revision of this timeline can be restored");
+        err_set(err, rc,
+                "cannot restore revision %" PRId64
+                ": its users, roles and leases are in %s, which is damaged; %s",
+                opt->target.revision, backup_catalog_name_text(r->catalog, lost, name), rest);
+    }
+    if (loss)
+        *loss = (struct backup_image_loss){.last = last, .meta_only = lost != NULL};
+    return rc;
+}
+
+void backup_image_free(struct backup_image *image)
+{
+    if (!image)
+        return;
+    backup_scratch_close(&image->snapshot);
+    backup_lease_set_fini(&image->leases);
+    backup_key_rows_fini(&image->keys);
+    backup_source_close(&image->meta);
+    backup_source_close(&image->base);
+    free(image);
+}
+
+const struct backup_image_facts *backup_image_facts(const struct backup_image *image)
+{
+    return &image->facts;
+}
+
+void backup_image_keys(const struct backup_image *image,
+                       bool (*fn)(void *arg, struct slice revision, struct slice key_value),
+                       void *arg)
+{
+    backup_key_rows_each(&image->keys, fn, arg);
+}
