@@ -149,6 +149,7 @@ static enum rc follow_plan(struct backup_image *image, const struct backup_plan 
 {
     struct attempt a = {.image = image, .plan = plan};
     struct err why = {0};
+    uint64_t problems = image->reader->catalog->problems_n;
     image->facts.base = plan->manifest.header.name;
     image->facts.cluster_id = plan->manifest.header.cluster_id;
     enum rc rc = open_base(&a, &why);
@@ -158,7 +159,7 @@ static enum rc follow_plan(struct backup_image *image, const struct backup_plan 
         rc = read_keys(&a, &why);
     if (rc == RC_CORRUPT && a.suspect->state != BACKUP_REJECTED)
         backup_catalog_reject(image->reader->catalog, a.suspect, why.text);
-    if (rc == RC_CORRUPT || rc == RC_NOT_FOUND)
+    if ((rc == RC_CORRUPT || rc == RC_NOT_FOUND) && image->reader->catalog->problems_n > problems)
         return RC_AGAIN;
     if (rc != RC_OK)
         return err_set(err, rc, "%s", why.text);

@@ -1,0 +1,53 @@
+#include "cmd/backup/reading.h"
+
+#include <inttypes.h>
+
+static void on_progress(void *arg, const char *what, const char *unit, uint64_t done,
+                        uint64_t total)
+{
+    struct backup_progress *p = arg;
+    if (p->what != what) {
+        backup_progress_end(p);
+        backup_progress_begin(p, what, unit, total);
+    }
+    p->total = total;
+    backup_progress_set(p, done);
+}
+
+enum rc backup_reading_open(struct backup_reading *r, struct backup_session *s,
+                            const char *scratch_dir, struct err *err)
+{
+    *r = (struct backup_reading){.reader = {.store = s->store,
+                                            .keys = &s->config.keys,
+                                            .scratch_dir = scratch_dir,
+                                            .progress = on_progress,
+                                            .arg = &r->progress}};
+    return backup_reader_open(&r->reader, err);
+}
+
+PRINTF(1, 2) static void warn(const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    cli_print_escaped("Warning: ", fmt, args);
+    va_end(args);
+}
+
+void backup_reading_warn(struct backup_reading *r)
+{
+    const struct backup_catalog *c = r->reader.catalog;
+    backup_progress_end(&r->progress);
+    if (!c)
+        return;
+    for (; r->warned < c->problems_n && r->warned < BACKUP_CATALOG_PROBLEMS_MAX; r->warned++)
+        warn("%s", c->problems[r->warned]);
+    if (r->warned < c->problems_n)
+        warn("%" PRIu64 " more objects are missing or damaged", c->problems_n - r->warned);
+    r->warned = c->problems_n;
+}
+
+void backup_reading_close(struct backup_reading *r)
+{
+    backup_progress_end(&r->progress);
+    backup_reader_close(&r->reader);
+}

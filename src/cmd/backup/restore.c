@@ -1,0 +1,330 @@
+#include "cmd/backup/restore.h"
+
+#include "cmd/backup/reading.h"
+#include "cmd/backup/restore_file.h"
+#include "cmd/backup/restore_report.h"
+#include "cmd/backup/undo.h"
+#include "core/base/mem.h"
+#include "core/cli/time_arg.h"
+#include "core/os/clock.h"
+#include "core/os/disk.h"
+#include "core/text/shell_quote.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define BUMP_STEP INT64_C(1000000000) /* the amount that etcd's documentation suggests */
+
+const char backup_restore_about[] =
+    "Restore the newest revision, or the one that --revision or --time selects.\n"
+    "\n"
+    "--out writes a snapshot file, which etcd also accepts. --data-dir writes moat's data\n"
+    "directory for one member, or DIR/NAME for every member of --initial-cluster if --name is\n"
+    "not given. --to-cluster puts deleted and overwritten keys back into the running cluster.\n"
+    "\n"
+    "A restore is exact, or it fails and names the last revision that can be restored.\n"
+    "\n"
+    "Examples:\n"
+    "  moat backup restore --key restore.key --time '2026-12-26 14:02' --out at.db\n"
+    "  moat backup restore --key restore.key --data-dir restored \\\n"
+    "      --initial-cluster a=https://a:2380,b=https://b:2380,c=https://c:2380\n"
+    "  moat backup restore --key restore.key --revision 90411 --prefix /service/ --to-cluster";
+
+const struct flag backup_restore_flags[] = {
+    {"revision", FLAG_INT, NULL, "restore this revision (default: the newest)"},
+    {"time", FLAG_STRING, NULL,
+     "restore the last revision at this time (UTC unless it has a zone), or this long ago"},
+    {"timeline", FLAG_STRING, NULL, "restore from this timeline (default: the newest)"},
+    {"out", FLAG_STRING, NULL, "write a snapshot to this new file; - is standard output"},
+    {"compact", FLAG_BOOL, NULL, "leave out the history before the restored revision"},
+    {"data-dir", FLAG_STRING, NULL, "create this data directory, or one below it for each member"},
+    {"wal-dir", FLAG_STRING, NULL, "the member's WAL directory, if it is not in --data-dir"},
+    {"name", FLAG_STRING, NULL, "restore only this member of --initial-cluster"},
+    {"initial-cluster", FLAG_STRING, NULL, "the new cluster's members, as NAME=URL,NAME=URL"},
+    {"initial-cluster-token", FLAG_STRING, NULL, "the new cluster's token (default etcd-cluster)"},
+    {"initial-advertise-peer-urls", FLAG_STRING, NULL,
+     "the member's peer URLs (default: as in --initial-cluster)"},
+    {"bump-revision", FLAG_UINT, NULL,
+     "add this to the revision of a data directory; 0 keeps the revision and the history "
+     "(default 1000000000)"},
+    {"mark-compacted", FLAG_BOOL, NULL, "mark the bumped revision compacted (implied by a bump)"},
+    {"skip-hash-check", FLAG_BOOL, NULL, "accepted as in etcdutl; the backup is always verified"},
+    {"to-cluster", FLAG_BOOL, NULL, "put the keys of --prefix back into the running cluster"},
+    {"prefix", FLAG_STRING, NULL, "with --to-cluster: the keys to put back"},
+    {"yes", FLAG_BOOL, NULL, "with --to-cluster: do not ask before changing keys"},
+    {"dry-run", FLAG_BOOL, NULL, "with --to-cluster: only show the changes"},
+    {"older-metadata", FLAG_BOOL, NULL,
+     "use older users, roles and leases if the revision's copy of them is damaged"},
+    {"scratch-dir", FLAG_STRING, NULL, "directory for temporary files (default: beside the output)"},
+    BACKUP_FLAG_WRITE_OUT,
+};
+
+struct restore {
+    const struct cli *cli;
+    struct backup_request request;
+    const char *out; /* NULL unless --out is given */
+    bool to_cluster;
+    struct restore_dirs dirs; /* empty unless --data-dir is given */
+    char *scratch_dir;
+    struct backup_session session;
+    struct backup_reading reading;
+    struct backup_image_options options;
+    struct backup_image *image;
+    uint64_t bump;
+};
+
+/* ---- The command line ---- */
+
+/* Flags that only one kind of output uses. */
+static const struct {
+    const char *flag;
+    const char *needs;
+} dependent_flags[] = {
+    {"wal-dir", "data-dir"},
+    {"name", "data-dir"},
+    {"initial-cluster", "data-dir"},
+    {"initial-cluster-token", "data-dir"},
+    {"initial-advertise-peer-urls", "data-dir"},
+    {"bump-revision", "data-dir"},
+    {"mark-compacted", "data-dir"},
+    {"prefix", "to-cluster"},
+    {"yes", "to-cluster"},
+    {"dry-run", "to-cluster"},
+    {"to-cluster", "prefix"},
+};
+
+static const char *const nonempty_flags[] = {"out", "data-dir", "time", "timeline", "scratch-dir"};
+
+static int check_flags(const struct cli *cli)
+{
+    const struct flag_values *f = &cli->flags;
+    int outputs = flag_changed(f, "out") + flag_changed(f, "data-dir") + flag_bool(f, "to-cluster");
+    if (outputs != 1)
+        return cli_usage_error(cli, "give %s of --out FILE, --data-dir DIR and --to-cluster",
+                               outputs ? "only one" : "one");
+    for (size_t i = 0; i < ARRAY_LEN(dependent_flags); i++)
+        if (flag_changed(f, dependent_flags[i].flag) && !flag_changed(f, dependent_flags[i].needs))
+            return cli_usage_error(cli, "--%s can only be used with --%s", dependent_flags[i].flag,
+                                   dependent_flags[i].needs);
+    for (size_t i = 0; i < ARRAY_LEN(nonempty_flags); i++)
+        if (flag_changed(f, nonempty_flags[i]) && !*flag_string(f, nonempty_flags[i]))
+            return cli_usage_error(cli, "--%s is empty", nonempty_flags[i]);
+    if (flag_changed(f, "revision") && flag_changed(f, "time"))
+        return cli_usage_error(cli, "give either --revision or --time, not both");
+    if (flag_changed(f, "revision") && flag_int(f, "revision") < 1)
+        return cli_usage_error(cli, "--revision must be at least 1");
+    if (flag_changed(f, "bump-revision") && flag_changed(f, "mark-compacted") &&
+        (flag_uint(f, "bump-revision") > 0) != flag_bool(f, "mark-compacted"))
+        return cli_usage_error(cli, "--mark-compacted must be set if and only if --bump-revision "
+                                    "is greater than 0");
+    if (flag_uint(f, "bump-revision") > INT64_MAX / 4)
+        return cli_usage_error(cli, "--bump-revision is too large");
+    return 0;
+}
+
+static int read_request(struct restore *r)
+{
+    const struct flag_values *f = &r->cli->flags;
+    const char *time = flag_given(f, "time");
+    struct clock clock;
+    struct err err = {0};
+    r->request = (struct backup_request){.timeline = flag_given(f, "timeline"),
+                                         .revision = flag_int(f, "revision")};
+    if (!time)
+        return 0;
+    os_clock_init(&clock);
+    int64_t now_ms = (int64_t)(clock.wall_ns(&clock) / 1000000);
+    if (time_arg_parse(time, now_ms, &r->request.time_ms, &err) != RC_OK)
+        return cli_usage_error(r->cli, "--time: %s", err.text);
+    if (r->request.time_ms < 1) /* 0 would select the newest revision */
+        r->request.time_ms = 1;
+    return 0;
+}
+
+/* The output's disk is the one that is most likely to have room for the data. */
+static int check_output(struct restore *r)
+{
+    const struct flag_values *f = &r->cli->flags;
+    const char *scratch_dir = flag_given(f, "scratch-dir");
+    struct err err = {0};
+    enum rc rc = RC_OK;
+    r->out = flag_given(f, "out");
+    r->to_cluster = flag_bool(f, "to-cluster");
+    if (!r->to_cluster)
+        rc = r->out ? restore_file_check(r->out, &err) : restore_dirs_plan(&r->dirs, f, &err);
+    if (rc != RC_OK)
+        return cli_fail(rc == RC_INVALID || rc == RC_MALFORMED ? BACKUP_EXIT_UNKNOWN
+                                                               : BACKUP_EXIT_FAILED,
+                        "%s", err.text);
+    if (scratch_dir || r->dirs.n > 0)
+        r->scratch_dir = mem_strdup(scratch_dir ? scratch_dir : r->dirs.members[0].existing);
+    else if (r->out && !restore_file_is_stream(r->out))
+        r->scratch_dir = os_disk_parent(r->out);
+    return 0;
+}
+
+/* ---- Failures ---- */
+
+static void append_flag(struct buf *out, const struct flag_value *v)
+{
+    AUTO(mem_free_at) char *word = NULL;
+    if (v->flag->type == FLAG_BOOL) {
+        buf_printf(out, " --%s%s", v->flag->name, v->boolean ? "" : "=false");
+    } else if (v->flag->type == FLAG_UINT) {
+        buf_printf(out, " --%s %" PRIu64, v->flag->name, v->unsigned_number);
+    } else {
+        word = shell_word(v->text.n ? (const char *)v->text.p : "");
+        buf_printf(out, " --%s %s", v->flag->name, word);
+    }
+}
+
+/* Print the command again, for another revision. --yes is left out, because the changes differ. */
+static void suggest(const struct restore *r, const char *lead, const char *timeline,
+                    int64_t revision, const char *more)
+{
+    const struct flag_values *f = &r->cli->flags;
+    AUTO(mem_free_at) char *key = shell_word(r->session.key_file);
+    struct buf out = {0};
+    buf_printf(&out, "%s:\n  moat backup restore%s", lead, r->session.flags);
+    if (*r->session.key_file)
+        buf_printf(&out, " --key %s", key);
+    buf_printf(&out, " --timeline %s --revision %" PRId64, timeline, revision);
+    for (size_t i = 0; i < f->n; i++) {
+        const struct flag *flag = f->v[i].flag;
+        bool own = false;
+        for (size_t k = 0; k < ARRAY_LEN(backup_restore_flags); k++)
+            own |= flag == &backup_restore_flags[k];
+        if (own && f->v[i].changed && flag->type != FLAG_INT && strcmp(flag->name, "time") != 0 &&
+            strcmp(flag->name, "timeline") != 0 && strcmp(flag->name, "yes") != 0)
+            append_flag(&out, &f->v[i]);
+    }
+    buf_printf(&out, "%s\n", more);
+    cli_print(&out, stderr);
+}
+
+static int fail(struct restore *r, const struct err *err)
+{
+    backup_reading_warn(&r->reading);
+    return cli_fail(BACKUP_EXIT_FAILED, "%s", err->text);
+}
+
+static int fail_with_loss(struct restore *r, const struct err *err,
+                          const struct backup_image_loss *loss)
+{
+    const struct backup_target *target = &r->options.target;
+    int status = fail(r, err);
+    if (loss->last > 0)
+        suggest(r, "To restore that revision, run", loss->timeline->id, loss->last, "");
+    if (loss->meta_only)
+        suggest(r, "To restore all keys, with older users, roles and leases, run",
+                target->timeline->id, target->revision, " --older-metadata");
+    return status;
+}
+
+/* ---- The revision of the new cluster ---- */
+
+/* Clients may have seen any revision of any timeline, and some that the backup lacks. The amount is
+ * a multiple of BUMP_STEP, so that it rarely depends on the time of the restore. */
+static enum rc default_bump(struct restore *r, uint64_t *out, struct err *err)
+{
+    struct backup_summary summary;
+    int64_t newest = r->options.target.revision;
+    enum rc rc = backup_summarize(r->reading.reader.catalog, &summary, err);
+    if (rc != RC_OK)
+        return rc;
+    for (size_t i = 0; i < summary.timelines_n; i++)
+        if (summary.timelines[i].newest.name.last > newest)
+            newest = summary.timelines[i].newest.name.last;
+    backup_summary_fini(&summary);
+    uint64_t ahead = (uint64_t)(newest - r->options.target.revision);
+    *out = ((ahead + BUMP_STEP / 2) / BUMP_STEP + 1) * BUMP_STEP;
+    return RC_OK;
+}
+
+static enum rc choose_bump(struct restore *r, struct err *err)
+{
+    const struct flag_values *f = &r->cli->flags;
+    bool unmarked = flag_changed(f, "mark-compacted") && !flag_bool(f, "mark-compacted");
+    r->bump = flag_uint(f, "bump-revision");
+    if (r->to_cluster || unmarked || flag_changed(f, "bump-revision"))
+        return RC_OK;
+    enum rc rc = default_bump(r, &r->bump, err);
+    /* The higher revisions may be those of the new cluster, which the other members have formed. */
+    if (rc == RC_OK && r->dirs.partial && r->bump != BUMP_STEP)
+        return err_set(err, RC_INVALID,
+                       "the backup has revisions of a cluster that was already restored, so "
+                       "--bump-revision is needed. Every member must use the same amount: use the "
+                       "one of the members that are already restored, or else add --bump-revision "
+                       "%" PRIu64,
+                       r->bump);
+    return rc;
+}
+
+/* ---- The restore ---- */
+
+static int load(struct restore *r)
+{
+    const struct flag_values *f = &r->cli->flags;
+    struct backup_reader *reader = &r->reading.reader;
+    struct backup_image_loss loss = {0};
+    struct err err = {0};
+    enum rc rc = backup_reading_open(&r->reading, &r->session, r->scratch_dir, &err);
+    if (rc == RC_OK)
+        rc = backup_reader_find(reader, r->request, &r->options.target, &err);
+    if (rc == RC_OK)
+        rc = choose_bump(r, &err);
+    /* The history of a whole day could exceed the quota before the server has compacted it. */
+    r->options.compact = flag_bool(f, "compact") || (r->dirs.n > 0 && r->bump > 0);
+    r->options.older_meta = flag_bool(f, "older-metadata") || r->to_cluster;
+    if (rc == RC_OK)
+        rc = backup_image_load(reader, &r->options, &r->image, &loss, &err);
+    if (rc != RC_OK)
+        return fail_with_loss(r, &err, &loss);
+    backup_reading_warn(&r->reading);
+    if (r->reading.warned > 0)
+        fprintf(stderr, "Revision %" PRId64 " is restored without the damaged objects.\n",
+                r->options.target.revision);
+    restore_report_target(&r->options.target);
+    return 0;
+}
+
+static int write_output(struct restore *r)
+{
+    const struct restore_report report = {&r->options.target, backup_image_facts(r->image), r->out,
+                                          &r->dirs, r->bump};
+    struct buf text = {0};
+    struct err err = {0};
+    enum rc rc = r->out ? restore_file_write(r->out, r->image, &err)
+                        : restore_dirs_write(&r->dirs, &r->reading.reader, r->image, r->bump, &err);
+    if (rc != RC_OK)
+        return fail(r, &err);
+    backup_reading_warn(&r->reading);
+    if (r->session.json)
+        restore_report_json(&report, &text);
+    else
+        restore_report_text(&report, &text);
+    cli_print(&text, r->out && restore_file_is_stream(r->out) ? stderr : stdout);
+    return 0;
+}
+
+int moat_backup_restore(struct cli *cli)
+{
+    struct restore r = {.cli = cli};
+    int status = check_flags(cli);
+    if (status == 0)
+        status = read_request(&r);
+    if (status == 0)
+        status = check_output(&r);
+    if (status == 0)
+        status = backup_open(&r.session, cli, BACKUP_DECRYPTS);
+    if (status == 0)
+        status = load(&r);
+    if (status == 0)
+        status = r.to_cluster ? backup_restore_to_cluster(&r.session, r.image) : write_output(&r);
+    backup_image_free(r.image);
+    backup_reading_close(&r.reading);
+    backup_close(&r.session);
+    restore_dirs_fini(&r.dirs);
+    free(r.scratch_dir);
+    return status;
+}
