@@ -10,6 +10,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#define TTL_LOGS_MAX 3 /* logs after the target that are searched for TTLs */
+
 struct attempt {
     struct backup_image *image;
     const struct backup_plan *plan;
@@ -65,10 +67,45 @@ static void require_lease(void *leases, int64_t id)
     backup_lease_set_require(leases, id, BACKUP_LEASE_TTL_UNKNOWN_S);
 }
 
-static void complete_rest(struct backup_image *image)
+static void complete_lease(void *leases, int64_t id, int64_t ttl_s)
+{
+    backup_lease_set_complete(leases, id, ttl_s);
+}
+
+static enum rc skip_revision(void *arg, struct backup_revision *revision, struct err *err)
+{
+    (void)arg;
+    (void)revision;
+    (void)err;
+    return RC_OK;
+}
+
+/* The writer asks for a TTL after it has seen the lease, so the answer can be in a later log. The
+ * restore does not depend on those logs. */
+static void seek_ttls(struct backup_image *image, struct backup_timeline *timeline)
+{
+    const struct backup_entries *logs = &timeline->objects[BACKUP_LOG];
+    struct backup_history later = {.timeline = timeline,
+                                   .at.revision = image->facts.revision,
+                                   .revision = skip_revision,
+                                   .lease = complete_lease,
+                                   .arg = &image->leases};
+    unsigned n = 0;
+    for (size_t i = 0; i < logs->n && n < TTL_LOGS_MAX; i++)
+        if (logs->v[i].first > image->facts.revision) {
+            later.last = logs->v[i].last;
+            n++;
+        }
+    enum rc rc = backup_history_read(image->reader, &later, &(struct err){0});
+    (void)rc;
+}
+
+static void complete_rest(struct backup_image *image, struct backup_timeline *timeline)
 {
     struct backup_image_facts *f = &image->facts;
     backup_key_rows_leases(&image->keys, require_lease, &image->leases);
+    if (image->leases.unknown > 0)
+        seek_ttls(image, timeline);
     f->leases = image->leases.n;
     f->leases_unknown = image->leases.unknown;
     backup_source_rows(image->rest, SLICE_LIT("authUsers"), count_row, &f->users);
@@ -163,7 +200,7 @@ static enum rc follow_plan(struct backup_image *image, const struct backup_plan 
         return RC_AGAIN;
     if (rc != RC_OK)
         return err_set(err, rc, "%s", why.text);
-    complete_rest(image);
+    complete_rest(image, plan->target.timeline);
     choose_compaction(image);
     return backup_image_measure(image, err);
 }

@@ -15,6 +15,7 @@ struct known_lease {
     int64_t ttl_s;
     struct slice row; /* from the snapshot; empty if the lease is known only from the log */
     bool restored;
+    bool guessed; /* ttl_s is not from the backup */
 };
 
 void backup_lease_set_init(struct backup_lease_set *s)
@@ -72,9 +73,15 @@ bool backup_lease_set_add_row(struct backup_lease_set *s, struct slice key, stru
     return true;
 }
 
+/* The cluster reports no TTL for a lease that has ended. */
+static bool is_ttl(int64_t ttl_s)
+{
+    return ttl_s > 0 && ttl_s <= LEASE_TTL_MAX;
+}
+
 void backup_lease_set_note_ttl(struct backup_lease_set *s, int64_t id, int64_t ttl_s, bool newer)
 {
-    if (ttl_s <= 0 || ttl_s > LEASE_TTL_MAX) /* the lease had already ended */
+    if (!is_ttl(ttl_s))
         return;
     struct known_lease *l = find(s, id);
     if (!l) {
@@ -90,10 +97,21 @@ void backup_lease_set_require(struct backup_lease_set *s, int64_t id, int64_t un
     struct known_lease *l = find(s, id);
     if (!l) {
         l = add(s, id, unknown_ttl_s);
+        l->guessed = true;
         s->unknown++;
     }
     s->n += !l->restored;
     l->restored = true;
+}
+
+void backup_lease_set_complete(struct backup_lease_set *s, int64_t id, int64_t ttl_s)
+{
+    struct known_lease *l = find(s, id);
+    if (!l || !l->guessed || !is_ttl(ttl_s))
+        return;
+    l->ttl_s = ttl_s;
+    l->guessed = false;
+    s->unknown--;
 }
 
 void backup_lease_set_rows(const struct backup_lease_set *s,

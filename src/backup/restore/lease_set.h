@@ -26,6 +26,8 @@ MUST_USE bool backup_lease_set_add_row(struct backup_lease_set *s, struct slice 
 void backup_lease_set_note_ttl(struct backup_lease_set *s, int64_t id, int64_t ttl_s, bool newer);
 /* Restore this lease. It gets unknown_ttl_s if no TTL is known. */
 void backup_lease_set_require(struct backup_lease_set *s, int64_t id, int64_t unknown_ttl_s);
+/* Set the TTL of a lease that has got unknown_ttl_s. Other leases are not changed. */
+void backup_lease_set_complete(struct backup_lease_set *s, int64_t id, int64_t ttl_s);
 
 /* Call fn for each row of the bucket `lease`, in order, until it returns false. */
 void backup_lease_set_rows(const struct backup_lease_set *s,

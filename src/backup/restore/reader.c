@@ -1,8 +1,5 @@
 #include "backup/restore/reader.h"
 
-#include "backup/format/log.h"
-#include "backup/seal/stream.h"
-
 static void on_catalog(void *arg, uint64_t listed, uint64_t read, uint64_t read_bytes)
 {
     if (read == 0)
@@ -13,9 +10,8 @@ static void on_catalog(void *arg, uint64_t listed, uint64_t read, uint64_t read_
 
 enum rc backup_reader_open(struct backup_reader *r, struct err *err)
 {
-    struct backup_catalog_options opt = {.store = r->store, .progress = on_catalog, .arg = r};
-    memcpy(opt.verify_key, r->keys->writer_verify.key, BACKUP_SIGN_LEN);
-    memcpy(opt.drill_verify_key, r->keys->drill_verify.key, BACKUP_SIGN_LEN);
+    const struct backup_catalog_options opt = {
+        .store = r->store, .keys = r->keys, .progress = on_catalog, .arg = r};
     return backup_catalog_load(&opt, &r->catalog, err);
 }
 
@@ -25,17 +21,9 @@ void backup_reader_close(struct backup_reader *r)
     r->catalog = NULL;
 }
 
-static enum rc unseal_log(void *arg, struct slice body, struct buf *out, struct err *err)
-{
-    const struct backup_reader *r = arg;
-    return unseal_bytes(r->keys, body, BACKUP_LOG_RECORDS_MAX, out, err);
-}
-
 enum rc backup_reader_find(struct backup_reader *r, struct backup_request request,
                            struct backup_target *out, struct err *err)
 {
-    request.unseal = unseal_log;
-    request.arg = r;
     return backup_target_find(r->catalog, &request, out, err);
 }
 

@@ -53,6 +53,8 @@ const struct flag backup_restore_flags[] = {
     {"prefix", FLAG_STRING, NULL, "with --to-cluster: the keys to put back"},
     {"yes", FLAG_BOOL, NULL, "with --to-cluster: do not ask before changing keys"},
     {"dry-run", FLAG_BOOL, NULL, "with --to-cluster: only show the changes"},
+    {"values", FLAG_BOOL, NULL, "with --to-cluster: also show the values"},
+    {"grant-leases", FLAG_BOOL, NULL, "with --to-cluster: grant expired leases again"},
     {"older-metadata", FLAG_BOOL, NULL,
      "use older users, roles and leases if the revision's copy of them is damaged"},
     {"scratch-dir", FLAG_STRING, NULL, "directory for temporary files (default: beside the output)"},
@@ -90,6 +92,8 @@ static const struct {
     {"prefix", "to-cluster"},
     {"yes", "to-cluster"},
     {"dry-run", "to-cluster"},
+    {"values", "to-cluster"},
+    {"grant-leases", "to-cluster"},
     {"to-cluster", "prefix"},
 };
 

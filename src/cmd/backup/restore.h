@@ -6,7 +6,7 @@
 #include "core/cli/cli.h"
 
 extern const char backup_restore_about[];
-extern const struct flag backup_restore_flags[21];
+extern const struct flag backup_restore_flags[23];
 int moat_backup_restore(struct cli *cli);
 
 #endif
