@@ -213,10 +213,9 @@ static const struct backup_entry *lost_meta(const struct backup_plan *plan)
     const struct backup_entry *used = plan->meta ? plan->meta : plan->base;
     for (size_t i = 0; i < metas->n; i++) {
         const struct backup_entry *e = &metas->v[i];
-        bool newer = e->last > used->last || (e->last == used->last && e->time_ms > used->time_ms);
         bool wanted = e->last <= plan->target.revision &&
                       (plan->target.time_ms == 0 || e->time_ms <= plan->target.time_ms);
-        if (e->state == BACKUP_REJECTED && newer && wanted)
+        if (e->state == BACKUP_REJECTED && wanted && e->time_ms > used->time_ms)
             return e;
     }
     return NULL;
@@ -224,11 +223,10 @@ static const struct backup_entry *lost_meta(const struct backup_plan *plan)
 
 /* Sets *lost, and returns RC_NOT_FOUND without a message, if only a meta object is lacking. */
 static enum rc attempt(struct backup_image *image, const struct backup_image_options *opt,
-                       const struct backup_entry **lost, int64_t *last, struct err *err)
+                       const struct backup_entry **lost, struct err *err)
 {
     struct backup_plan plan = {0};
     enum rc rc = backup_plan_make(image->reader->catalog, &opt->target, &plan, err);
-    *last = plan.last;
     *lost = rc == RC_OK && !opt->older_meta ? lost_meta(&plan) : NULL;
     if (rc == RC_OK)
         rc = *lost ? RC_NOT_FOUND : follow_plan(image, &plan, err);
@@ -237,7 +235,7 @@ static enum rc attempt(struct backup_image *image, const struct backup_image_opt
 }
 
 static enum rc load(struct backup_reader *r, const struct backup_image_options *opt,
-                    struct backup_image **out, const struct backup_entry **lost, int64_t *last,
+                    struct backup_image **out, const struct backup_entry **lost,
                     struct err *err)
 {
     enum rc rc = RC_AGAIN;
@@ -248,7 +246,7 @@ static enum rc load(struct backup_reader *r, const struct backup_image_options *
         image->keys = (struct backup_key_rows){
             .base = &image->base, .revision = opt->target.revision, .compact = opt->compact};
         backup_lease_set_init(&image->leases);
-        rc = attempt(image, opt, lost, last, err);
+        rc = attempt(image, opt, lost, err);
         if (rc == RC_OK)
             *out = image;
         else
@@ -257,23 +255,29 @@ static enum rc load(struct backup_reader *r, const struct backup_image_options *
     return rc;
 }
 
-/* Return the last revision up to this one that a load accepts, by trying; or 0. */
-static int64_t last_loadable(struct backup_reader *r, struct backup_timeline *timeline,
-                             int64_t revision)
+/* Set r->offer to the last revision before this meta object that a load accepts, by trying. */
+static void offer_before(struct backup_reader *r, struct backup_timeline *timeline,
+                         const struct backup_entry *meta)
 {
-    while (revision > 0) {
-        const struct backup_image_options opt = {.target = {timeline, revision}};
+    struct backup_image_options opt = {.target = {timeline, meta->last - 1}};
+    while (opt.target.revision > 0) {
+        struct backup_target next = {0};
         const struct backup_entry *lost = NULL;
         struct backup_image *image = NULL;
-        int64_t last = 0;
-        enum rc rc = load(r, &opt, &image, &lost, &last, &(struct err){0});
+        enum rc rc = load(r, &opt, &image, &lost, &(struct err){0});
         backup_image_free(image);
+        if (rc == RC_OK)
+            r->offer = opt.target;
         if (rc != RC_NOT_FOUND)
-            return rc == RC_OK ? revision : 0;
-        last = lost ? lost->last - 1 : last;
-        revision = last < revision ? last : 0;
+            return;
+        if (lost)
+            next = (struct backup_target){timeline, lost->last - 1};
+        else if (backup_plan_last_good(r->catalog, &opt.target, &next, &(struct err){0}) != RC_OK)
+            return;
+        if (next.timeline != timeline || next.revision >= opt.target.revision)
+            return;
+        opt.target = next;
     }
-    return 0;
 }
 
 enum rc backup_image_load(struct backup_reader *r, const struct backup_image_options *opt,
@@ -281,24 +285,27 @@ enum rc backup_image_load(struct backup_reader *r, const struct backup_image_opt
                           struct err *err)
 {
     const struct backup_entry *lost = NULL;
-    int64_t last = 0;
     char name[BACKUP_NAME_MAX];
-    enum rc rc = load(r, opt, out, &lost, &last, err);
+    r->offer = (struct backup_target){0};
+    enum rc rc = load(r, opt, out, &lost, err);
     if (rc != RC_NOT_FOUND)
         return rc;
-    if (lost) {
-        last = last_loadable(r, opt->target.timeline, lost->last - 1);
-        AUTO(mem_free_at)
-        char *rest = last ? mem_printf("the last revision that can be restored is %" PRId64, last)
-                          : mem_strdup("no earlier revision of this timeline can be restored");
-        err_set(err, rc,
-                "cannot restore revision %" PRId64
-                ": its users, roles and leases are in %s, which is damaged; %s",
-                opt->target.revision, backup_catalog_name_text(r->catalog, lost, name), rest);
-    }
     if (loss)
-        *loss = (struct backup_image_loss){.last = last, .meta_only = lost != NULL};
-    return rc;
+        loss->meta_only = lost != NULL;
+    if (!lost) { /* err has the plan's message */
+        if (backup_plan_last_good(r->catalog, &opt->target, &r->offer, err) != RC_OK)
+            r->offer = (struct backup_target){0};
+        return rc;
+    }
+    offer_before(r, opt->target.timeline, lost);
+    AUTO(mem_free_at)
+    char *rest = r->offer.revision
+                     ? mem_printf("the last revision that can be restored is %" PRId64, r->offer.revision)
+                     : mem_strdup("no earlier revision of this timeline can be restored");
+    return err_set(err, rc,
+                   "cannot restore revision %" PRId64
+                   ": its users, roles and leases are in %s, which is damaged; %s",
+                   opt->target.revision, backup_catalog_name_text(r->catalog, lost, name), rest);
 }
 
 void backup_image_free(struct backup_image *image)

@@ -19,13 +19,16 @@ struct backup_reader { /* {0} is valid for backup_reader_close; must not be move
     void *arg;
 
     struct backup_catalog *catalog; /* set by backup_reader_open */
+    /* After RC_NOT_FOUND, the revision that the message offers instead; or {0}. */
+    struct backup_target offer;
 };
 
 /* List the backup. Call backup_reader_close in either case. */
 MUST_USE enum rc backup_reader_open(struct backup_reader *r, struct err *err);
 void backup_reader_close(struct backup_reader *r);
 
-/* Like backup_target_find, but request.unseal is not needed. */
+/* Like backup_target_find. But if a damaged object may have held a later answer to the request, the
+ * result is RC_NOT_FOUND instead of the answer that the intact objects give. */
 MUST_USE enum rc backup_reader_find(struct backup_reader *r, struct backup_request request,
                                     struct backup_target *out, struct err *err);
 

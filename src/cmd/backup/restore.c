@@ -53,8 +53,8 @@ const struct flag backup_restore_flags[] = {
     {"prefix", FLAG_STRING, NULL, "with --to-cluster: the keys to put back"},
     {"yes", FLAG_BOOL, NULL, "with --to-cluster: do not ask before changing keys"},
     {"dry-run", FLAG_BOOL, NULL, "with --to-cluster: only show the changes"},
-    {"values", FLAG_BOOL, NULL, "with --to-cluster: also show the values"},
-    {"grant-leases", FLAG_BOOL, NULL, "with --to-cluster: grant expired leases again"},
+    {"values", FLAG_BOOL, NULL, "with --to-cluster: show the values, and not only their sizes"},
+    {"grant-leases", FLAG_BOOL, NULL, "with --to-cluster: grant ended leases again instead of skipping their keys"},
     {"older-metadata", FLAG_BOOL, NULL,
      "use older users, roles and leases if the revision's copy of them is damaged"},
     {"scratch-dir", FLAG_STRING, NULL, "directory for temporary files (default: beside the output)"},
@@ -216,9 +216,10 @@ static int fail_with_loss(struct restore *r, const struct err *err,
                           const struct backup_image_loss *loss)
 {
     const struct backup_target *target = &r->options.target;
+    const struct backup_target *offer = &r->reading.reader.offer;
     int status = fail(r, err);
-    if (loss->last > 0)
-        suggest(r, "To restore that revision, run", loss->timeline->id, loss->last, "");
+    if (offer->timeline)
+        suggest(r, "To restore that revision, run", offer->timeline->id, offer->revision, "");
     if (loss->meta_only)
         suggest(r, "To restore all keys, with older users, roles and leases, run",
                 target->timeline->id, target->revision, " --older-metadata");

@@ -312,7 +312,7 @@ static void two_histories_are_never_mixed(void **state)
         store_log(&l, first, 9);
         assert_int_equal(load(&l, 9), RC_NOT_FOUND);
         expect_problem(&l, "belongs to another history");
-        assert_int_equal(l.loss.last, 6);
+        assert_int_equal(l.reader.offer.revision, 6);
         assert_int_equal(backup_store_delete(l.store, l.name, NULL), RC_OK);
     }
 }
