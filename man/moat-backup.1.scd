@@ -72,7 +72,54 @@ answer or the user may not read all keys. A password is stored in a third file, 
 
 # RESTORE
 
-*restore* writes a snapshot file or data directories.
+*restore* restores the newest revision, or the one that *--revision* or *--time* selects. It needs the backup and
+_restore.key_, but no cluster. Every object is verified as it is read. A damaged object is reported, and is bypassed if other
+objects have its revisions. Otherwise the restore fails, writes nothing, and prints the command that restores the last intact
+revision. Without *--revision*, it also fails if a damaged or forged object may hold a later revision than the one it found.
+
+*--revision* _N_
+	Restore revision _N_. The oldest base also restores the revisions before it, back to the cluster's last compaction.
+
+*--time* _TIME_
+	Restore the last revision that had reached the writer by _TIME_: a date and time such as *'2026-12-26 14:02'* (in UTC unless
+	it has a zone), or a duration before now such as *90m*. A warning says if the writer was not following the cluster then.
+
+*--timeline* _ID_
+	Restore from this timeline. By default, a revision that several timelines have comes from the most recently active one.
+
+*--out* _FILE_
+	Write a snapshot that *etcdutl snapshot restore* accepts, with mode 0600. It has the history since the base's last compaction.
+	A file that has contents is never replaced. *-* is standard output.
+
+*--compact*
+	Leave out the history before the restored revision. Use this if the history would exceed the server's quota.
+
+*--data-dir* _DIR_
+	Write a data directory for moat. For etcd, use *--out* and etcdutl. With *--initial-cluster* and without *--name*, write
+	_DIR_/_NAME_ for every member.
+
+*--name*, *--initial-cluster*, *--initial-cluster-token*, *--initial-advertise-peer-urls*, *--wal-dir*
+	Describe the new cluster, as for *etcdutl snapshot restore*. The peer URLs default to the member's URLs in
+	*--initial-cluster*. If you restore the members one by one, give each the same *--timeline*, *--revision* and
+	*--bump-revision*; the first restore prints them.
+
+*--bump-revision* _N_, *--mark-compacted*
+	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that watchers
+	notice the restore. The default is 1000000000, or a multiple of it that passes every revision in the backup.
+	*--bump-revision 0* keeps the revision and the history.
+
+*--older-metadata*
+	If the revision's copy of users, roles and leases is damaged, use an older copy instead of failing. A user who was deleted
+	in between exists again.
+
+*--scratch-dir* _DIR_
+	Keep the decrypted base and log in _DIR_, in files without a name. The default is the output's directory, or else *$TMPDIR* or
+	_/var/tmp_. Allow the size of the base and the log, and with *--data-dir* twice that.
+
+Keys are restored exactly, with their versions and leases. Users, roles, leases without keys, limits and the v2 store come from the
+last copy that the writer made before the revision. From moat, that copy is at most about a minute older; from etcd, it is the
+base. The output says which copy was used. A lease that had ended before the writer could ask for its TTL gets a TTL of 60
+seconds. Alarms are not restored.
 
 # RESTORE TO A RUNNING CLUSTER
 

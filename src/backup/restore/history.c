@@ -62,8 +62,8 @@ static enum rc open_log(struct pass *p, struct backup_prefetch *prefetch, struct
     enum rc rc = backup_prefetch_next(prefetch, &p->object, &why);
     if (rc != RC_OK)
         return err_set(err, rc == RC_NOT_FOUND || rc == RC_LIMIT ? RC_CORRUPT : rc, "%s", why.text);
-    rc = backup_object_open(p->name, buf_slice(&p->object), p->reader->keys,
-                            &p->header, &body, err);
+    rc =
+        backup_object_open(p->name, buf_slice(&p->object), p->reader->keys, &p->header, &body, err);
     if (rc != RC_OK)
         return rc;
     buf_clear(&p->records);

@@ -163,9 +163,10 @@ static enum rc read_keys(struct attempt *a, struct err *err)
     if (rc == RC_OK)
         rc = backup_key_rows_finish(&image->keys, &differs, err);
     if (differs != 0)
-        return err_set(err, RC_CORRUPT,
-                       "%s belongs to another history: it differs from the log at revision %" PRId64,
-                       backup_name_text(&image->facts.base, name), differs);
+        return err_set(
+            err, RC_CORRUPT,
+            "%s belongs to another history: it differs from the log at revision %" PRId64,
+            backup_name_text(&image->facts.base, name), differs);
     return rc;
 }
 
@@ -235,8 +236,7 @@ static enum rc attempt(struct backup_image *image, const struct backup_image_opt
 }
 
 static enum rc load(struct backup_reader *r, const struct backup_image_options *opt,
-                    struct backup_image **out, const struct backup_entry **lost,
-                    struct err *err)
+                    struct backup_image **out, const struct backup_entry **lost, struct err *err)
 {
     enum rc rc = RC_AGAIN;
     while (rc == RC_AGAIN) {
@@ -299,9 +299,10 @@ enum rc backup_image_load(struct backup_reader *r, const struct backup_image_opt
     }
     offer_before(r, opt->target.timeline, lost);
     AUTO(mem_free_at)
-    char *rest = r->offer.revision
-                     ? mem_printf("the last revision that can be restored is %" PRId64, r->offer.revision)
-                     : mem_strdup("no earlier revision of this timeline can be restored");
+    char *rest =
+        r->offer.revision
+            ? mem_printf("the last revision that can be restored is %" PRId64, r->offer.revision)
+            : mem_strdup("no earlier revision of this timeline can be restored");
     return err_set(err, rc,
                    "cannot restore revision %" PRId64
                    ": its users, roles and leases are in %s, which is damaged; %s",

@@ -46,9 +46,9 @@ struct backup_image;
 
 /* Fetch and verify everything that the target needs, using other objects in place of damaged ones.
  * Returns RC_NOT_FOUND if the target cannot be restored exactly; err then has the cause and the
- * last revision that can be restored, and r->offer and *loss are set. loss may be NULL. Returns RC_FOREIGN if the
- * keys do not decrypt the backup, or the error of the store or of the scratch directory. The reader
- * must outlive the image. */
+ * last revision that can be restored, and r->offer and *loss are set. loss may be NULL. Returns
+ * RC_FOREIGN if the keys do not decrypt the backup, or the error of the store or of the scratch
+ * directory. The reader must outlive the image. */
 MUST_USE enum rc backup_image_load(struct backup_reader *r, const struct backup_image_options *opt,
                                    struct backup_image **out, struct backup_image_loss *loss,
                                    struct err *err);

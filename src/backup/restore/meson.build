@@ -1,2 +1,10 @@
 lib = static_library(folder.underscorify(), files(
+  'history.c',
+  'image.c',
+  'image_write.c',
+  'key_rows.c',
+  'lease_set.c',
+  'reader.c',
+  'scratch.c',
+  'source.c',
 ), kwargs: folder_options)

@@ -49,8 +49,8 @@ static const struct backup_entry *lost_newer(const struct backup_timeline *t,
             bool own = t == target->timeline;
             bool newer = own ? e->last > target->revision : e->time_ms > after_ms;
             /* A log that ends after the time may begin before it. */
-            bool next = own && target->behind && e->kind == BACKUP_LOG &&
-                        e->first <= target->revision + 1;
+            bool next =
+                own && target->behind && e->kind == BACKUP_LOG && e->first <= target->revision + 1;
             if (e->state == BACKUP_REJECTED && newer && (e->time_ms <= until_ms || next))
                 return e;
         }
@@ -111,8 +111,7 @@ void backup_reader_report(const struct backup_reader *r, const char *what, const
 enum rc backup_reader_explain(const char *name, enum rc rc, const struct err *why, struct err *err)
 {
     if (rc == RC_FOREIGN)
-        return err_set(err, rc,
-                       "cannot decrypt %s: %s; give the backup's restore.key with --key", name,
-                       why->text);
+        return err_set(err, rc, "cannot decrypt %s: %s; give the backup's restore.key with --key",
+                       name, why->text);
     return err_set(err, RC_CORRUPT, "%s is damaged: %s", name, why->text);
 }

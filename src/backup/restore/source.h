@@ -12,7 +12,8 @@ struct backup_source { /* {0} is valid for backup_source_close */
     struct backup_scratch scratch;
     struct bbolt file; /* every row of every bucket has been checked to be readable */
     struct bbolt_bucket keys;
-    int64_t revision; /* the newest revision in `keys`, or the compaction revision if it is higher */
+    int64_t
+        revision; /* the newest revision in `keys`, or the compaction revision if it is higher */
     int64_t compacted; /* the revision of the last compaction that began; 0 if there was none */
     int64_t swept;     /* the same for the last one that finished */
 };

@@ -54,10 +54,12 @@ const struct flag backup_restore_flags[] = {
     {"yes", FLAG_BOOL, NULL, "with --to-cluster: do not ask before changing keys"},
     {"dry-run", FLAG_BOOL, NULL, "with --to-cluster: only show the changes"},
     {"values", FLAG_BOOL, NULL, "with --to-cluster: show the values, and not only their sizes"},
-    {"grant-leases", FLAG_BOOL, NULL, "with --to-cluster: grant ended leases again instead of skipping their keys"},
+    {"grant-leases", FLAG_BOOL, NULL,
+     "with --to-cluster: grant ended leases again instead of skipping their keys"},
     {"older-metadata", FLAG_BOOL, NULL,
      "use older users, roles and leases if the revision's copy of them is damaged"},
-    {"scratch-dir", FLAG_STRING, NULL, "directory for temporary files (default: beside the output)"},
+    {"scratch-dir", FLAG_STRING, NULL,
+     "directory for temporary files (default: beside the output)"},
     BACKUP_FLAG_WRITE_OUT,
 };
 

@@ -209,8 +209,9 @@ static void on_import(void *arg, uint64_t done, uint64_t bytes)
         sigemptyset(&none);
         sigprocmask(SIG_SETMASK, &none, NULL); /* the signal now ends the process */
     }
-    backup_reader_report(w->reader, w->dirs->n > 1 ? "Writing the data directories" : "Writing the data directory",
-                         NULL, w->done * bytes + done, w->dirs->n * bytes);
+    backup_reader_report(
+        w->reader, w->dirs->n > 1 ? "Writing the data directories" : "Writing the data directory",
+        NULL, w->done * bytes + done, w->dirs->n * bytes);
 }
 
 enum rc restore_dirs_write(const struct restore_dirs *d, struct backup_reader *reader,

@@ -69,8 +69,8 @@ enum rc restore_file_write(const char *path, const struct backup_image *image, s
         return write_stream(path, image, err);
     AUTO(mem_free_at) char *dir = os_disk_parent(path);
     AUTO(mem_free_at) char *part = mem_printf("%s/.moat-restore.%d.part", dir, (int)getpid());
-    int fd = access("/proc/self/fd", X_OK) == 0 ? open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600)
-                                                : -1;
+    int fd =
+        access("/proc/self/fd", X_OK) == 0 ? open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600) : -1;
     bool nameless = fd >= 0;
     if (!nameless)
         fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

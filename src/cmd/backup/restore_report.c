@@ -69,7 +69,8 @@ static void append_sources(const struct backup_image_facts *f, struct buf *out)
 
 static void append_file_advice(const struct restore_report *r, struct buf *out)
 {
-    if (r->facts->size > (uint64_t)CONF_QUOTA_BYTES && r->facts->compact_revision < r->facts->revision)
+    if (r->facts->size > (uint64_t)CONF_QUOTA_BYTES &&
+        r->facts->compact_revision < r->facts->revision)
         buf_append_str(out, "The snapshot is larger than the default quota of 2 GiB. To leave out "
                             "the history, restore with --compact.\n");
     if (strcmp(r->out, "-") == 0)

@@ -3,6 +3,7 @@
 #include "cmd/audit/audit.h"
 #include "cmd/backup/flags.h"
 #include "cmd/backup/init.h"
+#include "cmd/backup/restore.h"
 #include "cmd/common/cmd.h"
 #include "cmd/doctor/doctor.h"
 #include "cmd/pki/help.h"
@@ -314,6 +315,9 @@ static const struct cmd commands[] = {
      .is.text = backup_about, COMMAND_FLAGS(backup_flags)},
     {"backup init", "<url>", "create a backup in an S3 bucket or a directory, and its keys",
      .is.text = backup_init_about, COMMAND_FLAGS(backup_init_flags), .run = moat_backup_init},
+    {"backup restore", "[url]", "restore a revision as a snapshot, data directories or single keys",
+     .is.text = backup_restore_about, COMMAND_FLAGS(backup_restore_flags),
+     .run = moat_backup_restore},
     {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
     {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,

@@ -49,13 +49,13 @@ static struct lab lab_of(void **state)
 static struct backup_event event_at(const struct lab *l, int64_t revision)
 {
     static const char *const keys[] = {"k0", "k1", "k2"};
-    return (struct backup_event){
-        .deleted = revision % 5 == 0,
-        .key = slice_str(keys[revision % 3]),
-        .value = slice_str(l->fork && revision >= l->fork ? "forked" : "value"),
-        .create_revision = revision,
-        .version = 1,
-        .lease = revision == 7 ? LEASE : 0};
+    return (struct backup_event){.deleted = revision % 5 == 0,
+                                 .key = slice_str(keys[revision % 3]),
+                                 .value =
+                                     slice_str(l->fork && revision >= l->fork ? "forked" : "value"),
+                                 .create_revision = revision,
+                                 .version = 1,
+                                 .lease = revision == 7 ? LEASE : 0};
 }
 
 static void add_revisions(const struct lab *l, struct backup_log_builder *b, int64_t last)
@@ -78,10 +78,9 @@ static struct backup_position position_at(const struct lab *l, int64_t revision)
 
 static struct backup_header header_of(struct lab *l, enum backup_kind kind, int64_t revision)
 {
-    return (struct backup_header){
-        .name = {kind, TIMELINE, .last = revision, .time_ms = EPOCH_MS + 1000 * revision,
-                 .run = ++l->run},
-        .at = position_at(l, revision)};
+    return (struct backup_header){.name = {kind, TIMELINE, .last = revision,
+                                           .time_ms = EPOCH_MS + 1000 * revision, .run = ++l->run},
+                                  .at = position_at(l, revision)};
 }
 
 static void store(struct lab *l, const struct backup_name *name, struct buf *bytes)
