@@ -1,4 +1,18 @@
 lib = static_library(folder.underscorify(), files(
+  'base.c',
+  'base_parts.c',
+  'lane.c',
+  'leases.c',
+  'link.c',
+  'logs.c',
+  'members.c',
+  'meta.c',
   'meta_fetch.c',
+  'problems.c',
   'reporter.c',
+  'session.c',
+  'status.c',
+  'survey.c',
+  'timeline.c',
+  'writer.c',
 ), kwargs: folder_options)

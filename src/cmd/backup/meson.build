@@ -12,6 +12,7 @@ lib = static_library(folder.underscorify(), files(
   'restore_dirs.c',
   'restore_file.c',
   'restore_report.c',
+  'run.c',
   'service.c',
   'settings.c',
   'undo.c',

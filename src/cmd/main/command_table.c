@@ -4,6 +4,7 @@
 #include "cmd/backup/flags.h"
 #include "cmd/backup/init.h"
 #include "cmd/backup/restore.h"
+#include "cmd/backup/run.h"
 #include "cmd/common/cmd.h"
 #include "cmd/doctor/doctor.h"
 #include "cmd/pki/help.h"
@@ -318,6 +319,8 @@ static const struct cmd commands[] = {
     {"backup restore", "[url]", "restore a revision as a snapshot, data directories or single keys",
      .is.text = backup_restore_about, COMMAND_FLAGS(backup_restore_flags),
      .run = moat_backup_restore},
+    {"backup run", "[url]", "upload the cluster's revisions and snapshots continuously",
+     .is.text = backup_run_about, COMMAND_FLAGS(backup_run_flags), .run = moat_backup_run},
     {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
     {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,
