@@ -68,7 +68,34 @@ answer or the user may not read all keys. A password is stored in a third file, 
 
 # LOG
 
-*log* lists the changes in the backup.
+*moat backup log* lists the puts and deletes in the backup, oldest first, and does not contact the cluster. Each line has
+the time at which the revision reached the writer, the revision, the operation and the key. To undo a change, restore the
+revision before it. A key that a lease has deleted appears as a delete.
+
+Changes from before a timeline's first base are listed as far as the cluster had not compacted them. They have no time of
+their own, so they are shown with "-", and *--since* and *--until* select them by the time of the base.
+
+*--prefix* _PREFIX_
+	Show only the keys that begin with _PREFIX_.
+
+*--since* _TIME_, *--until* _TIME_
+	Show only the changes in this period. _TIME_ is a time in UTC (2026-01-05T09:30), a time with a zone
+	(2026-01-05T10:30+01:00), a time of day within the last 24 hours (14:00, in UTC), or a duration before now (2h).
+
+*--values*
+	Show the values, and not only their sizes.
+
+*--timeline* _ID_
+	Show only this timeline. By default all timelines are listed, each under its ID.
+
+*--scratch-dir* _DIR_
+	Where a base is decrypted. The default is *TMPDIR*, or else _/var/tmp_.
+
+Values, and keys that have blanks or unprintable bytes, are shown in double quotes with escapes such as \\n and \\xff. With
+*-w json*, each change is a line with the members *timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value*
+and *lease*, as far as they apply. A key or value that is not UTF-8 is in *key_base64* or *value_base64* instead.
+
+If a log object is missing or damaged, a warning names the revisions, the others are listed, and the exit status is 1.
 
 # RESTORE
 
@@ -123,11 +150,69 @@ seconds. Alarms are not restored.
 
 # RESTORE TO A RUNNING CLUSTER
 
-*restore --to-cluster* puts back deleted or overwritten keys.
+*moat backup restore --prefix* _PREFIX_ *--to-cluster* compares the keys under _PREFIX_ with those that the backup has at
+*--revision* or *--time*. It lists each key that has been deleted (+) or overwritten (~) since then, asks for
+confirmation, and writes the old values. It deletes nothing, and leaves newer and unchanged keys alone. The keys get new
+revisions, and watchers see ordinary puts. The user needs the right to read and write _PREFIX_.
+
+The command cannot know which changes were mistakes. Choose the narrowest prefix, and read the list.
+
+A key is written only if it has not changed since the comparison. Otherwise it is skipped (!), the other keys are written,
+and the exit status is 1. Each transaction writes up to 128 keys, so clients can see a partly restored prefix. If the
+command is interrupted, run it again.
+
+A key that had a lease gets that lease again. If the lease has expired or was revoked, the key is skipped, so that no lock
+or leader key comes back for an owner that is gone.
+
+*--dry-run*
+	List the changes, and write nothing.
+
+*--yes*
+	Do not ask. Without a terminal, or with *-w json*, nothing is written unless this flag is given.
+
+*--values*
+	Show the old and the current values, and not only their sizes.
+
+*--grant-leases*
+	Grant each ended lease again, with its old ID and TTL, and put back its keys. They expire again unless a client renews the
+	lease.
+
+With *-w json*, the array *changes* has an object for each key, whose *state* is *pending*, *written*, *lease-ended*,
+*conflict* or *too-large*. Keys and values are encoded as by *moat backup log*.
 
 # DRILL
 
-*drill* restores the newest revision, and compares it with the cluster.
+*moat backup drill* proves that the backup can be restored. It only reads from the cluster. The steps are:
+
+. Restore the newest revision into a snapshot in the scratch directory.
+. Load the snapshot into a database, as a server would.
+. Compare the snapshot with the cluster's hash of the same revision, which covers all revisions that the cluster has not
+  compacted. If the user may not ask for the hash (on etcd, only root may), compare all keys one by one. Users, roles and
+  the TTLs of leases are not compared.
+. Verify the signatures and checksums of the other objects, newest first, up to 20000 objects or 2 GiB.
+. Store the signed result in the backup, where *moat backup status* and the writer find it. The result is not encrypted,
+  and names no key.
+
+The drill fails with status 1 if the restore fails, if the cluster differs, or if an object is damaged or missing, even one
+that only older revisions need. It also fails if the cluster has compacted the backup's newest revision and the writer
+uploads no newer one within *--every*. If the cluster compacts the revision during a comparison key by key, only the keys
+that have not changed since are compared, and the result says so.
+
+If the cluster does not answer, the drill fails with status 2. Without _backup.yaml_ and without any endpoint setting, as
+after a disaster, it passes without the comparison if nothing answers at the default endpoint.
+
+*--scratch-dir* _DIR_
+	Where the decrypted data is kept. It needs about three times the size of the database. The files have no names, so they
+	disappear when the drill ends. The default is *TMPDIR*, or else _/var/tmp_.
+
+*--no-compare*
+	Do not contact the cluster. The result says that nothing was compared.
+
+*--verify-all*
+	Verify all objects.
+
+With *-w json*, the result has the members *passed*, *message*, *timeline*, *revision*, *compared* (*hash*, *keys*,
+*unchanged-keys* or *none*), *differing_keys*, *first_differing_key*, *unverified_objects*, *duration_ms* and *stored*.
 
 # PRUNE
 

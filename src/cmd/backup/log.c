@@ -291,8 +291,7 @@ static enum rc list_timelines(struct listing *l, const char *only)
     enum rc rc = RC_OK;
     /* This explains an unknown timeline and an empty backup. */
     if (only || l->summary.timelines_n == 0)
-        rc = backup_reader_find(&l->reading.reader, (struct backup_request){.timeline = only},
-                                &unused, &l->err);
+        rc = backup_target_find(c, &(struct backup_request){.timeline = only}, &unused, &l->err);
     for (size_t i = 0; i < c->timelines_n && rc == RC_OK; i++) {
         for (size_t k = 0; k < l->summary.timelines_n; k++) {
             const struct backup_timeline_summary *s = &l->summary.timelines[k];

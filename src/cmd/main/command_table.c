@@ -1,8 +1,10 @@
 /* command_table - moat's own commands, with their options. */
 #include "cmd/access/access.h"
 #include "cmd/audit/audit.h"
+#include "cmd/backup/drill.h"
 #include "cmd/backup/flags.h"
 #include "cmd/backup/init.h"
+#include "cmd/backup/log.h"
 #include "cmd/backup/restore.h"
 #include "cmd/backup/run.h"
 #include "cmd/common/cmd.h"
@@ -314,8 +316,12 @@ static const struct cmd commands[] = {
      .run = moat_audit_verify},
     {"backup", NULL, "back up a cluster continuously, and restore any revision",
      .is.text = backup_about, COMMAND_FLAGS(backup_flags)},
+    {"backup drill", "[url]", "restore the newest revision, and compare it with the cluster",
+     .is.text = backup_drill_about, COMMAND_FLAGS(backup_drill_flags), .run = moat_backup_drill},
     {"backup init", "<url>", "create a backup in an S3 bucket or a directory, and its keys",
      .is.text = backup_init_about, COMMAND_FLAGS(backup_init_flags), .run = moat_backup_init},
+    {"backup log", "[url]", "list the changes in a backup, with their revisions and times",
+     .is.text = backup_log_about, COMMAND_FLAGS(backup_log_flags), .run = moat_backup_log},
     {"backup restore", "[url]", "restore a revision as a snapshot, data directories or single keys",
      .is.text = backup_restore_about, COMMAND_FLAGS(backup_restore_flags),
      .run = moat_backup_restore},
