@@ -1,0 +1,40 @@
+#include "cmd/backup/inventory.h"
+
+#include "core/os/clock.h"
+
+static void on_progress(void *arg, uint64_t listed, uint64_t read, uint64_t read_bytes)
+{
+    struct backup_inventory *i = arg;
+    (void)read;
+    backup_progress_set(&i->progress, i->reading ? read_bytes : listed);
+}
+
+enum rc backup_inventory_list(struct backup_inventory *i, struct err *err)
+{
+    struct backup_catalog_options opt = {i->session.store, &i->session.config.keys, on_progress, i};
+    backup_catalog_free(i->catalog);
+    i->catalog = NULL;
+    i->reading = false;
+    backup_progress_end(&i->progress);
+    backup_progress_begin(&i->progress, "Listing the backup", "objects", 0);
+    enum rc rc = backup_catalog_load(&opt, &i->catalog, err);
+    i->reading = true;
+    backup_progress_end(&i->progress);
+    backup_progress_begin(&i->progress, "Verifying the backup", NULL, 0);
+    return rc;
+}
+
+void backup_inventory_close(struct backup_inventory *i)
+{
+    backup_progress_end(&i->progress);
+    backup_catalog_free(i->catalog);
+    i->catalog = NULL;
+    backup_close(&i->session);
+}
+
+int64_t backup_inventory_now_ms(void)
+{
+    struct clock clock;
+    os_clock_init(&clock);
+    return (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
+}

@@ -1,0 +1,325 @@
+#include "cmd/backup/status_report.h"
+
+#include "core/text/gotext.h"
+#include "core/text/json_write.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+/* ---- Times ---- */
+
+static int64_t since(const struct backup_status_report *r, int64_t time_ms)
+{
+    return r->now_ms > time_ms ? r->now_ms - time_ms : 0;
+}
+
+static void append_span(int64_t ms, struct buf *out)
+{
+    static const struct {
+        int64_t ms;
+        const char *name;
+    } units[] = {{86400000, "days"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
+    size_t i = 0;
+    while (i + 1 < ARRAY_LEN(units) && ms < 2 * units[i].ms)
+        i++;
+    buf_printf(out, "%" PRId64 " %s", ms / units[i].ms, units[i].name);
+}
+
+static void append_ago(const struct backup_status_report *r, int64_t time_ms, struct buf *out)
+{
+    append_span(since(r, time_ms), out);
+    buf_append_str(out, " ago");
+}
+
+static void append_date(int64_t time_ms, struct buf *out)
+{
+    time_t seconds = (time_t)(time_ms / 1000);
+    struct tm tm = {0};
+    char text[BACKUP_TIME_MAX];
+    gmtime_r(&seconds, &tm);
+    buf_printf(out, "%d ", tm.tm_mday);
+    buf_append(out, text, strftime(text, sizeof(text), "%b %H:%M UTC", &tm));
+}
+
+/* The timeline that the summary's revision and age refer to, or NULL. */
+static const struct backup_timeline_summary *restorable(const struct backup_summary *s)
+{
+    for (size_t i = 0; i < s->timelines_n; i++)
+        if (s->timelines[i].ranges_n > 0)
+            return &s->timelines[i];
+    return NULL;
+}
+
+/* ---- Findings ---- */
+
+struct findings {
+    const struct backup_status_report *report;
+    struct buf *out;
+    struct json_writer *json; /* NULL for text */
+    struct buf message;       /* of the next finding */
+    struct buf fix;
+    size_t n;
+};
+
+static void emit(struct findings *f, const char *id)
+{
+    if (f->json) {
+        JSON_PUT_OBJECT(f->json, NULL, "id", STR(id), "message", BYTES(buf_slice(&f->message)),
+                        "fix", BYTES(buf_slice(&f->fix)));
+    } else {
+        buf_printf(f->out, "%sProblem: %.*s.\n", f->n ? "" : "\n", (int)f->message.n, f->message.p);
+        if (f->fix.n > 0)
+            buf_printf(f->out, "  %.*s\n", (int)f->fix.n, f->fix.p);
+    }
+    buf_clear(&f->message);
+    buf_clear(&f->fix);
+    f->n++;
+}
+
+static void suggest_writer(struct findings *f)
+{
+    buf_printf(&f->fix, "Check the writer's log (journalctl -u moat-backup), or start a writer: "
+                        "moat backup run%s%s", f->report->flags, f->report->key);
+}
+
+static void find_missing_base(struct findings *f)
+{
+    const struct backup_summary *s = f->report->summary;
+    if (s->timelines_n > 0 && s->timelines[0].ranges_n > 0)
+        return;
+    if (s->timelines_n == 0)
+        buf_append_str(&f->message, "the backup has no usable base, so nothing can be restored");
+    else
+        buf_printf(&f->message,
+                   "the current timeline %s has no usable base, so its revisions cannot be "
+                   "restored; the writer may still be uploading the base",
+                   s->timelines[0].timeline->id);
+    suggest_writer(f);
+    emit(f, "no-base");
+}
+
+static void find_age(struct findings *f)
+{
+    const struct backup_status_report *r = f->report;
+    const struct backup_summary *s = r->summary;
+    char time[BACKUP_TIME_MAX];
+    if (s->revision == 0 || r->max_age_ms == 0)
+        return;
+    if (s->complete_ms > r->now_ms + BACKUP_STATUS_SKEW_MS) {
+        buf_printf(&f->message,
+                   "the age is unknown, because the backup's newest time, %s, is in the future",
+                   backup_time_text(s->complete_ms, time));
+        buf_append_str(&f->fix, "Check the clocks of this machine and of the writer: timedatectl");
+        emit(f, "clock");
+        return;
+    }
+    if (s->complete_ms > 0 && since(r, s->complete_ms) <= r->max_age_ms)
+        return;
+    if (s->complete_ms == 0) {
+        buf_append_str(&f->message, "the backup is stale: the writer has not caught up with the cluster");
+    } else {
+        buf_append_str(&f->message, "the backup is stale: it was last known to be complete ");
+        append_ago(r, s->complete_ms, &f->message);
+        buf_append_str(&f->message, ", and --max-age is ");
+        go_duration(r->max_age_ms < INT64_MAX / 1000000 ? r->max_age_ms * 1000000 : INT64_MAX,
+                    &f->message);
+    }
+    suggest_writer(f);
+    emit(f, "stale");
+}
+
+static void find_damage(struct findings *f)
+{
+    const struct backup_catalog *c = f->report->catalog;
+    const struct backup_summary *s = f->report->summary;
+    for (size_t i = 0; i < s->gaps_n; i++) {
+        buf_append_str(&f->message, "gap: ");
+        backup_gap_describe(&s->gaps[i], &f->message);
+        if (s->gaps[i].cause == BACKUP_CAUSE_COMPACTED)
+            buf_append_str(&f->fix, "To prevent such gaps, make the cluster's "
+                                    "--auto-compaction-retention longer than an outage of the writer.");
+        else if (s->gaps[i].first > s->revision)
+            suggest_writer(f);
+        emit(f, "gap");
+    }
+    for (size_t i = 0; i < BACKUP_CATALOG_PROBLEMS_MAX && c->problems[i]; i++) {
+        buf_append_str(&f->message, c->problems[i]);
+        if (i + 1 == c->problems_n)
+            buf_append_str(&f->fix, "Restore does not use a damaged object. Replace it with a good "
+                                    "copy or delete it, and check who can write to the backup.");
+        emit(f, "damaged");
+    }
+    if (c->problems_n > BACKUP_CATALOG_PROBLEMS_MAX) {
+        buf_printf(&f->message, "%" PRIu64 " more objects are damaged",
+                   c->problems_n - BACKUP_CATALOG_PROBLEMS_MAX);
+        emit(f, "damaged");
+    }
+}
+
+static size_t append_findings(const struct backup_status_report *r, struct buf *out,
+                              struct json_writer *json)
+{
+    struct findings f = {.report = r, .out = out, .json = json};
+    const struct backup_header *drill = &r->summary->drill;
+    find_missing_base(&f);
+    find_age(&f);
+    find_damage(&f);
+    if (drill->name.time_ms > 0 && !drill->drill.passed) {
+        buf_printf(&f.message, "the last drill failed: %s", drill->drill.message);
+        buf_printf(&f.fix, "Fix the cause, and repeat the drill: moat backup drill%s%s", r->flags,
+                   *r->key ? r->key : " --key restore.key");
+        emit(&f, "drill-failed");
+    }
+    buf_fini(&f.message);
+    buf_fini(&f.fix);
+    return f.n;
+}
+
+/* ---- Text ---- */
+
+static void append_headline(const struct backup_status_report *r, struct buf *out)
+{
+    const struct backup_summary *s = r->summary;
+    const struct backup_timeline_summary *t = restorable(s);
+    buf_append_str(out, t ? "Restorable: " : "Restorable: nothing");
+    if (t) {
+        backup_revisions_describe(t->ranges[0].first, s->revision, out);
+        buf_append_str(out, " (");
+        append_date(t->ranges[0].first_ms, out);
+        buf_append_str(out, " to ");
+        append_ago(r, s->complete_ms ? s->complete_ms : t->ranges[t->ranges_n - 1].last_ms, out);
+        if (s->gaps_n == 0)
+            buf_append_str(out, "), no gaps");
+        else
+            buf_printf(out, "), %zu gap%s", s->gaps_n, s->gaps_n == 1 ? "" : "s");
+    }
+    buf_append_str(out, ". Last drill: ");
+    if (s->drill.name.time_ms == 0) {
+        buf_append_str(out, "never.\n");
+        return;
+    }
+    append_ago(r, s->drill.name.time_ms, out);
+    buf_append_str(out, s->drill.drill.passed ? ", passed.\n" : ", failed.\n");
+}
+
+static void append_timeline(const struct backup_timeline_summary *t, bool current, struct buf *out)
+{
+    char first[BACKUP_TIME_MAX];
+    char last[BACKUP_TIME_MAX];
+    buf_printf(out, "Timeline %s%s: %zu base%s", t->timeline->id, current ? " (current)" : "",
+               t->bases_n, t->bases_n == 1 ? "" : "s");
+    if (t->bases_n > 0 && t->origin.cause != BACKUP_CAUSE_FIRST)
+        buf_printf(out, "; it began because %s", backup_cause_text(t->origin.cause));
+    buf_append_u8(out, '\n');
+    for (size_t i = 0; i < t->ranges_n; i++) {
+        buf_append_str(out, "  ");
+        backup_revisions_describe(t->ranges[i].first, t->ranges[i].last, out);
+        /* Rounded up, so that --time accepts the first time as it is shown. */
+        buf_printf(out, ", from %s to %s\n", backup_time_text(t->ranges[i].first_ms + 999, first),
+                   backup_time_text(t->ranges[i].last_ms + 999, last));
+    }
+}
+
+size_t backup_status_text(const struct backup_status_report *r, struct buf *out)
+{
+    const struct backup_catalog *c = r->catalog;
+    const struct backup_summary *s = r->summary;
+    append_headline(r, out);
+    buf_printf(out, "Backup: %s (%s, %" PRIu64 " object%s, ", backup_store_url(c->opt.store),
+               c->opt.keys->plaintext ? "NOT encrypted" : "encrypted", c->objects,
+               c->objects == 1 ? "" : "s");
+    go_size(c->bytes, out);
+    buf_append_str(out, ")\n");
+    if (s->revision > 0) {
+        buf_append_str(out, s->complete_ms ? "Age: " : "Age: unknown");
+        if (s->complete_ms)
+            append_span(since(r, s->complete_ms), out);
+        buf_append_str(out, ". Last base: ");
+        append_ago(r, s->base_ms, out);
+        buf_append_str(out, ".\n");
+    }
+    for (size_t i = 0; i < s->timelines_n; i++)
+        append_timeline(&s->timelines[i], i == 0, out);
+    if (r->unread > 0)
+        buf_printf(out, "Not read: %" PRIu64 " older or large object%s. To verify all objects, add --verify.\n",
+                   r->unread, r->unread == 1 ? "" : "s");
+    return append_findings(r, out, NULL);
+}
+
+/* ---- JSON ---- */
+
+static void put_time(struct json_writer *w, const char *name, int64_t time_ms)
+{
+    char text[BACKUP_TIME_MAX];
+    if (time_ms == 0) {
+        JSON_PUT_RAW(w, name, "null");
+        return;
+    }
+    backup_time_text(time_ms, text);
+    JSON_PUT_RAW(w, name, "\"%.*s.%03dZ\"", (int)strcspn(text, "Z"), text, (int)(time_ms % 1000));
+}
+
+static void put_timeline(struct json_writer *w, const struct backup_timeline_summary *t)
+{
+    json_begin_object(w, NULL);
+    JSON_PUT(w, "id", STR(t->timeline->id), "cluster_id", HEX64(t->newest.cluster_id), "cause",
+             STR(backup_cause_word(t->origin.cause)), "previous_timeline", STR(t->origin.timeline),
+             "bases", U64(t->bases_n));
+    json_begin_array(w, "ranges");
+    for (size_t i = 0; i < t->ranges_n; i++) {
+        json_begin_object(w, NULL);
+        JSON_PUT(w, "first_revision", I64(t->ranges[i].first), "last_revision", I64(t->ranges[i].last));
+        put_time(w, "first_time", t->ranges[i].first_ms);
+        put_time(w, "last_time", t->ranges[i].last_ms);
+        json_end(w);
+    }
+    json_end(w);
+    json_end(w);
+}
+
+static void put_drill(struct json_writer *w, const struct backup_header *h)
+{
+    if (h->name.time_ms == 0) {
+        JSON_PUT_RAW(w, "last_drill", "null");
+        return;
+    }
+    json_begin_object(w, "last_drill");
+    put_time(w, "time", h->name.time_ms);
+    JSON_PUT(w, "passed", BOOL(h->drill.passed), "timeline", STR(h->drill.timeline), "revision",
+             I64(h->drill.revision), "message", STR(h->drill.message));
+    json_end(w);
+}
+
+size_t backup_status_json(const struct backup_status_report *r, struct buf *out)
+{
+    const struct backup_catalog *c = r->catalog;
+    const struct backup_summary *s = r->summary;
+    const struct backup_timeline_summary *t = restorable(s);
+    struct json_writer w = json_begin(out, JSON_GO);
+    JSON_PUT(&w, "target", STR(backup_store_url(c->opt.store)), "encrypted",
+             BOOL(!c->opt.keys->plaintext), "first_revision", I64(t ? t->ranges[0].first : 0),
+             "last_revision", I64(s->revision));
+    if (s->complete_ms)
+        JSON_PUT_RAW(&w, "age_seconds", "%.3f", (double)since(r, s->complete_ms) / 1000);
+    else
+        JSON_PUT_RAW(&w, "age_seconds", "null");
+    put_time(&w, "last_base_time", s->base_ms);
+    put_drill(&w, &s->drill);
+    JSON_PUT(&w, "objects", U64(c->objects), "bytes", U64(c->bytes), "unread_objects",
+             U64(r->unread), "damaged_objects", U64(c->problems_n));
+    json_begin_array(&w, "timelines");
+    for (size_t i = 0; i < s->timelines_n; i++)
+        put_timeline(&w, &s->timelines[i]);
+    json_end(&w);
+    json_begin_array(&w, "gaps");
+    for (const struct backup_gap *gap = s->gaps; gap && gap < s->gaps + s->gaps_n; gap++)
+        JSON_PUT_OBJECT(&w, NULL, "timeline", STR(gap->timeline), "first_revision", I64(gap->first),
+                        "last_revision", I64(gap->last), "cause", STR(backup_cause_word(gap->cause)));
+    json_end(&w);
+    json_begin_array(&w, "findings");
+    size_t findings = append_findings(r, out, &w);
+    json_end(&w);
+    JSON_PUT(&w, "ok", BOOL(findings == 0));
+    json_finish_line(&w);
+    return findings;
+}
