@@ -8,7 +8,7 @@ moat-backup - back up a cluster continuously to S3 or a directory, and restore a
 
 *moat backup init* _URL_ [*--key* _FILE_] [*--recipient* _KEY_]... [*--plaintext*] [_options_]++
 *moat backup run* [*--every* _DURATION_] [*--base-every* _DURATION_] [*--keep* _DURATION_] [*--no-prune*] [*--once*]++
-*moat backup status* [*--max-age* _DURATION_]++
+*moat backup status* [*--max-age* _DURATION_] [*--verify*]++
 *moat backup log* *--key* _FILE_ [*--prefix* _PREFIX_] [*--since* _TIME_] [*--until* _TIME_] [*--values*]++
 *moat backup restore* *--key* _FILE_ [*--revision* _N_ | *--time* _TIME_] *--out* _FILE_ | *--data-dir* _DIR_++
 *moat backup restore* *--key* _FILE_ [*--revision* _N_ | *--time* _TIME_] *--prefix* _PREFIX_ *--to-cluster*++
@@ -64,7 +64,49 @@ answer or the user may not read all keys. A password is stored in a third file, 
 
 # STATUS
 
-*status* shows what can be restored.
+*status* shows which revisions can be restored, the backup's age, its gaps, its timelines and its last drill. It reads only
+the bucket or directory, and needs either _backup.yaml_ or the restore key.
+
+```
+Restorable: revisions 1 to 90412 (12 Dec 03:00 UTC to 4 s ago), no gaps. Last drill: 9 h ago, passed.
+```
+
+The _age_ is the time since the backup was last known to hold everything that the cluster had. The writer of an idle cluster
+records this about once a minute. The _current_ timeline is the one that a writer added to last.
+
+*status* verifies all manifests, the sizes of all parts of bases, and the newest 1000 objects, up to 64 MiB. Older logs count
+by their names, so a missing log is always noticed, but an altered one only with *--verify*. *status* reports these problems,
+and then exits with 1:
+
+*no-base*
+	The backup or its current timeline has no usable base.
+
+*stale*
+	The age exceeds *--max-age*.
+
+*clock*
+	The backup's newest time is more than 5 minutes in the future, so the age is unknown.
+
+*gap*
+	Some revisions cannot be restored, although older ones can: an object is missing or damaged, or the cluster compacted
+	them before the writer had read them. A gap is reported until the revisions before it are pruned.
+
+*damaged*
+	An object is truncated, altered or forged. This is reported even if other objects cover its revisions.
+
+*drill-failed*
+	The last drill failed.
+
+*--max-age* _DURATION_
+	The default is the setting *every* plus 5 minutes. *0* accepts any age. If a timer starts *run --once*, give a value
+	above the timer's interval.
+
+*--verify*
+	Read and verify all objects.
+
+With *-w json*, the result has the members *ok*, *target*, *encrypted*, *first\_revision*, *last\_revision*, *age\_seconds*,
+*last\_base\_time*, *last\_drill*, *objects*, *bytes*, *unread\_objects*, *damaged\_objects*, *timelines*, *gaps* and *findings*.
+Each finding has an *id* from the list above, a *message* and a *fix*. An unknown age or time is null.
 
 # LOG
 
@@ -216,7 +258,25 @@ With *-w json*, the result has the members *passed*, *message*, *timeline*, *rev
 
 # PRUNE
 
-*prune* deletes old bases and their logs.
+*prune* deletes what no restore within *--keep* needs. It keeps the newest intact base that is older than *--keep* and
+everything after it, so the last base always stays. It reads and verifies that base before it deletes anything older. If the
+base is damaged, *prune* keeps the previous one too, prints a warning, and exits with 1.
+
+*prune* also deletes timelines that ended before that base, old drill results except the last, and the parts of bases whose
+upload was abandoned. It leaves alone files with other names, and timelines that were signed with another key.
+
+*prune* can be interrupted at any point, and can run while the writer runs. The writer prunes by itself. To keep the right to
+delete away from the writer, start it with *--no-prune*, and run *prune* elsewhere with other credentials.
+
+*--keep* _DURATION_
+	Keep every revision of this period restorable. The default is the setting in _backup.yaml_; without that file, the
+	option is required. *0* keeps only the newest base and what follows it.
+
+*--dry-run*
+	List the objects to delete, and delete nothing.
+
+With *-w json*, the result has the members *objects*, *bytes* and *bases* (what was deleted), *damaged\_objects*, *dry\_run*,
+and *would\_delete* (the names, in a dry run).
 
 # STORAGE
 

@@ -1,4 +1,5 @@
-/* inventory - lists a backup for `status` and `prune`, which decrypt nothing, and shows progress. */
+/* inventory - lists a backup for `status` and `prune`, which decrypt nothing, and shows progress.
+ */
 #ifndef MOAT_CMD_BACKUP_INVENTORY_H
 #define MOAT_CMD_BACKUP_INVENTORY_H
 

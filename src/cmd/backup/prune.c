@@ -65,10 +65,12 @@ static void append_text(struct pruning *p)
     if (r->objects == 0) {
         buf_append_str(&p->out, "Nothing to delete.\n");
     } else {
-        buf_printf(&p->out, "%s %" PRIu64 " object%s (", p->opt.dry_run ? "Would delete" : "Deleted",
-                   r->objects, r->objects == 1 ? "" : "s");
+        buf_printf(&p->out, "%s %" PRIu64 " object%s (",
+                   p->opt.dry_run ? "Would delete" : "Deleted", r->objects,
+                   r->objects == 1 ? "" : "s");
         go_size(r->bytes, &p->out);
-        buf_printf(&p->out, "), including %" PRIu64 " base%s.\n", r->bases, r->bases == 1 ? "" : "s");
+        buf_printf(&p->out, "), including %" PRIu64 " base%s.\n", r->bases,
+                   r->bases == 1 ? "" : "s");
     }
     for (size_t i = 0; i < p->summary.timelines_n; i++) {
         const struct backup_timeline_summary *t = &p->summary.timelines[i];
@@ -109,7 +111,8 @@ static int run(struct pruning *p)
         fprintf(stderr, "warning: %s; prune did not rely on it\n", c->problems[i]);
     if (rc != RC_OK)
         return cli_fail(BACKUP_EXIT_FAILED,
-                        "%s; prune stopped after deleting %" PRIu64 " objects, and can be run again",
+                        "%s; prune stopped after deleting %" PRIu64
+                        " objects, and can be run again",
                         err.text, p->opt.dry_run ? 0 : p->result.objects);
     if (p->inventory.session.json)
         append_json(p);

@@ -11,7 +11,7 @@
 #define STATUS_OBJECTS_MAX 1000u
 #define STATUS_BYTES_MAX   (64u << 20)
 #define LISTINGS_MAX       3
-#define STATUS_GRACE_MS 300000 /* the default --max-age exceeds --every by this much */
+#define STATUS_GRACE_MS    300000 /* the default --max-age exceeds --every by this much */
 
 const char backup_status_about[] =
     "Shows which revisions the backup can restore, its age, its gaps and its last drill. It reads\n"

@@ -78,8 +78,10 @@ static void emit(struct findings *f, const char *id)
 
 static void suggest_writer(struct findings *f)
 {
-    buf_printf(&f->fix, "Check the writer's log (journalctl -u moat-backup), or start a writer: "
-                        "moat backup run%s%s", f->report->flags, f->report->key);
+    buf_printf(&f->fix,
+               "Check the writer's log (journalctl -u moat-backup), or start a writer: "
+               "moat backup run%s%s",
+               f->report->flags, f->report->key);
 }
 
 static void find_missing_base(struct findings *f)
@@ -116,7 +118,8 @@ static void find_age(struct findings *f)
     if (s->complete_ms > 0 && since(r, s->complete_ms) <= r->max_age_ms)
         return;
     if (s->complete_ms == 0) {
-        buf_append_str(&f->message, "the backup is stale: the writer has not caught up with the cluster");
+        buf_append_str(&f->message,
+                       "the backup is stale: the writer has not caught up with the cluster");
     } else {
         buf_append_str(&f->message, "the backup is stale: it was last known to be complete ");
         append_ago(r, s->complete_ms, &f->message);
@@ -136,8 +139,9 @@ static void find_damage(struct findings *f)
         buf_append_str(&f->message, "gap: ");
         backup_gap_describe(&s->gaps[i], &f->message);
         if (s->gaps[i].cause == BACKUP_CAUSE_COMPACTED)
-            buf_append_str(&f->fix, "To prevent such gaps, make the cluster's "
-                                    "--auto-compaction-retention longer than an outage of the writer.");
+            buf_append_str(&f->fix,
+                           "To prevent such gaps, make the cluster's "
+                           "--auto-compaction-retention longer than an outage of the writer.");
         else if (s->gaps[i].first > s->revision)
             suggest_writer(f);
         emit(f, "gap");
@@ -241,7 +245,9 @@ size_t backup_status_text(const struct backup_status_report *r, struct buf *out)
     for (size_t i = 0; i < s->timelines_n; i++)
         append_timeline(&s->timelines[i], i == 0, out);
     if (r->unread > 0)
-        buf_printf(out, "Not read: %" PRIu64 " older or large object%s. To verify all objects, add --verify.\n",
+        buf_printf(out,
+                   "Not read: %" PRIu64
+                   " older or large object%s. To verify all objects, add --verify.\n",
                    r->unread, r->unread == 1 ? "" : "s");
     return append_findings(r, out, NULL);
 }
@@ -268,7 +274,8 @@ static void put_timeline(struct json_writer *w, const struct backup_timeline_sum
     json_begin_array(w, "ranges");
     for (size_t i = 0; i < t->ranges_n; i++) {
         json_begin_object(w, NULL);
-        JSON_PUT(w, "first_revision", I64(t->ranges[i].first), "last_revision", I64(t->ranges[i].last));
+        JSON_PUT(w, "first_revision", I64(t->ranges[i].first), "last_revision",
+                 I64(t->ranges[i].last));
         put_time(w, "first_time", t->ranges[i].first_ms);
         put_time(w, "last_time", t->ranges[i].last_ms);
         json_end(w);
@@ -314,7 +321,8 @@ size_t backup_status_json(const struct backup_status_report *r, struct buf *out)
     json_begin_array(&w, "gaps");
     for (const struct backup_gap *gap = s->gaps; gap && gap < s->gaps + s->gaps_n; gap++)
         JSON_PUT_OBJECT(&w, NULL, "timeline", STR(gap->timeline), "first_revision", I64(gap->first),
-                        "last_revision", I64(gap->last), "cause", STR(backup_cause_word(gap->cause)));
+                        "last_revision", I64(gap->last), "cause",
+                        STR(backup_cause_word(gap->cause)));
     json_end(&w);
     json_begin_array(&w, "findings");
     size_t findings = append_findings(r, out, &w);

@@ -5,8 +5,10 @@
 #include "cmd/backup/flags.h"
 #include "cmd/backup/init.h"
 #include "cmd/backup/log.h"
+#include "cmd/backup/prune.h"
 #include "cmd/backup/restore.h"
 #include "cmd/backup/run.h"
+#include "cmd/backup/status.h"
 #include "cmd/common/cmd.h"
 #include "cmd/doctor/doctor.h"
 #include "cmd/pki/help.h"
@@ -322,11 +324,15 @@ static const struct cmd commands[] = {
      .is.text = backup_init_about, COMMAND_FLAGS(backup_init_flags), .run = moat_backup_init},
     {"backup log", "[url]", "list the changes in a backup, with their revisions and times",
      .is.text = backup_log_about, COMMAND_FLAGS(backup_log_flags), .run = moat_backup_log},
+    {"backup prune", "[url]", "delete the bases and logs that are older than --keep",
+     .is.text = backup_prune_about, COMMAND_FLAGS(backup_prune_flags), .run = moat_backup_prune},
     {"backup restore", "[url]", "restore a revision as a snapshot, data directories or single keys",
      .is.text = backup_restore_about, COMMAND_FLAGS(backup_restore_flags),
      .run = moat_backup_restore},
     {"backup run", "[url]", "upload the cluster's revisions and snapshots continuously",
      .is.text = backup_run_about, COMMAND_FLAGS(backup_run_flags), .run = moat_backup_run},
+    {"backup status", "[url]", "show what a backup can restore, its age, gaps and last drill",
+     .is.text = backup_status_about, COMMAND_FLAGS(backup_status_flags), .run = moat_backup_status},
     {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
     {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,
