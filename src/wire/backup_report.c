@@ -30,3 +30,15 @@ int64_t backup_report_since_ms(const struct pb_backup_report *r, int64_t then_ms
         return -1;
     return (r->sent_ms > then_ms ? r->sent_ms - then_ms : 0) + backup_report_silence_ms(r, now_ms);
 }
+
+bool backup_report_writer_is_down(const struct pb_backup_report *r, int64_t now_ms)
+{
+    return r->every_ms > 0 && (r->stopped || backup_report_silence_ms(r, now_ms) > BACKUP_REPORT_SILENCE_MS);
+}
+
+bool backup_report_is_stale(const struct pb_backup_report *r, int64_t now_ms)
+{
+    const int64_t age_ms = backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
+    const int64_t interval_ms = r->every_ms ? r->every_ms : r->base_every_ms;
+    return age_ms < 0 || age_ms > interval_ms + BACKUP_REPORT_GRACE_MS;
+}

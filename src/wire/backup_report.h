@@ -12,6 +12,10 @@
 #define BACKUP_REPORT_TEXT_MAX   1024u              /* bytes of each text in a report */
 #define BACKUP_REPORT_GAPS_MAX   8u                 /* gaps that a report lists */
 #define BACKUP_REPORT_NUMBER_MAX (INT64_C(1) << 60) /* leaves room to add and subtract times */
+/* A writer that has sent no report for this long counts as down. */
+#define BACKUP_REPORT_SILENCE_MS 60000
+/* A backup is stale if its age exceeds the writer's interval by this much. */
+#define BACKUP_REPORT_GRACE_MS 300000
 
 /* Return NULL if the report is within the limits, and otherwise a sentence that says why not. The
  * other functions need a report that has passed this check. */
@@ -22,5 +26,11 @@ int64_t backup_report_silence_ms(const struct pb_backup_report *r, int64_t now_m
 /* Return the milliseconds since then_ms, which is one of the writer's times in the report, or -1 if
  * then_ms is 0 (never). */
 int64_t backup_report_since_ms(const struct pb_backup_report *r, int64_t then_ms, int64_t now_ms);
+
+/* Return true if a writer that should keep running has stopped, or has been silent for too long. */
+bool backup_report_writer_is_down(const struct pb_backup_report *r, int64_t now_ms);
+/* Return true if the backup is too old. A writer that runs once is expected again after
+ * base_every_ms. Before the first confirmation, the age counts from started_ms. */
+bool backup_report_is_stale(const struct pb_backup_report *r, int64_t now_ms);
 
 #endif

@@ -7,6 +7,7 @@
 #include "cmd/status/site.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "doctor/backup/bucket.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -83,7 +84,7 @@ static int write_once(struct sampler *sampler, const char *path)
     return EXIT_OK;
 }
 
-static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, const char *out,
+static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, struct bucket *bucket, const char *out,
                 uint16_t port)
 {
     struct survey_options options;
@@ -95,7 +96,11 @@ static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, const char
         return code;
     struct cluster_context context;
     ctl_cluster_context(ctl, &context);
-    struct sampler *sampler = sampler_new(&ctl->loop, &options, &context, ssh);
+    if (bucket)
+        bucket_begin(bucket);
+    if (bucket && out)
+        (void)bucket_await(bucket, &ctl->loop, blocking_deadline(BUCKET_READ_MS));
+    struct sampler *sampler = sampler_new(&ctl->loop, &options, &context, ssh, bucket);
     code = out ? write_once(sampler, out) : serve(ctl, sampler, port);
     sampler_free(sampler);
     return code;
@@ -122,7 +127,12 @@ int cmd_web(struct ctl *ctl)
     if (path && (access_file_read(path, &file, &err) != RC_OK ||
                  access_ssh_load(&file, ACCESS_SSH_HUB, &ssh, &err) != RC_OK))
         return cli_fail(EXIT_BAD_ARGS, "%s", err.text);
-    int code = show(ctl, ssh, out, (uint16_t)port);
+    const char *backup = flag_given(ctl->flags, "backup");
+    struct bucket *bucket = backup ? bucket_new(backup, false) : NULL;
+    int code = bucket && bucket_settings_error(bucket)
+        ? cli_fail(EXIT_BAD_ARGS, "--backup: %s", bucket_settings_error(bucket))
+        : show(ctl, ssh, bucket, out, (uint16_t)port);
+    bucket_free(bucket);
     access_ssh_free(ssh);
     return code;
 }

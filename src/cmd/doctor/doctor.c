@@ -6,6 +6,7 @@
 #include "cmd/ctl/survey_options.h"
 #include "core/base/text.h"
 #include "core/os/clock.h"
+#include "doctor/cluster/backups.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
 #include "setup/invite/invitation.h"
@@ -29,6 +30,7 @@ const char doctor_about[] =
 /* The flags without a help text are accepted so that the options of `moat ctl` can be reused. */
 const struct flag doctor_flags[] = {
     {"auth-jwt-token", FLAG_STRING, NULL, "authentication token, instead of --user"},
+    {"backup", FLAG_STRING, NULL, "also read the backup that this backup.yaml describes"},
     {"cacert", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},
     {"cert", FLAG_STRING, NULL, "client certificate file for mutual TLS"},
     {"command-timeout", FLAG_DURATION, NULL, "how long to wait for the members (default 1.4s)"},
@@ -55,6 +57,9 @@ struct doctor {
     struct rule_report report;
     struct machine machine;
     struct ctl_connection connection;
+    struct survey *survey; /* `backups` points into its result */
+    struct bucket *bucket; /* may be NULL */
+    struct backups backups;
     int64_t now_s;
     bool unexamined;
 };
@@ -155,7 +160,8 @@ static void report_unusable_settings(struct doctor *d)
                         "correct the settings; `moat ctl --debug endpoint status` prints them");
 }
 
-static void examine_cluster(struct doctor *d)
+/* Returns NULL if there is no cluster. */
+static const struct survey_result *examine_cluster(struct doctor *d)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct ctl_connection *c = &d->connection;
@@ -164,20 +170,45 @@ static void examine_cluster(struct doctor *d)
     c->context.ca = open_ca(d, &arena, &ca) ? &ca : NULL;
     c->context.abandoned_size = c->context.ca ? find_abandoned_size(ca.dir, d->now_s) : 0;
     c->survey.initial_cluster = c->server ? c->server->initial_cluster : NULL;
-    struct survey *survey = survey_new(c->loop, &c->survey);
-    const struct survey_result *r = run_survey(d, survey);
+    d->survey = survey_new(c->loop, &c->survey);
+    const struct survey_result *r = run_survey(d, d->survey);
     const struct probe *plain = &r->servers[0].link->tries[PROBE_PLAIN];
     const struct probe *tls = &r->servers[0].link->tries[PROBE_TLS];
     if (c->guessed && (plain->state == PROBE_UNREACHABLE || tls->state == PROBE_UNREACHABLE)) {
         report_no_cluster(d);
         c->survey.endpoints_n = 0; /* the default is not worth reporting */
+        r = NULL;
     } else {
         cluster_examine(r, &c->context, &d->report);
         d->unexamined = !r->reference;
     }
-    survey_free(survey);
     ca_close(&ca);
     c->context.ca = NULL;
+    return r;
+}
+
+/* The reports in another user's process are not shown, because they end up in fixes. */
+static void examine_backups(struct doctor *d, const struct survey_result *r)
+{
+    const struct cluster_context *context = &d->connection.context;
+    const struct survey_result *trusted = context->stranger ? NULL : r;
+    const struct bucket_reading *reading = NULL;
+    if (d->bucket)
+        reading = bucket_await(d->bucket, NULL, blocking_deadline(BUCKET_READ_MS));
+    backups_collect(trusted, reading, &d->backups);
+    backups_examine(&d->backups, trusted, context, &d->report);
+}
+
+static void examine(struct doctor *d)
+{
+    const struct survey_result *r = NULL;
+    if (d->bucket)
+        bucket_begin(d->bucket);
+    if (d->connection.failure.rc != RC_OK)
+        report_unusable_settings(d);
+    else
+        r = examine_cluster(d);
+    examine_backups(d, r);
 }
 
 static void print_report(const struct cli *cli, const struct doctor *d)
@@ -188,10 +219,16 @@ static void print_report(const struct cli *cli, const struct doctor *d)
                                            .endpoints_n = c->survey.endpoints_n,
                                            .unexamined = d->unexamined};
     struct buf out = {0};
-    if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0)
-        doctor_print_summary_json(&d->report, &used, &out);
-    else
-        doctor_print_summary(&d->report, &used, &out);
+    if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0) {
+        struct json_writer w = json_begin(&out, JSON_PROTO);
+        doctor_write_summary_json(&d->report, &used, &w);
+        backups_write_json(&d->backups, &w);
+        json_finish_line(&w);
+    } else {
+        AUTO(buf_fini) struct buf backups = {0};
+        backups_print(&d->backups, &backups);
+        doctor_print_summary(&d->report, &used, buf_slice(&backups), &out);
+    }
     cli_print(&out, stdout);
 }
 
@@ -208,6 +245,7 @@ int moat_doctor(struct cli *cli)
 {
     const char *format = flag_string(&cli->flags, "write-out");
     const char *config = flag_given(&cli->flags, "config-file");
+    const char *backup = flag_given(&cli->flags, "backup");
     struct clock clock;
     os_clock_init(&clock);
     struct doctor d = {.now_s = (int64_t)(clock.wall_ns(&clock) / NS_PER_S)};
@@ -216,18 +254,23 @@ int moat_doctor(struct cli *cli)
         return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
     if (has_empty_endpoint(&cli->flags))
         return cli_usage_error(cli, "--endpoints has an empty entry: use URL[,URL...]");
+    d.bucket = backup ? bucket_new(backup, false) : bucket_new_default();
+    if (backup && bucket_settings_error(d.bucket)) {
+        status = cli_fail(status, "--backup: %s", bucket_settings_error(d.bucket));
+        bucket_free(d.bucket);
+        return status;
+    }
     machine_examine(
         &(struct machine_options){.config_file = config, .envp = environ, .now_s = d.now_s},
         &d.machine, &d.report);
     const struct machine_server *server = choose_server(&d.machine);
     if (ctl_connection_open(&d.connection, &cli->flags, server, config != NULL)) {
-        if (d.connection.failure.rc != RC_OK)
-            report_unusable_settings(&d);
-        else
-            examine_cluster(&d);
+        examine(&d);
         print_report(cli, &d);
         status = d.report.n > 0;
     }
+    bucket_free(d.bucket);
+    survey_free(d.survey);
     ctl_connection_close(&d.connection);
     machine_fini(&d.machine);
     rule_report_fini(&d.report);

@@ -1,5 +1,6 @@
 #include "cmd/status/page.h"
 
+#include "cmd/status/backup_section.h"
 #include "cmd/status/chart.h"
 #include "cmd/status/html.h"
 #include "cmd/status/rights_section.h"
@@ -124,6 +125,7 @@ void page_render(const struct view *v, enum page_mode mode, int64_t now_s, struc
         buf_append_str(out, "</div>\n");
         section_certificates(v, out);
         buf_append_str(out, "</div>\n");
+        section_backups(&v->backups, out);
         section_users(&v->activity, out);
         section_rights(&v->rights, mode == PAGE_LIVE, out);
     }

@@ -1,5 +1,6 @@
 #include "cmd/status/sampler.h"
 
+#include "cmd/status/backup_reader.h"
 #include "cmd/status/inspector.h"
 #include "cmd/status/rights_reader.h"
 #include "cmd/status/tracker.h"
@@ -14,6 +15,7 @@ struct sampler {
     struct tracker tracker;
     struct inspector inspector;
     struct rights_reader rights;
+    struct backup_reader backups;
     struct rule_report examination; /* of the last thorough run */
     struct rule_report current;     /* of the last run */
     uint64_t next_ns;
@@ -24,7 +26,7 @@ struct sampler {
 
 struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_options *options,
                             const struct cluster_context *context,
-                            const struct access_ssh_rights *ssh)
+                            const struct access_ssh_rights *ssh, struct bucket *bucket)
 {
     struct survey_options light = *options;
     light.skip_hash = true; /* a hash reads the whole database */
@@ -33,6 +35,7 @@ struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_opti
     s->survey = survey_new(loop, &light);
     s->context = context;
     s->rights = (struct rights_reader){loop, options, ssh};
+    s->backups.bucket = bucket;
     return s;
 }
 
@@ -44,6 +47,7 @@ void sampler_free(struct sampler *s)
     tracker_fini(&s->tracker);
     inspector_fini(&s->inspector);
     rights_reader_fini(&s->rights);
+    backup_reader_fini(&s->backups);
     rule_report_fini(&s->examination);
     rule_report_fini(&s->current);
     free(s);
@@ -79,10 +83,13 @@ static void examine(struct sampler *s, const struct survey_result *r)
     struct view *v = &s->view;
     rule_report_fini(report);
     cluster_examine(r, s->context, report);
+    if (r->depth != SURVEY_STATUS)
+        backup_reader_update(&s->backups, r, s->context, &v->backups);
     v->examined = thorough ? r->has_leader : v->examined;
     v->findings_n = v->errors = v->warnings = 0;
     for (int warnings = 0; warnings <= 1; warnings++) {
         show_findings(report, true, warnings, v);
+        show_findings(&s->backups.findings, false, warnings, v);
         show_findings(&s->examination, false, warnings, v);
     }
 }

@@ -16,12 +16,14 @@
 #define SAMPLER_INSPECT_MS 500u /* time limit for the inspector's calls in one sample */
 
 struct access_ssh_rights;
+struct bucket;
 struct sampler;
 
-/* What the arguments point to must outlive the sampler. ssh may be NULL. */
+/* What the arguments point to must outlive the sampler. ssh and bucket may be NULL. The
+ * caller begins the first reading of the bucket. */
 struct sampler *sampler_new(struct blocking_loop *loop, const struct survey_options *options,
                             const struct cluster_context *context,
-                            const struct access_ssh_rights *ssh);
+                            const struct access_ssh_rights *ssh, struct bucket *bucket);
 void sampler_free(struct sampler *s); /* accepts NULL */
 
 /* The view lives as long as the sampler, and is consistent whenever the loop runs a callback. */

@@ -115,6 +115,14 @@ static const char charts[] =
     ".axis{display:flex;justify-content:space-between;font-size:.75rem;color:var(--dim)}\n"
     ".axis:first-of-type{justify-content:end;margin-top:-.25rem}\n";
 
+static const char backups[] =
+    "dl{display:grid;grid-template-columns:2.5fr 1fr 1.5fr 1.5fr 1.5fr;gap:.375rem 1rem;"
+    "padding:.5rem 0;border-top:1px solid var(--line)}\n"
+    "dl:last-child{padding-bottom:0}\n"
+    "dt{font-size:.8125rem;color:var(--dim)}\n"
+    "dd small{display:block;font-weight:400}\n"
+    "@media (max-width:56rem){dl{grid-template-columns:1fr 1fr}.target{grid-column:span 2}}\n";
+
 /* The picture has the colors of a file of its own, which these rules replace. A narrow screen gets
  * the text instead, because it would shrink the picture too much. */
 static const char graph[] =
@@ -162,7 +170,7 @@ static const char narrow[] =
 
 void style_sheet(struct buf *out)
 {
-    static const char *const parts[] = {colors, base, verdict, tables, charts, graph, narrow};
+    static const char *const parts[] = {colors, base, verdict, tables, charts, backups, graph, narrow};
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         buf_append_str(out, parts[i]);
     buf_printf(out,

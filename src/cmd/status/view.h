@@ -14,6 +14,7 @@
 #define VIEW_PREFIXES_MAX     6
 #define VIEW_WATCHERS_MAX     5
 #define VIEW_USERS_MAX        10
+#define VIEW_BACKUPS_MAX 3
 #define VIEW_CERTIFICATES_MAX 12
 
 enum view_role {
@@ -113,6 +114,30 @@ struct view_certificate {
     bool expiring; /* the certificate should have been renewed by now */
 };
 
+struct view_backups {
+    enum view_access access; /* to the reports that the members keep */
+    enum view_bucket { VIEW_BUCKET_NONE, VIEW_BUCKET_PENDING, VIEW_BUCKET_READ } bucket; /* --backup */
+    struct view_backup {
+        struct slice target;
+        struct slice host; /* of the writer; empty if no member has a report */
+        int64_t read_s;    /* Unix time at which the facts were read from the bucket, or 0 */
+        int64_t oldest_revision;
+        int64_t newest_revision;
+        int64_t age_ms; /* these two are negative for "never" */
+        int64_t drill_age_ms;
+        uint64_t gaps;
+        int64_t gap_first; /* the revisions of the newest gap, or 0 */
+        int64_t gap_last;
+        bool writer_down;
+        bool stale;
+        bool failing;
+        bool drill_passed;
+        bool drill_overdue;
+    } v[VIEW_BACKUPS_MAX];
+    size_t n;
+    size_t total; /* including those beyond VIEW_BACKUPS_MAX */
+};
+
 struct access_graph;
 
 struct view_rights {
@@ -150,6 +175,7 @@ struct view {
     struct view_certificate certificates[VIEW_CERTIFICATES_MAX];
     size_t certificates_n;
     bool tls;
+    struct view_backups backups;
     struct view_rights rights;
     struct series series[VIEW_SERIES_COUNT];
 };

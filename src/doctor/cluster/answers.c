@@ -2,6 +2,7 @@
 
 #include "core/crypto/x509.h"
 #include "doctor/cluster/metric.h"
+#include "doctor/cluster/questions.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -240,6 +241,9 @@ void answers_describe_server(struct target *t, struct survey_server *out)
         .release = "",
         .link = &t->handshake.link,
         .login_error = "",
+        .backups = t->questions[ASK_BACKUPS].response,
+        .backups_denied = questions_backups_are_denied(t),
+        .backups_unsupported = questions_backups_are_unsupported(t),
         .hash = t->questions[ASK_HASH].response,
         .diagnosis = diagnosis->response};
     if (list)

@@ -66,7 +66,9 @@ const char *say_cluster(const struct exam *e);
 const char *say_size(const struct exam *e, int64_t bytes);
 /* A `moat ctl` command, without its subcommand, that reaches the cluster. */
 const char *say_ctl(const struct exam *e);
-/* The same for these comma-separated endpoints. */
+/* The same for another command that takes the connection flags of `moat ctl`. */
+const char *say_client(const struct exam *e, const char *command);
+/* `moat ctl` for these comma-separated endpoints. */
 const char *say_ctl_at(const struct exam *e, const char *urls);
 /* A command that runs `command` on the member's machine. */
 const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command);

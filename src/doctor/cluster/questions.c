@@ -42,6 +42,30 @@ static void ask_read(struct target *t, const struct pb_status_response *status)
                    &(struct pb_range_request){.key = SLICE_LIT("health"), .count_only = true});
 }
 
+/* The list needs the same role as Diagnose, so a denial is not provoked, and logged, twice. */
+static void ask_backups(struct target *t, enum survey_depth depth)
+{
+    const struct question *status = &t->questions[ASK_STATUS];
+    const bool refused = is_etcd(t) || questions_backups_are_denied(t);
+    if (depth == SURVEY_THOROUGH || refused)
+        t->refuses_backups = refused;
+    t->refuses_backups |= t->questions[ASK_BACKUPS].status.code == GRPC_UNIMPLEMENTED;
+    if (status->response && has_page(t) && !t->refuses_backups && !is_logging_in(t) &&
+        (depth != SURVEY_THOROUGH || is_over(t, ASK_DIAGNOSIS)))
+        target_ask(t, ASK_BACKUPS, METHOD_BACKUP_LIST, &(struct pb_backup_list_request){0});
+}
+
+bool questions_backups_are_denied(const struct target *t)
+{
+    return question_is_denied(&t->questions[ASK_STATUS]) || question_is_denied(&t->questions[ASK_DIAGNOSIS]) ||
+           question_is_denied(&t->questions[ASK_BACKUPS]);
+}
+
+bool questions_backups_are_unsupported(const struct target *t)
+{
+    return is_etcd(t) || t->questions[ASK_BACKUPS].status.code == GRPC_UNIMPLEMENTED;
+}
+
 void questions_ask_server(struct target *t, enum survey_depth depth)
 {
     const struct question *status = &t->questions[ASK_STATUS];
@@ -58,6 +82,8 @@ void questions_ask_server(struct target *t, enum survey_depth depth)
         (is_etcd(t) || question_is_denied(status) ||
          (is_over(t, ASK_DIAGNOSIS) && !t->questions[ASK_DIAGNOSIS].response)))
         target_fetch_v2(t);
+    if (depth >= SURVEY_METRICS)
+        ask_backups(t, depth);
 }
 
 bool questions_has_read(const struct target *t)

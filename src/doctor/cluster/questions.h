@@ -26,4 +26,8 @@ void questions_take_cluster(const struct target *t, struct survey_result *out);
 /* Return what this server's answers reveal about whether authentication is on. */
 enum survey_fact questions_auth(const struct target *t);
 
+/* Return why a server has not listed the reports of backup writers in this run. */
+bool questions_backups_are_denied(const struct target *t);
+bool questions_backups_are_unsupported(const struct target *t);
+
 #endif

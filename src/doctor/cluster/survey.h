@@ -93,6 +93,12 @@ struct survey_server {
     bool login_refused;       /* the password or token is wrong */
     bool ignores_certificate; /* authentication is on, and the certificate names no user here */
 
+    /* The reports of backup writers, or NULL. A thorough run asks for them, and SURVEY_METRICS does
+     * unless the server has refused. */
+    const struct pb_backup_list_response *backups;
+    bool backups_denied;
+    bool backups_unsupported;
+
     /* Thorough. NULL if the server did not report it. */
     const struct pb_hash_kv_response *hash; /* all servers hash the same revision */
     const struct pb_diagnose_response *diagnosis;

@@ -16,6 +16,7 @@ enum question_id {
     ASK_READ, /* any linearizable request */
     ASK_STATUS_AGAIN,
     ASK_DIAGNOSIS,
+    ASK_BACKUPS,
     ASK_HASH,
     ASK_AUTH,
     ASK_AUTH_BY_LOGIN, /* for etcd 3.4, which has no AuthStatus */
@@ -65,6 +66,7 @@ struct target {
     struct buf token;
     bool page_with_token; /* the request for the metrics carries the token */
     bool auth_is_off;     /* the login was refused because authentication is off */
+    bool refuses_backups; /* the server will not list the reports of backup writers */
     struct list idle_pages;
     struct handshake handshake;
 

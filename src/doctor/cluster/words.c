@@ -70,21 +70,31 @@ static const struct survey_server *best_endpoint(const struct survey_result *r)
     return best;
 }
 
-const char *say_ctl_at(const struct exam *e, const char *urls)
+static const char *say_client_at(const struct exam *e, const char *command, const char *urls)
 {
     const char *flags = e->context->ctl_flags ? e->context->ctl_flags : "";
     const char *quoted = say_quoted(e, slice_str(urls));
     if (e->context->endpoints == ENDPOINTS_BY_VARIABLE)
-        return say(e, "ETCDCTL_ENDPOINTS=%s moat ctl%s", quoted, flags);
-    return say(e, "moat ctl --endpoints %s%s", quoted, flags);
+        return say(e, "ETCDCTL_ENDPOINTS=%s %s%s", quoted, command, flags);
+    return say(e, "%s --endpoints %s%s", command, quoted, flags);
+}
+
+const char *say_client(const struct exam *e, const char *command)
+{
+    const struct survey_server *s = best_endpoint(e->r);
+    if (e->context->endpoints != ENDPOINTS_BY_FLAG && s == &e->r->servers[0])
+        return say(e, "%s%s", command, e->context->ctl_flags ? e->context->ctl_flags : "");
+    return say_client_at(e, command, s->url);
+}
+
+const char *say_ctl_at(const struct exam *e, const char *urls)
+{
+    return say_client_at(e, "moat ctl", urls);
 }
 
 const char *say_ctl(const struct exam *e)
 {
-    const struct survey_server *s = best_endpoint(e->r);
-    if (e->context->endpoints != ENDPOINTS_BY_FLAG && s == &e->r->servers[0])
-        return say(e, "moat ctl%s", e->context->ctl_flags ? e->context->ctl_flags : "");
-    return say_ctl_at(e, s->url);
+    return say_client(e, "moat ctl");
 }
 
 const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command)

@@ -93,7 +93,7 @@ static void print_scope(const struct rule_report *r, bool checked, struct buf *o
     }
 }
 
-void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c,
+void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c, struct slice facts,
                           struct buf *out)
 {
     size_t errors = print_severity(r, false, out);
@@ -112,6 +112,7 @@ void doctor_print_summary(const struct rule_report *r, const struct doctor_conne
         append_shown(out, (const char *)line.p);
         buf_append_u8(out, '\n');
     }
+    buf_append_slice(out, facts);
     if (r->n == 0)
         print_scope(r, true, out);
     print_scope(r, false, out);
@@ -120,24 +121,23 @@ void doctor_print_summary(const struct rule_report *r, const struct doctor_conne
                    warnings, warnings == 1 ? "" : "s");
 }
 
-void doctor_print_summary_json(const struct rule_report *r, const struct doctor_connection *c,
-                               struct buf *out)
+void doctor_write_summary_json(const struct rule_report *r, const struct doctor_connection *c,
+                               struct json_writer *w)
 {
-    struct json_writer w = json_begin(out, JSON_PROTO);
-    write_findings(r, &w);
-    json_begin_array(&w, "checked");
+    write_findings(r, w);
+    json_begin_array(w, "checked");
     for (size_t i = 0; i < r->scope_n; i++)
         if (!r->scope[i].why_not)
-            json_put_value(&w, NULL, STR(r->scope[i].what));
-    json_end(&w);
-    json_begin_array(&w, "not_checked");
+            json_put_value(w, NULL, STR(r->scope[i].what));
+    json_end(w);
+    json_begin_array(w, "not_checked");
     for (size_t i = 0; i < r->scope_n; i++)
         if (r->scope[i].why_not)
-            JSON_PUT_OBJECT(&w, NULL, "what", STR(r->scope[i].what), "why",
+            JSON_PUT_OBJECT(w, NULL, "what", STR(r->scope[i].what), "why",
                             STR(r->scope[i].why_not));
-    json_end(&w);
-    json_begin_object(&w, "connection");
-    JSON_PUT(&w, "source", STR(c->source));
-    json_put_strings(&w, "endpoints", c->endpoints, c->endpoints_n);
-    json_finish_line(&w);
+    json_end(w);
+    json_begin_object(w, "connection");
+    JSON_PUT(w, "source", STR(c->source));
+    json_put_strings(w, "endpoints", c->endpoints, c->endpoints_n);
+    json_end(w);
 }

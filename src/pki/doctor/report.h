@@ -4,6 +4,7 @@
 
 #include "core/base/buf.h"
 #include "core/diag/rule.h"
+#include "core/text/json_write.h"
 
 /* Append three lines for each finding: the location and cause, the rule, and the fix. Terminal
  * control characters are escaped. */
@@ -22,11 +23,13 @@ struct doctor_connection {
     bool unexamined; /* there is a cluster, but it did not let this client see its members */
 };
 
-/* Append the findings, errors first, then what was and was not checked, and a verdict. */
-void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c,
+/* Append the findings, errors first, then what was and was not checked, and a verdict. `facts` is
+ * printed as it is, before the lists. */
+void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c, struct slice facts,
                           struct buf *out);
-/* Like doctor_print_json, with the further keys "checked", "not_checked" and "connection". */
-void doctor_print_summary_json(const struct rule_report *r, const struct doctor_connection *c,
-                               struct buf *out);
+/* Write "findings" as doctor_print_json does, and "checked", "not_checked" and "connection", into
+ * the open object. */
+void doctor_write_summary_json(const struct rule_report *r, const struct doctor_connection *c,
+                               struct json_writer *w);
 
 #endif

@@ -1,0 +1,10 @@
+/* backup_section - the part of the status page that shows each backup's age, gaps and last drill. */
+#ifndef MOAT_CMD_STATUS_BACKUP_SECTION_H
+#define MOAT_CMD_STATUS_BACKUP_SECTION_H
+
+#include "cmd/status/view.h"
+#include "core/base/buf.h"
+
+void section_backups(const struct view_backups *b, struct buf *out);
+
+#endif
