@@ -1,5 +1,6 @@
 # Prometheus alerting rules for moat. List this file in rule_files.
-# The rules expect the job names "moat" for members and "moat-hub" for hubs; see howto/monitoring.md.
+# The rules expect the job names "moat" for members, "moat-backup" for backup writers and "moat-hub" for hubs;
+# see howto/monitoring.md.
 # Rules that do not use moat_* metrics also work with etcd.
 groups:
   - name: moat
@@ -66,6 +67,45 @@ groups:
         expr: max without (instance) (moat_learner_lag_seconds) > 30
         for: 1m
         annotations: {summary: "The standby {{ $labels.learner }} may lack the writes of the last {{ $value | humanizeDuration }}. Check that it is running and can reach the leader. See docs/howto/standby.md."}
+
+  - name: moat-backup
+    rules:
+      - alert: MoatBackupWriterDown
+        expr: up{job="moat-backup"} == 0
+        for: 2m
+        annotations: {summary: "The backup writer {{ $labels.instance }} is down or cannot be scraped. Run systemctl status moat-backup on that machine."}
+      # The members raise this one, so it also works if the writer is not scraped. A member that the writer cannot reach has an old report, hence min.
+      - alert: MoatBackupOverdue
+        expr: min without (instance) (moat_server_backups_overdue) > 0
+        for: 2m
+        annotations: {summary: "A backup is stale, or its writer no longer reports to the members. Run moat doctor."}
+      - alert: MoatBackupStale
+        expr: moat_backup_age_seconds > moat_backup_every_seconds + 300
+        annotations: {summary: "The backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old, so newer writes cannot be restored. Run journalctl -u moat-backup on that machine."}
+      - alert: MoatBackupErrors
+        expr: increase(moat_backup_errors_total[10m]) > 0
+        for: 20m
+        annotations: {summary: "The backup writer {{ $labels.instance }} keeps having errors. Run journalctl -u moat-backup on that machine."}
+      - alert: MoatBackupGap
+        expr: moat_backup_gaps > 0
+        annotations: {summary: "Some revisions cannot be restored from the backup of {{ $labels.instance }}. Run moat backup status to see which, and why."}
+      - alert: MoatBackupBaseOld
+        expr: time() - (moat_backup_last_base_timestamp_seconds > 0) > 2 * moat_backup_base_every_seconds + 3600
+        annotations: {summary: "The newest full snapshot of {{ $labels.instance }} is {{ $value | humanizeDuration }} old. Run journalctl -u moat-backup on that machine."}
+      - alert: MoatBackupDrillFailed
+        expr: moat_backup_last_drill_success == 0 and moat_backup_last_drill_timestamp_seconds > 0
+        annotations: {summary: "The last drill of the backup of {{ $labels.instance }} has failed. Run moat backup status to see why."}
+      - alert: MoatBackupDrillOverdue
+        expr: time() - (moat_backup_last_drill_timestamp_seconds > 0) > 50 * 3600
+        annotations: {summary: "The last drill of the backup of {{ $labels.instance }} was {{ $value | humanizeDuration }} ago. Check moat-backup-drill.timer on the machine that has restore.key."}
+      - alert: MoatBackupNeverDrilled
+        expr: moat_backup_last_drill_timestamp_seconds == 0
+        for: 50h
+        annotations: {summary: "No drill has ever tested the backup of {{ $labels.instance }}. Run moat backup drill --key restore.key."}
+      - alert: MoatBackupTwoWriters
+        expr: moat_backup_other_writers > 0
+        for: 15m
+        annotations: {summary: "Another writer uses the same target as {{ $labels.instance }}. Stop one of them, or give it a target of its own."}
 
   - name: moat-hub
     rules:

@@ -299,6 +299,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	See *STATUS PAGE*.
 
 	- *--access*: access file whose SSH keys the graph also shows
+	- *--backup*: also read the backup that this backup.yaml describes
 	- *--out*: write the page to this file and exit (- for standard output)
 	- *--port*: port on 127.0.0.1 for the page (default: any free port)
 

@@ -39,6 +39,10 @@ lastly the server on this machine. The report says which were used.
 A password or token is sent to the endpoints, as by *moat ctl*. Other members receive it only over TLS with a verified certificate.
 Fixes never contain the password.
 
+*--backup* _FILE_
+	Also read the bucket or directory that this *moat-backup.yaml*(5) describes, for up to 20 s. The default is
+	$MOAT\_BACKUP\_CONFIG, or else /etc/moat/backup.yaml if it exists. See *Backups* below.
+
 *--config-file* _FILE_
 	Examine only the server that _FILE_ configures, and its cluster.
 
@@ -48,7 +52,11 @@ Fixes never contain the password.
 *-w*, *--write-out* *json*
 	Print one object with the list _findings_. Each finding has _id_, _severity_ (_error_ or _warning_), _where_, _cause_,
 	_rule_, _fix_, and possibly _cis_. Without a subcommand, the object also has the lists _checked_ and _not\_checked_
-	(_what_, _why_), and _connection_ (_source_, _endpoints_).
+	(_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
+
+	Each backup has _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_, _age\_seconds_,
+	_gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_), _base\_age\_seconds_, _drill\_age\_seconds_ and _drill\_passed_.
+	An age is null for "never". If a member has a report, _writer_ has _host_, _report\_age\_seconds_, _stopped_ and _error_.
 
 # COMMANDS
 
@@ -158,6 +166,39 @@ _crl-not-published_, _crl-differs_ (error)
 
 The rules of *doctor tls* apply to the client's files and to the certificate at each client URL. For a member whose
 settings cannot be read, _clients-plaintext_, _peers-plaintext_, _clients-no-certificates_ and _v2-open_ are checked over the network.
+
+## Backups
+
+*moat doctor* prints a line for each backup of *moat-backup*(1), with its revisions, age, gaps and last drill. The age is the time
+since the backup last held every revision of the cluster. A cluster without a known backup gets a hint under _Not checked_.
+
+The facts come from the last report that the writer has sent to the members, which requires the role root or moat:inspect. With
+*--backup*, they come from the bucket itself, which also works for etcd. If the default file /etc/moat/backup.yaml or its bucket is not
+accessible, that is listed under _Not checked_. That file's credential command is run only if no other user than root can change the file.
+
+_backup-writer-down_ (error)
+	The writer has stopped, or has not reported for 60 s. *moat backup forget* removes the report of a retired backup.
+
+_backup-stale_ (error)
+	The age exceeds *--every* by 5 minutes. For a writer with *--once*, it exceeds *--base-every* by an hour.
+
+_backup-failing_ (warning)
+	The writer reports an error, but the backup is not stale yet.
+
+_backup-base-old_ (warning)
+	The newest full snapshot is an hour older than twice *--base-every*.
+
+_backup-gap_ (warning)
+	Some revisions cannot be restored.
+
+_backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
+	The last drill has failed, or there has been none for 50 hours.
+
+_backup-unreadable_, _backup-damaged_ (error)
+	The bucket cannot be read, or an object fails verification. Only the manifests and the newest objects are verified.
+
+_backup-other-cluster_ (warning)
+	The backup that *--backup* names holds another cluster.
 
 ## A server's settings and files
 

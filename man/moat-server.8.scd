@@ -535,13 +535,14 @@ They are ordinary roles without key permissions. Create them with *moat ctl role
 *moat-access.yaml*(5). etcd gives these roles no meaning.
 
 *moat:snapshot*
-	Download a snapshot. A snapshot contains every key and all password hashes.
+	Download a snapshot, compute the hash of the keys (HashKV), and send or remove a backup writer's report. A snapshot
+	contains every key and all password hashes.
 
 *moat:compact*
 	Compact the history of all keys.
 
 *moat:inspect*
-	See the load (*moat ctl top*) and the member's findings (*moat doctor*). Prefixes and watchers are shown only for
+	See the load (*moat ctl top*) and the member's findings and backup reports (*moat doctor*). Prefixes and watchers are shown only for
 	keys that the user may read.
 
 # REVOCATION LISTS

@@ -39,6 +39,6 @@ bool backup_report_writer_is_down(const struct pb_backup_report *r, int64_t now_
 bool backup_report_is_stale(const struct pb_backup_report *r, int64_t now_ms)
 {
     const int64_t age_ms = backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
-    const int64_t interval_ms = r->every_ms ? r->every_ms : r->base_every_ms;
-    return age_ms < 0 || age_ms > interval_ms + BACKUP_REPORT_GRACE_MS;
+    const int64_t limit_ms = r->every_ms ? r->every_ms + BACKUP_REPORT_GRACE_MS : r->base_every_ms + BACKUP_REPORT_BASE_GRACE_MS;
+    return age_ms < 0 || age_ms > limit_ms;
 }

@@ -16,6 +16,8 @@
 #define BACKUP_REPORT_SILENCE_MS 60000
 /* A backup is stale if its age exceeds the writer's interval by this much. */
 #define BACKUP_REPORT_GRACE_MS 300000
+/* The same for base_every_ms, because a base takes a while and timers are imprecise. */
+#define BACKUP_REPORT_BASE_GRACE_MS 3600000
 
 /* Return NULL if the report is within the limits, and otherwise a sentence that says why not. The
  * other functions need a report that has passed this check. */

@@ -78,6 +78,17 @@ def promtool(scratch):
     same(ours + [line for line in said if not any(word in line for word in naming)], [])
 
 
+def backup_metrics(scratch):
+    """The metrics of a backup writer, and of the member to which it reports."""
+    server = scratch.server("--name", "backed-up")
+    url = f"http://127.0.0.1:{free_port()}"
+    init = [MOAT, "backup", "init", scratch.sub("backup"), "--endpoints", server.url]
+    same(run(init, cwd=scratch.path)[0], 0)
+    with Live([MOAT, "backup", "run", "--listen-metrics-urls", url], cwd=scratch.path):
+        wait_for(lambda: "moat_server_backup" in fetch(server.url + "/metrics"), 30, "the writer's report")
+        return wait_for(lambda: fetch(url + "/metrics"), 30, "metrics") + fetch(server.url + "/metrics")
+
+
 @test("the alerts of docs/alerts.yml are valid, and ask for series that are there")
 def alerts(scratch):
     status, out, err = run([PROMTOOL, "check", "rules", ALERTS])
@@ -95,7 +106,8 @@ def alerts(scratch):
     hub = [MOAT, "hub", "-De", "-f", os.devnull, "-h", key, "-p", str(free_port()), "--metrics", str(port)]
     with Live([*hub, "--state-dir", scratch.sub("hub")], cwd=scratch.path):
         wait_for(lambda: fetch(f"http://localhost:{port}/metrics"), 30, "the hub's metrics")
-        pages = fetch(server.url + "/metrics") + fetch(f"http://localhost:{port}/metrics")
+        pages = backup_metrics(scratch) + fetch(server.url + "/metrics")
+        pages += fetch(f"http://localhost:{port}/metrics")
     same(asked - set(re.findall(r"(?m)^(\w+)", pages)), set())
 
 
@@ -108,6 +120,10 @@ def expiring(kind, days):
 
 
 LAG = 'moat_learner_lag_seconds{instance="%s",learner="etcd-4",learner_id="4"}'
+
+def backup(**series):
+    return {f"moat_backup_{name}": values for name, values in series.items()}
+
 
 # Series with a sample each minute, and all alerts that fire after half an hour.
 SITUATIONS = [
@@ -123,6 +139,21 @@ SITUATIONS = [
     ({LAG % "leader": "1+0x29 45", LAG % "standby": "1+0x30"}, []),
     ({LAG % "leader": "1+0x25 60+60x5"}, ["MoatStandbyLags"]),
     ({LAG % "leader": "1+0x30", LAG % "standby": "1+0x25 60+60x5"}, ["MoatStandbyLags"]),
+    ({'up{job="moat-backup"}': "1+0x28 0 0"}, []),
+    ({'up{job="moat-backup"}': "1+0x20 0+0x10"}, ["MoatBackupWriterDown"]),
+    ({f'moat_server_backups_overdue{{instance="{n}"}}': f"{n}+0x30" for n in (0, 1)}, []),
+    ({f'moat_server_backups_overdue{{instance="{n}"}}': "1+0x30" for n in (0, 1)}, ["MoatBackupOverdue"]),
+    (backup(age_seconds="3800+0x30", every_seconds="3600+0x30"), []),
+    (backup(age_seconds="320+0x30", every_seconds="10+0x30"), ["MoatBackupStale"]),
+    (backup(errors_total="0+0x15 9+0x15"), []),
+    (backup(errors_total="0+1x30"), ["MoatBackupErrors"]),
+    (backup(gaps="0+0x30"), []),
+    (backup(gaps="0+0x29 1"), ["MoatBackupGap"]),
+    (backup(last_drill_success="0+0x30", last_drill_timestamp_seconds="0+0x30"), []),
+    (backup(last_drill_success="1+0x30", last_drill_timestamp_seconds="9+0x30"), []),
+    (backup(last_drill_success="0+0x30", last_drill_timestamp_seconds="9+0x30"), ["MoatBackupDrillFailed"]),
+    (backup(other_writers="1+0x10 0+0x20"), []),
+    (backup(other_writers="1+0x30"), ["MoatBackupTwoWriters"]),
     ({'up{job="moat-hub"}': "1+0x10 0 1+0x20"}, []),
     ({'up{job="moat-hub"}': "1+0x20 0+0x10"}, ["MoatHubDown"]),
     ({'process_start_time_seconds{job="moat-hub"}': "1 2 3+0x30"}, []),

@@ -6,8 +6,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define BASE_GRACE_MS (INT64_C(3600) * 1000)
-
 /* ---- Collecting ---- */
 
 static void take_facts(struct known_backup *k, const struct pb_backup_report *r, int64_t now_ms)
@@ -18,7 +16,7 @@ static void take_facts(struct known_backup *k, const struct pb_backup_report *r,
     k->base_age_ms = backup_report_since_ms(r, r->base_ms, now_ms);
     k->drill_age_ms = backup_report_since_ms(r, r->drill_ms, now_ms);
     k->stale = backup_report_is_stale(r, now_ms);
-    k->base_overdue = r->base_every_ms > 0 && k->base_age_ms > 2 * r->base_every_ms + BASE_GRACE_MS;
+    k->base_overdue = r->base_every_ms > 0 && k->base_age_ms > 2 * r->base_every_ms + BACKUP_REPORT_BASE_GRACE_MS;
     k->drill_overdue = (k->drill_age_ms >= 0 ? k->drill_age_ms : existed_ms) > BACKUPS_DRILL_MS;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/crc32c.h"
 #include "core/base/mem.h"
+#include "core/base/metric.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "core/os/atomic_file.h"
@@ -188,4 +189,25 @@ struct pb_backup_list_response backup_reports_list(struct backup_reports *b)
     struct pb_backup_list_response list = b->list;
     list.now_ms = wall_ms(b);
     return list;
+}
+
+void backup_reports_metrics(const struct backup_reports *b, struct buf *out)
+{
+    static const char age[] = "moat_server_backup_age_seconds";
+    static const char overdue[] = "moat_server_backups_overdue";
+    const int64_t now_ms = wall_ms(b);
+    int64_t oldest_ms = 0;
+    uint64_t overdue_n = 0;
+    if (b->list.reports_n == 0)
+        return;
+    for (size_t i = 0; i < b->list.reports_n; i++) {
+        const struct pb_backup_report *r = &b->list.reports[i];
+        const int64_t age_ms = backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
+        oldest_ms = age_ms > oldest_ms ? age_ms : oldest_ms;
+        overdue_n += backup_report_writer_is_down(r, now_ms) || backup_report_is_stale(r, now_ms);
+    }
+    metric_family(out, age, METRIC_GAUGE, "The age of the oldest backup, by the writers' last reports.");
+    metric_sample_real(out, age, "", (double)oldest_ms / 1000);
+    metric_family(out, overdue, METRIC_GAUGE, "The number of backups that are stale or whose writer is down.");
+    metric_sample(out, overdue, "", overdue_n);
 }

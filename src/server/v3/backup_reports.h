@@ -29,4 +29,8 @@ bool backup_reports_forget(struct backup_reports *b, struct slice target);
 /* Return the reports and the current time. The result is valid until the next change. */
 struct pb_backup_list_response backup_reports_list(struct backup_reports *b);
 
+/* Append the metrics, or nothing if there are no reports. They name no target, because reading
+ * metrics may need no login. */
+void backup_reports_metrics(const struct backup_reports *b, struct buf *out);
+
 #endif

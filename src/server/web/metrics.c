@@ -155,6 +155,7 @@ void serve_metrics(void *arg, struct rpc_http_request *req)
     write_known_peers(a, &out.body);
     latency_apply_metrics(a, &out.body);
     user_usage_metrics(a, &out.body);
+    backup_reports_metrics(a->backups, &out.body);
     health_metrics(w, &out.body);
     v2_counts_write(&w->v2->counts, state_v2(a->state), &out.body);
     rpc_server_metrics(a->rpc, &out.body);
