@@ -170,12 +170,23 @@ SITUATIONS = [
     ({"moat_hub_denials_total": "0+1x30"}, ["MoatHubDenials"]),
 ]
 
+# The same after 51 hours.
+LONG_SITUATIONS = [
+    (backup(last_base_timestamp_seconds="86400+0x3060", base_every_seconds="86400+0x3060"), []),
+    (backup(last_base_timestamp_seconds="0+0x3060", base_every_seconds="86400+0x3060"), []),
+    (backup(last_base_timestamp_seconds="9+0x3060", base_every_seconds="86400+0x3060"), ["MoatBackupBaseOld"]),
+    (backup(last_drill_timestamp_seconds="7200+0x3060"), []),
+    (backup(last_drill_timestamp_seconds="9+0x3060"), ["MoatBackupDrillOverdue"]),
+    (backup(last_drill_timestamp_seconds="0+0x3060"), ["MoatBackupNeverDrilled"]),
+]
 
-@test("each alert for certificates, the standby and the hub fires when it should, and only then")
+
+@test("each alert for certificates, backups, the standby and the hub fires when it should, and only then")
 def alerts_fire(scratch):
     with open(ALERTS, encoding="utf-8") as file:
         rules = file.read().partition("- name: moat-certificates")[2]
-    same({name for _, names in SITUATIONS for name in names}, set(re.findall(r"alert: (\w+)", rules)))
+    situations = [("30m", *each) for each in SITUATIONS] + [("51h", *each) for each in LONG_SITUATIONS]
+    same({name for *_, names in situations for name in names}, set(re.findall(r"alert: (\w+)", rules)))
     cases = [
         {
             "name": str(series),
@@ -183,11 +194,11 @@ def alerts_fire(scratch):
             "input_series": [{"series": name, "values": values} for name, values in series.items()],
             "promql_expr_test": [{
                 "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
-                "eval_time": "30m",
+                "eval_time": when,
                 "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in names],
             }],
         }
-        for series, names in SITUATIONS
+        for when, series, names in situations
     ]
     with open(scratch.sub("cases.yml"), "w", encoding="utf-8") as file:
         json.dump({"rule_files": [os.path.abspath(ALERTS)], "tests": cases}, file)

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'common.c',
   'drill.c',
   'flags.c',
+  'forget.c',
   'init.c',
   'inventory.c',
   'log.c',

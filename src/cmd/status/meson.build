@@ -1,4 +1,6 @@
 lib = static_library(folder.underscorify(), files(
+  'backup_reader.c',
+  'backup_section.c',
   'chart.c',
   'html.c',
   'inspector.c',

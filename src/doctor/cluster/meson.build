@@ -1,6 +1,8 @@
 lib = static_library(folder.underscorify(), files(
   'access_rules.c',
   'answers.c',
+  'backup_rules.c',
+  'backups.c',
   'data_rules.c',
   'facts.c',
   'handshake.c',

@@ -1,4 +1,5 @@
 foreach name : [
+  'backup_report',
   'json_decode',
   'json_encode',
   'kv_codec',

@@ -355,6 +355,73 @@ static void hash_is_of_all_that_is_stored(void **state)
     lab_close(&l);
 }
 
+/* Returns the last message, with its digest in `digest`, and appends all blobs to file. */
+static struct pb_backup_meta_response ask_meta(struct lab *l, uint8_t digest[DIGEST_SHA256_LEN], struct buf *file)
+{
+    const struct pb_backup_meta_request request = {slice_of(digest, DIGEST_SHA256_LEN)};
+    struct pb_backup_meta_response part = {0};
+    struct caller_reply *r = lab_call(l, "/moatpb.Backup/Meta", &wire_backup_meta_request, &request);
+    size_t at = 0;
+    lab_pass_ms(l, 200);
+    lab_run(l);
+    assert_true(r->ended);
+    assert_int_equal(r->grpc_status, 0);
+    buf_clear(file);
+    for (struct slice m = caller_next(r, &at); m.p; m = caller_next(r, &at)) {
+        assert_int_equal(wire_decode(&wire_backup_meta_response, m, &l->arena, &part), RC_OK);
+        assert_int_equal(part.digest.n, DIGEST_SHA256_LEN);
+        memcpy(digest, part.digest.p, part.digest.n);
+        buf_append_slice(file, part.blob);
+    }
+    return part;
+}
+
+static unsigned count_rows(struct slice file, const char *name)
+{
+    struct bbolt b;
+    struct bbolt_bucket bucket;
+    unsigned rows = 0;
+    assert_int_equal(bbolt_open(slice_of(file.p, file.n - DIGEST_SHA256_LEN), &b), RC_OK);
+    assert_int_equal(bbolt_find(&b, slice_str(name), &bucket), RC_OK);
+    assert_int_equal(bbolt_rows(&b, &bucket, count_row, &rows), RC_OK);
+    return rows;
+}
+
+static void meta_has_no_keys_and_is_sent_only_if_it_changed(void **state)
+{
+    (void)state;
+    struct lab l;
+    AUTO(buf_fini) struct buf file = {0};
+    uint8_t digest[DIGEST_SHA256_LEN] = {0};
+    lab_open(&l, NULL);
+    lab_put(&l, "k", "v");
+    lab_grant(&l, 7);
+    assert_int_equal(ask_meta(&l, digest, &file).revision, 2);
+    assert_int_equal(count_rows(buf_slice(&file), "key"), 0);
+    assert_int_equal(count_rows(buf_slice(&file), "lease"), 1);
+    lab_put(&l, "k", "w");
+    compact(&l, 3);
+    lab_pass_ms(&l, 30000);
+    assert_int_equal(ask_meta(&l, digest, &file).revision, 3);
+    assert_int_equal(file.n, 0);
+    lab_grant(&l, 8);
+    (void)ask_meta(&l, digest, &file);
+    assert_int_equal(count_rows(buf_slice(&file), "lease"), 2);
+    lab_close(&l);
+}
+
+static void meta_waits_for_no_compaction(void **state)
+{
+    (void)state;
+    struct lab l;
+    AUTO(buf_fini) struct buf file = {0};
+    uint8_t digest[DIGEST_SHA256_LEN] = {0};
+    (void)hold_up_a_compaction(&l);
+    assert_int_equal(ask_meta(&l, digest, &file).revision, 41);
+    assert_false(state_swept(l.state, 20));
+    lab_close(&l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -369,6 +436,8 @@ int main(void)
         cmocka_unit_test(snapshots_that_overlap_hold_up_no_sweep),
         cmocka_unit_test(it_is_of_one_moment),
         cmocka_unit_test(hash_is_of_all_that_is_stored),
+        cmocka_unit_test(meta_has_no_keys_and_is_sent_only_if_it_changed),
+        cmocka_unit_test(meta_waits_for_no_compaction),
     };
     return cmocka_run_group_tests_name("api/snapshot", tests, NULL, NULL);
 }

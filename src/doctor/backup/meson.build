@@ -1,0 +1,3 @@
+lib = static_library(folder.underscorify(), files(
+  'bucket.c',
+), kwargs: folder_options)
