@@ -364,8 +364,7 @@ static struct pb_backup_meta_response ask_meta(struct lab *l, uint8_t digest[DIG
     size_t at = 0;
     lab_pass_ms(l, 200);
     lab_run(l);
-    assert_true(r->ended);
-    assert_int_equal(r->grpc_status, 0);
+    read_up(l, r);
     buf_clear(file);
     for (struct slice m = caller_next(r, &at); m.p; m = caller_next(r, &at)) {
         assert_int_equal(wire_decode(&wire_backup_meta_response, m, &l->arena, &part), RC_OK);
