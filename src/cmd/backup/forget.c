@@ -2,8 +2,9 @@
  * which of them may get the password. */
 #include "cmd/backup/forget.h"
 
-#include "backup/store/store.h"
+#include "backup/store/target.h"
 #include "cmd/backup/cluster.h"
+#include "cmd/backup/settings.h"
 #include "core/base/text.h"
 
 #include <stdio.h>
@@ -35,12 +36,8 @@ static const char *shown(struct forgetting *f, struct slice text)
 
 static struct slice canonical_url(struct arena *arena, const char *url)
 {
-    struct backup_store *store = NULL;
-    struct err unused = {0};
-    const bool valid = backup_store_open(&(struct backup_store_options){.url = url}, &store, &unused) == RC_OK;
-    const struct slice out = arena_copy(arena, slice_str(valid ? backup_store_url(store) : url));
-    backup_store_close(store);
-    return out;
+    AUTO(backup_target_fini) struct backup_target target = {0};
+    return arena_copy(arena, slice_str(backup_target_parse(url, &target, NULL) == RC_OK ? target.url : url));
 }
 
 static enum rc ask(struct forgetting *f, const struct survey_server *server, struct slice target, struct pb_backup_forget_response *out)
@@ -117,28 +114,34 @@ static int read_settings(struct backup_session *s)
     struct err err = {0};
     const char *given = flag_given(&s->cli->flags, "config");
     const char *path = given ? given : backup_config_find();
-    backup_config_init(&s->config);
+    AUTO(backup_keys_fini) struct backup_keys unused = {0};
+    const char *cert_key = NULL;
+    int status = backup_session_read_keys(s, &unused, &cert_key);
+    if (status != 0)
+        return status;
     if (path && (given || access(path, R_OK) == 0) && backup_config_read(&s->config, path, &err) != RC_OK)
         return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
-    return 0;
+    return backup_session_override(s, cert_key);
 }
 
 int moat_backup_forget(struct cli *cli)
 {
-    struct backup_session session = {.cli = cli, .key_file = "", .flags = ""};
+    struct backup_session session = {0};
     struct forgetting f = {0};
     if (cli->args.n != 1 || !*cli->args.v[0])
         return cli_usage_error(cli, "expected one argument: the backup's URL, as `moat doctor` shows it");
     f.given = slice_str(cli->args.v[0]);
     f.canonical = canonical_url(&f.arena, cli->args.v[0]);
-    int status = read_settings(&session);
+    int status = backup_session_begin(&session, cli);
+    if (status == 0)
+        status = read_settings(&session);
     if (status == 0)
         status = backup_cluster_open(&f.cluster, &session);
     if (status == 0)
         status = forget_everywhere(&f);
     survey_free(f.survey);
     backup_cluster_close(&f.cluster);
-    backup_config_fini(&session.config);
+    backup_close(&session);
     arena_fini(&f.arena);
     return status;
 }
