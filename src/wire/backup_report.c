@@ -33,12 +33,15 @@ int64_t backup_report_since_ms(const struct pb_backup_report *r, int64_t then_ms
 
 bool backup_report_writer_is_down(const struct pb_backup_report *r, int64_t now_ms)
 {
-    return r->every_ms > 0 && (r->stopped || backup_report_silence_ms(r, now_ms) > BACKUP_REPORT_SILENCE_MS);
+    return r->every_ms > 0 &&
+           (r->stopped || backup_report_silence_ms(r, now_ms) > BACKUP_REPORT_SILENCE_MS);
 }
 
 bool backup_report_is_stale(const struct pb_backup_report *r, int64_t now_ms)
 {
-    const int64_t age_ms = backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
-    const int64_t limit_ms = r->every_ms ? r->every_ms + BACKUP_REPORT_GRACE_MS : r->base_every_ms + BACKUP_REPORT_BASE_GRACE_MS;
+    const int64_t age_ms =
+        backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
+    const int64_t limit_ms = r->every_ms ? r->every_ms + BACKUP_REPORT_GRACE_MS
+                                         : r->base_every_ms + BACKUP_REPORT_BASE_GRACE_MS;
     return age_ms < 0 || age_ms > limit_ms;
 }

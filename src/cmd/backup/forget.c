@@ -12,7 +12,8 @@
 
 const char backup_forget_about[] =
     "Makes every member forget the last report of the writer for URL, so that `moat doctor`, the\n"
-    "status page and the alerts no longer expect that backup. Stop the writer first, or it reports\n"
+    "status page and the alerts no longer expect that backup. Stop the writer first, or it "
+    "reports\n"
     "again. The backup itself is neither read nor changed. Needs the role root or moat:snapshot.";
 
 struct forgetting {
@@ -37,19 +38,24 @@ static const char *shown(struct forgetting *f, struct slice text)
 static struct slice canonical_url(struct arena *arena, const char *url)
 {
     AUTO(backup_target_fini) struct backup_target target = {0};
-    return arena_copy(arena, slice_str(backup_target_parse(url, &target, NULL) == RC_OK ? target.url : url));
+    return arena_copy(
+        arena, slice_str(backup_target_parse(url, &target, NULL) == RC_OK ? target.url : url));
 }
 
-static enum rc ask(struct forgetting *f, const struct survey_server *server, struct slice target, struct pb_backup_forget_response *out)
+static enum rc ask(struct forgetting *f, const struct survey_server *server, struct slice target,
+                   struct pb_backup_forget_response *out)
 {
-    const struct client_request request = {METHOD_BACKUP_FORGET, &(struct pb_backup_forget_request){target}, blocking_deadline(f->cluster.timeout_ms)};
+    const struct client_request request = {METHOD_BACKUP_FORGET,
+                                           &(struct pb_backup_forget_request){target},
+                                           blocking_deadline(f->cluster.timeout_ms)};
     return survey_call(f->survey, server, &request, &f->arena, out, &f->cluster.status);
 }
 
 static void complain(struct forgetting *f, const struct survey_member *m, struct slice why)
 {
     f->failed++;
-    (void)cli_fail(BACKUP_EXIT_FAILED, "member %s may still have the report: %s", shown(f, m->listed->name), shown(f, why));
+    (void)cli_fail(BACKUP_EXIT_FAILED, "member %s may still have the report: %s",
+                   shown(f, m->listed->name), shown(f, why));
 }
 
 static void forget_at(struct forgetting *f, const struct survey_member *m)
@@ -76,14 +82,18 @@ static void forget_at(struct forgetting *f, const struct survey_member *m)
 static int conclude(struct forgetting *f)
 {
     if (f->forgotten > 0)
-        printf("Removed the report for %s from %zu member%s.\n", shown(f, f->canonical), f->forgotten, f->forgotten == 1 ? "" : "s");
+        printf("Removed the report for %s from %zu member%s.\n", shown(f, f->canonical),
+               f->forgotten, f->forgotten == 1 ? "" : "s");
     if (f->failed > 0)
-        return cli_fail(BACKUP_EXIT_FAILED, "run this command again when every member accepts it; if a password is used without TLS, list all members in --endpoints");
+        return cli_fail(BACKUP_EXIT_FAILED,
+                        "run this command again when every member accepts it; if a password is "
+                        "used without TLS, list all members in --endpoints");
     if (f->forgotten > 0)
         return 0;
     (void)cli_fail(BACKUP_EXIT_FAILED, "no member has a report for %s", shown(f, f->canonical));
     for (size_t i = 0; i < f->others.remaining_n; i++)
-        fprintf(stderr, "%s  %s\n", i == 0 ? "The members have reports for:\n" : "", shown(f, f->others.remaining[i]));
+        fprintf(stderr, "%s  %s\n", i == 0 ? "The members have reports for:\n" : "",
+                shown(f, f->others.remaining[i]));
     return BACKUP_EXIT_FAILED;
 }
 
@@ -96,7 +106,8 @@ static int forget_everywhere(struct forgetting *f)
     if (!r->reference) {
         const struct survey_server *s = &r->servers[0];
         const char *why = *s->login_error ? s->login_error : *s->cause ? s->cause : s->list_error;
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "cannot list the members at %s: %s", s->url, shown(f, slice_str(why)));
+        return cli_fail(BACKUP_EXIT_UNKNOWN, "cannot list the members at %s: %s", s->url,
+                        shown(f, slice_str(why)));
     }
     for (size_t i = 0; i < r->members_n; i++) {
         const struct survey_member *m = &r->members[i];
@@ -119,7 +130,8 @@ static int read_settings(struct backup_session *s)
     int status = backup_session_read_keys(s, &unused, &cert_key);
     if (status != 0)
         return status;
-    if (path && (given || access(path, R_OK) == 0) && backup_config_read(&s->config, path, &err) != RC_OK)
+    if (path && (given || access(path, R_OK) == 0) &&
+        backup_config_read(&s->config, path, &err) != RC_OK)
         return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     return backup_session_override(s, cert_key);
 }
@@ -129,7 +141,8 @@ int moat_backup_forget(struct cli *cli)
     struct backup_session session = {0};
     struct forgetting f = {0};
     if (cli->args.n != 1 || !*cli->args.v[0])
-        return cli_usage_error(cli, "expected one argument: the backup's URL, as `moat doctor` shows it");
+        return cli_usage_error(
+            cli, "expected one argument: the backup's URL, as `moat doctor` shows it");
     f.given = slice_str(cli->args.v[0]);
     f.canonical = canonical_url(&f.arena, cli->args.v[0]);
     int status = backup_session_begin(&session, cli);

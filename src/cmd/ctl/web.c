@@ -84,8 +84,8 @@ static int write_once(struct sampler *sampler, const char *path)
     return EXIT_OK;
 }
 
-static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, struct bucket *bucket, const char *out,
-                uint16_t port)
+static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, struct bucket *bucket,
+                const char *out, uint16_t port)
 {
     struct survey_options options;
     ctl->patient = true;
@@ -130,8 +130,8 @@ int cmd_web(struct ctl *ctl)
     const char *backup = flag_given(ctl->flags, "backup");
     struct bucket *bucket = backup ? bucket_new(backup, false) : NULL;
     int code = bucket && bucket_settings_error(bucket)
-        ? cli_fail(EXIT_BAD_ARGS, "--backup: %s", bucket_settings_error(bucket))
-        : show(ctl, ssh, bucket, out, (uint16_t)port);
+                   ? cli_fail(EXIT_BAD_ARGS, "--backup: %s", bucket_settings_error(bucket))
+                   : show(ctl, ssh, bucket, out, (uint16_t)port);
     bucket_free(bucket);
     access_ssh_free(ssh);
     return code;

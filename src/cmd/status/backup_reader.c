@@ -16,22 +16,32 @@ static const struct bucket_reading *poll_bucket(struct backup_reader *r)
 static struct view_backup show(struct arena *texts, const struct known_backup *k)
 {
     const struct pb_backup_report *f = &k->facts;
-    const struct pb_backup_gap gap = f->gaps_n > 0 ? f->gaps[f->gaps_n - 1] : (struct pb_backup_gap){0};
-    return (struct view_backup){
-        .target = arena_copy(texts, f->target), .host = arena_copy(texts, k->host),
-        .read_s = k->from_bucket ? f->received_ms / 1000 : 0,
-        .oldest_revision = f->oldest_revision, .newest_revision = f->newest_revision,
-        .age_ms = k->age_ms, .drill_age_ms = k->drill_age_ms,
-        .gaps = f->gaps_total > f->gaps_n ? f->gaps_total : f->gaps_n, .gap_first = gap.first, .gap_last = gap.last,
-        .writer_down = k->writer_down, .stale = k->stale, .failing = k->error.n > 0,
-        .drill_passed = f->drill_passed, .drill_overdue = k->drill_overdue};
+    const struct pb_backup_gap gap =
+        f->gaps_n > 0 ? f->gaps[f->gaps_n - 1] : (struct pb_backup_gap){0};
+    return (struct view_backup){.target = arena_copy(texts, f->target),
+                                .host = arena_copy(texts, k->host),
+                                .read_s = k->from_bucket ? f->received_ms / 1000 : 0,
+                                .oldest_revision = f->oldest_revision,
+                                .newest_revision = f->newest_revision,
+                                .age_ms = k->age_ms,
+                                .drill_age_ms = k->drill_age_ms,
+                                .gaps = f->gaps_total > f->gaps_n ? f->gaps_total : f->gaps_n,
+                                .gap_first = gap.first,
+                                .gap_last = gap.last,
+                                .writer_down = k->writer_down,
+                                .stale = k->stale,
+                                .failing = k->error.n > 0,
+                                .drill_passed = f->drill_passed,
+                                .drill_overdue = k->drill_overdue};
 }
 
 void backup_reader_update(struct backup_reader *r, const struct survey_result *result,
                           const struct cluster_context *context, struct view_backups *v)
 {
-    static const enum view_access access[] = {[BACKUPS_UNANSWERED] = VIEW_NO_ANSWER, [BACKUPS_UNSUPPORTED] = VIEW_UNSUPPORTED,
-        [BACKUPS_DENIED] = VIEW_DENIED, [BACKUPS_LISTED] = VIEW_AVAILABLE};
+    static const enum view_access access[] = {[BACKUPS_UNANSWERED] = VIEW_NO_ANSWER,
+                                              [BACKUPS_UNSUPPORTED] = VIEW_UNSUPPORTED,
+                                              [BACKUPS_DENIED] = VIEW_DENIED,
+                                              [BACKUPS_LISTED] = VIEW_AVAILABLE};
     struct backups all;
     backups_collect(result, poll_bucket(r), &all);
     /* Only a thorough run asks a member that has refused before. */

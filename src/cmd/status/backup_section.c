@@ -54,7 +54,11 @@ static void append_target(const struct view_backup *b, struct buf *out)
 
 static void append_age(const struct view_backup *b, struct buf *out)
 {
-    begin_fact("Age", b->stale || b->writer_down ? VERDICT_BAD : b->failing || b->age_ms < 0 ? VERDICT_WARNING : VERDICT_GOOD, out);
+    begin_fact("Age",
+               b->stale || b->writer_down    ? VERDICT_BAD
+               : b->failing || b->age_ms < 0 ? VERDICT_WARNING
+                                             : VERDICT_GOOD,
+               out);
     if (b->age_ms < 0)
         buf_append_str(out, "Nothing confirmed");
     else
@@ -86,7 +90,11 @@ static void append_gaps(const struct view_backup *b, struct buf *out)
 static void append_drill(const struct view_backup *b, struct buf *out)
 {
     const bool ran = b->drill_age_ms >= 0;
-    begin_fact("Last drill", ran && !b->drill_passed ? VERDICT_BAD : b->drill_overdue ? VERDICT_WARNING : VERDICT_UNKNOWN, out);
+    begin_fact("Last drill",
+               ran && !b->drill_passed ? VERDICT_BAD
+               : b->drill_overdue      ? VERDICT_WARNING
+                                       : VERDICT_UNKNOWN,
+               out);
     buf_append_str(out, !ran ? "Never" : b->drill_passed ? "Passed " : "Failed ");
     if (ran)
         append_ago(b->drill_age_ms, out);
@@ -97,13 +105,17 @@ static const char *explain_absence(const struct view_backups *b)
 {
     static const char *const notes[] = {
         [VIEW_NO_ANSWER] = "No member has reported the state of the backups.",
-        [VIEW_AVAILABLE] = "No backup writer has reported to this cluster. <code>moat backup init</code> sets one up.",
-        [VIEW_DENIED] = "Seeing backups requires the role root or moat:inspect, or <code>--backup backup.yaml</code>.",
-        [VIEW_UNSUPPORTED] = "These members keep no reports of backup writers. Start this page with <code>--backup backup.yaml</code> to read the bucket.",
+        [VIEW_AVAILABLE] = "No backup writer has reported to this cluster. <code>moat backup "
+                           "init</code> sets one up.",
+        [VIEW_DENIED] = "Seeing backups requires the role root or moat:inspect, or <code>--backup "
+                        "backup.yaml</code>.",
+        [VIEW_UNSUPPORTED] = "These members keep no reports of backup writers. Start this page "
+                             "with <code>--backup backup.yaml</code> to read the bucket.",
     };
     if (b->bucket == VIEW_BUCKET_NONE)
         return notes[b->access];
-    return b->bucket == VIEW_BUCKET_PENDING ? "The bucket has not answered yet." : "The bucket cannot be read.";
+    return b->bucket == VIEW_BUCKET_PENDING ? "The bucket has not answered yet."
+                                            : "The bucket cannot be read.";
 }
 
 void section_backups(const struct view_backups *b, struct buf *out)

@@ -1,4 +1,5 @@
-/* backup_section - the part of the status page that shows each backup's age, gaps and last drill. */
+/* backup_section - the part of the status page that shows each backup's age, gaps and last drill.
+ */
 #ifndef MOAT_CMD_STATUS_BACKUP_SECTION_H
 #define MOAT_CMD_STATUS_BACKUP_SECTION_H
 

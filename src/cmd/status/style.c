@@ -170,7 +170,8 @@ static const char narrow[] =
 
 void style_sheet(struct buf *out)
 {
-    static const char *const parts[] = {colors, base, verdict, tables, charts, backups, graph, narrow};
+    static const char *const parts[] = {colors, base,    verdict, tables,
+                                        charts, backups, graph,   narrow};
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         buf_append_str(out, parts[i]);
     buf_printf(out,

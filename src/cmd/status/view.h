@@ -14,7 +14,7 @@
 #define VIEW_PREFIXES_MAX     6
 #define VIEW_WATCHERS_MAX     5
 #define VIEW_USERS_MAX        10
-#define VIEW_BACKUPS_MAX 3
+#define VIEW_BACKUPS_MAX      3
 #define VIEW_CERTIFICATES_MAX 12
 
 enum view_role {
@@ -116,7 +116,11 @@ struct view_certificate {
 
 struct view_backups {
     enum view_access access; /* to the reports that the members keep */
-    enum view_bucket { VIEW_BUCKET_NONE, VIEW_BUCKET_PENDING, VIEW_BUCKET_READ } bucket; /* --backup */
+    enum view_bucket {
+        VIEW_BUCKET_NONE,
+        VIEW_BUCKET_PENDING,
+        VIEW_BUCKET_READ
+    } bucket; /* --backup */
     struct view_backup {
         struct slice target;
         struct slice host; /* of the writer; empty if no member has a report */

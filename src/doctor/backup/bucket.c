@@ -33,7 +33,8 @@ static void take_timelines(const struct backup_summary *s, struct bucket_reading
 {
     struct pb_backup_report *r = &out->report;
     for (size_t i = 0; i < s->timelines_n; i++) {
-        const struct backup_range *oldest = s->timelines[i].ranges_n > 0 ? &s->timelines[i].ranges[0] : NULL;
+        const struct backup_range *oldest =
+            s->timelines[i].ranges_n > 0 ? &s->timelines[i].ranges[0] : NULL;
         if (oldest && (r->oldest_revision == 0 || oldest->first_ms < r->started_ms)) {
             r->oldest_revision = oldest->first;
             r->started_ms = oldest->first_ms;
@@ -44,7 +45,8 @@ static void take_timelines(const struct backup_summary *s, struct bucket_reading
     out->cluster_id = s->timelines_n > 0 ? s->timelines[0].newest.cluster_id : 0;
 }
 
-static void take_summary(const struct backup_catalog *c, const struct backup_summary *s, struct bucket_reading *out)
+static void take_summary(const struct backup_catalog *c, const struct backup_summary *s,
+                         struct bucket_reading *out)
 {
     struct pb_backup_report *r = &out->report;
     take_timelines(s, out);
@@ -99,8 +101,10 @@ static void *read_bucket(void *arg)
 static enum rc check_owner(const char *file, struct err *err)
 {
     struct stat st;
-    if (stat(file, &st) == 0 && ((st.st_uid != 0 && st.st_uid != geteuid()) || (st.st_mode & (S_IWGRP | S_IWOTH))))
-        return err_set(err, RC_PERMISSION, "another user can change %s, and it names a command to run", file);
+    if (stat(file, &st) == 0 &&
+        ((st.st_uid != 0 && st.st_uid != geteuid()) || (st.st_mode & (S_IWGRP | S_IWOTH))))
+        return err_set(err, RC_PERMISSION,
+                       "another user can change %s, and it names a command to run", file);
     return RC_OK;
 }
 
@@ -116,9 +120,11 @@ struct bucket *bucket_new(const char *file, bool implied)
         backup_target_open(&b->config, &b->store, err) != RC_OK)
         return b;
     b->last.report = (struct pb_backup_report){.target = slice_str(backup_store_url(b->store)),
-        .every_ms = b->config.every_ms, .base_every_ms = b->config.base_every_ms};
+                                               .every_ms = b->config.every_ms,
+                                               .base_every_ms = b->config.base_every_ms};
     b->last.pending = true;
-    (void)err_set(err, RC_TIMEOUT, "the bucket is too slow or too large for this check; run moat backup status");
+    (void)err_set(err, RC_TIMEOUT,
+                  "the bucket is too slow or too large for this check; run moat backup status");
     return b;
 }
 
@@ -157,8 +163,11 @@ void bucket_begin(struct bucket *b)
     if (b->reading || !b->store)
         return;
     const struct pb_backup_report *r = &b->last.report;
-    b->next = (struct bucket_reading){.file = b->file, .implied = b->last.implied,
-        .report = {.target = r->target, .every_ms = r->every_ms, .base_every_ms = r->base_every_ms}};
+    b->next = (struct bucket_reading){.file = b->file,
+                                      .implied = b->last.implied,
+                                      .report = {.target = r->target,
+                                                 .every_ms = r->every_ms,
+                                                 .base_every_ms = r->base_every_ms}};
     atomic_store(&b->ended, false);
     sigfillset(&all); /* signals are for the caller's thread */
     pthread_sigmask(SIG_BLOCK, &all, &before);
@@ -167,11 +176,13 @@ void bucket_begin(struct bucket *b)
     b->reading = error == 0;
     if (error != 0) {
         b->last = b->next;
-        (void)err_set(&b->last.failure, rc_of_errno(error), "cannot start a thread: %s", strerror(error));
+        (void)err_set(&b->last.failure, rc_of_errno(error), "cannot start a thread: %s",
+                      strerror(error));
     }
 }
 
-const struct bucket_reading *bucket_await(struct bucket *b, struct blocking_loop *loop, uint64_t deadline_ns)
+const struct bucket_reading *bucket_await(struct bucket *b, struct blocking_loop *loop,
+                                          uint64_t deadline_ns)
 {
     while (b->reading && !atomic_load(&b->ended) && blocking_now_ns() < deadline_ns) {
         if (!loop)

@@ -12,14 +12,15 @@
 #define BUCKET_READ_MS 20000u /* how long a command waits for a reading */
 
 struct bucket_reading {
-    const char *file; /* the backup.yaml */
-    bool implied;     /* the user has not named the file */
-    bool pending;     /* the first reading has not ended; `failure` says so */
+    const char *file;   /* the backup.yaml */
+    bool implied;       /* the user has not named the file */
+    bool pending;       /* the first reading has not ended; `failure` says so */
     struct err failure; /* if set, only report.target is known, and it may be empty */
-    /* What a writer would report at the time of the reading, which is in sent_ms and received_ms. */
+    /* What a writer would report at the time of the reading, which is in sent_ms and received_ms.
+     */
     struct pb_backup_report report;
-    uint64_t cluster_id; /* whose data the backup holds; 0 if unknown */
-    uint64_t damaged_n;  /* objects that were found to be missing, damaged or forged */
+    uint64_t cluster_id;       /* whose data the backup holds; 0 if unknown */
+    uint64_t damaged_n;        /* objects that were found to be missing, damaged or forged */
     char damage[ERR_TEXT_MAX]; /* what is wrong with the first of them */
 
     /* What the report points to. */
@@ -29,7 +30,8 @@ struct bucket_reading {
 
 struct bucket;
 
-/* Read the settings in a backup.yaml, and make no request. On failure, every reading has the error. */
+/* Read the settings in a backup.yaml, and make no request. On failure, every reading has the error.
+ */
 struct bucket *bucket_new(const char *file, bool implied);
 /* Like bucket_new, for $MOAT_BACKUP_CONFIG or else /etc/moat/backup.yaml. Returns NULL if there is
  * no such file. */
@@ -40,10 +42,11 @@ const char *bucket_settings_error(const struct bucket *b);
 
 /* Begin a reading, unless one is in progress. */
 void bucket_begin(struct bucket *b);
-/* Wait until the reading has ended, the deadline has passed, or the loop's stop_fd is readable. loop
- * may be NULL. Returns the last complete reading, or else a pending one. The
- * result is valid until the next call. */
-const struct bucket_reading *bucket_await(struct bucket *b, struct blocking_loop *loop, uint64_t deadline_ns);
+/* Wait until the reading has ended, the deadline has passed, or the loop's stop_fd is readable.
+ * loop may be NULL. Returns the last complete reading, or else a pending one. The result is valid
+ * until the next call. */
+const struct bucket_reading *bucket_await(struct bucket *b, struct blocking_loop *loop,
+                                          uint64_t deadline_ns);
 bool bucket_is_reading(const struct bucket *b);
 
 #endif

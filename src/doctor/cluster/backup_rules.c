@@ -46,20 +46,23 @@ static const char *say_config(const struct exam *e, const struct bucket_reading 
 
 static const char *say_status(const struct backup_subject *s)
 {
-    return s->bucket ? say(s->e, "moat backup status%s", say_config(s->e, s->bucket)) : say_at_writer(s, "moat backup status");
+    return s->bucket ? say(s->e, "moat backup status%s", say_config(s->e, s->bucket))
+                     : say_at_writer(s, "moat backup status");
 }
 
 static const char *say_forget(const struct backup_subject *s)
 {
     const struct slice target = s->k->facts.target;
-    return say(s->e, "%s %s%s", say_client(s->e, "moat backup forget"), target.p[0] == '-' ? "-- " : "", say_quoted(s->e, target));
+    return say(s->e, "%s %s%s", say_client(s->e, "moat backup forget"),
+               target.p[0] == '-' ? "-- " : "", say_quoted(s->e, target));
 }
 
 static const char *say_age(const struct backup_subject *s)
 {
     if (s->k->age_ms < 0)
         return "no revision has been confirmed in the backup";
-    return say(s->e, "the backup is %s old (revision %" PRId64 ")", say_span(s->e, s->k->age_ms), s->k->facts.newest_revision);
+    return say(s->e, "the backup is %s old (revision %" PRId64 ")", say_span(s->e, s->k->age_ms),
+               s->k->facts.newest_revision);
 }
 
 static void describe_error(const struct backup_subject *s, struct rule_values *w)
@@ -75,13 +78,15 @@ static bool has_dead_writer(const void *subject, struct rule_values *w)
 {
     const struct backup_subject *s = subject;
     const struct known_backup *k = s->k;
-    if (!k->writer_down || (k->from_bucket && k->age_ms >= 0 && k->age_ms + BACKUP_REPORT_SILENCE_MS < k->silence_ms))
+    if (!k->writer_down ||
+        (k->from_bucket && k->age_ms >= 0 && k->age_ms + BACKUP_REPORT_SILENCE_MS < k->silence_ms))
         return false;
     WORD(w->who, "%s", say_text(s->e, k->host));
-    WORD(w->got, "%s %s%s; %s", k->stopped ? "stopped" : "has not reported for", say_span(s->e, k->silence_ms),
-         k->stopped ? " ago" : "", say_age(s));
+    WORD(w->got, "%s %s%s; %s", k->stopped ? "stopped" : "has not reported for",
+         say_span(s->e, k->silence_ms), k->stopped ? " ago" : "", say_age(s));
     describe_error(s, w);
-    w->fix = mem_printf("%s  # if the backup is no longer needed: %s", say_at_writer(s, "systemctl restart moat-backup"), say_forget(s));
+    w->fix = mem_printf("%s  # if the backup is no longer needed: %s",
+                        say_at_writer(s, "systemctl restart moat-backup"), say_forget(s));
     return true;
 }
 
@@ -93,9 +98,12 @@ static bool is_stale(const void *subject, struct rule_values *w)
     WORD(w->got, "%s", say_age(s));
     describe_error(s, w);
     if (!s->k->reported)
-        w->fix = mem_printf("moat backup run%s  # or check the service moat-backup on the writer's machine", say_config(s->e, s->bucket));
+        w->fix = mem_printf(
+            "moat backup run%s  # or check the service moat-backup on the writer's machine",
+            say_config(s->e, s->bucket));
     else if (s->k->facts.every_ms == 0)
-        w->fix = mem_printf("%s  # if the backup is no longer needed: %s", say_at_writer(s, "moat backup run --once"), say_forget(s));
+        w->fix = mem_printf("%s  # if the backup is no longer needed: %s",
+                            say_at_writer(s, "moat backup run --once"), say_forget(s));
     else
         w->fix = mem_printf("%s", say_at_writer(s, "journalctl -u moat-backup -n 20"));
     return true;
@@ -124,13 +132,18 @@ static bool has_old_base(const void *subject, struct rule_values *w)
 
 static const struct diag_rule writer_rules[] = {
     {"backup-writer-down", has_dead_writer, "the writer on {who} {got}{want}",
-     "`moat backup run` must keep running, or new writes are not backed up", "{fix}", THOROUGH, .last = true},
+     "`moat backup run` must keep running, or new writes are not backed up", "{fix}", THOROUGH,
+     .last = true},
     {"backup-stale", is_stale, "{got}{want}",
-     "new revisions must reach the backup at the interval --every", "{fix}", THOROUGH, .last = true},
+     "new revisions must reach the backup at the interval --every", "{fix}", THOROUGH,
+     .last = true},
     {"backup-failing", is_failing, "the writer reports an error: {got}",
-     "the writer must be able to read the cluster and to write the backup", "{fix}", THOROUGH, .warning = true, .last = true},
-    {"backup-base-old", has_old_base, "the newest full snapshot is {got} old, although --base-every is {want}",
-     "without new snapshots, restores get slower and nothing can be pruned", "{fix}", THOROUGH, .warning = true},
+     "the writer must be able to read the cluster and to write the backup", "{fix}", THOROUGH,
+     .warning = true, .last = true},
+    {"backup-base-old", has_old_base,
+     "the newest full snapshot is {got} old, although --base-every is {want}",
+     "without new snapshots, restores get slower and nothing can be pruned", "{fix}", THOROUGH,
+     .warning = true},
 };
 
 /* ---- Restoring ---- */
@@ -139,11 +152,13 @@ static bool is_of_other_cluster(const void *subject, struct rule_values *w)
 {
     const struct backup_subject *s = subject;
     const uint64_t ours = s->e->r->cluster_id;
-    if (!s->bucket || s->bucket->implied || s->bucket->cluster_id == 0 || ours == 0 || s->bucket->cluster_id == ours)
+    if (!s->bucket || s->bucket->implied || s->bucket->cluster_id == 0 || ours == 0 ||
+        s->bucket->cluster_id == ours)
         return false;
     WORD(w->got, "%" PRIx64, s->bucket->cluster_id);
     WORD(w->want, "%" PRIx64, ours);
-    w->fix = mem_printf("%s  # then check the endpoints in that file, or pass another file", say_status(s));
+    w->fix = mem_printf("%s  # then check the endpoints in that file, or pass another file",
+                        say_status(s));
     return true;
 }
 
@@ -152,7 +167,8 @@ static bool is_damaged(const void *subject, struct rule_values *w)
     const struct backup_subject *s = subject;
     if (!s->bucket || s->bucket->damaged_n == 0)
         return false;
-    WORD(w->who, "%" PRIu64 " object%s", s->bucket->damaged_n, s->bucket->damaged_n == 1 ? "" : "s");
+    WORD(w->who, "%" PRIu64 " object%s", s->bucket->damaged_n,
+         s->bucket->damaged_n == 1 ? "" : "s");
     WORD(w->got, "%s", s->bucket->damage);
     w->fix = mem_printf("%s  # shows which revisions can still be restored", say_status(s));
     return true;
@@ -166,7 +182,8 @@ static bool has_gap(const void *subject, struct rule_values *w)
         return false;
     backups_append_gaps(&s->k->facts, &gaps);
     WORD(w->got, "%s", say_text(s->e, buf_slice(&gaps)));
-    w->fix = mem_printf("%s  # shows the cause; the gap remains until it is older than --keep", say_status(s));
+    w->fix = mem_printf("%s  # shows the cause; the gap remains until it is older than --keep",
+                        say_status(s));
     return true;
 }
 
@@ -196,18 +213,22 @@ static bool lacks_drill(const void *subject, struct rule_values *w)
 }
 
 static const struct diag_rule restore_rules[] = {
-    {"backup-other-cluster", is_of_other_cluster, "the backup holds cluster {got}, not the examined cluster {want}",
-     "a backup protects only the cluster that its writer follows", "{fix}", THOROUGH, .warning = true},
+    {"backup-other-cluster", is_of_other_cluster,
+     "the backup holds cluster {got}, not the examined cluster {want}",
+     "a backup protects only the cluster that its writer follows", "{fix}", THOROUGH,
+     .warning = true},
     {"backup-damaged", is_damaged, "{who} failed verification: {got}",
      "only the writer may change the objects of a backup", "{fix}", THOROUGH},
     {"backup-gap", has_gap, "the backup has {got}",
      "every revision within --keep should be restorable", "{fix}", THOROUGH, .warning = true},
     {"backup-drill-failed", has_failed_drill, "the last drill failed {who} ago{got}",
      "a drill must be able to restore the backup",
-     "moat backup drill{want} --key restore.key  # on the machine that has restore.key", THOROUGH, .last = true},
+     "moat backup drill{want} --key restore.key  # on the machine that has restore.key", THOROUGH,
+     .last = true},
     {"backup-drill-overdue", lacks_drill, "{got}",
      "a daily drill proves that the backup can be restored",
-     "moat backup drill{want} --key restore.key  # the timer moat-backup-drill.timer runs it daily", THOROUGH, .warning = true},
+     "moat backup drill{want} --key restore.key  # the timer moat-backup-drill.timer runs it daily",
+     THOROUGH, .warning = true},
 };
 
 /* ---- The sources ---- */
@@ -215,11 +236,13 @@ static const struct diag_rule restore_rules[] = {
 /* The credentials for the machine's own file are usually in the service's environment only. */
 static void examine_failed_reading(const struct exam *e, const struct bucket_reading *bucket)
 {
-    static const struct diag_rule rule = {"backup-unreadable", .rule = "a backup must be readable to be restored"};
+    static const struct diag_rule rule = {"backup-unreadable",
+                                          .rule = "a backup must be readable to be restored"};
     const enum rc rc = bucket->failure.rc;
     const bool opened = bucket->report.target.n > 0;
     const bool broken = opened && (rc == RC_NOT_FOUND || rc == RC_FOREIGN || rc == RC_CORRUPT);
-    const char *where = opened ? say(e, "backup %s", say_text(e, bucket->report.target)) : say(e, "the backup in %s", bucket->file);
+    const char *where = opened ? say(e, "backup %s", say_text(e, bucket->report.target))
+                               : say(e, "the backup in %s", bucket->file);
     const char *status = say(e, "moat backup status%s", say_config(e, bucket));
     if (!broken && (bucket->implied || bucket->pending))
         rule_report_skipped(e->report, where, "%s", bucket->failure.text);
@@ -230,20 +253,27 @@ static void examine_failed_reading(const struct exam *e, const struct bucket_rea
 static void record_members(const struct exam *e, const struct backups *b)
 {
     static const char *const reasons[] = {
-        [BACKUPS_UNANSWERED] = "no member has listed the reports of backup writers; pass --backup backup.yaml to read the bucket",
-        [BACKUPS_UNSUPPORTED] = "etcd and moat 0.2 keep no reports of backup writers; pass --backup backup.yaml to read the bucket",
-        [BACKUPS_DENIED] = "this needs the role root or moat:inspect; or pass --backup backup.yaml to read the bucket",
-        [BACKUPS_LISTED] = "no backup writer has reported to this cluster; `moat backup init` sets one up (" HOWTO ")",
+        [BACKUPS_UNANSWERED] = "no member has listed the reports of backup writers; pass --backup "
+                               "backup.yaml to read the bucket",
+        [BACKUPS_UNSUPPORTED] = "etcd and moat 0.2 keep no reports of backup writers; pass "
+                                "--backup backup.yaml to read the bucket",
+        [BACKUPS_DENIED] = "this needs the role root or moat:inspect; or pass --backup backup.yaml "
+                           "to read the bucket",
+        [BACKUPS_LISTED] =
+            "no backup writer has reported to this cluster; `moat backup init` sets one up (" HOWTO
+            ")",
     };
     if (b->n == 0 && !b->bucket && e->r->reference)
         rule_report_skipped(e->report, "backups", "%s", reasons[b->members]);
 }
 
-void backups_examine(const struct backups *b, const struct survey_result *r, const struct cluster_context *context, struct rule_report *report)
+void backups_examine(const struct backups *b, const struct survey_result *r,
+                     const struct cluster_context *context, struct rule_report *report)
 {
     static const struct survey_result no_cluster;
     AUTO(arena_fini) struct arena texts = {0};
-    const struct exam e = {.r = r ? r : &no_cluster, .context = context, .report = report, .texts = &texts};
+    const struct exam e = {
+        .r = r ? r : &no_cluster, .context = context, .report = report, .texts = &texts};
     if (b->bucket && b->bucket->failure.rc != RC_OK)
         examine_failed_reading(&e, b->bucket);
     for (size_t i = 0; i < b->n; i++) {
@@ -252,7 +282,8 @@ void backups_examine(const struct backups *b, const struct survey_result *r, con
         (void)rule_apply(writer_rules, ARRAY_LEN(writer_rules), THOROUGH, &s, where, report);
         (void)rule_apply(restore_rules, ARRAY_LEN(restore_rules), THOROUGH, &s, where, report);
         rule_report_checked(report, "%s: age, gaps, last drill (%s)", where,
-                            s.bucket ? "read from the backup itself" : "as its writer reports them");
+                            s.bucket ? "read from the backup itself"
+                                     : "as its writer reports them");
     }
     record_members(&e, b);
 }

@@ -16,7 +16,8 @@ static void take_facts(struct known_backup *k, const struct pb_backup_report *r,
     k->base_age_ms = backup_report_since_ms(r, r->base_ms, now_ms);
     k->drill_age_ms = backup_report_since_ms(r, r->drill_ms, now_ms);
     k->stale = backup_report_is_stale(r, now_ms);
-    k->base_overdue = r->base_every_ms > 0 && k->base_age_ms > 2 * r->base_every_ms + BACKUP_REPORT_BASE_GRACE_MS;
+    k->base_overdue =
+        r->base_every_ms > 0 && k->base_age_ms > 2 * r->base_every_ms + BACKUP_REPORT_BASE_GRACE_MS;
     k->drill_overdue = (k->drill_age_ms >= 0 ? k->drill_age_ms : existed_ms) > BACKUPS_DRILL_MS;
 }
 
@@ -31,12 +32,16 @@ static struct known_backup *find_or_add(struct backups *b, struct slice target, 
 /* A member that the writer cannot reach has an old report, so the newest one counts. */
 static void take_report(struct backups *b, const struct pb_backup_report *r, int64_t now_ms)
 {
-    struct known_backup *k = backup_report_check(r) ? NULL : find_or_add(b, r->target, BACKUP_REPORTS_MAX);
+    struct known_backup *k =
+        backup_report_check(r) ? NULL : find_or_add(b, r->target, BACKUP_REPORTS_MAX);
     if (!k || (k->reported && k->silence_ms <= backup_report_silence_ms(r, now_ms)))
         return;
-    *k = (struct known_backup){.reported = true, .host = r->host, .error = r->error,
-        .silence_ms = backup_report_silence_ms(r, now_ms), .stopped = r->stopped,
-        .writer_down = backup_report_writer_is_down(r, now_ms)};
+    *k = (struct known_backup){.reported = true,
+                               .host = r->host,
+                               .error = r->error,
+                               .silence_ms = backup_report_silence_ms(r, now_ms),
+                               .stopped = r->stopped,
+                               .writer_down = backup_report_writer_is_down(r, now_ms)};
     take_facts(k, r, now_ms);
 }
 
@@ -64,10 +69,12 @@ static enum backups_source source_of(const struct survey_server *s)
 
 static int by_target(const void *a, const void *b)
 {
-    return slice_cmp(((const struct known_backup *)a)->facts.target, ((const struct known_backup *)b)->facts.target);
+    return slice_cmp(((const struct known_backup *)a)->facts.target,
+                     ((const struct known_backup *)b)->facts.target);
 }
 
-void backups_collect(const struct survey_result *r, const struct bucket_reading *bucket, struct backups *out)
+void backups_collect(const struct survey_result *r, const struct bucket_reading *bucket,
+                     struct backups *out)
 {
     *out = (struct backups){.bucket = bucket};
     for (size_t i = 0; r && i < r->servers_n; i++) {
@@ -111,8 +118,9 @@ void backups_append_gaps(const struct pb_backup_report *facts, struct buf *out)
     else
         buf_printf(out, "%" PRIu64 " gap%s", n, n == 1 ? "" : "s");
     if (facts->gaps_n > 0)
-        buf_printf(out, " (%srevisions %" PRId64 " to %" PRId64 ")", n == 1 ? "" : "newest: ",
-                   facts->gaps[facts->gaps_n - 1].first, facts->gaps[facts->gaps_n - 1].last);
+        buf_printf(out, " (%srevisions %" PRId64 " to %" PRId64 ")",
+                   n == 1 ? "" : "newest: ", facts->gaps[facts->gaps_n - 1].first,
+                   facts->gaps[facts->gaps_n - 1].last);
 }
 
 static void append_shown(struct slice text, struct buf *out)
@@ -129,7 +137,8 @@ static void print_backup(const struct known_backup *k, struct buf *out)
     if (k->age_ms < 0) {
         buf_append_str(out, ": nothing confirmed yet");
     } else {
-        buf_printf(out, ": revisions %" PRId64 " to %" PRId64 ", age ", k->facts.oldest_revision, k->facts.newest_revision);
+        buf_printf(out, ": revisions %" PRId64 " to %" PRId64 ", age ", k->facts.oldest_revision,
+                   k->facts.newest_revision);
         backups_append_span(k->age_ms, out);
     }
     buf_append_str(out, ", ");
@@ -174,8 +183,9 @@ static void write_backup(const struct known_backup *k, struct json_writer *w)
     put_seconds(w, "drill_age_seconds", k->drill_age_ms);
     JSON_PUT(w, "drill_passed", BOOL(k->drill_age_ms >= 0 && r->drill_passed));
     if (k->reported)
-        JSON_PUT_OBJECT(w, "writer", "host", BYTES(k->host), "report_age_seconds", I64(k->silence_ms / 1000),
-                        "stopped", BOOL(k->stopped), "error", BYTES(k->error));
+        JSON_PUT_OBJECT(w, "writer", "host", BYTES(k->host), "report_age_seconds",
+                        I64(k->silence_ms / 1000), "stopped", BOOL(k->stopped), "error",
+                        BYTES(k->error));
     json_end(w);
 }
 

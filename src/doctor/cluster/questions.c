@@ -57,7 +57,8 @@ static void ask_backups(struct target *t, enum survey_depth depth)
 
 bool questions_backups_are_denied(const struct target *t)
 {
-    return question_is_denied(&t->questions[ASK_STATUS]) || question_is_denied(&t->questions[ASK_DIAGNOSIS]) ||
+    return question_is_denied(&t->questions[ASK_STATUS]) ||
+           question_is_denied(&t->questions[ASK_DIAGNOSIS]) ||
            question_is_denied(&t->questions[ASK_BACKUPS]);
 }
 

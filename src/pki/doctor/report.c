@@ -93,8 +93,8 @@ static void print_scope(const struct rule_report *r, bool checked, struct buf *o
     }
 }
 
-void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c, struct slice facts,
-                          struct buf *out)
+void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c,
+                          struct slice facts, struct buf *out)
 {
     size_t errors = print_severity(r, false, out);
     size_t warnings = print_severity(r, true, out);

@@ -25,8 +25,8 @@ struct doctor_connection {
 
 /* Append the findings, errors first, then what was and was not checked, and a verdict. `facts` is
  * printed as it is, before the lists. */
-void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c, struct slice facts,
-                          struct buf *out);
+void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c,
+                          struct slice facts, struct buf *out);
 /* Write "findings" as doctor_print_json does, and "checked", "not_checked" and "connection", into
  * the open object. */
 void doctor_write_summary_json(const struct rule_report *r, const struct doctor_connection *c,

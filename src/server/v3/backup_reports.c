@@ -202,12 +202,15 @@ void backup_reports_metrics(const struct backup_reports *b, struct buf *out)
         return;
     for (size_t i = 0; i < b->list.reports_n; i++) {
         const struct pb_backup_report *r = &b->list.reports[i];
-        const int64_t age_ms = backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
+        const int64_t age_ms =
+            backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
         oldest_ms = age_ms > oldest_ms ? age_ms : oldest_ms;
         overdue_n += backup_report_writer_is_down(r, now_ms) || backup_report_is_stale(r, now_ms);
     }
-    metric_family(out, age, METRIC_GAUGE, "The age of the oldest backup, by the writers' last reports.");
+    metric_family(out, age, METRIC_GAUGE,
+                  "The age of the oldest backup, by the writers' last reports.");
     metric_sample_real(out, age, "", (double)oldest_ms / 1000);
-    metric_family(out, overdue, METRIC_GAUGE, "The number of backups that are stale or whose writer is down.");
+    metric_family(out, overdue, METRIC_GAUGE,
+                  "The number of backups that are stale or whose writer is down.");
     metric_sample(out, overdue, "", overdue_n);
 }

@@ -12,8 +12,13 @@
 
 static struct pb_backup_report fresh(void)
 {
-    return (struct pb_backup_report){.target = SLICE_LIT("s3://b"), .sent_ms = WRITER_MS, .started_ms = 1000, .every_ms = 10000,
-        .base_every_ms = 86400000, .confirmed_ms = WRITER_MS - 4000, .received_ms = MEMBER_MS};
+    return (struct pb_backup_report){.target = SLICE_LIT("s3://b"),
+                                     .sent_ms = WRITER_MS,
+                                     .started_ms = 1000,
+                                     .every_ms = 10000,
+                                     .base_every_ms = 86400000,
+                                     .confirmed_ms = WRITER_MS - 4000,
+                                     .received_ms = MEMBER_MS};
 }
 
 static void test_an_age_adds_both_clocks_spans(void **state)

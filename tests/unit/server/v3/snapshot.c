@@ -356,11 +356,13 @@ static void hash_is_of_all_that_is_stored(void **state)
 }
 
 /* Returns the last message, with its digest in `digest`, and appends all blobs to file. */
-static struct pb_backup_meta_response ask_meta(struct lab *l, uint8_t digest[DIGEST_SHA256_LEN], struct buf *file)
+static struct pb_backup_meta_response ask_meta(struct lab *l, uint8_t digest[DIGEST_SHA256_LEN],
+                                               struct buf *file)
 {
     const struct pb_backup_meta_request request = {slice_of(digest, DIGEST_SHA256_LEN)};
     struct pb_backup_meta_response part = {0};
-    struct caller_reply *r = lab_call(l, "/moatpb.Backup/Meta", &wire_backup_meta_request, &request);
+    struct caller_reply *r =
+        lab_call(l, "/moatpb.Backup/Meta", &wire_backup_meta_request, &request);
     size_t at = 0;
     lab_pass_ms(l, 200);
     lab_run(l);
