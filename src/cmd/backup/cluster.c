@@ -88,6 +88,9 @@ int backup_cluster_open(struct backup_cluster *c, const struct backup_session *s
     const struct err *failure = &c->settings.failure;
     int64_t timeout_ms = s->config.cluster.command_timeout_ms;
     *c = (struct backup_cluster){.timeout_ms = timeout_ms ? (uint64_t)timeout_ms : BACKUP_CALL_MS};
+    if (s->endpoints_from_variable)
+        fprintf(stderr, "warning: using %s from ETCDCTL_ENDPOINTS, not the endpoints in %s\n",
+                s->config.cluster.endpoints, s->config.path);
     int status = make_ctl_flags(s, &flags);
     if (status != 0)
         return status;

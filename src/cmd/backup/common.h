@@ -50,6 +50,7 @@ struct backup_session { /* {0} is valid for backup_close */
     /* For suggested commands: the URL, --config and --s3-* flags as they were given, quoted, each
      * with a blank before it. --key is not included. */
     const char *flags;
+    bool endpoints_from_variable; /* ETCDCTL_ENDPOINTS has replaced the file's endpoints */
 };
 
 /* Load the settings and the keys, open the store, and check the marker. The command's only

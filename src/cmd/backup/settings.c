@@ -120,6 +120,11 @@ static void reset_replaced(struct backup_session *s)
     struct backup_config *c = &s->config;
     const char *user = flag_given(&s->cli->flags, "user");
     user = user ? user : backup_variable("user");
+    /* A variable is easily left over from work on another cluster. */
+    const char *endpoints = backup_variable("endpoints");
+    if (endpoints && *c->cluster.endpoints && strcmp(endpoints, c->cluster.endpoints) != 0 &&
+        !flag_changed(&s->cli->flags, "endpoints"))
+        s->endpoints_from_variable = true;
     if (is_given(s, "endpoints") || is_given(s, "seeds") || is_given(s, "discovery-srv")) {
         reset(c, "endpoints");
         reset(c, "seeds");

@@ -2,6 +2,7 @@ foreach name : [
   'binary_size',
   'diagram',
   'edit_distance',
+  'encoding',
   'gotext',
   'host_pattern',
   'host_url',

@@ -1,0 +1,8 @@
+foreach name : [
+  'config',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c',
+      dependencies: [folders['backup/config'], cmocka]),
+    kwargs: tap)
+endforeach
