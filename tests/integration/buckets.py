@@ -11,6 +11,7 @@ import http.client
 import http.server
 import json
 import os
+import pathlib
 import re
 import ssl
 import subprocess
@@ -150,12 +151,20 @@ class SeaweedFS(RealServer):
         with open(scratch.sub("seaweedfs.json"), "w", encoding="ascii") as f:
             json.dump({"identities": [{"name": "moat", "credentials": [key], "actions": ["Admin"]}]}, f)
         self.command = [program, "-logtostderr", "server", f"-dir={self.data}", "-ip=127.0.0.1", "-s3"]
-        self.command += [f"-s3.config={f.name}", f"-s3.port={self.port}", f"-s3.port.grpc={free_port()}"]
+        self.command += [f"-s3.config={f.name}", f"-s3.port={self.port}"]
         self.command += ["-s3.port.iceberg=0", "-master.telemetry=false", "-master.electionTimeout=1s"]
         self.command += ["-master.volumeSizeLimitMB=256", "-volume.max=100", "-volume.minFreeSpace=0"]
         self.command += [f"-{part}.localSocket={scratch.sub(part)}.sock" for part in ("s3", "filer")]
-        for part in ("master", "volume", "filer"):
-            self.command += [f"-{part}.port={free_port()}", f"-{part}.port.grpc={free_port()}"]
+        self.command += [f"-{part}.port={free_port()}" for part in ("master", "volume", "filer")]
+        self.grpc_ports = {part: free_port() for part in ("master", "volume", "filer", "s3")}
+        self.command += [f"-{part}.port.grpc={port}" for part, port in self.grpc_ports.items()]
+        # While a new server creates a second volume, it delays uploads for 20 s.
+        self.variables = {"WEED_MASTER_VOLUME_GROWTH_COPY_1": "1"}
+
+    def kill(self):
+        super().kill()
+        for part, port in self.grpc_ports.items():  # no flag moves these sockets
+            pathlib.Path(f"/tmp/seaweedfs-{part}-grpc-{port}.sock").unlink(missing_ok=True)
 
 
 def error(status, code, message="", extra="", **headers):

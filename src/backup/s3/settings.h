@@ -7,7 +7,7 @@
 
 #include <limits.h>
 
-#define S3_TIMEOUT_MS     20000u /* how long a server may be silent, unless MOAT_S3_TIMEOUT is set */
+#define S3_TIMEOUT_MS     30000u /* how long a server may be silent, unless MOAT_S3_TIMEOUT is set */
 #define S3_TIMEOUT_MS_MAX 3600000u
 
 /* NULL or "" means that a flag is not given. */
