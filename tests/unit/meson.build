@@ -6,6 +6,10 @@ man_dir = meson.project_source_root() / 'man'
 # Fixtures: the set-up code that several test programs share.
 fixtures = {}
 
+needs = [folders['backup/s3'], cmocka]
+lib = static_library('fixture_backup_s3', 'backup/s3/home.c', dependencies: needs)
+fixtures += {'backup/s3': declare_dependency(link_with: lib, dependencies: needs)}
+
 needs = [folders['backup/store'], cmocka]
 lib = static_library('fixture_backup_store', 'backup/store/scratch.c', dependencies: needs)
 fixtures += {'backup/store': declare_dependency(link_with: lib, dependencies: needs)}

@@ -2,7 +2,7 @@
 
 #include "backup/s3/s3.h"
 #include "backup/store/inner.h"
-#include "backup/store/target.h"
+#include "backup/store/location.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
@@ -38,7 +38,7 @@ static const char *given_s3_flag(const struct backup_store_options *opt)
     return opt->s3_path_style ? "--s3-path-style" : NULL;
 }
 
-static enum rc open_directory(struct backup_store *s, const struct backup_target *target,
+static enum rc open_directory(struct backup_store *s, const struct backup_location *target,
                               const struct backup_store_options *opt, struct err *err)
 {
     struct err why = {0};
@@ -55,7 +55,7 @@ static enum rc open_directory(struct backup_store *s, const struct backup_target
     return RC_OK;
 }
 
-static enum rc open_bucket(struct backup_store *s, const struct backup_target *target,
+static enum rc open_bucket(struct backup_store *s, const struct backup_location *target,
                            const struct backup_store_options *opt, struct err *err)
 {
     const struct s3_options s3 = {.bucket = target->bucket,
@@ -75,9 +75,9 @@ static enum rc open_bucket(struct backup_store *s, const struct backup_target *t
 enum rc backup_store_open(const struct backup_store_options *opt, struct backup_store **out,
                           struct err *err)
 {
-    AUTO(backup_target_fini) struct backup_target target = {0};
+    AUTO(backup_location_fini) struct backup_location target = {0};
     struct backup_store *s = NULL;
-    enum rc rc = backup_target_parse(opt->url, &target, err);
+    enum rc rc = backup_location_parse(opt->url, &target, err);
     if (rc == RC_OK)
         rc = store_new(target.url, &s, err);
     if (s)

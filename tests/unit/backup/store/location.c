@@ -1,5 +1,5 @@
 /* The URLs that name a backup, and the mistakes in them. */
-#include "backup/store/target.h"
+#include "backup/store/location.h"
 
 #include "scratch.h"
 
@@ -21,8 +21,8 @@ static void a_url_is_normalized_and_parses_to_itself(void **state)
     (void)state;
     assert_int_equal(chdir("/tmp"), 0);
     for (size_t i = 0; i < 2 * ARRAY_LEN(rows); i++) {
-        AUTO(backup_target_fini) struct backup_target t = {0};
-        assert_int_equal(backup_target_parse(rows[i / 2][i % 2], &t, NULL), RC_OK);
+        AUTO(backup_location_fini) struct backup_location t = {0};
+        assert_int_equal(backup_location_parse(rows[i / 2][i % 2], &t, NULL), RC_OK);
         assert_string_equal(t.url, rows[i / 2][1]);
         assert_string_equal(t.bucket ? t.prefix : t.directory, rows[i / 2][2]);
     }
@@ -51,9 +51,9 @@ static void a_mistyped_url_is_explained_without_its_password(void **state)
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct backup_target t = {0};
+        struct backup_location t = {0};
         struct err err = {0};
-        enum rc rc = backup_target_parse(rows[i][0], &t, &err);
+        enum rc rc = backup_location_parse(rows[i][0], &t, &err);
         assert_null(strstr(err.text, "hunter2"));
         scratch_expect_error(rc, RC_INVALID, &err, rows[i][1]);
     }

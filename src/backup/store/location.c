@@ -1,4 +1,4 @@
-#include "backup/store/target.h"
+#include "backup/store/location.h"
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
@@ -40,7 +40,7 @@ static char *file_url(const char *path)
     return (char *)url.p;
 }
 
-static enum rc parse_directory(struct slice path, struct backup_target *out, struct err *err)
+static enum rc parse_directory(struct slice path, struct backup_location *out, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
     if (slice_has_byte(path, 0) || text_hidden(path))
@@ -65,12 +65,12 @@ static enum rc parse_directory(struct slice path, struct backup_target *out, str
     if (absolute.n == 0)
         buf_append_u8(&absolute, '/');
     buf_append_u8(&absolute, 0);
-    *out = (struct backup_target){.directory = (char *)absolute.p};
+    *out = (struct backup_location){.directory = (char *)absolute.p};
     out->url = file_url(out->directory);
     return RC_OK;
 }
 
-static enum rc parse_file_url(struct slice rest, struct backup_target *out, struct err *err)
+static enum rc parse_file_url(struct slice rest, struct backup_location *out, struct err *err)
 {
     if (slice_has_prefix_fold(rest, SLICE_LIT("localhost/")))
         rest = slice_skip(rest, strlen("localhost"));
@@ -95,9 +95,9 @@ static bool is_bucket_name(struct slice name)
 static enum rc check_prefix(struct slice prefix, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
-    if (prefix.n > BACKUP_TARGET_PREFIX_MAX)
+    if (prefix.n > BACKUP_LOCATION_PREFIX_MAX)
         return err_set(err, RC_INVALID, "the prefix in the s3:// URL is longer than %u bytes",
-                       BACKUP_TARGET_PREFIX_MAX);
+                       BACKUP_LOCATION_PREFIX_MAX);
     if (text_hidden(prefix) || !utf8_valid(prefix))
         return err_set(err, RC_INVALID, "the prefix %s contains an invisible or invalid character",
                        text_quote(prefix, quoted));
@@ -109,7 +109,7 @@ static enum rc check_prefix(struct slice prefix, struct err *err)
     return RC_OK;
 }
 
-static enum rc parse_s3_url(struct slice rest, struct backup_target *out, struct err *err)
+static enum rc parse_s3_url(struct slice rest, struct backup_location *out, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
     if (slice_has_byte(rest, '?'))
@@ -134,13 +134,13 @@ static enum rc parse_s3_url(struct slice rest, struct backup_target *out, struct
     append_segments(&path, rest);
     buf_append_u8(&path, 0);
     const char *segments = (const char *)path.p;
-    *out = (struct backup_target){.bucket = mem_printf("%.*s", (int)bucket.n, bucket.p)};
+    *out = (struct backup_location){.bucket = mem_printf("%.*s", (int)bucket.n, bucket.p)};
     out->prefix = *segments ? mem_printf("%s/", segments + 1) : mem_strdup("");
     out->url = mem_printf("s3://%s%s", out->bucket, segments);
     return RC_OK;
 }
 
-enum rc backup_target_parse(const char *text, struct backup_target *out, struct err *err)
+enum rc backup_location_parse(const char *text, struct backup_location *out, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
     struct slice all = text_trim(slice_str(text ? text : ""));
@@ -166,11 +166,11 @@ enum rc backup_target_parse(const char *text, struct backup_target *out, struct 
     return parse_directory(all, out, err);
 }
 
-void backup_target_fini(struct backup_target *t)
+void backup_location_fini(struct backup_location *t)
 {
     free(t->url);
     free(t->directory);
     free(t->bucket);
     free(t->prefix);
-    *t = (struct backup_target){0};
+    *t = (struct backup_location){0};
 }
