@@ -15,7 +15,8 @@ struct backup_location {
 };
 
 /* Blanks and quotation marks around text are ignored. Returns RC_INVALID for a malformed URL. */
-MUST_USE enum rc backup_location_parse(const char *text, struct backup_location *out, struct err *err);
+MUST_USE enum rc backup_location_parse(const char *text, struct backup_location *out,
+                                       struct err *err);
 void backup_location_fini(struct backup_location *t);
 
 #endif

@@ -1,7 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'bucket.c',
   'directory.c',
+  'location.c',
   'prefetch.c',
   'store.c',
-  'target.c',
 ), kwargs: folder_options)

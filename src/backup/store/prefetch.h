@@ -11,7 +11,7 @@
 /* Limits on the objects that are being read or wait for the caller. An object that is larger than
  * the limit is read alone. */
 #define BACKUP_PREFETCH_OBJECTS_MAX 256u
-#define BACKUP_PREFETCH_BYTES_MAX   (64u << 20)
+#define BACKUP_PREFETCH_BYTES_MAX   (48u << 20)
 
 struct backup_prefetch;
 

@@ -1,7 +1,7 @@
 #include "cmd/backup/common.h"
 
 #include "backup/format/name.h"
-#include "backup/store/target.h"
+#include "backup/store/location.h"
 #include "cmd/backup/settings.h"
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
@@ -13,6 +13,9 @@
 /* ---- backup.yaml and --key ---- */
 
 /* Give the identities to `keys`, which come from a file. Returns false if none belongs there. */
+/* Once the bucket has responded, a long restore must survive a restart of the S3 server. */
+#define ANSWERED_RETRY_MS 20000u
+
 static bool add_identities(struct backup_keys *keys, const struct backup_keys *from)
 {
     memcpy(keys->identities, from->identities, sizeof(keys->identities));
@@ -27,10 +30,10 @@ static bool add_identities(struct backup_keys *keys, const struct backup_keys *f
 
 static bool is_same_target(const char *a, const char *b)
 {
-    AUTO(backup_target_fini) struct backup_target x = {0};
-    AUTO(backup_target_fini) struct backup_target y = {0};
-    return backup_target_parse(a, &x, NULL) == RC_OK && backup_target_parse(b, &y, NULL) == RC_OK &&
-           strcmp(x.url, y.url) == 0;
+    AUTO(backup_location_fini) struct backup_location x = {0};
+    AUTO(backup_location_fini) struct backup_location y = {0};
+    return backup_location_parse(a, &x, NULL) == RC_OK &&
+           backup_location_parse(b, &y, NULL) == RC_OK && strcmp(x.url, y.url) == 0;
 }
 
 static int wrong_key(const struct backup_session *s)
@@ -159,6 +162,9 @@ int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs)
     if (status != 0)
         return status;
     enum rc rc = backup_target_check(&s->config, s->store, &err);
+    backup_store_set_retry(s->store, ANSWERED_RETRY_MS);
+    if (backup_store_warning(s->store))
+        fprintf(stderr, "warning: %s\n", backup_store_warning(s->store));
     if (rc == RC_OK)
         return 0;
     if (rc != RC_NOT_FOUND && rc != RC_CORRUPT)

@@ -2,7 +2,7 @@
  * which of them may get the password. */
 #include "cmd/backup/forget.h"
 
-#include "backup/store/target.h"
+#include "backup/store/location.h"
 #include "cmd/backup/cluster.h"
 #include "cmd/backup/settings.h"
 #include "core/base/text.h"
@@ -37,9 +37,9 @@ static const char *shown(struct forgetting *f, struct slice text)
 
 static struct slice canonical_url(struct arena *arena, const char *url)
 {
-    AUTO(backup_target_fini) struct backup_target target = {0};
+    AUTO(backup_location_fini) struct backup_location target = {0};
     return arena_copy(
-        arena, slice_str(backup_target_parse(url, &target, NULL) == RC_OK ? target.url : url));
+        arena, slice_str(backup_location_parse(url, &target, NULL) == RC_OK ? target.url : url));
 }
 
 static enum rc ask(struct forgetting *f, const struct survey_server *server, struct slice target,

@@ -307,6 +307,14 @@ static int probe_target(struct backup_store *store)
     return rc == RC_OK ? 0 : store_failed(rc, &err);
 }
 
+/* The service does not have this shell's variables, and would look for the bucket at AWS. */
+static void remember_endpoint(struct backup_session *s)
+{
+    AUTO(mem_free_at) char *endpoint = backup_store_endpoint(s->store);
+    if (endpoint && !*s->config.s3_endpoint)
+        s->config.s3_endpoint = arena_string(&s->config.arena, slice_str(endpoint));
+}
+
 static int open_target(struct init *in)
 {
     struct backup_store_options opt = backup_target_options(&in->s.config);
@@ -320,7 +328,11 @@ static int open_target(struct init *in)
     if (status != 0)
         return status;
     backup_service_give_directory(&in->service, in->s.store);
-    return probe_target(in->s.store);
+    remember_endpoint(&in->s);
+    status = probe_target(in->s.store);
+    if (backup_store_warning(in->s.store))
+        fprintf(stderr, "warning: %s\n", backup_store_warning(in->s.store));
+    return status;
 }
 
 /* ---- The files ---- */

@@ -1,7 +1,7 @@
 #include "cmd/backup/service.h"
 
 #include "backup/config/config.h"
-#include "backup/store/target.h"
+#include "backup/store/location.h"
 #include "core/base/mem.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
@@ -36,8 +36,8 @@ bool backup_service_share_file(const struct backup_service *s, int fd)
 
 void backup_service_make_parents(const struct backup_service *s, const char *url)
 {
-    AUTO(backup_target_fini) struct backup_target t = {0};
-    if (!s->applies || backup_target_parse(url, &t, NULL) != RC_OK || !t.directory)
+    AUTO(backup_location_fini) struct backup_location t = {0};
+    if (!s->applies || backup_location_parse(url, &t, NULL) != RC_OK || !t.directory)
         return;
     mode_t mask = umask(0);
     for (char *slash = t.directory; (slash = strchr(slash + 1, '/')); *slash = '/') {

@@ -2,7 +2,7 @@
 
 #include "backup/config/settings.h"
 #include "backup/seal/key_file.h"
-#include "backup/store/target.h"
+#include "backup/store/location.h"
 #include "cmd/ctl/ctl.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
@@ -152,15 +152,15 @@ static int set(struct backup_config *c, const char *name, const char *text, cons
 /* A directory may hold a copy of the bucket that the file describes. */
 static int override_target(struct backup_config *c, const char *url)
 {
-    struct backup_target target = {0};
+    struct backup_location target = {0};
     struct err err = {0};
-    if (backup_target_parse(url, &target, &err) != RC_OK)
+    if (backup_location_parse(url, &target, &err) != RC_OK)
         return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     for (size_t i = 0; i < backup_settings_n && target.directory; i++)
         if (backup_settings[i].group == BACKUP_GROUP_TARGET)
             backup_setting_reset(c, &backup_settings[i]);
     c->target = arena_string(&c->arena, slice_str(target.url));
-    backup_target_fini(&target);
+    backup_location_fini(&target);
     return 0;
 }
 

@@ -1,8 +1,8 @@
 foreach name : [
   'directory',
+  'location',
   'prefetch',
   'store',
-  'target',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
