@@ -12,7 +12,7 @@ from datetime import datetime, timezone
 
 from cluster import TOKEN, Cluster
 from etcd import ENVIRONMENT, Ctl, Etcd
-from harness import MOAT, Client, Scratch, check, free_port, has, peer, run, same, test
+from harness import MOAT, Client, check, free_port, has, peer, run, same, test
 
 LEASE = "/etcdserverpb.Lease/Lease"
 BILLION = 1000000000
@@ -120,80 +120,78 @@ def hash_of_file(path):
     return json.loads(out)["hash"]
 
 
-def etcd_starts_on_a_restore(source, targets):
-    with Scratch() as scratch:
-        server, client = started(scratch, source)
-        Ctl(server.url)("user", "add", "before:secret")
-        client.compact(write(client, 1) - 2, physical=True)
-        backup = Backup(scratch, server.url)
-        backup.save()
-        Ctl(server.url)("user", "add", "after:secret")
-        last = write(client, 2)
-        backup.save()
-        write(client, 3)
-        backup.save()
-        facts = backup.restore("--revision", last, "--out", "at.db")
-        same(facts["revision"], last)
-        same(stat.S_IMODE(os.stat(backup.sub("at.db")).st_mode), 0o600)
-        same(os.listdir(backup.work), ["at.db"])
-        same("/meta/" in facts["metadata"]["object"], source == "moat", "the source of users")
-        for version in targets:
-            etcd, restored = etcd_on(scratch, version, backup.sub("at.db"))
-            same(revision_of(restored), last)
-            for revision in range(facts["compact_revision"], last + 1):
-                same(contents(restored, revision), contents(client, revision), f"revision {revision}")
-            same([ttl_of(restored, lease) for lease in (1, 2, 3)], [1001, 1002, 0])
-            same(Ctl(etcd.url)("user", "list").split(), ["after", "before"][source != "moat" :])
-            restored.call(LEASE + "Revoke", id=2)
-            same((restored.value(b"leased/1"), restored.value(b"leased/2")), (b"x", None))
+def etcd_starts_on_a_restore(scratch, source, targets):
+    server, client = started(scratch, source)
+    Ctl(server.url)("user", "add", "before:secret")
+    client.compact(write(client, 1) - 2, physical=True)
+    backup = Backup(scratch, server.url)
+    backup.save()
+    Ctl(server.url)("user", "add", "after:secret")
+    last = write(client, 2)
+    backup.save()
+    write(client, 3)
+    backup.save()
+    facts = backup.restore("--revision", last, "--out", "at.db")
+    same(facts["revision"], last)
+    same(stat.S_IMODE(os.stat(backup.sub("at.db")).st_mode), 0o600)
+    same(os.listdir(backup.work), ["at.db"])
+    same("/meta/" in facts["metadata"]["object"], source == "moat", "the source of users")
+    for version in targets:
+        etcd, restored = etcd_on(scratch, version, backup.sub("at.db"))
+        same(revision_of(restored), last)
+        for revision in range(facts["compact_revision"], last + 1):
+            same(contents(restored, revision), contents(client, revision), f"revision {revision}")
+        same([ttl_of(restored, lease) for lease in (1, 2, 3)], [1001, 1002, 0])
+        same(Ctl(etcd.url)("user", "list").split(), ["after", "before"][source != "moat" :])
+        restored.call(LEASE + "Revoke", id=2)
+        same((restored.value(b"leased/1"), restored.value(b"leased/2")), (b"x", None))
 
 
 @test("etcd 3.7 and 3.4 start on a revision of moat, with its keys, history, leases and users")
-def from_moat():
-    etcd_starts_on_a_restore("moat", ["3.7", "3.4"])
+def from_moat(scratch):
+    etcd_starts_on_a_restore(scratch, "moat", ["3.7", "3.4"])
 
 
 @test("etcd 3.7 starts on a revision of etcd 3.7, with the users of the base")
-def from_etcd_37():
-    etcd_starts_on_a_restore("3.7", ["3.7"])
+def from_etcd_37(scratch):
+    etcd_starts_on_a_restore(scratch, "3.7", ["3.7"])
 
 
 @test("etcd 3.4 starts on a revision of etcd 3.4, with the users of the base")
-def from_etcd_34():
-    etcd_starts_on_a_restore("3.4", ["3.4"])
+def from_etcd_34(scratch):
+    etcd_starts_on_a_restore(scratch, "3.4", ["3.4"])
 
 
 @test("every revision restores exactly, also those before the base, and --time selects one")
-def every_revision():
-    with Scratch() as scratch:
-        server, client = started(scratch, "moat")
-        write(client, 1)
-        backup = Backup(scratch, server.url)
-        backup.save()
-        middle = write(client, 2)
-        backup.save()
-        then = datetime.now(timezone.utc).isoformat()
-        time.sleep(0.01)  # arrival times are in milliseconds
-        last = write(client, 3)
-        backup.save()
-        for revision in range(1, last + 1):
-            backup.restore("--revision", revision, "--out", revision)
-            same(hash_of_file(backup.sub(str(revision))), hash_of(client, revision), revision)
-        same(backup.restore("--time", then, "--out", "then.db")["revision"], middle)
-        same(backup.restore("--out", "newest.db")["revision"], last)
-        has(backup.refused("--revision", last + 1, "--out", "no.db"), str(last))
-        has(backup.refused("--time", "2001-01-01", "--out", "no.db"), "2001-01-01")
-        status, out, _ = run([MOAT, "backup", "restore", "--key", backup.key, "--out", "-"], cwd=backup.home)
-        with open(backup.sub("newest.db"), "rb") as f:
-            check(status == 0 and out == f.read(), "standard output has the snapshot and nothing else")
+def every_revision(scratch):
+    server, client = started(scratch, "moat")
+    write(client, 1)
+    backup = Backup(scratch, server.url)
+    backup.save()
+    middle = write(client, 2)
+    backup.save()
+    then = datetime.now(timezone.utc).isoformat()
+    time.sleep(0.01)  # arrival times are in milliseconds
+    last = write(client, 3)
+    backup.save()
+    for revision in range(1, last + 1):
+        backup.restore("--revision", revision, "--out", revision)
+        same(hash_of_file(backup.sub(str(revision))), hash_of(client, revision), revision)
+    same(backup.restore("--time", then, "--out", "then.db")["revision"], middle)
+    same(backup.restore("--out", "newest.db")["revision"], last)
+    has(backup.refused("--revision", last + 1, "--out", "no.db"), str(last))
+    has(backup.refused("--time", "2001-01-01", "--out", "no.db"), "2001-01-01")
+    status, out, _ = run([MOAT, "backup", "restore", "--key", backup.key, "--out", "-"], cwd=backup.home)
+    with open(backup.sub("newest.db"), "rb") as f:
+        check(status == 0 and out == f.read(), "standard output has the snapshot and nothing else")
 
-        # The lease of "revoked" had ended before the base was taken.
-        status, out, _ = backup.attempt("--revision", 6, "--compact", "--out", "early.db")
-        has(out, "Restored revision 6 ", "later than the restored revision", "lacks the TTL of 1 lease")
-        _, restored = etcd_on(scratch, "3.7", backup.sub("early.db"))
-        same((revision_of(restored), contents(restored)), (6, contents(client, 6)))
-        same((ttl_of(restored, 1), ttl_of(restored, 101)), (1001, 60))
-        has(restored.refused(restored.range, b"counter", revision=5)[1], "compacted")
+    # The lease of "revoked" had ended before the base was taken.
+    status, out, _ = backup.attempt("--revision", 6, "--compact", "--out", "early.db")
+    has(out, "Restored revision 6 ", "later than the restored revision", "lacks the TTL of 1 lease")
+    _, restored = etcd_on(scratch, "3.7", backup.sub("early.db"))
+    same((revision_of(restored), contents(restored)), (6, contents(client, 6)))
+    same((ttl_of(restored, 1), ttl_of(restored, 101)), (1001, 60))
+    has(restored.refused(restored.range, b"counter", revision=5)[1], "compacted")
 
 
 def cluster_flags(cluster):
@@ -202,65 +200,63 @@ def cluster_flags(cluster):
 
 
 @test("a whole cluster starts on restored data directories, at a higher revision and without alarms")
-def whole_cluster():
-    with Scratch() as scratch:
-        server, client = started(scratch, "moat")
-        backup = Backup(scratch, server.url)
-        backup.save()
-        last = write(client, 1)
-        alarm = {"member": client.status().header.member_id, "alarm": 1}
-        client.call("/etcdserverpb.Maintenance/Alarm", action=1, **alarm)
-        backup.save()
-        cluster = Cluster(scratch)
-        facts = backup.restore("--data-dir", "new", *cluster_flags(cluster))
-        same((facts["start_revision"], facts["alarms_dropped"]), (last + BILLION, 1))
-        same(sorted(os.listdir(backup.sub("new"))), ["m1", "m2", "m3"])
-        for member in cluster.members:
-            member.data = backup.sub("new/" + member.name)
-        # A member that is restored alone must match the others.
-        status, out, said = backup.attempt("--data-dir", "alone", "--name", "m3", *cluster_flags(cluster))
-        same(status, 0, said)
-        has(out, f"--revision {last} --bump-revision {BILLION}", "alarms are not restored")
-        cluster.members[2].data = backup.sub("alone")
-        cluster.start()
-        for member in cluster.members:
-            same(contents(cluster.client(member)), contents(client))
-        restored = cluster.client(cluster.members[2])
-        has(restored.refused(restored.range, b"counter", revision=last)[1], "compacted")
-        same(ttl_of(restored, 1), 1001)
-        same(restored.put(b"counter", b"new").header.revision, last + BILLION + 1)
-        cluster.same_data()
-        has(backup.refused("--data-dir", "new", *cluster_flags(cluster)), "new/m1", "a server is using it")
+def whole_cluster(scratch):
+    server, client = started(scratch, "moat")
+    backup = Backup(scratch, server.url)
+    backup.save()
+    last = write(client, 1)
+    alarm = {"member": client.status().header.member_id, "alarm": 1}
+    client.call("/etcdserverpb.Maintenance/Alarm", action=1, **alarm)
+    backup.save()
+    cluster = Cluster(scratch)
+    facts = backup.restore("--data-dir", "new", *cluster_flags(cluster))
+    same((facts["start_revision"], facts["alarms_dropped"]), (last + BILLION, 1))
+    same(sorted(os.listdir(backup.sub("new"))), ["m1", "m2", "m3"])
+    for member in cluster.members:
+        member.data = backup.sub("new/" + member.name)
+    # A member that is restored alone must match the others.
+    status, out, said = backup.attempt("--data-dir", "alone", "--name", "m3", *cluster_flags(cluster))
+    same(status, 0, said)
+    has(out, f"--revision {last} --bump-revision {BILLION}", "alarms are not restored")
+    cluster.members[2].data = backup.sub("alone")
+    cluster.start()
+    for member in cluster.members:
+        same(contents(cluster.client(member)), contents(client))
+    restored = cluster.client(cluster.members[2])
+    has(restored.refused(restored.range, b"counter", revision=last)[1], "compacted")
+    same(ttl_of(restored, 1), 1001)
+    same(restored.put(b"counter", b"new").header.revision, last + BILLION + 1)
+    cluster.same_data()
+    has(backup.refused("--data-dir", "new", *cluster_flags(cluster)), "new/m1", "a server is using it")
 
 
 @test("a cluster that was restored can be backed up and restored again, past all revisions of both")
-def restored_twice():
-    with Scratch() as scratch:
-        server, client = started(scratch, "moat")
-        backup = Backup(scratch, server.url)
-        backup.save()
-        last = write(client, 1)
-        backup.save()
-        wanted = contents(client)
-        backup.restore("--data-dir", scratch.sub("second"))
-        second, client = started(scratch, "moat", "second")
-        backup.save("--endpoints", second.url)
-        # No row has the bumped revision.
-        same(backup.restore("--out", "bumped.db")["revision"], last + BILLION)
-        for version in ("3.4", "3.7"):
-            _, restored = etcd_on(scratch, version, backup.sub("bumped.db"))
-            same((revision_of(restored), contents(restored)), (last + BILLION, wanted))
-        newest = write(client, 2)
-        backup.save("--endpoints", second.url)
-        backup.restore("--out", "newest.db")
-        same(hash_of_file(backup.sub("newest.db")), hash_of(client, newest))
+def restored_twice(scratch):
+    server, client = started(scratch, "moat")
+    backup = Backup(scratch, server.url)
+    backup.save()
+    last = write(client, 1)
+    backup.save()
+    wanted = contents(client)
+    backup.restore("--data-dir", scratch.sub("second"))
+    second, client = started(scratch, "moat", "second")
+    backup.save("--endpoints", second.url)
+    # No row has the bumped revision.
+    same(backup.restore("--out", "bumped.db")["revision"], last + BILLION)
+    for version in ("3.4", "3.7"):
+        _, restored = etcd_on(scratch, version, backup.sub("bumped.db"))
+        same((revision_of(restored), contents(restored)), (last + BILLION, wanted))
+    newest = write(client, 2)
+    backup.save("--endpoints", second.url)
+    backup.restore("--out", "newest.db")
+    same(hash_of_file(backup.sub("newest.db")), hash_of(client, newest))
 
-        same(backup.restore("--revision", last, "--data-dir", "third")["start_revision"], last + 2 * BILLION)
-        one = ["--revision", last, "--data-dir", "one", "--name", "m1", *cluster_flags(Cluster(scratch))]
-        has(backup.refused(*one), f"--bump-revision {2 * BILLION}")
-        backup.restore("--revision", last, "--data-dir", scratch.sub("plain"), "--bump-revision", 0)
-        _, restored = started(scratch, "moat", "plain")
-        same((revision_of(restored), len(contents(restored, 2))), (last, 1))
+    same(backup.restore("--revision", last, "--data-dir", "third")["start_revision"], last + 2 * BILLION)
+    one = ["--revision", last, "--data-dir", "one", "--name", "m1", *cluster_flags(Cluster(scratch))]
+    has(backup.refused(*one), f"--bump-revision {2 * BILLION}")
+    backup.restore("--revision", last, "--data-dir", scratch.sub("plain"), "--bump-revision", 0)
+    _, restored = started(scratch, "moat", "plain")
+    same((revision_of(restored), len(contents(restored, 2))), (last, 1))
 
 
 def edit(change):
@@ -330,125 +326,119 @@ def three_logs(scratch):
 
 
 @test("a missing, truncated, altered, swapped or forged log gives the cause and the last revision")
-def damaged_logs():
-    with Scratch() as scratch:
-        client, backup, stranger, ends = three_logs(scratch)
-        *_, middle, newest = backup.objects("log/*")
-        for path, last in ((middle, ends[1]), (newest, ends[2])):
-            for damage, cause in damages(backup, stranger, "log/*"):
-                said, offered = damaged(backup, path, damage)
-                has(said, os.path.basename(path), f"can be restored is {last}")
-                check(re.search(cause, said), cause, "is not in", said)
-                same(offered, (last, hash_of(client, last)))
-        said, offered = damaged(backup, middle, os.remove)
-        has(said, f"{ends[1] + 1} to {ends[2]}", "missing", f"can be restored is {ends[1]}")
-        same(offered, (ends[1], hash_of(client, ends[1])))
-        now = datetime.now(timezone.utc).isoformat()
-        for damage in (flip(-20), flip(40)):
-            same(damaged(backup, newest, damage, "--time", now)[1][0], ends[2])
-        has(backup.refused("--out", "no.db", key=stranger.key, status=2), "key", "another backup")
+def damaged_logs(scratch):
+    client, backup, stranger, ends = three_logs(scratch)
+    *_, middle, newest = backup.objects("log/*")
+    for path, last in ((middle, ends[1]), (newest, ends[2])):
+        for damage, cause in damages(backup, stranger, "log/*"):
+            said, offered = damaged(backup, path, damage)
+            has(said, os.path.basename(path), f"can be restored is {last}")
+            check(re.search(cause, said), cause, "is not in", said)
+            same(offered, (last, hash_of(client, last)))
+    said, offered = damaged(backup, middle, os.remove)
+    has(said, f"{ends[1] + 1} to {ends[2]}", "missing", f"can be restored is {ends[1]}")
+    same(offered, (ends[1], hash_of(client, ends[1])))
+    now = datetime.now(timezone.utc).isoformat()
+    for damage in (flip(-20), flip(40)):
+        same(damaged(backup, newest, damage, "--time", now)[1][0], ends[2])
+    has(backup.refused("--out", "no.db", key=stranger.key, status=2), "wrong key")
 
 
 @test("a damaged base is bypassed with an older one, and otherwise the restore fails with the cause")
-def damaged_bases():
-    with Scratch() as scratch:
-        client, backup, stranger, _ = three_logs(scratch)
-        backup.save("--base-every", "1ms")
-        last = write(client, 5)
-        backup.save()
-        for pattern in ("base/*.000000", "base/*.manifest"):
-            _, path = backup.objects(pattern)
-            shutil.copy(path, scratch.sub("intact"))
-            for damage, cause in damages(backup, stranger, pattern):
-                damage(path)
-                status, _, said = backup.attempt("--out", "at.db")
-                same(status, 0, said)
-                has(said, os.path.basename(path))
-                check(re.search(cause, said), cause, "is not in", said)
-                same(hash_of_file(backup.sub("at.db")), hash_of(client, last))
-                os.remove(backup.sub("at.db"))
-                replace_by(scratch.sub("intact"))(path)
-        older, newer = backup.objects("base/*.000000")
-        os.remove(newer)
-        flip(-1)(older)
-        said = backup.refused("--data-dir", "no/such")
-        has(said, os.path.basename(older), os.path.basename(newer), "missing", "altered")
+def damaged_bases(scratch):
+    client, backup, stranger, _ = three_logs(scratch)
+    backup.save("--base-every", "1ms")
+    last = write(client, 5)
+    backup.save()
+    for pattern in ("base/*.000000", "base/*.manifest"):
+        _, path = backup.objects(pattern)
+        shutil.copy(path, scratch.sub("intact"))
+        for damage, cause in damages(backup, stranger, pattern):
+            damage(path)
+            status, _, said = backup.attempt("--out", "at.db")
+            same(status, 0, said)
+            has(said, os.path.basename(path))
+            check(re.search(cause, said), cause, "is not in", said)
+            same(hash_of_file(backup.sub("at.db")), hash_of(client, last))
+            os.remove(backup.sub("at.db"))
+            replace_by(scratch.sub("intact"))(path)
+    older, newer = backup.objects("base/*.000000")
+    os.remove(newer)
+    flip(-1)(older)
+    said = backup.refused("--data-dir", "no/such")
+    has(said, os.path.basename(older), os.path.basename(newer), "missing", "altered")
 
 
 @test("a restore does not fall back to an older timeline when the newest one is damaged")
-def damaged_timeline():
-    with Scratch() as scratch:
-        server, client = started(scratch, "moat")
-        backup = Backup(scratch, server.url)
-        last = write(client, 1)
-        backup.save()
-        other, _ = started(scratch, "moat", "other")
-        older = set(backup.objects("base/*"))
-        backup.save("--endpoints", other.url)
-        for path in set(backup.objects("base/*")) - older:
-            said, offered = damaged(backup, path, flip(40))
-            has(said, os.path.basename(path))
-            same(offered, (last, hash_of(client, last)))
+def damaged_timeline(scratch):
+    server, client = started(scratch, "moat")
+    backup = Backup(scratch, server.url)
+    last = write(client, 1)
+    backup.save()
+    other, _ = started(scratch, "moat", "other")
+    older = set(backup.objects("base/*"))
+    backup.save("--endpoints", other.url)
+    for path in set(backup.objects("base/*")) - older:
+        said, offered = damaged(backup, path, flip(40))
+        has(said, os.path.basename(path))
+        same(offered, (last, hash_of(client, last)))
 
 
 @test("damaged users and roles fail the restore, unless older ones are accepted")
-def damaged_metadata():
-    with Scratch() as scratch:
-        server, client = started(scratch, "moat")
-        backup = Backup(scratch, server.url)
-        backup.save()
-        last = write(client, 1)
-        Ctl(server.url)("user", "add", "late:secret")
-        backup.save()
-        same(backup.restore("--out", "/dev/null")["users"], 1)
-        flip(-1)(backup.objects("meta/*")[-1])
-        said = backup.refused("--out", "at.db")
-        has(said, "/meta/", "altered", f"can be restored is {last - 1}")
-        same(suggested(backup, said)[0], last - 1)
-        same(suggested(backup, said, "older users"), (last, hash_of(client, last)))
+def damaged_metadata(scratch):
+    server, client = started(scratch, "moat")
+    backup = Backup(scratch, server.url)
+    backup.save()
+    last = write(client, 1)
+    Ctl(server.url)("user", "add", "late:secret")
+    backup.save()
+    same(backup.restore("--out", "/dev/null")["users"], 1)
+    flip(-1)(backup.objects("meta/*")[-1])
+    said = backup.refused("--out", "at.db")
+    has(said, "/meta/", "altered", f"can be restored is {last - 1}")
+    same(suggested(backup, said)[0], last - 1)
+    same(suggested(backup, said, "older users"), (last, hash_of(client, last)))
 
 
 @test("a restore replaces no file, and explains mistakes in its flags")
-def mistakes():
-    with Scratch() as scratch:
-        server, _ = started(scratch, "moat")
-        backup = Backup(scratch, server.url)
-        has(backup.refused("--out", "at.db"), "no ")
-        backup.save()
-        has(backup.refused("--out", backup.key), "already exists")
-        has(backup.refused("--out", "no/at.db"), "no/at.db", "No such file")
-        has(backup.refused("--out", "at.db", "--scratch-dir", "none"), "none", "--scratch-dir")
-        pair = "a=http://a:2380,b=http://b:2380"
-        for flags, words in (
-            ([], "give one of --out"),
-            (["--out", "."], "is a directory"),
-            (["--out", "a", "--data-dir", "b"], "only one"),
-            (["--out", "a", "--revision", "0"], "at least 1"),
-            (["--out", "a", "--revision", "1", "--time", "1h"], "not both"),
-            (["--out", "a", "--time", ""], "--time is empty"),
-            (["--out", "a", "--time", "noon"], "noon"),
-            (["--out", "a", "--prefix", "/a"], "only be used with --to-cluster"),
-            (["--data-dir", "a", "--bump-revision", "5", "--mark-compacted=false"], "--mark-compacted"),
-            (["--data-dir", "a", "--name", "c", "--initial-cluster", pair], 'local name "c"'),
-            (["--data-dir", "a", "--initial-cluster", "../" + pair], "cannot name a directory"),
-        ):
-            has(backup.refused(*flags, status=2), words)
+def mistakes(scratch):
+    server, _ = started(scratch, "moat")
+    backup = Backup(scratch, server.url)
+    has(backup.refused("--out", "at.db"), "the backup is empty")
+    backup.save()
+    has(backup.refused("--out", backup.key), "already exists")
+    has(backup.refused("--out", "no/at.db"), "no/at.db", "No such file")
+    has(backup.refused("--out", "at.db", "--scratch-dir", "none"), "none", "--scratch-dir")
+    pair = "a=http://a:2380,b=http://b:2380"
+    for flags, words in (
+        ([], "give one of --out"),
+        (["--out", "."], "is a directory"),
+        (["--out", "a", "--data-dir", "b"], "only one"),
+        (["--out", "a", "--revision", "0"], "at least 1"),
+        (["--out", "a", "--revision", "1", "--time", "1h"], "not both"),
+        (["--out", "a", "--time", ""], "--time is empty"),
+        (["--out", "a", "--time", "noon"], "noon"),
+        (["--out", "a", "--prefix", "/a"], "only be used with --to-cluster"),
+        (["--data-dir", "a", "--bump-revision", "5", "--mark-compacted=false"], "--mark-compacted"),
+        (["--data-dir", "a", "--name", "c", "--initial-cluster", pair], 'local name "c"'),
+        (["--data-dir", "a", "--initial-cluster", "../" + pair], "cannot name a directory"),
+    ):
+        has(backup.refused(*flags, status=2), words)
 
 
 @test("a full disk is named, and leaves no part of a snapshot or of the data directories")
-def full_disk():
-    with Scratch() as scratch:
-        small = scratch.tmpfs("small", "size=1m")
-        server, client = started(scratch, "moat")
-        for i in range(3):
-            client.put(b"%d" % i, b"x" * 700000)
-        backup = Backup(scratch, server.url)
-        backup.save()
-        elsewhere = ["--scratch-dir", scratch.path]
-        has(backup.refused("--out", small + "/at.db"), "no space left", "--scratch-dir")
-        has(backup.refused("--out", small + "/at.db", *elsewhere), "no space left", "at.db")
-        # The first member is complete when the second fails.
-        os.mkdir(backup.sub("new"))
-        os.symlink(small, backup.sub("new/m2"))
-        has(backup.refused("--data-dir", "new", *cluster_flags(Cluster(scratch))), "new/m2", "space")
-        same((os.listdir(small), os.listdir(backup.sub("new"))), ([], ["m2"]))
+def full_disk(scratch):
+    small = scratch.tmpfs("small", "size=1m")
+    server, client = started(scratch, "moat")
+    for i in range(3):
+        client.put(b"%d" % i, b"x" * 700000)
+    backup = Backup(scratch, server.url)
+    backup.save()
+    elsewhere = ["--scratch-dir", scratch.path]
+    has(backup.refused("--out", small + "/at.db"), "no space left", "--scratch-dir")
+    has(backup.refused("--out", small + "/at.db", *elsewhere), "no space left", "at.db")
+    # The first member is complete when the second fails.
+    os.mkdir(backup.sub("new"))
+    os.symlink(small, backup.sub("new/m2"))
+    has(backup.refused("--data-dir", "new", *cluster_flags(Cluster(scratch))), "new/m2", "space")
+    same((os.listdir(small), os.listdir(backup.sub("new"))), ([], ["m2"]))

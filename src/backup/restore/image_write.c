@@ -129,13 +129,14 @@ enum rc backup_image_write(const struct backup_image *image, int fd, const char 
                            struct err *err)
 {
     int error = write_snapshot(image, fd);
+    char why[128];
     enum rc rc = rc_of_errno(error);
     if (error != 0 && rc == RC_NO_SPACE)
         return err_set(err, rc,
                        "cannot write %s: no space left for the snapshot's %llu bytes; free some "
                        "space, or use another disk",
                        name, (unsigned long long)image->facts.size);
-    return error == 0 ? RC_OK : err_set(err, rc, "cannot write %s: %s", name, strerror(error));
+    return error == 0 ? RC_OK : err_set(err, rc, "cannot write %s: %s", name, strerror_r(error, why, sizeof(why)));
 }
 
 enum rc backup_image_map(struct backup_image *image, struct bbolt *out, struct err *err)

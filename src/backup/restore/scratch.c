@@ -12,12 +12,13 @@
 
 enum rc backup_scratch_failed(const char *dir, const char *action, int error, struct err *err)
 {
+    char why[128];
     enum rc rc = rc_of_errno(error);
     /* In this folder, RC_NOT_FOUND means that the backup lacks a revision. */
     return err_set(err, rc == RC_NO_SPACE || rc == RC_PERMISSION ? rc : RC_IO,
                    "cannot %s a scratch file in %s: %s; %sselect another directory with "
                    "--scratch-dir",
-                   action, dir, rc == RC_NO_SPACE ? rc_text(rc) : strerror(error),
+                   action, dir, rc == RC_NO_SPACE ? rc_text(rc) : strerror_r(error, why, sizeof(why)),
                    rc == RC_NO_SPACE ? "free some space, or " : "");
 }
 
@@ -37,7 +38,7 @@ static int open_nameless(const char *dir)
 enum rc backup_scratch_open(struct backup_scratch *s, const char *dir, struct err *err)
 {
     if (!dir)
-        dir = getenv("TMPDIR");
+        dir = getenv("TMPDIR"); /* NOLINT(concurrency-mt-unsafe): no variable is ever set */
     if (!dir || !*dir)
         dir = "/var/tmp"; /* /tmp is often kept in memory */
     int fd = open_nameless(dir);

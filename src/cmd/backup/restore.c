@@ -310,7 +310,7 @@ static int write_output(struct restore *r)
         restore_report_json(&report, &text);
     else
         restore_report_text(&report, &text);
-    cli_print(&text, r->out && restore_file_is_stream(r->out) ? stderr : stdout);
+    cli_print(&text, r->out && restore_file_is_stdout(r->out) ? stderr : stdout);
     return 0;
 }
 

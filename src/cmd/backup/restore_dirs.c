@@ -197,7 +197,7 @@ static void hold_signals(sigset_t *before)
         if (sigaction(stop_signals[i], NULL, &action) == 0 && action.sa_handler == SIG_DFL)
             sigaddset(&held, stop_signals[i]);
     }
-    sigprocmask(SIG_BLOCK, &held, before);
+    pthread_sigmask(SIG_BLOCK, &held, before);
 }
 
 static void on_import(void *arg, uint64_t done, uint64_t bytes)
@@ -207,7 +207,7 @@ static void on_import(void *arg, uint64_t done, uint64_t bytes)
         sigset_t none;
         remove_members(w);
         sigemptyset(&none);
-        sigprocmask(SIG_SETMASK, &none, NULL); /* the signal now ends the process */
+        pthread_sigmask(SIG_SETMASK, &none, NULL); /* the signal now ends the process */
     }
     backup_reader_report(
         w->reader, w->dirs->n > 1 ? "Writing the data directories" : "Writing the data directory",
@@ -238,6 +238,6 @@ enum rc restore_dirs_write(const struct restore_dirs *d, struct backup_reader *r
     }
     if (rc != RC_OK)
         remove_members(&w);
-    sigprocmask(SIG_SETMASK, &w.before, NULL);
+    pthread_sigmask(SIG_SETMASK, &w.before, NULL);
     return rc;
 }

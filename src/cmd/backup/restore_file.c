@@ -12,21 +12,30 @@
 
 static enum rc failed(const char *path, struct err *err)
 {
-    return err_set(err, rc_of_errno(errno), "cannot write %s: %s", path, strerror(errno));
+    char why[128];
+    return err_set(err, rc_of_errno(errno), "cannot write %s: %s", path, strerror_r(errno, why, sizeof(why)));
 }
 
 bool restore_file_is_stream(const char *path)
 {
     struct stat st;
-    return strcmp(path, "-") == 0 ||
+    return restore_file_is_stdout(path) ||
            (stat(path, &st) == 0 && (S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode)));
+}
+
+bool restore_file_is_stdout(const char *path)
+{
+    struct stat file;
+    struct stat out;
+    return strcmp(path, "-") == 0 ||
+           (stat(path, &file) == 0 && fstat(STDOUT_FILENO, &out) == 0 && file.st_dev == out.st_dev && file.st_ino == out.st_ino);
 }
 
 enum rc restore_file_check(const char *path, struct err *err)
 {
     AUTO(mem_free_at) char *dir = os_disk_parent(path);
     struct stat st;
-    if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO))
+    if (restore_file_is_stdout(path) && isatty(STDOUT_FILENO))
         return err_set(err, RC_INVALID,
                        "cannot write a snapshot to a terminal; give a file's name with --out");
     if (restore_file_is_stream(path))
@@ -45,7 +54,7 @@ enum rc restore_file_check(const char *path, struct err *err)
 
 static enum rc write_stream(const char *path, const struct backup_image *image, struct err *err)
 {
-    if (strcmp(path, "-") == 0)
+    if (restore_file_is_stdout(path))
         return backup_image_write(image, STDOUT_FILENO, "standard output", err);
     int fd = open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC);
     if (fd < 0)
