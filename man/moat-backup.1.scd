@@ -170,8 +170,8 @@ revision. Without *--revision*, it also fails if a damaged or forged object may 
 
 *--name*, *--initial-cluster*, *--initial-cluster-token*, *--initial-advertise-peer-urls*, *--wal-dir*
 	Describe the new cluster, as for *etcdutl snapshot restore*. The peer URLs default to the member's URLs in
-	*--initial-cluster*. If you restore the members one by one, give each the same *--timeline*, *--revision* and
-	*--bump-revision*; the first restore prints them.
+	*--initial-cluster*. If you restore the members one by one, give each the same *--timeline*, *--bump-revision*, and
+	*--revision* or *--time*; the first restore prints them.
 
 *--bump-revision* _N_, *--mark-compacted*
 	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that watchers

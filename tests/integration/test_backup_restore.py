@@ -6,10 +6,12 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import stat
 import time
 from datetime import datetime, timezone
 
+import backuplab
 from cluster import TOKEN, Cluster
 from etcd import ENVIRONMENT, Ctl, Etcd
 from harness import MOAT, Client, check, free_port, has, peer, run, same, test
@@ -18,31 +20,19 @@ LEASE = "/etcdserverpb.Lease/Lease"
 BILLION = 1000000000
 
 
-class Backup:
-    """A backup in a directory. Each `save` adds one log, so the tests know what the objects hold."""
+class Backup(backuplab.Backup):
+    """Each `once` adds one log, so the tests know what the objects hold."""
 
-    def __init__(self, scratch, url, name="bucket"):
-        self.scratch = scratch
-        self.home = scratch.sub(name + "-home")
-        self.bucket = scratch.sub(name)
-        self.key = os.path.join(self.home, "restore.key")
+    def __init__(self, scratch, url, *flags, name="backup"):
+        super().__init__(scratch, url, *flags, name=name)
         self.work = scratch.sub(name + "-work")  # has no backup.yaml, as after a disaster
-        os.mkdir(self.home)
         os.mkdir(self.work)
-        self.must("init", self.bucket, "--endpoints", url)
 
-    def must(self, *words):
-        status, _, said = run([MOAT, "backup", *words], cwd=self.home)
-        same(status, 0, said.decode())
-
-    def save(self, *flags):
-        self.must("run", "--once", *flags)
-
-    def objects(self, pattern):
-        return sorted(glob.glob(f"{self.bucket}/*/{pattern}"))
+    def files(self, pattern):
+        return sorted(glob.glob(f"{self.dir}/*/{pattern}"))
 
     def attempt(self, *flags, key=None):
-        words = [MOAT, "backup", "restore", self.bucket, "--key", key or self.key, *map(str, flags)]
+        words = [MOAT, "backup", "restore", self.dir, "--key", key or self.key, *map(str, flags)]
         status, out, said = run(words, cwd=self.work)
         return status, out.decode(), said.decode()
 
@@ -125,12 +115,12 @@ def etcd_starts_on_a_restore(scratch, source, targets):
     Ctl(server.url)("user", "add", "before:secret")
     client.compact(write(client, 1) - 2, physical=True)
     backup = Backup(scratch, server.url)
-    backup.save()
+    backup.once()
     Ctl(server.url)("user", "add", "after:secret")
     last = write(client, 2)
-    backup.save()
+    backup.once()
     write(client, 3)
-    backup.save()
+    backup.once()
     facts = backup.restore("--revision", last, "--out", "at.db")
     same(facts["revision"], last)
     same(stat.S_IMODE(os.stat(backup.sub("at.db")).st_mode), 0o600)
@@ -167,13 +157,13 @@ def every_revision(scratch):
     server, client = started(scratch, "moat")
     write(client, 1)
     backup = Backup(scratch, server.url)
-    backup.save()
+    backup.once()
     middle = write(client, 2)
-    backup.save()
+    backup.once()
     then = datetime.now(timezone.utc).isoformat()
     time.sleep(0.01)  # arrival times are in milliseconds
     last = write(client, 3)
-    backup.save()
+    backup.once()
     for revision in range(1, last + 1):
         backup.restore("--revision", revision, "--out", revision)
         same(hash_of_file(backup.sub(str(revision))), hash_of(client, revision), revision)
@@ -203,11 +193,11 @@ def cluster_flags(cluster):
 def whole_cluster(scratch):
     server, client = started(scratch, "moat")
     backup = Backup(scratch, server.url)
-    backup.save()
+    backup.once()
     last = write(client, 1)
     alarm = {"member": client.status().header.member_id, "alarm": 1}
     client.call("/etcdserverpb.Maintenance/Alarm", action=1, **alarm)
-    backup.save()
+    backup.once()
     cluster = Cluster(scratch)
     facts = backup.restore("--data-dir", "new", *cluster_flags(cluster))
     same((facts["start_revision"], facts["alarms_dropped"]), (last + BILLION, 1))
@@ -234,20 +224,20 @@ def whole_cluster(scratch):
 def restored_twice(scratch):
     server, client = started(scratch, "moat")
     backup = Backup(scratch, server.url)
-    backup.save()
+    backup.once()
     last = write(client, 1)
-    backup.save()
+    backup.once()
     wanted = contents(client)
     backup.restore("--data-dir", scratch.sub("second"))
     second, client = started(scratch, "moat", "second")
-    backup.save("--endpoints", second.url)
+    backup.once("--endpoints", second.url)
     # No row has the bumped revision.
     same(backup.restore("--out", "bumped.db")["revision"], last + BILLION)
     for version in ("3.4", "3.7"):
         _, restored = etcd_on(scratch, version, backup.sub("bumped.db"))
         same((revision_of(restored), contents(restored)), (last + BILLION, wanted))
     newest = write(client, 2)
-    backup.save("--endpoints", second.url)
+    backup.once("--endpoints", second.url)
     backup.restore("--out", "newest.db")
     same(hash_of_file(backup.sub("newest.db")), hash_of(client, newest))
 
@@ -287,8 +277,8 @@ def damages(backup, stranger, pattern):
         (edit(lambda data: b""), "truncated|empty|bytes"),
         (flip(-20), "altered"),
         (flip(40), "altered|forged"),
-        (replace_by(backup.objects(pattern)[0]), "another object|renamed|copy|altered|bytes"),
-        (replace_by(stranger.objects(pattern)[0]), "forged|altered|bytes"),
+        (replace_by(backup.files(pattern)[0]), "another object|renamed|copy|altered|bytes"),
+        (replace_by(stranger.files(pattern)[0]), "forged|altered|bytes"),
     ]
 
 
@@ -315,20 +305,20 @@ def damaged(backup, path, damage, *flags):
 
 def three_logs(scratch):
     server, client = started(scratch, "moat")
-    backup, stranger = Backup(scratch, server.url), Backup(scratch, server.url, "stranger")
+    backup, stranger = Backup(scratch, server.url), Backup(scratch, server.url, name="stranger")
     ends = []
     for lease in (1, 2, 3, 4):
         ends.append(write(client, lease))
-        backup.save()
+        backup.once()
         if lease <= 2:
-            stranger.save()
+            stranger.once()
     return client, backup, stranger, ends
 
 
 @test("a missing, truncated, altered, swapped or forged log gives the cause and the last revision")
 def damaged_logs(scratch):
     client, backup, stranger, ends = three_logs(scratch)
-    *_, middle, newest = backup.objects("log/*")
+    *_, middle, newest = backup.files("log/*")
     for path, last in ((middle, ends[1]), (newest, ends[2])):
         for damage, cause in damages(backup, stranger, "log/*"):
             said, offered = damaged(backup, path, damage)
@@ -347,11 +337,11 @@ def damaged_logs(scratch):
 @test("a damaged base is bypassed with an older one, and otherwise the restore fails with the cause")
 def damaged_bases(scratch):
     client, backup, stranger, _ = three_logs(scratch)
-    backup.save("--base-every", "1ms")
+    backup.once("--base-every", "1ms")
     last = write(client, 5)
-    backup.save()
+    backup.once()
     for pattern in ("base/*.000000", "base/*.manifest"):
-        _, path = backup.objects(pattern)
+        _, path = backup.files(pattern)
         shutil.copy(path, scratch.sub("intact"))
         for damage, cause in damages(backup, stranger, pattern):
             damage(path)
@@ -362,7 +352,7 @@ def damaged_bases(scratch):
             same(hash_of_file(backup.sub("at.db")), hash_of(client, last))
             os.remove(backup.sub("at.db"))
             replace_by(scratch.sub("intact"))(path)
-    older, newer = backup.objects("base/*.000000")
+    older, newer = backup.files("base/*.000000")
     os.remove(newer)
     flip(-1)(older)
     said = backup.refused("--data-dir", "no/such")
@@ -374,11 +364,11 @@ def damaged_timeline(scratch):
     server, client = started(scratch, "moat")
     backup = Backup(scratch, server.url)
     last = write(client, 1)
-    backup.save()
+    backup.once()
     other, _ = started(scratch, "moat", "other")
-    older = set(backup.objects("base/*"))
-    backup.save("--endpoints", other.url)
-    for path in set(backup.objects("base/*")) - older:
+    older = set(backup.files("base/*"))
+    backup.once("--endpoints", other.url)
+    for path in set(backup.files("base/*")) - older:
         said, offered = damaged(backup, path, flip(40))
         has(said, os.path.basename(path))
         same(offered, (last, hash_of(client, last)))
@@ -388,12 +378,12 @@ def damaged_timeline(scratch):
 def damaged_metadata(scratch):
     server, client = started(scratch, "moat")
     backup = Backup(scratch, server.url)
-    backup.save()
+    backup.once()
     last = write(client, 1)
     Ctl(server.url)("user", "add", "late:secret")
-    backup.save()
+    backup.once()
     same(backup.restore("--out", "/dev/null")["users"], 1)
-    flip(-1)(backup.objects("meta/*")[-1])
+    flip(-1)(backup.files("meta/*")[-1])
     said = backup.refused("--out", "at.db")
     has(said, "/meta/", "altered", f"can be restored is {last - 1}")
     same(suggested(backup, said)[0], last - 1)
@@ -405,7 +395,7 @@ def mistakes(scratch):
     server, _ = started(scratch, "moat")
     backup = Backup(scratch, server.url)
     has(backup.refused("--out", "at.db"), "the backup is empty")
-    backup.save()
+    backup.once()
     has(backup.refused("--out", backup.key), "already exists")
     has(backup.refused("--out", "no/at.db"), "no/at.db", "No such file")
     has(backup.refused("--out", "at.db", "--scratch-dir", "none"), "none", "--scratch-dir")
@@ -433,7 +423,7 @@ def full_disk(scratch):
     for i in range(3):
         client.put(b"%d" % i, b"x" * 700000)
     backup = Backup(scratch, server.url)
-    backup.save()
+    backup.once()
     elsewhere = ["--scratch-dir", scratch.path]
     has(backup.refused("--out", small + "/at.db"), "no space left", "--scratch-dir")
     has(backup.refused("--out", small + "/at.db", *elsewhere), "no space left", "at.db")
@@ -442,3 +432,47 @@ def full_disk(scratch):
     os.symlink(small, backup.sub("new/m2"))
     has(backup.refused("--data-dir", "new", *cluster_flags(Cluster(scratch))), "new/m2", "space")
     same((os.listdir(small), os.listdir(backup.sub("new"))), ([], ["m2"]))
+
+
+@test("an interrupted restore leaves no data directory")
+def interrupted(scratch):
+    def interrupt():
+        """The signal is pending from the start, and is noticed while a directory is written."""
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
+        os.kill(os.getpid(), signal.SIGINT)
+
+    backup = Backup(scratch, started(scratch, "moat")[0].url)
+    backup.once()
+    words = [MOAT, "backup", "restore", "--key", backup.key, "--data-dir", backup.sub("a/b")]
+    same(run(words, cwd=backup.home, preexec_fn=interrupt)[0], -signal.SIGINT)
+    same(os.listdir(backup.work), [])
+
+
+@test("authentication and the v2 store are restored as of --time, also member by member")
+def metadata_by_time(scratch):
+    server, client = started(scratch, "moat")
+    backup = Backup(scratch, server.url, "--plaintext")
+    backup.once()
+    ctl, root = Ctl(server.url), "--user=root:secret"
+    client.put(b"k", b"v")
+    same(run(["curl", "-sfXPUT", server.url + "/v2/keys/old", "-d", "value=api"])[0], 0)
+    ctl("user", "add", "root:secret")
+    ctl("user", "add", "alice:secret")
+    ctl("auth", "enable")
+    backup.once(root)
+    then = datetime.now(timezone.utc).isoformat()
+    ctl(root, "user", "delete", "alice")  # makes no revision
+    backup.once(root)
+    same(backup.restore("--out", "/dev/null")["users"], 1)
+    members = cluster_flags(Cluster(scratch))
+    out = backup.attempt("--time", then, "--data-dir", "m1", "--name", "m1", *members)[1]
+    flags = out.split("other members with:")[1].splitlines()[1].split()
+    same(backup.restore(*flags, "--data-dir", "m2", "--name", "m2", *members)["users"], 2)
+    backup("restore", *flags, "--data-dir", scratch.sub("new"))  # needs no key
+    server, client = started(scratch, "moat", "new")
+    ctl = Ctl(server.url)
+    same(ctl(root, "user", "list").split(), ["alice", "root"])
+    has(client.refused(client.range, b"k")[1], "user name is empty")
+    ctl(root, "auth", "disable")
+    has(run(["curl", "-sf", server.url + "/v2/keys/old"])[1].decode(), '"value":"api"')

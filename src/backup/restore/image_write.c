@@ -136,7 +136,9 @@ enum rc backup_image_write(const struct backup_image *image, int fd, const char 
                        "cannot write %s: no space left for the snapshot's %llu bytes; free some "
                        "space, or use another disk",
                        name, (unsigned long long)image->facts.size);
-    return error == 0 ? RC_OK : err_set(err, rc, "cannot write %s: %s", name, strerror_r(error, why, sizeof(why)));
+    return error == 0
+               ? RC_OK
+               : err_set(err, rc, "cannot write %s: %s", name, strerror_r(error, why, sizeof(why)));
 }
 
 enum rc backup_image_map(struct backup_image *image, struct bbolt *out, struct err *err)

@@ -18,7 +18,8 @@ enum rc backup_scratch_failed(const char *dir, const char *action, int error, st
     return err_set(err, rc == RC_NO_SPACE || rc == RC_PERMISSION ? rc : RC_IO,
                    "cannot %s a scratch file in %s: %s; %sselect another directory with "
                    "--scratch-dir",
-                   action, dir, rc == RC_NO_SPACE ? rc_text(rc) : strerror_r(error, why, sizeof(why)),
+                   action, dir,
+                   rc == RC_NO_SPACE ? rc_text(rc) : strerror_r(error, why, sizeof(why)),
                    rc == RC_NO_SPACE ? "free some space, or " : "");
 }
 

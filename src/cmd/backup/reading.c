@@ -33,17 +33,29 @@ PRINTF(1, 2) static void warn(const char *fmt, ...)
     va_end(args);
 }
 
-void backup_reading_warn(struct backup_reading *r)
+static void warn_except(struct backup_reading *r, const char *error)
 {
     const struct backup_catalog *c = r->reader.catalog;
     backup_progress_end(&r->progress);
     if (!c)
         return;
     for (; r->warned < c->problems_n && r->warned < BACKUP_CATALOG_PROBLEMS_MAX; r->warned++)
-        warn("%s", c->problems[r->warned]);
+        if (!strstr(error, c->problems[r->warned]))
+            warn("%s", c->problems[r->warned]);
     if (r->warned < c->problems_n)
         warn("%" PRIu64 " more objects are missing or damaged", c->problems_n - r->warned);
     r->warned = c->problems_n;
+}
+
+void backup_reading_warn(struct backup_reading *r)
+{
+    warn_except(r, "");
+}
+
+int backup_reading_fail(struct backup_reading *r, const struct err *err)
+{
+    warn_except(r, err->text);
+    return cli_fail(BACKUP_EXIT_FAILED, "%s", err->text);
 }
 
 void backup_reading_close(struct backup_reading *r)

@@ -18,6 +18,9 @@ MUST_USE enum rc backup_reading_open(struct backup_reading *r, struct backup_ses
 /* Erase the progress line, and print a warning for each object that was found damaged since the
  * last call. */
 void backup_reading_warn(struct backup_reading *r);
+/* Like backup_reading_warn, but then print err, and omit the warning that err repeats. Returns the
+ * exit status. */
+int backup_reading_fail(struct backup_reading *r, const struct err *err);
 void backup_reading_close(struct backup_reading *r);
 
 #endif

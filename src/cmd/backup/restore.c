@@ -208,18 +208,12 @@ static void suggest(const struct restore *r, const char *lead, const char *timel
     cli_print(&out, stderr);
 }
 
-static int fail(struct restore *r, const struct err *err)
-{
-    backup_reading_warn(&r->reading);
-    return cli_fail(BACKUP_EXIT_FAILED, "%s", err->text);
-}
-
 static int fail_with_loss(struct restore *r, const struct err *err,
                           const struct backup_image_loss *loss)
 {
     const struct backup_target *target = &r->options.target;
     const struct backup_target *offer = &r->reading.reader.offer;
-    int status = fail(r, err);
+    int status = backup_reading_fail(&r->reading, err);
     if (offer->timeline)
         suggest(r, "To restore that revision, run", offer->timeline->id, offer->revision, "");
     if (loss->meta_only)
@@ -304,7 +298,7 @@ static int write_output(struct restore *r)
     enum rc rc = r->out ? restore_file_write(r->out, r->image, &err)
                         : restore_dirs_write(&r->dirs, &r->reading.reader, r->image, r->bump, &err);
     if (rc != RC_OK)
-        return fail(r, &err);
+        return backup_reading_fail(&r->reading, &err);
     backup_reading_warn(&r->reading);
     if (r->session.json)
         restore_report_json(&report, &text);

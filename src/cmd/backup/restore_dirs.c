@@ -236,7 +236,7 @@ enum rc restore_dirs_write(const struct restore_dirs *d, struct backup_reader *r
             err_set(err, rc, "cannot restore into %s: %s", conf->data_dir, why.text);
         }
     }
-    if (rc != RC_OK)
+    if (rc != RC_OK || is_stopped())
         remove_members(&w);
     pthread_sigmask(SIG_SETMASK, &w.before, NULL);
     return rc;

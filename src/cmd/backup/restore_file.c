@@ -13,7 +13,8 @@
 static enum rc failed(const char *path, struct err *err)
 {
     char why[128];
-    return err_set(err, rc_of_errno(errno), "cannot write %s: %s", path, strerror_r(errno, why, sizeof(why)));
+    return err_set(err, rc_of_errno(errno), "cannot write %s: %s", path,
+                   strerror_r(errno, why, sizeof(why)));
 }
 
 bool restore_file_is_stream(const char *path)
@@ -27,8 +28,8 @@ bool restore_file_is_stdout(const char *path)
 {
     struct stat file;
     struct stat out;
-    return strcmp(path, "-") == 0 ||
-           (stat(path, &file) == 0 && fstat(STDOUT_FILENO, &out) == 0 && file.st_dev == out.st_dev && file.st_ino == out.st_ino);
+    return strcmp(path, "-") == 0 || (stat(path, &file) == 0 && fstat(STDOUT_FILENO, &out) == 0 &&
+                                      file.st_dev == out.st_dev && file.st_ino == out.st_ino);
 }
 
 enum rc restore_file_check(const char *path, struct err *err)

@@ -82,6 +82,24 @@ static void append_file_advice(const struct restore_report *r, struct buf *out)
                r->bump);
 }
 
+/* A time is repeated as a time, because it also selects the copy of users and roles. */
+static void append_same_flags(const struct restore_report *r, struct buf *out)
+{
+    char time[BACKUP_TIME_MAX];
+    int64_t time_ms = r->target->time_ms;
+    buf_printf(out,
+               "Every member must get the same data. Restore the other members with:\n"
+               "  --timeline %s",
+               r->target->timeline->id);
+    if (time_ms) {
+        backup_time_text(time_ms, time);
+        buf_printf(out, " --time %.*s.%03dZ", (int)strcspn(time, "Z"), time, (int)(time_ms % 1000));
+    } else {
+        buf_printf(out, " --revision %" PRId64, r->facts->revision);
+    }
+    buf_printf(out, " --bump-revision %" PRIu64 "\n", r->bump);
+}
+
 static void append_dirs_advice(const struct restore_report *r, struct buf *out)
 {
     const struct restore_dirs *d = r->dirs;
@@ -91,10 +109,7 @@ static void append_dirs_advice(const struct restore_report *r, struct buf *out)
                    ". Earlier revisions are compacted, so that watchers notice the restore.\n",
                    r->facts->revision + (int64_t)r->bump);
     if (d->partial)
-        buf_printf(out,
-                   "Every member must get the same data. Restore the other members with:\n"
-                   "  --timeline %s --revision %" PRId64 " --bump-revision %" PRIu64 "\n",
-                   r->target->timeline->id, r->facts->revision, r->bump);
+        append_same_flags(r, out);
     buf_append_str(out, d->n > 1 ? "Copy each directory to its member's machine. Start the members "
                                    "with these flags, and their usual listener and TLS flags:\n"
                                  : "Start the member with these flags, and its usual listener and "
