@@ -5,7 +5,7 @@ import shutil
 
 import pb
 from backed_up import KINDS, BackedUp, damage
-from harness import check, has, same, test
+from harness import MOAT, LeftOut, check, has, run, same, test
 
 
 def drill(b, *words, status=0):
@@ -128,6 +128,7 @@ def _(scratch):
     damage(middle)
     has(b.read("drill", status=1), os.path.basename(middle))
     damage(middle)
+    b.client.compact(b.client.put(b"last", b"").header.revision)
     b.save("--base-every=1ms")
     same(len(b.objects("*/base/*.manifest")), 2)
     drill(b, "--verify-all")
@@ -139,7 +140,7 @@ def _(scratch):
     has(drill(b, status=1)["message"], "the newest revision can be restored, but")
 
 
-@test("a drill that cannot compare or lacks scratch space does not pass, unless no cluster is named")
+@test("a drill that cannot compare or lacks scratch space does not pass")
 def _(scratch):
     b = BackedUp(scratch)
     b.client.put(b"a", b"1")
@@ -147,5 +148,37 @@ def _(scratch):
     has(b.read("drill", "--scratch-dir", scratch.sub("none"), status=1), scratch.sub("none"))
     b.server.kill()
     quickly = ["--dial-timeout=200ms", "--command-timeout=200ms"]
-    has(b.read("drill", *quickly, status=2), "cannot be compared", "connection refused", "--no-compare")
+    has(b.read("drill", *quickly, status=2), "cannot be compared", b.server.url, "--no-compare")
     same(drill(b, "--no-compare")["compared"], "none")
+
+
+@test("after a disaster, the restore key and the URL are enough for a drill")
+def _(scratch):
+    if run(["unshare", "-rn", "true"])[0] != 0:
+        raise LeftOut("this user may not make a network namespace, in which no cluster answers")
+    b = BackedUp(scratch)
+    b.client.put(b"a", b"1")
+    b.save()
+    os.unlink(os.path.join(b.home, "backup.yaml"))
+    status, out, err = run(["unshare", "-rn", MOAT, "backup", "drill", b.bucket, "--key=restore.key",
+                            "--dial-timeout=200ms", "--command-timeout=200ms"], cwd=b.home, env=b.environment)
+    same(status, 0, err.decode())
+    has(out.decode(), "Drill passed: revision 2 was restored and loaded, but not compared")
+
+
+@test("a drill waits for the writer if the cluster has just compacted the backup's newest revision")
+def _(scratch):
+    b = BackedUp(scratch)
+    b.client.put(b"a", b"1")
+    b.save()
+    revision = b.client.put(b"a", b"2").header.revision
+    b.client.compact(revision)
+    calls = []
+
+    def upload_after_the_refused_read(method):
+        calls.append(method)
+        if calls.count("Range") == 2 and method == "Range":
+            b.save()
+
+    with b.relay(upload_after_the_refused_read) as url:
+        has(b.read("drill", "--endpoints", url), "Waiting for the next upload", f"passed: revision {revision}")

@@ -6,7 +6,6 @@
 #include "cmd/backup/undo_report.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
-#include "core/cli/input.h"
 #include "core/diag/rule.h"
 
 #include <inttypes.h>
@@ -98,8 +97,7 @@ static void suggest_log(const struct undoing *u)
 /* Returns 0 if the user agrees, and otherwise the exit status. */
 static int confirm(struct undoing *u, size_t pending)
 {
-    AUTO(buf_fini) struct buf line = {0};
-    struct input in = {0};
+    char line[ANSWER_MAX];
     if (flag_bool(&u->session->cli->flags, "yes"))
         return 0;
     if (u->session->json || !isatty(STDIN_FILENO)) {
@@ -109,8 +107,8 @@ static int confirm(struct undoing *u, size_t pending)
         return BACKUP_EXIT_UNKNOWN;
     }
     fprintf(stderr, "Put back %zu %s? [y/N] ", pending, pending == 1 ? "key" : "keys");
-    if (input_line(&in, false, ANSWER_MAX, &line, &(struct err){0}) == RC_OK) {
-        struct slice answer = text_trim(buf_slice(&line));
+    if (fgets(line, sizeof(line), stdin)) {
+        struct slice answer = text_trim(slice_str(line));
         if (slice_eq_fold(answer, SLICE_LIT("y")) || slice_eq_fold(answer, SLICE_LIT("yes")))
             return 0;
     }
