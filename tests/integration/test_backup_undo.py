@@ -127,13 +127,13 @@ def _(scratch):
 
 @test("many keys and large values come back within the cluster's limits on a request")
 def _(scratch):
-    b = BackedUp(scratch)
+    b = BackedUp(scratch, flags=["--max-request-bytes=4000000"])
     good = {b"/app/%04d" % i: b"%d" % i for i in range(700)}
     b.fill(good)
     for i in range(12):
         good[b"/app/0000/%d" % i] = os.urandom(500000)
         b.client.put(b"/app/0000/%d" % i, good[b"/app/0000/%d" % i])
-    b.client.put(b"/app/huge", bytes(1200000))
+    b.client.put(b"/app/huge", bytes(3000000))
     words = undo_words(b.save())
     delete_prefix(b)
     newer = {b"/app/0%03d+" % i: b"" for i in range(1000)}
@@ -145,6 +145,10 @@ def _(scratch):
         "! /app/huge  skipped: it exceeds the cluster's --max-request-bytes")
     b.client = b.server.client()
     check(b.contents() == {**good, **newer}, "the keys differ")
+    b.server.kill()
+    b.server.flags = ["--max-request-bytes=4000000"]
+    b.server.start()
+    has(b.read(*words, "--yes"), "Put back 1 key.")
 
 
 @test("JSON has every byte of keys and values, and a wrong revision or prefix gets a hint")

@@ -19,7 +19,9 @@ static void pause_until(struct caller *c, uint64_t until_ns)
 enum rc caller_call(struct caller *c, enum wire_method_id method, const void *request,
                     struct arena *arena, void *response)
 {
-    uint64_t timeout_ms = method == METHOD_HASH_KV ? CALLER_HASH_TIMEOUT_MS : CALLER_TIMEOUT_MS;
+    uint64_t timeout_ms = c->timeout_ms;
+    if (method == METHOD_HASH_KV && timeout_ms < CALLER_HASH_TIMEOUT_MS)
+        timeout_ms = CALLER_HASH_TIMEOUT_MS;
     const struct client_request call = {method, request, blocking_deadline(timeout_ms)};
     struct backoff backoff = {0};
     for (;;) {

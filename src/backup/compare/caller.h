@@ -5,11 +5,12 @@
 #include "core/base/err.h"
 #include "etcd/client/client.h"
 
-#define CALLER_TIMEOUT_MS      30000u  /* per call, including the waits for a rate limit */
-#define CALLER_HASH_TIMEOUT_MS 600000u /* HashKV reads the whole database */
+/* The least timeout of HashKV, which reads the whole database. */
+#define CALLER_HASH_TIMEOUT_MS 600000u
 
 struct caller {
     struct client *client;       /* not owned */
+    uint64_t timeout_ms;         /* per call, including the waits for a rate limit */
     struct client_status status; /* of the last call */
 };
 

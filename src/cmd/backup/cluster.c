@@ -168,6 +168,8 @@ enum rc backup_cluster_login(struct backup_cluster *c, struct err *err)
     enum rc rc = backup_cluster_options(c, &opt, err);
     if (rc != RC_OK)
         return rc;
+    /* A backup can have values of any size that a server accepts, so the server decides. */
+    opt.send_max = CLIENT_RECV_MAX_DEFAULT;
     opt.trouble = on_trouble;
     opt.arg = c;
     client_free(c->client);

@@ -13,8 +13,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define VERIFY_OBJECTS 20000u /* read besides those of the restore, unless --verify-all is given   \
-                               */
+#define VERIFY_OBJECTS                                                                             \
+    20000u /* read besides those of the restore, unless --verify-all is given                      \
+            */
 #define VERIFY_BYTES  (UINT64_C(2) << 30)
 #define WAIT_EXTRA_MS 2000  /* for the writer's next upload, beyond --every */
 #define WAIT_MS_MAX   60000 /* even if --every is longer */
@@ -118,7 +119,7 @@ static int connect_cluster(struct drill *d)
     if (status != 0)
         return status;
     if (backup_cluster_login(&d->cluster, &d->no_cluster) == RC_OK)
-        d->caller.client = d->cluster.client;
+        d->caller = (struct caller){d->cluster.client, d->cluster.timeout_ms};
     /* After a disaster there is only the key and the URL, and no cluster that could be meant. */
     else if (d->cluster.settings.guessed && !*d->session.config.path &&
              d->no_cluster.rc == RC_CLOSED)

@@ -173,7 +173,7 @@ int backup_restore_to_cluster(struct backup_session *s, struct backup_image *ima
     int status = backup_cluster_connect(&u.cluster, s);
     if (status != 0)
         return status;
-    u.caller.client = u.cluster.client;
+    u.caller = (struct caller){u.cluster.client, u.cluster.timeout_ms};
     u.keys.prefix = slice_str(flag_string(flags, "prefix"));
     u.options = (struct undo_options){
         .keep_values = flag_bool(flags, "values"), .progress = show_progress, .arg = &u.progress};
