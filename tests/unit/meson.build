@@ -6,6 +6,10 @@ man_dir = meson.project_source_root() / 'man'
 # Fixtures: the set-up code that several test programs share.
 fixtures = {}
 
+needs = [folders['backup/catalog'], cmocka]
+lib = static_library('fixture_backup_catalog', 'backup/catalog/bucket.c', dependencies: needs)
+fixtures += {'backup/catalog': declare_dependency(link_with: lib, dependencies: needs)}
+
 needs = [folders['backup/s3'], cmocka]
 lib = static_library('fixture_backup_s3', 'backup/s3/home.c', dependencies: needs)
 fixtures += {'backup/s3': declare_dependency(link_with: lib, dependencies: needs)}

@@ -42,12 +42,15 @@ static bool spans(const struct backup_timeline_summary *t, int64_t revision)
 {
     const struct backup_entries *bases = &t->timeline->objects[BACKUP_MANIFEST];
     const struct backup_entries *logs = &t->timeline->objects[BACKUP_LOG];
-    if (revision > t->newest.name.last)
-        return false;
-    for (size_t i = 0; i < bases->n; i++)
-        if (bases->v[i].first <= revision || bases->v[i].last <= revision)
-            return true;
-    return logs->n > 0 && logs->v[0].first <= revision;
+    bool begun = logs->n > 0 && logs->v[0].first <= revision;
+    bool reached = revision <= t->newest.name.last;
+    for (size_t i = 0; i < bases->n; i++) {
+        begun |= bases->v[i].first <= revision || bases->v[i].last <= revision;
+        reached |= bases->v[i].last >= revision;
+    }
+    for (size_t i = 0; !reached && i < logs->n; i++)
+        reached = logs->v[i].last >= revision;
+    return begun && reached;
 }
 
 static void add_other(struct backup_target *target, const char *id)

@@ -96,8 +96,9 @@ static struct backup_name store(struct bucket *b, const struct backup_header *h,
 
 struct backup_name bucket_base(struct bucket *b, int64_t revision, int64_t compact_revision)
 {
-    AUTO(backup_manifest_fini) struct backup_manifest m = {
-        .header = header_of(b, BACKUP_MANIFEST, revision, BUCKET_AT(revision))};
+    AUTO(backup_manifest_fini)
+    struct backup_manifest m = {.header =
+                                    header_of(b, BACKUP_MANIFEST, revision, BUCKET_AT(revision))};
     AUTO(buf_fini) struct buf object = {0};
     char name[BACKUP_NAME_MAX];
     m.header.base.compact_revision = compact_revision;

@@ -13,7 +13,8 @@ static void expect(struct backup_catalog *c, const char *expected, int64_t compl
     AUTO(backup_summary_fini) struct backup_summary s = {0};
     AUTO(buf_fini) struct buf got = {0};
     assert_int_equal(backup_summarize(c, &s, NULL), RC_OK);
-    for (const struct backup_timeline_summary *t = s.timelines; t < s.timelines + s.timelines_n; t++) {
+    for (const struct backup_timeline_summary *t = s.timelines; t < s.timelines + s.timelines_n;
+         t++) {
         for (size_t k = 0; k < t->ranges_n; k++)
             buf_printf(&got, "%" PRId64 "-%" PRId64 " ", t->ranges[k].first, t->ranges[k].last);
         buf_append_str(&got, "|");
@@ -133,7 +134,8 @@ static void verification_spends_its_budget_on_the_newest_objects(void **state)
     bucket_log(b, 21, 30);
     bucket_log(b, 31, 40);
     struct backup_catalog *c = bucket_list(b);
-    assert_int_equal(backup_verify_newest(c, (struct backup_budget){2, 9999}, &unread, NULL), RC_OK);
+    assert_int_equal(backup_verify_newest(c, (struct backup_budget){2, 9999}, &unread, NULL),
+                     RC_OK);
     assert_true(unread == 1 + BUCKET_PARTS && c->problems_n == 0);
     assert_int_equal(backup_verify_newest(c, NO_LIMIT, &unread, NULL), RC_OK);
     assert_true(unread == 0 && c->problems_n == 1);

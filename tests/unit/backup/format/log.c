@@ -53,8 +53,13 @@ static void the_records_have_the_documented_bytes(void **state)
     struct backup_header h = build(&b);
     (void)state;
     assert_true(slice_eq(buf_slice(&b.records),
-                         SLICE_LIT("L\10\74" "R\5\144" "P\1k\2vv\3\2\377\377\377\377\377\377\377\377\377\1"
-                                   "L\11\36" "D\1d" "R\6\144" "D\1d")));
+                         SLICE_LIT("L\10\74"
+                                   "R\5\144"
+                                   "P\1k\2vv\3\2\377\377\377\377\377\377\377\377\377\1"
+                                   "L\11\36"
+                                   "D\1d"
+                                   "R\6\144"
+                                   "D\1d")));
     assert_true(h.name.first == 5 && h.name.last == 6 && h.name.time_ms == 100);
 }
 

@@ -101,7 +101,8 @@ static void the_longest_drill_message_fits_and_cannot_control_a_terminal(void **
     memset(h.drill.message, '\x1b', sizeof(h.drill.message) - 1);
     backup_object_sign(&h, (struct slice){0}, &keys, &object);
     assert_int_equal(
-        backup_object_open("drill/0000000000001", buf_slice(&object), &keys, &h, NULL, NULL), RC_OK);
+        backup_object_open("drill/0000000000001", buf_slice(&object), &keys, &h, NULL, NULL),
+        RC_OK);
     assert_null(strchr(h.drill.message, '\x1b'));
     assert_non_null(strstr(h.drill.message, "\\x1b"));
 }
@@ -132,7 +133,8 @@ static void new_members_are_skipped_but_a_new_format_is_refused(void **state)
 
 static void a_manifest_recognizes_its_parts(void **state)
 {
-    AUTO(backup_manifest_fini) struct backup_manifest m = {
+    AUTO(backup_manifest_fini)
+    struct backup_manifest m = {
         .header = {.name = {BACKUP_MANIFEST, TIMELINE, 0, 9, 1, 2, 0},
                    .base = {-1, .origin = {BACKUP_CAUSE_DIVERGED, TIMELINE, 77}}}};
     AUTO(backup_manifest_fini) struct backup_manifest read = {0};
@@ -178,7 +180,8 @@ static void the_marker_gives_only_public_keys(void **state)
         assert_int_equal(backup_marker_open(buf_slice(&object), &read, NULL), RC_CORRUPT);
         object.p[i] ^= 1;
     }
-    assert_int_equal(backup_marker_open(SLICE_LIT("{\"moat_backup\":2}\n"), &read, NULL), RC_VERSION);
+    assert_int_equal(backup_marker_open(SLICE_LIT("{\"moat_backup\":2}\n"), &read, NULL),
+                     RC_VERSION);
 }
 
 int main(void)

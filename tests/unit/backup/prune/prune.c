@@ -95,7 +95,7 @@ static void parts_without_a_manifest_go_when_their_upload_is_over(void **state)
     bucket_damage(b, bucket_base(b, 20, 0), BUCKET_DELETE);
     bucket_base(b, 30, 0);
     bucket_damage(b, bucket_base(b, 40, 0), BUCKET_DELETE);
-    assert_int_equal(prune_at(b, 0), BUCKET_PARTS); /* of revision 20 */
+    assert_int_equal(prune_at(b, 0), BUCKET_PARTS);                       /* of revision 20 */
     assert_int_equal(prune(b, 0, tomorrow_ms, UINT64_MAX), BUCKET_PARTS); /* of revision 10 */
 }
 
@@ -158,7 +158,10 @@ static void add_timeline(struct world *w, int64_t revision)
         if (one_in(w, 3))
             add_base(w, between(w, revision + 1, last));
         if (one_in(w, 4))
-            record(w, bucket_add(b, one_in(w, 2) ? BACKUP_MARK : BACKUP_META, last, BUCKET_AT(last) + 500), 0);
+            record(w,
+                   bucket_add(b, one_in(w, 2) ? BACKUP_MARK : BACKUP_META, last,
+                              BUCKET_AT(last) + 500),
+                   0);
         b->signer = &b->forger;
         if (w->hostile && one_in(w, 6))
             add_base(w, last + between(w, 0, 9));
@@ -196,7 +199,8 @@ static bool usable(const struct world *w, const struct object *o, enum backup_ki
 static bool is_logged(const struct world *w, const char *timeline, int64_t revision)
 {
     for (const struct object *o = w->objects; o < w->objects + w->n; o++)
-        if (o->name.first <= revision && revision <= o->name.last && usable(w, o, BACKUP_LOG, timeline))
+        if (o->name.first <= revision && revision <= o->name.last &&
+            usable(w, o, BACKUP_LOG, timeline))
             return true;
     return false;
 }
@@ -207,7 +211,8 @@ static bool restorable(const struct world *w, const char *timeline, int64_t revi
     while (is_logged(w, timeline, from))
         from--;
     for (const struct object *o = w->objects; o < w->objects + w->n; o++)
-        if (o->compact_revision <= revision && o->name.last >= from && usable(w, o, BACKUP_MANIFEST, timeline))
+        if (o->compact_revision <= revision && o->name.last >= from &&
+            usable(w, o, BACKUP_MANIFEST, timeline))
             return true;
     return false;
 }
@@ -246,7 +251,8 @@ static void observe(struct world *w, int64_t cutoff_ms, struct promise *out)
         out->revisions[i][1] = recent && restorable(w, name->timeline, name->last);
     }
     for (int64_t i = 0; i < TIMES; i++)
-        out->times[i] = restore_time(w, cutoff_ms + (w->now_ms - cutoff_ms) * i * i / ((int64_t)(TIMES - 1) * (TIMES - 1)));
+        out->times[i] = restore_time(w, cutoff_ms + (w->now_ms - cutoff_ms) * i * i /
+                                                        ((int64_t)(TIMES - 1) * (TIMES - 1)));
 }
 
 static void expect_kept(struct world *w, int64_t cutoff_ms, const struct promise *before)
@@ -256,7 +262,8 @@ static void expect_kept(struct world *w, int64_t cutoff_ms, const struct promise
     if (memcmp(before->revisions, after.revisions, sizeof(after.revisions)) != 0)
         fail_msg("seed %" PRIu64 ": a revision within the period is lost", w->seed);
     for (size_t i = 0; i < TIMES; i++)
-        if (before->times[i].revision && (before->times[i].revision != after.times[i].revision ||
+        if (before->times[i].revision &&
+            (before->times[i].revision != after.times[i].revision ||
              strcmp(before->times[i].timeline, after.times[i].timeline) != 0))
             fail_msg("seed %" PRIu64 ": time %zu gave revision %" PRId64 " and now gives %" PRId64,
                      w->seed, i, before->times[i].revision, after.times[i].revision);
