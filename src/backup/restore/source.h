@@ -6,7 +6,7 @@
 #include "backup/restore/scratch.h"
 #include "db/bbolt/reader.h"
 
-#define BACKUP_META_SNAPSHOT_MAX (UINT64_C(16) << 30) /* bytes of a meta object after unsealing */
+#define BACKUP_META_SNAPSHOT_MAX (16ull << 30) /* bytes of a meta object after unsealing */
 
 struct backup_source { /* {0} is valid for backup_source_close */
     struct backup_scratch scratch;
