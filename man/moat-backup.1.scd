@@ -293,7 +293,75 @@ members only over TLS with a verified certificate.
 
 # STORAGE
 
-A backup is kept in an S3 bucket or a directory.
+## Directory
+
+A file gets its name only after it has been synced, so a crash leaves no partial object. New files belong to the owner of
+the directory, also when root runs the command. They have mode 0600; if the directory is open to its group and closed to
+others, the group gets the same access to them. Only *init* creates the directory, so a missing disk is an error. Use
+another disk than the cluster's.
+
+## S3 bucket
+
+The bucket must exist. The credentials need *s3:ListBucket* for the bucket, and *s3:GetObject*, *s3:PutObject* and
+*s3:DeleteObject* for the prefix. *status*, *log* and *restore* only list and get. Do not let a lifecycle rule delete or
+archive current objects; use *prune*. In a bucket with versioning, add a rule that expires noncurrent versions.
+
+Each option below overrides the variables and the setting in _~/.aws/config_ that are named with it.
+
+*--s3-endpoint* _URL_
+	The S3 server, such as *https://s3.example.org*, without the bucket's name (*AWS\_ENDPOINT\_URL\_S3*, *AWS\_ENDPOINT\_URL*,
+	*endpoint\_url*). The default is AWS. *init* stores the endpoint wherever it came from.
+
+*--s3-region* _REGION_
+	The bucket's region (*AWS\_REGION*, *AWS\_DEFAULT\_REGION*, *region*). The default is us-east-1. If the server names
+	another region, that region is used, with a warning if a different one was set.
+
+*--s3-path-style*
+	Always put the bucket's name in the path. By default the name is in the host name for AWS, and in the path for other
+	servers unless they reject that. To put it in the host name for any server, set *addressing\_style = virtual* in the
+	profile. With https, a name with a dot is always in the path.
+
+*--s3-cacert* _FILE_
+	Verify the server's certificate with these CAs instead of the system's (*AWS\_CA\_BUNDLE*, *ca\_bundle*).
+
+*--s3-profile* _NAME_
+	The profile in _~/.aws/credentials_ and _~/.aws/config_ (*AWS\_PROFILE*). *AWS\_SHARED\_CREDENTIALS\_FILE* and
+	*AWS\_CONFIG\_FILE* name other files.
+
+*--s3-credential-command* _COMMAND_
+	A shell command that prints credentials within 60 seconds, in the JSON format of AWS's *credential\_process*:
+	*AccessKeyId*, *SecretAccessKey*, and optionally *SessionToken* and *Expiration*.
+
+*HTTPS\_PROXY*, *HTTP\_PROXY* and *NO\_PROXY* select an HTTP proxy for the bucket, except for loopback addresses.
+
+## Credentials
+
+The credentials come from the first of these sources that is set:
+
+. *--s3-credential-command*
+. *--s3-profile*
+. *AWS\_ACCESS\_KEY\_ID*, *AWS\_SECRET\_ACCESS\_KEY* and *AWS\_SESSION\_TOKEN*
+. The profile *AWS\_PROFILE* or *default*, with its keys or its *credential\_process*
+
+A running writer reads the files again every minute, and runs the command again 5 minutes before *Expiration*. It also does so
+when the server rejects the credentials, so keys can be rotated without a restart.
+
+moat does not contact an instance metadata service, assume roles or use single sign-on. For these, let the AWS CLI supply the
+credentials: *--s3-credential-command 'aws configure export-credentials'*.
+
+## Retries and timeouts
+
+A request is retried with growing delays after a network error, a timeout, HTTP 408, 429 or 5xx, or a conflict with another
+request. A command gives up after 5 seconds if the bucket has not responded yet, and otherwise after 20 seconds. The writer
+keeps trying. *AWS\_MAX\_ATTEMPTS* sets a number of attempts instead.
+
+A request times out if no byte moves for 30 seconds, or if it takes twice that time plus a second for each 8 KiB. An upload gets up to 32
+seconds more. For a slower server, set *MOAT\_S3\_TIMEOUT* to a duration such as *2m*.
+
+If the server rejects a request because the clocks differ, the request is signed with the server's time, and a warning is
+printed or logged as *backup.storage\_warning*. Correct the clock anyway, because *--time*, *--keep* and the age depend on it.
+
+A temporary redirect is followed only to the same host or within S3 at AWS, and never from https to http.
 
 # COMMON OPTIONS
 

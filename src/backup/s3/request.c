@@ -17,13 +17,13 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define ATTEMPTS_MIN       3u /* as in the standard retry mode of AWS's SDKs */
-#define DELAY_MS_MIN       100u
-#define DELAY_THROTTLED_MS 500u
-#define DELAY_MS_MAX       5000u
-#define RETRY_AFTER_S_MAX  20u
-#define CORRECTIONS_MAX    6u  /* of the region, the clock, the address and the credentials */
-#define SKEW_S_MIN         240 /* servers accept a difference of 5 to 15 minutes */
+#define ATTEMPTS_MIN         3u /* as in the standard retry mode of AWS's SDKs */
+#define DELAY_MS_MIN         100u
+#define DELAY_THROTTLED_MS   500u
+#define S3_DELAY_MS_MAX      5000u
+#define S3_RETRY_AFTER_S_MAX 20u
+#define S3_CORRECTIONS_MAX   6u  /* of the region, the clock, the address and the credentials */
+#define SKEW_S_MIN           240 /* servers accept a difference of 5 to 15 minutes */
 
 static const struct {
     const char *method;
@@ -261,7 +261,7 @@ static bool rejects_condition(const struct operation *op)
 static bool correct(struct operation *op, enum s3_failure f)
 {
     struct s3 *c = op->client;
-    if (++op->corrections > CORRECTIONS_MAX)
+    if (++op->corrections > S3_CORRECTIONS_MAX)
         return false;
     if (f == S3_FAILURE_REGION)
         return correct_region(op);
@@ -297,8 +297,9 @@ static bool back_off(struct operation *op, enum s3_failure f)
 {
     struct blocking_loop *loop = &op->client->link.loop;
     uint64_t after_s = op->response.retry_after_s;
-    uint64_t ms = backoff_next(
-        &op->backoff, f == S3_FAILURE_THROTTLED ? DELAY_THROTTLED_MS : DELAY_MS_MIN, DELAY_MS_MAX);
+    uint64_t ms =
+        backoff_next(&op->backoff, f == S3_FAILURE_THROTTLED ? DELAY_THROTTLED_MS : DELAY_MS_MIN,
+                     S3_DELAY_MS_MAX);
     uint32_t random = 0;
     os_random(&random, sizeof(random));
     ms = ms / 2 + random % (ms / 2);
@@ -306,7 +307,7 @@ static bool back_off(struct operation *op, enum s3_failure f)
     uint64_t spent_ms = (blocking_now_ns() - op->begun_ns) / NS_PER_MS;
     if (spent_ms < op->client->retry_ms && spent_ms + ms > op->client->retry_ms)
         ms = op->client->retry_ms - spent_ms + 1;
-    ms += 1000 * (after_s < RETRY_AFTER_S_MAX ? after_s : RETRY_AFTER_S_MAX);
+    ms += 1000 * (after_s < S3_RETRY_AFTER_S_MAX ? after_s : S3_RETRY_AFTER_S_MAX);
     for (uint64_t end = blocking_deadline(ms); blocking_now_ns() < end;)
         if (blocking_loop_wait(loop, end, loop->stop_fd))
             return false;

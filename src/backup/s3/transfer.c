@@ -9,7 +9,7 @@
 #include <time.h>
 
 /* AWS closes a connection after about 20 idle seconds, and a firewall may drop it silently. */
-#define IDLE_MS_MAX 15000u
+#define S3_IDLE_MS_MAX 15000u
 /* The kernel can hold this much of an upload, and sends it without any sign of progress. */
 #define BUFFERED_MAX  (4u << 20)
 #define BUFFERED_RATE (128u << 10)
@@ -148,7 +148,7 @@ static enum rc prepare_pool(struct s3_link *link, const struct s3_settings *sett
 {
     AUTO(mem_free_at) char *origin = s3_endpoint_origin(server);
     if (link->pool && strcmp(origin, link->origin) == 0 &&
-        blocking_now_ns() - link->used_ns < (uint64_t)IDLE_MS_MAX * NS_PER_MS)
+        blocking_now_ns() - link->used_ns < (uint64_t)S3_IDLE_MS_MAX * NS_PER_MS)
         return RC_OK;
     disconnect(link);
     enum rc rc = server->tls ? load_cas(link, settings->cacert, err) : RC_OK;

@@ -292,6 +292,7 @@ struct writer_surveys {
     uint64_t bases_seen;  /* bases.stored at that time */
     uint64_t prune_ns;    /* when to prune next */
     struct writer_findings found;
+    bool store_warned; /* the store's warning about the clock or the region has been logged */
 };
 
 void writer_survey_step(struct writer *w);

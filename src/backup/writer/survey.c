@@ -330,6 +330,10 @@ void writer_survey_step(struct writer *w)
     struct writer_surveys *v = &w->surveys;
     struct err err = {0};
     if (lane_poll(&v->lane, &err) != RC_AGAIN) {
+        const char *warning = backup_store_warning(v->lane.store);
+        if (warning && !v->store_warned)
+            log_warn(w->log, "backup.storage_warning", "what", STR(warning));
+        v->store_warned = warning != NULL;
         take_result(w, v->job, &err);
         free_job(w);
     }

@@ -10,12 +10,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* ---- backup.yaml and --key ---- */
-
-/* Give the identities to `keys`, which come from a file. Returns false if none belongs there. */
 /* Once the bucket has responded, a long restore must survive a restart of the S3 server. */
 #define ANSWERED_RETRY_MS 20000u
 
+/* ---- backup.yaml and --key ---- */
+
+/* Give the identities to `keys`, which come from a file. Returns false if none belongs there. */
 static bool add_identities(struct backup_keys *keys, const struct backup_keys *from)
 {
     memcpy(keys->identities, from->identities, sizeof(keys->identities));
