@@ -167,3 +167,18 @@ class Writer:
         """Stop as systemd does. The writer uploads what the cluster has before it exits."""
         self.process.send_signal(signal.SIGTERM)
         same(self.process.wait(STOP_S_MAX), status, "the writer's exit status, after:\n" + self.log()[-4000:])
+
+
+def restored(backup, revision):
+    """Restore a revision, without bumping it, and return a server that runs on the result."""
+    name = f"restored-{len(backup.scratch.servers)}"
+    server = backup.scratch.server(data=name, log=name + ".log")
+    backup("restore", "--key", backup.key, "--revision", str(revision), "--data-dir", server.data,
+           "--bump-revision", "0")
+    server.start()
+    return server
+
+
+def contents(client, revision=0):
+    """All keys at a revision, with their values, revisions, versions and leases."""
+    return client.range(b"\0", range_end=b"\0", revision=revision).kvs

@@ -1,5 +1,6 @@
 """`moat backup run` on clusters and buckets that work, and the ways to reach a cluster."""
 
+import contextlib
 import json
 import os
 import random
@@ -120,7 +121,7 @@ def _(scratch):
     backup.once("--base-every", "1ms")
     same((len(backup.timelines()), len(backup.manifests())), (1, 2))
     server.kill()
-    status, _, said = backup.run("run", "--once")
+    status, _, said = backup.run("run", "--once", "--command-timeout", "200ms")
     same(status, 1, said)
     has(said, f"Error: cannot connect to {server.url}: Connection refused")
 
@@ -180,6 +181,11 @@ def _(scratch):
     same(len(backup.timelines()), 1)
 
 
+def descendants(pid):
+    children = [int(word) for word in run(["ps", "-o", "pid=", "--ppid", str(pid)])[1].split()]
+    return children + [below for child in children for below in descendants(child)]
+
+
 @test("the writer works through --ssh-url, and continues after the SSH connection is lost")
 def _(scratch):
     lab = Lab(scratch, "ann", "etcd")
@@ -189,7 +195,11 @@ def _(scratch):
     lab.sh("moat backup init objects --ssh-url etcd@etcdserver --endpoints http://localhost:2379", "ann")
     writer = lab.start("moat backup run --every 100ms --log-level debug", "ann")
     writer.logs("backup.base_stored")
+    sessions = descendants(sshd.process.pid)
     sshd.kill()
+    for pid in sessions:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
     writer.logs("backup.failed")
     lab.sh("moat ctl put key value", "etcd")
     lab.sshd()

@@ -1,13 +1,16 @@
 """`moat backup run` when the cluster's history changes under it, or the bucket fails."""
 
+import concurrent.futures
 import os
 import shutil
 import signal
 import threading
 
 import buckets
+import etcd
+import watching
 from backuplab import Backup, contents, restored
-from harness import check, has, run, same, test
+from harness import Client, check, free_port, has, run, same, test
 
 ALL_AWAY = buckets.error(503, "SlowDown", "Please reduce your request rate.")
 
@@ -74,6 +77,25 @@ def _(scratch):
     other.start()
     has(backup.once("--endpoints", other.url), "the cluster ID changed")
     same(len(backup.timelines()), 3)
+
+
+@test("a cluster that was restored from the backup with a bumped revision gets a new timeline and no gap")
+def _(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    writer = backup.writer()
+    writer.confirms(put_all(client, [b"a"]))
+    server.kill()
+    shutil.rmtree(server.data)
+    backup("restore", "--key", backup.key, "--data-dir", server.data)
+    server.start()
+    client = server.client()
+    last = put_all(client, [b"b"])
+    writer.confirms(last)
+    writer.stop()
+    has(writer.log(), "backup.timeline_ended")
+    has(backup("status"), "no gaps")
+    same(contents(restored(backup, last).client()), contents(client))
 
 
 @test("compaction behind the writer is harmless, and compaction past it makes a base and a named gap")
@@ -193,6 +215,7 @@ def _(scratch):
     writer.confirms(last)
     has(writer.log(), "backup.recovered")
     check("timeline_ended" not in writer.log(), writer.log())
+    check(writer.peak_kb() < 100_000, writer.peak_kb(), "KiB of memory")
     mock.fault = lambda request: ALL_AWAY
     last = put_all(client, [b"not uploaded"])
     writer.until(lambda: writer.metric("cluster_revision") == last, "the next probe")
@@ -200,3 +223,102 @@ def _(scratch):
     writer.logs("shutting down")
     writer.stop(status=1)  # the second signal ends the waiting
     has(writer.log(), f"stopped before revisions {last} to {last} were uploaded")
+
+
+class Relay:
+    """A gRPC proxy in front of a real server. `watch` and `snapshot` can replace its streams: each gets
+    the real responses, and yields those to send."""
+
+    def __init__(self, scratch, client):
+        self.client = client
+        self.watch = self.snapshot = lambda responses: responses
+        self.url = f"http://127.0.0.1:{free_port()}"
+        self.server = client.grpc.server(concurrent.futures.ThreadPoolExecutor(16), handlers=[self])
+        self.server.add_insecure_port(self.url.removeprefix("http://"))
+        self.server.start()
+        self.process = None  # tells the runner that there is no log
+        scratch.servers.append(self)
+
+    def service(self, details):
+        def forward(requests, context):
+            call = self.client.channel.stream_stream(details.method)(requests)
+            context.add_callback(call.cancel)
+            edit = {"Watch": self.watch, "Snapshot": self.snapshot}.get(details.method.split("/")[2], iter)
+            try:
+                yield from edit(call)
+            except self.client.grpc.RpcError:
+                context.abort(call.code(), call.details())
+
+        return self.client.grpc.stream_stream_rpc_method_handler(forward)
+
+    def kill(self):
+        self.server.stop(0)
+
+
+@test("a snapshot that does not match its checksum never becomes a base")
+def _(scratch):
+    _, client = started(scratch)
+    relay = Relay(scratch, client)
+    relay.snapshot = lambda responses: (raw.replace(b"original", b"modified") for raw in responses)
+    client.put(b"key", b"original")
+    backup = Backup(scratch, relay.url)
+    writer = backup.writer(wait=False)
+    writer.logs("does not match its SHA-256 checksum")
+    same((backup.manifests(), writer.metric("revision"), writer.health()[0]), ([], 0, False))
+    relay.snapshot = iter
+    writer.confirms(2)
+
+
+@test("a watch that skips a revision, or never sends it, ends the timeline")
+def _(scratch):
+    _, client = started(scratch)
+    relay = Relay(scratch, client)
+    relay.watch = lambda responses: (raw for raw in responses if b"hidden" not in raw)
+    backup = Backup(scratch, relay.url)
+    writer = backup.writer()
+    writer.confirms(put_all(client, [b"hidden", b"shown"]))
+    has(writer.log(), "sent revision 3 after revision 1")
+    same(contents(restored(backup, 3).client()), contents(client))
+    writer.stop()
+    last = put_all(client, [b"hidden"])
+    relay.watch = lambda responses: (without(b"hidden", raw) for raw in responses)
+    writer = backup.writer("--command-timeout", "300ms", wait=False)
+    writer.logs("has no events after revision 3")
+    relay.watch = iter
+    writer.confirms(last)
+
+
+def without(value, raw):
+    response = watching.RESPONSE.decode(raw)
+    events = [{"kv": vars(event.kv)} for event in response.events if event.kv.value != value]
+    return watching.RESPONSE.encode(header=vars(response.header), events=events) if response.events else raw
+
+
+@test("a revision whose deletions etcd 3.4 has compacted away is not logged without them")
+def _(scratch):
+    server = etcd.Etcd(scratch, "3.4", "etcd", f"http://127.0.0.1:{free_port()}")
+    server.flags = ["--heartbeat-interval", "10", "--election-timeout", "100"]
+    server.start()
+    client = Client(server.url.removeprefix("http://"))
+    put_all(client, [b"doomed"])
+    relay = Relay(scratch, client)
+    backup = Backup(scratch, relay.url)
+    backup.once()
+
+    def compact_between_batches(responses):
+        relay.watch = iter
+        yield next(responses)  # the watch is created
+        yield next(responses)  # revision 2
+        client.txn(success=[{"delete_range": {"key": b"k0"}}, {"put": {"key": b"new"}}])
+        client.compact(3, physical=True)
+        with watching.Stream(client) as late:
+            late.create(b"\0", range_end=b"\0", start_revision=3)
+            yield late.raw()
+        for _ in responses:
+            pass
+
+    relay.watch = compact_between_batches
+    writer = backup.writer(wait=False)
+    writer.confirms(3)
+    has(writer.log(), "backup.timeline_ended", "compacted at revision 3")
+    same(contents(restored(backup, 3).client()), contents(client))

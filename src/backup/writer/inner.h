@@ -72,6 +72,9 @@ struct writer_members {
     bool logged_in;
     /* The server may omit deletions from the revision at which it was compacted. */
     bool drops_tombstones;
+    /* The cluster cannot have gone from a lower revision than this to its current one by writes,
+     * because it has committed too few Raft entries. 0 or less if nothing is known. */
+    int64_t skipped_to;
 };
 
 /* Open session.link to a member. Returns RC_AGAIN until the link is ready or has failed. */

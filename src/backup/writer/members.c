@@ -49,6 +49,15 @@ static bool may_drop_tombstones(struct slice version)
            major < 3 || (major == 3 && minor < 6);
 }
 
+/* An entry adds at most one revision. The index is doubled, because a busy member does not read both
+ * numbers at the same moment. */
+static int64_t skipped_to(const struct pb_status_response *s)
+{
+    if (!s->header || s->header->revision < 1 || s->raft_index == 0 || s->raft_index > INT64_MAX / 2)
+        return 0;
+    return s->header->revision - 2 * (int64_t)s->raft_index;
+}
+
 /* Returns RC_END if the member is the leader and another endpoint is worth trying. */
 static enum rc take_status(struct writer *w, struct err *err)
 {
@@ -60,6 +69,7 @@ static enum rc take_status(struct writer *w, struct err *err)
     if (rc == RC_AGAIN)
         return rc;
     m->drops_tombstones = rc != RC_OK || may_drop_tombstones(status.version);
+    m->skipped_to = rc == RC_OK ? skipped_to(&status) : 0;
     if (rc != RC_OK) /* some releases of etcd show their status only to root */
         return client_status_is(&link->status, ETCD_PERMISSION_DENIED)
                    ? RC_OK

@@ -4,7 +4,6 @@
 
 #define REPEAT_NS      (60ull * NS_PER_S) /* log the same failure again after this long */
 #define CHANGE_NS      (5ull * NS_PER_S)  /* log a different failure of a task after this long */
-#define ONCE_TRYING_NS (5ull * NS_PER_S)  /* how long --once retries a failing task */
 
 static const struct {
     const char *name;
@@ -25,8 +24,8 @@ static bool is_fatal(const struct writer *w, enum writer_task task, enum rc rc)
 {
     const struct writer_problem *p = &w->problems[task];
     bool permanent = rc == RC_PERMISSION || rc == RC_INVALID;
-    if (w->opt->once)
-        return permanent || task == WRITER_PRUNE || w->now_ns - p->since_ns >= ONCE_TRYING_NS;
+    if (w->opt->once) /* it retries for half of --command-timeout */
+        return permanent || task == WRITER_PRUNE || w->now_ns - p->since_ns >= w->opt->timeout_ms * NS_PER_MS / 2;
     if (task == WRITER_BASE && w->bases.usable) /* the logs still extend the backup */
         return false;
     return permanent && !w->has_confirmed && task <= WRITER_BUCKET;

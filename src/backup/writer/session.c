@@ -335,7 +335,9 @@ static enum rc check_silence(struct writer *w, struct err *err)
                        "cannot read from %s: no answer; the member is slow, or has no quorum",
                        s->link.endpoint);
     if (s->state == SESSION_COMPARING && !w->timeline.anchored && s->open_revision == 0 &&
-        s->unread == 0 && silent_since(w, 0) >= EMPTY_WAIT_NS) {
+        s->unread == 0) {
+        if (silent_since(w, 0) < EMPTY_WAIT_NS)
+            return RC_OK;
         if (!w->timeline.learning)
             return end_as_compacted(w, 0);
         begin_following(w);

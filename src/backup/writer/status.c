@@ -253,7 +253,7 @@ bool writer_status_finish(struct writer *w)
     if (!s->finished && w->confirmed != 0)
         send_report(w, true);
     s->finished = true;
-    return !reporter_busy(s->reporter);
+    return !reporter_busy(s->reporter) || w->problems[WRITER_CLUSTER].err.rc != RC_OK;
 }
 
 void writer_status_close(struct writer *w)

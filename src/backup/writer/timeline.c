@@ -69,6 +69,11 @@ bool writer_timeline_check(struct writer *w, const struct pb_response_header *h,
                             "the cluster's revision went back from %" PRId64 " to %" PRId64
                             ", as it does when the cluster is restored",
                             known, h->revision);
+    else if (known < w->members.skipped_to)
+        writer_timeline_end(w, BACKUP_CAUSE_DIVERGED,
+                            "the cluster's revision jumped from %" PRId64 " to %" PRId64
+                            ", as it does when the cluster is restored with --bump-revision",
+                            known, h->revision);
     else if (h->raft_term != 0 && h->raft_term < t->term)
         writer_timeline_end(w, BACKUP_CAUSE_DIVERGED,
                             "the cluster's Raft term went back from %" PRIu64 " to %" PRIu64
