@@ -61,7 +61,90 @@ answer or the user may not read all keys. A password is stored in a third file, 
 
 # RUN
 
-*run* is the writer.
+*run* is the writer. It uploads a base if the backup needs one, and then watches all keys and uploads every revision. It logs
+to standard error, and notifies systemd when it is ready. With several endpoints, it prefers a follower, and changes to another
+member after 2 seconds without an answer. It cannot follow a learner.
+
+*--every* _DURATION_
+	Upload new revisions this often (default 10s). If the cluster is lost, the backup lacks at most the writes of this
+	interval and of one upload. Uploading a base does not delay the logs.
+
+*--base-every* _DURATION_
+	Upload a base this often (default 24h). A restore reads one base and the logs after it.
+
+*--keep* _DURATION_, *--no-prune*
+	The writer prunes as *prune* does, at least once an hour (default 14d). With *--no-prune*, it needs no permission to
+	delete.
+
+*--once*
+	Exit as soon as the backup has everything that the cluster had at the start, for example in a cron job. A failure that
+	lasts for half of *--command-timeout* ends the command with status 1.
+
+*--listen-metrics-urls* _URL_,...
+	Serve */metrics* and */health* at these *http://* or *unix://* URLs, without authentication.
+
+*--log-level* _LEVEL_, *--log-format* _FORMAT_
+	As in *moat-server*(8). The level *debug* logs each uploaded log and mark.
+
+While the cluster is idle, the writer uploads a small _mark_ instead of a log, so that *status* can tell an idle cluster from a
+stopped writer. From moat, it also uploads users, roles, leases and the v2 store within a minute of a change. From etcd, only
+the bases have users and roles.
+
+On SIGTERM or SIGINT, the writer uploads the cluster's last revisions for up to 10 seconds, or until a second signal. The exit
+status is 1 if it has received revisions that it could not upload.
+
+## Failures
+
+Wrong settings, keys, credentials or permissions at the start end the writer with status 2. After any other failure, the writer
+logs *backup.failed* with the cause, keeps trying, and logs *backup.recovered* when it succeeds.
+
+The bucket is slow, full or unreachable
+	The writer holds up to 8 MiB of compressed revisions, and then stops reading. It catches up when the bucket works again.
+
+The cluster was restored or replaced
+	Whenever the writer connects, it compares the cluster's ID, Raft term, revision and last changes with the backup's. If
+	they differ, it logs *backup.timeline\_ended* and begins a new timeline with a base. The old timeline stays restorable.
+
+The cluster was compacted beyond the writer's last revision
+	The writer begins a new timeline with a base, and logs the revisions that are in neither timeline as *backup.gap*. To
+	avoid gaps, let the cluster keep more history than the longest outage of the writer or the bucket.
+
+One revision is too large
+	A revision that compresses to more than 16 MiB, such as a deletion of millions of keys, also begins a new timeline.
+
+Objects were deleted
+	The writer lists the bucket at least every 10 minutes. If its newest revision can no longer be restored, it logs
+	*backup.objects\_lost* and uploads a base. Only a drill finds altered bytes in older objects.
+
+A second writer uses the same URL
+	The backup stays valid, and both writers log *backup.other\_writer*.
+
+## Metrics
+
+*/health* answers with status 200 if the backup is up to date. It answers with status 503 and the reason while following the
+cluster or uploading fails, before the first base, and if the age exceeds twice *--every* plus 10 seconds.
+
+*moat\_backup\_age\_seconds*
+	Time since the backup was last known to hold everything that the cluster had. A linearizable read establishes this, so
+	the age grows while the cluster has no quorum, but not while it is idle.
+
+*moat\_backup\_revision*, *moat\_backup\_oldest\_revision*, *moat\_backup\_cluster\_revision*
+	The newest and the oldest revision that can be restored, and the cluster's revision.
+
+*moat\_backup\_gaps*, *moat\_backup\_other\_writers*
+	The number of gaps, and 1 if another writer has uploaded in the last few minutes.
+
+*moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
+	The times of the newest base and of the last drill, or 0, and 1 if that drill passed.
+
+*moat\_backup\_every\_seconds*, *moat\_backup\_base\_every\_seconds*
+	The values of *--every* and *--base-every*, for alert rules.
+
+*moat\_backup\_objects*, *moat\_backup\_size\_bytes*
+	The number and the size of the objects at the last listing.
+
+*moat\_backup\_errors\_total*, *moat\_backup\_timelines\_total*, *moat\_backup\_uploaded\_bytes\_total*
+	Failed attempts, new timelines and uploaded bytes since the writer started.
 
 # STATUS
 

@@ -310,6 +310,7 @@ def _(scratch):
         yield next(responses)  # the watch is created
         yield next(responses)  # revision 2
         client.txn(success=[{"delete_range": {"key": b"k0"}}, {"put": {"key": b"new"}}])
+        client.put(b"later")
         client.compact(3, physical=True)
         with watching.Stream(client) as late:
             late.create(b"\0", range_end=b"\0", start_revision=3)
@@ -319,6 +320,6 @@ def _(scratch):
 
     relay.watch = compact_between_batches
     writer = backup.writer(wait=False)
-    writer.confirms(3)
+    writer.confirms(4)
     has(writer.log(), "backup.timeline_ended", "compacted at revision 3")
-    same(contents(restored(backup, 3).client()), contents(client))
+    same(contents(restored(backup, 4).client()), contents(client))

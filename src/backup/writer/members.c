@@ -49,11 +49,12 @@ static bool may_drop_tombstones(struct slice version)
            major < 3 || (major == 3 && minor < 6);
 }
 
-/* An entry adds at most one revision. The index is doubled, because a busy member does not read both
- * numbers at the same moment. */
+/* An entry adds at most one revision. The index is doubled, because a busy member does not read
+ * both numbers at the same moment. */
 static int64_t skipped_to(const struct pb_status_response *s)
 {
-    if (!s->header || s->header->revision < 1 || s->raft_index == 0 || s->raft_index > INT64_MAX / 2)
+    if (!s->header || s->header->revision < 1 || s->raft_index == 0 ||
+        s->raft_index > INT64_MAX / 2)
         return 0;
     return s->header->revision - 2 * (int64_t)s->raft_index;
 }

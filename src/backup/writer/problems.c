@@ -2,8 +2,8 @@
  * while it lasts, and when it ends. */
 #include "backup/writer/inner.h"
 
-#define REPEAT_NS      (60ull * NS_PER_S) /* log the same failure again after this long */
-#define CHANGE_NS      (5ull * NS_PER_S)  /* log a different failure of a task after this long */
+#define REPEAT_NS (60ull * NS_PER_S) /* log the same failure again after this long */
+#define CHANGE_NS (5ull * NS_PER_S)  /* log a different failure of a task after this long */
 
 static const struct {
     const char *name;
@@ -25,7 +25,8 @@ static bool is_fatal(const struct writer *w, enum writer_task task, enum rc rc)
     const struct writer_problem *p = &w->problems[task];
     bool permanent = rc == RC_PERMISSION || rc == RC_INVALID;
     if (w->opt->once) /* it retries for half of --command-timeout */
-        return permanent || task == WRITER_PRUNE || w->now_ns - p->since_ns >= w->opt->timeout_ms * NS_PER_MS / 2;
+        return permanent || task == WRITER_PRUNE ||
+               w->now_ns - p->since_ns >= w->opt->timeout_ms * NS_PER_MS / 2;
     if (task == WRITER_BASE && w->bases.usable) /* the logs still extend the backup */
         return false;
     return permanent && !w->has_confirmed && task <= WRITER_BUCKET;

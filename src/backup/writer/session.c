@@ -170,14 +170,15 @@ static bool is_valid(const struct pb_watch_response *r)
 }
 
 /* An older etcd serves the compaction revision to a watch that is catching up, but without its
- * deletions. So the first revision of such a response counts only if the one before it is still
- * readable afterwards. */
+ * deletions. So unless the watch is known to be live, a response's first revision counts only if
+ * the one before it is still readable afterwards. */
 static bool needs_check(const struct writer *w, const struct pb_watch_response *r)
 {
     const struct writer_session *s = &w->session;
     int64_t first = r->events[0].kv->mod_revision;
-    return w->members.drops_tombstones && s->open_revision == 0 && first > 2 &&
-           first > w->logs.builder.at.revision && (s->replaying || r->header->revision > first);
+    bool live = s->following_ms != 0 && !s->replaying && r->header->revision == first;
+    return w->members.drops_tombstones && !live && s->open_revision == 0 && first > 2 &&
+           first > w->logs.builder.at.revision;
 }
 
 static enum rc take_response(struct writer *w, bool checked, struct err *err)
