@@ -1,0 +1,283 @@
+"""`moat backup init`, and how the other commands find their settings, their keys and the cluster."""
+
+import json
+import os
+import re
+import shutil
+import stat
+from pathlib import Path
+
+from backuplab import Backup
+from certificates import Certificates
+from harness import MOAT, LeftOut, check, free_port, has, plain_environment, run, same, test, wait_for
+from howto import CHECKOUT
+from sshlab import Lab
+
+
+class Folder:
+    """A working directory, which is also the home directory."""
+
+    def __init__(self, scratch, name="work"):
+        self.path = Path(scratch.sub(name))
+        self.path.mkdir(exist_ok=True)
+        self.environment = {**plain_environment(), "HOME": str(self.path), "XDG_CONFIG_HOME": ""}
+
+    def __call__(self, *words, status=0, said=b"", **variables):
+        """Run `moat backup WORDS`; return both outputs as one text."""
+        found, out, err = run([MOAT, "backup", *map(str, words)], cwd=self.path, input=said,
+                              env={**self.environment, **variables})
+        same(found, status, f"{words}:\n{out.decode()}{err.decode()}")
+        return (out + err).decode()
+
+    def paste(self, said):
+        """Run the command that a message suggests on a line of its own."""
+        line = re.search(r"(?m)^  moat (backup .*)", said)[1]
+        status, _, err = run(["sh", "-c", f'"$0" {line}', MOAT], cwd=self.path, env=self.environment)
+        same(status, 0, f"{line}:\n{err.decode()}")
+
+    def read(self, name):
+        return (self.path / name).read_text("utf-8")
+
+    def edit(self, pattern, replacement, to="edited.yaml"):
+        """Write a changed copy of backup.yaml, and return the flag that selects it."""
+        text, count = re.subn(pattern, replacement, self.read("backup.yaml"))
+        check(count > 0, pattern, "is not in backup.yaml")
+        (self.path / to).write_text(text, "utf-8")
+        return "--config=" + to
+
+    def files(self):
+        return {str(p.relative_to(self.path)): p.read_bytes() for p in self.path.rglob("*") if p.is_file()}
+
+
+def filled(scratch, *flags):
+    """A backup with the key k, and its home directory."""
+    server = scratch.server()
+    server.start()
+    with server.client() as client:
+        client.put(b"k", b"a value to find")
+    backup = Backup(scratch, server.url, *flags)
+    backup.once()
+    return backup, Folder(scratch, "backup")
+
+
+def age_key(folder, name):
+    """Make a key with age-keygen; return its recipient."""
+    if not shutil.which("age-keygen"):
+        raise LeftOut("age is not installed")
+    same(run(["age-keygen", "-o", folder.path / name])[0], 0)
+    return re.search(r"age1\w+", folder.read(name))[0]
+
+
+@test("init writes private files, keeps the restore key out of the settings, and leaves only the marker")
+def fresh(scratch):
+    here = Folder(scratch)
+    said = here("init", "../it's here/objects", "--keep", "30d", "--every", "1500ms", "--no-prune")
+    has(said, "encrypted backup", "restore.key", "moat backup run")
+    same(sorted(here.files()), ["backup.yaml", "restore.key"])
+    same({stat.S_IMODE(path.stat().st_mode) for path in here.path.iterdir()}, {0o600})
+    same(os.listdir(scratch.sub("it's here/objects")), ["moat-backup"])
+    has(here.read("backup.yaml"), "keep: 30d\n", "every: 1500ms\n", "base-every: 24h\n", "no-prune: true\n")
+    secret = re.search(r"AGE-SECRET-KEY-1(\w{58})\n", here.read("restore.key"))[1]
+    marker = Path(scratch.sub("it's here/objects/moat-backup")).read_text("utf-8")
+    check(secret not in said + marker + here.read("backup.yaml"), "the secret has leaked")
+    has(here("init", ".", "--config", "inside/backup.yaml"), "inside the backup's directory")
+
+
+@test("init overwrites no file and no backup, and leaves no file behind after a mistake")
+def never_overwrites(scratch):
+    here, other = Folder(scratch), Folder(scratch, "other")
+    here("init", "objects")
+    before = here.files()
+    has(here("init", "new", status=2), "backup.yaml already exists")
+    has(here("init", "new", "--config", "second.yaml", status=2), "restore.key already exists")
+    objects, key = here.path / "objects", here.path / "restore.key"
+    recipient = re.search(r"age1\w+", here.read("restore.key"))[0]
+    for words, cause in (([objects], "already holds a backup"), ([], "URL is missing"),
+                         ([objects, "--key", key, "--plaintext"], "is encrypted"),
+                         (["a", "b"], "unexpected argument"), (["gs://bucket"], "s3://"),
+                         (["new", "--keep", "0"], "--keep"), (["new", "--recipient", "age1x"], "--recipient"),
+                         (["new", "--recipient", ""], "--recipient"), (["new", "--key", ""], "--key"),
+                         (["new", "--plaintext", "--recipient", recipient], "cannot be used together"),
+                         (["new", "--s3-region", "x"], "--s3-"), (["new", "-w", "yaml"], "json")):
+        has(other("init", *words, status=2), cause)
+    same((here.files(), other.files()), (before, {}))
+
+
+@test("init on a full disk names the cause, and creates no backup whose key is lost")
+def full_disk(scratch):
+    small = Path(scratch.tmpfs("small", "size=4k"))
+    here = Folder(scratch)
+    has(here("init", "objects", "--config", small / "backup.yaml", status=1), "No space left")
+    same((here.files(), list(small.iterdir())), ({}, []))
+    (small / "filler").write_bytes(b"x")
+    has(here("init", small / "objects", status=1), "No space left")
+    same(here.files(), {})
+
+
+@test("restore.key and the URL are enough after a disaster, whatever backup.yaml lies around")
+def disaster(scratch):
+    backup, home = filled(scratch)
+    here = Folder(scratch)
+    has(here("status", status=2), "backup.yaml", "moat backup status URL --key restore.key")
+    typed = "key: " + "\r\n".join(re.findall(".{1,20}", home.read("restore.key").split()[-1].lower()))
+    has(here("log", backup.dir, "--key", "-", "--values", said=typed.encode("utf-16")), "a value to find")
+    here("init", "unrelated")
+    has(here("status", backup.dir, "--key", backup.key), "Restorable")
+    (here.path / "backup.yaml").write_text("nonsense", "utf-8")
+    has(here("restore", backup.dir, "--key", backup.key, "--out", "at.db"), "ignoring the settings")
+    again = Folder(scratch, "again")
+    made = json.loads(again("init", backup.dir, "--key", backup.key, "-w", "json"))
+    same((made["created"], made["encrypted"], list(again.files())), (False, True, ["backup.yaml"]))
+    same(again.read("backup.yaml").split("recipients:")[1], home.read("backup.yaml").split("recipients:")[1])
+
+
+@test("a wrong key, a wrong file and a wrong URL each get their own message")
+def wrong_key(scratch):
+    here, other, empty = Folder(scratch), Folder(scratch, "other"), Folder(scratch, "empty")
+    here("init", "objects")
+    other("init", "objects")
+    objects, wrong = here.path / "objects", other.path / "restore.key"
+    public = re.search(r"age1\w+", here.read("restore.key"))[0]
+    secret = here.read("restore.key").split()[-1]
+    has(here("log", "--key", wrong, status=2), "wrong key", public)
+    has(empty("log", objects, "--key", wrong, status=2), "wrong key", public)
+    has(empty("init", objects, "--key", wrong, status=2), "wrong key", public)
+    has(other("status", objects, status=2), "signed with other keys")
+    has(here("log", status=2), "add --key restore.key")
+    has(here("log", "--key", "backup.yaml", status=2), "this is backup.yaml")
+    has(here("status", "--config", "restore.key", status=2), "with --key instead")
+    check(secret not in here("log", "--key", secret, status=2), "the error shows the key")
+    has(here("status", empty.path, status=2), "there is no backup in")
+    has(here("status", status=2, MOAT_BACKUP_CONFIG="absent.yaml"), "absent.yaml")
+
+
+@test("no edit of backup.yaml makes the writer upload plaintext, or what restore.key cannot decrypt")
+def never_plaintext(scratch):
+    server = scratch.server()
+    server.start()
+    here, other = Folder(scratch), Folder(scratch, "other")
+    here("init", "objects", "--endpoints", server.url)
+    other("init", "objects")
+    foreign = re.search(r"age1\w+", other.read("restore.key"))[0]
+    for pattern, replacement, cause in (("recipients:", "recipents:", "did you mean recipients?"),
+                                        (r"recipients:\n.*", "", "recipients is not set"),
+                                        (r"recipients:\n.*", "plaintext: true", "is encrypted"),
+                                        (r"\bage1\w+", foreign, "lacks the public key"),
+                                        (r"signing-key:.*", "", "no signing-key")):
+        has(here("run", "--once", here.edit(pattern, replacement), status=2), cause)
+    same(os.listdir(here.path / "objects"), ["moat-backup"])
+
+
+@test("a backup in plaintext needs the flag, is still signed, and is restored without a key")
+def plaintext(scratch):
+    backup, home = filled(scratch, "--plaintext")
+    has(home("log", "--values"), "a value to find")
+    here = Folder(scratch)
+    has(here("init", backup.dir, "--key", backup.key, status=2), "add --plaintext")
+    os.remove(backup.path("moat-backup"))
+    has(here("log", backup.dir, "--key", backup.key, "--values"), "a value to find")
+    here.paste(home("status", status=2).replace("restore.key", backup.key))
+    has(home("status"), "Restorable")
+
+
+@test("a restore does not need the marker, and the suggested command writes it again")
+def lost_marker(scratch):
+    backup, home = filled(scratch)
+    here = Folder(scratch)
+    marker = Path(backup.path("moat-backup"))
+    marker.write_bytes(marker.read_bytes()[:-5])
+    has(home("status", status=1), "delete moat-backup")
+    has(here("restore", backup.dir, "--key", backup.key, "--out", "1.db"), "is damaged; continuing")
+    marker.unlink()
+    has(home("restore", "--key", backup.key, "--out", "2.db"), "is missing; continuing")
+    has(here("init", backup.dir, status=2), "already holds a backup")
+    home.paste(home("status", status=2))
+    has(home("status"), "Restorable")
+
+
+@test("a key from age-keygen works as the restore key and as an additional recipient")
+def age_keys(scratch):
+    here = Folder(scratch)
+    age_key(here, "main.key")
+    second = age_key(here, "second.key")
+    backup, home = filled(scratch, "--key", here.path.joinpath("main.key").as_posix(), "--recipient", second)
+    check("restore.key" not in home.files(), "a second restore key was written")
+    has(here("log", backup.dir, "--key", "main.key", "--values"), "a value to find")
+    readers = home.edit(r"signing-key:.*", "")
+    has(home("log", readers, "--key", here.path / "second.key", "--values"), "a value to find")
+    has(here("log", backup.dir, "--key", "second.key", status=2), "additional recipient", "--config")
+    has(home("drill", "--key", here.path / "second.key", status=2), "own restore key")
+
+
+@test("init stores etcdctl's TLS flags and variables, and --key may be given for both keys")
+def tls(scratch):
+    files = Certificates(scratch)
+    server = scratch.server(*files.pair(), "--client-cert-auth", "--trusted-ca-file", files.file("ca.pem"))
+    server.start()
+    here = Folder(scratch)
+    said = here("init", "objects", "--cert", "../client.pem", "--key", "../client.key",
+                ETCDCTL_ENDPOINTS=server.url, ETCDCTL_CACERT="../ca.pem")
+    check("warning" not in said, said)
+    Folder(scratch, "work/elsewhere")("run", "--once", MOAT_BACKUP_CONFIG="../backup.yaml", ETCDCTL_CERT="")
+    bare = Folder(scratch, "bare")
+    words = ["drill", here.path / "objects", "--endpoints", server.url, "--key", here.path / "restore.key"]
+    bare(*words, *files.own())
+    has(bare(*words, "--cert", files.file("client.pem"), status=2), "add --cert-key")
+    nowhere = f"https://127.0.0.1:{free_port()}"
+    has(here("drill", "--key", "restore.key", "--command-timeout", "200ms", status=2,
+             ETCDCTL_ENDPOINTS=nowhere), "from ETCDCTL_ENDPOINTS", "cannot reach the cluster")
+
+
+@test("a password is stored only in a file of its own, and init warns about a user who cannot read")
+def password(scratch):
+    server = scratch.server("--bcrypt-cost", "4")
+    server.start()
+    for line in ("user add root:s3cret", "user add guest:guest", "role add root", "user grant-role root root",
+                 "auth enable"):
+        same(run([MOAT, "ctl", "--endpoints", server.url, *line.split()])[0], 0, line)
+    here = Folder(scratch)
+    has(here("init", "objects", "--endpoints", server.url, ETCDCTL_USER="root:s3cret"), "backup.password")
+    check("s3cret" not in here.read("backup.yaml"), "backup.yaml has the password")
+    same(stat.S_IMODE((here.path / "backup.password").stat().st_mode), 0o600)
+    here("run", "--once")
+    (here.path / "backup.password").write_bytes("s3cret\r\n".encode("utf-16"))
+    here("run", "--once")
+    has(here("drill", "--key", "restore.key", "--user", "root:wrong", status=2), "cannot log in")
+    has(Folder(scratch, "guest")("init", "objects", "--endpoints", server.url, "--user", "guest:guest"),
+        "may not read all keys")
+
+
+def unit_command(name):
+    text = (CHECKOUT / "debian/system" / name).read_text("utf-8")
+    return re.search(r"(?m)^ExecStart=/usr/bin/(.*)", text)[1]
+
+
+@test("after init as root, the services' account can write and drill, but cannot read restore.key")
+def service_account(scratch):
+    lab = Lab(scratch, "moat-backup")
+    lab.sh("mount -t tmpfs -o mode=755 none /var/backups")
+    lab.start("moat server --data-dir data")
+    lab.sh("moat ctl --command-timeout 60s put k v")
+    has(lab.sh("moat backup init /var/backups/moat/etcd --config /etc/moat/backup.yaml"),
+        "systemctl enable --now moat-backup")
+    same(lab.sh("cd /etc/moat && stat -c '%U:%G %a' backup.yaml restore.key").split("\n"),
+         ["root:moat-backup 640", "root:root 600", ""])
+    lab.sh(unit_command("moat-backup.service") + " --once", "moat-backup")
+    lab.sh("moat backup drill --key /etc/moat/restore.key")
+    lab.sh("install -D -o moat-backup /etc/moat/restore.key /run/credentials/restore.key")
+    lab.sh(unit_command("moat-backup-drill.service").replace("%d", "/run/credentials"), "moat-backup")
+    lab.sh("rm /etc/moat/backup.yaml && mkdir /run/shared && touch /run/shared/file")
+    _, out, err = lab.run("cd /etc/moat && moat backup init /run/shared --key restore.key")
+    has(out + err, "ReadWritePaths=/run/shared", "chown -R moat-backup: /run/shared")
+    same(lab.sh("stat -c %U /run/shared"), "root\n")
+
+
+@test("init remembers $MOAT_CLIENT_DIR, so that the writer finds the cluster without the variable")
+def client_directory(scratch):
+    lab = Lab(scratch, "ann")
+    lab.start("moat init --members 1", "ann", MOAT_CLIENT_DIR="/home/ann/client")
+    put = "test -e client/client.yaml && MOAT_CLIENT_DIR=$HOME/client moat ctl put k v"
+    wait_for(lambda: lab.run(put, "ann")[0] == 0, 60, "the cluster")
+    lab.sh("moat backup init objects", "ann", MOAT_CLIENT_DIR="/home/ann/client")
+    has(lab.sh("cat backup.yaml", "ann"), "client-dir: /home/ann/client\n")
+    lab.sh("moat backup run --once", "ann")
