@@ -244,6 +244,16 @@ static void simplify_blanks(struct buf *text)
     text->n = kept;
 }
 
+/* A file that was copied from a wiki or a chat may still have Markdown's fences around it. */
+static void comment_out_fences(struct buf *text)
+{
+    for (struct slice rest = buf_slice(text); rest.n > 0;) {
+        size_t start = text->n - rest.n;
+        if (slice_has_prefix(slice_take_until(&rest, '\n'), SLICE_LIT("```")))
+            text->p[start] = '#';
+    }
+}
+
 static enum rc syntax_error(const char *path, const struct yml_error *e, struct err *err)
 {
     if (e->kind == YML_ENCODING)
@@ -292,6 +302,7 @@ enum rc backup_config_parse(struct backup_config *c, struct slice text, const ch
     c->path = arena_string(&c->arena, slice_str(path));
     encoding_normalize(text, &utf8);
     simplify_blanks(&utf8);
+    comment_out_fences(&utf8);
     if (memmem(utf8.p, utf8.n, AGE_IDENTITY_PREFIX, strlen(AGE_IDENTITY_PREFIX)))
         return err_set(err, RC_INVALID,
                        "%s contains a key that decrypts (" AGE_IDENTITY_PREFIX "...), which does "

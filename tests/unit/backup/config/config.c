@@ -91,6 +91,7 @@ static void editors_change_nothing(void **state)
         {"\n", " \t\n\n"},
         {"\n", "\n    "},
         {"# Settings", "\xef\xbb\xbf---\n# Settings"},
+        {"# Settings", "```yaml\n# Settings"},
         {"  - ", "\t- "},
         {"  - ", "  "},
         {": ", ":\xc2\xa0"},
