@@ -15,7 +15,7 @@
 
 #define BACKUP_EVERY_MS      (10 * INT64_C(1000)) /* the defaults */
 #define BACKUP_BASE_EVERY_MS (24 * INT64_C(3600000))
-#define BACKUP_KEEP_MS       (14 * 24 * INT64_C(3600000))
+#define BACKUP_KEEP_MS       (14 * INT64_C(86400000))
 
 /* Each setting has the name of the flag that overrides it. No string is NULL: "" means not set.
  * Relative file names have been resolved against the directory of backup.yaml. */

@@ -7,11 +7,10 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "core/os/disk.h"
 #include "core/text/edit_distance.h"
 #include "core/text/encoding.h"
 #include "core/text/yaml.h"
-
-#include <libgen.h>
 
 #define DEPTH_MAX      8
 #define NAME_SHOWN_MAX 40 /* a longer name could be a misplaced key */
@@ -295,8 +294,8 @@ enum rc backup_config_parse(struct backup_config *c, struct slice text, const ch
                             struct err *err)
 {
     AUTO(secret_buf_fini) struct buf utf8 = {0};
-    AUTO(mem_free_at) char *copy = mem_strdup(path);
-    struct parser p = {.c = c, .dir = strchr(path, '/') ? dirname(copy) : NULL};
+    AUTO(mem_free_at) char *dir = os_disk_parent(path);
+    struct parser p = {.c = c, .dir = strchr(path, '/') ? dir : NULL};
     struct yml_error error;
     struct yml_reader r;
     c->path = arena_string(&c->arena, slice_str(path));

@@ -16,6 +16,7 @@
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/os/clock.h"
+#include "core/os/disk.h"
 #include "core/os/random.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
@@ -24,7 +25,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -112,9 +112,8 @@ static int choose_paths(struct init *in)
     const char *path = flag_given(&in->s.cli->flags, "config");
     const char *variable = environment_get(BACKUP_CONFIG_VARIABLE);
     path = path ? path : variable && *variable ? variable : BACKUP_CONFIG_FILE;
-    AUTO(mem_free_at) char *copy = mem_strdup(path);
     in->config_path = mem_strdup(path);
-    in->dir = mem_strdup(dirname(copy));
+    in->dir = os_disk_parent(path);
     in->service = backup_service_find(path);
     if (exists(path))
         return cli_fail(BACKUP_EXIT_UNKNOWN,
