@@ -319,8 +319,9 @@ With *-w json*, the array *changes* has an object for each key, whose *state* is
 . Store the signed result in the backup, where *moat backup status* and the writer find it. The result is not encrypted,
   and names no key.
 
-The drill fails with status 1 if the restore fails, if the cluster differs, or if an object is damaged or missing, even one
-that only older revisions need. It also fails if the cluster has compacted the backup's newest revision and the writer
+The drill fails with status 1 if the restore fails, if the cluster differs, if any object is damaged, or if
+older revisions are lost with a missing object. If objects are pruned meanwhile, the drill starts again.
+It also fails if the cluster has compacted the backup's newest revision and the writer
 uploads no newer one within *--every*. If the cluster compacts the revision during a comparison key by key, only the keys
 that have not changed since are compared, and the result says so.
 

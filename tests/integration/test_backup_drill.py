@@ -182,3 +182,21 @@ def _(scratch):
 
     with b.relay(upload_after_the_refused_read) as url:
         has(b.read("drill", "--endpoints", url), "Waiting for the next upload", f"passed: revision {revision}")
+
+
+@test("a drill starts again if the base that it has chosen is pruned")
+def _(scratch):
+    b = BackedUp(scratch)
+    b.client.put(b"a", b"1")
+    b.save()
+    [first_base] = b.objects("*/base/*.manifest")
+
+    def prune_once(method):
+        if method == "HashKV" and os.path.exists(first_base):
+            b.client.put(b"a", b"2")
+            b.save("--base-every=1ms", "--no-prune")
+            b.backup("prune", "--keep=1ms")
+
+    with b.relay(prune_once) as url:
+        has(b.read("drill", "--endpoints", url), "Starting again", "passed: revision 3")
+    same(len(b.objects("drill/*")), 1)

@@ -19,6 +19,7 @@
 #define VERIFY_BYTES  (UINT64_C(2) << 30)
 #define WAIT_EXTRA_MS 2000  /* for the writer's next upload, beyond --every */
 #define WAIT_MS_MAX   60000 /* even if --every is longer */
+#define ATTEMPTS_MAX 3 /* if objects are pruned during the drill */
 #define WAIT_STEP_MS  1000u
 
 const char backup_drill_about[] =
@@ -340,6 +341,53 @@ static void verify_objects(struct drill *d)
     report_gaps(d, &summary);
 }
 
+/* ---- Pruning during the drill ---- */
+
+static bool has_lost_object(const struct drill *d, const struct backup_entries *all)
+{
+    AUTO(buf_fini) struct buf start = {0};
+    char name[BACKUP_NAME_MAX];
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->v[i].state != BACKUP_REJECTED)
+            continue;
+        backup_catalog_name_text(d->reading.reader.catalog, &all->v[i], name);
+        if (backup_store_get_start(d->session.store, name, 1, &start, &(struct err){0}) ==
+            RC_NOT_FOUND)
+            return true;
+    }
+    return false;
+}
+
+/* Return true if the drill has failed on an object that was deleted after the listing. Only a new
+ * listing can show whether a restore still needs that object. */
+static bool is_listing_outdated(const struct drill *d)
+{
+    const struct backup_catalog *c = d->reading.reader.catalog;
+    for (size_t i = 0; d->status == BACKUP_EXIT_FAILED && c && i < c->timelines_n; i++)
+        for (size_t kind = 0; kind < BACKUP_TIMELINE_KINDS; kind++)
+            if (has_lost_object(d, &c->timelines[i].objects[kind]))
+                return true;
+    return false;
+}
+
+static void run_attempts(struct drill *d)
+{
+    for (int attempt = 1;; attempt++) {
+        if (find_comparable(d) && restore_and_load(d) && compare(d))
+            verify_objects(d);
+        if (attempt == ATTEMPTS_MAX || !is_listing_outdated(d))
+            return;
+        d->reading.warned = d->reading.reader.catalog->problems_n;
+        say(d, "Objects were deleted during the drill, probably by pruning. Starting again.");
+        drill_check_fini(&d->check);
+        backup_image_free(d->image);
+        d->check = (struct drill_check){0};
+        d->image = NULL;
+        d->result = (struct backup_header){0};
+        d->status = 0;
+    }
+}
+
 /* ---- The result ---- */
 
 static enum rc store_result(struct drill *d, struct err *err)
@@ -399,7 +447,6 @@ int moat_backup_drill(struct cli *cli)
         status = connect_cluster(&d);
     if (status != 0)
         return status;
-    if (find_comparable(&d) && restore_and_load(&d) && compare(&d))
-        verify_objects(&d);
+    run_attempts(&d);
     return finish(&d, began_ns);
 }
