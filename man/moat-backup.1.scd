@@ -320,10 +320,11 @@ With *-w json*, the array *changes* has an object for each key, whose *state* is
   and names no key.
 
 The drill fails with status 1 if the restore fails, if the cluster differs, if any object is damaged, or if
-older revisions are lost with a missing object. If objects are pruned meanwhile, the drill starts again.
-It also fails if the cluster has compacted the backup's newest revision and the writer
-uploads no newer one within *--every*. If the cluster compacts the revision during a comparison key by key, only the keys
-that have not changed since are compared, and the result says so.
+older revisions cannot be restored because an object is missing. It also fails if the cluster has compacted the backup's
+newest revision and the writer uploads no newer one within *--every*.
+
+If objects are pruned during the drill, it starts again. If the cluster compacts the revision during a comparison key by key,
+only the keys that have not changed since are compared, and the result says so.
 
 If the cluster does not answer, the drill fails with status 2. Without _backup.yaml_ and without any endpoint setting, as
 after a disaster, it passes without the comparison if nothing answers at the default endpoint.

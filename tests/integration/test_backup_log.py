@@ -89,6 +89,7 @@ def _(scratch):
     b.client.put(b"other", b"v")
     b.save()
     timelines = {e["key"]: e["timeline"] for e in b.json("log")}
+    same(list(timelines), ["a", "b", "c", "d", "other"])
     has(b.read("log"), f"Timeline {timelines['a']}:", f"Timeline {timelines['other']}:")
     same(changes(b, "--timeline", timelines["other"]), [(2, "put", "other")])
     has(b.read("log", "--timeline=none", status=1), timelines["a"])

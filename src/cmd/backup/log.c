@@ -292,14 +292,11 @@ static enum rc list_timelines(struct listing *l, const char *only)
     /* This explains an unknown timeline and an empty backup. */
     if (only || l->summary.timelines_n == 0)
         rc = backup_target_find(c, &(struct backup_request){.timeline = only}, &unused, &l->err);
-    for (size_t i = 0; i < c->timelines_n && rc == RC_OK; i++) {
-        for (size_t k = 0; k < l->summary.timelines_n; k++) {
-            const struct backup_timeline_summary *s = &l->summary.timelines[k];
-            if (s->timeline != &c->timelines[i] || (only && strcmp(only, s->timeline->id) != 0))
-                continue;
-            l->needs_heading = !only && l->summary.timelines_n > 1;
+    for (size_t i = l->summary.timelines_n; i > 0 && rc == RC_OK; i--) {
+        const struct backup_timeline_summary *s = &l->summary.timelines[i - 1];
+        l->needs_heading = !only && l->summary.timelines_n > 1;
+        if (!only || strcmp(only, s->timeline->id) == 0)
             rc = list_timeline(l, s);
-        }
     }
     return rc;
 }
