@@ -16,11 +16,11 @@
 #define VERIFY_OBJECTS                                                                             \
     20000u /* read besides those of the restore, unless --verify-all is given                      \
             */
-#define VERIFY_BYTES  (UINT64_C(2) << 30)
-#define WAIT_EXTRA_MS 2000  /* for the writer's next upload, beyond --every */
-#define WAIT_MS_MAX   60000 /* even if --every is longer */
-#define ATTEMPTS_MAX 3 /* if objects are pruned during the drill */
-#define WAIT_STEP_MS  1000u
+#define VERIFY_BYTES       (UINT64_C(2) << 30)
+#define WAIT_EXTRA_MS      2000  /* for the writer's next upload, beyond --every */
+#define WAIT_MS_MAX        60000 /* even if --every is longer */
+#define DRILL_ATTEMPTS_MAX 3     /* if objects are pruned during the drill */
+#define WAIT_STEP_MS       1000u
 
 const char backup_drill_about[] =
     "Restores the newest revision into a scratch directory, loads it as a server would, and\n"
@@ -375,7 +375,7 @@ static void run_attempts(struct drill *d)
     for (int attempt = 1;; attempt++) {
         if (find_comparable(d) && restore_and_load(d) && compare(d))
             verify_objects(d);
-        if (attempt == ATTEMPTS_MAX || !is_listing_outdated(d))
+        if (attempt == DRILL_ATTEMPTS_MAX || !is_listing_outdated(d))
             return;
         d->reading.warned = d->reading.reader.catalog->problems_n;
         say(d, "Objects were deleted during the drill, probably by pruning. Starting again.");
