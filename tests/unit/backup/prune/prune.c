@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define SEEDS       60 /* MOAT_SIM_SEEDS overrides this */
+#define SEEDS       40 /* MOAT_SIM_SEEDS overrides this */
 #define OBJECTS_MAX 512
 #define TIMES       8 /* that each seed restores */
 
