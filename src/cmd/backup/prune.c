@@ -78,7 +78,7 @@ static void append_text(struct pruning *p)
             buf_append_str(&p->out, "Still restorable: ");
             backup_revisions_describe(t->ranges[k].first, t->ranges[k].last, &p->out);
             buf_printf(&p->out, " (timeline %s, since %s).\n", t->timeline->id,
-                       backup_time_text(t->ranges[k].first_ms, time));
+                       backup_time_text(t->ranges[k].first_ms + 999, time));
         }
     }
 }

@@ -1,0 +1,64 @@
+"""A backup in format 1, as a release's writer stored it. Its key protects nothing else.
+
+The first timeline has a base at revision 3 and logs up to revision 6. The cluster then compacted
+revisions 7 and 8 while the writer was stopped, so a second timeline has revisions 9 and 10."""
+
+import json
+import shutil
+from pathlib import Path
+
+from backup_format import Reader
+from harness import MOAT, has, plain_environment, run, same, test
+
+SAMPLE = Path(__file__).parent / "backup-1"
+CONTENTS = {
+    2: {b"/a": b"1"},
+    4: {b"/a": b"1", b"/b": b"2", b"/leased": b"3"},
+    6: {b"/a": b"\0\xff", b"/c": b"", b"/leased": b"3"},
+    10: {b"/a": b"\0\xff", b"/c": b"", b"/d": b"4", b"/e": b"5", b"/leased": b"3"},
+}
+
+
+def backup(scratch, command, *words, status=0):
+    """Run a subcommand on a copy of the sample; return its output."""
+    home = Path(scratch.sub("sample"))
+    if not home.exists():
+        shutil.copytree(SAMPLE, home)
+        for name in ("backup.yaml", "restore.key"):
+            (home / name).chmod(0o600)
+    found, out, err = run([MOAT, "backup", command, home / "objects", *words], cwd=home,
+                          env={**plain_environment(), "TMPDIR": scratch.path})
+    same(found, status, out.decode() + err.decode())
+    return out.decode()
+
+
+@test("the first format of backups is verified with its backup.yaml")
+def summary(scratch):
+    found = json.loads(backup(scratch, "status", "--verify", "--max-age=0", "-w", "json", status=1))
+    same([finding["id"] for finding in found["findings"]], ["gap"])
+    same([(r["first_revision"], r["last_revision"]) for t in found["timelines"] for r in t["ranges"]],
+         [(9, 10), (1, 6)])
+    same((found["last_drill"]["passed"], found["last_drill"]["revision"]), (True, 10))
+
+
+@test("the first format of backups is restored with its restore.key")
+def restored(scratch):
+    for revision, contents in CONTENTS.items():
+        target = ["--time=2026-12-27T07:49:02Z"] if revision == 4 else [f"--revision={revision}"]
+        backup(scratch, "restore", "--key=restore.key", *target, "--data-dir", scratch.sub(f"at-{revision}"))
+        server = scratch.server(data=f"at-{revision}")
+        server.start()
+        with server.client() as client:
+            same({kv.key: kv.value for kv in client.prefix(b"/").kvs}, contents, f"revision {revision}")
+            if revision == 6:
+                same(client.range(b"/leased").kvs[0].lease, 7)
+                has(run([MOAT, "ctl", "--endpoints", server.url, "user", "list"])[1].decode(), "alice")
+        server.stop()
+
+
+@test("the page of the first format of backups describes the sample")
+def described(scratch):
+    reader = Reader(scratch, SAMPLE / "objects", SAMPLE / "restore.key")
+    same([kind for kind, objects in reader.objects.items() if not objects], [])
+    same(reader.history(), ({4: [(b"/leased", b"3")], 5: [(b"/a", b"\0\xff"), (b"/c", b"")],
+                             6: [(b"/b", None)], 10: [(b"/e", b"5")]}, {7: 3600}))
