@@ -11,7 +11,7 @@ from pathlib import Path
 
 from harness import LeftOut, check, run, same
 
-PAGE = Path(__file__).parents[2] / "docs/internals/formats/backup.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/internals/formats/backup.md"
 BECH32 = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
 ED25519_SEED_DER = bytes.fromhex("302e020100300506032b657004220420")  # RFC 8410, up to the seed
 TIMELINE = r"\d{8}T\d{6}Z-[0-9a-f]{4}"
