@@ -81,6 +81,7 @@ soak: setup ## run the long tests: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5
 	@MOAT_CLUSTER_SEEDS=10 MOAT_CLUSTER_S=300 tests/integration/run "by seed"
 	@MOAT_ACCESS_FILES=1000 MOAT_ACCESS_FIRST=1 tests/integration/run probe_random:
 	@MOAT_ACCESS_FILES=1000 tests/integration/run probe_ssh_random:
+	@MOAT_BACKUP_KILLS=100 MOAT_RESTORES=1000 tests/integration/run backup_kills:
 	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
 	@tests/integration/run "kubeadm join"
 	@tools/peers

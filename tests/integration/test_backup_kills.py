@@ -9,7 +9,7 @@ import time
 import buckets
 from backuplab import Backup
 from cluster import Cluster
-from harness import LeftOut, check, has, knob, same, test
+from harness import LeftOut, has, knob, same, test
 from test_backup_restore import LEASE, contents, etcd_on, revision_of
 
 RESTORES = knob("MOAT_RESTORES", 100)
@@ -60,7 +60,7 @@ class Load:
             return client.delete(keys[0], range_end=keys[0] + b"\0" if kind < 0.68 else keys[1], timeout=2)
         if kind < 0.9:
             puts = [{"put": {"key": key, "value": rng.randbytes(20)}} for key in keys[1:]]
-            return client.txn(success=[*puts, {"delete": {"key": keys[0]}}], timeout=2)
+            return client.txn(success=[*puts, {"delete_range": {"key": keys[0]}}], timeout=2)
         lease = client.call(LEASE + "Grant", ttl=rng.choice((1, 600)), timeout=2).id
         reply = client.put(rng.choice(keys), b"leased", lease=lease, timeout=2)
         return client.call(LEASE + "Revoke", id=lease, timeout=2) if kind < 0.93 else reply
@@ -90,7 +90,7 @@ def kill_at_random(rng, cluster, writer, bucket):
 
 
 def restored(scratch, backup, revision, by_etcd):
-    """Return the revision and the keys of a server that starts on the restored revision."""
+    """Return the keys of a server that starts on the restored revision."""
     words = ["restore", "--key", backup.key, "--revision", str(revision)]
     if by_etcd:
         backup(*words, "--out", scratch.sub(f"{revision}.db"))
@@ -98,13 +98,12 @@ def restored(scratch, backup, revision, by_etcd):
     else:
         server = scratch.server(data=f"at-{revision}", log=f"at-{revision}.log")
         backup(*words, "--data-dir", server.data, "--bump-revision", "0")
-        client = server.start().client()
+        server.start()
+        client = server.client()
     with client:
-        # Short leases may expire after the start. The restored revision is the last one before that.
-        found = contents(client, revision)
-        now = contents(client)
-        check(revision_of(client) == revision or all(key[3] <= revision for key in now), revision, now)
-        same([key for key in now if not key[5]], [key for key in found if not key[5]], revision)
+        found, now = contents(client, revision), contents(client)
+    # The only change that may follow the restored revision is the expiry of a short lease.
+    same([key for key in found if key in now or not key[-1]], now, f"the keys after revision {revision}")
     server.kill()
     shutil.rmtree(server.data)
     return found
