@@ -8,10 +8,14 @@ import subprocess
 import textwrap
 from pathlib import Path
 
+import backup_howto
+import buckets
 import harness
 from cluster import Cluster
 from harness import check, free_port, has, plain_environment, run, same, test, wait_for
+from hosts import Site
 from howto import blocks
+from invited import tokens_in
 from processes import kill_group
 from setting import DEBIAN, PACKAGES, program, python_module
 
@@ -311,6 +315,15 @@ def on_v2(scratch):
             same(json.loads(out)["node"]["value"], "two")
 
 
+def node_of(scratch, name, printed):
+    """A node with the settings that moat join has printed."""
+    section = textwrap.dedent(re.search(r"^  etcd3:\n(    .*\n)+", printed, re.M)[0])
+    node = Node(scratch, "unused", name)
+    settings = Path(node.configuration)
+    settings.write_text(settings.read_text("ascii").replace('etcd3: {hosts: "unused"}\n', section), "ascii")
+    return node
+
+
 class Invited:
     """A server that `moat init` runs, and the client directory that `moat join` wrote for Patroni."""
 
@@ -362,10 +375,7 @@ def invited(scratch):
     server = Invited(scratch)
     server.moat("admin", "ctl", "put", "/secret", "hidden")
     printed = server.enrol("patroni", "/service/*", server.directory)
-    section = textwrap.dedent(re.search(r"^  etcd3:\n(    .*\n)+", printed, re.M)[0])
-    one = Node(scratch, "unused", "one")
-    settings = Path(one.configuration)
-    settings.write_text(settings.read_text("ascii").replace('etcd3: {hosts: "unused"}\n', section), "ascii")
+    one = node_of(scratch, "one", printed)
 
     def takes_a_setting(megabytes):
         ctl(one, "edit-config", "--force", "--pg", f"work_mem={megabytes}MB")
@@ -465,3 +475,46 @@ def tenants(scratch):
         wait_for(lambda: stock.sql("show work_mem") == "7MB", START_S_MAX, "the new setting")
         same((stock.state()["timeline"], leader()[0]["lease"]), (timeline, before[0]["lease"]))
         same(sales.sql("create table t (n int)"), "CREATE TABLE")
+
+
+@test("comes back from a bucket by the how-to, although the backup names the former primary as the leader")
+def from_a_bucket(scratch):
+    scratch.not_on("etcd-3.4", "is not what the how-to is about")
+    scratch.not_on("etcd-3.7", "is not what the how-to is about")
+    can_run()
+    site = Site(scratch, *backup_howto.MEMBERS)
+    try:
+        bucket = buckets.MinIO(scratch).start()
+    except harness.LeftOut:
+        bucket = buckets.Mock(scratch)
+    backup_howto.create_cluster(site)
+    backup_howto.start_backup(site.shell, bucket)
+    token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user patroni --write '/service/*'"))
+    printed = site.shell.sh(f"moat join --dir patroni {token}")
+    one, two = node_of(scratch, "one", printed), node_of(scratch, "two", printed)
+    with one:
+        one.wait_for_role("master", "primary")
+        with two:
+            two.wait_for_role("replica")
+            ctl(one, "edit-config", "--force", "--set", "maximum_lag_on_failover=7654321")
+            wait_for(lambda: ctl(one, "list", "-f", "json").count('"running"') == 2, START_S_MAX, "both")
+            backup_howto.await_backup(site.shell)
+            site.shell.sh("systemctl stop moat-backup")
+            ctl(one, "switchover", "--master", "one", "--candidate", "two", "--force")
+            two.wait_for_role("master", "primary")
+            one.kill()
+            same(two.sql("create table t as select 1 as n"), "SELECT 1")  # only the new primary has it
+            site.on(site.names, "kill -KILL $(cat /run/host/moat.pid) && rm -r /var/lib/moat/moat")
+
+    restored = re.search(r"starts at revision (\d+)", site.shell.follow(backup_howto.PAGE, "Restore"))[1]
+    leader = "moat ctl get /service/test/leader --print-value-only"
+    same(site.shell.sh(f"{leader} --rev {restored}"), "one\n")
+    backup_howto.follow(site.shell, blocks(backup_howto.PAGE, "Patroni"), {"SCOPE=main": "SCOPE=test"})
+    same(site.shell.sh(leader), "")
+    with two:
+        two.wait_for_role("master", "primary")
+        with one:
+            one.wait_for_role("replica")
+            same(two.sql("insert into t values (2)"), "INSERT 0 1")
+            wait_for(lambda: one.sql("select count(*) from t") == "2", START_S_MAX, "both rows")
+            has(ctl(one, "show-config"), "maximum_lag_on_failover: 7654321")

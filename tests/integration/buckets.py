@@ -223,6 +223,7 @@ class Mock:
     (status, headers, body), or DISCONNECT."""
 
     DISCONNECT = "disconnect"
+    process = None  # for the runner: it has no log
 
     def __init__(self, scratch, tls=None):
         """tls is the pair of a certificate file and a key file."""

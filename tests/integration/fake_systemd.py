@@ -71,14 +71,22 @@ def running(unit):
     return None if select.select([service], [], [], 0)[0] else service
 
 
+def load_credentials(unit, user):
+    directory = f"/run/host/{unit}.credentials"
+    for name, source in (line.split(":") for line in settings(unit, "LoadCredential")):
+        subprocess.run(["install", "-D", "-m", "400", "-o", user, source, f"{directory}/{name}"], check=True)
+    return directory
+
+
 def start(unit):
-    """Return when the service has sent READY=1, as for Type=notify."""
+    """Return when the service has sent READY=1, as for Type=notify, or when a oneshot has ended."""
     if unit.endswith(".timer") or running(unit) is not None:
         return
     user = (settings(unit, "User") or ["root"])[0]
     environment = environment_of(unit, user)
     make_directories(unit, user)
-    command = command_of(settings(unit, "ExecStart")[0], user, environment)
+    line = settings(unit, "ExecStart")[0].replace("%d", load_credentials(unit, user))
+    command = command_of(line, user, environment)
     journal = (os.POSIX_SPAWN_OPEN, 1, JOURNAL, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     files = [(os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0), journal, (os.POSIX_SPAWN_DUP2, 1, 2)]
     os.chdir("/")
@@ -89,6 +97,8 @@ def start(unit):
         notify.bind(f"\0notify-{unit}")
         environment["NOTIFY_SOCKET"] = f"@notify-{unit}"
         pid = os.posix_spawnp(command[0], command, environment, file_actions=files, setsid=True)
+        if settings(unit, "Type") == ["oneshot"]:
+            sys.exit(os.waitpid(pid, 0)[1] and f"Job for {unit}.service failed.")
         Path(PID_FILE.format(unit)).write_text(str(pid), "ascii")
         if notify not in select.select([notify, os.pidfd_open(pid)], [], [])[0]:
             sys.exit(f"Job for {unit}.service failed.")

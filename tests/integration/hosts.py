@@ -43,7 +43,7 @@ class Site:
     process = True  # makes the runner print log() after a failure
 
     def __init__(self, scratch, *names, program=MOAT):
-        self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres")
+        self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres", "moat-backup")
         self.names = names
         scratch.servers.append(self)
         lab.needs("nsenter", "runuser", "curl", "jq")
@@ -52,6 +52,7 @@ class Site:
             os.makedirs(directory, exist_ok=True)
         for name in ("systemctl", "journalctl", "dpkg"):
             os.symlink(CHECKOUT / "tests/integration/fake_systemd.py", "/run/lab/bin/" + name)
+        os.symlink("/run/lab/installed", "/run/host/moat")  # for the admin host's services
         self._configure_ssh()
         lab.write("/etc/pam.d/runuser", "auth sufficient pam_rootok.so\nsession required pam_permit.so\n")
         lab.write("/run/lab/boot", BOOT)

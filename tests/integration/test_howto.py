@@ -3,6 +3,7 @@
 import json
 import os
 
+from backup_howto import restore_snapshot
 from harness import LeftOut, check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import Shell, blocks
@@ -111,10 +112,11 @@ def certificates(scratch):
 @test("backup-and-restore: a restored cluster has the keys of the snapshot, at a higher revision")
 def backup(scratch):
     site = secure_cluster(scratch)
-    Shell(site.lab).follow(BACKUP, "Before you start", "Back up")
+    save = blocks(BACKUP, "Plain snapshots")[0].text
+    site.shell.sh("(ETCDCTL_ENDPOINTS=${ETCDCTL_ENDPOINTS%%,*}\n" + save + ")")
     site.shell.sh("moat ctl del greeting; moat ctl put later yes")
     site.on(["etcd-2"], "systemctl stop moat && rm -r /var/lib/moat/moat")
-    has(Shell(site.lab).follow(BACKUP, "Before you start", "Restore"), "greeting")
+    has(restore_snapshot(site.shell), "greeting")
     for host in MEMBERS:
         same((value(site, host, "greeting"), value(site, host, "later")), ("hello", ""), host)
     same(voters(site), list(MEMBERS))

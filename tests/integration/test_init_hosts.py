@@ -6,6 +6,7 @@ import re
 import signal
 from pathlib import Path
 
+from backup_howto import restore_snapshot
 from harness import check, has, same, test, wait_for
 from hosts import Site
 from howto import blocks
@@ -108,7 +109,8 @@ def adopted(scratch):
 
     token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user admin --root"))
     site.shell.sh(f"moat join --dir admin {token}; export MOAT_CLIENT_DIR=$PWD/admin")
-    site.shell.follow(BACKUP)
+    site.shell.run(blocks(BACKUP, "Plain snapshots")[0])
+    restore_snapshot(site.shell)
     same(members(site), voters(*MEMBERS))
 
     site.on(MEMBERS[1:], "systemctl stop moat")

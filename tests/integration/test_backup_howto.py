@@ -1,0 +1,82 @@
+"""docs/howto/backup-and-restore.md, as written. test_howto.py has its plain snapshots."""
+
+import json
+
+import buckets
+from backup_howto import MEMBERS, PAGE, await_backup, bucket_values, create_cluster, follow, start_backup
+from harness import check, has, same, test, wait_for
+from hosts import Site
+from howto import blocks
+
+AS_WRITER = "runuser -u moat-backup -- env HOME=/home/moat-backup moat ctl"
+
+
+def value(site, key):
+    return site.sh("etcd-2", f"moat ctl get {key} --print-value-only").strip()
+
+
+def undo(site):
+    site.shell.sh("moat ctl del /app/config")
+    mistake = await_backup(site.shell)
+    site.shell.sh("moat ctl put /app/newer yes")
+    numbers = {"revision 42": f"revision {mistake}", "revision 41": f"revision {mistake - 1}"}
+    follow(site.shell, blocks(PAGE, "Undo a mistake"), numbers)
+    same((value(site, "/app/config"), value(site, "/app/newer")), ("v1", "yes"))
+
+
+def recover_without_moat(site, bucket):
+    site.lab.needs("age", "zstd")
+    for name, body in list(bucket.objects.items()):
+        with open(site.lab.write(f"download/{name}", ""), "wb") as file:
+            file.write(body)
+    site.shell.sh("cd download/etcd")
+    site.shell.follow(PAGE, "Recover without moat")
+    site.shell.sh("moat etcdutl snapshot status backup.db && grep -q /app/config backup.db && cd")
+
+
+def restore_lost_data(site):
+    await_backup(site.shell)
+    site.on(MEMBERS, "kill -KILL $(cat /run/host/moat.pid) && rm -r /var/lib/moat/moat")
+    has(site.shell.follow(PAGE, "Restore"), "/app/config", "/app/newer")
+    site.shell.sh("moat ctl put /app/config v2")
+    check(await_backup(site.shell) > 10**9, "the revision was not raised")
+    site.shell.sh("systemctl start moat-backup-drill")
+    status = json.loads(site.shell.sh("moat backup status -w json"))
+    same((status["ok"], len(status["timelines"])), (True, 2), status)
+    site.on(MEMBERS, "moat doctor")
+
+
+def restore_lost_machines(site, bucket):
+    """Only the bucket and one line of restore.key are left."""
+    key = site.shell.sh("grep ^AGE /etc/moat/restore.key")
+    site.shell.sh("systemctl stop moat-backup && rm -r /etc/moat/* ~/.config /home/moat-backup/.config")
+    site.on(MEMBERS, "systemctl stop moat-ca && systemctl stop moat && "
+                     "find /var/lib/moat /var/lib/moat-ca /etc/moat /home/root -mindepth 1 -delete")
+    create_cluster(site)
+    site.lab.write("/etc/moat/restore.key", key)
+    enrol, credentials, init, *_ = blocks(PAGE, "Start the backup")
+    again = {"--config": "--key /etc/moat/restore.key --config", "Created": "Found"}
+    follow(site.shell, [credentials, init], bucket_values(bucket) | again)
+    *restore, start_writer = blocks(PAGE, "Restore")
+    follow(site.shell, [*restore, enrol, start_writer], {})
+    same(value(site, "/app/config"), "v2")
+    check(await_backup(site.shell) > 2 * 10**9, "the writer does not follow the restored cluster")
+    site.sh("etcd-1", "moat doctor && moat pki revoke backup")  # replaces the lost CA's revocation list
+    asks = f"{AS_WRITER} --command-timeout 1s get a"
+    wait_for(lambda: "revoked" in site.lab.run(asks)[2], 60, "the revocation")
+
+
+@test("backup-and-restore: enrolment, a drill, an undo, lost data, lost machines, and age with zstd")
+def page(scratch):
+    site = Site(scratch, *MEMBERS)
+    bucket = buckets.Mock(scratch)
+    create_cluster(site)
+    site.shell.sh("moat ctl put /app/config v1")
+    start_backup(site.shell, bucket)
+    for words in ("put /app/config v2", "user list"):
+        has(site.shell.fails(f"{AS_WRITER} {words}"), "permission denied")
+    site.shell.fails("runuser -u moat-backup -- cat /etc/moat/restore.key")
+    undo(site)
+    restore_lost_data(site)
+    restore_lost_machines(site, bucket)
+    recover_without_moat(site, bucket)
