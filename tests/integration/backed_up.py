@@ -87,6 +87,8 @@ class BackedUp:
         channel = self.client.channel
 
         class Forwarder(grpc.GenericRpcHandler):
+            """Handles every method."""
+
             def service(self, handler_call_details):
                 path = handler_call_details.method
 

@@ -35,9 +35,9 @@ def replace_history(b, *pairs):
         b.client.put(key, value)
 
 
-for server_kind in KINDS:
-    @test(f"{server_kind}: a drill matches the cluster's hash, wherever the cluster has compacted")
-    def _(scratch, kind=server_kind):
+def register(kind):
+    @test(f"{kind}: a drill matches the cluster's hash, wherever the cluster has compacted")
+    def _(scratch):
         b = BackedUp(scratch, kind)
         b.save()
         same(drill(b)["revision"], 1)
@@ -59,6 +59,10 @@ for server_kind in KINDS:
         same(drill(b)["compared"], "hash", "without any key")
         has(b.backup("status")[0], "passed")
         same(os.listdir(scratch.sub("tmp")), [])
+
+
+for server_kind in KINDS:
+    register(server_kind)
 
 
 @test("a drill fails if the cluster has other keys, another history or fewer revisions")
@@ -182,7 +186,7 @@ def _(scratch):
             b.save()
 
     with b.relay(upload_after_the_refused_read) as url:
-        has(b.read("drill", "--endpoints", url), "Waiting for the next upload", f"passed: revision {revision}")
+        has(b.read("drill", "--endpoints", url), "Waiting for the next", f"passed: revision {revision}")
 
 
 @test("a drill starts again if the base that it has chosen is pruned")

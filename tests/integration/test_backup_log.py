@@ -24,9 +24,9 @@ def with_three_logs(scratch):
     return b
 
 
-for server_kind in ("moat", "3.4"):
-    @test(f"{server_kind}: each change is listed once, with its revision, and without raw bytes")
-    def _(scratch, kind=server_kind):
+def register(kind):
+    @test(f"{kind}: each change is listed once, with its revision, and without raw bytes")
+    def _(scratch):
         b = BackedUp(scratch, kind)
         b.client.put(b"/s/compacted", b"0")
         b.client.compact(b.client.delete(b"/s/compacted").header.revision, physical=True)
@@ -49,6 +49,10 @@ for server_kind in ("moat", "3.4"):
         same(base64.b64decode(events[1]["value_base64"]), b"\x1b[2J\xff")
         same(base64.b64decode(events[2]["key_base64"]), b"/t\n\xff")
         same(os.listdir(scratch.sub("tmp")), [])
+
+
+for server_kind in ("moat", "3.4"):
+    register(server_kind)
 
 
 @test("--since and --until accept the times that log prints, and a time of day")

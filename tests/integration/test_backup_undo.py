@@ -75,12 +75,16 @@ def undo_with_leases(b):
     same(state(), {**wanted, b"lock": (b"lock", ended), b"leader": (b"leader", ended)})
 
 
-for server_kind in KINDS:
-    @test(f"{server_kind}: deleted and overwritten keys come back, and those of ended leases on request")
-    def _(scratch, kind=server_kind):
+def register(kind):
+    @test(f"{kind}: deleted and overwritten keys come back, and those of ended leases on request")
+    def _(scratch):
         b = BackedUp(scratch, kind)
         undo_a_mistake(b)
         undo_with_leases(b)
+
+
+for server_kind in KINDS:
+    register(server_kind)
 
 
 def answer(b, words, text, meanwhile=lambda: None):
