@@ -16,7 +16,7 @@
 #define VERIFY_OBJECTS                                                                             \
     20000u /* read besides those of the restore, unless --verify-all is given                      \
             */
-#define VERIFY_BYTES       (UINT64_C(2) << 30)
+#define VERIFY_BYTES       (2ull << 30)
 #define WAIT_EXTRA_MS      2000  /* for the writer's next upload, beyond --every */
 #define WAIT_MS_MAX        60000 /* even if --every is longer */
 #define DRILL_ATTEMPTS_MAX 3     /* if objects are pruned during the drill */
