@@ -7,7 +7,10 @@ import shutil
 
 from backed_up import BackedUp, damage
 from backup_format import PAGE, Reader
-from harness import MOAT, check, has, run, same, test
+from backuplab import Backup
+from harness import MOAT, check, has, knob, run, same, test
+
+ROUNDS = knob("MOAT_BACKUP_ROUNDS", 15)
 
 
 def status(b, *words, code=0):
@@ -79,8 +82,8 @@ def _(scratch):
     os.remove(forged)
 
     damage(middle)
-    has(b.backup("status", status=1)[0], "revisions 1 to 3 ", "1 gap", f"{os.path.basename(middle)} was altered",
-        "revisions 4 to 5 cannot be restored")
+    has(b.backup("status", status=1)[0], "revisions 1 to 3 ", "1 gap",
+        f"{os.path.basename(middle)} was altered", "revisions 4 to 5 cannot be restored")
     os.truncate(middle, os.path.getsize(middle) - 1)
     has(b.backup("status", status=1)[0], f"{os.path.basename(middle)} is truncated")
     os.remove(middle)
@@ -102,7 +105,8 @@ def _(scratch):
     found = status(b, code=1)
     same([(g["first_revision"], g["last_revision"], g["cause"]) for g in found["gaps"]],
          [(3, revision - 1, "compacted")])
-    has(b.backup("status", status=1)[0], "it began because the cluster compacted", "--auto-compaction-retention")
+    has(b.backup("status", status=1)[0], "it began because the cluster compacted",
+        "--auto-compaction-retention")
     b.backup("prune", "--keep=0")
     same(len(status(b)["timelines"]), 1)
 
@@ -132,6 +136,23 @@ def _(scratch):
     same(status(b, "--verify")["last_revision"], revision)
     same(add_revision(b), revision + 1)
     same(len(status(b)["timelines"]), 1, "the writer continues after a prune")
+
+
+@test("status and prune find nothing wrong beside a writer that adds bases and prunes")
+def _(scratch):
+    server = scratch.server()
+    server.start()
+    backup = Backup(scratch, server.url)
+    writer = backup.writer("--base-every=200ms", "--keep=300ms")
+    with server.client() as client:
+        for _ in range(ROUNDS):
+            revision = client.put(b"k", b"v").header.revision
+            client.compact(revision - 1)
+            backup("status", "--verify")
+            backup("prune", "--keep=0")
+            writer.confirms(revision)
+    writer.stop()
+    backup("restore", "--key", backup.key, "--revision", str(revision), "--out", "last.db")
 
 
 @test("without backup.yaml, prune does not assume the default period")

@@ -10,7 +10,7 @@
 /* Without --verify, status stays cheap enough for a monitoring system to run it often. */
 #define STATUS_OBJECTS_MAX 1000u
 #define STATUS_BYTES_MAX   (64u << 20)
-#define LISTINGS_MAX       3
+#define LISTINGS_MAX       5
 #define STATUS_GRACE_MS    300000 /* the default --max-age exceeds --every by this much */
 
 const char backup_status_about[] =
