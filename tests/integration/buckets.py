@@ -129,6 +129,8 @@ class RealServer:
 
 
 class MinIO(RealServer):
+    """If a region is given, requests must be signed for it."""
+
     def __init__(self, scratch, data=None, region=None):
         program = peer("s3/bin/minio")
         super().__init__(scratch, "minio", data)
@@ -144,6 +146,8 @@ class MinIO(RealServer):
 
 
 class SeaweedFS(RealServer):
+    """Version 4.18 delays all uploads but the first for up to 20 s after it has started."""
+
     def __init__(self, scratch, data=None):
         program = peer("s3/bin/weed")
         super().__init__(scratch, "seaweedfs", data)
@@ -158,8 +162,6 @@ class SeaweedFS(RealServer):
         self.command += [f"-{part}.port={free_port()}" for part in ("master", "volume", "filer")]
         self.grpc_ports = {part: free_port() for part in ("master", "volume", "filer", "s3")}
         self.command += [f"-{part}.port.grpc={port}" for part, port in self.grpc_ports.items()]
-        # While a new server creates a second volume, it delays uploads for 20 s.
-        self.variables = {"WEED_MASTER_VOLUME_GROWTH_COPY_1": "1"}
 
     def kill(self):
         super().kill()

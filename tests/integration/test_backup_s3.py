@@ -13,7 +13,7 @@ import buckets
 from backuplab import Backup
 from buckets import BUCKET, KEY_ID, SECRET, MinIO, Mock, SeaweedFS, error
 from certificates import Certificates
-from harness import MOAT, check, free_port, has, run, same, test, wait_for
+from harness import MOAT, check, has, run, same, test, wait_for
 
 URL = f"s3://{BUCKET}/etcd"
 TOKEN = "FwoGZXIvYXdzEBYaDHqa0AP1Rk3/Lw+Session=="
@@ -91,7 +91,12 @@ def round_trip(scratch, bucket):
         has(backup("status"), "passed")
 
         client.put(b"/k", b"after")
-        backup.once("--base-every", "1s", "--no-prune")
+
+        def has_second_base():
+            backup.once("--base-every", "1s", "--no-prune")
+            return sum(key.endswith(".manifest") for key in bucket.keys()) > 1
+
+        wait_for(has_second_base, 120, "a second base")
         before = bucket.keys()
         backup("prune", "--keep", "0")
         check(set(bucket.keys()) < set(before), "prune deleted nothing of", before)
@@ -384,5 +389,5 @@ def _(scratch):
             text = f.read()
         has(text, mock.endpoint)
         check(SECRET not in text, "the secret key is in", name)
-    said = fails(scratch, f"http://127.0.0.1:{free_port()}", AWS_ACCESS_KEY_ID=None, AWS_SECRET_ACCESS_KEY=None)
+    said = fails(scratch, mock.endpoint, AWS_ACCESS_KEY_ID=None, AWS_SECRET_ACCESS_KEY=None)
     has(said, "no S3 credentials were found", "AWS_ACCESS_KEY_ID")

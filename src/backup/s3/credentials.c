@@ -41,26 +41,30 @@ void s3_credentials_fini(struct s3_credentials *c)
 
 /* ---- Commands ---- */
 
+static void parse_secret(struct json_lex *l, struct buf *scratch, struct secret *out)
+{
+    secret_fini(out);
+    if (!json_take_word(l, "null"))
+        *out = secret_copy(text_trim_blanks(json_string(l, scratch)));
+}
+
 static void parse_member(struct json_lex *l, struct buf *scratch, struct s3_credentials *out,
                          bool *bad_time)
 {
     struct slice name = json_name(l, scratch);
-    struct secret *field = slice_is(name, "AccessKeyId")       ? &out->key_id
-                           : slice_is(name, "SecretAccessKey") ? &out->secret_key
-                           : slice_is(name, "SessionToken")    ? &out->token
-                                                               : NULL;
-    if ((!field && !slice_is(name, "Expiration")) || json_peek(l) == 'n') {
-        json_skip(l, scratch);
-        return;
-    }
-    struct slice value = text_trim_blanks(json_string(l, scratch));
-    int64_t ms = 0;
-    if (field) {
-        secret_fini(field);
-        *field = secret_copy(value);
-    } else if (value.n > 0) {
-        *bad_time = !time_arg_absolute(value, &ms);
+    if (slice_is(name, "AccessKeyId")) {
+        parse_secret(l, scratch, &out->key_id);
+    } else if (slice_is(name, "SecretAccessKey")) {
+        parse_secret(l, scratch, &out->secret_key);
+    } else if (slice_is(name, "SessionToken")) {
+        parse_secret(l, scratch, &out->token);
+    } else if (slice_is(name, "Expiration") && json_peek(l) != 'n') {
+        struct slice text = text_trim_blanks(json_string(l, scratch));
+        int64_t ms = 0;
+        *bad_time = text.n > 0 && !time_arg_absolute(text, &ms);
         out->expires_s = ms / 1000;
+    } else {
+        json_skip(l, scratch);
     }
 }
 

@@ -161,7 +161,7 @@ static const struct explanation {
     [S3_FAILURE_TOKEN] = {RC_PERMISSION, "the session token has expired or is invalid",
                           "renew the credentials from $C"},
     [S3_FAILURE_DENIED] = {RC_PERMISSION, "$E denied access",
-                           "the credentials from $C need the permission $P for the bucket $B"},
+                           "the credentials from $C need $P for the bucket $B"},
     [S3_FAILURE_PROXY_LOGIN] = {RC_PERMISSION, "the proxy requires a valid login for $E",
                                 "set HTTP_PROXY=http://USER:PASSWORD@HOST:PORT"},
     [S3_FAILURE_CLOCK] = {RC_PERMISSION, "the clocks of this machine and $E differ too much",

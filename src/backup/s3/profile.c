@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
+#include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
 
 #include <pwd.h>
@@ -11,7 +12,7 @@
 
 struct slice s3_environment(const char *name)
 {
-    const char *value = getenv(name);
+    const char *value = environment_get(name);
     return text_trim(slice_str(value ? value : ""));
 }
 
@@ -20,7 +21,7 @@ static char *path_in_home(struct slice relative)
     struct passwd entry;
     struct passwd *found = NULL;
     char texts[4096];
-    const char *home = getenv("HOME");
+    const char *home = environment_get("HOME");
     if ((!home || !*home) && getpwuid_r(geteuid(), &entry, texts, sizeof(texts), &found) == 0)
         home = found ? found->pw_dir : NULL;
     return mem_printf("%s/%.*s", home ? home : "", (int)relative.n, (const char *)relative.p);

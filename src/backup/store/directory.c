@@ -160,6 +160,7 @@ static void remove_stale_uploads(const struct upload *u)
         close_at(&fd);
         return;
     }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
     for (const struct dirent *e; (e = readdir(dir));)
         if (slice_has_prefix(slice_str(e->d_name), SLICE_LIT(UPLOAD_PREFIX)) &&
             fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
@@ -304,6 +305,7 @@ static int read_names(DIR *dir, const char *above, const struct store_listing *l
 {
     for (;;) {
         errno = 0;
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
         const struct dirent *e = readdir(dir);
         if (!e)
             return errno;

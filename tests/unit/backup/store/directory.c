@@ -1,9 +1,13 @@
 /* The directory target. */
 #include "scratch.h"
 
+#include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
+#include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static enum rc collect(void *arg, const struct backup_store_entry *entry)
@@ -110,6 +114,35 @@ static void root_writes_as_the_owner_and_follows_no_link(void **state)
     assert_int_not_equal(access("b", F_OK), 0);
 }
 
+/* Returns 2 if /proc cannot be hidden. Without /proc, uploads need names, as they do on NFS. */
+static int put_without_proc(struct backup_store *s)
+{
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+        mount("none", "/proc", "tmpfs", 0, NULL) != 0)
+        return 2;
+    return backup_store_put(s, "t/a", SLICE_LIT("x"), NULL) != RC_OK ||
+           backup_store_put(s, "t/a", SLICE_LIT("yy"), NULL) != RC_EXISTS;
+}
+
+static void named_uploads_replace_nothing_and_old_ones_are_removed(void **state)
+{
+    int status = 0;
+    assert_int_equal(mknod("top/.upload-old", S_IFREG | 0600, 0), 0);
+    assert_int_equal(mknod("top/.upload-new", S_IFREG | 0600, 0), 0);
+    assert_int_equal(utimensat(AT_FDCWD, "top/.upload-old", (struct timespec[2]){0}, 0), 0);
+    pid_t pid = fork();
+    if (pid == 0)
+        _exit(put_without_proc(*state));
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 2)
+        skip();
+    assert_int_equal(status, 0);
+    expect_list(*state, NULL, NULL, "t/a=1 ");
+    assert_int_equal(backup_store_delete(*state, "t/a", NULL), RC_OK);
+    assert_int_equal(unlink("top/.upload-new"), 0);
+    assert_int_equal(rmdir("top"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +152,7 @@ int main(void)
         SCRATCH_TEST(a_full_disk_leaves_no_partial_object),
         SCRATCH_TEST(files_are_private_unless_the_directory_is_shared_with_a_group),
         SCRATCH_TEST(root_writes_as_the_owner_and_follows_no_link),
+        SCRATCH_TEST(named_uploads_replace_nothing_and_old_ones_are_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
