@@ -155,8 +155,8 @@ the bucket or directory, and needs either _backup.yaml_ or the restore key.
 Restorable: revisions 1 to 90412 (12 Dec 03:00 UTC to 4 s ago), no gaps. Last drill: 9 h ago, passed.
 ```
 
-The _age_ is the time since the backup was last known to hold everything that the cluster had. The writer of an idle cluster
-records this about once a minute. The _current_ timeline is the one that a writer added to last.
+The _age_ is the time since the backup was last known to hold everything that the cluster had. The writer records this
+also while the cluster is idle. The _current_ timeline is the one that a writer added to last.
 
 *status* verifies all manifests, the sizes of all parts of bases, and the newest 1000 objects, up to 64 MiB. Older logs count
 by their names, so a missing log is always noticed, but an altered one only with *--verify*. *status* reports these problems,

@@ -69,6 +69,17 @@ static void a_damaged_or_forged_base_replaces_nothing(void **state)
     assert_int_equal(b->catalog->problems_n, 3);
 }
 
+static void a_base_that_was_compacted_after_the_cutoff_replaces_nothing(void **state)
+{
+    struct bucket *b = *state;
+    bucket_base(b, 10, 10);
+    bucket_log(b, 11, 20);
+    bucket_base(b, 20, 25); /* only the first base restores revisions 20 to 24 */
+    bucket_log(b, 21, 25);
+    assert_int_equal(prune_at(b, 24), 0);
+    assert_int_equal(prune_at(b, 25), 1 + BUCKET_PARTS);
+}
+
 static void an_ended_timeline_goes_but_that_of_another_key_stays(void **state)
 {
     struct bucket *b = *state;
@@ -308,6 +319,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BUCKET_TEST(the_newest_base_before_the_cutoff_and_the_last_drill_stay),
         BUCKET_TEST(a_damaged_or_forged_base_replaces_nothing),
+        BUCKET_TEST(a_base_that_was_compacted_after_the_cutoff_replaces_nothing),
         BUCKET_TEST(an_ended_timeline_goes_but_that_of_another_key_stays),
         BUCKET_TEST(parts_without_a_manifest_go_when_their_upload_is_over),
         BUCKET_TEST(whatever_was_restorable_within_the_period_stays_restorable),
