@@ -113,6 +113,7 @@ struct writer_session {
     int64_t open_revision;     /* a revision whose last fragment has not arrived, or 0 */
     bool replaying;            /* the last response left the watch behind the member */
     int64_t doubted;           /* `message` waits until this revision is known to be whole; or 0 */
+    size_t vouched; /* unread bytes that had arrived before the last check, which covers them */
     size_t unread;             /* bytes that the stream held at the last step */
     uint64_t heard_ns;         /* when the stream last received anything */
     int64_t stalled_at;        /* the revision after which the last sessions received nothing */

@@ -5,6 +5,7 @@
  * whose revision the watch must then reach. The backup's age is measured from the probes. */
 #include "backup/writer/inner.h"
 #include "core/base/must.h"
+#include "etcd/client/message.h"
 
 #include <inttypes.h>
 
@@ -218,7 +219,9 @@ static enum rc read_stream(struct writer *w, struct err *err)
         if (client_call_next(s->stream, &s->message) != RC_OK)
             break;
         bytes += s->message.n;
-        rc = s->state == SESSION_PROBING ? RC_OK : take_response(w, false, err);
+        bool checked = s->vouched >= MESSAGE_HEAD + s->message.n;
+        s->vouched = checked ? s->vouched - MESSAGE_HEAD - s->message.n : 0;
+        rc = s->state == SESSION_PROBING ? RC_OK : take_response(w, checked, err);
     }
     if (writer_logs_full(w))
         s->following_ms = 0;
@@ -267,8 +270,10 @@ static enum rc exchange(struct writer *w, struct err *err)
 {
     struct writer_session *s = &w->session;
     struct pb_response_header h;
-    if (!s->link.call && s->doubted != 0) {
+    bool probe_goes_first = s->asked.time_ns == 0 && w->now_ns >= s->probe_ns;
+    if (!s->link.call && s->doubted != 0 && !probe_goes_first) {
         s->asked = (struct writer_probe){0};
+        s->vouched = client_call_unread(s->stream).n;
         writer_link_read(&s->link, s->doubted - 1, w->opt->timeout_ms);
     } else if (!s->link.call && w->now_ns >= s->probe_ns) {
         send_probe(w);
@@ -364,7 +369,7 @@ static enum rc connect_stream(struct writer *w, struct err *err)
                        s->link.endpoint);
     s->stream = client_open(s->link.client, METHOD_WATCH, BLOCKING_FOREVER, false, &s->link.status);
     must(s->stream);
-    s->probe_ns = s->unread = 0;
+    s->probe_ns = s->unread = s->vouched = 0;
     enter(w, SESSION_PROBING);
     return RC_OK;
 }
