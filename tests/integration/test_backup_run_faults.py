@@ -323,3 +323,26 @@ def _(scratch):
     writer.confirms(4)
     has(writer.log(), "backup.timeline_ended", "compacted at revision 3")
     same(contents(restored(backup, 4).client()), contents(client))
+
+
+@test("a revision that is too large for a log, or for a watch, begins a new timeline without a gap")
+def _(scratch):
+    server, client = started(scratch)
+    relay = Relay(scratch, client)
+    refusal = watching.RESPONSE.encode(canceled=True,
+                                       cancel_reason="etcdserver: too many events in one revision")
+    relay.watch = lambda responses: (refusal if b"refused" in raw else raw for raw in responses)
+    backup = Backup(scratch, relay.url)
+    writer = backup.writer()
+    writer.confirms(put_all(client, [b"refused"]))
+    has(writer.log(), "too large for a watch")
+    writer.stop()
+    client.put(b"kept")
+    writer = backup.writer("--endpoints", server.url)
+    for n in range(18):
+        client.put(b"large/" + os.urandom(1 << 20), b"%d" % n)
+    last = client.delete(b"large/", range_end=b"large0").header.revision
+    writer.confirms(last)
+    has(writer.log(), f"revision {last} is too large for a log object")
+    has(backup("status"), "no gaps")
+    same(contents(restored(backup, last).client()), contents(client))

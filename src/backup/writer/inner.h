@@ -108,18 +108,22 @@ struct writer_session {
     uint64_t retry_ns;
     struct writer_link link;
     struct client_call *stream;
-    int64_t from;              /* the watch's start revision */
-    struct buf message;        /* the last response */
-    int64_t open_revision;     /* a revision whose last fragment has not arrived, or 0 */
-    bool replaying;            /* the last response left the watch behind the member */
-    int64_t doubted;           /* `message` waits until this revision is known to be whole; or 0 */
-    size_t vouched; /* unread bytes that had arrived before the last check, which covers them */
-    size_t unread;             /* bytes that the stream held at the last step */
-    uint64_t heard_ns;         /* when the stream last received anything */
-    int64_t stalled_at;        /* the revision after which the last sessions received nothing */
-    unsigned stalls;           /* the number of those sessions */
-    uint64_t probe_ns;         /* when to send the next probe */
-    struct writer_probe asked; /* the times of the probe in progress */
+    int64_t from;          /* the watch's start revision */
+    struct buf message;    /* the last response */
+    int64_t open_revision; /* a revision whose last fragment has not arrived, or 0 */
+    bool replaying;        /* the last response left the watch behind the member */
+    int64_t doubted;       /* `message` waits until this revision is known to be whole; or 0 */
+    size_t vouched;     /* unread bytes that had arrived before the last check, which covers them */
+    uint64_t second_ns; /* when the current second ends */
+    unsigned responses; /* of the watch in that second */
+    unsigned responses_before;   /* in the second before it */
+    size_t step_bytes;           /* read in the last step */
+    size_t unread;               /* bytes that the stream held at the last step */
+    uint64_t heard_ns;           /* when the stream last received anything */
+    int64_t stalled_at;          /* the revision after which the last sessions received nothing */
+    unsigned stalls;             /* the number of those sessions */
+    uint64_t probe_ns;           /* when to send the next probe */
+    struct writer_probe asked;   /* the times of the probe in progress */
     struct writer_probe pending; /* the oldest probe whose revision has not arrived */
     struct writer_probe caught;  /* the newest probe whose revision has arrived */
     int64_t cluster_revision;    /* of the newest probe */
@@ -127,6 +131,8 @@ struct writer_session {
 };
 
 void writer_session_step(struct writer *w);
+/* Return true if the watch delivers many small responses, which are cheaper to read in batches. */
+bool writer_session_is_busy(const struct writer *w);
 /* End the session, and queue the revisions that it has received. */
 void writer_session_close(struct writer *w);
 

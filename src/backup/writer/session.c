@@ -15,8 +15,10 @@
  * revision. etcd serves a watch on past revisions every 100 ms. */
 #define EMPTY_WAIT_NS   (2ull * NS_PER_S)
 #define STALLS_MAX      3u /* sessions that may stall at one revision before a new timeline begins */
-#define RESTART_MS      100        /* pause after a timeline has ended */
-#define STEP_BYTES      (1u << 20) /* read per step, so that the other parts get their turn */
+#define RESTART_MS      100         /* pause after a timeline has ended */
+#define STEP_BYTES      (1u << 20)  /* read per step, so that the other parts get their turn */
+#define BUSY_RESPONSES  500u        /* per second */
+#define BUSY_STEP_BYTES (32u << 10) /* more in one step means that the socket may hold more */
 #define TOO_MANY_EVENTS "etcdserver: too many events in one revision"
 
 static void enter(struct writer *w, enum writer_session_state state)
@@ -215,10 +217,16 @@ static enum rc read_stream(struct writer *w, struct err *err)
     bool paused = writer_logs_full(w) || s->doubted != 0;
     if (paused || client_call_unread(s->stream).n != s->unread)
         s->heard_ns = w->now_ns;
+    if (w->now_ns >= s->second_ns) {
+        s->responses_before = s->responses;
+        s->responses = 0;
+        s->second_ns = w->now_ns + NS_PER_S;
+    }
     while (rc == RC_OK && bytes < STEP_BYTES && !writer_logs_full(w) && s->doubted == 0) {
         if (client_call_next(s->stream, &s->message) != RC_OK)
             break;
         bytes += s->message.n;
+        s->responses++;
         bool checked = s->vouched >= MESSAGE_HEAD + s->message.n;
         s->vouched = checked ? s->vouched - MESSAGE_HEAD - s->message.n : 0;
         rc = s->state == SESSION_PROBING ? RC_OK : take_response(w, checked, err);
@@ -226,6 +234,7 @@ static enum rc read_stream(struct writer *w, struct err *err)
     if (writer_logs_full(w))
         s->following_ms = 0;
     s->unread = client_call_unread(s->stream).n;
+    s->step_bytes = bytes;
     w->again |= bytes >= STEP_BYTES;
     if (rc != RC_OK || !client_call_is_over(s->stream))
         return rc;
@@ -386,6 +395,13 @@ static enum rc advance(struct writer *w, struct err *err)
         return rc;
     note_progress(w);
     return check_silence(w, err);
+}
+
+bool writer_session_is_busy(const struct writer *w)
+{
+    const struct writer_session *s = &w->session;
+    return s->following_ms != 0 && s->step_bytes > 0 && s->step_bytes < BUSY_STEP_BYTES &&
+           s->responses_before >= BUSY_RESPONSES;
 }
 
 void writer_session_step(struct writer *w)

@@ -237,7 +237,7 @@ static void report_if_due(struct writer *w)
 void writer_status_step(struct writer *w)
 {
     struct writer_status *s = w->status;
-    if (!s->finished && !w->opt->once)
+    if (!w->opt->once && w->fatal.rc == RC_OK)
         report_if_due(w);
     if (!is_stale(w) || w->now_ns < s->stale_log_ns)
         return;

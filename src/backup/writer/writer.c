@@ -8,11 +8,13 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #define TICK_MS   100  /* the longest wait between two rounds of steps */
+#define BATCH_MS  5    /* a busy watch is read this often */
 #define REPORT_MS 2000 /* how long the last report may take */
 /* How long one call to the store retries. A log is retried by the writer itself, which reports each
  * failure. A part cannot be retried later without taking the whole snapshot again. */
@@ -153,6 +155,9 @@ static void wait_for_work(struct writer *w, int wake_fd)
     for (size_t i = 0; i < ARRAY_LEN(exact_ns); i++)
         if (exact_ns[i] > w->now_ns && exact_ns[i] < until_ns)
             until_ns = exact_ns[i];
+    /* Waking up for each write would take processor time from a member on the same machine. */
+    if (!w->again && !w->bases.upload && !writer_leases_busy(w) && writer_session_is_busy(w))
+        (void)poll(NULL, 0, BATCH_MS);
     w->again = false;
     if (blocking_loop_wait(w->opt->loop, until_ns, wake_fd))
         (void)eventfd_read(wake_fd, &count);
