@@ -133,7 +133,7 @@ def _(scratch):
         os.remove(backup.path(name))
     writer.process.send_signal(signal.SIGCONT)
     writer.until(lambda: backup.manifests() and writer.health()[0], "a base in the empty directory")
-    has(writer.log(), "backup.marker_lost")
+    writer.logs("backup.marker_lost")
     last = put_all(client, [b"c"])
     writer.stop()
     same(contents(restored(backup, last).client()), contents(client))
