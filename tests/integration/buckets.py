@@ -80,9 +80,12 @@ class RealServer:
         wait_for(self._works, 120, f"{self.command[0]} to store an object")
         return self
 
+    def log(self):
+        with open(self.log_path, encoding="utf-8", errors="replace") as f:
+            return f.read()
+
     def _works(self):
-        with open(self.log_path, encoding="utf-8", errors="replace") as log:
-            check(self.process.poll() is None, "the S3 server ended:\n", log.read()[-3000:])
+        check(self.process.poll() is None, "the S3 server ended")
         time.sleep(0.1)
         try:
             return (

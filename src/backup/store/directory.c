@@ -144,9 +144,13 @@ static void inherit_access(int fd, const struct stat *top, mode_t bits)
 {
     /* Only a directory that is closed to others shows that its group has access on purpose. */
     mode_t group = top->st_mode & S_IRWXO ? 0 : top->st_mode & (S_IRWXG | S_ISGID);
-    if (fchown(fd, top->st_uid, top->st_gid) != 0 && fchown(fd, (uid_t)-1, top->st_gid) != 0)
+    struct stat st;
+    /* The systemd units forbid fchown and the set-group-ID bit, even if they change nothing. */
+    if (fchown(fd, top->st_uid, top->st_gid) != 0 && fchown(fd, (uid_t)-1, top->st_gid) != 0 &&
+        (fstat(fd, &st) != 0 || st.st_gid != top->st_gid))
         group = 0;
-    (void)fchmod(fd, (S_IRWXU | group) & bits);
+    if (fchmod(fd, (S_IRWXU | group) & bits) != 0)
+        (void)fchmod(fd, (S_IRWXU | group) & bits & 0777);
 }
 
 /* The file system's own clock is used, by way of the file that was just created. */
