@@ -1,0 +1,113 @@
+"""`moat doctor` and the status page with a real backup writer: its reports, and its directory."""
+
+import shutil
+
+from backup_reports import reports
+from backuplab import Backup
+from cluster import Cluster
+from diagnosis import FAST, Doctor, ctl, environment, for_each_kind, moat
+from harness import MOAT, check, has, run, same, test
+from status_page import Web, text_of
+
+PATIENT = "--command-timeout=60s"
+
+
+def single(scratch, kind, name="one"):
+    server = kind(scratch, data=name, log=name + ".log")
+    scratch.servers.append(server)
+    server.start()
+    return server
+
+
+@test("a writer with one endpoint reports to every member, and the doctor sees it stop")
+def every_member(scratch):
+    cluster = Cluster(scratch, 3, *FAST).start()
+    first, second, _ = cluster.members
+    backup = Backup(scratch, first.url)
+    writer = backup.writer()
+    revision = cluster.client(first).put(b"k", b"v").header.revision
+    for member in cluster.members:
+        writer.until(lambda m=member: [r.newest_revision for r in reports(m)] == [revision], "the report")
+    doctor = Doctor(scratch, "--endpoints", second.url, PATIENT)
+    doctor.finds()
+    has(doctor.run()[1], f"Backup file://{backup.dir}: revisions 1 to {revision}, age ", "Last drill: never")
+    writer.stop()
+    has(doctor.finds("backup-writer-down")["cause"], "stopped")
+    backup("drill", "--key", backup.key)
+    backup.once()
+    doctor.finds()
+    has(doctor.run()[1], "ago, passed.")
+    has(backup("forget", backup.dir + "/"), "from 3 members")
+
+
+@test("the writer sends its password to another member only over verified TLS")
+def password(scratch):
+    cluster = Cluster(scratch, 2, *FAST, "--bcrypt-cost", "4").start()
+    given, other = cluster.members
+    ctl(given, "user", "add", "root:pw")
+    ctl(given, "auth", "enable")
+    with open(scratch.sub("password"), "w", encoding="ascii") as file:
+        file.write("pw\n")
+    login = ["--user", "root", "--password-file", scratch.sub("password")]
+    Backup(scratch, given.url, *login).once()
+    for member, wanted in ((given, 1), (other, 0)):
+        doctor = Doctor(scratch, "--endpoints", member.url, "--user", "root:pw", PATIENT)
+        doctor.findings()
+        same(len(doctor.report["backups"]), wanted, member.name)
+
+
+@test("a client URL that leads to another cluster gets no report")
+def foreign_url(scratch):
+    stranger = scratch.server(data="stranger", log="stranger.log")
+    stranger.start()
+    cluster = Cluster(scratch, 2, *FAST)
+    cluster.members[1].flags += ["--advertise-client-urls", stranger.url]
+    cluster.start()
+    has(Backup(scratch, cluster.members[0].url).once(), "backup.report_failed", "another cluster")
+    same(reports(stranger), [])
+
+
+@for_each_kind("--backup reads the age, the drill and damage from the backup itself", "moat", "etcd 3.7")
+def from_bucket(scratch, kind):
+    server = single(scratch, kind)
+    backup = Backup(scratch, server.url)
+    doctor = Doctor(scratch, "--endpoints", server.url, "--backup", backup.config, PATIENT)
+    has(doctor.finds("backup-stale")["cause"], "no revision has been confirmed")
+    ctl(server, "put", "a", "1")
+    log = backup.once()
+    check("report_failed" not in log and "meta_failed" not in log, log)
+    backup("drill", "--key", backup.key)
+    doctor.finds()
+    (found,) = doctor.report["backups"]
+    same((found["source"], found["newest_revision"], found["drill_passed"]), ("bucket", 2, True))
+    flags = ["--endpoints", server.url, "--backup", backup.config, PATIENT]
+    Web(scratch, *flags).shows("backups", "Read from the target", "Revisions 1 to 2", "Last drill Passed")
+    has(text_of(moat("ctl", "web", *flags, "--out", "-", env=doctor.environment), "backups"), "1 to 2")
+    with open(backup.path(backup.manifests()[0]), "r+b") as file:
+        file.truncate(100)
+    has(doctor.findings()["backup-damaged"][0]["cause"], backup.manifests()[0])
+    shutil.rmtree(backup.dir)
+    has(doctor.finds("backup-unreadable")["fix"], f"moat backup status --config {backup.config}")
+
+
+@test("--backup works without the cluster, and names a gap, a wrong file and the backup of another cluster")
+def wrong_backup(scratch):
+    server = scratch.server()
+    server.start()
+    backup = Backup(scratch, server.url)
+    backup.once()
+    with server.client() as client:
+        client.compact([client.put(b"k", b"v") for _ in range(5)][-1].header.revision)
+    backup.once()
+    doctor = Doctor(scratch, "--endpoints", server.url, PATIENT, MOAT_BACKUP_CONFIG=backup.config)
+    has(doctor.finds("backup-gap")["cause"], "1 gap (revisions 2 to 5)")
+    has(Doctor(scratch, "--endpoints", server.url, PATIENT).finds("backup-gap")["cause"], "2 to 5")
+    other = scratch.server("--initial-cluster-token", "other", data="other", log="other.log")
+    other.start()
+    elsewhere = Doctor(scratch, "--endpoints", other.url, "--backup", backup.config, PATIENT)
+    elsewhere.finds("backup-other-cluster", "backup-gap")
+    server.stop()
+    has(doctor.run()[1], f"Backup file://{backup.dir}: revisions 1 to 6")
+    for command in (["doctor"], ["ctl", "web"]):
+        said = run([MOAT, *command, "--backup", backup.key], env=environment(scratch))
+        check(said[0] > 1 and b"--backup: " in said[2] and b"AGE-SECRET" not in said[2], said)
