@@ -10,6 +10,7 @@ import signal
 from pathlib import Path
 
 import setting
+from backup_reports import send
 from browser import DESKTOP, PHONE, Browser
 from cluster import Cluster
 from harness import MOAT, Server, check, has, run, same, test, wait_for
@@ -78,6 +79,11 @@ def states(scratch):
             browser.shows("#space code", "\\u202eWWW")
             browser.shows("#space code", "<script>alert(1)</")
             looks_right(browser, web, "script")
+            send(cluster.members[0])
+            send(cluster.members[0], target="s3://" + KEYS[-1], host=KEYS[1], stopped=True,
+                 gaps=[{"first": 1200, "last": 1299}], drill_passed=False)
+            browser.shows("#backups", "Failed 9 hours ago")
+            looks_right(browser, web, "backups")
 
         cluster.members[2].kill()
         browser.shows("h1", "Degraded. 1 member is unreachable.")

@@ -174,7 +174,7 @@ SITUATIONS = [
 LONG_SITUATIONS = [
     (backup(last_base_timestamp_seconds="86400+0x3060", base_every_seconds="86400+0x3060"), []),
     (backup(last_base_timestamp_seconds="0+0x3060", base_every_seconds="86400+0x3060"), []),
-    (backup(last_base_timestamp_seconds="9+0x3060", base_every_seconds="86400+0x3060"), ["MoatBackupBaseOld"]),
+    (backup(last_base_timestamp_seconds="9+0x3060", base_every_seconds="3600+0x3060"), ["MoatBackupBaseOld"]),
     (backup(last_drill_timestamp_seconds="7200+0x3060"), []),
     (backup(last_drill_timestamp_seconds="9+0x3060"), ["MoatBackupDrillOverdue"]),
     (backup(last_drill_timestamp_seconds="0+0x3060"), ["MoatBackupNeverDrilled"]),

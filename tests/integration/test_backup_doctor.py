@@ -1,12 +1,16 @@
 """`moat doctor` and the status page with a real backup writer: its reports, and its directory."""
 
+import re
 import shutil
 
 from backup_reports import reports
 from backuplab import Backup
 from cluster import Cluster
 from diagnosis import FAST, Doctor, ctl, environment, for_each_kind, moat
+from examined import Machine
 from harness import MOAT, check, has, run, same, test
+from hosts import Site
+from howto import CHECKOUT, Shell, blocks
 from status_page import Web, text_of
 
 PATIENT = "--command-timeout=60s"
@@ -108,6 +112,44 @@ def wrong_backup(scratch):
     elsewhere.finds("backup-other-cluster", "backup-gap")
     server.stop()
     has(doctor.run()[1], f"Backup file://{backup.dir}: revisions 1 to 6")
+    with open(backup.key, "rb") as file:
+        secret = file.read().split()[-1]
     for command in (["doctor"], ["ctl", "web"]):
         said = run([MOAT, *command, "--backup", backup.key], env=environment(scratch))
-        check(said[0] > 1 and b"--backup: " in said[2] and b"AGE-SECRET" not in said[2], said)
+        check(said[0] > 1 and b"--backup: " in said[2] and secret not in said[2], said)
+
+
+@test("the doctor reads /etc/moat/backup.yaml by itself, but runs no command that another user can change")
+def own_file(scratch):
+    machine = Machine(scratch)
+    machine.serve("moat server --data-dir data")
+    machine.sh("mkdir -p /etc/moat && moat backup init /run/ca/objects --config /etc/moat/backup.yaml")
+    machine.finds("backup-stale", "file:///run/ca/objects", user="root")
+    machine.lacks("backup-stale", "backup-unreadable")
+    has(str(machine.report["not_checked"]), "/etc/moat/backup.yaml")
+    machine.sh("""sed -i 's|^target:.*|target: s3://acme|' /etc/moat/backup.yaml
+        echo 's3-endpoint: http://127.0.0.1:9' >> /etc/moat/backup.yaml
+        echo 's3-credential-command: touch /run/ca/ran' >> /etc/moat/backup.yaml
+        chown ann /etc/moat/backup.yaml""")
+    machine.lacks("backup-stale", "backup-unreadable", user="root")
+    has(str(machine.report["not_checked"]), "another user can change")
+    machine.sh("test ! -e /run/ca/ran && chown root /etc/moat/backup.yaml")
+    machine.lacks("backup-stale", "backup-unreadable", user="root")
+    machine.sh("test -e /run/ca/ran")
+
+
+@test("monitoring.md: the packaged writer serves the metrics that the alert rules use")
+def monitoring(scratch):
+    howto = ("docs/howto/monitoring.md", "Monitor a backup")
+    site = Site(scratch, "backup")
+    site.lab.needs("useradd")
+    site.lab.sh("id moat-backup || useradd -rU moat-backup")
+    site.lab.write("/etc/hosts", "127.0.0.1 localhost\n10.0.0.1 backup\n")
+    site.sh("backup", "systemctl start moat")
+    site.sh("backup", "moat backup init /var/backups/moat/etcd --config /etc/moat/backup.yaml")
+    Shell(site.lab, command="ssh root@backup bash").follow(*howto)
+    job = blocks(*howto, language="yaml")[0].text
+    name, target = re.search(r"(?s)job_name: (\S+).*targets: \[(.*)\]", job).groups()
+    rules = (CHECKOUT / "docs/alerts.yml").read_text("utf-8")
+    has(rules, f'job="{name}"')
+    has(site.lab.sh(f"curl -sSf {target}/metrics"), *re.findall(r"moat_backup_\w+", rules))

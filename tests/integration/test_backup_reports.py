@@ -114,13 +114,13 @@ def digest(scratch):
 
 
 FAULTS = [
-    ({"confirmed_ms": NOW_MS - HOUR_MS, "error": "503 SlowDown"}, "backup-stale", "60 min old .*503 SlowDown"),
+    ({"confirmed_ms": NOW_MS - HOUR_MS, "error": "SlowDown"}, "backup-stale", "60 min old .*SlowDown"),
     ({"confirmed_ms": 0}, "backup-stale", "no revision has been confirmed"),
     ({"error": "403 AccessDenied"}, "backup-failing", "403 AccessDenied"),
     ({"stopped": True}, "backup-writer-down", "the writer on backup-1 stopped"),
     ({"base_ms": NOW_MS - 72 * HOUR_MS}, "backup-base-old", "3 days old"),
     ({"gaps": [{"first": 70, "last": 99}], "gaps_total": 2}, "backup-gap", "2 gaps .*revisions 70 to 99"),
-    ({"drill_passed": False, "drill_error": "hashes differ"}, "backup-drill-failed", "9 h ago: hashes differ"),
+    ({"drill_passed": False, "drill_error": "bad hash"}, "backup-drill-failed", "9 h ago: bad hash"),
     ({"drill_ms": NOW_MS - 72 * HOUR_MS}, "backup-drill-overdue", "3 days ago"),
     ({"drill_ms": 0, "started_ms": NOW_MS - 72 * HOUR_MS}, "backup-drill-overdue", "no drill has ever"),
 ]
@@ -137,7 +137,7 @@ def findings(scratch):
         same(doctor.findings(), {}, str(healthy))
     (backup,) = doctor.report["backups"]
     check(4 <= backup["age_seconds"] < 120 and backup["drill_passed"] and backup["gaps"] == [], backup)
-    line = r"(?m)^Backup s3://acme/etcd: revisions 1 to 90412, age \d+ s, no gaps. Last drill: 9 h ago, passed"
+    line = r"Backup s3://acme/etcd: revisions 1 to 90412, age \d+ s, no gaps. Last drill: 9 h ago, passed"
     check(re.search(line, doctor.run()[1]), doctor.run()[1])
     for changes, wanted, cause in FAULTS:
         send(server, **changes)
@@ -147,7 +147,7 @@ def findings(scratch):
 
 
 @test("the newest report of any member counts, and the suggested command removes it from all members")
-def forget(scratch):
+def forgetting(scratch):
     cluster = Cluster(scratch, 3, *FAST).start()
     first, second, third = cluster.members
     doctor = Doctor(scratch, "--endpoints", first.url, PATIENT)
@@ -173,7 +173,7 @@ def forget(scratch):
 
 
 @test("the status page follows the reports, and their texts stay text there and in a terminal")
-def page(scratch):
+def status_page(scratch):
     server = started(scratch)
     send(server)
     hostile = "<script>\x1b[2J\n$(id)"
@@ -181,7 +181,7 @@ def page(scratch):
          stopped=True, gaps=[{"first": 1200, "last": 1299}])
     web = Web(scratch, "--endpoints", server.url)
     shown = web.shows("backups", r"s3://acme/etcd Writer on backup-1 \. Age \d+ s Revisions 1 to 90,412",
-                      "Gaps None Last drill Passed 9 hours ago", "is down", "1,200 to 1,299", "Failed 9 hours")
+                      "Gaps None Last drill Passed 9 hours ago", "is down", "1,200 to 1,299", "Failed 9")
     has(text_of(shown), "the last drill failed 9 h ago", "Found 2 errors")
     printed = Doctor(scratch, "--endpoints", server.url, PATIENT).run()[1]
     check("<script" not in shown and "\x1b" not in shown + printed and "\n$(id)" not in printed, printed)

@@ -20,4 +20,5 @@ def first_format(scratch):
     server.start()
     (report,) = reports(server)
     same((report.target, report.newest_revision, report.gaps[0].last), ("s3://acme/etcd", 90412, 99))
-    Doctor(scratch, "--endpoints", server.url).finds("backup-writer-down", "backup-gap", "backup-drill-overdue")
+    doctor = Doctor(scratch, "--endpoints", server.url)
+    doctor.finds("backup-writer-down", "backup-gap", "backup-drill-overdue")
