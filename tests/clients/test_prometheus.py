@@ -80,7 +80,7 @@ def promtool(scratch):
 
 def backup_metrics(scratch):
     """The metrics of a backup writer, and of the member to which it reports."""
-    server = scratch.server("--name", "backed-up")
+    server = scratch.server(data="backed-up", log="backed-up.log")
     url = f"http://127.0.0.1:{free_port()}"
     init = [MOAT, "backup", "init", scratch.sub("backup"), "--endpoints", server.url]
     same(run(init, cwd=scratch.path)[0], 0)
@@ -170,40 +170,46 @@ SITUATIONS = [
     ({"moat_hub_denials_total": "0+1x30"}, ["MoatHubDenials"]),
 ]
 
-# The same after 51 hours.
+# Series with a sample each hour, and all alerts that fire after 51 hours.
 LONG_SITUATIONS = [
-    (backup(last_base_timestamp_seconds="86400+0x3060", base_every_seconds="86400+0x3060"), []),
-    (backup(last_base_timestamp_seconds="0+0x3060", base_every_seconds="86400+0x3060"), []),
-    (backup(last_base_timestamp_seconds="9+0x3060", base_every_seconds="3600+0x3060"), ["MoatBackupBaseOld"]),
-    (backup(last_drill_timestamp_seconds="7200+0x3060"), []),
-    (backup(last_drill_timestamp_seconds="9+0x3060"), ["MoatBackupDrillOverdue"]),
-    (backup(last_drill_timestamp_seconds="0+0x3060"), ["MoatBackupNeverDrilled"]),
+    (backup(last_base_timestamp_seconds="86400+0x51", base_every_seconds="86400+0x51"), []),
+    (backup(last_base_timestamp_seconds="0+0x51", base_every_seconds="86400+0x51"), []),
+    (backup(last_base_timestamp_seconds="9+0x51", base_every_seconds="3600+0x51"), ["MoatBackupBaseOld"]),
+    (backup(last_drill_timestamp_seconds="7200+0x51"), []),
+    (backup(last_drill_timestamp_seconds="9+0x51"), ["MoatBackupDrillOverdue"]),
+    (backup(last_drill_timestamp_seconds="0+0x51"), ["MoatBackupNeverDrilled"]),
 ]
+
+
+def simulate(scratch, situations, interval, end):
+    cases = [
+        {
+            "name": str(series),
+            "interval": interval,
+            "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [{
+                "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
+                "eval_time": end,
+                "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in names],
+            }],
+        }
+        for series, names in situations
+    ]
+    with open(scratch.sub("cases.yml"), "w", encoding="utf-8") as file:
+        json.dump({"rule_files": [os.path.abspath(ALERTS)], "evaluation_interval": interval, "tests": cases},
+                  file)
+    status, out, err = run([PROMTOOL, "test", "rules", scratch.sub("cases.yml")])
+    check(status == 0, out.decode(), err.decode())
 
 
 @test("each alert for certificates, backups, the standby and the hub fires when it should, and only then")
 def alerts_fire(scratch):
     with open(ALERTS, encoding="utf-8") as file:
         rules = file.read().partition("- name: moat-certificates")[2]
-    situations = [("30m", *each) for each in SITUATIONS] + [("51h", *each) for each in LONG_SITUATIONS]
-    same({name for *_, names in situations for name in names}, set(re.findall(r"alert: (\w+)", rules)))
-    cases = [
-        {
-            "name": str(series),
-            "interval": "1m",
-            "input_series": [{"series": name, "values": values} for name, values in series.items()],
-            "promql_expr_test": [{
-                "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
-                "eval_time": when,
-                "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in names],
-            }],
-        }
-        for when, series, names in situations
-    ]
-    with open(scratch.sub("cases.yml"), "w", encoding="utf-8") as file:
-        json.dump({"rule_files": [os.path.abspath(ALERTS)], "tests": cases}, file)
-    status, out, err = run([PROMTOOL, "test", "rules", scratch.sub("cases.yml")])
-    check(status == 0, out.decode(), err.decode())
+    tested = {name for _, names in SITUATIONS + LONG_SITUATIONS for name in names}
+    same(tested, set(re.findall(r"alert: (\w+)", rules)))
+    simulate(scratch, SITUATIONS, "1m", "30m")
+    simulate(scratch, LONG_SITUATIONS, "1h", "51h")
 
 
 @test("moat_tls_file_info names the kind of each file whose expiry is reported")
