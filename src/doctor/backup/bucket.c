@@ -3,6 +3,7 @@
 #include "backup/catalog/summary.h"
 #include "backup/config/target.h"
 #include "core/base/mem.h"
+#include "core/cli/environment.h"
 #include "core/os/clock.h"
 
 #include <poll.h>
@@ -32,6 +33,8 @@ struct bucket {
 static void take_timelines(const struct backup_summary *s, struct bucket_reading *out)
 {
     struct pb_backup_report *r = &out->report;
+    if (s->timelines_n == 0)
+        return;
     for (size_t i = 0; i < s->timelines_n; i++) {
         const struct backup_range *oldest =
             s->timelines[i].ranges_n > 0 ? &s->timelines[i].ranges[0] : NULL;
@@ -42,7 +45,7 @@ static void take_timelines(const struct backup_summary *s, struct bucket_reading
     }
     if (r->oldest_revision > s->revision && s->timelines[0].ranges_n > 0) /* after a restore */
         r->oldest_revision = s->timelines[0].ranges[0].first;
-    out->cluster_id = s->timelines_n > 0 ? s->timelines[0].newest.cluster_id : 0;
+    out->cluster_id = s->timelines[0].newest.cluster_id;
 }
 
 static void take_summary(const struct backup_catalog *c, const struct backup_summary *s,
@@ -130,7 +133,7 @@ struct bucket *bucket_new(const char *file, bool implied)
 
 struct bucket *bucket_new_default(void)
 {
-    const char *named = getenv(BACKUP_CONFIG_VARIABLE);
+    const char *named = environment_get(BACKUP_CONFIG_VARIABLE);
     if (named && *named)
         return bucket_new(named, false);
     return access(BACKUP_CONFIG_SYSTEM, F_OK) == 0 ? bucket_new(BACKUP_CONFIG_SYSTEM, true) : NULL;
@@ -159,7 +162,8 @@ const char *bucket_settings_error(const struct bucket *b)
 
 void bucket_begin(struct bucket *b)
 {
-    sigset_t all, before;
+    sigset_t all;
+    sigset_t before;
     if (b->reading || !b->store)
         return;
     const struct pb_backup_report *r = &b->last.report;
@@ -177,7 +181,7 @@ void bucket_begin(struct bucket *b)
     if (error != 0) {
         b->last = b->next;
         (void)err_set(&b->last.failure, rc_of_errno(error), "cannot start a thread: %s",
-                      strerror(error));
+                      rc_text(rc_of_errno(error)));
     }
 }
 
