@@ -36,11 +36,10 @@ static void take_timelines(const struct backup_summary *s, struct bucket_reading
     if (s->timelines_n == 0)
         return;
     for (size_t i = 0; i < s->timelines_n; i++) {
-        const struct backup_range *oldest =
-            s->timelines[i].ranges_n > 0 ? &s->timelines[i].ranges[0] : NULL;
-        if (oldest && (r->oldest_revision == 0 || oldest->first_ms < r->started_ms)) {
-            r->oldest_revision = oldest->first;
-            r->started_ms = oldest->first_ms;
+        const struct backup_timeline_summary *t = &s->timelines[i];
+        if (t->ranges_n > 0 && (r->oldest_revision == 0 || t->ranges[0].first_ms < r->started_ms)) {
+            r->oldest_revision = t->ranges[0].first;
+            r->started_ms = t->ranges[0].first_ms;
         }
     }
     if (r->oldest_revision > s->revision && s->timelines[0].ranges_n > 0) /* after a restore */
