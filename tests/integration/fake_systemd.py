@@ -71,13 +71,6 @@ def running(unit):
     return None if select.select([service], [], [], 0)[0] else service
 
 
-def load_credentials(unit, user):
-    directory = f"/run/host/{unit}.credentials"
-    for name, source in (line.split(":") for line in settings(unit, "LoadCredential")):
-        subprocess.run(["install", "-D", "-m", "400", "-o", user, source, f"{directory}/{name}"], check=True)
-    return directory
-
-
 def start(unit):
     """Return when the service has sent READY=1, as for Type=notify, or when a oneshot has ended."""
     if unit.endswith(".timer") or running(unit) is not None:
@@ -85,10 +78,10 @@ def start(unit):
     user = (settings(unit, "User") or ["root"])[0]
     environment = environment_of(unit, user)
     make_directories(unit, user)
-    line = settings(unit, "ExecStart")[0].replace("%d", load_credentials(unit, user))
-    command = command_of(line, user, environment)
+    command = command_of(settings(unit, "ExecStart")[0], user, environment)
+    source = (settings(unit, "StandardInput") or [os.devnull])[0].removeprefix("file:")
     journal = (os.POSIX_SPAWN_OPEN, 1, JOURNAL, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
-    files = [(os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0), journal, (os.POSIX_SPAWN_DUP2, 1, 2)]
+    files = [(os.POSIX_SPAWN_OPEN, 0, source, os.O_RDONLY, 0), journal, (os.POSIX_SPAWN_DUP2, 1, 2)]
     os.chdir("/")
     os.umask(int(settings(unit, "UMask")[0], 8))
     for line in settings(unit, "ExecStartPre"):
