@@ -64,7 +64,8 @@ class Reader:
             if kind != "part":
                 seed = hkdf(secret, b"moat backup 1 drill") if kind == "drill" else writer_key
                 self.objects[kind].append(self.verify(name, path.read_bytes(), seed))
-                same(set(self.objects[kind][-1][0]), documented_members(kind), f"the members of {name}")
+                optional = documented_members(kind) & {"meta"}
+                same(set(self.objects[kind][-1][0]) | optional, documented_members(kind), name)
 
     def verify(self, name, data, seed):
         """Ed25519 is deterministic, so signing again checks the signature."""

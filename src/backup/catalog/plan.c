@@ -88,6 +88,81 @@ static enum rc try_plan(struct backup_catalog *c, const struct backup_target *ta
     return RC_OK;
 }
 
+static bool is_after(const struct backup_target *target, int64_t revision, int64_t time_ms)
+{
+    return revision > target->revision || (target->time_ms && time_ms > target->time_ms);
+}
+
+/* Keep in *newest the latest meta object that a header names and that is not after the target. */
+static void note_named_meta(const struct backup_target *target, const struct backup_header *h,
+                            struct backup_name *newest)
+{
+    if (!is_after(target, h->meta.last, h->meta.time_ms) && h->meta.time_ms > newest->time_ms)
+        *newest = h->meta;
+}
+
+/* The plan does not depend on this object, so it is skipped, and not rejected, if it is damaged. */
+static enum rc read_named_meta(struct backup_catalog *c, const struct backup_target *target,
+                               const struct backup_entry *e, struct backup_name *newest,
+                               struct err *err)
+{
+    AUTO(buf_fini) struct buf bytes = {0};
+    char name[BACKUP_NAME_MAX];
+    struct backup_header h;
+    struct err why = {0};
+    enum rc rc = backup_store_get_start(c->opt.store, backup_catalog_name_text(c, e, name), BACKUP_HEADER_MAX, &bytes, &why);
+    if (rc == RC_OK)
+        rc = backup_object_open_header(name, buf_slice(&bytes), e->size, c->opt.keys, &h, &why);
+    if (rc == RC_OK)
+        note_named_meta(target, &h, newest);
+    if (rc == RC_OK || rc == RC_NOT_FOUND || rc == RC_CORRUPT)
+        return RC_OK;
+    return err_set(err, rc, "%s", why.text);
+}
+
+static enum rc find_named_meta(struct backup_catalog *c, const struct backup_target *target,
+                               struct backup_name *newest, struct err *err)
+{
+    /* How many objects are read on each side of the target. The first log after the target can have
+     * ended while the meta object was still being uploaded. */
+    static const struct {
+        enum backup_kind kind;
+        size_t before;
+        size_t after;
+    } around[] = {{BACKUP_LOG, 1, 2}, {BACKUP_MARK, 1, 2}, {BACKUP_META, 0, 1}};
+    enum rc rc = RC_OK;
+    note_named_meta(target, &target->timeline->mark, newest);
+    for (size_t k = 0; k < ARRAY_LEN(around); k++) {
+        const struct backup_entries *all = &target->timeline->objects[around[k].kind];
+        size_t next = all->n;
+        while (next > 0 && is_after(target, all->v[next - 1].last, all->v[next - 1].time_ms))
+            next--;
+        size_t i = next > around[k].before ? next - around[k].before : 0;
+        for (; rc == RC_OK && i < all->n && i < next + around[k].after; i++)
+            rc = read_named_meta(c, target, &all->v[i], newest, err);
+    }
+    return rc;
+}
+
+enum rc backup_plan_missing_meta(struct backup_catalog *c, const struct backup_plan *plan,
+                                 struct backup_name *out, struct err *err)
+{
+    AUTO(buf_fini) struct buf bytes = {0};
+    char name[BACKUP_NAME_MAX];
+    struct backup_name named = {0};
+    struct err why = {0};
+    *out = (struct backup_name){0};
+    enum rc rc = find_named_meta(c, &plan->target, &named, err);
+    if (rc != RC_OK || named.time_ms <= (plan->meta ? plan->meta : plan->base)->time_ms)
+        return rc;
+    /* A listing can miss an object that is written at the same time. */
+    rc = backup_store_get_start(c->opt.store, backup_name_text(&named, name), BACKUP_HEADER_MAX, &bytes,
+                          &why);
+    if (rc == RC_NOT_FOUND)
+        *out = named;
+    return rc == RC_OK || rc == RC_NOT_FOUND ? RC_OK : err_set(err, rc, "%s", why.text);
+}
+
 /* Return the highest revision below `limit` that the timeline seems to restore, or 0. */
 static int64_t last_below(const struct backup_timeline *t, int64_t limit)
 {

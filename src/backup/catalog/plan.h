@@ -30,7 +30,7 @@ struct backup_target {
 };
 
 /* Returns RC_NOT_FOUND if the backup has no such timeline, revision or time; err then says what the
- * backup does have. The target may still be unreachable, which backup_plan_make reports. */
+ * backup does have. If the time is in a gap, *out is also set, to the revision before the gap. A target that is found may still be unreachable, which backup_plan_make reports. */
 MUST_USE enum rc backup_target_find(struct backup_catalog *c, const struct backup_request *request,
                                     struct backup_target *out, struct err *err);
 
@@ -53,6 +53,11 @@ struct backup_plan {
 MUST_USE enum rc backup_plan_make(struct backup_catalog *c, const struct backup_target *target,
                                   struct backup_plan *out, struct err *err);
 void backup_plan_fini(struct backup_plan *p);
+
+/* Look for a meta object that the plan should use, but that has been deleted. It is known from the
+ * objects around the target, whose headers name it. out->last is 0 if there is none. */
+MUST_USE enum rc backup_plan_missing_meta(struct backup_catalog *c, const struct backup_plan *plan,
+                                          struct backup_name *out, struct err *err);
 
 /* Find the revision that backup_plan_make's error names, for a suggested command. Returns
  * RC_NOT_FOUND, without setting err, if there is none. */

@@ -13,7 +13,7 @@
 
 #define OPENING "{\"moat_backup\":"
 
-enum type { NAME, COUNT, UNSIGNED, CLUSTER, DIGEST, FLAG, TIMELINE, CAUSE, MESSAGE };
+enum type { NAME, OPTIONAL_NAME, COUNT, UNSIGNED, CLUSTER, DIGEST, FLAG, TIMELINE, CAUSE, MESSAGE };
 
 #define ALL        (~0u)
 #define POSITIONED (TO(BACKUP_MANIFEST) | TO(BACKUP_LOG) | TO(BACKUP_MARK))
@@ -30,6 +30,7 @@ static const struct member {
     {"body_sha256", ALL, DIGEST, AT(body_sha256)},
     {"cluster_id", POSITIONED | TO(BACKUP_META), CLUSTER, AT(cluster_id)},
     {"term", POSITIONED | TO(BACKUP_META), UNSIGNED, AT(term)},
+    {"meta", TO(BACKUP_LOG) | TO(BACKUP_MARK) | TO(BACKUP_META), OPTIONAL_NAME, AT(meta)},
     {"digest", POSITIONED, DIGEST, AT(at.digest)},
     {"events_digest", POSITIONED, DIGEST, AT(at.events)},
     {"complete_ms", POSITIONED, COUNT, AT(complete_ms)},
@@ -108,6 +109,7 @@ static void write_value(enum type type, const void *field, struct buf *out)
     char name[BACKUP_NAME_MAX];
     switch (type) {
     case NAME:
+    case OPTIONAL_NAME:
         buf_printf(out, "\"%s\"", backup_name_text(field, name));
         break;
     case COUNT: /* etcd reports -1 as the compaction revision of a new cluster */
@@ -141,10 +143,12 @@ void backup_header_write(const struct backup_header *h, struct buf *out)
 {
     buf_printf(out, OPENING "%d", BACKUP_FORMAT);
     for (const struct member *m = members; m < members + ARRAY_LEN(members); m++) {
-        if (!(m->kinds & TO(h->name.kind)))
+        const void *field = (const char *)h + m->offset;
+        bool unset = m->type == OPTIONAL_NAME && ((const struct backup_name *)field)->last == 0;
+        if (!(m->kinds & TO(h->name.kind)) || unset)
             continue;
         buf_printf(out, ",\"%s\":", m->name);
-        write_value(m->type, (const char *)h + m->offset, out);
+        write_value(m->type, field, out);
     }
     buf_append_str(out, "}\n");
 }
@@ -153,6 +157,7 @@ static bool parse_string(enum type type, struct slice text, void *field)
 {
     switch (type) {
     case NAME:
+    case OPTIONAL_NAME:
         return backup_name_parse(text, field);
     case CLUSTER:
         return value_digits(text, 16, UINT64_MAX, field) == RC_OK;
@@ -216,7 +221,7 @@ static bool parse_members(struct json_lex *l, struct backup_header *h)
         seen |= TO(i);
     }
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
-        if (members[i].kinds & TO(h->name.kind) && !(seen & TO(i)))
+        if (members[i].kinds & TO(h->name.kind) && members[i].type != OPTIONAL_NAME && !(seen & TO(i)))
             return false;
     return json_peek(l) == 0 && l->failed == RC_OK && l->at == l->all.n;
 }

@@ -62,6 +62,10 @@ struct backup_header {
     uint64_t cluster_id;
     uint64_t term; /* the highest Raft term that the writer had seen */
 
+    /* Log, mark and meta: the last meta object that this run of the writer had stored, so that a
+     * restore notices its deletion. meta.last is 0 if there is none. */
+    struct backup_name meta;
+
     /* Manifest, log and mark. */
     struct backup_position at; /* at.revision must equal name.last */
     /* The latest time at which the cluster is known to have had no revision after name.last, or 0.

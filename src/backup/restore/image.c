@@ -206,9 +206,15 @@ static enum rc follow_plan(struct backup_image *image, const struct backup_plan 
     return backup_image_measure(image, err);
 }
 
+/* A meta object that the target needs and that cannot be used. */
+struct lost_meta {
+    struct backup_name name; /* name.last is 0 if there is none */
+    const char *state;       /* "damaged" or "missing" */
+};
+
 /* Return the oldest rejected meta object that is newer than the plan's source of users and roles,
  * and not after the target; or NULL. */
-static const struct backup_entry *lost_meta(const struct backup_plan *plan)
+static const struct backup_entry *rejected_meta(const struct backup_plan *plan)
 {
     const struct backup_entries *metas = &plan->target.timeline->objects[BACKUP_META];
     const struct backup_entry *used = plan->meta ? plan->meta : plan->base;
@@ -222,21 +228,34 @@ static const struct backup_entry *lost_meta(const struct backup_plan *plan)
     return NULL;
 }
 
+static enum rc find_lost_meta(struct backup_catalog *c, const struct backup_plan *plan,
+                              struct lost_meta *out, struct err *err)
+{
+    const struct backup_entry *rejected = rejected_meta(plan);
+    out->state = rejected ? "damaged" : "missing";
+    if (!rejected)
+        return backup_plan_missing_meta(c, plan, &out->name, err);
+    out->name = backup_catalog_name(c, rejected);
+    return RC_OK;
+}
+
 /* Sets *lost, and returns RC_NOT_FOUND without a message, if only a meta object is lacking. */
 static enum rc attempt(struct backup_image *image, const struct backup_image_options *opt,
-                       const struct backup_entry **lost, struct err *err)
+                       struct lost_meta *lost, struct err *err)
 {
     struct backup_plan plan = {0};
     enum rc rc = backup_plan_make(image->reader->catalog, &opt->target, &plan, err);
-    *lost = rc == RC_OK && !opt->older_meta ? lost_meta(&plan) : NULL;
+    *lost = (struct lost_meta){0};
+    if (rc == RC_OK && !opt->older_meta)
+        rc = find_lost_meta(image->reader->catalog, &plan, lost, err);
     if (rc == RC_OK)
-        rc = *lost ? RC_NOT_FOUND : follow_plan(image, &plan, err);
+        rc = lost->name.last ? RC_NOT_FOUND : follow_plan(image, &plan, err);
     backup_plan_fini(&plan);
     return rc;
 }
 
 static enum rc load(struct backup_reader *r, const struct backup_image_options *opt,
-                    struct backup_image **out, const struct backup_entry **lost, struct err *err)
+                    struct backup_image **out, struct lost_meta *lost, struct err *err)
 {
     enum rc rc = RC_AGAIN;
     while (rc == RC_AGAIN) {
@@ -257,12 +276,12 @@ static enum rc load(struct backup_reader *r, const struct backup_image_options *
 
 /* Set r->offer to the last revision before this meta object that a load accepts, by trying. */
 static void offer_before(struct backup_reader *r, struct backup_timeline *timeline,
-                         const struct backup_entry *meta)
+                         const struct backup_name *meta)
 {
     struct backup_image_options opt = {.target = {timeline, meta->last - 1}};
     while (opt.target.revision > 0) {
         struct backup_target next = {0};
-        const struct backup_entry *lost = NULL;
+        struct lost_meta lost = {0};
         struct backup_image *image = NULL;
         enum rc rc = load(r, &opt, &image, &lost, &(struct err){0});
         backup_image_free(image);
@@ -270,8 +289,8 @@ static void offer_before(struct backup_reader *r, struct backup_timeline *timeli
             r->offer = opt.target;
         if (rc != RC_NOT_FOUND)
             return;
-        if (lost)
-            next = (struct backup_target){timeline, lost->last - 1};
+        if (lost.name.last)
+            next = (struct backup_target){timeline, lost.name.last - 1};
         else if (backup_plan_last_good(r->catalog, &opt.target, &next, &(struct err){0}) != RC_OK)
             return;
         if (next.timeline != timeline || next.revision >= opt.target.revision)
@@ -284,20 +303,20 @@ enum rc backup_image_load(struct backup_reader *r, const struct backup_image_opt
                           struct backup_image **out, struct backup_image_loss *loss,
                           struct err *err)
 {
-    const struct backup_entry *lost = NULL;
+    struct lost_meta lost = {0};
     char name[BACKUP_NAME_MAX];
     r->offer = (struct backup_target){0};
     enum rc rc = load(r, opt, out, &lost, err);
     if (rc != RC_NOT_FOUND)
         return rc;
     if (loss)
-        loss->meta_only = lost != NULL;
-    if (!lost) { /* err has the plan's message */
+        loss->meta_only = lost.name.last != 0;
+    if (!lost.name.last) { /* err has the plan's message */
         if (backup_plan_last_good(r->catalog, &opt->target, &r->offer, err) != RC_OK)
             r->offer = (struct backup_target){0};
         return rc;
     }
-    offer_before(r, opt->target.timeline, lost);
+    offer_before(r, opt->target.timeline, &lost.name);
     AUTO(mem_free_at)
     char *rest =
         r->offer.revision
@@ -305,8 +324,8 @@ enum rc backup_image_load(struct backup_reader *r, const struct backup_image_opt
             : mem_strdup("no earlier revision of this timeline can be restored");
     return err_set(err, rc,
                    "cannot restore revision %" PRId64
-                   ": its users, roles and leases are in %s, which is damaged; %s",
-                   opt->target.revision, backup_catalog_name_text(r->catalog, lost, name), rest);
+                   ": its users, roles and leases are in %s, which is %s; %s",
+                   opt->target.revision, backup_name_text(&lost.name, name), lost.state, rest);
 }
 
 void backup_image_free(struct backup_image *image)

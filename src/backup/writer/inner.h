@@ -204,6 +204,7 @@ struct writer_logs {
     /* The names of this run's last two marks, oldest first. A reader that has listed the older one
      * still finds it while the newer one is written. */
     char marks[2][BACKUP_NAME_MAX];
+    int64_t named_meta_ms; /* the time of the meta object that the last log or mark names */
     bool keeps_marks; /* the bucket does not allow deleting */
 };
 
@@ -271,6 +272,7 @@ struct writer_meta {
     /* The newest object's digest. It is known to be stored while `known` is set. */
     uint8_t digest[BACKUP_DIGEST_LEN];
     bool known;
+    struct backup_name stored; /* the last object that the bucket has accepted */
 };
 
 void writer_meta_step(struct writer *w);

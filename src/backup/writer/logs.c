@@ -38,6 +38,8 @@ struct backup_header writer_logs_header(const struct writer *w, enum backup_kind
         .at = *at,
         .complete_ms = w->session.caught.time_ms};
     memcpy(h.name.timeline, w->timeline.id, sizeof(h.name.timeline));
+    if (strcmp(w->meta.stored.timeline, w->timeline.id) == 0)
+        h.meta = w->meta.stored;
     return h;
 }
 
@@ -93,6 +95,7 @@ static struct upload *enqueue(struct writer *w, const struct backup_header *h, s
                          .charged = sizeof(*u) + body.n};
     list_add_tail(&w->logs.queue, &u->link);
     w->logs.queued_bytes += u->charged;
+    w->logs.named_meta_ms = h->meta.time_ms;
     return u;
 }
 
@@ -187,19 +190,21 @@ static void take_result(struct writer *w)
     drop_first(l);
 }
 
-/* A mark lets `status` tell an idle cluster from a dead writer. */
+/* A mark lets `status` tell an idle cluster from a dead writer. It also names the last meta
+ * object, if no log has done so. */
 static void add_mark_if_due(struct writer *w)
 {
     struct writer_logs *l = &w->logs;
     int64_t news_ms = w->session.caught.time_ms - l->stored_ms;
     int64_t every_ms =
         l->keeps_marks ? MARK_MS_MAX : writer_clamp(w->config->every_ms, MARK_MS_MIN, MARK_MS_MAX);
-    if (!w->bases.usable || w->session.caught.revision == 0 || news_ms == 0)
+    const struct backup_header h = writer_logs_header(w, BACKUP_MARK);
+    bool has_news = news_ms != 0 || h.meta.time_ms > l->named_meta_ms;
+    if (!w->bases.usable || w->session.caught.revision == 0 || !has_news)
         return;
     /* The probes are not exactly periodic. A negative difference means that the clock was set. */
     if (news_ms > 0 && news_ms < every_ms - every_ms / 8 && w->phase != WRITER_FLUSHING)
         return;
-    const struct backup_header h = writer_logs_header(w, BACKUP_MARK);
     struct upload *u = enqueue(w, &h, (struct buf){0});
     if (!l->keeps_marks)
         memcpy(u->obsolete, l->marks[0], BACKUP_NAME_MAX);

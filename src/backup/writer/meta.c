@@ -56,6 +56,14 @@ static enum rc take_answer(struct writer *w, struct err *err)
     return RC_AGAIN;
 }
 
+static enum rc take_result(struct writer_meta *m, struct err *err)
+{
+    enum rc rc = lane_poll(&m->lane, err);
+    if (rc == RC_OK)
+        m->stored = m->header.name;
+    return rc;
+}
+
 void writer_meta_step(struct writer *w)
 {
     struct writer_meta *m = &w->meta;
@@ -68,7 +76,7 @@ void writer_meta_step(struct writer *w)
         m->fetch =
             meta_fetch_begin(w->session.link.client, m->known ? m->digest : NULL, WRITER_META_MAX);
     }
-    enum rc rc = m->fetch ? take_answer(w, &err) : lane_poll(&m->lane, &err);
+    enum rc rc = m->fetch ? take_answer(w, &err) : take_result(m, &err);
     if (rc == RC_AGAIN)
         return;
     m->checked_ns = m->begun_ns;
