@@ -56,6 +56,7 @@ the request.
 	the quoted form that *show* prints, in which a *\** is an ordinary character.
 
 	*--since* _TIME_ and *--until* _TIME_ accept a time in UTC, such as 2026-01-05T09:30, or a duration before now, such as 2h.
+	A time of day, such as 09:30, is in UTC and within the last 24 hours; the command prints the time that it understood.
 
 	*--follow* then prints each new change, also after the log is rotated.
 

@@ -207,6 +207,7 @@ their own, so they are shown with "-", and *--since* and *--until* select them b
 *--since* _TIME_, *--until* _TIME_
 	Show only the changes in this period. _TIME_ is a time in UTC (2026-01-05T09:30), a time with a zone
 	(2026-01-05T10:30+01:00), a time of day within the last 24 hours (14:00, in UTC), or a duration before now (2h).
+	*log* prints the times that it understood on standard error.
 
 *--values*
 	Show the values, and not only their sizes.
@@ -235,7 +236,9 @@ revision. Without *--revision*, it also fails if a damaged or forged object may 
 
 *--time* _TIME_
 	Restore the last revision that had reached the writer by _TIME_: a date and time such as *'2026-12-26 14:02'* (in UTC unless
-	it has a zone), or a duration before now such as *90m*. A warning says if the writer was not following the cluster then.
+	it has a zone), a time of day within the last 24 hours such as *14:02* (also in UTC), or a duration before now such as *90m*.
+	*restore* prints the time that it understood, in UTC and in the local zone. A warning says if the writer was not following the
+	cluster then. If the log for that time is missing, the restore fails.
 
 *--timeline* _ID_
 	Restore from this timeline. By default, a revision that several timelines have comes from the most recently active one.
@@ -262,7 +265,7 @@ revision. Without *--revision*, it also fails if a damaged or forged object may 
 	*--bump-revision 0* keeps the revision and the history.
 
 *--older-metadata*
-	If the revision's copy of users, roles and leases is damaged, use an older copy instead of failing. A user who was deleted
+	If the revision's copy of users, roles and leases is missing or damaged, use an older copy instead of failing. A user who was deleted
 	in between exists again.
 
 *--scratch-dir* _DIR_
@@ -273,6 +276,10 @@ Keys are restored exactly, with their versions and leases. Users, roles, leases 
 last copy that the writer made before the revision. From moat, that copy is at most about a minute older; from etcd, it is the
 base. The output says which copy was used. A lease that had ended before the writer could ask for its TTL gets a TTL of 60
 seconds. Alarms are not restored.
+
+Later objects name the writer's last copy of users and roles, so the restore fails if that copy was deleted. A restore cannot
+notice that _all_ objects after some time were deleted; it then restores the state of that time. Check the times in the output,
+and protect the bucket with versioning.
 
 # RESTORE TO A RUNNING CLUSTER
 

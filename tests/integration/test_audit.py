@@ -106,6 +106,7 @@ def key_changes(scratch):
                          (["--user", "ann", "--since", "1h"], 14), (["--until", "1h"], 0),
                          (["--since", "2999-01-01"], 0)):
         same(len(succeeds("show", path, *words).splitlines()), count, words)
+    has(audit("show", path, "--since", "09:30")[2], "note: --since means ", " 09:30:00 UTC")
     server.start()
     server.logs("ready to serve")
     same(server.log().count("audit.nobody_audited"), 1)

@@ -65,6 +65,7 @@ def _(scratch):
     same(changes(b, "--since", at[5][11:]), [(5, "put", "d")])
     has(b.read("log", "--since=1h"), "revision 3  put b", "revision 2  put a")
     has(b.read("log", "--since=2999-01-01"), "No change since 2999-01-01T00:00:00Z", "ends at revision 5")
+    has(b.read("log", "--until=2001-01-01T10:30+01:00"), "note: --until means 2001-01-01 09:30:00 UTC")
     has(b.read("log", "--prefix=x"), "No change matches")
     has(b.read("log", "--since=noon", status=2), 'invalid --since: "noon" is not a time')
     has(b.read("log", "--since=1h", "--until=2h", status=2), "before --since")

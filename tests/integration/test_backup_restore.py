@@ -31,9 +31,9 @@ class Backup(backuplab.Backup):
     def files(self, pattern):
         return sorted(glob.glob(f"{self.dir}/*/{pattern}"))
 
-    def attempt(self, *flags, key=None):
+    def attempt(self, *flags, key=None, **options):
         words = [MOAT, "backup", "restore", self.dir, "--key", key or self.key, *map(str, flags)]
-        status, out, said = run(words, cwd=self.work)
+        status, out, said = run(words, cwd=self.work, **options)
         return status, out.decode(), said.decode()
 
     def restore(self, *flags):
@@ -170,7 +170,9 @@ def every_revision(scratch):
     same(backup.restore("--time", then, "--out", "then.db")["revision"], middle)
     same(backup.restore("--out", "newest.db")["revision"], last)
     has(backup.refused("--revision", last + 1, "--out", "no.db"), str(last))
-    has(backup.refused("--time", "2001-01-01", "--out", "no.db"), "2001-01-01")
+    said = backup.attempt("--time", "2001-01-01 14:02", "--out", "no.db", env={"TZ": "EET-2"})[2]
+    has(said, "--time means 2001-01-01 14:02:00 UTC (local time: 2001-01-01 16:02:00 +0200)\n", "not go back")
+    has(backup.attempt("--time", "2999-01-01", "--out", "/dev/null")[2], "in the future", "warning: ")
     status, out, _ = run([MOAT, "backup", "restore", "--key", backup.key, "--out", "-"], cwd=backup.home)
     with open(backup.sub("newest.db"), "rb") as f:
         check(status == 0 and out == f.read(), "standard output has the snapshot and nothing else")
@@ -328,10 +330,21 @@ def damaged_logs(scratch):
     said, offered = damaged(backup, middle, os.remove)
     has(said, f"{ends[1] + 1} to {ends[2]}", "missing", f"can be restored is {ends[1]}")
     same(offered, (ends[1], hash_of(client, ends[1])))
+    lost_ms = int(os.path.basename(middle).split("-")[2])
+    in_gap = datetime.fromtimestamp((lost_ms - 1) / 1000, timezone.utc).isoformat()
+    said, offered = damaged(backup, middle, os.remove, "--time", in_gap)
+    has(said, "cannot tell which revision")
+    same(offered, (ends[1], hash_of(client, ends[1])))
     now = datetime.now(timezone.utc).isoformat()
     for damage in (flip(-20), flip(40)):
         same(damaged(backup, newest, damage, "--time", now)[1][0], ends[2])
     has(backup.refused("--out", "no.db", key=stranger.key, status=2), "wrong key")
+    # The offered command must reach the same cluster, and must show no password.
+    os.remove(middle)
+    said = backup.refused("--to-cluster", "--prefix=t/", "--yes", "--endpoints=127.0.0.1:1,127.0.0.1:2",
+                          "--user=ann:secret", "--command-timeout=90s")
+    has(said, "--endpoints 127.0.0.1:1 --endpoints 127.0.0.1:2", "--user ann ", "--command-timeout 1m30s")
+    check("secret" not in said and "--yes" not in said, said)
 
 
 @test("a damaged base is bypassed with an older one, and otherwise the restore fails with the cause")
@@ -388,6 +401,39 @@ def damaged_metadata(scratch):
     has(said, "/meta/", "altered", f"can be restored is {last - 1}")
     same(suggested(backup, said)[0], last - 1)
     same(suggested(backup, said, "older users"), (last, hash_of(client, last)))
+
+
+@test("a deleted user does not come back unnoticed when a meta object is deleted")
+def deleted_metadata(scratch):
+    server, client = started(scratch, "moat")
+    ctl = Ctl(server.url)
+    ctl("user", "add", "gone:secret")
+    backup = Backup(scratch, server.url)
+    backup.once()
+    last = write(client, 1)
+    ctl("user", "delete", "gone")
+    backup.once()
+    lost = backup.files("meta/*")[-1]
+    os.remove(lost)
+    said = backup.refused("--out", "at.db")
+    has(said, os.path.basename(lost), "which is missing")
+    same(suggested(backup, said)[0], last - 1)
+    same(backup.restore("--older-metadata", "--out", "/dev/null")["users"], 1)
+    has("".join(backup.run("drill", "--key", backup.key, "--no-compare")[1:]), "which is missing")
+
+    # One run of the writer stores two copies at the same revision, and deletes its older marks.
+    newest = write(client, 2)
+    writer = backup.writer()
+    writer.until(lambda: f"/{newest:019}-" in backup.files("meta/*")[-1], "a meta object")
+    lost = backup.files("meta/*")[-1]
+    then = datetime.now(timezone.utc).isoformat()
+    ctl("user", "add", "new:secret")
+    writer.stop()
+    for path in [lost, *(path for path in backup.files("mark/*") if f"/{newest:019}-" in path)]:
+        os.remove(path)
+    has(backup.refused("--revision", last, "--out", "at.db"), "which is missing")
+    has(backup.refused("--time", then, "--out", "at.db"), os.path.basename(lost))
+    same(backup.restore("--out", "/dev/null")["users"], 1)
 
 
 @test("a restore replaces no file, and explains mistakes in its flags")

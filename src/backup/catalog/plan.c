@@ -110,7 +110,8 @@ static enum rc read_named_meta(struct backup_catalog *c, const struct backup_tar
     char name[BACKUP_NAME_MAX];
     struct backup_header h;
     struct err why = {0};
-    enum rc rc = backup_store_get_start(c->opt.store, backup_catalog_name_text(c, e, name), BACKUP_HEADER_MAX, &bytes, &why);
+    enum rc rc = backup_store_get_start(c->opt.store, backup_catalog_name_text(c, e, name),
+                                        BACKUP_HEADER_MAX, &bytes, &why);
     if (rc == RC_OK)
         rc = backup_object_open_header(name, buf_slice(&bytes), e->size, c->opt.keys, &h, &why);
     if (rc == RC_OK)
@@ -156,8 +157,8 @@ enum rc backup_plan_missing_meta(struct backup_catalog *c, const struct backup_p
     if (rc != RC_OK || named.time_ms <= (plan->meta ? plan->meta : plan->base)->time_ms)
         return rc;
     /* A listing can miss an object that is written at the same time. */
-    rc = backup_store_get_start(c->opt.store, backup_name_text(&named, name), BACKUP_HEADER_MAX, &bytes,
-                          &why);
+    rc = backup_store_get_start(c->opt.store, backup_name_text(&named, name), BACKUP_HEADER_MAX,
+                                &bytes, &why);
     if (rc == RC_NOT_FOUND)
         *out = named;
     return rc == RC_OK || rc == RC_NOT_FOUND ? RC_OK : err_set(err, rc, "%s", why.text);

@@ -30,7 +30,8 @@ struct backup_target {
 };
 
 /* Returns RC_NOT_FOUND if the backup has no such timeline, revision or time; err then says what the
- * backup does have. If the time is in a gap, *out is also set, to the revision before the gap. A target that is found may still be unreachable, which backup_plan_make reports. */
+ * backup does have. If the time is in a gap, *out is also set, to the revision before the gap. A
+ * target that is found may still be unreachable, which backup_plan_make reports. */
 MUST_USE enum rc backup_target_find(struct backup_catalog *c, const struct backup_request *request,
                                     struct backup_target *out, struct err *err);
 

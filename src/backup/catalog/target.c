@@ -244,10 +244,10 @@ static enum rc find_time(struct backup_catalog *c, const struct backup_summary *
     if (rc != RC_OK)
         return rc;
     bool complete = at.complete_ms >= request->time_ms;
-    if (!complete && !best.next_seen && newest > best.target.revision)
-        return lost_next(c, &best.target, err);
     best.target.behind = !complete && !best.following;
     *out = best.target;
+    if (!complete && !best.next_seen && newest > best.target.revision)
+        return lost_next(c, &best.target, err);
     return RC_OK;
 }
 

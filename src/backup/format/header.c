@@ -221,7 +221,8 @@ static bool parse_members(struct json_lex *l, struct backup_header *h)
         seen |= TO(i);
     }
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
-        if (members[i].kinds & TO(h->name.kind) && members[i].type != OPTIONAL_NAME && !(seen & TO(i)))
+        if (members[i].kinds & TO(h->name.kind) && members[i].type != OPTIONAL_NAME &&
+            !(seen & TO(i)))
             return false;
     return json_peek(l) == 0 && l->failed == RC_OK && l->at == l->all.n;
 }

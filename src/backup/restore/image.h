@@ -13,8 +13,8 @@
 
 struct backup_image_options {
     struct backup_target target;
-    /* If the meta object for the target is missing or damaged, take users, roles and leases from an older one
-     * or from the base, instead of failing. */
+    /* If the meta object for the target is missing or damaged, take users, roles and leases from an
+     * older one or from the base, instead of failing. */
     bool older_meta;
     bool compact; /* leave out the history before the target; needs memory for every key */
 };

@@ -84,9 +84,14 @@ enum rc backup_reader_find(struct backup_reader *r, struct backup_request reques
                            struct backup_target *out, struct err *err)
 {
     const struct backup_catalog *c = r->catalog;
-    struct backup_target target;
+    struct backup_target target = {0};
     r->offer = (struct backup_target){0};
     enum rc rc = backup_target_find(r->catalog, &request, &target, err);
+    if (rc == RC_NOT_FOUND && target.timeline) { /* the time is in a gap */
+        const struct backup_target next = {target.timeline, target.revision + 1};
+        if (backup_plan_last_good(r->catalog, &next, &r->offer, err) != RC_OK)
+            r->offer = (struct backup_target){0};
+    }
     if (rc != RC_OK)
         return rc;
     int64_t after_ms = active_ms(target.timeline, request.time_ms ? request.time_ms : INT64_MAX);

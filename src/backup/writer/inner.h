@@ -205,7 +205,7 @@ struct writer_logs {
      * still finds it while the newer one is written. */
     char marks[2][BACKUP_NAME_MAX];
     int64_t named_meta_ms; /* the time of the meta object that the last log or mark names */
-    bool keeps_marks; /* the bucket does not allow deleting */
+    bool keeps_marks;      /* the bucket does not allow deleting */
 };
 
 /* Return a header for an object at the timeline's last revision. */

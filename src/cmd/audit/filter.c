@@ -1,7 +1,6 @@
 #include "cmd/audit/filter.h"
 
 #include "core/cli/time_arg.h"
-#include "core/os/clock.h"
 #include "core/text/utf8.h"
 
 void audit_filter_fini(struct audit_filter *f)
@@ -77,13 +76,11 @@ enum rc audit_filter_user(struct audit_filter *f, const char *name, struct err *
 static enum rc read_time(const struct cli *cli, const char *flag, bool *given, int64_t *out_ms,
                          struct err *err)
 {
-    struct clock clock;
-    os_clock_init(&clock);
     *given = flag_changed(&cli->flags, flag);
     if (!*given)
         return RC_OK;
-    return time_arg_parse(flag_string(&cli->flags, flag),
-                          (int64_t)(clock.wall_ns(&clock) / NS_PER_MS), out_ms, err);
+    return time_arg_flag(flag, flag_string(&cli->flags, flag), TIME_ARG_ECHO_TIME_OF_DAY, out_ms,
+                         err);
 }
 
 const char *audit_filter_period(struct audit_filter *f, const struct cli *cli, struct err *err)

@@ -6,7 +6,6 @@
 #include "cmd/backup/reading.h"
 #include "core/base/text.h"
 #include "core/cli/time_arg.h"
-#include "core/os/clock.h"
 #include "core/text/gotext.h"
 #include "db/mvcc/write_buffer.h"
 #include "wire/kv_codec.h"
@@ -318,12 +317,9 @@ static int read_period(struct listing *l, const struct cli *cli)
 {
     const char *const names[] = {"since", "until"};
     int64_t *const times[] = {&l->since_ms, &l->until_ms};
-    struct clock clock;
-    os_clock_init(&clock);
-    int64_t now_ms = (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         const char *text = flag_given(&cli->flags, names[i]);
-        if (text && time_arg_parse(text, now_ms, times[i], &l->err) != RC_OK)
+        if (text && time_arg_flag(names[i], text, TIME_ARG_ECHO_ALWAYS, times[i], &l->err) != RC_OK)
             return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --%s: %s", names[i], l->err.text);
     }
     if (l->since_ms > l->until_ms)

@@ -29,7 +29,7 @@ PRINTF(1, 2) static void warn(const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    cli_print_escaped("Warning: ", fmt, args);
+    cli_print_escaped("warning: ", fmt, args);
     va_end(args);
 }
 

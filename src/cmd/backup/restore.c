@@ -6,8 +6,8 @@
 #include "cmd/backup/undo.h"
 #include "core/base/mem.h"
 #include "core/cli/time_arg.h"
-#include "core/os/clock.h"
 #include "core/os/disk.h"
+#include "core/text/gotext.h"
 #include "core/text/shell_quote.h"
 
 #include <inttypes.h>
@@ -57,7 +57,7 @@ const struct flag backup_restore_flags[] = {
     {"grant-leases", FLAG_BOOL, NULL,
      "with --to-cluster: grant ended leases again instead of skipping their keys"},
     {"older-metadata", FLAG_BOOL, NULL,
-     "use older users, roles and leases if the revision's copy of them is damaged"},
+     "use older users, roles and leases if the revision's copy is missing or damaged"},
     {"scratch-dir", FLAG_STRING, NULL,
      "directory for temporary files (default: beside the output)"},
     BACKUP_FLAG_WRITE_OUT,
@@ -132,16 +132,13 @@ static int read_request(struct restore *r)
 {
     const struct flag_values *f = &r->cli->flags;
     const char *time = flag_given(f, "time");
-    struct clock clock;
     struct err err = {0};
     r->request = (struct backup_request){.timeline = flag_given(f, "timeline"),
                                          .revision = flag_int(f, "revision")};
     if (!time)
         return 0;
-    os_clock_init(&clock);
-    int64_t now_ms = (int64_t)(clock.wall_ns(&clock) / 1000000);
-    if (time_arg_parse(time, now_ms, &r->request.time_ms, &err) != RC_OK)
-        return cli_usage_error(r->cli, "--time: %s", err.text);
+    if (time_arg_flag("time", time, TIME_ARG_ECHO_ALWAYS, &r->request.time_ms, &err) != RC_OK)
+        return cli_usage_error(r->cli, "invalid --time: %s", err.text);
     if (r->request.time_ms < 1) /* 0 would select the newest revision */
         r->request.time_ms = 1;
     return 0;
@@ -171,40 +168,57 @@ static int check_output(struct restore *r)
 
 /* ---- Failures ---- */
 
+static void append_value(struct buf *out, const char *flag, struct slice value)
+{
+    AUTO(mem_free_at)
+    char *text = mem_printf("%.*s", (int)value.n, value.n ? (const char *)value.p : "");
+    AUTO(mem_free_at) char *word = shell_word(text);
+    buf_printf(out, " --%s %s", flag, word);
+}
+
 static void append_flag(struct buf *out, const struct flag_value *v)
 {
-    AUTO(mem_free_at) char *word = NULL;
+    const char *name = v->flag->name;
     if (v->flag->type == FLAG_BOOL) {
-        buf_printf(out, " --%s%s", v->flag->name, v->boolean ? "" : "=false");
+        buf_printf(out, " --%s%s", name, v->boolean ? "" : "=false");
     } else if (v->flag->type == FLAG_UINT) {
-        buf_printf(out, " --%s %" PRIu64, v->flag->name, v->unsigned_number);
+        buf_printf(out, " --%s %" PRIu64, name, v->unsigned_number);
+    } else if (v->flag->type == FLAG_DURATION) {
+        buf_printf(out, " --%s ", name);
+        go_duration(v->number, out);
+    } else if (v->flag->type == FLAG_STRINGS) {
+        for (size_t i = 0; i < v->list_n; i++)
+            append_value(out, name, slice_str(v->list[i]));
+    } else if (strcmp(name, "user") == 0 && v->text.n > 0) { /* without the password */
+        append_value(out, name, slice_of(v->text.p, strcspn((const char *)v->text.p, ":")));
     } else {
-        word = shell_word(v->text.n ? (const char *)v->text.p : "");
-        buf_printf(out, " --%s %s", v->flag->name, word);
+        append_value(out, name, buf_slice(&v->text));
     }
 }
 
-/* Print the command again, for another revision. --yes is left out, because the changes differ. */
+/* The connection flags are repeated, or --to-cluster could write to another cluster. --yes is not,
+ * because the changes differ. --config and --s3-* are in session.flags. */
+static bool is_repeated(const char *flag)
+{
+    static const char *const omitted[] = {"revision", "time",     "timeline",      "yes",
+                                          "config",   "password", "auth-jwt-token"};
+    for (size_t i = 0; i < ARRAY_LEN(omitted); i++)
+        if (strcmp(flag, omitted[i]) == 0)
+            return false;
+    return !slice_has_prefix(slice_str(flag), SLICE_LIT("s3-"));
+}
+
+/* Print the command again, for another revision. */
 static void suggest(const struct restore *r, const char *lead, const char *timeline,
                     int64_t revision, const char *more)
 {
     const struct flag_values *f = &r->cli->flags;
-    AUTO(mem_free_at) char *key = shell_word(r->session.key_file);
     struct buf out = {0};
     buf_printf(&out, "%s:\n  moat backup restore%s", lead, r->session.flags);
-    if (*r->session.key_file)
-        buf_printf(&out, " --key %s", key);
-    buf_printf(&out, " --timeline %s --revision %" PRId64, timeline, revision);
-    for (size_t i = 0; i < f->n; i++) {
-        const struct flag *flag = f->v[i].flag;
-        bool own = false;
-        for (size_t k = 0; k < ARRAY_LEN(backup_restore_flags); k++)
-            own |= flag == &backup_restore_flags[k];
-        if (own && f->v[i].changed && flag->type != FLAG_INT && strcmp(flag->name, "time") != 0 &&
-            strcmp(flag->name, "timeline") != 0 && strcmp(flag->name, "yes") != 0)
+    for (size_t i = 0; i < f->n; i++)
+        if (f->v[i].changed && is_repeated(f->v[i].flag->name))
             append_flag(&out, &f->v[i]);
-    }
-    buf_printf(&out, "%s\n", more);
+    buf_printf(&out, " --timeline %s --revision %" PRId64 "%s\n", timeline, revision, more);
     cli_print(&out, stderr);
 }
 
@@ -283,7 +297,7 @@ static int load(struct restore *r)
         return fail_with_loss(r, &err, &loss);
     backup_reading_warn(&r->reading);
     if (r->reading.warned > 0)
-        fprintf(stderr, "Revision %" PRId64 " is restored without the damaged objects.\n",
+        fprintf(stderr, "note: revision %" PRId64 " is restored without the damaged objects\n",
                 r->options.target.revision);
     restore_report_target(&r->options.target);
     return 0;

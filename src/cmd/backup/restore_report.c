@@ -14,14 +14,14 @@ void restore_report_target(const struct backup_target *target)
     char arrived[BACKUP_TIME_MAX];
     if (target->behind)
         fprintf(stderr,
-                "Warning: the backup does not show that the writer was following the cluster at "
+                "warning: the backup does not show that the writer was following the cluster at "
                 "%s, so the cluster may have had later revisions then. Revision %" PRId64
                 " had arrived by %s.\n",
                 backup_time_text(target->time_ms, wanted), target->revision,
                 backup_time_text(target->arrival_ms, arrived));
     if (target->others_n > 0)
         fprintf(stderr,
-                "Note: revision %" PRId64 " is taken from timeline %s. It is also in %s, where it "
+                "note: revision %" PRId64 " is taken from timeline %s. It is also in %s, where it "
                 "may hold other data; select a timeline with --timeline.\n",
                 target->revision, target->timeline->id, target->others);
 }

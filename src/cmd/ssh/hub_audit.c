@@ -4,7 +4,6 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/cli/time_arg.h"
-#include "core/os/clock.h"
 #include "ssh/hub/audit.h"
 
 #include <errno.h>
@@ -122,11 +121,9 @@ int moat_hub_audit_show(struct cli *cli)
         .path = path, .shown = stdout, .complaints = stderr, .selects = is_selected, .arg = &s};
     char quoted[TEXT_QUOTED_MAX];
     struct err err = {0};
-    struct clock clock;
-    os_clock_init(&clock);
     if (flag_changed(&cli->flags, "since") &&
-        time_arg_parse(flag_string(&cli->flags, "since"),
-                       (int64_t)(clock.wall_ns(&clock) / NS_PER_MS), &s.since_ms, &err) != RC_OK)
+        time_arg_flag("since", flag_string(&cli->flags, "since"), TIME_ARG_ECHO_TIME_OF_DAY,
+                      &s.since_ms, &err) != RC_OK)
         return cli_usage_error(cli, "invalid --since: %s", err.text);
     if (flag_changed(&cli->flags, "key") && !(s.key && *s.key))
         return cli_usage_error(cli, "--key is empty; expected a fingerprint, key file or comment");

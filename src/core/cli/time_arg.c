@@ -2,7 +2,9 @@
 
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "core/os/clock.h"
 
+#include <stdio.h>
 #include <time.h>
 
 #define DAY_MS INT64_C(86400000)
@@ -112,4 +114,32 @@ enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct
                        text_quote(slice_str(text), quoted));
     *out_ms = now_ms - ago_ns / 1000000;
     return RC_OK;
+}
+
+static void print_meaning(const char *flag, int64_t time_ms, int64_t now_ms)
+{
+    time_t seconds = (time_t)(time_ms / 1000);
+    struct tm tm = {0};
+    char utc[64] = "";
+    char local[96] = "";
+    if (gmtime_r(&seconds, &tm))
+        strftime(utc, sizeof(utc), "%F %T UTC", &tm);
+    tzset();
+    if (localtime_r(&seconds, &tm) && tm.tm_gmtoff != 0)
+        strftime(local, sizeof(local), " (local time: %F %T %z)", &tm);
+    fprintf(stderr, "note: --%s means %s%s%s\n", flag, utc, local,
+            time_ms > now_ms ? ", which is in the future" : "");
+}
+
+enum rc time_arg_flag(const char *flag, const char *text, enum time_arg_echo echo, int64_t *out_ms,
+                      struct err *err)
+{
+    struct clock clock;
+    os_clock_init(&clock);
+    int64_t now_ms = (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
+    bool time_of_day = parse_recent_time_of_day(text_trim(slice_str(text)), now_ms, out_ms);
+    enum rc rc = time_of_day ? RC_OK : time_arg_parse(text, now_ms, out_ms, err);
+    if (rc == RC_OK && (time_of_day || echo == TIME_ARG_ECHO_ALWAYS))
+        print_meaning(flag, *out_ms, now_ms);
+    return rc;
 }

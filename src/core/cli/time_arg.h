@@ -10,6 +10,13 @@
  * On failure, err lists the accepted forms. */
 MUST_USE enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct err *err);
 
+enum time_arg_echo { TIME_ARG_ECHO_ALWAYS, TIME_ARG_ECHO_TIME_OF_DAY };
+
+/* Parse the value of --FLAG as time_arg_parse does, at the current time. Print on standard error
+ * which time it means, because the user may have had the local time zone in mind. */
+MUST_USE enum rc time_arg_flag(const char *flag, const char *text, enum time_arg_echo echo,
+                               int64_t *out_ms, struct err *err);
+
 /* Parse a date, optionally followed by "T" or a space, HH:MM[:SS[.FRACTION]] and a time zone ("Z"
  * or an offset). This includes RFC 3339. A time without a zone is in UTC. */
 MUST_USE bool time_arg_absolute(struct slice text, int64_t *out_ms);
