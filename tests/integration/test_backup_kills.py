@@ -79,7 +79,10 @@ def kill_at_random(rng, cluster, writer, bucket):
     for name in names:
         time.sleep(rng.random() * 0.3)
         victims[name].kill()
-    for name in rng.sample(names, len(names)):
+    restarts = rng.sample(names, len(names))
+    if isinstance(bucket, Directory):  # a writer that starts without its directory exits
+        restarts.sort(key="bucket".__ne__)
+    for name in restarts:
         time.sleep(rng.random() * 0.2)
         if name == "bucket":
             bucket.start()

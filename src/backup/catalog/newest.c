@@ -63,8 +63,9 @@ enum rc backup_newest_of(struct backup_catalog *c, const struct backup_entries *
     for (size_t count = 1;; count += count < entries->n ? count : 0) {
         struct backup_entry *e = newest_by_name(entries, bound);
         struct err why = {0};
-        if (!e || cached_mark(c, e)) {
-            *out = e ? *cached_mark(c, e) : (struct backup_header){0};
+        const struct backup_header *cached = e ? cached_mark(c, e) : NULL;
+        if (!e || cached) {
+            *out = cached ? *cached : (struct backup_header){0};
             return RC_OK;
         }
         enum rc rc = backup_catalog_read(c, e, &bytes, out, NULL, &why);

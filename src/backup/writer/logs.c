@@ -159,7 +159,8 @@ static struct upload *first_upload(const struct writer_logs *l)
 
 static void drop_first(struct writer_logs *l)
 {
-    struct upload *u = CONTAINER_OF(list_pop(&l->queue), struct upload, link);
+    struct upload *u = first_upload(l);
+    list_remove(&u->link);
     l->queued_bytes -= u->charged;
     buf_fini(&u->bytes);
     free(u);
