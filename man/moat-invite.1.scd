@@ -68,6 +68,7 @@ then becomes odd. The second member of three therefore stays a learner until the
 *--may* _TASK_
 	Allow the task *snapshot*, *compact* or *inspect* without the role root, by granting its reserved role; see
 	*moat-server*(8). For several tasks, repeat the option or separate them with commas.
+	A snapshot contains every key and all password hashes, so *--read* does not limit a user with *--may snapshot*.
 
 *--root*
 	Give the user the role root. A new user without any rights can read only the metrics.

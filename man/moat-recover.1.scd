@@ -28,6 +28,9 @@ the newest data, and add the others as new members.
 	when they contact the recovered member. Without *--anyway*, *take* fails if the reports show newer data
 	elsewhere or a surviving quorum. *--yes* skips the confirmation. If *take* is interrupted, run it again.
 
+	*take* prints a command for each other member: *moat invite --replace* if *moat init* or *moat join* has set up this
+	member, and otherwise *moat ctl member add*.
+
 # SEE ALSO
 
 *moat*(1), docs/howto/replace-a-member.md

@@ -10,6 +10,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
 #include "server/datadir/recover_reports.h"
+#include "setup/profile/places.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -322,30 +323,59 @@ static bool confirm_takeover(const struct reports *r)
     return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
 }
 
-static void print_next_steps(const struct pb_recover_report *own, struct buf *out)
+static void append_name_word(const struct pb_member *m, struct buf *out)
 {
+    AUTO(buf_fini) struct buf name = {0};
+    buf_append_slice(&name, m->name.n > 0 ? m->name : SLICE_LIT("NAME"));
+    buf_append_u8(&name, 0);
+    AUTO(mem_free_at) char *word = shell_word((const char *)name.p);
+    buf_append_str(out, word);
+}
+
+static void print_member_add(const struct pb_member *m, struct buf *out)
+{
+    buf_append_str(out, "    moat ctl member add ");
+    append_name_word(m, out);
+    buf_append_str(out, " --peer-urls=");
+    append_urls(m, out);
+    buf_append_u8(out, '\n');
+}
+
+/* A member that has never started has no name that --replace could use. */
+static void print_invite(const struct pb_member *m, struct buf *out)
+{
+    buf_append_str(out, "    moat invite --member");
+    if (m->name.n > 0) {
+        buf_append_str(out, " --replace ");
+        append_name_word(m, out);
+    }
+    buf_append_str(out, m->is_learner ? " --standby\n" : "\n");
+}
+
+static void print_next_steps(const struct pb_recover_report *own, bool invited, struct buf *out)
+{
+    static const char by_invite[] =
+        "Then replace the other members one at a time: run `moat invite` as shown below on the\n"
+        "machine with the CA, and run the command that it prints on the member's machine.\n\n";
+    static const char by_hand[] =
+        "Then add the other members one at a time: delete the member's old data, run `member add`\n"
+        "as shown below, and start the member with the settings that the command prints.\n"
+        "After the first `member add`, the cluster has no quorum until that member starts.\n\n";
     append_member(own, own->member_id, out);
     buf_printf(
         out, " is the only member of the new cluster %" PRIx64 ". Start it with its usual flags.\n",
         own->cluster_id);
     if (own->members_n < 2)
         return;
-    buf_append_str(
-        out,
-        "Then add the other members one at a time: delete the member's old data, run `member add`\n"
-        "as shown below, and start the member with the settings that the command prints.\n"
-        "After the first `member add`, the cluster has no quorum until that member starts.\n\n");
+    buf_append_str(out, invited ? by_invite : by_hand);
     for (size_t i = 0; i < own->members_n; i++) {
         const struct pb_member *m = &own->members[i];
-        AUTO(buf_fini) struct buf name = {0};
         if (m->id == own->member_id)
             continue;
-        buf_append_slice(&name, m->name.n > 0 ? m->name : SLICE_LIT("NAME"));
-        buf_append_u8(&name, 0);
-        AUTO(mem_free_at) char *word = shell_word((const char *)name.p);
-        buf_printf(out, "    moat ctl member add %s --peer-urls=", word);
-        append_urls(m, out);
-        buf_append_u8(out, '\n');
+        if (invited)
+            print_invite(m, out);
+        else
+            print_member_add(m, out);
     }
 }
 
@@ -373,7 +403,7 @@ static int take_over(const struct cli *cli, struct reports *r)
     rc = recover_take(&at, own, &err);
     if (rc != RC_OK)
         return fail(&err, rc);
-    print_next_steps(own, &out);
+    print_next_steps(own, places_has_plan(at.data_dir), &out);
     cli_print(&out, stdout);
     return 0;
 }

@@ -35,7 +35,7 @@ static const struct field plan_fields[] = {
 enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
-    const char *path = setup_text(s, "%s/" PLAN_FILE, dir);
+    const char *path = setup_text(s, "%s/" PLACES_PLAN_FILE, dir);
     *out = (struct plan){0};
     if (access(path, F_OK) != 0 && errno == ENOENT)
         return fields_read(plan_fields, SLICE_LIT("{}"), &s->arena, out);
@@ -57,7 +57,7 @@ enum rc plan_save(struct setup *s, const char *dir, struct plan *p, enum plan_st
     p->step = step;
     fields_write(plan_fields, p, &text);
     buf_append_u8(&text, '\n');
-    return atomic_file_write(setup_text(s, "%s/" PLAN_FILE, dir), buf_slice(&text),
+    return atomic_file_write(setup_text(s, "%s/" PLACES_PLAN_FILE, dir), buf_slice(&text),
                              ATOMIC_FILE_PUBLIC, &s->err);
 }
 

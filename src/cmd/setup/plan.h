@@ -7,7 +7,6 @@
 
 #include "cmd/setup/setup.h"
 
-#define PLAN_FILE        "setup.json"
 #define PLAN_CLIENT_PORT 2379
 #define PLAN_PEER_PORT   2380
 

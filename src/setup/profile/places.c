@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
+#include "core/os/disk.h"
 
 #include <pwd.h>
 #include <stdlib.h>
@@ -98,4 +99,13 @@ void places_fini(struct places *p)
     free(p->data);
     free(p->ca);
     *p = (struct places){0};
+}
+
+bool places_has_plan(const char *data_dir)
+{
+    AUTO(mem_free_at) char *data = places_absolute(data_dir);
+    bool system = strcmp(data, PLACES_SYSTEM_DATA) == 0;
+    AUTO(mem_free_at) char *dir = os_disk_parent(system ? PLACES_SYSTEM_CONFIG : data);
+    AUTO(mem_free_at) char *plan = mem_printf("%s/" PLACES_PLAN_FILE, dir);
+    return access(plan, F_OK) == 0;
 }

@@ -14,6 +14,7 @@
 #define PLACES_SYSTEM_PKI    "/etc/moat/pki"
 #define PLACES_SYSTEM_DATA   "/var/lib/moat"
 #define PLACES_SYSTEM_CA     "/var/lib/moat-ca"
+#define PLACES_PLAN_FILE     "setup.json" /* in the directory of a member's moat.yaml */
 
 struct places {
     bool system; /* the machine-wide locations are used: the caller is root and gave no directory */
@@ -28,6 +29,9 @@ struct places {
  * given. Returns RC_NOT_FOUND if a home directory is needed and there is none. */
 MUST_USE enum rc places_init(struct places *p, const char *dir, const char *name, struct err *err);
 void places_fini(struct places *p);
+
+/* Return true if data_dir belongs to a member that `moat init` or `moat join` has set up. */
+bool places_has_plan(const char *data_dir);
 
 /* Return ${XDG_STATE_HOME:-~/.local/state}/moat, or NULL if there is no home directory. */
 char *places_state_dir(void);

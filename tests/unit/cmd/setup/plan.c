@@ -1,5 +1,7 @@
 /* A stored plan is read back, and a damaged one is refused. */
 #include "cmd/setup/plan.h"
+
+#include "setup/profile/places.h"
 #include "core/os/atomic_file.h"
 
 #include <setjmp.h>
@@ -18,7 +20,7 @@ static enum rc load(struct setup *s, struct slice text, struct plan *out, struct
 {
     char dir[] = "/tmp/moat-plan-XXXXXX";
     assert_non_null(mkdtemp(dir));
-    const char *path = setup_text(s, "%s/" PLAN_FILE, dir);
+    const char *path = setup_text(s, "%s/" PLACES_PLAN_FILE, dir);
     if (text.p)
         assert_int_equal(atomic_file_write(path, text, ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     enum rc rc = plan_load(s, dir, out, &s->err);
