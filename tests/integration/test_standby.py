@@ -62,8 +62,9 @@ def lag_on_leader(scratch):
     cluster.start_member(learner)
     await_lag(leader, lambda seconds: seconds < 2, "the lag to fall")
     endpoints = f"{learner.url},{leader.url}"
-    status, _, err = run([MOAT, "ctl", "--endpoints", endpoints, "member", "promote", "m2"])
-    same(status, 0, f"moat ctl must go on to the voter: {err}")
+    for line in ("get a --stream", "member promote m2"):
+        status, _, err = run([MOAT, "ctl", "--endpoints", endpoints, *line.split()])
+        same(status, 0, f"moat ctl {line} must go on to the voter: {err}")
     wait_for(lambda: (lag(leader), lag(learner)) == (None, None), WAIT_S, "the metric to disappear")
 
 

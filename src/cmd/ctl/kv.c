@@ -206,6 +206,9 @@ static int get_stream(struct ctl *ctl, const struct pb_range_request *request,
     client_call_free(call);
     buf_fini(&chunk);
     buf_fini(&whole);
+    /* A learner rejects every RangeStream. A Range is served, or goes on to the next endpoint. */
+    if (client_status_is(&ctl->status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
+        return ctl_call(ctl, METHOD_RANGE, request, out);
     return fine ? EXIT_OK : ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 

@@ -1,8 +1,8 @@
 /* A stored plan is read back, and a damaged one is refused. */
 #include "cmd/setup/plan.h"
 
-#include "setup/profile/places.h"
 #include "core/os/atomic_file.h"
+#include "setup/profile/places.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
