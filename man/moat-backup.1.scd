@@ -114,7 +114,8 @@ One revision is too large
 
 Objects were deleted
 	The writer lists the bucket at least every 10 minutes. If its newest revision can no longer be restored, it logs
-	*backup.objects\_lost* and uploads a base. Only a drill finds altered bytes in older objects.
+	*backup.objects\_lost* and uploads a base. If only the last copy of users and roles is missing or damaged, the writer logs
+	the same event and uploads a new copy. Only a drill finds altered bytes in older objects.
 
 A second writer uses the same URL
 	The backup stays valid, and both writers log *backup.other\_writer*.

@@ -139,6 +139,54 @@ def _(scratch):
     same(contents(restored(backup, last).client()), contents(client))
 
 
+@test("the writer uploads users and roles again when their last copy is deleted or damaged")
+def _(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    backup.once()
+    client.call("/etcdserverpb.Auth/RoleAdd", name="readers")
+    earlier = backup.objects("meta")
+    writer = backup.writer()
+    for damage in (os.remove, lambda path: os.truncate(path, 100)):
+        writer.until(lambda old=earlier: backup.objects("meta")[-1] not in old, "a new copy")
+        earlier = backup.objects("meta")
+        damage(backup.path(earlier[-1]))
+        writer.logs(f"backup.objects_lost  object={earlier[-1]}")
+    writer.stop()
+    same((len(backup.manifests()), writer.log().count("backup.objects_lost")), (1, 2))
+    same(restored(backup, 1).client().call("/etcdserverpb.Auth/RoleList").names, ["readers"])
+
+
+@test("a failure to upload users and roles fails --once and /health, but does not hold back the keys")
+def _(scratch):
+    server, client = started(scratch)
+    mock, backup = in_mock(scratch, server)
+    backup.environment["AWS_MAX_ATTEMPTS"] = "1"
+    mock.fault = lambda r: ALL_AWAY if r.command == "PUT" and "/meta/" in r.key else None
+    writer = backup.writer(wait=False)
+    writer.confirms(put_all(client, [b"a"]))
+    writer.until(lambda: "SlowDown" in writer.health()[1], "the failure to be reported")
+    writer.kill()
+    status, _, said = backup.run("run", "--once", "--command-timeout", "2s")
+    same(status, 1, said)
+
+
+@test("a writer that stops with unsent logs of an ended timeline exits with status 1")
+def _(scratch):
+    server, client = started(scratch)
+    mock, backup = in_mock(scratch, server)
+    writer = backup.writer()
+    mock.fault = lambda r: ALL_AWAY if r.command == "PUT" and "/log/" in r.key else None
+    last = put_all(client, [b"only in the writer's memory"])
+    writer.until(lambda: any("/log/" in key for _, key, _ in mock.requests), "the upload to begin")
+    replace(server, [b"another history"])
+    writer.until(lambda: writer.metric("timelines_total") == 2, "a new timeline")
+    writer.process.send_signal(signal.SIGINT)
+    writer.logs("shutting down")
+    writer.stop(status=1)  # the second signal ends the waiting
+    has(writer.log(), f"was uploaded from revision {last} to its end")
+
+
 @test("two writers warn about each other, and the backup stays exact")
 def _(scratch):
     server, client = started(scratch)

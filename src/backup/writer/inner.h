@@ -218,6 +218,8 @@ MUST_USE bool writer_logs_seal(struct writer *w);
 void writer_logs_cut(struct writer *w);
 void writer_logs_hurry(struct writer *w); /* do not wait for --every */
 bool writer_logs_full(const struct writer *w);
+/* Return the name of the oldest log in the queue, or NULL. Its timeline may have ended. */
+const struct backup_name *writer_logs_waiting(const struct writer *w);
 void writer_logs_step(struct writer *w);
 void writer_logs_fini(struct writer *w);
 
@@ -303,6 +305,7 @@ struct writer_surveys {
     uint64_t surveyed_ns; /* when the last successful survey began */
     uint64_t bases_seen;  /* bases.stored at that time */
     uint64_t prune_ns;    /* when to prune next */
+    int64_t lost_meta_ms; /* the time of the last meta object whose loss has been logged */
     struct writer_findings found;
     bool store_warned; /* the store's warning about the clock or the region has been logged */
 };

@@ -131,6 +131,16 @@ bool writer_logs_full(const struct writer *w)
     return w->logs.queued_bytes >= WRITER_QUEUE_BYTES;
 }
 
+const struct backup_name *writer_logs_waiting(const struct writer *w)
+{
+    list_each (at, &w->logs.queue) {
+        const struct upload *u = CONTAINER_OF(at, struct upload, link);
+        if (u->header.name.kind == BACKUP_LOG)
+            return &u->header.name;
+    }
+    return NULL;
+}
+
 /* ---- Uploading ---- */
 
 static enum rc put(void *arg, struct backup_store *store, struct err *err)

@@ -40,9 +40,13 @@ static void begin_upload(struct writer *w, const struct meta_fetch_result *r)
 static enum rc take_answer(struct writer *w, struct err *err)
 {
     struct meta_fetch_result r = {0};
-    enum rc rc = meta_fetch_next(w->meta.fetch, &r, err);
+    struct err why = {0};
+    enum rc rc = meta_fetch_next(w->meta.fetch, &r, &why);
     if (rc == RC_AGAIN)
         return rc;
+    if (rc != RC_OK)
+        err_set(err, rc, "cannot read users, roles and leases from %s: %s",
+                w->session.link.endpoint, why.text);
     meta_fetch_free(w->meta.fetch);
     w->meta.fetch = NULL;
     if (rc == RC_OK && (r.cluster_id != w->timeline.cluster_id || r.revision < 1))
@@ -79,10 +83,13 @@ void writer_meta_step(struct writer *w)
     enum rc rc = m->fetch ? take_answer(w, &err) : take_result(m, &err);
     if (rc == RC_AGAIN)
         return;
-    m->checked_ns = m->begun_ns;
+    bool succeeded = rc == RC_OK || rc == RC_UNSUPPORTED;
+    /* A signal stops the writer after one attempt, but --once must not succeed without the data. */
+    if (succeeded || !w->opt->once)
+        m->checked_ns = m->begun_ns;
     if (rc == RC_UNSUPPORTED && w->phase == WRITER_RUNNING)
         m->due_ns = writer_after(w, UNSUPPORTED_MS);
-    if (rc == RC_OK || rc == RC_UNSUPPORTED) {
+    if (succeeded) {
         writer_succeed(w, WRITER_META);
         return;
     }

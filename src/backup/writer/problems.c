@@ -24,6 +24,9 @@ static bool is_fatal(const struct writer *w, enum writer_task task, enum rc rc)
 {
     const struct writer_problem *p = &w->problems[task];
     bool permanent = rc == RC_PERMISSION || rc == RC_INVALID;
+    if (task == WRITER_META &&
+        (w->bases.upload || w->session.following_ms == 0 || writer_logs_waiting(w)))
+        return false; /* the keys are uploaded first */
     if (w->opt->once) /* it retries for half of --command-timeout */
         return permanent || task == WRITER_PRUNE ||
                w->now_ns - p->since_ns >= w->opt->timeout_ms * NS_PER_MS / 2;

@@ -54,7 +54,7 @@ static bool is_stale(const struct writer *w)
 /* Return why the backup is not up to date, or NULL if it is. */
 static const char *unhealthy(const struct writer *w)
 {
-    const char *problem = writer_problem_text(w, WRITER_BUCKET);
+    const char *problem = writer_problem_text(w, WRITER_META);
     if (problem)
         return problem;
     if (!w->surveys.loaded)

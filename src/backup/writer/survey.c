@@ -23,6 +23,8 @@
 #define COMPARE_REVISIONS 10000
 #define COMPARE_BYTES     (4u << 20)
 
+#define LOSS_ADVICE "check the bucket's lifecycle rules, and which accounts may delete objects"
+
 /* Belongs to the lane while it is busy. */
 struct bucket_survey {
     /* The writer's state when the survey began. */
@@ -34,12 +36,14 @@ struct bucket_survey {
     char id[BACKUP_TIMELINE_MAX];
     int64_t stored;
     uint64_t bases;
+    struct backup_name meta; /* the last meta object that this run has stored */
     uint32_t run;
     int64_t others_since_ms;
     uint64_t begun_ns;
     int64_t begun_ms;
     /* The results. */
     bool marker_rewritten;
+    bool meta_lost;
     struct backup_catalog *catalog;
     struct backup_summary summary;
     const struct backup_timeline_summary *own; /* the writer's timeline, if it restores anything */
@@ -138,6 +142,24 @@ static int64_t newest_restorable(const struct bucket_survey *s)
     return s->own ? s->own->ranges[s->own->ranges_n - 1].last : 0;
 }
 
+/* A restore of the newest revision needs the last meta object, unless a base is newer. */
+static enum rc verify_meta(struct bucket_survey *s, struct err *err)
+{
+    if (!s->own || strcmp(s->meta.timeline, s->id) != 0 ||
+        s->meta.time_ms <= s->own->last_base.name.time_ms)
+        return RC_OK;
+    const struct backup_entries *metas = &s->own->timeline->objects[BACKUP_META];
+    enum rc rc = RC_CORRUPT;
+    for (size_t i = 0; i < metas->n; i++) {
+        struct backup_entry *e = &metas->v[i];
+        struct backup_header h;
+        if (e->last == s->meta.last && e->time_ms == s->meta.time_ms && e->run == s->run)
+            rc = read_header(s, e, &h, err);
+    }
+    s->meta_lost = rc == RC_CORRUPT;
+    return s->meta_lost ? RC_OK : rc;
+}
+
 static enum rc survey(void *arg, struct backup_store *store, struct err *err)
 {
     struct bucket_survey *s = arg;
@@ -147,6 +169,8 @@ static enum rc survey(void *arg, struct backup_store *store, struct err *err)
         rc = backup_catalog_load(&opt, &s->catalog, err);
     if (rc == RC_OK)
         rc = summarize(s, err);
+    if (rc == RC_OK && !s->first)
+        rc = verify_meta(s, err);
     if (rc != RC_OK || s->first)
         return rc == RC_OK && s->own ? find_anchors(s, err) : rc;
     unsigned tries = 0;
@@ -185,6 +209,7 @@ static void begin(struct writer *w)
         .timeline = w->timeline.number,
         .stored = w->logs.stored,
         .bases = w->bases.stored,
+        .meta = w->meta.stored,
         .run = w->run,
         .others_since_ms = since_ms > w->started_ms ? since_ms : w->started_ms,
         .begun_ns = w->now_ns,
@@ -229,9 +254,24 @@ static void check_chain(struct writer *w, const struct bucket_survey *s)
     w->confirmed_ms = s->own ? s->own->complete_ms : 0;
     log_error(w->log, "backup.objects_lost", "uploaded_revision", I64(s->stored),
               "restorable_revision", I64(w->confirmed), "why",
-              STR("objects that the writer uploaded are missing or damaged; check the bucket's "
-                  "lifecycle rules, and who may delete objects"),
-              "next", STR("the writer takes a new base"));
+              STR("objects that the writer uploaded are missing or damaged; " LOSS_ADVICE), "next",
+              STR("the writer takes a new base"));
+}
+
+static void check_meta(struct writer *w, const struct bucket_survey *s)
+{
+    char name[BACKUP_NAME_MAX];
+    if (!s->meta_lost || s->meta.time_ms == w->surveys.lost_meta_ms)
+        return;
+    w->errors++;
+    w->surveys.lost_meta_ms = s->meta.time_ms;
+    w->meta.known = false;
+    w->meta.due_ns = 0;
+    log_error(w->log, "backup.objects_lost", "object", STR(backup_name_text(&s->meta, name)), "why",
+              STR("the last copy of users, roles and leases is missing or damaged; " LOSS_ADVICE),
+              "next",
+              STR("the writer uploads a new copy; to restore a revision between the two copies, "
+                  "add --older-metadata"));
 }
 
 static bool is_known(const struct writer_findings *f, const struct backup_gap *gap)
@@ -317,6 +357,7 @@ static void take_result(struct writer *w, const struct bucket_survey *s, const s
     if (s->first)
         resume(w, s);
     check_chain(w, s);
+    check_meta(w, s);
     take_findings(w, s);
     if (s->prunes)
         take_prune(w, s);

@@ -85,16 +85,23 @@ static bool has_caught_up(const struct writer *w)
 static void explain_unfinished(struct writer *w)
 {
     const char *problem = writer_problem_text(w, WRITER_BUCKET);
+    const char *why = problem ? problem : "the upload was too slow";
+    const struct backup_name *waiting = writer_logs_waiting(w);
     int64_t last = w->logs.builder.at.revision;
     if (w->fatal.rc != RC_OK)
         return;
     if (w->phase < WRITER_PRUNING && w->opt->once)
         err_set(&w->fatal, RC_CANCELED, "stopped by a signal before the backup was up to date");
+    else if (waiting && (!w->timeline.open || strcmp(waiting->timeline, w->timeline.id) != 0))
+        err_set(&w->fatal, RC_TIMEOUT,
+                "stopped before timeline %s was uploaded from revision %" PRId64
+                " to its end; the next start cannot continue that timeline: %s",
+                waiting->timeline, waiting->first, why);
     else if (w->timeline.open && w->logs.stored < last)
         err_set(&w->fatal, RC_TIMEOUT,
                 "stopped before revisions %" PRId64 " to %" PRId64
                 " were uploaded; the next start uploads them if the cluster still has them: %s",
-                w->logs.stored + 1, last, problem ? problem : "the upload was too slow");
+                w->logs.stored + 1, last, why);
     else if (!w->bases.usable && w->surveys.loaded)
         log_warn(w->log, "backup.no_base", "what",
                  STR("the writer stopped before it had uploaded a base, so the cluster's current "
@@ -104,7 +111,7 @@ static void explain_unfinished(struct writer *w)
 static bool is_flushed(const struct writer *w)
 {
     /* A mark is not worth waiting for while the bucket fails. */
-    bool only_mark = w->logs.stored == w->logs.builder.at.revision && w->timeline.open;
+    bool only_mark = !writer_logs_waiting(w);
     return list_empty(&w->logs.queue) ||
            (only_mark && w->signals > 0 && w->problems[WRITER_LOG].err.rc != RC_OK);
 }
@@ -176,8 +183,10 @@ static void run(struct writer *w, int wake_fd)
         }
         read_clocks(w);
         step(w);
-        /* Wrong settings have failed the start by now. An outage must not make it time out. */
-        if (!ready && w->phase == WRITER_RUNNING && (w->session.following_ms || w->errors > 0)) {
+        /* Wrong settings have failed the start by now. Neither an outage nor a long backlog may
+         * make the start time out. */
+        bool started = w->session.following_ms != 0 || w->uploaded_bytes > 0 || w->errors > 0;
+        if (!ready && w->phase == WRITER_RUNNING && started) {
             ready = true;
             notify(w, NOTIFY_READY);
         }
