@@ -1,5 +1,6 @@
 #include "backup/config/target.h"
 
+#include "backup/format/manifest.h"
 #include "backup/format/marker.h"
 
 #define LISTED_MAX  10000 /* names that backup_target_recognize looks at */
@@ -140,19 +141,44 @@ static bool verifies(struct backup_keys *k, const char *name, struct slice start
     return false;
 }
 
-/* The start of a part is not verified here. If it was altered, the part's SHA-256 fails later. */
-static enum rc detect_plaintext(struct backup_keys *k, struct backup_store *store,
-                                const struct backup_name *manifest, struct err *err)
+/* Read and verify the first part of a base. */
+static enum rc read_first_part(const struct backup_keys *k, struct backup_store *store,
+                               const char *manifest_name, struct buf *out, struct err *err)
 {
-    AUTO(buf_fini) struct buf start = {0};
+    AUTO(buf_fini) struct buf bytes = {0};
+    AUTO(backup_manifest_fini) struct backup_manifest m = {0};
     char name[BACKUP_NAME_MAX];
-    const struct backup_name part = backup_name_of_part(manifest, 0);
-    enum rc rc =
-        backup_store_get_start(store, backup_name_text(&part, name), AGE_START.n, &start, err);
-    if (rc != RC_OK)
-        return rc == RC_NOT_FOUND ? RC_CORRUPT : rc;
-    k->plaintext = !slice_eq(buf_slice(&start), AGE_START);
-    k->recipients_n = k->plaintext ? 0 : k->recipients_n;
+    struct backup_header header;
+    struct slice body;
+    enum rc rc = backup_store_get(store, manifest_name, BACKUP_OBJECT_MAX, &bytes, err);
+    if (rc == RC_OK)
+        rc = backup_object_open(manifest_name, buf_slice(&bytes), k, &header, &body, err);
+    if (rc == RC_OK)
+        rc = backup_manifest_parse(&header, body, &m, err);
+    if (rc == RC_OK)
+        rc = backup_store_get(store, backup_manifest_part_name(&m, 0, name),
+                              backup_manifest_part_size(&m, 0), out, err);
+    return rc == RC_OK ? backup_manifest_check_part(&m, 0, buf_slice(out), err) : rc;
+}
+
+/* The backup counts as encrypted unless a verified part shows otherwise. A damaged or forged part
+ * must not make `moat backup init` recommend --plaintext. */
+static enum rc detect_plaintext(struct backup_keys *k, struct backup_store *store,
+                                const struct samples *s, struct err *err)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        AUTO(buf_fini) struct buf part = {0};
+        char name[BACKUP_NAME_MAX];
+        struct err why = {0};
+        enum rc rc = read_first_part(k, store, backup_name_text(&s->v[i].name, name), &part, &why);
+        if (rc == RC_NOT_FOUND || rc == RC_CORRUPT || rc == RC_LIMIT)
+            continue;
+        if (rc != RC_OK)
+            return err_set(err, rc, "%s", why.text);
+        k->plaintext = !slice_has_prefix(buf_slice(&part), AGE_START);
+        k->recipients_n = k->plaintext ? 0 : k->recipients_n;
+        break;
+    }
     return RC_OK;
 }
 
@@ -175,7 +201,7 @@ enum rc backup_target_recognize(struct backup_config *c, struct backup_store *st
         if (rc != RC_OK)
             return rc == RC_NOT_FOUND ? RC_CORRUPT : rc;
         if (verifies(&c->keys, name, buf_slice(&start), s.v[i].size))
-            return configured ? RC_OK : detect_plaintext(&c->keys, store, &s.v[i].name, err);
+            return configured ? RC_OK : detect_plaintext(&c->keys, store, &s, err);
     }
     return err_set(err, RC_FOREIGN, "%s holds objects of a backup that was made with another key",
                    url);
