@@ -6,8 +6,11 @@
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
 
+#include <dirent.h>
+#include <fcntl.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -47,26 +50,42 @@ void backup_service_make_parents(const struct backup_service *s, const char *url
     umask(mask);
 }
 
-static enum rc stop_at_entry(void *arg, const struct backup_store_entry *entry)
+/* Hidden files count too: a home directory may have nothing else. */
+static bool is_empty(DIR *dir)
 {
-    (void)arg;
-    (void)entry;
-    return RC_EXISTS;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
+    for (const struct dirent *e; (e = readdir(dir));)
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
+            strcmp(e->d_name, "lost+found") != 0)
+            return false;
+    return true;
+}
+
+/* A symbolic link is not followed, because the service may own the parent directory. */
+static bool give_if_unused(const struct backup_service *s, const char *path)
+{
+    struct stat st;
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    /* A shared directory such as /tmp is not the backup's own. */
+    bool given = dir && fstat(fd, &st) == 0 && st.st_uid == 0 &&
+                 !(st.st_mode & (S_IWGRP | S_IWOTH)) && is_empty(dir) &&
+                 fchown(fd, s->uid, s->gid) == 0;
+    if (dir)
+        closedir(dir);
+    else if (fd >= 0)
+        close(fd);
+    return given;
 }
 
 void backup_service_give_directory(const struct backup_service *s, struct backup_store *store)
 {
     const char *dir = backup_store_directory(store);
-    struct err ignored = {0};
     struct stat st;
-    if (!s->applies || !dir || stat(dir, &st) != 0 || st.st_uid == s->uid)
+    if (!s->applies || !dir || stat(dir, &st) != 0 || st.st_uid == s->uid || give_if_unused(s, dir))
         return;
-    /* A shared directory such as /tmp is not the backup's own. */
-    bool unused = st.st_uid == 0 && !(st.st_mode & (S_IWGRP | S_IWOTH)) &&
-                  backup_store_list(store, NULL, NULL, stop_at_entry, NULL, &ignored) == RC_OK;
-    if (unused && chown(dir, s->uid, s->gid) == 0)
-        return;
-    AUTO(mem_free_at) char *word = shell_word(dir);
+    AUTO(mem_free_at) char *real = realpath(dir, NULL); /* chown -R follows no symbolic link */
+    AUTO(mem_free_at) char *word = shell_word(real ? real : dir);
     fprintf(stderr,
             "warning: moat-backup.service may be unable to write to %s. If the directory holds "
             "only this backup, run:\n  chown -R " ACCOUNT ": %s\n",
