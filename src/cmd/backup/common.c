@@ -80,7 +80,7 @@ static int read_config(struct backup_session *s, const struct backup_keys *given
     struct err err = {0};
     if (!path && !optional)
         return no_settings(s);
-    if (path && backup_config_read(c, path, &err) == RC_OK) {
+    if (path && backup_session_read_config(s, path, &err) == RC_OK) {
         if (given->identities_n == 0 || add_identities(&c->keys, given))
             return 0;
         if (!optional || is_same_target(c->target, s->cli->args.v[0]))

@@ -131,7 +131,7 @@ static int read_settings(struct backup_session *s)
     if (status != 0)
         return status;
     if (path && (given || access(path, R_OK) == 0) &&
-        backup_config_read(&s->config, path, &err) != RC_OK)
+        backup_session_read_config(s, path, &err) != RC_OK)
         return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     return backup_session_override(s, cert_key);
 }

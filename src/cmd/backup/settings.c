@@ -12,6 +12,9 @@
 #include "core/text/shell_quote.h"
 
 #include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 static void append_word(struct buf *out, const char *word)
 {
@@ -100,6 +103,37 @@ int backup_session_read_keys(struct backup_session *s, struct backup_keys *keys,
         s->key_file = *s->key_file ? s->key_file : path;
     }
     return 0;
+}
+
+/* ---- backup.yaml ---- */
+
+/* Another user can leave a backup.yaml in a directory such as /tmp. */
+static bool is_foreign(const struct backup_session *s, const char *path)
+{
+    struct stat st;
+    const char *variable = environment_get(BACKUP_CONFIG_VARIABLE);
+    if (flag_given(&s->cli->flags, "config") || (variable && *variable) ||
+        strcmp(path, BACKUP_CONFIG_FILE) != 0)
+        return false;
+    return lstat(path, &st) != 0 || (st.st_uid != 0 && st.st_uid != geteuid());
+}
+
+enum rc backup_session_read_config(struct backup_session *s, const char *path, struct err *err)
+{
+    enum rc rc = backup_config_read(&s->config, path, err);
+    if (rc != RC_OK || !is_foreign(s, path))
+        return rc;
+    for (size_t i = 0; i < backup_settings_n; i++) {
+        const struct backup_setting *setting = &backup_settings[i];
+        if ((setting->type == BACKUP_SETTING_COMMAND || setting->type == BACKUP_SETTING_FILE) &&
+            !backup_setting_is_default(&s->config, setting))
+            return err_set(err, RC_PERMISSION,
+                           "./%s belongs to another user and sets %s; if you trust the file, add "
+                           "--config %s",
+                           path, setting->name, path);
+    }
+    fprintf(stderr, "warning: using ./%s, which belongs to another user\n", path);
+    return RC_OK;
 }
 
 /* ---- Overrides ---- */

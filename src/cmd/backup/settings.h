@@ -14,6 +14,12 @@ MUST_USE int backup_session_begin(struct backup_session *s, const struct cli *cl
 MUST_USE int backup_session_read_keys(struct backup_session *s, struct backup_keys *keys,
                                       const char **cert_key);
 
+/* Read the file from --config or backup_config_find into s->config. Returns RC_PERMISSION for a
+ * ./backup.yaml that nobody has named, if it belongs to another user and names a command or a
+ * file. */
+MUST_USE enum rc backup_session_read_config(struct backup_session *s, const char *path,
+                                            struct err *err);
+
 /* Override s->config with the variables, the flags and the URL argument. cert_key may be NULL. */
 MUST_USE int backup_session_override(struct backup_session *s, const char *cert_key);
 
