@@ -345,9 +345,10 @@ enum rc value_duration(struct slice text, int64_t *out, struct err *err)
         return err_set(err, rc, "the duration must be at most 292 years");
     if (rc != RC_OK && s.n > 0 && s.p[0] != '0' &&
         parse_uint(s, 0, true, UINT64_MAX, &number) == RC_OK)
-        return err_set(err, rc,
-                       "the duration has no unit: write %.*ss for seconds, or use ms, m or h",
-                       (int)(s.n < 20 ? s.n : 20), (const char *)s.p);
+        return err_set(
+            err, rc,
+            "the duration has no unit: write %.*ss for seconds, or use ms, m, h or d (days)",
+            (int)(s.n < 20 ? s.n : 20), (const char *)s.p);
     if (rc != RC_OK && calendar_days(s) > 0)
         return err_set(err, rc, "the largest duration unit is d (days): write %llud",
                        (unsigned long long)calendar_days(s));

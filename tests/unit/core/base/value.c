@@ -189,7 +189,8 @@ static void durations(void **state)
         enum rc rc;
         const char *why;
     } bad[] = {
-        {"5", RC_MALFORMED, "the duration has no unit: write 5s for seconds, or use ms, m or h"},
+        {"5", RC_MALFORMED,
+         "the duration has no unit: write 5s for seconds, or use ms, m, h or d (days)"},
         {"9223372036854775808ns", RC_LIMIT, "the duration must be at most 292 years"},
         {"9999999999999h", RC_LIMIT, "the duration must be at most 292 years"},
         {"2562047h48m", RC_LIMIT, "the duration must be at most 292 years"},

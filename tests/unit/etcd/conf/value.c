@@ -72,7 +72,7 @@ static void test_reasons_say_what_to_write(void **state)
          "expected a size: a number of bytes, or a number with a unit, such as 512M or 8G"},
         {"pre-vote", "maybe", "expected true or false"},
         {"grpc-keepalive-timeout", "5",
-         "the duration has no unit: write 5s for seconds, or use ms, m or h"},
+         "the duration has no unit: write 5s for seconds, or use ms, m, h or d (days)"},
         {"initial-cluster-state", "foo", "expected one of new|existing"},
         {"max-concurrent-streams", "5000000000", "the value must be at most 4294967295"},
         {"listen-client-urls", "foo", "URL scheme must be http, https, unix, or unixs: foo"},
