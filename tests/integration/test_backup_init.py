@@ -77,6 +77,7 @@ def fresh(scratch):
     same({stat.S_IMODE(path.stat().st_mode) for path in here.path.iterdir()}, {0o600})
     same(os.listdir(scratch.sub("it's here/objects")), ["moat-backup"])
     has(here.read("backup.yaml"), "keep: 30d\n", "every: 1500ms\n", "base-every: 24h\n", "no-prune: true\n")
+    check("/../" not in here.read("backup.yaml"), "the target depends on the directory in which init ran")
     secret = re.search(r"AGE-SECRET-KEY-1(\w{58})\n", here.read("restore.key"))[1]
     marker = Path(scratch.sub("it's here/objects/moat-backup")).read_text("utf-8")
     check(secret not in said + marker + here.read("backup.yaml"), "the secret has leaked")
@@ -187,12 +188,26 @@ def lost_marker(scratch):
     marker = Path(backup.path("moat-backup"))
     marker.write_bytes(marker.read_bytes()[:-5])
     has(home("status", status=1), "delete moat-backup")
+    has(here("init", backup.dir, "--key", backup.key, status=1), "delete that object")
     has(here("restore", backup.dir, "--key", backup.key, "--out", "1.db"), "is damaged; continuing")
     marker.unlink()
     has(home("restore", "--key", backup.key, "--out", "2.db"), "is missing; continuing")
     has(here("init", backup.dir, status=2), "already holds a backup")
     home.paste(home("status", status=2))
     has(home("status"), "Restorable")
+
+
+@test("without the marker, a damaged or missing part does not make the backup count as plaintext")
+def lost_marker_and_part(scratch):
+    backup, _ = filled(scratch)
+    part = Path(backup.path(backup.objects("base")[0]))
+    wait_for(lambda: backup.once("--base-every", "1ms") and len(backup.manifests()) > 1, 60, "a second base")
+    os.remove(backup.path("moat-backup"))
+    here = Folder(scratch)
+    for number, damage in enumerate((lambda: part.write_bytes(bytes(part.stat().st_size)), part.unlink)):
+        damage()
+        has(here("init", backup.dir, "--key", backup.key, "--plaintext", status=2), "is encrypted")
+        here("restore", backup.dir, "--key", backup.key, "--out", f"{number}.db")
 
 
 @test("a key from age-keygen works as the restore key and as an additional recipient")
@@ -203,6 +218,8 @@ def age_keys(scratch):
     backup, home = filled(scratch, "--key", here.path.joinpath("main.key").as_posix(), "--recipient", second)
     check("restore.key" not in home.files(), "a second restore key was written")
     has(here("log", backup.dir, "--key", "main.key", "--values"), "a value to find")
+    again = Folder(scratch, "again")
+    has(again("init", backup.dir, "--key", here.path / "main.key"), f"also encrypted for {second}")
     readers = home.edit(r"signing-key:.*", "")
     has(home("log", readers, "--key", here.path / "second.key", "--values"), "a value to find")
     has(here("log", backup.dir, "--key", "second.key", status=2), "additional recipient", "--config")
@@ -245,6 +262,11 @@ def password(scratch):
     has(here("drill", "--key", "restore.key", "--user", "root:wrong", status=2), "cannot log in")
     has(Folder(scratch, "guest")("init", "objects", "--endpoints", server.url, "--user", "guest:guest"),
         "may not read all keys")
+    piped = Folder(scratch, "piped")
+    piped("init", "objects", "--endpoints", server.url, "--user", "root", "--password-file", "/dev/stdin",
+          said=b"s3cret\n")
+    piped("run", "--once")
+    has(Folder(scratch, "token")("init", "objects", "--auth-jwt-token", "x"), "a token is not stored")
 
 
 def unit_command(name):
@@ -265,10 +287,27 @@ def service_account(scratch):
     lab.sh(unit_command("moat-backup.service") + " --once", "moat-backup")
     lab.sh("moat backup drill --key /etc/moat/restore.key")
     lab.sh(unit_command("moat-backup-drill.service"), "moat-backup", lab.sh("cat /etc/moat/restore.key"))
-    lab.sh("rm /etc/moat/backup.yaml && mkdir /run/shared && touch /run/shared/file")
-    _, out, err = lab.run("cd /etc/moat && moat backup init /run/shared --key restore.key")
-    has(out + err, "ReadWritePaths=/run/shared", "chown -R moat-backup: /run/shared")
-    same(lab.sh("stat -c %U /run/shared"), "root\n")
+    lab.sh("cd /run && mkdir -m 755 home home/.ssh empty && ln -s empty link")
+    for path, real in (("/run/home", "/run/home"), ("/run/link", "/run/empty")):
+        _, out, err = lab.run(f"cd /etc/moat && rm backup.yaml && moat backup init {path} --key restore.key")
+        has(out + err, f"ReadWritePaths={path}", f"chown -R moat-backup: {real}\n")
+        same(lab.sh(f"stat -c %U {real}"), "root\n")
+
+
+@test("another user's ./backup.yaml runs no command unless --config names the file")
+def foreign_settings(scratch):
+    lab = Lab(scratch, "ann")
+    lab.sh("moat backup init objects", "ann")
+    has(lab.run("cd /home/ann && moat backup status")[2], "warning: using ./backup.yaml")
+    lab.sh("sed -i 's|^target:.*|target: s3://acme|' backup.yaml", "ann")
+    lab.sh("cat >>backup.yaml", "ann", "s3-endpoint: http://127.0.0.1\ns3-credential-command: touch ran\n")
+    for words in ("status", "forget s3://acme"):
+        status, _, err = lab.run(f"cd /home/ann && moat backup {words}")
+        same(status, 2, err)
+        has(err, "belongs to another user and sets s3-credential-command", "--config backup.yaml")
+    lab.sh("test ! -e /home/ann/ran")
+    lab.sh("cd /home/ann && ! moat backup status --config backup.yaml && rm ran")
+    lab.sh("! moat backup status && rm ran", "ann")
 
 
 @test("init remembers $MOAT_CLIENT_DIR, so that the writer finds the cluster without the variable")

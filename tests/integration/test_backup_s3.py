@@ -42,7 +42,7 @@ def works(scratch, endpoint, *flags, **options):
 
 def fails(scratch, endpoint, *flags, **options):
     status, said, home = attempt_init(scratch, endpoint, *flags, **{"AWS_MAX_ATTEMPTS": "1", **options})
-    check(status in (1, 2), "exit status", status, said)
+    check(status == 2 or (status == 1 and "cannot write" in said), "exit status", status, said)
     same(os.listdir(home), [], "files after a failed init")
     return said
 

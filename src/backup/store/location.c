@@ -25,6 +25,16 @@ static void append_segments(struct buf *out, struct slice path)
     }
 }
 
+/* Apply each ".." at the start of *path to dir, which has no symbolic links. The URL then stays
+ * valid if dir is deleted, or is closed to the writer's account. */
+static struct slice go_up(struct slice dir, struct slice *path)
+{
+    for (struct slice rest = *path; slice_is(slice_take_until(&rest, '/'), ".."); *path = rest)
+        while (dir.n > 0 && dir.p[--dir.n] != '/') {
+        }
+    return dir;
+}
+
 static char *file_url(const char *path)
 {
     struct buf url = {0};
@@ -59,7 +69,7 @@ static enum rc parse_directory(struct slice path, struct backup_location *out, s
                            "cannot find the current directory: %s; write the absolute path of the "
                            "backup directory",
                            strerrordesc_np(errno));
-        append_segments(&absolute, slice_str(current));
+        append_segments(&absolute, go_up(slice_str(current), &path));
     }
     append_segments(&absolute, path);
     if (absolute.n == 0)

@@ -82,7 +82,7 @@ static bool exists(const char *path)
 
 static int store_failed(enum rc rc, const struct err *err)
 {
-    bool settings = rc == RC_INVALID || rc == RC_FOREIGN;
+    bool settings = rc == RC_INVALID || rc == RC_FOREIGN || rc == RC_PERMISSION;
     return cli_fail(settings ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err->text);
 }
 
@@ -159,11 +159,19 @@ static bool names_cluster(const struct backup_config *c)
     return false;
 }
 
-/* The writer runs unattended, so a password that was typed goes into a file of its own. */
+static bool names_descriptor(const char *path)
+{
+    return strcmp(path, "/dev/stdin") == 0 ||
+           slice_has_prefix(slice_str(path), SLICE_LIT("/dev/fd/")) ||
+           slice_has_prefix(slice_str(path), SLICE_LIT("/proc/self/"));
+}
+
+/* The writer runs unattended, so a password that was typed or piped goes into a file of its own. */
 static int keep_password(struct init *in, struct slice password)
 {
     struct backup_config *c = &in->s.config;
-    if (password.n == 0 || *c->cluster.password_file)
+    if (password.n == 0 ||
+        (*c->cluster.password_file && !names_descriptor(c->cluster.password_file)))
         return 0;
     in->password_path = path_in(in, PASSWORD_FILE);
     AUTO(mem_free_at) char *word = shell_word(in->password_path);
@@ -201,6 +209,9 @@ static int check_cluster(struct init *in)
     const char **client_dir = &in->s.config.cluster.client_dir;
     AUTO(mem_free_at) char *profile = mem_printf("%s/" PROFILE_SETTINGS_FILE, *client_dir);
     *client_dir = exists(profile) ? *client_dir : "";
+    if (flag_given(&in->s.cli->flags, "auth-jwt-token") || backup_variable("auth-jwt-token"))
+        fputs("warning: a token is not stored; give --auth-jwt-token to `moat backup run`\n",
+              stderr);
     if (!names_cluster(&in->s.config))
         return 0;
     int status = backup_cluster_open(&cluster, &in->s);
@@ -236,8 +247,13 @@ static int find_existing(struct init *in)
     in->has_objects = rc == RC_OK;
     if (rc == RC_FOREIGN && c->keys.identities_n == 0)
         return refuse_existing(in);
+    if (rc == RC_CORRUPT && in->has_marker)
+        return cli_fail(BACKUP_EXIT_FAILED,
+                        "%s; delete that object, and run init with --key and the backup's "
+                        "restore.key",
+                        err.text);
     if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return store_failed(rc, &err);
+        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     if (rc == RC_OK && c->keys.plaintext != in->plaintext)
         return cli_fail(BACKUP_EXIT_UNKNOWN, "the backup in %s is %s --plaintext",
                         backup_store_url(in->s.store),
@@ -336,26 +352,22 @@ static int open_target(struct init *in)
 
 /* ---- The files ---- */
 
-static void close_at(const int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-}
-
-static bool sync_directory(const char *path)
-{
-    AUTO(close_at) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd >= 0 && fsync(fd) == 0;
-}
-
 static int create_file(struct init *in, const char *path, struct slice bytes)
 {
-    AUTO(close_at) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    struct disk disk;
+    struct err err = {0};
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0)
         in->written[in->written_n++] = path;
     bool ready = fd >= 0 && (path == in->key_path || backup_service_share_file(&in->service, fd));
-    if (!ready || fd_write_all(fd, bytes) != RC_OK || fsync(fd) != 0 || !sync_directory(in->dir))
-        return cli_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, strerrordesc_np(errno));
+    int error = ready && fd_write_all(fd, bytes) == RC_OK && fsync(fd) == 0 ? 0 : errno;
+    if (fd >= 0)
+        close(fd);
+    if (error)
+        return cli_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, strerrordesc_np(error));
+    os_disk_init(&disk);
+    if (disk_sync_dir(&disk, in->dir, &err) != RC_OK)
+        return cli_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, err.text);
     return 0;
 }
 
@@ -423,6 +435,15 @@ static void print_json(const struct init *in)
     cli_print(&out, stdout);
 }
 
+/* The marker can list recipients that the command line does not, so the user must see them. */
+static void print_other_recipients(const struct backup_keys *k)
+{
+    char text[AGE_RECIPIENT_TEXT_MAX];
+    for (size_t i = 1; i < k->recipients_n; i++)
+        printf("The backup is also encrypted for %s.\n",
+               age_recipient_text(&k->recipients[i], text));
+}
+
 static void print_text(const struct init *in)
 {
     AUTO(mem_free_at) char *config = shell_word(in->config_path);
@@ -430,6 +451,7 @@ static void print_text(const struct init *in)
     const char *kind = in->plaintext ? "a backup WITHOUT ENCRYPTION" : "an encrypted backup";
     printf("%s %s in %s. A test object was put, listed and read.\n",
            in->has_objects ? "Found" : "Created", kind, in->s.config.target);
+    print_other_recipients(&in->s.config.keys);
     printf("Wrote %s, the writer's settings.\n", in->config_path);
     if (in->password_path)
         printf("Wrote %s, the password with which the writer logs in.\n", in->password_path);

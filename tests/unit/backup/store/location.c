@@ -16,6 +16,8 @@ static void a_url_is_normalized_and_parses_to_itself(void **state)
         {"file:///a%20", "file:///a%20", "/a "},
         {"/a%20b", "file:///a%2520b", "/a%20b"},
         {"./s3:x", "file:///tmp/s3:x", "/tmp/s3:x"},
+        {"../../a/../b", "file:///a/../b", "/a/../b"},
+        {"..", "file:///", "/"},
         {"/", "file:///", "/"},
     };
     (void)state;
