@@ -170,14 +170,16 @@ and then exits with 1:
 	The age exceeds *--max-age*.
 
 *clock*
-	The backup's newest time is more than 5 minutes in the future, so the age is unknown.
+	The backup's newest time is more than 5 minutes in the future, so the age is unknown. Or the last drill's time is that
+	far in the future, so newer drills are hidden.
 
 *gap*
 	Some revisions cannot be restored, although older ones can: an object is missing or damaged, or the cluster compacted
 	them before the writer had read them. A gap is reported until the revisions before it are pruned.
 
 *damaged*
-	An object is truncated, altered or forged. This is reported even if other objects cover its revisions.
+	An object is truncated, altered or forged. This is reported even if other objects cover its revisions. A deleted copy
+	of users, roles and leases is reported too, if a restore needs it and one of the verified objects names it.
 
 *drill-failed*
 	The last drill failed.
@@ -355,6 +357,10 @@ With *-w json*, the result has the members *passed*, *message*, *timeline*, *rev
 *prune* deletes what no restore within *--keep* needs. It keeps the newest intact base that is older than *--keep* and
 everything after it, so the last base always stays. It reads and verifies that base before it deletes anything older. If the
 base is damaged, *prune* keeps the previous one too, prints a warning, and exits with 1.
+
+The period of *--keep* ends now, or one day after the backup's last upload if that is earlier. A wrong clock on a machine that
+only prunes therefore costs at most one day of history. The writer's clock must be correct: if it is ahead by more than
+*--keep*, only the base that was the newest before and what follows it are kept.
 
 *prune* also deletes timelines that ended before that base, old drill results except the last, and the parts of bases whose
 upload was abandoned. It leaves alone files with other names, and timelines that were signed with another key.

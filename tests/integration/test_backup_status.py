@@ -9,6 +9,7 @@ from backed_up import BackedUp, damage
 from backup_format import PAGE, Reader
 from backuplab import Backup
 from harness import MOAT, check, has, knob, run, same, test
+from mailbox_peer import clock
 
 ROUNDS = knob("MOAT_BACKUP_ROUNDS", 15)
 
@@ -92,6 +93,39 @@ def _(scratch):
     same(findings(b), ["gap", "drill-failed"])
     damage(b.objects("*/base/*.000000")[0])
     same(findings(b), ["no-base", "damaged", "drill-failed"])
+
+
+@test("status and the drill report a deleted meta object, until prune removes the base before it")
+def _(scratch):
+    b = BackedUp(scratch)
+    add_revision(b)
+    b.ctl("role", "add", "readers")
+    add_revision(b)
+    lost = b.objects("*/meta/*")[-1]
+    os.remove(lost)
+    same(findings(b), ["damaged"])
+    add_revision(b)
+    has(b.read("drill", status=1), "the newest revision can be restored",
+        f"{os.path.basename(lost)} is missing", "--older-metadata")
+    add_base(b)
+    b.backup("prune", "--keep=0")
+    b.read("drill")
+    status(b)
+
+
+@test("a clock that is ahead hides no failed drill, and does not make prune delete the history")
+def _(scratch):
+    b = BackedUp(scratch)
+    add_base(b)
+    correct = b.environment
+    b.environment = {**correct, **clock("+400d")}
+    has(b.read("prune"), "Nothing to delete.", "one day after the backup's last upload")
+    b.read("drill")
+    b.environment = correct
+    found, = status(b, code=1)["findings"]
+    same(found["id"], "clock")
+    os.remove(os.path.join(b.bucket, re.search(r"drill/\d+", found["fix"])[0]))
+    status(b)
 
 
 @test("status names the gap that a compaction left, until prune removes the revisions before it")

@@ -8,8 +8,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define LISTINGS_MAX 3 /* attempts to get a listing that a running writer has not disturbed */
-#define TAIL_LOGS    4 /* logs that a writer can plausibly add during one listing */
+#define LISTINGS_MAX       3 /* attempts to get a listing that a running writer has not disturbed */
+#define UNLISTED_METAS_MAX 100 /* unlisted meta objects that are remembered for each timeline */
+#define TAIL_LOGS          4   /* logs that a writer can plausibly add during one listing */
 
 _Static_assert(BACKUP_CATALOG_TIMELINES_MAX <= UINT16_MAX, "an entry's timeline has 16 bits");
 _Static_assert(BACKUP_OBJECT_MAX < UINT32_MAX, "an entry's size has 32 bits");
@@ -174,9 +175,11 @@ void backup_catalog_free(struct backup_catalog *c)
 {
     if (!c)
         return;
-    for (size_t i = 0; i < c->timelines_n; i++)
+    for (size_t i = 0; i < c->timelines_n; i++) {
         for (size_t kind = 0; kind < BACKUP_TIMELINE_KINDS; kind++)
             free(c->timelines[i].objects[kind].v);
+        free(c->timelines[i].unlisted_metas.v);
+    }
     for (size_t i = 0; i < BACKUP_CATALOG_PROBLEMS_MAX; i++)
         free(c->problems[i]);
     free(c->timelines);
@@ -221,6 +224,12 @@ void backup_catalog_count_read(struct backup_catalog *c, size_t bytes)
     report_progress(c);
 }
 
+static struct backup_entry *find_entry(const struct backup_entries *entries,
+                                       const struct backup_entry *key)
+{
+    return entries->n ? bsearch(key, entries->v, entries->n, sizeof(*key), compare_entries) : NULL;
+}
+
 struct backup_entry *backup_catalog_part(const struct backup_catalog *c,
                                          const struct backup_entry *manifest, uint32_t part)
 {
@@ -228,7 +237,23 @@ struct backup_entry *backup_catalog_part(const struct backup_catalog *c,
     struct backup_entry key = *manifest;
     key.kind = BACKUP_PART;
     key.first = part;
-    return parts->n ? bsearch(&key, parts->v, parts->n, sizeof(key), compare_entries) : NULL;
+    return find_entry(parts, &key);
+}
+
+static void note_unlisted_meta(struct backup_catalog *c, uint16_t timeline,
+                               const struct backup_name *meta)
+{
+    struct backup_timeline *t = &c->timelines[timeline];
+    const struct backup_entry e = {.last = meta->last,
+                                   .time_ms = meta->time_ms,
+                                   .run = meta->run,
+                                   .timeline = timeline,
+                                   .kind = BACKUP_META};
+    if (find_entry(&t->objects[BACKUP_META], &e) || find_entry(&t->unlisted_metas, &e) ||
+        t->unlisted_metas.n == UNLISTED_METAS_MAX)
+        return;
+    append(&t->unlisted_metas, e);
+    sort_entries(&t->unlisted_metas);
 }
 
 static enum rc check_listed_parts(struct backup_catalog *c, const struct backup_entry *e,
@@ -305,6 +330,8 @@ enum rc backup_catalog_accept(struct backup_catalog *c, struct backup_entry *e,
     }
     if (e->kind == BACKUP_MANIFEST)
         e->first = m.header.base.compact_revision > 1 ? m.header.base.compact_revision : 1;
+    if (m.header.meta.last > 0)
+        note_unlisted_meta(c, e->timeline, &m.header.meta);
     if (e->state == BACKUP_LISTED)
         e->state = e->kind == BACKUP_MANIFEST ? BACKUP_SIGNED : BACKUP_VERIFIED;
     *out = m;

@@ -49,6 +49,8 @@ struct backup_timeline {
     struct backup_entries objects[BACKUP_TIMELINE_KINDS]; /* by enum backup_kind */
     /* Private: the newest mark, which is read at once because the writer soon deletes it. */
     struct backup_header mark;
+    /* Private: meta objects that a verified header names, but that the listing does not have. */
+    struct backup_entries unlisted_metas;
 };
 
 struct backup_catalog_options {

@@ -5,6 +5,7 @@
 #include "backup/store/prefetch.h"
 #include "core/base/mem.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define QUEUED_MAX   1024u /* names that wait in the prefetcher */
@@ -183,5 +184,49 @@ enum rc backup_verify_newest(struct backup_catalog *c, struct backup_budget budg
     rc = backup_verify_entries(c, v, chosen, err);
     if (rc == RC_OK)
         *unread = left_out;
+    return rc;
+}
+
+/* A restore prefers a base to an older meta object. Prune therefore deletes a meta object together
+ * with the bases before it, although later headers may still name it. */
+static bool follows_a_base(const struct backup_timeline *t, const struct backup_entry *meta)
+{
+    const struct backup_entries *bases = &t->objects[BACKUP_MANIFEST];
+    for (size_t i = 0; i < bases->n; i++)
+        if (bases->v[i].state != BACKUP_REJECTED && bases->v[i].last <= meta->last &&
+            bases->v[i].time_ms < meta->time_ms)
+            return true;
+    return false;
+}
+
+/* A listing can miss an object that is written at the same time, so the store is asked again. */
+static enum rc reject_if_missing(struct backup_catalog *c, struct backup_entry *meta,
+                                 struct err *err)
+{
+    AUTO(buf_fini) struct buf start = {0};
+    char name[BACKUP_NAME_MAX];
+    struct err failure = {0};
+    struct err why = {0};
+    enum rc rc = backup_store_get_start(c->opt.store, backup_catalog_name_text(c, meta, name), 1,
+                                        &start, &failure);
+    if (rc != RC_NOT_FOUND)
+        return rc == RC_OK ? rc : err_set(err, rc, "%s", failure.text);
+    err_set(&why, RC_CORRUPT,
+            "object %s is missing; a restore that needs its users, roles and leases (from revision "
+            "%" PRId64 ") fails without --older-metadata",
+            name, meta->last);
+    backup_catalog_reject(c, meta, why.text);
+    return RC_OK;
+}
+
+enum rc backup_verify_named_metas(struct backup_catalog *c, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < c->timelines_n; i++) {
+        const struct backup_entries *metas = &c->timelines[i].unlisted_metas;
+        for (size_t k = 0; rc == RC_OK && k < metas->n; k++)
+            if (follows_a_base(&c->timelines[i], &metas->v[k]))
+                rc = reject_if_missing(c, &metas->v[k], err);
+    }
     return rc;
 }

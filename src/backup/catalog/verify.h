@@ -22,4 +22,8 @@ struct backup_budget {
 MUST_USE enum rc backup_verify_newest(struct backup_catalog *c, struct backup_budget budget,
                                       uint64_t *unread, struct err *err);
 
+/* Add a problem for each missing meta object that a restore would need. Only the headers that have
+ * been read so far count, so call this after backup_summarize. */
+MUST_USE enum rc backup_verify_named_metas(struct backup_catalog *c, struct err *err);
+
 #endif

@@ -177,12 +177,21 @@ static enum rc delete_drills(struct prune *p, struct err *err)
     return rc;
 }
 
+static int64_t period_end_ms(const struct prune *p)
+{
+    if (p->summary.timelines_n == 0)
+        return p->opt->now_ms;
+    int64_t limit_ms = p->summary.timelines[0].active_ms + BACKUP_PRUNE_IDLE_MS;
+    return limit_ms < p->opt->now_ms ? limit_ms : p->opt->now_ms;
+}
+
 enum rc backup_prune(struct backup_catalog *c, const struct backup_prune_options *opt,
                      struct backup_prune_result *out, struct err *err)
 {
-    struct prune p = {c, opt, out, .cutoff_ms = opt->now_ms - opt->keep_ms};
-    *out = (struct backup_prune_result){0};
+    struct prune p = {.catalog = c, .opt = opt, .result = out};
     enum rc rc = backup_summarize(c, &p.summary, err);
+    *out = (struct backup_prune_result){.period_end_ms = period_end_ms(&p)};
+    p.cutoff_ms = out->period_end_ms - opt->keep_ms;
     /* The summary has only timelines that this backup's key has signed, the most recently active
      * first. Each anchor can therefore make only the timelines after it obsolete. */
     for (size_t i = 0; rc == RC_OK && i < p.summary.timelines_n; i++) {

@@ -10,6 +10,9 @@
 
 /* Parts without a manifest are deleted after this time, because an upload may be in progress. */
 #define BACKUP_PRUNE_UPLOAD_MS (24LL * 3600 * 1000)
+/* The retention period ends at most this long after the backup's newest object, so that a clock
+ * that is far ahead cannot make the whole history look obsolete. */
+#define BACKUP_PRUNE_IDLE_MS (24LL * 3600 * 1000)
 
 struct backup_prune_options {
     int64_t now_ms;
@@ -26,6 +29,7 @@ struct backup_prune_result {
     uint64_t objects;
     uint64_t bytes;
     uint64_t bases;
+    int64_t period_end_ms; /* now_ms, unless BACKUP_PRUNE_IDLE_MS has limited it */
 };
 
 /* Blocks. *out is set even on failure. Damaged objects that prune noticed are in the catalog's

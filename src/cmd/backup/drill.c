@@ -6,16 +6,15 @@
 #include "backup/restore/image.h"
 #include "cmd/backup/bytes.h"
 #include "cmd/backup/cluster.h"
+#include "cmd/backup/inventory.h"
 #include "cmd/backup/reading.h"
-#include "core/os/clock.h"
 #include "core/text/gotext.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define VERIFY_OBJECTS                                                                             \
-    20000u /* read besides those of the restore, unless --verify-all is given                      \
-            */
+/* How much is read besides the objects of the restore, unless --verify-all is given. */
+#define VERIFY_OBJECTS     20000u
 #define VERIFY_BYTES       (2ull << 30)
 #define WAIT_EXTRA_MS      2000  /* for the writer's next upload, beyond --every */
 #define WAIT_MS_MAX        60000 /* even if --every is longer */
@@ -68,13 +67,6 @@ static void drill_fini(struct drill *d)
     backup_cluster_close(&d->cluster);
     backup_reading_close(&d->reading);
     backup_close(&d->session);
-}
-
-static int64_t wall_ms(void)
-{
-    struct clock clock;
-    os_clock_init(&clock);
-    return (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
 }
 
 /* Print a line about a step that is done. */
@@ -313,7 +305,7 @@ static void report_gaps(struct drill *d, const struct backup_summary *s)
     }
 }
 
-/* The objects that only older revisions need are read by nothing else before they are needed. */
+/* Verify the objects that only older revisions need, which the restore has not read. */
 static void verify_objects(struct drill *d)
 {
     struct backup_catalog *c = d->reading.reader.catalog;
@@ -323,7 +315,8 @@ static void verify_objects(struct drill *d)
     if (flag_bool(&d->session.cli->flags, "verify-all"))
         budget = (struct backup_budget){UINT64_MAX, UINT64_MAX};
     if (backup_verify_newest(c, budget, &d->unread, &err) != RC_OK ||
-        backup_summarize(c, &summary, &err) != RC_OK) {
+        backup_summarize(c, &summary, &err) != RC_OK ||
+        backup_verify_named_metas(c, &err) != RC_OK) {
         fail_with(d, &err);
         return;
     }
@@ -394,7 +387,8 @@ static enum rc store_result(struct drill *d, struct err *err)
 {
     AUTO(buf_fini) struct buf object = {0};
     char name[BACKUP_NAME_MAX];
-    d->result.name = (struct backup_name){.kind = BACKUP_DRILL, .time_ms = wall_ms()};
+    d->result.name =
+        (struct backup_name){.kind = BACKUP_DRILL, .time_ms = backup_inventory_now_ms()};
     backup_object_sign(&d->result, (struct slice){0}, &d->session.config.keys, &object);
     return backup_store_put(d->session.store, backup_name_text(&d->result.name, name),
                             buf_slice(&object), err);

@@ -92,6 +92,22 @@ static void append_json(struct pruning *p)
     json_finish_line(&p->json);
 }
 
+static void print_warnings(const struct pruning *p)
+{
+    const struct backup_catalog *c = p->inventory.catalog;
+    char end[BACKUP_TIME_MAX];
+    char now[BACKUP_TIME_MAX];
+    fflush(stdout);
+    for (size_t i = 0; i < BACKUP_CATALOG_PROBLEMS_MAX && c->problems[i]; i++)
+        fprintf(stderr, "warning: %s; prune did not rely on it\n", c->problems[i]);
+    if (p->result.period_end_ms < p->opt.now_ms)
+        fprintf(stderr,
+                "warning: --keep is counted back from %s, one day after the backup's last upload, "
+                "and not from this machine's time, %s; check the writer and the clock\n",
+                backup_time_text(p->result.period_end_ms, end),
+                backup_time_text(p->opt.now_ms, now));
+}
+
 static int run(struct pruning *p)
 {
     struct err err = {0};
@@ -106,9 +122,7 @@ static int run(struct pruning *p)
     if (rc == RC_OK)
         rc = backup_summarize(c, &p->summary, &err);
     backup_progress_end(&p->inventory.progress);
-    fflush(stdout);
-    for (size_t i = 0; i < BACKUP_CATALOG_PROBLEMS_MAX && c->problems[i]; i++)
-        fprintf(stderr, "warning: %s; prune did not rely on it\n", c->problems[i]);
+    print_warnings(p);
     if (rc != RC_OK)
         return cli_fail(BACKUP_EXIT_FAILED,
                         "%s; prune stopped after deleting %" PRIu64

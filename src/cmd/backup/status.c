@@ -39,6 +39,8 @@ static enum rc inspect_once(struct backup_inventory *i, bool all, struct backup_
     rc = backup_verify_newest(i->catalog, budget, unread, err);
     if (rc == RC_OK)
         rc = backup_summarize(i->catalog, summary, err);
+    if (rc == RC_OK)
+        rc = backup_verify_named_metas(i->catalog, err);
     backup_progress_end(&i->progress);
     return rc;
 }

@@ -160,20 +160,40 @@ static void find_damage(struct findings *f)
     }
 }
 
+static void find_drill(struct findings *f)
+{
+    const struct backup_status_report *r = f->report;
+    const struct backup_header *drill = &r->summary->drill;
+    char name[BACKUP_NAME_MAX];
+    char time[BACKUP_TIME_MAX];
+    if (drill->name.time_ms > r->now_ms + BACKUP_STATUS_SKEW_MS) {
+        buf_printf(&f->message,
+                   "the last drill's time, %s, is in the future, so it hides the results of newer "
+                   "drills",
+                   backup_time_text(drill->name.time_ms, time));
+        buf_printf(
+            &f->fix,
+            "Check this machine's clock. If it is correct, delete the object %s, and correct "
+            "the clock of the machine that runs the drills.",
+            backup_name_text(&drill->name, name));
+        emit(f, "clock");
+    }
+    if (drill->name.time_ms > 0 && !drill->drill.passed) {
+        buf_printf(&f->message, "the last drill failed: %s", drill->drill.message);
+        buf_printf(&f->fix, "Fix the cause, and repeat the drill: moat backup drill%s%s", r->flags,
+                   *r->key ? r->key : " --key restore.key");
+        emit(f, "drill-failed");
+    }
+}
+
 static size_t append_findings(const struct backup_status_report *r, struct buf *out,
                               struct json_writer *json)
 {
     struct findings f = {.report = r, .out = out, .json = json};
-    const struct backup_header *drill = &r->summary->drill;
     find_missing_base(&f);
     find_age(&f);
     find_damage(&f);
-    if (drill->name.time_ms > 0 && !drill->drill.passed) {
-        buf_printf(&f.message, "the last drill failed: %s", drill->drill.message);
-        buf_printf(&f.fix, "Fix the cause, and repeat the drill: moat backup drill%s%s", r->flags,
-                   *r->key ? r->key : " --key restore.key");
-        emit(&f, "drill-failed");
-    }
+    find_drill(&f);
     buf_fini(&f.message);
     buf_fini(&f.fix);
     return f.n;

@@ -1,6 +1,7 @@
 #include "doctor/backup/bucket.h"
 
 #include "backup/catalog/summary.h"
+#include "backup/catalog/verify.h"
 #include "backup/config/target.h"
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
@@ -75,7 +76,7 @@ static void *read_bucket(void *arg)
     struct bucket_reading *out = &b->next;
     const struct backup_catalog_options opt = {.store = b->store, .keys = &b->config.keys};
     struct backup_catalog *catalog = NULL;
-    struct backup_summary summary;
+    struct backup_summary summary = {0};
     struct clock clock;
     os_clock_init(&clock);
     out->report.sent_ms = out->report.received_ms = (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
@@ -84,11 +85,13 @@ static void *read_bucket(void *arg)
         rc = backup_catalog_load(&opt, &catalog, &out->failure);
     if (rc == RC_OK)
         rc = backup_summarize(catalog, &summary, &out->failure);
+    if (rc == RC_OK)
+        rc = backup_verify_named_metas(catalog, &out->failure);
     if (rc == RC_OK) {
         out->failure = (struct err){0};
         take_summary(catalog, &summary, out);
-        backup_summary_fini(&summary);
     }
+    backup_summary_fini(&summary);
     const char *invalid = backup_report_check(&out->report);
     if (invalid)
         (void)err_set(&out->failure, RC_CORRUPT, "%s", invalid);

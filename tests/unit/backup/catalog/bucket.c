@@ -47,6 +47,7 @@ int bucket_tear_down(void **state)
 
 void bucket_timeline(struct bucket *b, unsigned number, enum backup_cause cause)
 {
+    b->meta = (struct backup_name){0};
     b->origin = (struct backup_origin){.cause = cause};
     memcpy(b->origin.timeline, b->timeline, sizeof(b->timeline));
     backup_timeline_id(BUCKET_AT(0), (uint16_t)number, b->timeline);
@@ -76,6 +77,7 @@ static struct backup_header header_of(const struct bucket *b, enum backup_kind k
 {
     struct backup_header h = {
         .name = {kind, .last = revision, .time_ms = time_ms + b->delay_ms, .run = b->run},
+        .meta = b->meta,
         .at.revision = revision,
         .complete_ms = time_ms,
         .base.origin = b->origin,
@@ -132,6 +134,8 @@ struct backup_name bucket_add(struct bucket *b, enum backup_kind kind, int64_t r
                               int64_t time_ms)
 {
     struct backup_header h = header_of(b, kind, revision, time_ms);
+    if (kind == BACKUP_META)
+        b->meta = h.name;
     return store(b, &h, (struct slice){0});
 }
 

@@ -25,7 +25,8 @@ struct bucket {
     char timeline[BACKUP_TIMELINE_MAX];
     struct backup_origin origin;
     uint32_t run;
-    int64_t delay_ms; /* added to all times, as for a writer that is catching up */
+    struct backup_name meta; /* the last meta object, which later headers of its timeline name */
+    int64_t delay_ms;        /* added to all times, as for a writer that is catching up */
 };
 
 int bucket_set_up(void **state);

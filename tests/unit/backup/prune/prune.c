@@ -2,6 +2,7 @@
 #include "backup/prune/prune.h"
 
 #include "../catalog/bucket.h"
+#include "backup/catalog/verify.h"
 #include "core/base/rng.h"
 
 #include <inttypes.h>
@@ -108,6 +109,43 @@ static void parts_without_a_manifest_go_when_their_upload_is_over(void **state)
     bucket_damage(b, bucket_base(b, 40, 0), BUCKET_DELETE);
     assert_int_equal(prune_at(b, 0), BUCKET_PARTS);                       /* of revision 20 */
     assert_int_equal(prune(b, 0, tomorrow_ms, UINT64_MAX), BUCKET_PARTS); /* of revision 10 */
+}
+
+static void a_clock_that_is_far_ahead_shortens_the_period_by_a_day_at_most(void **state)
+{
+    struct bucket *b = *state;
+    int64_t wrong_ms = BUCKET_AT(20) + 400 * BACKUP_PRUNE_IDLE_MS;
+    bucket_base(b, 10, 10);
+    bucket_base(b, 20, 20);
+    assert_int_equal(prune(b, wrong_ms - BACKUP_PRUNE_IDLE_MS - 1, wrong_ms, UINT64_MAX), 0);
+    assert_int_equal(prune(b, wrong_ms - BACKUP_PRUNE_IDLE_MS, wrong_ms, UINT64_MAX),
+                     1 + BUCKET_PARTS);
+}
+
+static uint64_t missing_metas(struct bucket *b)
+{
+    struct backup_catalog *c = bucket_list(b);
+    uint64_t unread = 0;
+    assert_int_equal(
+        backup_verify_newest(c, (struct backup_budget){UINT64_MAX, UINT64_MAX}, &unread, NULL),
+        RC_OK);
+    assert_int_equal(backup_verify_named_metas(c, NULL), RC_OK);
+    return c->problems_n;
+}
+
+static void a_meta_object_is_needed_until_the_bases_before_it_are_pruned(void **state)
+{
+    struct bucket *b = *state;
+    bucket_base(b, 10, 10);
+    struct backup_name meta = bucket_add(b, BACKUP_META, 10, BUCKET_AT(10) + 500);
+    bucket_log(b, 11, 15);
+    bucket_log(b, 16, 25);
+    bucket_base(b, 20, 20);
+    assert_int_equal(missing_metas(b), 0);
+    bucket_damage(b, meta, BUCKET_DELETE);
+    assert_int_equal(missing_metas(b), 1);
+    assert_int_equal(prune_at(b, 20), 2 + BUCKET_PARTS);
+    assert_int_equal(missing_metas(b), 0);
 }
 
 /* ---- The property test. Its model of what is restorable does not use the catalog. ---- */
@@ -241,11 +279,14 @@ static struct outcome restore_time(struct world *w, int64_t time_ms)
 {
     AUTO(backup_plan_fini) struct backup_plan p = {0};
     struct outcome outcome = {0};
+    struct backup_name lost;
     if (bucket_restore(w->bucket, (struct backup_request){.time_ms = time_ms}, &p, NULL) != RC_OK)
         return outcome;
     memcpy(outcome.timeline, p.target.timeline->id, sizeof(outcome.timeline));
     outcome.revision = p.target.revision;
     assert_true(restorable(w, outcome.timeline, outcome.revision));
+    assert_int_equal(backup_plan_missing_meta(w->bucket->catalog, &p, &lost, NULL), RC_OK);
+    assert_true(w->hostile || lost.last == 0);
     return outcome;
 }
 
@@ -287,12 +328,12 @@ static uint64_t run_seed(struct world *w)
     rng_seed(&w->rng, w->seed);
     populate(w);
     int64_t cutoff_ms = between(w, BUCKET_AT(5), w->now_ms);
-    int64_t now_ms = w->now_ms + (one_in(w, 2) ? 2 * BACKUP_PRUNE_UPLOAD_MS : 0);
+    int64_t now_ms = w->now_ms + (one_in(w, 2) ? BACKUP_PRUNE_UPLOAD_MS : 0);
     observe(w, cutoff_ms, &before);
     uint64_t deleted = prune(w->bucket, cutoff_ms, now_ms, rng_below(&w->rng, 10));
     expect_kept(w, cutoff_ms, &before);
     if (!w->hostile) /* an interrupted prune does not look like damage */
-        assert_int_equal(w->bucket->catalog->problems_n, 0);
+        assert_int_equal(missing_metas(w->bucket), 0);
     deleted += prune(w->bucket, cutoff_ms, now_ms, UINT64_MAX);
     expect_kept(w, cutoff_ms, &before);
     if (!w->hostile && prune(w->bucket, cutoff_ms, now_ms, UINT64_MAX) > 0)
@@ -322,6 +363,8 @@ int main(void)
         BUCKET_TEST(a_base_that_was_compacted_after_the_cutoff_replaces_nothing),
         BUCKET_TEST(an_ended_timeline_goes_but_that_of_another_key_stays),
         BUCKET_TEST(parts_without_a_manifest_go_when_their_upload_is_over),
+        BUCKET_TEST(a_clock_that_is_far_ahead_shortens_the_period_by_a_day_at_most),
+        BUCKET_TEST(a_meta_object_is_needed_until_the_bases_before_it_are_pruned),
         BUCKET_TEST(whatever_was_restorable_within_the_period_stays_restorable),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
