@@ -466,7 +466,8 @@ A temporary redirect is followed only to the same host or within S3 at AWS, and 
 
 *--config* _FILE_
 	The settings. The default is $MOAT\_BACKUP\_CONFIG, or else _./backup.yaml_, or else _/etc/moat/backup.yaml_. Options
-	override the settings.
+	override the settings. If _./backup.yaml_ belongs to another user than you or root, and names a command or a file, it is
+	used only with *--config*.
 
 _URL_
 	Every command accepts the backup's URL as its argument. With *--key*, no _backup.yaml_ is needed: after a disaster,
@@ -510,7 +511,8 @@ _/etc/moat/backup.env_
 
 _/etc/moat/restore.key_
 	Only for the drill, to which systemd passes it; leave it readable only by root. A machine that runs only the writer
-	should not keep this file.
+	should not keep this file. The drill and the writer share an account, so whoever controls the writer on a machine that
+	runs drills can obtain the key.
 
 The services can write to a backup directory below _/var/backups/moat_. For another directory, add *ReadWritePaths=* to
 both units with *systemctl edit*.
