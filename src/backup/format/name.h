@@ -9,10 +9,9 @@
 #include "core/base/slice.h"
 
 #define BACKUP_NAME_MAX     128 /* buffer size for an object's name */
-#define BACKUP_TIMELINE_MAX 22  /* buffer size for a timeline's ID, such as 20261227T071500Z-3fa9  \
-                                 */
-#define BACKUP_TIME_MAX    32   /* buffer size for backup_time_text */
-#define BACKUP_MARKER_NAME "moat-backup"
+#define BACKUP_TIMELINE_MAX 22  /* buffer size for an ID such as 20261227T071500Z-3fa9 */
+#define BACKUP_TIME_MAX     32  /* buffer size for backup_time_text */
+#define BACKUP_MARKER_NAME  "moat-backup"
 
 enum backup_kind {
     BACKUP_MANIFEST, /* TIMELINE/base/LAST-TIME-RUN.manifest */
