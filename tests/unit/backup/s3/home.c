@@ -9,10 +9,13 @@
 int home_set_up(void **state)
 {
     char dir[] = "/tmp/moat-s3-XXXXXX";
+    /* cmocka reads this variable for each line that it prints. */
+    const char *format = getenv("CMOCKA_MESSAGE_OUTPUT");
+    AUTO(mem_free_at) char *output = mem_strdup(format ? format : "STDOUT");
     if (!mkdtemp(dir) || chdir(dir) != 0 || mkdir(".aws", 0700) != 0 || clearenv() != 0)
         return -1;
     *state = mem_strdup(dir);
-    return setenv("HOME", dir, 1);
+    return setenv("HOME", dir, 1) | setenv("CMOCKA_MESSAGE_OUTPUT", output, 1);
 }
 
 int home_tear_down(void **state)
