@@ -63,10 +63,11 @@ groups:
   # The standby and the leader both report the lag, so the alert fires in either site.
   - name: moat-standby
     rules:
+      # A learner has no name until its first start.
       - alert: MoatStandbyLags
         expr: max without (instance) (moat_learner_lag_seconds) > 30
         for: 1m
-        annotations: {summary: "The standby {{ $labels.learner }} may lack the writes of the last {{ $value | humanizeDuration }}. Check that it is running and can reach the leader. See docs/howto/standby.md."}
+        annotations: {summary: "The standby {{ with $labels.learner }}{{ . }}{{ else }}with ID {{ $labels.learner_id }}{{ end }} may lack the writes of the last {{ $value | humanizeDuration }}. Check that it is running and can reach the leader. See docs/howto/standby.md."}
 
   - name: moat-backup
     rules:

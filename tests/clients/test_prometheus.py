@@ -195,6 +195,10 @@ def simulate(scratch, situations, interval, end):
         }
         for series, names in situations
     ]
+    run_cases(scratch, cases, interval)
+
+
+def run_cases(scratch, cases, interval):
     with open(scratch.sub("cases.yml"), "w", encoding="utf-8") as file:
         json.dump({"rule_files": [os.path.abspath(ALERTS)], "evaluation_interval": interval, "tests": cases},
                   file)
@@ -210,6 +214,28 @@ def alerts_fire(scratch):
     same(tested, set(re.findall(r"alert: (\w+)", rules)))
     simulate(scratch, SITUATIONS, "1m", "30m")
     simulate(scratch, LONG_SITUATIONS, "1h", "51h")
+
+
+@test("MoatStandbyLags names the standby, or gives its ID if it has never started")
+def standby_is_named(scratch):
+    named = LAG % "leader"
+    unnamed = named.replace('learner="etcd-4",', "")  # Prometheus drops an empty label
+    rest = ("may lack the writes of the last 1m 0s. Check that it is running and can reach the leader. "
+            "See docs/howto/standby.md.")
+    cases = [
+        {
+            "interval": "1m",
+            "input_series": [{"series": series, "values": "60+0x5"}],
+            "alert_rule_test": [{
+                "alertname": "MoatStandbyLags",
+                "eval_time": "5m",
+                "exp_alerts": [{"exp_labels": {"learner_id": "4", **labels},
+                                "exp_annotations": {"summary": f"The standby {shown} {rest}"}}],
+            }],
+        }
+        for series, labels, shown in ((named, {"learner": "etcd-4"}, "etcd-4"), (unnamed, {}, "with ID 4"))
+    ]
+    run_cases(scratch, cases, "1m")
 
 
 @test("moat_tls_file_info names the kind of each file whose expiry is reported")
