@@ -159,6 +159,9 @@ Restorable: revisions 1 to 90412 (12 Dec 03:00 UTC to 4 s ago), no gaps. Last dr
 The _age_ is the time since the backup was last known to hold everything that the cluster had. The writer records this
 also while the cluster is idle. The _current_ timeline is the one that a writer added to last.
 
+*status* says so if the last drill tested an earlier timeline, or if the current timeline is from another cluster ID than an
+earlier one. Neither changes the exit status, because both are expected after a restore. Run a drill to test the current timeline.
+
 *status* verifies all manifests, the sizes of all parts of bases, and the newest 1000 objects, up to 64 MiB. Older logs count
 by their names, so a missing log is always noticed, but an altered one only with *--verify*. *status* reports these problems,
 and then exits with 1:
@@ -193,13 +196,17 @@ and then exits with 1:
 
 With *-w json*, the result has the members *ok*, *target*, *encrypted*, *first\_revision*, *last\_revision*, *age\_seconds*,
 *last\_base\_time*, *last\_drill*, *objects*, *bytes*, *unread\_objects*, *damaged\_objects*, *timelines*, *gaps* and *findings*.
-Each finding has an *id* from the list above, a *message* and a *fix*. An unknown age or time is null.
+Each finding has an *id* from the list above, a *message* and a *fix*. An unknown age or time is null. Each timeline has its
+*cluster\_id*, and *earlier\_timeline* in *last\_drill* is true if the drill did not test the current timeline.
 
 # LOG
 
 *moat backup log* lists the puts and deletes in the backup, oldest first, and does not contact the cluster. Each line has
 the time at which the revision reached the writer, the revision, the operation and the key. To undo a change, restore the
 revision before it. A key that a lease has deleted appears as a delete.
+
+A change appears after the writer's next upload, which takes up to *--every*. After the list, *log* prints on standard error the
+revision and the time at which the backup, or the selected timeline, ends.
 
 Changes from before a timeline's first base are listed as far as the cluster had not compacted them. They have no time of
 their own, so they are shown with "-", and *--since* and *--until* select them by the time of the base.
@@ -210,7 +217,7 @@ their own, so they are shown with "-", and *--since* and *--until* select them b
 *--since* _TIME_, *--until* _TIME_
 	Show only the changes in this period. _TIME_ is a time in UTC (2026-01-05T09:30), a time with a zone
 	(2026-01-05T10:30+01:00), a time of day within the last 24 hours (14:00, in UTC), or a duration before now (2h).
-	*log* prints the times that it understood on standard error.
+	*log* prints the times that it understood on standard error. It refuses a *--since* in the future with status 2.
 
 *--values*
 	Show the values, and not only their sizes.
@@ -241,10 +248,12 @@ revision. Without *--revision*, it also fails if a damaged or forged object may 
 	Restore the last revision that had reached the writer by _TIME_: a date and time such as *'2026-12-26 14:02'* (in UTC unless
 	it has a zone), a time of day within the last 24 hours such as *14:02* (also in UTC), or a duration before now such as *90m*.
 	*restore* prints the time that it understood, in UTC and in the local zone. A warning says if the writer was not following the
-	cluster then. If the log for that time is missing, the restore fails.
+	cluster then. If the log for that time is missing, the restore fails. A time in the future is refused with
+	status 2; if the clock of this machine is behind, use *--revision*.
 
 *--timeline* _ID_
 	Restore from this timeline. By default, a revision that several timelines have comes from the most recently active one.
+	Without this option, a note says if an earlier timeline is from another cluster ID, and gives the *--timeline* that selects it.
 
 *--out* _FILE_
 	Write a snapshot that *etcdutl snapshot restore* accepts, with mode 0600. It has the history since the base's last compaction.

@@ -2,6 +2,7 @@
 
 import base64
 import os
+import re
 import shutil
 import time
 
@@ -64,12 +65,24 @@ def _(scratch):
     same(changes(b, "--until", at[3]), [(2, "put", "a"), (3, "put", "b")])
     same(changes(b, "--since", at[5][11:]), [(5, "put", "d")])
     has(b.read("log", "--since=1h"), "revision 3  put b", "revision 2  put a")
-    has(b.read("log", "--since=2999-01-01"), "No change since 2999-01-01T00:00:00Z", "ends at revision 5")
+    has(b.read("log", "--since=2001-01-01", "--prefix=x"), "No change since 2001-01-01T00:00:00Z")
+    has(b.read("log", "--since=2999-01-01", status=2), "is in the future", "without a zone is in UTC")
+    same(len(changes(b, "--until=2999-01-01")), 4)
     has(b.read("log", "--until=2001-01-01T10:30+01:00"), "note: --until means 2001-01-01 09:30:00 UTC")
     has(b.read("log", "--prefix=x"), "No change matches")
     has(b.read("log", "--since=noon", status=2), 'invalid --since: "noon" is not a time')
     has(b.read("log", "--since=1h", "--until=2h", status=2), "before --since")
     has("".join(b.backup("log", status=2)), "--key")
+
+
+@test("log says on standard error where the backup ends, whether or not it lists a change")
+def _(scratch):
+    b = with_three_logs(scratch)
+    b.client.delete(b"d")
+    for words in (["--since=1h"], ["--prefix=x"], ["-w", "json"]):
+        out, err = b.backup("log", "--key", "restore.key", *words)
+        check(re.search(r"the backup ends at revision 5 \(\S+Z\); later changes appear", err), err)
+        check("delete" not in out and "ends at" not in out, out)
 
 
 @test("a damaged or missing log is reported, and the other revisions are listed")
@@ -97,4 +110,5 @@ def _(scratch):
     same(list(timelines), ["a", "b", "c", "d", "other"])
     has(b.read("log"), f"Timeline {timelines['a']}:", f"Timeline {timelines['other']}:")
     same(changes(b, "--timeline", timelines["other"]), [(2, "put", "other")])
+    has(b.read("log", "--timeline", timelines["a"]), f"timeline {timelines['a']} ends at revision 5")
     has(b.read("log", "--timeline=none", status=1), timelines["a"])

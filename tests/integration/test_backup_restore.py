@@ -172,7 +172,9 @@ def every_revision(scratch):
     has(backup.refused("--revision", last + 1, "--out", "no.db"), str(last))
     said = backup.attempt("--time", "2001-01-01 14:02", "--out", "no.db", env={"TZ": "EET-2"})[2]
     has(said, "--time means 2001-01-01 14:02:00 UTC (local time: 2001-01-01 16:02:00 +0200)\n", "not go back")
-    has(backup.attempt("--time", "2999-01-01", "--out", "/dev/null")[2], "in the future", "warning: ")
+    has(backup.refused("--time", "2999-01-01 14:02", "--out", "no.db", status=2),
+        "invalid --time: 2999-01-01 14:02:00 UTC is in the future", "A time without a zone is in UTC")
+    has(backup.attempt("--time", "0s", "--out", "/dev/null")[2], "warning: ", "was following the cluster")
     status, out, _ = run([MOAT, "backup", "restore", "--key", backup.key, "--out", "-"], cwd=backup.home)
     with open(backup.sub("newest.db"), "rb") as f:
         check(status == 0 and out == f.read(), "standard output has the snapshot and nothing else")

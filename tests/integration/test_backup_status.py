@@ -145,6 +145,31 @@ def _(scratch):
     same(len(status(b)["timelines"]), 1)
 
 
+@test("status and restore say that the current timeline is from another cluster than the drilled one")
+def _(scratch):
+    b = BackedUp(scratch)
+    add_revision(b)
+    b.read("drill")
+    check("cluster ID" not in b.read("status") + b.read("restore", "--out", "one.db"), "a note too early")
+    other = scratch.server("--initial-cluster-token=other", data="other", log="other.log")
+    other.start()
+    b.backup("run", "--once", "--endpoints", other.url)
+    found = status(b)
+    new, old = found["timelines"]
+    same(found["last_drill"]["earlier_timeline"], True)
+    has(b.read("status"), f"passed, but it tested the earlier timeline {old['id']}.",
+        f"another cluster ID ({new['cluster_id']}) than timeline {old['id']} ({old['cluster_id']})")
+    for words in ([], ["--time=0s"], ["--revision=1"]):
+        has(b.backup("restore", "--key", "restore.key", "--out", "/dev/null", *words)[1],
+            f"earlier cluster with ID {old['cluster_id']}", f"\n  --timeline {old['id']}\n")
+    for timeline, revision in ((old, 2), (new, 1)):
+        said = b.read("restore", "--timeline", timeline["id"], "--out", "/dev/null")
+        check(f"Restored revision {revision} " in said and "earlier cluster" not in said, said)
+    b.read("drill", "--endpoints", other.url)
+    same(status(b)["last_drill"]["earlier_timeline"], False)
+    has(b.read("status"), "ago, passed.\n")
+
+
 @test("prune keeps what --keep needs, and the previous base if the newest is damaged")
 def _(scratch):
     b = with_three_logs(scratch)

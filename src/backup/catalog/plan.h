@@ -27,6 +27,10 @@ struct backup_target {
      * by ", " and truncated to fit. */
     size_t others_n;
     char others[8 * BACKUP_TIMELINE_MAX];
+    /* For a request without a timeline: what backup_earlier_cluster finds, or NULL and zeros. */
+    const struct backup_timeline *earlier;
+    uint64_t earlier_cluster_id;
+    uint64_t cluster_id; /* of `timeline` */
 };
 
 /* Returns RC_NOT_FOUND if the backup has no such timeline, revision or time; err then says what the

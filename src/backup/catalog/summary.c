@@ -156,6 +156,15 @@ void backup_summary_fini(struct backup_summary *s)
     *s = (struct backup_summary){0};
 }
 
+const struct backup_timeline_summary *
+backup_earlier_cluster(const struct backup_summary *s, const struct backup_timeline_summary *t)
+{
+    for (const struct backup_timeline_summary *e = t + 1; e < s->timelines + s->timelines_n; e++)
+        if (e->ranges_n > 0 && e->newest.cluster_id != t->newest.cluster_id)
+            return e;
+    return NULL;
+}
+
 enum rc backup_revision_by(struct backup_catalog *c, const struct backup_timeline *t,
                            int64_t time_ms, int64_t *revision, struct err *err)
 {

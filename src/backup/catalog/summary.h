@@ -64,6 +64,11 @@ MUST_USE enum rc backup_summarize(struct backup_catalog *c, struct backup_summar
                                   struct err *err);
 void backup_summary_fini(struct backup_summary *s);
 
+/* Return the most recently active timeline before t that can be restored and has another cluster ID
+ * than t, or NULL. t is one of s->timelines. */
+const struct backup_timeline_summary *
+backup_earlier_cluster(const struct backup_summary *s, const struct backup_timeline_summary *t);
+
 /* Set *revision to the highest revision that a verified manifest, log or mark of the timeline shows
  * to have arrived by time_ms, or to 0. */
 MUST_USE enum rc backup_revision_by(struct backup_catalog *c, const struct backup_timeline *t,

@@ -251,6 +251,19 @@ static enum rc find_time(struct backup_catalog *c, const struct backup_summary *
     return RC_OK;
 }
 
+static void find_earlier_cluster(const struct backup_summary *s, struct backup_target *target)
+{
+    const struct backup_timeline_summary *t = s->timelines;
+    while (t->timeline != target->timeline)
+        t++;
+    const struct backup_timeline_summary *earlier = backup_earlier_cluster(s, t);
+    if (!earlier)
+        return;
+    target->earlier = earlier->timeline;
+    target->earlier_cluster_id = earlier->newest.cluster_id;
+    target->cluster_id = t->newest.cluster_id;
+}
+
 enum rc backup_target_find(struct backup_catalog *c, const struct backup_request *request,
                            struct backup_target *out, struct err *err)
 {
@@ -266,6 +279,9 @@ enum rc backup_target_find(struct backup_catalog *c, const struct backup_request
     rc = check_timeline(&s, request, err);
     if (rc != RC_OK)
         return rc;
-    return request->time_ms ? find_time(c, &s, request, out, err)
-                            : find_revision(&s, request, out, err);
+    rc = request->time_ms ? find_time(c, &s, request, out, err)
+                          : find_revision(&s, request, out, err);
+    if (rc == RC_OK && !request->timeline)
+        find_earlier_cluster(&s, out);
+    return rc;
 }

@@ -315,30 +315,42 @@ static void note_gaps(struct listing *l)
 
 static int read_period(struct listing *l, const struct cli *cli)
 {
-    const char *const names[] = {"since", "until"};
-    int64_t *const times[] = {&l->since_ms, &l->until_ms};
-    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        const char *text = flag_given(&cli->flags, names[i]);
-        if (text && time_arg_flag(names[i], text, TIME_ARG_ECHO_ALWAYS, times[i], &l->err) != RC_OK)
-            return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --%s: %s", names[i], l->err.text);
-    }
+    const char *since = flag_given(&cli->flags, "since");
+    const char *until = flag_given(&cli->flags, "until");
+    if (since && time_arg_past_flag("since", since, &l->since_ms, &l->err) != RC_OK)
+        return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --since: %s", l->err.text);
+    /* A period that ends in the future hides no change. */
+    if (until &&
+        time_arg_flag("until", until, TIME_ARG_ECHO_ALWAYS, &l->until_ms, &l->err) != RC_OK)
+        return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --until: %s", l->err.text);
     if (l->since_ms > l->until_ms)
         return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --until: the time is before --since");
     return 0;
 }
 
-/* The most common cause is a time in the user's own time zone. */
 static void explain_no_match(struct listing *l)
 {
     char since[BACKUP_TIME_MAX];
-    char newest[BACKUP_TIME_MAX];
-    if (l->since_ms == INT64_MIN || l->summary.timelines_n == 0) {
+    if (l->since_ms == INT64_MIN)
         notify(l, "", "No change matches.");
+    else
+        notify(l, "", "No change since %s matches.", backup_time_text(l->since_ms, since));
+}
+
+/* A user who looks for a mistake of a moment ago must learn that the list may lack it. */
+static void note_end(struct listing *l, const char *only)
+{
+    char time[BACKUP_TIME_MAX];
+    for (size_t i = 0; i < l->summary.timelines_n; i++) {
+        const struct backup_timeline_summary *s = &l->summary.timelines[i];
+        if (only && strcmp(only, s->timeline->id) != 0)
+            continue;
+        notify(l, "note: ", "%s%s ends at revision %" PRId64 " (%s)%s",
+               only ? "timeline " : "the backup", only ? only : "", s->newest.name.last,
+               backup_time_text(s->active_ms, time),
+               i == 0 ? "; later changes appear after the writer's next upload" : "");
         return;
     }
-    notify(l, "", "No change since %s matches. The backup ends at revision %" PRId64 " (%s).",
-           backup_time_text(l->since_ms, since), l->summary.timelines[0].newest.name.last,
-           backup_time_text(l->summary.timelines[0].active_ms, newest));
 }
 
 int moat_backup_log(struct cli *cli)
@@ -367,5 +379,6 @@ int moat_backup_log(struct cli *cli)
         note_gaps(&l);
     if (l.shown == 0 && !l.session.json)
         explain_no_match(&l);
+    note_end(&l, flag_given(&cli->flags, "timeline"));
     return l.incomplete || l.reading.reader.catalog->problems_n > 0 ? BACKUP_EXIT_FAILED : 0;
 }

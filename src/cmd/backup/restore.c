@@ -137,7 +137,7 @@ static int read_request(struct restore *r)
                                          .revision = flag_int(f, "revision")};
     if (!time)
         return 0;
-    if (time_arg_flag("time", time, TIME_ARG_ECHO_ALWAYS, &r->request.time_ms, &err) != RC_OK)
+    if (time_arg_past_flag("time", time, &r->request.time_ms, &err) != RC_OK)
         return cli_usage_error(r->cli, "invalid --time: %s", err.text);
     if (r->request.time_ms < 1) /* 0 would select the newest revision */
         r->request.time_ms = 1;

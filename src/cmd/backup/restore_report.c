@@ -24,6 +24,14 @@ void restore_report_target(const struct backup_target *target)
                 "note: revision %" PRId64 " is taken from timeline %s. It is also in %s, where it "
                 "may hold other data; select a timeline with --timeline.\n",
                 target->revision, target->timeline->id, target->others);
+    if (target->earlier)
+        fprintf(stderr,
+                "note: timeline %s is from cluster ID %" PRIx64 ", but the backup also has an "
+                "earlier cluster with ID %" PRIx64
+                ". To restore the earlier cluster instead, add:\n"
+                "  --timeline %s\n",
+                target->timeline->id, target->cluster_id, target->earlier_cluster_id,
+                target->earlier->id);
 }
 
 static void append_count(struct buf *out, uint64_t n, const char *noun)

@@ -50,6 +50,13 @@ static const struct backup_timeline_summary *restorable(const struct backup_summ
     return NULL;
 }
 
+/* Such a drill says nothing about what a restore uses by default. */
+static bool drilled_earlier_timeline(const struct backup_summary *s)
+{
+    const char *drilled = s->drill.drill.timeline;
+    return *drilled && s->timelines_n > 0 && strcmp(drilled, s->timelines[0].timeline->id) != 0;
+}
+
 /* ---- Findings ---- */
 
 struct findings {
@@ -223,7 +230,23 @@ static void append_headline(const struct backup_status_report *r, struct buf *ou
         return;
     }
     append_ago(r, s->drill.name.time_ms, out);
-    buf_append_str(out, s->drill.drill.passed ? ", passed.\n" : ", failed.\n");
+    buf_append_str(out, s->drill.drill.passed ? ", passed" : ", failed");
+    if (drilled_earlier_timeline(s))
+        buf_printf(out, ", but it tested the earlier timeline %s", s->drill.drill.timeline);
+    buf_append_str(out, ".\n");
+}
+
+static void append_cluster_change(const struct backup_summary *s, struct buf *out)
+{
+    const struct backup_timeline_summary *earlier =
+        s->timelines_n > 0 ? backup_earlier_cluster(s, s->timelines) : NULL;
+    if (earlier)
+        buf_printf(out,
+                   "Note: the current timeline is from another cluster ID (%" PRIx64
+                   ") than timeline %s (%" PRIx64 "). This is expected after a restore; otherwise, "
+                   "check the writer's endpoints.\n",
+                   s->timelines[0].newest.cluster_id, earlier->timeline->id,
+                   earlier->newest.cluster_id);
 }
 
 static void append_timeline(const struct backup_timeline_summary *t, bool current, struct buf *out)
@@ -264,6 +287,7 @@ size_t backup_status_text(const struct backup_status_report *r, struct buf *out)
     }
     for (size_t i = 0; i < s->timelines_n; i++)
         append_timeline(&s->timelines[i], i == 0, out);
+    append_cluster_change(s, out);
     if (r->unread > 0)
         buf_printf(out,
                    "Not read: %" PRIu64
@@ -304,8 +328,9 @@ static void put_timeline(struct json_writer *w, const struct backup_timeline_sum
     json_end(w);
 }
 
-static void put_drill(struct json_writer *w, const struct backup_header *h)
+static void put_drill(struct json_writer *w, const struct backup_summary *s)
 {
+    const struct backup_header *h = &s->drill;
     if (h->name.time_ms == 0) {
         JSON_PUT_RAW(w, "last_drill", "null");
         return;
@@ -313,7 +338,8 @@ static void put_drill(struct json_writer *w, const struct backup_header *h)
     json_begin_object(w, "last_drill");
     put_time(w, "time", h->name.time_ms);
     JSON_PUT(w, "passed", BOOL(h->drill.passed), "timeline", STR(h->drill.timeline), "revision",
-             I64(h->drill.revision), "message", STR(h->drill.message));
+             I64(h->drill.revision), "message", STR(h->drill.message), "earlier_timeline",
+             BOOL(drilled_earlier_timeline(s)));
     json_end(w);
 }
 
@@ -331,7 +357,7 @@ size_t backup_status_json(const struct backup_status_report *r, struct buf *out)
     else
         JSON_PUT_RAW(&w, "age_seconds", "null");
     put_time(&w, "last_base_time", s->base_ms);
-    put_drill(&w, &s->drill);
+    put_drill(&w, s);
     JSON_PUT(&w, "objects", U64(c->objects), "bytes", U64(c->bytes), "unread_objects",
              U64(r->unread), "damaged_objects", U64(c->problems_n));
     json_begin_array(&w, "timelines");

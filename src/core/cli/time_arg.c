@@ -8,6 +8,9 @@
 #include <time.h>
 
 #define DAY_MS INT64_C(86400000)
+/* A time that was rounded up to a whole second does not count as being in the future. */
+#define ROUNDING_MS  1000
+#define UTC_TEXT_MAX 64
 
 /* Consume the next byte if it is one of `any`. */
 static bool take(struct slice *s, const char *any)
@@ -116,30 +119,60 @@ enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct
     return RC_OK;
 }
 
+static int64_t wall_ms(void)
+{
+    struct clock clock;
+    os_clock_init(&clock);
+    return (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
+}
+
+static const char *utc_text(int64_t time_ms, char out[UTC_TEXT_MAX])
+{
+    time_t seconds = (time_t)(time_ms / 1000);
+    struct tm tm = {0};
+    if (!gmtime_r(&seconds, &tm) || strftime(out, UTC_TEXT_MAX, "%F %T UTC", &tm) == 0)
+        *out = '\0';
+    return out;
+}
+
 static void print_meaning(const char *flag, int64_t time_ms, int64_t now_ms)
 {
     time_t seconds = (time_t)(time_ms / 1000);
     struct tm tm = {0};
-    char utc[64] = "";
+    char utc[UTC_TEXT_MAX];
     char local[96] = "";
-    if (gmtime_r(&seconds, &tm))
-        strftime(utc, sizeof(utc), "%F %T UTC", &tm);
     tzset();
     if (localtime_r(&seconds, &tm) && tm.tm_gmtoff != 0)
         strftime(local, sizeof(local), " (local time: %F %T %z)", &tm);
-    fprintf(stderr, "note: --%s means %s%s%s\n", flag, utc, local,
+    fprintf(stderr, "note: --%s means %s%s%s\n", flag, utc_text(time_ms, utc), local,
             time_ms > now_ms ? ", which is in the future" : "");
 }
 
 enum rc time_arg_flag(const char *flag, const char *text, enum time_arg_echo echo, int64_t *out_ms,
                       struct err *err)
 {
-    struct clock clock;
-    os_clock_init(&clock);
-    int64_t now_ms = (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
+    int64_t now_ms = wall_ms();
     bool time_of_day = parse_recent_time_of_day(text_trim(slice_str(text)), now_ms, out_ms);
     enum rc rc = time_of_day ? RC_OK : time_arg_parse(text, now_ms, out_ms, err);
     if (rc == RC_OK && (time_of_day || echo == TIME_ARG_ECHO_ALWAYS))
         print_meaning(flag, *out_ms, now_ms);
     return rc;
+}
+
+enum rc time_arg_past_flag(const char *flag, const char *text, int64_t *out_ms, struct err *err)
+{
+    int64_t now_ms = wall_ms();
+    char given[UTC_TEXT_MAX];
+    char now[UTC_TEXT_MAX];
+    enum rc rc = time_arg_parse(text, now_ms, out_ms, err);
+    if (rc != RC_OK)
+        return rc;
+    if (*out_ms > now_ms + ROUNDING_MS)
+        return err_set(err, RC_INVALID,
+                       "%s is in the future; it is now %s. A time without a zone is in UTC. For a "
+                       "local time, append its offset, such as +02:00, or give a duration before "
+                       "now, such as 90m",
+                       utc_text(*out_ms, given), utc_text(now_ms, now));
+    print_meaning(flag, *out_ms, now_ms);
+    return RC_OK;
 }

@@ -17,6 +17,11 @@ enum time_arg_echo { TIME_ARG_ECHO_ALWAYS, TIME_ARG_ECHO_TIME_OF_DAY };
 MUST_USE enum rc time_arg_flag(const char *flag, const char *text, enum time_arg_echo echo,
                                int64_t *out_ms, struct err *err);
 
+/* Like time_arg_flag with TIME_ARG_ECHO_ALWAYS, but reject a time in the future, which is usually a
+ * local time without its zone. */
+MUST_USE enum rc time_arg_past_flag(const char *flag, const char *text, int64_t *out_ms,
+                                    struct err *err);
+
 /* Parse a date, optionally followed by "T" or a space, HH:MM[:SS[.FRACTION]] and a time zone ("Z"
  * or an offset). This includes RFC 3339. A time without a zone is in UTC. */
 MUST_USE bool time_arg_absolute(struct slice text, int64_t *out_ms);
