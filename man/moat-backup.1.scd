@@ -27,6 +27,32 @@ _drill_ proves that the backup can be restored.
 
 _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster needs its own _URL_.
 
+# COMMANDS
+
+*backup init*
+	Create a backup, its settings and its restore key.
+
+*backup run*
+	Run the writer.
+
+*backup status*
+	Show what can be restored.
+
+*backup log*
+	List the changes in the backup.
+
+*backup restore*
+	Restore a revision, or put keys back into a running cluster.
+
+*backup drill*
+	Restore the newest revision, and compare it with the cluster.
+
+*backup prune*
+	Delete old objects.
+
+*backup forget*
+	Remove a retired backup from the members' reports.
+
 # INIT
 
 *init* puts, lists, reads and deletes a test object at _URL_, creates the backup, and writes two files with mode 0600 to

@@ -11,6 +11,8 @@ from backup_format import Reader
 from harness import MOAT, has, plain_environment, run, same, test
 
 SAMPLE = Path(__file__).parent / "backup-1"
+# The commands refuse times in the future, so they get a clock that is later than the sample.
+CLOCK = ["faketime", "2027-01-02 00:00:00"]
 CONTENTS = {
     2: {b"/a": b"1"},
     4: {b"/a": b"1", b"/b": b"2", b"/leased": b"3"},
@@ -26,7 +28,7 @@ def backup(scratch, command, *words, status=0):
         shutil.copytree(SAMPLE, home)
         for name in ("backup.yaml", "restore.key"):
             (home / name).chmod(0o600)
-    found, out, err = run([MOAT, "backup", command, home / "objects", *words], cwd=home,
+    found, out, err = run([*CLOCK, MOAT, "backup", command, home / "objects", *words], cwd=home,
                           env={**plain_environment(), "TMPDIR": scratch.path})
     same(found, status, out.decode() + err.decode())
     return out.decode()
