@@ -52,8 +52,10 @@ def one_task_each(scratch):
             same(status == 0, task == user, f"{task} by {user}: {printed}")
             if task != user:
                 has(printed, DENIED)
+        status, printed = ctl(server, user, "endpoint", "hashkv")  # a snapshot yields the hash, too
+        same(status == 0, user == "snapshot", f"hashkv by {user}: {printed}")
         for words in ("get /other", "put /other w", "user list", "defrag", "member remove 1", "move-leader 1",
-                      "endpoint hashkv", "auth disable", f"user grant-role {user} root"):
+                      "auth disable", f"user grant-role {user} root"):
             status, printed = ctl(server, user, *words.split())
             check(status != 0, words, "by", user, printed)
         same(ctl(server, "root", "user", "revoke-role", user, "moat:" + user)[0], 0)

@@ -9,10 +9,11 @@ from pathlib import Path
 
 from backup_format import Reader
 from harness import MOAT, has, plain_environment, run, same, test
+from test_pki_directory import clock_at
 
 SAMPLE = Path(__file__).parent / "backup-1"
 # The commands refuse times in the future, so they get a clock that is later than the sample.
-CLOCK = ["faketime", "2027-01-02 00:00:00"]
+NOW = 1798848000  # 2 January 2027
 CONTENTS = {
     2: {b"/a": b"1"},
     4: {b"/a": b"1", b"/b": b"2", b"/leased": b"3"},
@@ -28,8 +29,8 @@ def backup(scratch, command, *words, status=0):
         shutil.copytree(SAMPLE, home)
         for name in ("backup.yaml", "restore.key"):
             (home / name).chmod(0o600)
-    found, out, err = run([*CLOCK, MOAT, "backup", command, home / "objects", *words], cwd=home,
-                          env={**plain_environment(), "TMPDIR": scratch.path})
+    found, out, err = run([MOAT, "backup", command, home / "objects", *words], cwd=home,
+                          env={**plain_environment(), **clock_at(NOW), "TMPDIR": scratch.path})
     same(found, status, out.decode() + err.decode())
     return out.decode()
 
