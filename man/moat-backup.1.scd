@@ -67,7 +67,8 @@ _restore.key_
 	away from the cluster and from the bucket. The writer does not need it.
 
 If connection options or *ETCDCTL\_* variables are given, *init* stores them, tries them, and warns if the cluster does not
-answer or the user may not read all keys. A password is stored in a third file, _backup.password_, unless it comes from
+answer, or if the user may not read all keys or take snapshots.
+A password is stored in a third file, _backup.password_, unless it comes from
 *--password-file*. The bucket's credentials are never stored.
 
 *--key* _FILE_
@@ -505,7 +506,7 @@ A temporary redirect is followed only to the same host or within S3 at AWS, and 
 	used only with *--config*.
 
 _URL_
-	Every command accepts the backup's URL as its argument. With *--key*, no _backup.yaml_ is needed: after a disaster,
+	Every command accepts the backup's URL as its argument. With *--key*, only *run* needs _backup.yaml_: after a disaster,
 	_restore.key_, the URL and the bucket's credentials are enough. The comments in _restore.key_ name the URL.
 
 *--key* _FILE_

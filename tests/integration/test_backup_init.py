@@ -7,6 +7,7 @@ import shutil
 import stat
 from pathlib import Path
 
+import etcd
 from backuplab import Backup
 from certificates import Certificates
 from harness import MOAT, LeftOut, check, free_port, has, plain_environment, run, same, test, wait_for
@@ -132,6 +133,66 @@ def disaster(scratch):
     same(again.read("backup.yaml").split("recipients:")[1], home.read("backup.yaml").split("recipients:")[1])
 
 
+@test("without backup.yaml, run is refused, and run and status suggest a command that leads to a writer")
+def writer_without_settings(scratch):
+    server = scratch.server()
+    server.start()
+    for name, flags in (("encrypted", []), ("plain", ["--plaintext"])):
+        here = Folder(scratch, name)
+        has(here("init", "objects", *flags), "Copy restore.key", "`moat backup drill` does")
+        words = ["objects", "--key", "restore.key", "--endpoints", server.url]
+        for _ in ("empty", "with a base"):
+            (here.path / "backup.yaml").unlink()
+            before = here.files()
+            has(here("run", "objects", status=2), "  moat backup init objects --key restore.key\n")
+            said = here("run", *words, "--once", status=2)
+            has(said, "the writer needs this backup's backup.yaml")
+            has(here("status", *words, "--max-age", "1ns", status=1), said.splitlines()[-1].strip())
+            same(here.files(), before)
+            here.paste(said)
+            check("diverged" not in here("run", "--once", "--endpoints", server.url), "a false divergence")
+        same(len(list(here.path.glob("objects/*/base"))), 1)
+
+
+@test("with each kind of settings and key, each command works or names the key that it needs")
+def settings_and_keys(scratch):
+    here = Folder(scratch)
+    backup, home = filled(scratch, "--recipient", age_key(here, "second.key"))
+    endpoints = re.search(r"endpoints: (.*)", home.read("backup.yaml"))[1]
+    home.edit(r"signing-key:.*", "")
+    reader, full = ["--config", home.path / "edited.yaml"], ["--config", backup.config]
+    own, second = ["--key", backup.key], ["--key", "second.key"]
+    commands = {"run": ["--once"], "status": [], "log": [], "drill": [], "prune": ["--keep", "1d"],
+                "restore": ["--prefix", "k", "--to-cluster", "--dry-run"]}
+    for words, refused, cause in (([backup.dir, *own], "run", "moat backup init"),
+                                  ([backup.dir, *second], " ".join(commands), "additional recipient"),
+                                  (reader, "run log drill restore", "restore.key"),
+                                  (reader + own, "", ""), (reader + second, "run drill", "restore.key"),
+                                  (full + second, "drill", "restore.key")):
+        for command, flags in commands.items():
+            status = 2 if command in refused.split() else 0
+            said = here(command, *words, *flags, "--endpoints", endpoints, status=status)
+            check("diverged" not in said and (status == 0 or cause in said), words, said)
+    said = here("status", *reader, *second, "--max-age", "1ns", status=1)
+    has(said, f"moat backup run --config {reader[1]} --key restore.key\n")
+
+
+@test("for a misspelt URL, the first advice is to check it, with the URL from restore.key or backup.yaml")
+def misspelt_url(scratch):
+    home, here = Folder(scratch, "home"), Folder(scratch)
+    home("init", "etcd")
+    typo, key = Folder(scratch, "home/etdc").path, home.read("restore.key")
+    for command in ("status", "log", "drill", "prune", "run"):
+        lines = here(command, typo, "--key", "-", said=key.encode("utf-16"), status=2).splitlines()
+        has(lines[1], "Check the URL")
+        has(lines[2], "comments in the restore key", str(home.path / "etcd"))
+        has(lines[3], "EMPTY backup")
+    has(home("status", typo, status=2).splitlines()[2], "backup.yaml", str(home.path / "etcd"))
+    (home.path / "etcd/moat-backup").unlink()
+    said = home("status", "--key", "restore.key", status=2)
+    check("Check the URL" in said and "According to" not in said, said)
+
+
 @test("a wrong key, a wrong file and a wrong URL each get their own message")
 def wrong_key(scratch):
     here, other, empty = Folder(scratch), Folder(scratch, "other"), Folder(scratch, "empty")
@@ -245,15 +306,25 @@ def tls(scratch):
              ETCDCTL_ENDPOINTS=nowhere), "from ETCDCTL_ENDPOINTS", "cannot reach the cluster")
 
 
-@test("a password is stored only in a file of its own, and init warns about a user who cannot read")
+def with_users(url):
+    """Enable authentication. The user ro may read all keys, and the user guest may do nothing."""
+    for line in ("user add root:s3cret", "user add guest:guest", "role add root", "user grant-role root root",
+                 "user add ro:pw", "role add ro", "role grant-permission ro read --prefix ",
+                 "user grant-role ro ro", "auth enable"):
+        same(run([MOAT, "ctl", "--endpoints", url, *line.split(" ")])[0], 0, line)
+
+
+@test("a password is stored only in a file of its own, and init warns about missing permissions")
 def password(scratch):
     server = scratch.server("--bcrypt-cost", "4")
     server.start()
-    for line in ("user add root:s3cret", "user add guest:guest", "role add root", "user grant-role root root",
-                 "auth enable"):
-        same(run([MOAT, "ctl", "--endpoints", server.url, *line.split()])[0], 0, line)
+    with_users(server.url)
+    said = Folder(scratch, "ro")("init", "objects", "--endpoints", server.url, "--user", "ro:pw")
+    has(said, "may not take snapshots", "moat:snapshot")
+    check("may not read" not in said, said)
     here = Folder(scratch)
-    has(here("init", "objects", "--endpoints", server.url, ETCDCTL_USER="root:s3cret"), "backup.password")
+    said = here("init", "objects", "--endpoints", server.url, ETCDCTL_USER="root:s3cret")
+    check("backup.password" in said and "warning" not in said, said)
     check("s3cret" not in here.read("backup.yaml"), "backup.yaml has the password")
     same(stat.S_IMODE((here.path / "backup.password").stat().st_mode), 0o600)
     here("run", "--once")
@@ -267,6 +338,17 @@ def password(scratch):
           said=b"s3cret\n")
     piped("run", "--once")
     has(Folder(scratch, "token")("init", "objects", "--auth-jwt-token", "x"), "a token is not stored")
+
+
+@test("init warns, and run exits, if the user of a stock etcd 3.4 may not take snapshots")
+def snapshot_on_etcd(scratch):
+    server = etcd.Etcd(scratch, "3.4", "etcd", f"http://127.0.0.1:{free_port()}")
+    server.flags = ["--heartbeat-interval", "10", "--election-timeout", "100", "--bcrypt-cost", "4"]
+    server.start()
+    with_users(server.url)
+    here = Folder(scratch)
+    has(here("init", "objects", "--endpoints", server.url, "--user", "ro:pw"), "may not take snapshots")
+    has(here("run", "--once", status=2), "the role root")
 
 
 def unit_command(name):

@@ -8,6 +8,8 @@
 #include <ctype.h>
 
 #define SQUEEZED_PREFIX SLICE_LIT("AGESECRETKEY1")
+#define BEFORE_LOCATION "moat backup status "
+#define AFTER_LOCATION  " --key restore.key"
 
 static const uint8_t *find(struct slice text, struct slice word)
 {
@@ -116,11 +118,25 @@ void key_file_format(const struct age_identity *id, const char *location, struct
     buf_printf(out,
                "# The restore key of a moat backup. Without it, the backup cannot be restored.\n"
                "# Keep a copy away from the cluster and from the bucket. See moat-backup(1).\n"
-               "# To see what can be restored: moat backup status %s --key restore.key\n"
+               "# To see what can be restored: " BEFORE_LOCATION "%s" AFTER_LOCATION "\n"
                "# public key: %s\n",
                shown, age_recipient_text(&id->recipient, recipient));
     secret_buf_reserve(out, sizeof(secret));
     buf_append_str(out, age_identity_text(id, secret));
     buf_append_u8(out, '\n');
     secret_wipe(secret, sizeof(secret));
+}
+
+void key_file_location(struct slice text, struct buf *out)
+{
+    AUTO(secret_buf_fini) struct buf utf8 = {0};
+    encoding_normalize(text, &utf8);
+    const uint8_t *start = find(buf_slice(&utf8), SLICE_LIT(BEFORE_LOCATION));
+    if (!start)
+        return;
+    struct slice rest =
+        slice_skip(buf_slice(&utf8), (size_t)(start - utf8.p) + strlen(BEFORE_LOCATION));
+    const uint8_t *end = find(slice_before(rest, '\n'), SLICE_LIT(AFTER_LOCATION));
+    if (end)
+        buf_append_slice(out, slice_of(rest.p, (size_t)(end - rest.p)));
 }

@@ -17,4 +17,8 @@ MUST_USE enum rc key_file_parse(struct slice text, struct backup_keys *k, struct
  * out with secret_buf_fini. */
 void key_file_format(const struct age_identity *id, const char *location, struct buf *out);
 
+/* Append the `location` from the comments of a key file, or nothing if the comments lack it. The
+ * result is not verified, and is only for messages. */
+void key_file_location(struct slice text, struct buf *out);
+
 #endif

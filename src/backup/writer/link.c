@@ -110,8 +110,11 @@ enum rc writer_link_failed(const struct writer_link *l, const char *action, cons
     const struct client_status *s = &l->status;
     if (s->code == GRPC_DEADLINE_EXCEEDED && l->trouble.rc != RC_OK)
         return err_set(err, RC_CLOSED, "cannot %s %s", action, l->trouble.text);
-    bool anonymous = has_text(s, ETCD_USER_EMPTY);
-    bool denied = has_text(s, ETCD_PERMISSION_DENIED) || has_text(s, ETCD_AUTH_FAILED);
+    /* For Snapshot, etcd 3.4 sends its internal "auth:" errors. */
+    bool anonymous =
+        has_text(s, ETCD_USER_EMPTY) || slice_is(buf_slice(&s->text), "auth: user name is empty");
+    bool denied = has_text(s, ETCD_PERMISSION_DENIED) || has_text(s, ETCD_AUTH_FAILED) ||
+                  slice_is(buf_slice(&s->text), "auth: permission denied");
     AUTO(buf_fini) struct buf text = {0};
     client_status_print(s, &text);
     if (anonymous)

@@ -196,10 +196,12 @@ enum rc backup_cluster_call(struct backup_cluster *c, enum wire_method_id m, con
     return RC_OK;
 }
 
+/* For Snapshot and HashKV, etcd 3.4 sends its internal "auth:" errors with the code Unknown. */
 static bool is_refusal(const struct client_status *s)
 {
     return s->code == GRPC_PERMISSION_DENIED || s->code == GRPC_UNAUTHENTICATED ||
-           client_status_is(s, ETCD_USER_EMPTY) || client_status_is(s, ETCD_AUTH_FAILED);
+           client_status_is(s, ETCD_USER_EMPTY) || client_status_is(s, ETCD_AUTH_FAILED) ||
+           slice_has_prefix(buf_slice(&s->text), SLICE_LIT("auth: "));
 }
 
 enum rc backup_cluster_failed(const struct backup_cluster *c, struct err *err)

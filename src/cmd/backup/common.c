@@ -4,6 +4,7 @@
 #include "backup/store/location.h"
 #include "cmd/backup/settings.h"
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/text/shell_quote.h"
 
@@ -12,6 +13,34 @@
 
 /* Once the bucket has responded, a long restore must survive a restart of the S3 server. */
 #define ANSWERED_RETRY_MS 20000u
+
+/* ---- Suggested commands ---- */
+
+void backup_append_own_key(const struct backup_session *s, struct buf *out)
+{
+    const struct backup_keys *k = &s->config.keys;
+    bool may_be_own = *s->key_file && (k->can_sign_drill || !k->can_verify);
+    AUTO(mem_free_at) char *key = shell_word(may_be_own ? s->key_file : BACKUP_KEY_FILE);
+    buf_printf(out, " --key %s", key);
+}
+
+void backup_append_init_command(const struct backup_session *s, struct buf *out)
+{
+    buf_append_str(out, "moat backup init ");
+    backup_append_location(&s->config, out);
+    backup_append_own_key(s, out);
+    if (s->config.keys.plaintext)
+        buf_append_str(out, " --plaintext");
+    if (*s->config.path || backup_config_find()) /* init overwrites no file */
+        buf_append_str(out, " --config new-backup.yaml");
+}
+
+static void suggest_init(const struct backup_session *s, const char *purpose)
+{
+    AUTO(buf_fini) struct buf command = {0};
+    backup_append_init_command(s, &command);
+    fprintf(stderr, "%s:\n  %.*s\n", purpose, (int)command.n, (const char *)command.p);
+}
 
 /* ---- backup.yaml and --key ---- */
 
@@ -47,15 +76,18 @@ static int wrong_key(const struct backup_session *s)
                     k->recipients_n > 0 ? age_recipient_text(&k->recipients[0], text) : "");
 }
 
-static int no_settings(const struct backup_session *s)
+static int no_settings(const struct backup_session *s, unsigned needs)
 {
     cli_fail(BACKUP_EXIT_UNKNOWN, "there is no ./" BACKUP_CONFIG_FILE " or " BACKUP_CONFIG_SYSTEM
                                   ", and --config is not given");
+    bool writes = needs & BACKUP_SIGNS;
     fprintf(stderr,
-            "To use an existing backup without that file, give its URL and its key:\n"
+            "%s, give its URL and its key:\n"
             "  moat %s%s --key " BACKUP_KEY_FILE "\n"
             "To create a backup, run `moat backup init URL`.\n",
-            s->cli->command->path, s->cli->args.n > 0 ? s->flags : " URL");
+            writes ? "To write that file again for an existing backup"
+                   : "To use an existing backup without that file",
+            writes ? "backup init" : s->cli->command->path, s->cli->args.n > 0 ? s->flags : " URL");
     return BACKUP_EXIT_UNKNOWN;
 }
 
@@ -68,7 +100,7 @@ static void use_only_keys(struct backup_config *c, const struct backup_keys *giv
     c->keys = *given;
 }
 
-static int read_config(struct backup_session *s, const struct backup_keys *given)
+static int read_config(struct backup_session *s, const struct backup_keys *given, unsigned needs)
 {
     struct backup_config *c = &s->config;
     const char *named = flag_given(&s->cli->flags, "config");
@@ -79,7 +111,7 @@ static int read_config(struct backup_session *s, const struct backup_keys *given
         s->cli->args.n > 0 && given->identities_n > 0 && !named && !(variable && *variable);
     struct err err = {0};
     if (!path && !optional)
-        return no_settings(s);
+        return no_settings(s, needs);
     if (path && backup_session_read_config(s, path, &err) == RC_OK) {
         if (given->identities_n == 0 || add_identities(&c->keys, given))
             return 0;
@@ -114,12 +146,13 @@ static int check_needs(const struct backup_session *s, unsigned needs)
     if (needs & BACKUP_SIGNS && !k->can_sign)
         return cli_fail(BACKUP_EXIT_UNKNOWN,
                         "%s has no signing-key, so it cannot be used to write the backup; use the "
-                        "complete file that `moat backup init` wrote",
+                        "complete file that `moat backup init` wrote, or add --key with the "
+                        "backup's own " BACKUP_KEY_FILE,
                         s->config.path);
     return 0;
 }
 
-int backup_open_unchecked(struct backup_session *s, const struct cli *cli, unsigned needs)
+static int open_store(struct backup_session *s, const struct cli *cli, unsigned needs)
 {
     AUTO(backup_keys_fini) struct backup_keys given = {0};
     const char *cert_key = NULL;
@@ -128,7 +161,7 @@ int backup_open_unchecked(struct backup_session *s, const struct cli *cli, unsig
     if (status == 0)
         status = backup_session_read_keys(s, &given, &cert_key);
     if (status == 0)
-        status = read_config(s, &given);
+        status = read_config(s, &given, needs);
     if (status == 0)
         status = backup_session_override(s, cert_key);
     if (status == 0)
@@ -140,45 +173,85 @@ int backup_open_unchecked(struct backup_session *s, const struct cli *cli, unsig
 
 /* ---- The marker ---- */
 
-static void suggest_new_marker(const struct backup_session *s, enum rc rc)
+static void print_other_location(const char *source, const char *location)
 {
-    AUTO(mem_free_at) char *url = shell_word(backup_store_url(s->store));
-    AUTO(mem_free_at) char *key = shell_word(*s->key_file ? s->key_file : BACKUP_KEY_FILE);
-    AUTO(buf_fini) struct buf flags = {0};
-    backup_append_s3_flags(&s->config, &flags);
-    fprintf(stderr,
-            "If the URL is right, %swrite the object again:\n"
-            "  moat backup init %s%.*s --key %s%s --config new-backup.yaml\n",
-            rc == RC_CORRUPT ? "delete " BACKUP_MARKER_NAME " there, and " : "", url, (int)flags.n,
-            flags.n > 0 ? (const char *)flags.p : "", key,
-            s->config.keys.plaintext ? " --plaintext" : "");
+    char shown[ERR_TEXT_MAX];
+    text_show(slice_str(location), shown, sizeof(shown));
+    fprintf(stderr, "According to %s, the backup is in %s\n", source, shown);
 }
 
-int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs)
+/* A target without any base is more often a misspelt URL than a deleted backup. */
+static void suggest_other_url(const struct backup_session *s)
+{
+    AUTO(buf_fini) struct buf location = {0};
+    backup_append_location(&s->config, &location);
+    fputs("Check the URL for a typing mistake.\n", stderr);
+    if (*s->key_location && !slice_is(buf_slice(&location), s->key_location))
+        print_other_location("the comments in the restore key", s->key_location);
+    if (*s->file_target && !is_same_target(s->file_target, s->config.target))
+        print_other_location(s->config.path, s->file_target);
+    suggest_init(s, "Only if the URL is right, create a new, EMPTY backup there");
+}
+
+/* `marker_rc` and `err` say whether the marker is missing or damaged. */
+static int open_without_marker(struct backup_session *s, unsigned needs, enum rc marker_rc,
+                               const struct err *err)
+{
+    struct err why = {0};
+    bool damaged = marker_rc == RC_CORRUPT;
+    enum rc rc = backup_target_recognize(&s->config, s->store, &why);
+    /* Every object has its own signature, so a restore can be exact without the marker. */
+    if (rc == RC_OK && needs == BACKUP_DECRYPTS) {
+        fprintf(stderr, "warning: the object %s in %s is %s; continuing without it\n",
+                BACKUP_MARKER_NAME, backup_store_url(s->store), damaged ? "damaged" : "missing");
+        return 0;
+    }
+    int status = cli_fail(damaged ? BACKUP_EXIT_FAILED : BACKUP_EXIT_UNKNOWN, "%s", err->text);
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
+        cli_fail(status, "%s; check the URL and the key", why.text);
+    else if (damaged)
+        suggest_init(s, "If the URL is right, delete " BACKUP_MARKER_NAME
+                        " there, and write the object again");
+    else if (rc == RC_OK)
+        suggest_init(s, "Other objects of the backup are there. Write the missing object again");
+    else
+        suggest_other_url(s);
+    return status;
+}
+
+static int check_marker(struct backup_session *s, unsigned needs)
 {
     struct err err = {0};
-    struct err ignored = {0};
-    int status = backup_open_unchecked(s, cli, needs);
-    if (status != 0)
-        return status;
     enum rc rc = backup_target_check(&s->config, s->store, &err);
     backup_store_set_retry(s->store, ANSWERED_RETRY_MS);
     if (backup_store_warning(s->store))
         fprintf(stderr, "warning: %s\n", backup_store_warning(s->store));
-    if (rc == RC_OK)
-        return 0;
-    if (rc != RC_NOT_FOUND && rc != RC_CORRUPT)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
-    /* Every object has its own signature, so a restore can be exact without the marker. */
-    if (needs == BACKUP_DECRYPTS &&
-        backup_target_recognize(&s->config, s->store, &ignored) == RC_OK) {
-        fprintf(stderr, "warning: the object %s in %s is %s; continuing without it\n",
-                BACKUP_MARKER_NAME, backup_store_url(s->store),
-                rc == RC_CORRUPT ? "damaged" : "missing");
-        return 0;
-    }
-    status = cli_fail(rc == RC_CORRUPT ? BACKUP_EXIT_FAILED : BACKUP_EXIT_UNKNOWN, "%s", err.text);
-    suggest_new_marker(s, rc);
+    if (rc == RC_NOT_FOUND || rc == RC_CORRUPT)
+        return open_without_marker(s, needs, rc, &err);
+    return rc == RC_OK ? 0 : cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+}
+
+int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs)
+{
+    int status = open_store(s, cli, needs);
+    return status == 0 ? check_marker(s, needs) : status;
+}
+
+int backup_open_for_writer(struct backup_session *s, const struct cli *cli)
+{
+    int status = open_store(s, cli, BACKUP_SIGNS);
+    if (status != 0 || *s->config.path)
+        return status;
+    /* With the defaults, the writer could follow the wrong cluster, and prune too much. The marker
+     * is checked first, so that init is not suggested for a wrong URL or a wrong key. */
+    status = check_marker(s, BACKUP_SIGNS);
+    if (status != 0)
+        return status;
+    status = cli_fail(BACKUP_EXIT_UNKNOWN,
+                      "the writer needs this backup's " BACKUP_CONFIG_FILE ", which names the "
+                      "cluster and says how long to keep revisions");
+    suggest_init(s, "Name that file with --config, or write it again with this command, to which\n"
+                    "you add the cluster's connection options and --keep");
     return status;
 }
 

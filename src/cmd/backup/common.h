@@ -47,6 +47,8 @@ struct backup_session { /* {0} is valid for backup_close */
     struct backup_store *store; /* backup_store_clone gives more handles, for other threads */
     bool json;                  /* -w json was given */
     const char *key_file;       /* the --key that is the restore key, or "" */
+    const char *key_location;   /* the URL and --s3-* flags in that file's comments, or "" */
+    const char *file_target;    /* the target in backup.yaml before any override, or "" */
     /* For suggested commands: the URL, --config and --s3-* flags as they were given, quoted, each
      * with a blank before it. --key is not included. */
     const char *flags;
@@ -56,9 +58,16 @@ struct backup_session { /* {0} is valid for backup_close */
 /* Load the settings and the keys, open the store, and check the marker. The command's only
  * argument, which is optional, is the backup's URL. Call backup_close in either case. */
 MUST_USE int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs);
-/* Like backup_open, but make no request, for a command that waits for an unavailable bucket. The
- * caller must call backup_target_check before it reads or writes any object. */
-MUST_USE int backup_open_unchecked(struct backup_session *s, const struct cli *cli, unsigned needs);
+/* Like backup_open with BACKUP_SIGNS, but require backup.yaml and make no request, because the
+ * writer waits for an unavailable bucket. The caller must call backup_target_check before it reads
+ * or writes any object. */
+MUST_USE int backup_open_for_writer(struct backup_session *s, const struct cli *cli);
 void backup_close(struct backup_session *s);
+
+/* Append --key with the backup's own restore key, quoted, with a blank before it. The key of an
+ * additional recipient cannot sign, so it is never suggested. */
+void backup_append_own_key(const struct backup_session *s, struct buf *out);
+/* Append the command that writes backup.yaml for the session's backup. */
+void backup_append_init_command(const struct backup_session *s, struct buf *out);
 
 #endif

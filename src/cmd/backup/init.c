@@ -187,6 +187,29 @@ static int keep_password(struct init *in, struct slice password)
     return 0;
 }
 
+/* Only the server knows who may take a snapshot, so begin one and cancel it. */
+static void try_snapshot(struct backup_cluster *cluster)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    struct err err = {0};
+    uint64_t deadline_ns = blocking_deadline(cluster->timeout_ms);
+    struct client_call *call =
+        client_open(cluster->client, METHOD_SNAPSHOT, deadline_ns, false, &cluster->status);
+    if (!call)
+        return;
+    client_send(call, METHOD_SNAPSHOT, &(struct pb_snapshot_request){0});
+    client_call_finish(call);
+    if (client_await(cluster->client, call, deadline_ns, &message) == RC_END) {
+        client_status_copy(&cluster->status, client_call_status(call));
+        if (backup_cluster_failed(cluster, &err) == RC_PERMISSION)
+            fprintf(stderr,
+                    "warning: the backup's user may not take snapshots: %s\n"
+                    "Grant the user the role moat:snapshot, or the role root on a stock etcd.\n",
+                    err.text);
+    }
+    client_call_free(call);
+}
+
 /* A backup may be prepared before its cluster, so a failure is only a warning. */
 static void try_cluster(struct backup_cluster *cluster)
 {
@@ -196,11 +219,13 @@ static void try_cluster(struct backup_cluster *cluster)
     struct pb_range_response response;
     struct err err = {0};
     cluster->timeout_ms = CLUSTER_CHECK_MS;
-    if (backup_cluster_login(cluster, &err) != RC_OK)
+    if (backup_cluster_login(cluster, &err) != RC_OK) {
         fprintf(stderr, "warning: %s\n", err.text);
-    else if (backup_cluster_call(cluster, METHOD_RANGE, &all, &arena, &response, &err) ==
-             RC_PERMISSION)
+        return;
+    }
+    if (backup_cluster_call(cluster, METHOD_RANGE, &all, &arena, &response, &err) == RC_PERMISSION)
         fprintf(stderr, "warning: the backup's user may not read all keys: %s\n", err.text);
+    try_snapshot(cluster);
 }
 
 static int check_cluster(struct init *in)
@@ -377,15 +402,13 @@ static int write_files(struct init *in)
     AUTO(secret_buf_fini) struct buf config = {0};
     AUTO(buf_fini) struct buf location = {0};
     const struct backup_config *c = &in->s.config;
-    AUTO(mem_free_at) char *url = shell_word(c->target);
     int status = 0;
     /* Other accounts must be able to enter a directory such as /etc/moat. */
     if (mkdir(in->dir, 0755) != 0 && errno != EEXIST)
         return cli_fail(BACKUP_EXIT_FAILED, "cannot create the directory %s: %s", in->dir,
                         strerrordesc_np(errno));
     if (in->key_path) {
-        buf_append_str(&location, url);
-        backup_append_s3_flags(c, &location);
+        backup_append_location(c, &location);
         buf_append_u8(&location, '\0');
         key_file_format(&c->keys.identities[0], (const char *)location.p, &key);
         status = create_file(in, in->key_path, buf_slice(&key));
@@ -457,11 +480,12 @@ static void print_text(const struct init *in)
         printf("Wrote %s, the password with which the writer logs in.\n", in->password_path);
     if (in->key_path)
         printf("Wrote %s, the key that %s the backup.\n\n"
-               "Move %s to a safe place away from the cluster and the bucket, such as a\n"
-               "password manager. The writer does not need it, %s.\n",
+               "Copy %s to a safe place away from the cluster and the bucket, such as a\n"
+               "password manager. %s.\n"
+               "The writer does not need the key, but `moat backup drill` does.\n",
                in->key_path, in->plaintext ? "verifies" : "decrypts and verifies", in->key_path,
-               in->plaintext ? "but a restore without backup.yaml does"
-                             : "and WITHOUT IT THE BACKUP CANNOT BE RESTORED");
+               in->plaintext ? "A restore needs either this key or backup.yaml"
+                             : "WITHOUT THIS KEY THE BACKUP CANNOT BE RESTORED");
     if (in->service.applies)
         backup_service_print_steps(in->s.store);
     else

@@ -117,7 +117,7 @@ int moat_backup_run(struct cli *cli)
     prepare_process();
     int status = open_log(cli, &s.logger);
     if (status == 0)
-        status = backup_open_unchecked(&s.session, cli, BACKUP_SIGNS);
+        status = backup_open_for_writer(&s.session, cli);
     if (status == 0)
         status = backup_cluster_open(&s.cluster, &s.session);
     if (status == 0)

@@ -46,7 +46,7 @@ int backup_session_begin(struct backup_session *s, const struct cli *cli)
     char quoted[TEXT_QUOTED_MAX];
     const char *format = flag_given(&cli->flags, "write-out");
     const char *config = flag_given(&cli->flags, "config");
-    *s = (struct backup_session){.cli = cli, .key_file = ""};
+    *s = (struct backup_session){.cli = cli, .key_file = "", .key_location = "", .file_target = ""};
     backup_config_init(&s->config);
     s->flags = repeat_flags(s);
     s->json = format && strcmp(format, "json") == 0;
@@ -76,6 +76,14 @@ static bool is_tls_key(struct slice text)
     return contains(text, "PRIVATE KEY-----") && !contains(text, "OPENSSH PRIVATE KEY");
 }
 
+static void remember_key_file(struct backup_session *s, const char *path, struct slice text)
+{
+    AUTO(buf_fini) struct buf location = {0};
+    key_file_location(text, &location);
+    s->key_file = path;
+    s->key_location = arena_string(&s->config.arena, buf_slice(&location));
+}
+
 int backup_session_read_keys(struct backup_session *s, struct backup_keys *keys,
                              const char **cert_key)
 {
@@ -100,7 +108,8 @@ int backup_session_read_keys(struct backup_session *s, struct backup_keys *keys,
         if (key_file_parse(buf_slice(&text), keys, &err) != RC_OK)
             return cli_fail(BACKUP_EXIT_UNKNOWN, "cannot use %s as the restore key: %s", path,
                             err.text);
-        s->key_file = *s->key_file ? s->key_file : path;
+        if (!*s->key_file)
+            remember_key_file(s, path, buf_slice(&text));
     }
     return 0;
 }
@@ -224,6 +233,7 @@ static int override_by_variable(struct backup_config *c, const char *name)
 int backup_session_override(struct backup_session *s, const char *cert_key)
 {
     const struct cli *cli = s->cli;
+    s->file_target = s->config.target;
     reset_replaced(s);
     int status = cli->args.n > 0 ? override_target(&s->config, cli->args.v[0]) : 0;
     for (size_t i = 0; i < backup_settings_n && status == 0; i++)
@@ -241,8 +251,10 @@ int backup_session_override(struct backup_session *s, const char *cert_key)
 
 /* ---- Names and values ---- */
 
-void backup_append_s3_flags(const struct backup_config *c, struct buf *out)
+void backup_append_location(const struct backup_config *c, struct buf *out)
 {
+    AUTO(mem_free_at) char *url = shell_word(c->target);
+    buf_append_str(out, url);
     for (size_t i = 0; i < backup_settings_n; i++) {
         const struct backup_setting *setting = &backup_settings[i];
         if (strncmp(setting->name, "s3-", 3) != 0 || backup_setting_is_default(c, setting))

@@ -23,8 +23,8 @@ MUST_USE enum rc backup_session_read_config(struct backup_session *s, const char
 /* Override s->config with the variables, the flags and the URL argument. cert_key may be NULL. */
 MUST_USE int backup_session_override(struct backup_session *s, const char *cert_key);
 
-/* Append the --s3-* flags that reach the bucket, quoted, each with a blank before it. */
-void backup_append_s3_flags(const struct backup_config *c, struct buf *out);
+/* Append the backup's URL and the --s3-* flags that reach the bucket, quoted. */
+void backup_append_location(const struct backup_config *c, struct buf *out);
 
 /* Return the name of the flag of `moat ctl` that corresponds to a flag of `moat backup`. */
 const char *backup_ctl_flag_name(const char *name);

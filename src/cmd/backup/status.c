@@ -3,9 +3,7 @@
 #include "backup/catalog/verify.h"
 #include "cmd/backup/inventory.h"
 #include "cmd/backup/status_report.h"
-#include "core/base/mem.h"
 #include "core/env/env.h"
-#include "core/text/shell_quote.h"
 
 /* Without --verify, status stays cheap enough for a monitoring system to run it often. */
 #define STATUS_OBJECTS_MAX 1000u
@@ -57,16 +55,33 @@ static enum rc inspect(struct backup_inventory *i, bool all, struct backup_summa
     }
 }
 
-static int print_report(const struct backup_session *s, struct backup_status_report *r)
+static void append_writer_command(const struct backup_session *s, struct buf *out)
+{
+    const struct backup_keys *k = &s->config.keys;
+    if (!*s->config.path) {
+        buf_append_str(out, "write the settings for a new writer, adding the cluster's connection "
+                            "options and --keep: ");
+        backup_append_init_command(s, out);
+        return;
+    }
+    buf_printf(out, "start a writer: moat backup run%s", s->flags);
+    /* The signing key may have come from --key, and not from the file. */
+    if (!k->can_sign || k->can_sign_drill)
+        backup_append_own_key(s, out);
+}
+
+static int print_report(const struct backup_session *s, struct backup_status_report r)
 {
     AUTO(buf_fini) struct buf out = {0};
-    AUTO(mem_free_at) char *file = shell_word(s->key_file);
-    AUTO(mem_free_at) char *key = mem_printf(" --key %s", file);
-    r->flags = s->flags;
-    r->key = *s->key_file ? key : "";
-    size_t findings = s->json ? backup_status_json(r, &out) : backup_status_text(r, &out);
+    AUTO(buf_fini) struct buf writer = {0};
+    AUTO(buf_fini) struct buf drill = {0};
+    append_writer_command(s, &writer);
+    buf_printf(&drill, "moat backup drill%s", s->flags);
+    backup_append_own_key(s, &drill);
+    r.start_writer = buf_slice(&writer);
+    r.drill_command = buf_slice(&drill);
+    size_t findings = s->json ? backup_status_json(&r, &out) : backup_status_text(&r, &out);
     cli_print(&out, stdout);
-    r->key = NULL;
     return findings > 0 ? BACKUP_EXIT_FAILED : 0;
 }
 
@@ -91,5 +106,5 @@ int moat_backup_status(struct cli *cli)
     report.max_age_ms = i.session.config.every_ms + STATUS_GRACE_MS;
     if (limited)
         report.max_age_ms = max_age_ns / (int64_t)NS_PER_MS + (max_age_ns % (int64_t)NS_PER_MS > 0);
-    return print_report(&i.session, &report);
+    return print_report(&i.session, report);
 }

@@ -85,10 +85,8 @@ static void emit(struct findings *f, const char *id)
 
 static void suggest_writer(struct findings *f)
 {
-    buf_printf(&f->fix,
-               "Check the writer's log (journalctl -u moat-backup), or start a writer: "
-               "moat backup run%s%s",
-               f->report->flags, f->report->key);
+    buf_append_str(&f->fix, "Check the writer's log (journalctl -u moat-backup), or ");
+    buf_append_slice(&f->fix, f->report->start_writer);
 }
 
 static void find_missing_base(struct findings *f)
@@ -187,8 +185,8 @@ static void find_drill(struct findings *f)
     }
     if (drill->name.time_ms > 0 && !drill->drill.passed) {
         buf_printf(&f->message, "the last drill failed: %s", drill->drill.message);
-        buf_printf(&f->fix, "Fix the cause, and repeat the drill: moat backup drill%s%s", r->flags,
-                   *r->key ? r->key : " --key restore.key");
+        buf_printf(&f->fix, "Fix the cause, and repeat the drill: %.*s", (int)r->drill_command.n,
+                   r->drill_command.p);
         emit(f, "drill-failed");
     }
 }

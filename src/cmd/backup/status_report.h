@@ -10,8 +10,8 @@
 struct backup_status_report {
     const struct backup_catalog *catalog;
     const struct backup_summary *summary;
-    const char *flags; /* for suggested commands, as in struct backup_session */
-    const char *key;   /* likewise: "", or --key and its quoted file with a blank before them */
+    struct slice start_writer; /* an instruction that ends with a command */
+    struct slice drill_command;
     int64_t now_ms;
     int64_t max_age_ms; /* 0 if any age is fine */
     uint64_t unread;    /* objects that were not verified */
