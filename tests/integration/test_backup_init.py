@@ -28,6 +28,7 @@ class Folder:
         found, out, err = run([MOAT, "backup", *map(str, words)], cwd=self.path, input=said,
                               env={**self.environment, **variables})
         same(found, status, f"{words}:\n{out.decode()}{err.decode()}")
+        check(not re.search(rb"(?m)^(Error|Warning|Note):", err), "expected moat:, warning: or note:", err)
         return (out + err).decode()
 
     def paste(self, said):

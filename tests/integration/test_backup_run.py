@@ -123,7 +123,7 @@ def _(scratch):
     server.kill()
     status, _, said = backup.run("run", "--once", "--command-timeout", "200ms")
     same(status, 1, said)
-    has(said, f"Error: cannot connect to {server.url}: Connection refused")
+    has(said, f"moat: cannot connect to {server.url}: Connection refused")
 
 
 @test("the writer takes new bases and prunes the old ones, unless --no-prune is given")

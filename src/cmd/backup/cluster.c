@@ -34,12 +34,12 @@ static int read_password(const char *path, struct flag_values *flags)
     AUTO(secret_buf_fini) struct buf text = {0};
     struct err err = {0};
     if (atomic_file_read(path, &bytes, &err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "cannot read the password: %s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "cannot read the password: %s", err.text);
     encoding_normalize(buf_slice(&bytes), &text);
     text.n = slice_before(buf_slice(&text), '\n').n;
     if (text.n == 0)
-        return cli_fail(BACKUP_EXIT_UNKNOWN,
-                        "cannot read the password: the first line of %s is empty", path);
+        return backup_fail(BACKUP_EXIT_UNKNOWN,
+                           "cannot read the password: the first line of %s is empty", path);
     buf_append_u8(&text, '\0');
     set_flag(flags, "password", (const char *)text.p);
     return 0;
@@ -74,11 +74,11 @@ static int make_ctl_flags(const struct backup_session *s, struct flag_values *ou
     if (*cluster->client_dir) /* NOLINTNEXTLINE(concurrency-mt-unsafe): see the header */
         setenv("MOAT_CLIENT_DIR", cluster->client_dir, 1);
     if (*cluster->password_file && !*cluster->user)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "there is a password file but no user; add --user");
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "there is a password file but no user; add --user");
     if (*cluster->cert && !*cluster->cert_key)
-        return cli_fail(BACKUP_EXIT_UNKNOWN,
-                        "the client certificate %s has no private key; add --cert-key FILE",
-                        cluster->cert);
+        return backup_fail(BACKUP_EXIT_UNKNOWN,
+                           "the client certificate %s has no private key; add --cert-key FILE",
+                           cluster->cert);
     return *cluster->password_file ? read_password(cluster->password_file, out) : 0;
 }
 
@@ -98,7 +98,7 @@ int backup_cluster_open(struct backup_cluster *c, const struct backup_session *s
         return BACKUP_EXIT_UNKNOWN;
     /* If the flags are set, only the login to the SSH host can have failed. */
     if (!c->settings.flags || failure->rc == RC_PERMISSION || failure->rc == RC_FOREIGN)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", failure->text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", failure->text);
     if (failure->rc != RC_OK)
         fprintf(stderr, "warning: %s\n", failure->text);
     c->route = bastion_options_of(c->settings.flags);
@@ -154,7 +154,7 @@ int backup_cluster_connect(struct backup_cluster *c, const struct backup_session
     struct err err = {0};
     int status = backup_cluster_open(c, s);
     if (status == 0 && backup_cluster_login(c, &err) != RC_OK)
-        status = cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        status = backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     return status;
 }
 

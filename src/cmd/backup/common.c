@@ -14,6 +14,15 @@
 /* Once the bucket has responded, a long restore must survive a restart of the S3 server. */
 #define ANSWERED_RETRY_MS 20000u
 
+int backup_fail(int status, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    cli_print_escaped("moat: ", fmt, args);
+    va_end(args);
+    return status;
+}
+
 /* ---- Suggested commands ---- */
 
 void backup_append_own_key(const struct backup_session *s, struct buf *out)
@@ -69,17 +78,17 @@ static int wrong_key(const struct backup_session *s)
 {
     char text[AGE_RECIPIENT_TEXT_MAX];
     const struct backup_keys *k = &s->config.keys;
-    return cli_fail(BACKUP_EXIT_UNKNOWN,
-                    "wrong key: %s is not the restore key of the backup that %s describes%s%s",
-                    s->key_file, s->config.path,
-                    k->recipients_n > 0 ? "; use the restore.key whose public key is " : "",
-                    k->recipients_n > 0 ? age_recipient_text(&k->recipients[0], text) : "");
+    return backup_fail(BACKUP_EXIT_UNKNOWN,
+                       "wrong key: %s is not the restore key of the backup that %s describes%s%s",
+                       s->key_file, s->config.path,
+                       k->recipients_n > 0 ? "; use the restore.key whose public key is " : "",
+                       k->recipients_n > 0 ? age_recipient_text(&k->recipients[0], text) : "");
 }
 
 static int no_settings(const struct backup_session *s, unsigned needs)
 {
-    cli_fail(BACKUP_EXIT_UNKNOWN, "there is no ./" BACKUP_CONFIG_FILE " or " BACKUP_CONFIG_SYSTEM
-                                  ", and --config is not given");
+    backup_fail(BACKUP_EXIT_UNKNOWN, "there is no ./" BACKUP_CONFIG_FILE " or " BACKUP_CONFIG_SYSTEM
+                                     ", and --config is not given");
     bool writes = needs & BACKUP_SIGNS;
     fprintf(stderr,
             "%s, give its URL and its key:\n"
@@ -118,7 +127,7 @@ static int read_config(struct backup_session *s, const struct backup_keys *given
         if (!optional || is_same_target(c->target, s->cli->args.v[0]))
             return wrong_key(s);
     } else if (path && !optional) {
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     } else if (path) {
         fprintf(stderr, "warning: ignoring the settings: %s\n", err.text);
     }
@@ -128,10 +137,10 @@ static int read_config(struct backup_session *s, const struct backup_keys *given
 
 static int missing_key(const struct backup_session *s, const char *why)
 {
-    return cli_fail(BACKUP_EXIT_UNKNOWN, "%s; add --key " BACKUP_KEY_FILE "%s", why,
-                    access(BACKUP_KEY_FILE, F_OK) == 0 || *s->key_file
-                        ? ""
-                        : ", with the file that `moat backup init` wrote");
+    return backup_fail(BACKUP_EXIT_UNKNOWN, "%s; add --key " BACKUP_KEY_FILE "%s", why,
+                       access(BACKUP_KEY_FILE, F_OK) == 0 || *s->key_file
+                           ? ""
+                           : ", with the file that `moat backup init` wrote");
 }
 
 static int check_needs(const struct backup_session *s, unsigned needs)
@@ -144,11 +153,12 @@ static int check_needs(const struct backup_session *s, unsigned needs)
     if (needs & BACKUP_SIGNS_DRILLS && !k->can_sign_drill)
         return missing_key(s, "the result of a drill is signed with the backup's own restore key");
     if (needs & BACKUP_SIGNS && !k->can_sign)
-        return cli_fail(BACKUP_EXIT_UNKNOWN,
-                        "%s has no signing-key, so it cannot be used to write the backup; use the "
-                        "complete file that `moat backup init` wrote, or add --key with the "
-                        "backup's own " BACKUP_KEY_FILE,
-                        s->config.path);
+        return backup_fail(
+            BACKUP_EXIT_UNKNOWN,
+            "%s has no signing-key, so it cannot be used to write the backup; use the "
+            "complete file that `moat backup init` wrote, or add --key with the "
+            "backup's own " BACKUP_KEY_FILE,
+            s->config.path);
     return 0;
 }
 
@@ -167,7 +177,7 @@ static int open_store(struct backup_session *s, const struct cli *cli, unsigned 
     if (status == 0)
         status = check_needs(s, needs);
     if (status == 0 && backup_target_open(&s->config, &s->store, &err) != RC_OK)
-        status = cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        status = backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     return status;
 }
 
@@ -206,9 +216,9 @@ static int open_without_marker(struct backup_session *s, unsigned needs, enum rc
                 BACKUP_MARKER_NAME, backup_store_url(s->store), damaged ? "damaged" : "missing");
         return 0;
     }
-    int status = cli_fail(damaged ? BACKUP_EXIT_FAILED : BACKUP_EXIT_UNKNOWN, "%s", err->text);
+    int status = backup_fail(damaged ? BACKUP_EXIT_FAILED : BACKUP_EXIT_UNKNOWN, "%s", err->text);
     if (rc != RC_OK && rc != RC_NOT_FOUND)
-        cli_fail(status, "%s; check the URL and the key", why.text);
+        backup_fail(status, "%s; check the URL and the key", why.text);
     else if (damaged)
         suggest_init(s, "If the URL is right, delete " BACKUP_MARKER_NAME
                         " there, and write the object again");
@@ -228,7 +238,7 @@ static int check_marker(struct backup_session *s, unsigned needs)
         fprintf(stderr, "warning: %s\n", backup_store_warning(s->store));
     if (rc == RC_NOT_FOUND || rc == RC_CORRUPT)
         return open_without_marker(s, needs, rc, &err);
-    return rc == RC_OK ? 0 : cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+    return rc == RC_OK ? 0 : backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
 }
 
 int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs)
@@ -247,9 +257,9 @@ int backup_open_for_writer(struct backup_session *s, const struct cli *cli)
     status = check_marker(s, BACKUP_SIGNS);
     if (status != 0)
         return status;
-    status = cli_fail(BACKUP_EXIT_UNKNOWN,
-                      "the writer needs this backup's " BACKUP_CONFIG_FILE ", which names the "
-                      "cluster and says how long to keep revisions");
+    status = backup_fail(BACKUP_EXIT_UNKNOWN,
+                         "the writer needs this backup's " BACKUP_CONFIG_FILE ", which names the "
+                         "cluster and says how long to keep revisions");
     suggest_init(s, "Name that file with --config, or write it again with this command, to which\n"
                     "you add the cluster's connection options and --keep");
     return status;

@@ -55,6 +55,9 @@ struct backup_session { /* {0} is valid for backup_close */
     bool endpoints_from_variable; /* ETCDCTL_ENDPOINTS has replaced the file's endpoints */
 };
 
+/* Print an error with the prefix "moat: ", which usage errors have too, and return status. */
+PRINTF(2, 3) int backup_fail(int status, const char *fmt, ...);
+
 /* Load the settings and the keys, open the store, and check the marker. The command's only
  * argument, which is optional, is the backup's URL. Call backup_close in either case. */
 MUST_USE int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs);

@@ -421,12 +421,12 @@ static int finish(struct drill *d, uint64_t began_ns)
     if (d->status == 0)
         say(d, "Drill passed: %s.", d->result.drill.message);
     else
-        cli_fail(d->status, "drill failed: %s", d->result.drill.message);
+        backup_fail(d->status, "drill failed: %s", d->result.drill.message);
     if (stored)
         return d->status;
-    return cli_fail(d->status != 0 ? d->status : BACKUP_EXIT_FAILED,
-                    "the result was not stored, so `moat backup status` will not show it: %s",
-                    err.text);
+    return backup_fail(d->status != 0 ? d->status : BACKUP_EXIT_FAILED,
+                       "the result was not stored, so `moat backup status` will not show it: %s",
+                       err.text);
 }
 
 int moat_backup_drill(struct cli *cli)

@@ -54,8 +54,8 @@ static enum rc ask(struct forgetting *f, const struct survey_server *server, str
 static void complain(struct forgetting *f, const struct survey_member *m, struct slice why)
 {
     f->failed++;
-    (void)cli_fail(BACKUP_EXIT_FAILED, "member %s may still have the report: %s",
-                   shown(f, m->listed->name), shown(f, why));
+    (void)backup_fail(BACKUP_EXIT_FAILED, "member %s may still have the report: %s",
+                      shown(f, m->listed->name), shown(f, why));
 }
 
 static void forget_at(struct forgetting *f, const struct survey_member *m)
@@ -85,12 +85,12 @@ static int conclude(struct forgetting *f)
         printf("Removed the report for %s from %zu member%s.\n", shown(f, f->canonical),
                f->forgotten, f->forgotten == 1 ? "" : "s");
     if (f->failed > 0)
-        return cli_fail(BACKUP_EXIT_FAILED,
-                        "run this command again when every member accepts it; if a password is "
-                        "used without TLS, list all members in --endpoints");
+        return backup_fail(BACKUP_EXIT_FAILED,
+                           "run this command again when every member accepts it; if a password is "
+                           "used without TLS, list all members in --endpoints");
     if (f->forgotten > 0)
         return 0;
-    (void)cli_fail(BACKUP_EXIT_FAILED, "no member has a report for %s", shown(f, f->canonical));
+    (void)backup_fail(BACKUP_EXIT_FAILED, "no member has a report for %s", shown(f, f->canonical));
     for (size_t i = 0; i < f->others.remaining_n; i++)
         fprintf(stderr, "%s  %s\n", i == 0 ? "The members have reports for:\n" : "",
                 shown(f, f->others.remaining[i]));
@@ -106,8 +106,8 @@ static int forget_everywhere(struct forgetting *f)
     if (!r->reference) {
         const struct survey_server *s = &r->servers[0];
         const char *why = *s->login_error ? s->login_error : *s->cause ? s->cause : s->list_error;
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "cannot list the members at %s: %s", s->url,
-                        shown(f, slice_str(why)));
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "cannot list the members at %s: %s", s->url,
+                           shown(f, slice_str(why)));
     }
     for (size_t i = 0; i < r->members_n; i++) {
         const struct survey_member *m = &r->members[i];
@@ -132,7 +132,7 @@ static int read_settings(struct backup_session *s)
         return status;
     if (path && (given || access(path, R_OK) == 0) &&
         backup_session_read_config(s, path, &err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     return backup_session_override(s, cert_key);
 }
 

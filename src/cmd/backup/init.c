@@ -83,7 +83,7 @@ static bool exists(const char *path)
 static int store_failed(enum rc rc, const struct err *err)
 {
     bool settings = rc == RC_INVALID || rc == RC_FOREIGN || rc == RC_PERMISSION;
-    return cli_fail(settings ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err->text);
+    return backup_fail(settings ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err->text);
 }
 
 /* ---- The command line ---- */
@@ -99,10 +99,10 @@ static int read_recipients(struct init *in)
         struct age_recipient r;
         struct err err = {0};
         if (age_recipient_parse(text_trim(slice_str(v->list[i])), &r, &err) != RC_OK)
-            return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --recipient: %s", err.text);
+            return backup_fail(BACKUP_EXIT_UNKNOWN, "invalid --recipient: %s", err.text);
         if (!backup_keys_add_recipient(&in->extra, &r))
-            return cli_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
-                            AGE_RECIPIENTS_MAX);
+            return backup_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
+                               AGE_RECIPIENTS_MAX);
     }
     return 0;
 }
@@ -116,19 +116,20 @@ static int choose_paths(struct init *in)
     in->dir = os_disk_parent(path);
     in->service = backup_service_find(path);
     if (exists(path))
-        return cli_fail(BACKUP_EXIT_UNKNOWN,
-                        "%s already exists, and is never overwritten; run init in another "
-                        "directory, or name a new file with --config",
-                        path);
+        return backup_fail(BACKUP_EXIT_UNKNOWN,
+                           "%s already exists, and is never overwritten; run init in another "
+                           "directory, or name a new file with --config",
+                           path);
     if (*in->s.key_file)
         return 0;
     in->key_path = path_in(in, BACKUP_KEY_FILE);
     AUTO(mem_free_at) char *word = shell_word(in->key_path);
     if (exists(in->key_path))
-        return cli_fail(BACKUP_EXIT_UNKNOWN,
-                        "%s already exists, and is never overwritten; to use that key, add --key "
-                        "%s, and for a new key, run init in another directory",
-                        in->key_path, word);
+        return backup_fail(
+            BACKUP_EXIT_UNKNOWN,
+            "%s already exists, and is never overwritten; to use that key, add --key "
+            "%s, and for a new key, run init in another directory",
+            in->key_path, word);
     return 0;
 }
 
@@ -176,10 +177,10 @@ static int keep_password(struct init *in, struct slice password)
     in->password_path = path_in(in, PASSWORD_FILE);
     AUTO(mem_free_at) char *word = shell_word(in->password_path);
     if (exists(in->password_path))
-        return cli_fail(BACKUP_EXIT_UNKNOWN,
-                        "%s already exists, and is never overwritten; to use it, give --user "
-                        "without a password, and --password-file %s",
-                        in->password_path, word);
+        return backup_fail(BACKUP_EXIT_UNKNOWN,
+                           "%s already exists, and is never overwritten; to use it, give --user "
+                           "without a password, and --password-file %s",
+                           in->password_path, word);
     secret_buf_reserve(&in->password, password.n + 1);
     buf_append_slice(&in->password, password);
     buf_append_u8(&in->password, '\n');
@@ -252,10 +253,11 @@ static int check_cluster(struct init *in)
 
 static int refuse_existing(const struct init *in)
 {
-    return cli_fail(BACKUP_EXIT_UNKNOWN,
-                    "%s already holds a backup; to write backup.yaml for it again, add --key with "
-                    "its restore.key, and for a new backup, choose another URL",
-                    backup_store_url(in->s.store));
+    return backup_fail(
+        BACKUP_EXIT_UNKNOWN,
+        "%s already holds a backup; to write backup.yaml for it again, add --key with "
+        "its restore.key, and for a new backup, choose another URL",
+        backup_store_url(in->s.store));
 }
 
 /* Take the keys of the backup that the target holds, if it holds one. */
@@ -273,16 +275,17 @@ static int find_existing(struct init *in)
     if (rc == RC_FOREIGN && c->keys.identities_n == 0)
         return refuse_existing(in);
     if (rc == RC_CORRUPT && in->has_marker)
-        return cli_fail(BACKUP_EXIT_FAILED,
-                        "%s; delete that object, and run init with --key and the backup's "
-                        "restore.key",
-                        err.text);
+        return backup_fail(BACKUP_EXIT_FAILED,
+                           "%s; delete that object, and run init with --key and the backup's "
+                           "restore.key",
+                           err.text);
     if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     if (rc == RC_OK && c->keys.plaintext != in->plaintext)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "the backup in %s is %s --plaintext",
-                        backup_store_url(in->s.store),
-                        in->plaintext ? "encrypted; remove" : "not encrypted; to continue it, add");
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "the backup in %s is %s --plaintext",
+                           backup_store_url(in->s.store),
+                           in->plaintext ? "encrypted; remove"
+                                         : "not encrypted; to continue it, add");
     return 0;
 }
 
@@ -300,8 +303,8 @@ static int choose_keys(struct init *in)
     k->recipients_n = in->plaintext ? 0 : k->recipients_n;
     for (size_t i = 0; i < in->extra.recipients_n; i++)
         if (!backup_keys_add_recipient(k, &in->extra.recipients[i]))
-            return cli_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
-                            AGE_RECIPIENTS_MAX);
+            return backup_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
+                               AGE_RECIPIENTS_MAX);
     return 0;
 }
 
@@ -389,10 +392,10 @@ static int create_file(struct init *in, const char *path, struct slice bytes)
     if (fd >= 0)
         close(fd);
     if (error)
-        return cli_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, strerrordesc_np(error));
+        return backup_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, strerrordesc_np(error));
     os_disk_init(&disk);
     if (disk_sync_dir(&disk, in->dir, &err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, err.text);
+        return backup_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, err.text);
     return 0;
 }
 
@@ -405,8 +408,8 @@ static int write_files(struct init *in)
     int status = 0;
     /* Other accounts must be able to enter a directory such as /etc/moat. */
     if (mkdir(in->dir, 0755) != 0 && errno != EEXIST)
-        return cli_fail(BACKUP_EXIT_FAILED, "cannot create the directory %s: %s", in->dir,
-                        strerrordesc_np(errno));
+        return backup_fail(BACKUP_EXIT_FAILED, "cannot create the directory %s: %s", in->dir,
+                           strerrordesc_np(errno));
     if (in->key_path) {
         backup_append_location(c, &location);
         buf_append_u8(&location, '\0');

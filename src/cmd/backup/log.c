@@ -318,13 +318,13 @@ static int read_period(struct listing *l, const struct cli *cli)
     const char *since = flag_given(&cli->flags, "since");
     const char *until = flag_given(&cli->flags, "until");
     if (since && time_arg_past_flag("since", since, &l->since_ms, &l->err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --since: %s", l->err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "invalid --since: %s", l->err.text);
     /* A period that ends in the future hides no change. */
     if (until &&
         time_arg_flag("until", until, TIME_ARG_ECHO_ALWAYS, &l->until_ms, &l->err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --until: %s", l->err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "invalid --until: %s", l->err.text);
     if (l->since_ms > l->until_ms)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --until: the time is before --since");
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "invalid --until: the time is before --since");
     return 0;
 }
 
@@ -372,9 +372,9 @@ int moat_backup_log(struct cli *cli)
     fflush(stdout);
     backup_reading_warn(&l.reading);
     if (rc != RC_OK)
-        return cli_fail(rc == RC_NOT_FOUND || rc == RC_CORRUPT ? BACKUP_EXIT_FAILED
-                                                               : BACKUP_EXIT_UNKNOWN,
-                        "%s", l.err.text);
+        return backup_fail(rc == RC_NOT_FOUND || rc == RC_CORRUPT ? BACKUP_EXIT_FAILED
+                                                                  : BACKUP_EXIT_UNKNOWN,
+                           "%s", l.err.text);
     if (!flag_changed(&cli->flags, "timeline"))
         note_gaps(&l);
     if (l.shown == 0 && !l.session.json)

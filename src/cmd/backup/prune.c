@@ -112,7 +112,7 @@ static int run(struct pruning *p)
 {
     struct err err = {0};
     if (backup_inventory_list(&p->inventory, &err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     struct backup_catalog *c = p->inventory.catalog;
     if (p->inventory.session.json) {
         p->json = json_begin(&p->out, JSON_GO);
@@ -124,10 +124,10 @@ static int run(struct pruning *p)
     backup_progress_end(&p->inventory.progress);
     print_warnings(p);
     if (rc != RC_OK)
-        return cli_fail(BACKUP_EXIT_FAILED,
-                        "%s; prune stopped after deleting %" PRIu64
-                        " objects, and can be run again",
-                        err.text, p->opt.dry_run ? 0 : p->result.objects);
+        return backup_fail(BACKUP_EXIT_FAILED,
+                           "%s; prune stopped after deleting %" PRIu64
+                           " objects, and can be run again",
+                           err.text, p->opt.dry_run ? 0 : p->result.objects);
     if (p->inventory.session.json)
         append_json(p);
     else
@@ -145,9 +145,9 @@ int moat_backup_prune(struct cli *cli)
         return status;
     /* The writer's backup.yaml may promise a longer period than the default. */
     if (!*config->path && !flag_changed(&cli->flags, "keep"))
-        return cli_fail(BACKUP_EXIT_UNKNOWN,
-                        "without " BACKUP_CONFIG_FILE ", prune does not know how long to keep "
-                        "revisions; add --keep, such as --keep 14d");
+        return backup_fail(BACKUP_EXIT_UNKNOWN,
+                           "without " BACKUP_CONFIG_FILE ", prune does not know how long to keep "
+                           "revisions; add --keep, such as --keep 14d");
     p.opt = (struct backup_prune_options){
         .now_ms = backup_inventory_now_ms(),
         .keep_ms = config->keep_ms,

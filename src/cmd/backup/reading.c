@@ -55,7 +55,7 @@ void backup_reading_warn(struct backup_reading *r)
 int backup_reading_fail(struct backup_reading *r, const struct err *err)
 {
     warn_except(r, err->text);
-    return cli_fail(BACKUP_EXIT_FAILED, "%s", err->text);
+    return backup_fail(BACKUP_EXIT_FAILED, "%s", err->text);
 }
 
 void backup_reading_close(struct backup_reading *r)

@@ -156,9 +156,9 @@ static int check_output(struct restore *r)
     if (!r->to_cluster)
         rc = r->out ? restore_file_check(r->out, &err) : restore_dirs_plan(&r->dirs, f, &err);
     if (rc != RC_OK)
-        return cli_fail(rc == RC_INVALID || rc == RC_MALFORMED ? BACKUP_EXIT_UNKNOWN
-                                                               : BACKUP_EXIT_FAILED,
-                        "%s", err.text);
+        return backup_fail(rc == RC_INVALID || rc == RC_MALFORMED ? BACKUP_EXIT_UNKNOWN
+                                                                  : BACKUP_EXIT_FAILED,
+                           "%s", err.text);
     if (scratch_dir || r->dirs.n > 0)
         r->scratch_dir = mem_strdup(scratch_dir ? scratch_dir : r->dirs.members[0].existing);
     else if (r->out && !restore_file_is_stream(r->out))

@@ -45,14 +45,16 @@ static int open_log(const struct cli *cli, struct logger *logger)
     struct logger_options opt = {.level = LOG_DEBUG, .json = strcmp(format, "json") == 0};
     struct err err = {0};
     if (!opt.json && strcmp(format, "console") != 0)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "--log-format %s: expected console or json", format);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "--log-format %s: expected console or json",
+                           format);
     while (opt.level <= LOG_ERROR && strcmp(level, log_level_name(opt.level)) != 0)
         opt.level++;
     if (opt.level > LOG_ERROR)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "--log-level %s: expected debug, info, warn or error",
-                        level);
-    return logger_open(logger, &opt, &err) == RC_OK ? 0
-                                                    : cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN,
+                           "--log-level %s: expected debug, info, warn or error", level);
+    return logger_open(logger, &opt, &err) == RC_OK
+               ? 0
+               : backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
 }
 
 /* Without a terminal, SIGHUP comes from log rotation and not from a user who has left. */
@@ -108,7 +110,7 @@ static int serve(struct service *s, const struct cli *cli)
     if (rc == RC_OK)
         return 0;
     bool settings_wrong = rc == RC_INVALID || rc == RC_PERMISSION;
-    return cli_fail(settings_wrong ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err.text);
+    return backup_fail(settings_wrong ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err.text);
 }
 
 int moat_backup_run(struct cli *cli)

@@ -96,18 +96,18 @@ int backup_session_read_keys(struct backup_session *s, struct backup_keys *keys,
         if (!*path)
             return cli_usage_error(s->cli, "--key is empty");
         if (strcasestr(path, AGE_IDENTITY_PREFIX))
-            return cli_fail(BACKUP_EXIT_UNKNOWN,
-                            "--key expects a file name, not the key itself; save the key in a "
-                            "file, or pass it on standard input with --key -");
+            return backup_fail(BACKUP_EXIT_UNKNOWN,
+                               "--key expects a file name, not the key itself; save the key in a "
+                               "file, or pass it on standard input with --key -");
         if (atomic_file_read(path, &text, &err) != RC_OK)
-            return cli_fail(BACKUP_EXIT_UNKNOWN, "cannot read the key: %s", err.text);
+            return backup_fail(BACKUP_EXIT_UNKNOWN, "cannot read the key: %s", err.text);
         if (has_cert && is_tls_key(buf_slice(&text))) {
             *cert_key = path;
             continue;
         }
         if (key_file_parse(buf_slice(&text), keys, &err) != RC_OK)
-            return cli_fail(BACKUP_EXIT_UNKNOWN, "cannot use %s as the restore key: %s", path,
-                            err.text);
+            return backup_fail(BACKUP_EXIT_UNKNOWN, "cannot use %s as the restore key: %s", path,
+                               err.text);
         if (!*s->key_file)
             remember_key_file(s, path, buf_slice(&text));
     }
@@ -188,7 +188,7 @@ static int set(struct backup_config *c, const char *name, const char *text, cons
     /* The settings never hold the password of NAME:PASSWORD. */
     struct slice value = slice_before(slice_str(text), strcmp(name, "user") == 0 ? ':' : '\0');
     if (backup_setting_set(c, backup_setting_find(slice_str(name)), value, NULL, &err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid %s: %s", source, err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "invalid %s: %s", source, err.text);
     return 0;
 }
 
@@ -198,7 +198,7 @@ static int override_target(struct backup_config *c, const char *url)
     struct backup_location target = {0};
     struct err err = {0};
     if (backup_location_parse(url, &target, &err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     for (size_t i = 0; i < backup_settings_n && target.directory; i++)
         if (backup_settings[i].group == BACKUP_GROUP_TARGET)
             backup_setting_reset(c, &backup_settings[i]);

@@ -94,14 +94,14 @@ int moat_backup_status(struct cli *cli)
     bool limited = flag_changed(&cli->flags, "max-age");
     int64_t max_age_ns = limited ? flag_duration(&cli->flags, "max-age") : 0;
     if (max_age_ns < 0)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "invalid --max-age: the duration is negative");
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "invalid --max-age: the duration is negative");
     int status = backup_open(&i.session, cli, BACKUP_VERIFIES);
     if (status != 0)
         return status;
     /* The age is measured to the start of the listing, because --verify can take hours. */
     report.now_ms = backup_inventory_now_ms();
     if (inspect(&i, flag_bool(&cli->flags, "verify"), &summary, &report.unread, &err) != RC_OK)
-        return cli_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     report.catalog = i.catalog;
     report.max_age_ms = i.session.config.every_ms + STATUS_GRACE_MS;
     if (limited)

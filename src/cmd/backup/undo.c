@@ -181,10 +181,10 @@ int backup_restore_to_cluster(struct backup_session *s, struct backup_image *ima
                                     u.options.keep_values};
     enum rc rc = make_plan(&u, image);
     if (rc != RC_OK)
-        return cli_fail(BACKUP_EXIT_FAILED, "%s; %s", u.err.text,
-                        rc == RC_PERMISSION ? advice_for(rc) : "nothing was written");
+        return backup_fail(BACKUP_EXIT_FAILED, "%s; %s", u.err.text,
+                           rc == RC_PERMISSION ? advice_for(rc) : "nothing was written");
     status = carry_out(&u);
     if (s->json)
         undo_report_json(&u.report, u.err.text);
-    return status == 0 ? 0 : cli_fail(status, "%s", u.err.text);
+    return status == 0 ? 0 : backup_fail(status, "%s", u.err.text);
 }
