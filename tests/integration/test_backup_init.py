@@ -189,6 +189,7 @@ def misspelt_url(scratch):
         has(lines[2], "comments in the restore key", str(home.path / "etcd"))
         has(lines[3], "EMPTY backup")
     has(home("status", typo, status=2).splitlines()[2], "backup.yaml", str(home.path / "etcd"))
+    has(here("status", "absent", "--key", "../home/restore.key", status=2), str(home.path / "etcd"))
     (home.path / "etcd/moat-backup").unlink()
     said = home("status", "--key", "restore.key", status=2)
     check("Check the URL" in said and "According to" not in said, said)

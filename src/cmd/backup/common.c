@@ -190,16 +190,21 @@ static void print_other_location(const char *source, const char *location)
     fprintf(stderr, "According to %s, the backup is in %s\n", source, shown);
 }
 
-/* A target without any base is more often a misspelt URL than a deleted backup. */
-static void suggest_other_url(const struct backup_session *s)
+static void print_other_locations(const struct backup_session *s)
 {
     AUTO(buf_fini) struct buf location = {0};
     backup_append_location(&s->config, &location);
-    fputs("Check the URL for a typing mistake.\n", stderr);
     if (*s->key_location && !slice_is(buf_slice(&location), s->key_location))
         print_other_location("the comments in the restore key", s->key_location);
     if (*s->file_target && !is_same_target(s->file_target, s->config.target))
         print_other_location(s->config.path, s->file_target);
+}
+
+/* A target without any base is more often a misspelt URL than a deleted backup. */
+static void suggest_other_url(const struct backup_session *s)
+{
+    fputs("Check the URL for a typing mistake.\n", stderr);
+    print_other_locations(s);
     suggest_init(s, "Only if the URL is right, create a new, EMPTY backup there");
 }
 
@@ -238,7 +243,10 @@ static int check_marker(struct backup_session *s, unsigned needs)
         fprintf(stderr, "warning: %s\n", backup_store_warning(s->store));
     if (rc == RC_NOT_FOUND || rc == RC_CORRUPT)
         return open_without_marker(s, needs, rc, &err);
-    return rc == RC_OK ? 0 : backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+    int status = rc == RC_OK ? 0 : backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+    if (rc == RC_INVALID) /* such as a bucket or a directory that does not exist */
+        print_other_locations(s);
+    return status;
 }
 
 int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs)
