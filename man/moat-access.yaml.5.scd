@@ -60,7 +60,8 @@ An entry is a mapping with the following keys. Write *{}* for a user without rig
 
 *may*
 	A list of administrative rights. *root* allows everything. *snapshot* allows downloading a snapshot, which contains
-	every key and all password hashes. *compact* allows compacting the history. *inspect* allows seeing load, usage by user
+	every key and all password hashes, asking for the hash of the keys, and reporting a backup's state.
+	*compact* allows compacting the history. *inspect* allows seeing load, usage by user
 	and the findings of *moat doctor*. etcd knows only *root*.
 
 *limits*

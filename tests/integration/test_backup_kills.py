@@ -63,7 +63,9 @@ class Load:
             return client.txn(success=[*puts, {"delete_range": {"key": keys[0]}}], timeout=2)
         lease = client.call(LEASE + "Grant", ttl=rng.choice((1, 600)), timeout=2).id
         reply = client.put(rng.choice(keys), b"leased", lease=lease, timeout=2)
-        return client.call(LEASE + "Revoke", id=lease, timeout=2) if kind < 0.93 else reply
+        if kind < 0.93:
+            client.call(LEASE + "Revoke", id=lease, timeout=2)
+        return reply
 
 
 def compact(cluster, revision):
