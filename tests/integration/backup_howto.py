@@ -44,6 +44,7 @@ def await_backup(shell):
     return revision
 
 
-def restore_snapshot(shell):
+def restore_snapshot(shell, third="etcd-3"):
     stop, _, start, _ = blocks(PAGE, "Restore")
-    return follow(shell, [stop, blocks(PAGE, "Plain snapshots")[1], start], {"/app/": "greeting"})
+    steps = [stop, blocks(PAGE, "Plain snapshots")[1], start]
+    return follow(shell, steps, {"/app/": "greeting", "etcd-3": third})

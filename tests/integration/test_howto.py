@@ -109,11 +109,15 @@ def certificates(scratch):
                          f"https://{host}:2379/version")
 
 
+def save_snapshot(shell):
+    save = blocks(BACKUP, "Plain snapshots")[0].text
+    shell.sh("(ETCDCTL_ENDPOINTS=${ETCDCTL_ENDPOINTS%%,*}\n" + save + ")")
+
+
 @test("backup-and-restore: a restored cluster has the keys of the snapshot, at a higher revision")
 def backup(scratch):
     site = secure_cluster(scratch)
-    save = blocks(BACKUP, "Plain snapshots")[0].text
-    site.shell.sh("(ETCDCTL_ENDPOINTS=${ETCDCTL_ENDPOINTS%%,*}\n" + save + ")")
+    save_snapshot(site.shell)
     site.shell.sh("moat ctl del greeting; moat ctl put later yes")
     site.on(["etcd-2"], "systemctl stop moat && rm -r /var/lib/moat/moat")
     has(restore_snapshot(site.shell), "greeting")
@@ -136,9 +140,8 @@ def replace(scratch):
             "openssl crl -in /etc/moat/pki/members-crl.pem -text | grep 'Serial Number'")
 
     # The configuration files are now out of date, which must not disturb a restore.
-    variables, = blocks(BACKUP, "Before you start")
-    reader.sh(variables.text.replace("etcd-3", "etcd-4"))
-    reader.follow(BACKUP, "Back up", "Restore")
+    save_snapshot(reader)
+    restore_snapshot(reader, third="etcd-4")
     same(voters(site), ["etcd-1", "etcd-2", "etcd-4"])
 
     site.on(["etcd-2", "etcd-4"], "systemctl stop moat")

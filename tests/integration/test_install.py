@@ -10,13 +10,15 @@ from harness import MOAT, LeftOut, check, free_port, has, run, same, test
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKOUT = os.path.dirname(os.path.dirname(HERE))
 COMMAND_PAGES = [
-    "access", "audit", "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway", "grpc-proxy",
-    "import", "init", "invite", "join", "pki", "probe", "proxy", "recover", "relay", "tunnel", "verify",
+    "access", "audit", "backup", "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway",
+    "grpc-proxy", "import", "init", "invite", "join", "pki", "probe", "proxy", "recover", "relay", "tunnel",
+    "verify",
 ]
 MAN_PAGES = {
     *(f"share/man/man1/moat-{command}.1" for command in COMMAND_PAGES),
     "share/man/man1/moat.1",
     "share/man/man5/moat-access.yaml.5",
+    "share/man/man5/moat-backup.yaml.5",
     "share/man/man8/moat-hub.8",
     "share/man/man8/moat-server.8",
 }
