@@ -61,7 +61,8 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 	Show, verify and compare a server's audit log of changes: *moat-audit*(1).
 
 *backup*
-	Back up a cluster continuously to S3 or a directory, and restore any revision: *moat-backup*(1).
+	Back up a cluster continuously to S3 or a directory, and restore any revision: *moat-backup*(1),
+	*moat-backup.yaml*(5).
 
 *proxy*
 	Run a proxy for the v2 API: *moat-proxy*(1).
