@@ -8,6 +8,14 @@
 
 static const char alphabet[] = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
 
+/* Return c in the same case as the letter `model`. */
+static char in_case_of(char model, char c)
+{
+    if (isupper((uint8_t)model))
+        return (char)toupper((uint8_t)c);
+    return (char)tolower((uint8_t)c);
+}
+
 static uint32_t checksum_add(uint32_t sum, unsigned group)
 {
     static const uint32_t generator[] = {0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd,
@@ -46,7 +54,7 @@ const char *bech32_encode(const char *start, const uint8_t key[BECH32_KEY_LEN], 
     char *data = stpcpy(out, start);
     for (size_t i = 0; i < BECH32_DATA_LEN; i++) {
         char c = alphabet[groups[i]];
-        data[i] = (char)(isupper((uint8_t)start[0]) ? toupper(c) : c);
+        data[i] = in_case_of(start[0], c);
     }
     data[BECH32_DATA_LEN] = '\0';
     secret_wipe(groups, sizeof(groups));
@@ -76,7 +84,7 @@ static enum rc read_groups(const char *start, struct slice data, uint8_t groups[
         return err_set(err, RC_MALFORMED, "%s is followed by %zu characters instead of %d", start,
                        data.n, BECH32_DATA_LEN);
     for (size_t i = 0; i < BECH32_DATA_LEN; i++) {
-        const char *at = memchr(alphabet, tolower(data.p[i]), sizeof(alphabet) - 1);
+        const char *at = memchr(alphabet, in_case_of('a', (char)data.p[i]), sizeof(alphabet) - 1);
         if (!at)
             return err_set(err, RC_MALFORMED, "character %zu after %s cannot occur in a key", i + 1,
                            start);

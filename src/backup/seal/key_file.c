@@ -21,6 +21,11 @@ static bool contains(struct slice text, const char *word)
     return find(text, slice_str(word));
 }
 
+static void append_upper(struct buf *out, uint8_t c)
+{
+    buf_append_u8(out, (uint8_t)toupper(c));
+}
+
 /* Keep only the letters, in upper case, and the digits. */
 static void squeeze(struct slice text, bool with_comments, struct buf *out)
 {
@@ -31,7 +36,7 @@ static void squeeze(struct slice text, bool with_comments, struct buf *out)
             continue;
         for (size_t i = 0; i < line.n; i++)
             if (line.p[i] < 0x80 && isalnum(line.p[i]))
-                buf_append_u8(out, (uint8_t)toupper(line.p[i]));
+                append_upper(out, line.p[i]);
     }
 }
 
