@@ -117,7 +117,8 @@ def help_and_manuals(_scratch):
     same(pages_named(said) - MAN_PAGES, set())
     same(pages_named(overview), MAN_PAGES)
     commands = {"moat-" + command for command in re.findall("(?m)^  ([a-z-]+)  ", said)}
-    same({Path(page).stem for page in MAN_PAGES | MAN_LINKS}, commands | {"moat", "moat-ctl-v2", "moat-access.yaml"})
+    others = {"moat", "moat-ctl-v2", "moat-access.yaml", "moat-backup.yaml"}
+    same({Path(page).stem for page in MAN_PAGES | MAN_LINKS}, commands | others)
 
 
 @test("the installed documents are complete, their links work, and they include what the man pages cite")
