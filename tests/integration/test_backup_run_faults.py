@@ -1,6 +1,8 @@
 """`moat backup run` when the cluster's history changes under it, or the bucket fails."""
 
 import concurrent.futures
+import contextlib
+import json
 import os
 import shutil
 import signal
@@ -315,6 +317,54 @@ def _(scratch):
     same((backup.manifests(), writer.metric("revision"), writer.health()[0]), ([], 0, False))
     relay.snapshot = iter
     writer.confirms(2)
+
+
+@contextlib.contextmanager
+def short_lease(client):
+    """A change that leaves no trace when it is undone."""
+    lease = client.call("/etcdserverpb.Lease/LeaseGrant", ttl=3600).id
+    yield
+    client.call("/etcdserverpb.Lease/LeaseRevoke", id=lease)
+
+
+def restored_leases(backup):
+    return json.loads(backup("restore", "--key", backup.key, "--out", "/dev/null", "-w", "json"))["leases"]
+
+
+@test("a lease that existed only while a base was taken is not restored after it has ended")
+def _(scratch):
+    _, client = started(scratch)
+    relay = Relay(scratch, client)
+    backup = Backup(scratch, relay.url)
+
+    def with_a_lease(responses):
+        responses.cancel()
+        relay.snapshot = iter
+        with short_lease(client):
+            return list(client.channel.unary_stream("/etcdserverpb.Maintenance/Snapshot")(b""))
+
+    writer = backup.writer("--base-every", "2s", "--every", "1h")  # no check sees the lease
+    writer.until(lambda: backup.objects("meta"), "a meta object")
+    relay.snapshot = with_a_lease
+    writer.until(lambda: relay.snapshot is iter and len(backup.manifests()) > 1, "the second base")
+    writer.stop()
+    same(restored_leases(backup), 0)
+
+
+@test("a lease that only a second writer has seen is not restored after that writer has stopped")
+def _(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    writer = backup.writer()
+    writer.until(lambda: backup.objects("meta"), "a meta object")
+    writer.process.send_signal(signal.SIGSTOP)
+    with short_lease(client):
+        backup.once()
+    same(restored_leases(backup), 1)
+    theirs = backup.objects("meta")[-1]
+    writer.process.send_signal(signal.SIGCONT)
+    writer.until(lambda: backup.objects("meta")[-1] != theirs, "a new meta object")
+    same(restored_leases(backup), 0)
 
 
 @test("a watch that skips a revision, or never sends it, ends the timeline")

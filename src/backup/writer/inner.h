@@ -275,6 +275,8 @@ struct writer_meta {
     uint8_t digest[BACKUP_DIGEST_LEN];
     bool known;
     struct backup_name stored; /* the last object that the bucket has accepted */
+    int64_t base_ms;           /* when this run last began a base */
+    bool during_base;          /* a base was in progress at the last step */
 };
 
 void writer_meta_step(struct writer *w);

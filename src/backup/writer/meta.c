@@ -1,5 +1,5 @@
-/* Uploads a meta object whenever users, roles, leases or the v2 store have changed. Only moat
- * serves them; a backup of a stock etcd has them as of each base. */
+/* Uploads a meta object whenever users, roles, leases or the v2 store have changed, and after
+ * each base. Only moat serves them; a backup of a stock etcd has them as of each base. */
 #include "backup/seal/stream.h"
 #include "backup/writer/inner.h"
 #include "backup/writer/meta_fetch.h"
@@ -53,7 +53,7 @@ static enum rc take_answer(struct writer *w, struct err *err)
         rc = err_set(err, RC_CLOSED, "%s sent the users and roles of another cluster",
                      w->session.link.endpoint);
     if (rc != RC_OK || r.unchanged) {
-        buf_fini(&r.snapshot);
+        secret_buf_fini(&r.snapshot);
         return rc;
     }
     begin_upload(w, &r);
@@ -68,17 +68,35 @@ static enum rc take_result(struct writer_meta *m, struct err *err)
     return rc;
 }
 
+/* A base counts from its start, because the writer may stop right after storing it. */
+static void note_base(struct writer *w)
+{
+    struct writer_meta *m = &w->meta;
+    if (w->bases.upload && !m->during_base)
+        m->base_ms = w->now_ms;
+    m->during_base = w->bases.upload != NULL;
+}
+
+/* A restore prefers a base to an older meta object, and the base may hold a state that no check has
+ * seen. So the last object's digest counts only if that object is newer than every base. */
+static const uint8_t *restored_digest(const struct writer *w)
+{
+    const struct writer_meta *m = &w->meta;
+    int64_t time_ms = m->header.name.time_ms;
+    return m->known && time_ms > m->base_ms && time_ms > w->bases.last_ms ? m->digest : NULL;
+}
+
 void writer_meta_step(struct writer *w)
 {
     struct writer_meta *m = &w->meta;
     struct err err = {0};
+    note_base(w);
     if (!m->fetch && !m->lane.busy && w->now_ns >= m->due_ns && w->bases.usable &&
         w->session.state == SESSION_FOLLOWING) {
         m->begun_ns = w->now_ns;
         m->due_ns = writer_after(
             w, writer_clamp(CHECK_EVERY * w->config->every_ms, CHECK_MS_MIN, CHECK_MS_MAX));
-        m->fetch =
-            meta_fetch_begin(w->session.link.client, m->known ? m->digest : NULL, WRITER_META_MAX);
+        m->fetch = meta_fetch_begin(w->session.link.client, restored_digest(w), WRITER_META_MAX);
     }
     enum rc rc = m->fetch ? take_answer(w, &err) : take_result(m, &err);
     if (rc == RC_AGAIN)

@@ -44,6 +44,7 @@ struct bucket_survey {
     /* The results. */
     bool marker_rewritten;
     bool meta_lost;
+    bool meta_overridden; /* another writer has stored a newer base or meta object */
     struct backup_catalog *catalog;
     struct backup_summary summary;
     const struct backup_timeline_summary *own; /* the writer's timeline, if it restores anything */
@@ -160,6 +161,23 @@ static enum rc verify_meta(struct bucket_survey *s, struct err *err)
     return s->meta_lost ? RC_OK : rc;
 }
 
+static bool has_newer_of_other_writer(struct bucket_survey *s, enum backup_kind kind)
+{
+    const struct backup_entries *objects = &s->own->timeline->objects[kind];
+    unsigned tries = 0;
+    for (size_t i = objects->n; i-- > 0 && tries < OTHER_WRITER_TRIES;) {
+        struct backup_entry *e = &objects->v[i];
+        struct backup_header h;
+        bool newer = e->time_ms >= s->meta.time_ms && e->time_ms <= s->begun_ms;
+        if (e->run == s->run || !newer || e->state == BACKUP_REJECTED)
+            continue;
+        tries++;
+        if (e->state != BACKUP_LISTED || read_header(s, e, &h, NULL) == RC_OK)
+            return true;
+    }
+    return false;
+}
+
 static enum rc survey(void *arg, struct backup_store *store, struct err *err)
 {
     struct bucket_survey *s = arg;
@@ -173,6 +191,9 @@ static enum rc survey(void *arg, struct backup_store *store, struct err *err)
         rc = verify_meta(s, err);
     if (rc != RC_OK || s->first)
         return rc == RC_OK && s->own ? find_anchors(s, err) : rc;
+    s->meta_overridden = s->own && strcmp(s->meta.timeline, s->id) == 0 &&
+                         (has_newer_of_other_writer(s, BACKUP_MANIFEST) ||
+                          has_newer_of_other_writer(s, BACKUP_META));
     unsigned tries = 0;
     for (size_t i = s->catalog->timelines_n; i-- > 0;) {
         find_other_writer(s, &s->catalog->timelines[i].objects[BACKUP_MARK], &tries);
@@ -274,6 +295,16 @@ static void check_meta(struct writer *w, const struct bucket_survey *s)
                   "add --older-metadata"));
 }
 
+/* Restores use the other writer's copy, which may hold a state that this writer has never seen.
+ * That copy is replaced only when the other writer has gone quiet, or the two would never stop
+ * uploading. */
+static void check_other_meta(struct writer *w, const struct bucket_survey *s)
+{
+    bool quiet = !s->other_writer[0] || strcmp(s->other_writer, w->surveys.found.other_writer) == 0;
+    if (s->meta_overridden && quiet && s->meta.time_ms == w->meta.header.name.time_ms)
+        w->meta.known = false;
+}
+
 static bool is_known(const struct writer_findings *f, const struct backup_gap *gap)
 {
     for (size_t i = 0; i < f->gaps_n; i++)
@@ -358,6 +389,7 @@ static void take_result(struct writer *w, const struct bucket_survey *s, const s
         resume(w, s);
     check_chain(w, s);
     check_meta(w, s);
+    check_other_meta(w, s);
     take_findings(w, s);
     if (s->prunes)
         take_prune(w, s);
