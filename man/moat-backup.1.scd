@@ -90,7 +90,7 @@ A password is stored in a third file, _backup.password_, unless it comes from
 
 *run* is the writer. It uploads a base if the backup needs one, and then watches all keys and uploads every revision. It logs
 to standard error, and notifies systemd when it is ready. With several endpoints, it prefers a follower, and changes to another
-member after 2 seconds without an answer. It cannot follow a learner.
+member after 2 seconds without an answer. It cannot follow a learner, and skips an endpoint that is one.
 
 *--every* _DURATION_
 	Upload new revisions this often (default 10s). If the cluster is lost, the backup lacks at most the writes of this
@@ -114,8 +114,8 @@ member after 2 seconds without an answer. It cannot follow a learner.
 	As in *moat-server*(8). The level *debug* logs each uploaded log and mark.
 
 While the cluster is idle, the writer uploads a small _mark_ instead of a log, so that *status* can tell an idle cluster from a
-stopped writer. From moat, it also uploads users, roles, leases and the v2 store within a minute of a change. From etcd, only
-the bases have users and roles.
+stopped writer. From moat, it also uploads users, roles, leases and the v2 store within a minute of a change or of a
+base. From etcd, only the bases have users and roles.
 
 On SIGTERM or SIGINT, the writer uploads the cluster's last revisions for up to 10 seconds, or until a second signal. The exit
 status is 1 if it has received revisions that it could not upload.
@@ -260,6 +260,8 @@ Values, and keys that have blanks or unprintable bytes, are shown in double quot
 and *lease*, as far as they apply. A key or value that is not UTF-8 is in *key_base64* or *value_base64* instead.
 
 If a log object is missing or damaged, a warning names the revisions, the others are listed, and the exit status is 1.
+Revisions that are pruned while *log* runs are named in a note, and do not change the exit status. Without *--timeline*, *log*
+also names each gap between two timelines. If damage caused a gap in the selected period, the exit status is 1.
 
 # RESTORE
 

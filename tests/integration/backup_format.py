@@ -55,7 +55,7 @@ class Reader:
         self.key_file = str(key_file)
         text = re.search(r"^AGE-SECRET-KEY-1(\w{52})", Path(key_file).read_text("ascii"), re.M)[1]
         secret = (int("".join(f"{BECH32.index(c):05b}" for c in text.lower()), 2) >> 4).to_bytes(32, "big")
-        writer_key = hkdf(secret, b"moat backup 1 writer")
+        self.writer_key = writer_key = hkdf(secret, b"moat backup 1 writer")
         self.digest_key = hkdf(writer_key, b"moat backup 1 digest")
         self.objects = {kind: [] for kind in NAMES if kind != "part"}
         for path in sorted(p for p in Path(directory).rglob("[!.]*") if p.is_file()):
@@ -67,14 +67,17 @@ class Reader:
                 optional = documented_members(kind) & {"meta"}
                 same(set(self.objects[kind][-1][0]) | optional, documented_members(kind), name)
 
-    def verify(self, name, data, seed):
-        """Ed25519 is deterministic, so signing again checks the signature."""
-        line, signature, body = data.split(b"\n", 2)
+    def sign(self, line, seed):
         (self.scratch / "seed").write_bytes(ED25519_SEED_DER + seed)
         (self.scratch / "line").write_bytes(line + b"\n")
         signed = output(["openssl", "pkeyutl", "-sign", "-rawin", "-keyform", "DER",
                          "-inkey", self.scratch / "seed", "-in", self.scratch / "line"], b"")
-        same(signature, base64.b64encode(signed), f"the signature of {name}")
+        return base64.b64encode(signed)
+
+    def verify(self, name, data, seed):
+        """Ed25519 is deterministic, so signing again checks the signature."""
+        line, signature, body = data.split(b"\n", 2)
+        same(signature, self.sign(line, seed), f"the signature of {name}")
         check(line.startswith(b'{"moat_backup":1,"name":'), line)
         header = json.loads(line)
         same((header["name"], header["body_size"], header["body_sha256"]),

@@ -1,13 +1,19 @@
 """moat backup log lists the changes in a backup, and says what it cannot list."""
 
 import base64
+import json
 import os
 import re
 import shutil
+import threading
 import time
+from pathlib import Path
 
+import buckets
 import pb
 from backed_up import BackedUp, damage
+from backup_format import Reader
+from backuplab import Backup
 from harness import check, has, same, test
 
 
@@ -112,3 +118,82 @@ def _(scratch):
     same(changes(b, "--timeline", timelines["other"]), [(2, "put", "other")])
     has(b.read("log", "--timeline", timelines["a"]), f"timeline {timelines['a']} ends at revision 5")
     has(b.read("log", "--timeline=none", status=1), timelines["a"])
+
+
+@test("a gap between two timelines is reported as by status, and fails the command if damage caused it")
+def _(scratch):
+    b = with_three_logs(scratch)
+    b.client.put(b"lost", b"v")
+    b.client.put(b"lost", b"v")
+    b.client.compact(b.client.put(b"e", b"v").header.revision, physical=True)
+    b.save()
+    has(b.read("log"), "note: revisions 6 to 7 cannot be restored")
+    # The format has this cause, but moat's writer never begins a timeline for it.
+    manifest = Path(max(b.objects("*/base/*.manifest"), key=os.path.basename))
+    reader = Reader(scratch, b.bucket, os.path.join(b.home, "restore.key"))
+    line, _, body = manifest.read_bytes().split(b"\n", 2)
+    line = line.replace(b'"cause":"compacted"', b'"cause":"damaged"')
+    manifest.unlink()
+    manifest.write_bytes(b"\n".join([line, reader.sign(line, reader.writer_key), body]))
+    gap = "revisions 6 to 7 cannot be restored, because objects are missing or damaged"
+    has(b.read("status", status=1), gap)
+    has(b.read("log", status=1), "warning: " + gap)
+    has(b.read("log", "--since=1ms"), "note: " + gap)
+    has(b.read("log", "--until=1h"), "note: " + gap)
+
+
+def pruned_meanwhile(scratch, new_timeline):
+    """The bases are at revisions 2 and 5, and the first one is pruned."""
+    server = scratch.server()
+    server.start()
+    client, mock = server.client(), buckets.Mock(scratch)
+    backup = Backup(scratch, server.url, "--s3-endpoint", mock.endpoint, "--s3-path-style", "--no-prune",
+                    target=f"s3://{buckets.BUCKET}/etcd", environment=buckets.environment(scratch.path))
+    for revision in range(2, 8):
+        client.put(b"k", b"v")
+        if revision == 5 and new_timeline:
+            client.compact(5, physical=True)
+        backup.once(*["--base-every=1ms"] * (revision == 5))
+    whole = dict(mock.objects)
+
+    def log(trigger, meanwhile):
+        """Run log, and call meanwhile() just before it reads the first object that matches."""
+        lock, pending = threading.Lock(), [meanwhile]
+
+        def fault(request):
+            if request.command == "GET" and re.search(trigger, request.key):
+                with lock:
+                    while pending:
+                        pending.pop()()
+
+        mock.objects, mock.fault = dict(whole), fault
+        status, out, err = backup.run("log", "--key", backup.key, "-w", "json")
+        same(pending, [], err)
+        return status, [json.loads(line)["revision"] for line in out.splitlines()], err
+
+    def prune():
+        backup("prune", "--keep=1ms")
+
+    def interrupted_prune():
+        prune()
+        mock.objects.update({name: body for name, body in whole.items() if re.search("/log/0+4-", name)})
+
+    for trigger, meanwhile in ((r"/base/0+2-.*\.0+$", prune), ("/log/0+3-", prune),
+                               ("/log/0+3-", interrupted_prune)):
+        status, revisions, err = log(trigger, meanwhile)
+        same((status, revisions[-2:], "warning" in err), (0, [6, 7], False), err)
+        check(re.search("revisions 3 to 4 .* were pruned while this command was running", err), err)
+    needed, = (name for name in whole if re.search("/log/0+6-", name))
+    status, revisions, err = log("/log/0+6-", lambda: mock.objects.pop(needed))
+    same((status, revisions[-1], "pruned" in err), (1, 7, False), err)
+    has(err, "warning: revisions 6 to 6")
+
+
+@test("a base and logs that are pruned while log runs are not damage, but a deleted log is")
+def _(scratch):
+    pruned_meanwhile(scratch, new_timeline=False)
+
+
+@test("a timeline that is pruned while log runs is not damage")
+def _(scratch):
+    pruned_meanwhile(scratch, new_timeline=True)

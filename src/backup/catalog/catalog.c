@@ -378,7 +378,9 @@ void backup_catalog_reject(struct backup_catalog *c, struct backup_entry *e, con
     if (e->state == BACKUP_REJECTED)
         return;
     e->state = BACKUP_REJECTED;
-    if (c->problems_n < BACKUP_CATALOG_PROBLEMS_MAX)
+    if (c->problems_n < BACKUP_CATALOG_PROBLEMS_MAX) {
         c->problems[c->problems_n] = mem_strdup(why);
+        c->problem_entries[c->problems_n] = e;
+    }
     c->problems_n++;
 }

@@ -51,6 +51,8 @@ struct backup_timeline {
     struct backup_header mark;
     /* Private: meta objects that a verified header names, but that the listing does not have. */
     struct backup_entries unlisted_metas;
+    /* Set by backup_catalog_drop_pruned: the logs before this revision have been pruned; or 0. */
+    int64_t kept_from;
 };
 
 struct backup_catalog_options {
@@ -78,6 +80,7 @@ struct backup_catalog {
     uint64_t vanished;
     uint64_t problems_n;
     char *problems[BACKUP_CATALOG_PROBLEMS_MAX]; /* the first ones; the rest are NULL */
+    const struct backup_entry *problem_entries[BACKUP_CATALOG_PROBLEMS_MAX]; /* private */
 };
 
 /* List the store. An empty store gives an empty catalog. The marker is not verified. */
@@ -106,5 +109,12 @@ MUST_USE enum rc backup_catalog_read_manifest(struct backup_catalog *c, struct b
 /* Reject an object that the caller has found to be missing or damaged, so that the next plan avoids
  * it. For a bad part, reject the base's manifest. `why` names the object and the cause. */
 void backup_catalog_reject(struct backup_catalog *c, struct backup_entry *e, const char *why);
+
+/* If the store no longer has the object e, list the store again to see whether a prune has run
+ * since the first listing. The objects that the prune deletes are then rejected as vanished, and
+ * their problems are withdrawn, except for the first `reported` ones. *pruned says whether e is
+ * among those objects. */
+MUST_USE enum rc backup_catalog_drop_pruned(struct backup_catalog *c, const struct backup_entry *e,
+                                            uint64_t reported, bool *pruned, struct err *err);
 
 #endif

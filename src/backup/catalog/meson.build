@@ -2,6 +2,7 @@ lib = static_library(folder.underscorify(), files(
   'catalog.c',
   'newest.c',
   'plan.c',
+  'pruned.c',
   'ranges.c',
   'summary.c',
   'target.c',

@@ -70,15 +70,14 @@ static int compare_most_active_first(const void *x, const void *y)
     return strcmp(b->timeline->id, a->timeline->id);
 }
 
-static void add_gap(struct backup_summary *s, const struct backup_timeline *t, int64_t after,
-                    int64_t before, enum backup_cause cause)
+static void add_gap(struct backup_summary *s, const struct backup_timeline *t,
+                    struct backup_gap gap)
 {
-    if (before <= after + 1)
+    if (gap.last < gap.first)
         return;
+    memcpy(gap.timeline, t->id, sizeof(gap.timeline));
     s->gaps = mem_realloc(s->gaps, (s->gaps_n + 1) * sizeof(*s->gaps));
-    struct backup_gap *gap = &s->gaps[s->gaps_n++];
-    *gap = (struct backup_gap){.first = after + 1, .last = before - 1, .cause = cause};
-    memcpy(gap->timeline, t->id, sizeof(gap->timeline));
+    s->gaps[s->gaps_n++] = gap;
 }
 
 /* The timeline that the origin names may have nothing to restore, because its writer was stopped
@@ -107,12 +106,19 @@ static void find_gaps(struct backup_summary *s, size_t i)
     /* Revision numbers of different histories cannot be compared. */
     const struct backup_timeline_summary *before = predecessor(s, i);
     if (before && cause != BACKUP_CAUSE_DIVERGED && cause != BACKUP_CAUSE_OTHER_CLUSTER)
-        add_gap(s, t->timeline, before->newest.name.last, t->ranges[0].first,
-                cause == BACKUP_CAUSE_FIRST ? BACKUP_CAUSE_COMPACTED : cause);
+        add_gap(s, t->timeline,
+                (struct backup_gap){.first = before->newest.name.last + 1,
+                                    .last = t->ranges[0].first - 1,
+                                    .cause = cause == BACKUP_CAUSE_FIRST ? BACKUP_CAUSE_COMPACTED
+                                                                         : cause,
+                                    .after_ms = before->complete_ms,
+                                    .before_ms = t->ranges[0].first_ms});
     for (size_t k = 0; k < t->ranges_n; k++)
-        add_gap(s, t->timeline, t->ranges[k].last,
-                k + 1 < t->ranges_n ? t->ranges[k + 1].first : t->newest.name.last + 1,
-                BACKUP_CAUSE_DAMAGED);
+        add_gap(s, t->timeline,
+                (struct backup_gap){.first = t->ranges[k].last + 1,
+                                    .last = k + 1 < t->ranges_n ? t->ranges[k + 1].first - 1
+                                                                : t->newest.name.last,
+                                    .cause = BACKUP_CAUSE_DAMAGED});
 }
 
 enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out, struct err *err)

@@ -23,6 +23,9 @@ struct backup_gap {
     int64_t last;
     /* BACKUP_CAUSE_DAMAGED within a timeline; otherwise why the timeline began. */
     enum backup_cause cause;
+    /* For a gap between two timelines, the period in which its revisions were made; otherwise 0. */
+    int64_t after_ms;
+    int64_t before_ms;
 };
 
 struct backup_timeline_summary {

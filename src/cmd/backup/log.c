@@ -13,6 +13,8 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#define PRUNED "are not shown, because they were pruned while this command was running"
+
 const char backup_log_about[] =
     "Lists the puts and deletes in the backup, oldest first, each with its revision and the time\n"
     "(UTC) at which it reached the writer. Use it to find the revision of a mistake, and restore\n"
@@ -66,6 +68,13 @@ static PRINTF(3, 4) void notify(struct listing *l, const char *kind, const char 
     va_start(args, fmt);
     cli_print_escaped(kind, fmt, args);
     va_end(args);
+}
+
+/* Call this before the next notice, which would report a pruned object as missing. */
+static enum rc check_pruned(struct listing *l, const struct backup_entry *e, bool *pruned)
+{
+    return backup_catalog_drop_pruned(l->reading.reader.catalog, e, l->reading.warned, pruned,
+                                      &l->err);
 }
 
 /* ---- Lines ---- */
@@ -153,13 +162,38 @@ static bool show_row(void *arg, struct slice revision, struct slice key_value)
     return !ferror(stdout);
 }
 
+/* Leaves *image NULL after a notice that says why the base cannot be listed. */
+static enum rc load_base(struct listing *l, struct backup_timeline *t,
+                         const struct backup_entry *base, struct backup_image **image)
+{
+    const struct backup_image_options opt = {.target = {t, base->last}, .older_meta = true};
+    struct err why = {0};
+    bool pruned = false;
+    enum rc rc = backup_image_load(&l->reading.reader, &opt, image, NULL, &why);
+    if (rc != RC_OK && rc != RC_NOT_FOUND && rc != RC_CORRUPT)
+        return err_set(&l->err, rc, "%s", why.text);
+    bool suspect = rc != RC_OK || l->reading.reader.catalog->problems_n > l->reading.warned;
+    if (suspect && check_pruned(l, base, &pruned) != RC_OK)
+        return l->err.rc;
+    if (rc == RC_OK)
+        return rc;
+    if (pruned) {
+        notify(l, "note: ", "the changes up to revision %" PRId64 " of timeline %s " PRUNED,
+               base->last, l->timeline);
+        return RC_OK;
+    }
+    if (rc != RC_NOT_FOUND)
+        return err_set(&l->err, rc, "%s", why.text);
+    notify(l, "warning: ", "%s", why.text);
+    l->incomplete = true;
+    return RC_OK;
+}
+
 /* The changes in a base have no times. The time of the base is used to select them. */
 static enum rc list_base(struct listing *l, struct backup_timeline *t,
                          const struct backup_entry *base)
 {
-    const struct backup_image_options opt = {.target = {t, base->last}, .older_meta = true};
     struct backup_image *image = NULL;
-    struct err why = {0};
     char time[BACKUP_TIME_MAX];
     if (base->last < 2 || base->time_ms < l->since_ms)
         return RC_OK;
@@ -175,16 +209,10 @@ static enum rc list_base(struct listing *l, struct backup_timeline *t,
                "the changes up to revision %" PRId64 " have no times, and may be older than "
                "--since; they were made before the base of %s",
                base->last, backup_time_text(base->time_ms, time));
-    enum rc rc = backup_image_load(&l->reading.reader, &opt, &image, NULL, &why);
-    if (rc == RC_NOT_FOUND) {
-        notify(l, "warning: ", "%s", why.text);
-        l->incomplete = true;
-        return RC_OK;
+    if (load_base(l, t, base, &image) == RC_OK && image) {
+        l->compacted = backup_image_facts(image)->compact_revision;
+        backup_image_keys(image, show_row, l);
     }
-    if (rc != RC_OK)
-        return err_set(&l->err, rc, "%s", why.text);
-    l->compacted = backup_image_facts(image)->compact_revision;
-    backup_image_keys(image, show_row, l);
     backup_image_free(image);
     return l->err.rc;
 }
@@ -243,6 +271,38 @@ static enum rc skip_old_logs(struct listing *l, struct backup_timeline *t, int64
     return RC_OK;
 }
 
+/* Return a listed log that has this revision, or NULL. */
+static const struct backup_entry *log_with(const struct backup_timeline *t, int64_t revision)
+{
+    const struct backup_entries *logs = &t->objects[BACKUP_LOG];
+    for (size_t i = 0; i < logs->n && logs->v[i].first <= revision; i++)
+        if (logs->v[i].last >= revision)
+            return &logs->v[i];
+    return NULL;
+}
+
+/* Say why the revisions after h->at cannot be read, and continue after them. */
+static enum rc skip_unreadable(struct listing *l, struct backup_history *h)
+{
+    const struct backup_timeline *t = h->timeline;
+    int64_t first = h->at.revision + 1;
+    const struct backup_entry *lost = log_with(t, first);
+    bool pruned = first < t->kept_from;
+    if (!pruned && lost && check_pruned(l, lost, &pruned) != RC_OK)
+        return l->err.rc;
+    const struct backup_entry *next = log_after(t, first);
+    int64_t last = next && next->first <= h->last ? next->first - 1 : h->last;
+    if (pruned && last >= t->kept_from)
+        last = t->kept_from - 1;
+    notify(l, pruned ? "note: " : "warning: ",
+           "revisions %" PRId64 " to %" PRId64 " of timeline %s %s", first, last, l->timeline,
+           pruned ? PRUNED : "are not shown, because no intact log has them");
+    l->incomplete |= !pruned;
+    h->at = (struct backup_position){.revision = last};
+    h->chained = false;
+    return RC_OK;
+}
+
 static enum rc list_logs(struct listing *l, struct backup_history *h)
 {
     enum rc rc = skip_old_logs(l, h->timeline, &h->at.revision);
@@ -251,16 +311,7 @@ static enum rc list_logs(struct listing *l, struct backup_history *h)
         rc = backup_history_read(&l->reading.reader, h, &why);
         if (rc != RC_NOT_FOUND)
             return rc == RC_OK ? rc : err_set(&l->err, rc, "%s", why.text);
-        const struct backup_entry *next = log_after(h->timeline, h->at.revision + 1);
-        int64_t last = next && next->first <= h->last ? next->first - 1 : h->last;
-        notify(l, "warning: ",
-               "revisions %" PRId64 " to %" PRId64 " of timeline %s are not shown, because no "
-               "intact log has them",
-               h->at.revision + 1, last, l->timeline);
-        l->incomplete = true;
-        h->at = (struct backup_position){.revision = last};
-        h->chained = false;
-        rc = RC_OK;
+        rc = skip_unreadable(l, h);
     }
     return rc;
 }
@@ -305,11 +356,13 @@ static void note_gaps(struct listing *l)
     for (size_t i = 0; i < l->summary.gaps_n; i++) {
         const struct backup_gap *gap = &l->summary.gaps[i];
         AUTO(buf_fini) struct buf text = {0};
-        /* list_logs has reported the gaps within a timeline. */
-        if (gap->cause == BACKUP_CAUSE_DAMAGED)
+        if (gap->before_ms == 0) /* list_logs has reported the gaps within a timeline */
             continue;
+        bool lost = gap->cause == BACKUP_CAUSE_DAMAGED && gap->before_ms >= l->since_ms &&
+                    gap->after_ms <= l->until_ms;
         backup_gap_describe(gap, &text);
-        notify(l, "note: ", "%.*s", (int)text.n, (const char *)text.p);
+        notify(l, lost ? "warning: " : "note: ", "%.*s", (int)text.n, (const char *)text.p);
+        l->incomplete |= lost;
     }
 }
 
