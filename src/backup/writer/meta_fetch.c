@@ -1,6 +1,7 @@
 #include "backup/writer/meta_fetch.h"
 
 #include "core/base/mem.h"
+#include "core/base/secret.h"
 
 #include <stdlib.h>
 
@@ -45,7 +46,7 @@ void meta_fetch_free(struct meta_fetch *f)
     timer_stop(client_loop_of(f->client)->timers, &f->timeout);
     client_call_free(f->call);
     client_status_fini(&f->status);
-    buf_fini(&f->result.snapshot);
+    secret_buf_fini(&f->result.snapshot);
     free(f);
 }
 
@@ -94,8 +95,9 @@ static enum rc take_message(struct meta_fetch *f, struct slice message, struct e
         return err_set(err, RC_LIMIT,
                        "the users, roles, leases and v2 keys need more than %zu bytes",
                        f->bytes_max);
-    if (r->revision == 0) /* growing by doubling would need up to twice the memory */
-        buf_reserve(&r->snapshot, part.blob.n + part.remaining_bytes + DIGEST_SHA256_LEN);
+    /* Growing by doubling would need up to twice the memory. */
+    size_t later = r->revision == 0 ? part.remaining_bytes + DIGEST_SHA256_LEN : 0;
+    secret_buf_reserve(&r->snapshot, part.blob.n + later);
     r->cluster_id = part.header->cluster_id;
     r->revision = part.revision;
     memcpy(r->digest, part.digest.p, sizeof(r->digest));
@@ -118,7 +120,7 @@ static enum rc finish(struct meta_fetch *f, struct meta_fetch_result *out, struc
     r->unchanged =
         r->revision > 0 && f->has_known && memcmp(f->known, r->digest, sizeof(f->known)) == 0;
     if (r->unchanged)
-        buf_fini(&r->snapshot);
+        secret_buf_fini(&r->snapshot);
     else if (!has_valid_trailer(buf_slice(&r->snapshot)))
         return err_set(err, RC_CORRUPT, "the received snapshot does not match its SHA-256");
     *out = *r;
@@ -131,8 +133,10 @@ static enum rc receive(struct meta_fetch *f, struct err *err)
 {
     AUTO(buf_fini) struct buf message = {0};
     enum rc rc = f->call ? RC_OK : start(f, err);
-    while (rc == RC_OK && (rc = client_call_next(f->call, &message)) == RC_OK)
+    while (rc == RC_OK && (rc = client_call_next(f->call, &message)) == RC_OK) {
         rc = take_message(f, buf_slice(&message), err);
+        secret_wipe(message.p, message.n); /* the next message may move the buffer */
+    }
     if (rc == RC_END)
         client_status_copy(&f->status, client_call_status(f->call));
     return rc;

@@ -16,7 +16,8 @@ struct meta_fetch_result {
      * password hashes and has no key, so do not store it unencrypted. */
     uint8_t digest[DIGEST_SHA256_LEN];
     bool unchanged; /* the digest is the known one, and `snapshot` is empty */
-    /* etcd's snapshot format, with a verified SHA-256 trailer. The caller frees it. */
+    /* etcd's snapshot format, with a verified SHA-256 trailer. It has password hashes, so the
+     * caller frees it with secret_buf_fini. */
     struct buf snapshot;
 };
 
