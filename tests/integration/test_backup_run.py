@@ -10,7 +10,7 @@ import socket
 import etcd
 from backuplab import Backup, contents, restored
 from certificates import Certificates
-from cluster import Cluster
+from cluster import Cluster, Etcd
 from harness import MOAT, Client, check, free_port, has, run, same, test, wait_for
 from sshlab import Lab
 
@@ -223,6 +223,28 @@ def _(scratch):
     first.process.send_signal(signal.SIGCONT)
     writer.until(lambda: writer.health()[0], "the writer to recover")
     same(len(backup.timelines()), 1)
+
+
+@test("the writer, a drill, an import and a watch skip a learner of etcd 3.7 that is the first endpoint")
+def _(scratch):
+    cluster = Cluster(scratch, 1, "--heartbeat-interval=10", "--election-timeout=100", kind=Etcd).start()
+    voter, learner = cluster.members[0], cluster.make()
+    cluster.ctl(voter)("member", "add", learner.name, "--peer-urls", learner.peer_url, "--learner")
+    cluster.introduce(learner, cluster.members, "existing")
+    learner.spawn()
+    wait_for(lambda: cluster.status(learner), 30, "the learner to start")
+    endpoints = f"{learner.url},{voter.url}"
+    backup = Backup(scratch, endpoints)
+    writer = backup.writer()
+    writer.confirms(cluster.client(voter).put(b"k", b"value").header.revision)
+    has(backup("drill", "--key", backup.key), "passed")
+    cluster.caught_up(learner)
+    status, _, said = run([MOAT, "import", "--from", endpoints, "--until-level", "--data-dir",
+                           scratch.sub("imported")])
+    same(status, 0, said.decode())
+    watch = [MOAT, "ctl", "watch", "k", "--rev=1", "--endpoints"]
+    has(run([*watch, endpoints, "--", "sh", "-c", "kill $PPID"])[1].decode(), "value")
+    has(run([*watch, learner.url])[2].decode(), "rpc not supported for learner")
 
 
 @test("an idle writer notifies systemd, survives SIGHUP, and keeps the backup fresh with two marks")

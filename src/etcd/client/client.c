@@ -61,6 +61,11 @@ void client_free(struct client *c)
     free(c);
 }
 
+size_t client_endpoint_count(const struct client *c)
+{
+    return c->connector.count;
+}
+
 void client_changed(struct client *c)
 {
     if (c->opt.changed)

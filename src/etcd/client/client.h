@@ -63,6 +63,7 @@ struct client *client_new(struct blocking_loop *loop, const struct client_option
 /* Free the client after all its calls have been freed. Accepts NULL. */
 void client_free(struct client *c);
 struct blocking_loop *client_loop_of(struct client *c);
+size_t client_endpoint_count(const struct client *c);
 /* Call opt.changed. Code built on the client uses this when one of its own timers fires. */
 void client_changed(struct client *c);
 

@@ -114,6 +114,15 @@ static enum rc give_up(struct client_watch *w, struct pb_watch_response *out, st
     return RC_OK;
 }
 
+/* etcd's learners reject watches, and another endpoint may be a voting member. etcd's client
+ * retries this error for other calls, but for a watch only if the code is UNAVAILABLE (etcd 3.4).
+ */
+static bool may_find_voter(const struct client_watch *w)
+{
+    return client_status_is(&w->status, ETCD_NOT_SUPPORTED_FOR_LEARNER) &&
+           client_endpoint_count(w->client) > 1;
+}
+
 /* The stream was lost: open it again, unless the error is permanent. INTERNAL is permanent: it also
  * stands for a proxy's 400. */
 static enum rc stream_over(struct client_watch *w, struct pb_watch_response *out,
@@ -121,7 +130,7 @@ static enum rc stream_over(struct client_watch *w, struct pb_watch_response *out
 {
     client_status_copy(&w->status, client_call_status(w->call));
     if (w->status.code == GRPC_UNAVAILABLE ||
-        (w->status.code == GRPC_INTERNAL && !w->status.http)) {
+        (w->status.code == GRPC_INTERNAL && !w->status.http) || may_find_voter(w)) {
         open_again(w, client_call_lost(w->client, w->call));
         return RC_AGAIN;
     }

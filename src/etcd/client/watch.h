@@ -2,7 +2,8 @@
  *
  * When the stream is lost, the watch is recreated after the last delivered event, so events arrive
  * exactly once and in order (etcd's client/v3/watch.go). The watch ends if the server cancels it,
- * for example because its revision was compacted or permission was denied. */
+ * for example because its revision was compacted or permission was denied. If a learner rejects
+ * the watch, the other endpoints are tried. */
 #ifndef MOAT_ETCD_CLIENT_WATCH_H
 #define MOAT_ETCD_CLIENT_WATCH_H
 
