@@ -55,7 +55,8 @@ Fixes never contain the password.
 	(_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
 
 	Each backup has _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_, _age\_seconds_,
-	_gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_), _base\_age\_seconds_, _drill\_age\_seconds_ and _drill\_passed_.
+	_gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_), _base\_age\_seconds_, _drill\_age\_seconds_, _drill\_passed_
+	and _drill\_earlier\_timeline_.
 	An age is null for "never". If a member has a report, _writer_ has _host_, _report\_age\_seconds_, _stopped_ and _error_.
 
 # COMMANDS
@@ -192,7 +193,8 @@ _backup-gap_ (warning)
 	Some revisions cannot be restored.
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
-	The last drill has failed, or there has been none for 50 hours.
+	The last drill has failed, or there has been none for 50 hours. If the last drill tested an earlier timeline, the backup's line says
+	so at once, and the drill is also overdue when the current timeline is 50 hours old.
 
 _backup-unreadable_, _backup-damaged_ (error)
 	The bucket cannot be read, or an object fails verification. Only the manifests and the newest objects are verified.

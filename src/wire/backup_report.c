@@ -5,8 +5,9 @@ const char *backup_report_check(const struct pb_backup_report *r)
     if (!r || r->target.n == 0)
         return "the report names no target";
     const struct slice texts[] = {r->target, r->host, r->drill_error, r->error};
-    const int64_t numbers[] = {r->sent_ms,      r->started_ms, r->every_ms, r->base_every_ms,
-                               r->confirmed_ms, r->base_ms,    r->drill_ms, r->received_ms};
+    const int64_t numbers[] = {r->sent_ms,       r->started_ms,   r->every_ms,
+                               r->base_every_ms, r->confirmed_ms, r->base_ms,
+                               r->drill_ms,      r->received_ms,  r->untested_ms};
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (texts[i].n > BACKUP_REPORT_TEXT_MAX)
             return "a text in the report is longer than 1024 bytes";

@@ -178,6 +178,9 @@ LONG_SITUATIONS = [
     (backup(last_drill_timestamp_seconds="7200+0x51"), []),
     (backup(last_drill_timestamp_seconds="9+0x51"), ["MoatBackupDrillOverdue"]),
     (backup(last_drill_timestamp_seconds="0+0x51"), ["MoatBackupNeverDrilled"]),
+    (backup(untested_timeline_timestamp_seconds="0+0x51"), []),
+    (backup(untested_timeline_timestamp_seconds="7200+0x51"), []),
+    (backup(untested_timeline_timestamp_seconds="9+0x51"), ["MoatBackupTimelineNotDrilled"]),
 ]
 
 

@@ -2,13 +2,15 @@
 
 import re
 import shutil
+import time
+from datetime import datetime
 
 from backup_reports import reports
 from backuplab import Backup
 from cluster import Cluster
 from diagnosis import FAST, Doctor, ctl, environment, for_each_kind, moat
 from examined import Machine
-from harness import MOAT, check, has, run, same, test
+from harness import MOAT, Server, check, has, run, same, test
 from hosts import Site
 from howto import CHECKOUT, Shell, blocks
 from status_page import Web, text_of
@@ -16,8 +18,8 @@ from status_page import Web, text_of
 PATIENT = "--command-timeout=60s"
 
 
-def single(scratch, kind, name="one"):
-    server = kind(scratch, data=name, log=name + ".log")
+def single(scratch, kind, *flags, name="one"):
+    server = kind(scratch, *flags, data=name, log=name + ".log")
     scratch.servers.append(server)
     server.start()
     return server
@@ -117,6 +119,29 @@ def wrong_backup(scratch):
     for command in (["doctor"], ["ctl", "web"]):
         said = run([MOAT, *command, "--backup", backup.key], env=environment(scratch))
         check(said[0] > 1 and b"--backup: " in said[2] and secret not in said[2], said)
+
+
+@test("a drill of an earlier timeline is shown as such everywhere, and is no fault at first")
+def earlier_timeline(scratch):
+    backup = Backup(scratch, single(scratch, Server).url)
+    backup.once()
+    backup("drill", "--key", backup.key)
+    server = single(scratch, Server, "--initial-cluster-token", "other", name="other")
+    flags = ["--endpoints", server.url]
+    writer = backup.writer(*flags)
+    writer.until(lambda: [r for r in reports(server) if r.untested_ms], "the report")
+    began = datetime.strptime(backup.timelines()[0].split("-")[0], "%Y%m%dT%H%M%S%z").timestamp()
+    check(began <= writer.metric("untested_timeline_timestamp_seconds") <= time.time(), writer.get("/metrics"))
+    for source in ([], ["--backup", backup.config]):
+        doctor = Doctor(scratch, *flags, *source, PATIENT)
+        doctor.finds()
+        same([found["drill_earlier_timeline"] for found in doctor.report["backups"]], [True])
+        has(doctor.run()[1], "ago, passed, but it tested an earlier timeline.")
+    web = Web(scratch, *flags)
+    web.shows("backups", "Passed .* ago It tested an earlier timeline")
+    backup("drill", "--key", backup.key, *flags)
+    web.shows("backups", "Passed .* ago$")
+    same(writer.metric("untested_timeline_timestamp_seconds"), 0)
 
 
 @test("the doctor reads /etc/moat/backup.yaml by itself, but runs no command that another user can change")

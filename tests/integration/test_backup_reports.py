@@ -123,6 +123,7 @@ FAULTS = [
     ({"drill_passed": False, "drill_error": "bad hash"}, "backup-drill-failed", "9 h ago: bad hash"),
     ({"drill_ms": NOW_MS - 72 * HOUR_MS}, "backup-drill-overdue", "3 days ago"),
     ({"drill_ms": 0, "started_ms": NOW_MS - 72 * HOUR_MS}, "backup-drill-overdue", "no drill has ever"),
+    ({"untested_ms": NOW_MS - 72 * HOUR_MS}, "backup-drill-overdue", "earlier timeline; .* began 3 days ago"),
 ]
 
 
@@ -132,7 +133,8 @@ def findings(scratch):
     doctor = Doctor(scratch, "--endpoints", server.url, PATIENT)
     same(doctor.findings(), {})
     has(doctor.not_checked(), "no backup writer has reported", "moat backup init")
-    for healthy in ({"drill_ms": 0}, {"every_ms": 0, "stopped": True, "confirmed_ms": NOW_MS - HOUR_MS}, {}):
+    once = {"every_ms": 0, "stopped": True, "confirmed_ms": NOW_MS - HOUR_MS}
+    for healthy in ({"drill_ms": 0}, once, {"untested_ms": NOW_MS - 8 * HOUR_MS}, {}):
         send(server, **healthy)
         same(doctor.findings(), {}, str(healthy))
     (backup,) = doctor.report["backups"]

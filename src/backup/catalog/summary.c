@@ -171,6 +171,15 @@ backup_earlier_cluster(const struct backup_summary *s, const struct backup_timel
     return NULL;
 }
 
+int64_t backup_untested_since_ms(const struct backup_summary *s)
+{
+    const char *drilled = s->drill.drill.timeline;
+    if (!*drilled || s->timelines_n == 0 || strcmp(drilled, s->timelines[0].timeline->id) == 0)
+        return 0;
+    const int64_t began_ms = backup_timeline_began_ms(s->timelines[0].timeline->id);
+    return began_ms > 0 ? began_ms : s->drill.name.time_ms;
+}
+
 enum rc backup_revision_by(struct backup_catalog *c, const struct backup_timeline *t,
                            int64_t time_ms, int64_t *revision, struct err *err)
 {

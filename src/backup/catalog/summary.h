@@ -72,6 +72,10 @@ void backup_summary_fini(struct backup_summary *s);
 const struct backup_timeline_summary *
 backup_earlier_cluster(const struct backup_summary *s, const struct backup_timeline_summary *t);
 
+/* If the last drill tested an earlier timeline, it says nothing about what a restore uses by
+ * default. Return the time at which the current timeline began in that case, and otherwise 0. */
+int64_t backup_untested_since_ms(const struct backup_summary *s);
+
 /* Set *revision to the highest revision that a verified manifest, log or mark of the timeline shows
  * to have arrived by time_ms, or to 0. */
 MUST_USE enum rc backup_revision_by(struct backup_catalog *c, const struct backup_timeline *t,

@@ -146,6 +146,13 @@ bool backup_timeline_id_valid(struct slice text)
     return rd_done(&r) == RC_OK;
 }
 
+int64_t backup_timeline_began_ms(const char *id)
+{
+    struct tm tm = {0};
+    const time_t seconds = strptime(id, "%Y%m%dT%H%M%SZ", &tm) ? timegm(&tm) : 0;
+    return seconds > 0 ? (int64_t)seconds * 1000 : 0;
+}
+
 const char *backup_time_text(int64_t time_ms, char out[BACKUP_TIME_MAX])
 {
     struct tm tm = utc(time_ms);

@@ -47,6 +47,8 @@ struct backup_name backup_name_of_part(const struct backup_name *manifest, uint3
 /* Make the ID of a timeline that begins now. */
 void backup_timeline_id(int64_t now_ms, uint16_t random, char out[BACKUP_TIMELINE_MAX]);
 bool backup_timeline_id_valid(struct slice text);
+/* Return the time at which a timeline began, to the second, or 0 if its ID is not a time. */
+int64_t backup_timeline_began_ms(const char *id);
 
 /* Write a time for a message, as 2026-12-27T07:15:00Z, which --time accepts. Returns out. */
 const char *backup_time_text(int64_t time_ms, char out[BACKUP_TIME_MAX]);

@@ -293,6 +293,7 @@ struct writer_findings {
     size_t gaps_n;
     size_t gaps_total;
     struct backup_header drill;
+    int64_t untested_ms; /* see backup_untested_since_ms */
     uint64_t objects;
     uint64_t bytes;
     uint64_t problems;                  /* damaged objects */

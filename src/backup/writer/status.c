@@ -34,6 +34,7 @@ struct writer_status {
         uint64_t failing;
         uint64_t gaps;
         int64_t drill_ms;
+        int64_t untested_ms;
         int64_t base_ms;
     } reported;
     uint64_t stale_log_ns;
@@ -93,6 +94,9 @@ static void write_metrics(const struct writer *w, struct buf *out)
          "Unix time of the last drill, or 0."},
         {"moat_backup_last_drill_success", f->drill.drill.passed,
          "1 if the last drill passed, otherwise 0."},
+        {"moat_backup_untested_timeline_timestamp_seconds", f->untested_ms,
+         "Unix time at which the current timeline began if the last drill tested an earlier one, "
+         "otherwise 0."},
         {"moat_backup_other_writers", f->other_writer[0] != '\0',
          "1 if another writer has recently uploaded to the same target, otherwise 0."},
         {"moat_backup_objects", (int64_t)f->objects, "Number of objects at the last listing."},
@@ -211,6 +215,7 @@ static void send_report(struct writer *w, bool stopped)
         .drill_ms = f->drill.name.time_ms,
         .drill_passed = f->drill.drill.passed,
         .drill_error = slice_str(f->drill.drill.passed ? "" : f->drill.drill.message),
+        .untested_ms = f->untested_ms,
         .error = slice_str(problem ? problem : ""),
         .stopped = stopped};
     reporter_send(w->status->reporter, &report);
@@ -224,6 +229,7 @@ static void report_if_due(struct writer *w)
                                      .failing = writer_problem_text(w, WRITER_PRUNE) != NULL,
                                      .gaps = f->gaps_total,
                                      .drill_ms = f->drill.name.time_ms,
+                                     .untested_ms = f->untested_ms,
                                      .base_ms = w->has_confirmed ? w->bases.last_ms : 0};
     bool changed = memcmp(&news, &s->reported, sizeof(news)) != 0;
     if (w->now_ns < (changed ? s->news_ns : s->report_ns))

@@ -50,13 +50,6 @@ static const struct backup_timeline_summary *restorable(const struct backup_summ
     return NULL;
 }
 
-/* Such a drill says nothing about what a restore uses by default. */
-static bool drilled_earlier_timeline(const struct backup_summary *s)
-{
-    const char *drilled = s->drill.drill.timeline;
-    return *drilled && s->timelines_n > 0 && strcmp(drilled, s->timelines[0].timeline->id) != 0;
-}
-
 /* ---- Findings ---- */
 
 struct findings {
@@ -229,7 +222,7 @@ static void append_headline(const struct backup_status_report *r, struct buf *ou
     }
     append_ago(r, s->drill.name.time_ms, out);
     buf_append_str(out, s->drill.drill.passed ? ", passed" : ", failed");
-    if (drilled_earlier_timeline(s))
+    if (backup_untested_since_ms(s) != 0)
         buf_printf(out, ", but it tested the earlier timeline %s", s->drill.drill.timeline);
     buf_append_str(out, ".\n");
 }
@@ -337,7 +330,7 @@ static void put_drill(struct json_writer *w, const struct backup_summary *s)
     put_time(w, "time", h->name.time_ms);
     JSON_PUT(w, "passed", BOOL(h->drill.passed), "timeline", STR(h->drill.timeline), "revision",
              I64(h->drill.revision), "message", STR(h->drill.message), "earlier_timeline",
-             BOOL(drilled_earlier_timeline(s)));
+             BOOL(backup_untested_since_ms(s) != 0));
     json_end(w);
 }
 

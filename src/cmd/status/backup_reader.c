@@ -32,7 +32,8 @@ static struct view_backup show(struct arena *texts, const struct known_backup *k
                                 .stale = k->stale,
                                 .failing = k->error.n > 0,
                                 .drill_passed = f->drill_passed,
-                                .drill_overdue = k->drill_overdue};
+                                .drill_overdue = k->drill_overdue,
+                                .drill_earlier_timeline = k->untested_age_ms >= 0};
 }
 
 void backup_reader_update(struct backup_reader *r, const struct survey_result *result,

@@ -98,6 +98,8 @@ static void append_drill(const struct view_backup *b, struct buf *out)
     buf_append_str(out, !ran ? "Never" : b->drill_passed ? "Passed " : "Failed ");
     if (ran)
         append_ago(b->drill_age_ms, out);
+    if (b->drill_earlier_timeline)
+        buf_append_str(out, "<small>It tested an earlier timeline.</small>");
     end_fact(out);
 }
 

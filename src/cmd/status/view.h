@@ -137,6 +137,7 @@ struct view_backups {
         bool failing;
         bool drill_passed;
         bool drill_overdue;
+        bool drill_earlier_timeline;
     } v[VIEW_BACKUPS_MAX];
     size_t n;
     size_t total; /* including those beyond VIEW_BACKUPS_MAX */

@@ -58,6 +58,7 @@ static void take_summary(const struct backup_catalog *c, const struct backup_sum
     r->base_ms = s->base_ms;
     r->drill_ms = s->drill.name.time_ms;
     r->drill_passed = s->drill.drill.passed;
+    r->untested_ms = backup_untested_since_ms(s);
     if (!r->drill_passed)
         snprintf(out->drill_error, sizeof(out->drill_error), "%s", s->drill.drill.message);
     r->gaps_total = s->gaps_n;

@@ -206,6 +206,11 @@ static bool lacks_drill(const void *subject, struct rule_values *w)
         return false;
     if (s->k->drill_age_ms < 0)
         WORD(w->got, "no drill has ever tested this backup");
+    else if (s->k->untested_age_ms >= 0)
+        WORD(
+            w->got,
+            "the last drill, %s ago, tested an earlier timeline; the current timeline began %s ago",
+            say_span(s->e, s->k->drill_age_ms), say_span(s->e, s->k->untested_age_ms));
     else
         WORD(w->got, "the last drill was %s ago", say_span(s->e, s->k->drill_age_ms));
     WORD(w->want, "%s", say_config(s->e, s->bucket));

@@ -15,10 +15,12 @@ static void take_facts(struct known_backup *k, const struct pb_backup_report *r,
     k->age_ms = backup_report_since_ms(r, r->confirmed_ms, now_ms);
     k->base_age_ms = backup_report_since_ms(r, r->base_ms, now_ms);
     k->drill_age_ms = backup_report_since_ms(r, r->drill_ms, now_ms);
+    k->untested_age_ms = backup_report_since_ms(r, r->untested_ms, now_ms);
     k->stale = backup_report_is_stale(r, now_ms);
     k->base_overdue =
         r->base_every_ms > 0 && k->base_age_ms > 2 * r->base_every_ms + BACKUP_REPORT_BASE_GRACE_MS;
-    k->drill_overdue = (k->drill_age_ms >= 0 ? k->drill_age_ms : existed_ms) > BACKUPS_DRILL_MS;
+    k->drill_overdue = (k->drill_age_ms >= 0 ? k->drill_age_ms : existed_ms) > BACKUPS_DRILL_MS ||
+                       k->untested_age_ms > BACKUPS_DRILL_MS;
 }
 
 static struct known_backup *find_or_add(struct backups *b, struct slice target, size_t max)
@@ -149,6 +151,7 @@ static void print_backup(const struct known_backup *k, struct buf *out)
     } else {
         backups_append_span(k->drill_age_ms, out);
         buf_append_str(out, k->facts.drill_passed ? " ago, passed" : " ago, failed");
+        buf_append_str(out, k->untested_age_ms >= 0 ? ", but it tested an earlier timeline" : "");
     }
     buf_append_str(out, ".\n");
 }
@@ -181,7 +184,8 @@ static void write_backup(const struct known_backup *k, struct json_writer *w)
     put_seconds(w, "age_seconds", k->age_ms);
     put_seconds(w, "base_age_seconds", k->base_age_ms);
     put_seconds(w, "drill_age_seconds", k->drill_age_ms);
-    JSON_PUT(w, "drill_passed", BOOL(k->drill_age_ms >= 0 && r->drill_passed));
+    JSON_PUT(w, "drill_passed", BOOL(k->drill_age_ms >= 0 && r->drill_passed),
+             "drill_earlier_timeline", BOOL(k->untested_age_ms >= 0));
     if (k->reported)
         JSON_PUT_OBJECT(w, "writer", "host", BYTES(k->host), "report_age_seconds",
                         I64(k->silence_ms / 1000), "stopped", BOOL(k->stopped), "error",

@@ -21,6 +21,7 @@ struct known_backup {
     int64_t age_ms; /* since the target was known to hold everything that the cluster had */
     int64_t base_age_ms;
     int64_t drill_age_ms;
+    int64_t untested_age_ms; /* of the current timeline if the last drill tested an earlier one */
     bool stale;
     bool base_overdue;
     bool drill_overdue;

@@ -79,6 +79,8 @@ static void times_are_written_in_utc(void **state)
     (void)state;
     backup_timeline_id(1798355700999, 0x3fa9, id);
     assert_string_equal(id, TIMELINE);
+    assert_int_equal(backup_timeline_began_ms(id), 1798355700000);
+    assert_int_equal(backup_timeline_began_ms("20261399T071500Z-3fa9"), 0);
     assert_string_equal(backup_time_text(1798355700999, text), "2026-12-27T07:15:00Z");
 }
 
