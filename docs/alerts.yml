@@ -76,10 +76,11 @@ groups:
         for: 2m
         annotations: {summary: "The backup writer {{ $labels.instance }} is down or cannot be scraped. Run systemctl status moat-backup on that machine."}
       # The members raise this one, so it also works if the writer is not scraped. A member that the writer cannot reach has an old report, hence min.
+      # Each backup has series of its own, so a member that knows only a working backup cannot hide another one.
       - alert: MoatBackupOverdue
-        expr: min without (instance) (moat_server_backups_overdue) > 0
+        expr: min without (instance) (moat_server_backup_overdue) > 0
         for: 2m
-        annotations: {summary: "A backup is stale, or its writer no longer reports to the members. Run moat doctor."}
+        annotations: {summary: "The backup with ID {{ $labels.backup }} is stale, or its writer no longer reports to the members. Run moat doctor."}
       - alert: MoatBackupStale
         expr: moat_backup_age_seconds > moat_backup_every_seconds + 300
         annotations: {summary: "The backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old, so newer writes cannot be restored. Run journalctl -u moat-backup on that machine."}

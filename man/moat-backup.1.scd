@@ -14,7 +14,7 @@ moat-backup - back up a cluster continuously to S3 or a directory, and restore a
 *moat backup restore* *--key* _FILE_ [*--revision* _N_ | *--time* _TIME_] *--prefix* _PREFIX_ *--to-cluster*++
 *moat backup drill* *--key* _FILE_++
 *moat backup prune* [*--keep* _DURATION_] [*--dry-run*]++
-*moat backup forget* _URL_
+*moat backup forget* _URL_|_ID_
 
 # DESCRIPTION
 
@@ -418,12 +418,16 @@ and *would\_delete* (the names, in a dry run).
 
 # FORGET
 
-The writer reports to every moat member, and each member keeps the last report for each URL, also across a restart. *moat-doctor*(1), the
-status page and the alert rules use these reports to notice a writer that has died. A member keeps the reports for 16 URLs.
+The writer reports to every moat member, and each member keeps the last report for each backup, also across a restart. *moat-doctor*(1), the
+status page and the alert rules use these reports to notice a writer that has died. A member keeps the reports for 16 backups.
+
+Two backups can have the same URL, on different S3 servers or machines. The members tell them apart by their marker objects, so a copy of
+a backup that has the same URL counts as the same backup. *moat-doctor*(1) shows each backup's ID.
 
 *moat backup forget* _URL_ removes the report of a backup that you no longer write. Stop the writer first, or it reports again. The backup
 itself is neither read nor changed, and backup.yaml is optional. The command requires the role root or moat:snapshot. The exit status is 1
-if no member has such a report, or if a member could not be asked; in that case, run the command again later.
+if no member has such a report, or if a member could not be asked; in that case, run the command again later. If several backups
+have the URL, the command removes nothing, lists their IDs, and exits with status 1. Give an _ID_ instead of the URL.
 
 The writer and *forget* contact the endpoints, and the other members at their client URLs. They send a password or token to those other
 members only over TLS with a verified certificate.

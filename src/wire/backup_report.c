@@ -1,5 +1,10 @@
 #include "wire/backup_report.h"
 
+#include "core/base/crc32c.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
 const char *backup_report_check(const struct pb_backup_report *r)
 {
     if (!r || r->target.n == 0)
@@ -17,6 +22,20 @@ const char *backup_report_check(const struct pb_backup_report *r)
     if (r->oldest_revision < 0 || r->newest_revision < 0)
         return "a revision in the report is negative";
     return r->gaps_n > BACKUP_REPORT_GAPS_MAX ? "the report lists more than 8 gaps" : NULL;
+}
+
+bool backup_report_same(const struct pb_backup_report *a, const struct pb_backup_report *b)
+{
+    return slice_eq(a->target, b->target) &&
+           (a->writer_id == b->writer_id || (a->marker_id != 0 && a->marker_id == b->marker_id));
+}
+
+const char *backup_report_id(const struct pb_backup_report *r, char out[BACKUP_REPORT_ID_MAX])
+{
+    const uint64_t id = r->marker_id ? r->marker_id : r->writer_id;
+    snprintf(out, BACKUP_REPORT_ID_MAX, "%08" PRIx32,
+             crc32c((uint32_t)(id ^ (id >> 32)), r->target));
+    return out;
 }
 
 int64_t backup_report_silence_ms(const struct pb_backup_report *r, int64_t now_ms)

@@ -125,6 +125,11 @@ def backup(**series):
     return {f"moat_backup_{name}": values for name, values in series.items()}
 
 
+def overdue(**members):
+    return {f'moat_server_backup_overdue{{instance="{member}",backup="{name}"}}': f"{value}+0x30"
+            for member, backups in members.items() for name, value in backups.items()}
+
+
 # Series with a sample each minute, and all alerts that fire after half an hour.
 SITUATIONS = [
     (expiring("certificate", 8), []),
@@ -141,8 +146,10 @@ SITUATIONS = [
     ({LAG % "leader": "1+0x30", LAG % "standby": "1+0x25 60+60x5"}, ["MoatStandbyLags"]),
     ({'up{job="moat-backup"}': "1+0x28 0 0"}, []),
     ({'up{job="moat-backup"}': "1+0x20 0+0x10"}, ["MoatBackupWriterDown"]),
-    ({f'moat_server_backups_overdue{{instance="{n}"}}': f"{n}+0x30" for n in (0, 1)}, []),
-    ({f'moat_server_backups_overdue{{instance="{n}"}}': "1+0x30" for n in (0, 1)}, ["MoatBackupOverdue"]),
+    (overdue(m1={"a": 0}, m2={"a": 1}), []),
+    (overdue(m1={"a": 1}, m2={"a": 1}), ["MoatBackupOverdue"]),
+    (overdue(m1={"a": 0, "b": 1}, m2={"a": 1, "b": 0}), []),
+    (overdue(m1={"a": 0, "b": 1}, added={"a": 0}), ["MoatBackupOverdue"]),
     (backup(age_seconds="3800+0x30", every_seconds="3600+0x30"), []),
     (backup(age_seconds="320+0x30", every_seconds="10+0x30"), ["MoatBackupStale"]),
     (backup(errors_total="0+0x15 9+0x15"), []),

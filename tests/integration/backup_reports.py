@@ -1,6 +1,8 @@
 """The service moatpb.Backup, called as a backup writer calls it."""
 
 import hashlib
+import re
+import urllib.request
 
 import pb
 
@@ -15,12 +17,12 @@ FACTS = pb.Message(
     base_every_ms=(6, int), oldest_revision=(7, int), newest_revision=(8, int), confirmed_ms=(9, int),
     gaps=(10, [GAP]), gaps_total=(11, int), base_ms=(12, int), drill_ms=(13, int), drill_passed=(14, bool),
     drill_error=(15, str), error=(16, str), stopped=(17, bool), received_ms=(18, int),
-    untested_ms=(19, int),
+    untested_ms=(19, int), marker_id=(20, int), writer_id=(21, int),
 )
 PART = pb.Message(blob=(3, bytes), revision=(4, int), digest=(5, bytes))
 pb.METHODS[REPORT] = (pb.Message(report=(1, FACTS)), pb.Message())
 pb.METHODS[LIST] = (pb.Message(), pb.Message(reports=(2, [FACTS]), now_ms=(3, int)))
-pb.METHODS[FORGET] = (pb.Message(target=(1, str)), pb.Message(found=(2, bool)))
+pb.METHODS[FORGET] = (pb.Message(id=(1, str)), pb.Message(found=(2, bool)))
 
 
 def facts(**changes):
@@ -41,6 +43,13 @@ def send(server, **changes):
 def reports(server):
     with server.client() as client:
         return client.call(LIST).reports
+
+
+def overdue(server):
+    """The member's metric moat_server_backup_overdue, by the backup's ID."""
+    with urllib.request.urlopen(server.url + "/metrics", timeout=60) as page:
+        found = re.findall(r'(?m)^moat_server_backup_overdue{backup="(\w+)"} (\d)$', page.read().decode())
+    return {name: int(value) for name, value in found}
 
 
 def meta_digest(client):

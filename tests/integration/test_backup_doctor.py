@@ -5,15 +5,18 @@ import shutil
 import time
 from datetime import datetime
 
-from backup_reports import reports
+import buckets
+from backup_reports import overdue, reports
 from backuplab import Backup
+from certificates import Certificates
 from cluster import Cluster
 from diagnosis import FAST, Doctor, ctl, environment, for_each_kind, moat
 from examined import Machine
-from harness import MOAT, Server, check, has, run, same, test
+from harness import MOAT, Server, check, free_port, has, run, same, test
 from hosts import Site
 from howto import CHECKOUT, Shell, blocks
 from status_page import Web, text_of
+from test_upgrade import Installed
 
 PATIENT = "--command-timeout=60s"
 
@@ -48,18 +51,41 @@ def every_member(scratch):
 
 @test("the writer sends its password to another member only over verified TLS")
 def password(scratch):
-    cluster = Cluster(scratch, 2, *FAST, "--bcrypt-cost", "4").start()
-    given, other = cluster.members
+    certificates = Certificates(scratch)
+    cluster = Cluster(scratch, 3, *FAST, *certificates.pair(), "--bcrypt-cost", "4")
+    given, secure, plain = cluster.members
+    for member in (given, secure):  # the harness itself connects without TLS
+        member.tls_url = f"https://127.0.0.1:{free_port()}"
+        member.flags += ["--listen-client-urls", f"{member.tls_url},http://{member.address}",
+                         "--advertise-client-urls", member.tls_url]
+    for member in cluster.members:
+        member.secure = False
+    cluster.start()
     ctl(given, "user", "add", "root:pw")
     ctl(given, "auth", "enable")
-    with open(scratch.sub("password"), "w", encoding="ascii") as file:
-        file.write("pw\n")
-    login = ["--user", "root", "--password-file", scratch.sub("password")]
-    Backup(scratch, given.url, *login).once()
-    for member, wanted in ((given, 1), (other, 0)):
-        doctor = Doctor(scratch, "--endpoints", member.url, "--user", "root:pw", PATIENT)
-        doctor.findings()
-        same(len(doctor.report["backups"]), wanted, member.name)
+    trust = ["--cacert", certificates.file("ca.pem")]
+    backup = Backup(scratch, given.tls_url, *trust, "--user", "root:pw")
+    backup.once("--insecure-skip-tls-verify")
+    same([len(overdue(member)) for member in (given, secure, plain)], [1, 0, 0])
+    check("report_failed" not in (log := backup.once()), log)
+    same([len(overdue(member)) for member in (given, secure, plain)], [1, 1, 0])
+    has(backup.run("forget", backup.dir)[1], "from 2 members")
+
+
+@test("the writer backs up the previous release, and reports to the members that have been upgraded")
+def previous_release(scratch):
+    cluster = Cluster(scratch, 2, *FAST, kind=Installed)
+    old, new = cluster.members
+    new.program = MOAT
+    cluster.start()
+    backup = Backup(scratch, old.url)
+    ctl(old, "put", "a", "1")
+    log = backup.once()
+    check("failed" not in log, log)
+    backup("drill", "--key", backup.key)
+    same(list(overdue(new).values()), [0])
+    has(Doctor(scratch, "--endpoints", old.url, PATIENT).run()[1], "revisions 1 to 2")
+    has(backup("forget", backup.dir), "from 1 member.")
 
 
 @test("a client URL that leads to another cluster gets no report")
@@ -121,6 +147,35 @@ def wrong_backup(scratch):
         check(said[0] > 1 and b"--backup: " in said[2] and secret not in said[2], said)
 
 
+@test("two backups with one URL and one key on two S3 servers are watched and forgotten separately")
+def same_url(scratch):
+    server = single(scratch, Server)
+    url, variables = f"s3://{buckets.BUCKET}/etcd", buckets.environment(scratch.path)
+
+    def create(name, *flags):
+        return Backup(scratch, server.url, "--s3-endpoint", buckets.Mock(scratch).endpoint, *flags, name=name,
+                      target=url, environment=variables)
+
+    dead = create("dead")
+    dead.writer().stop()
+    (dead_id,) = overdue(server)
+    living = create("living", "--key", dead.key)
+    writer = living.writer()
+    writer.until(lambda: sorted(overdue(server).values()) == [0, 1], "a second report")
+    doctor = Doctor(scratch, "--endpoints", server.url, "--backup", living.config, PATIENT,
+                    AWS_ACCESS_KEY_ID=buckets.KEY_ID, AWS_SECRET_ACCESS_KEY=buckets.SECRET)
+    finding = doctor.finds("backup-writer-down")
+    same(finding["where"], f"backup {url} (ID {dead_id})")
+    same({found["id"]: found["source"] == "report" for found in doctor.report["backups"]}, overdue(server))
+    Web(scratch, "--endpoints", server.url).shows("backups", rf"ID {dead_id}\. Writer on \S+ is down")
+    status, _, said = living.run("forget", url)
+    same(status, 1, said)
+    has(said, "several backups have the URL", *overdue(server))
+    doctor.paste({"fix": finding["fix"].partition("no longer needed: ")[2]}, dead_id)
+    doctor.finds()
+    same([found["source"] for found in doctor.report["backups"]], ["bucket"])
+
+
 @test("a drill of an earlier timeline is shown as such everywhere, and is no fault at first")
 def earlier_timeline(scratch):
     backup = Backup(scratch, single(scratch, Server).url)
@@ -131,7 +186,8 @@ def earlier_timeline(scratch):
     writer = backup.writer(*flags)
     writer.until(lambda: [r for r in reports(server) if r.untested_ms], "the report")
     began = datetime.strptime(backup.timelines()[0].split("-")[0], "%Y%m%dT%H%M%S%z").timestamp()
-    check(began <= writer.metric("untested_timeline_timestamp_seconds") <= time.time(), writer.get("/metrics"))
+    shown = writer.metric("untested_timeline_timestamp_seconds")
+    check(began <= shown <= time.time(), began, shown)
     for source in ([], ["--backup", backup.config]):
         doctor = Doctor(scratch, *flags, *source, PATIENT)
         doctor.finds()

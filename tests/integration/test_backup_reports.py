@@ -6,7 +6,7 @@ import re
 import urllib.request
 
 import pb
-from backup_reports import FORGET, HOUR_MS, LIST, NOW_MS, REPORT, facts, meta_digest, reports, send
+from backup_reports import FORGET, HOUR_MS, LIST, NOW_MS, REPORT, facts, meta_digest, overdue, reports, send
 from cluster import Cluster
 from diagnosis import FAST, Doctor, ctl, environment, moat
 from harness import check, has, same, test, wait_for
@@ -37,12 +37,14 @@ def kept(scratch):
     server.kill()
     server.start()
     same([report.newest_revision for report in reports(server)], [90412])
-    has(metrics(server), "moat_server_backups_overdue 0")
+    same(list(overdue(server).values()), [0])
     send(server, newest_revision=90500, stopped=True)
     server.stop()
     server.start()
     same([report.newest_revision for report in reports(server)], [90500])
-    has(metrics(server), "moat_server_backups_overdue 1", "moat_server_backup_age_seconds ")
+    ((name, value),) = overdue(server).items()
+    same(value, 1)
+    has(metrics(server), f'moat_server_backup_age_seconds{{backup="{name}"}} ')
     with server.client() as client:
         for bad in ({"target": ""}, {"error": "x" * 1025}, {"sent_ms": -1}, {"gaps": [{"first": 1}] * 9}):
             same(client.refused(client.call, REPORT, report=facts(**bad))[0], "INVALID_ARGUMENT", str(bad))
@@ -51,7 +53,7 @@ def kept(scratch):
             client.call(REPORT, report=facts(target=f"s3://other/{number}"))
         has(client.refused(client.call, REPORT, report=facts(target="s3://17th"))[1], "too many backup")
         client.call(REPORT, report=facts())
-        check(client.call(FORGET, target="s3://other/3").found, "the target was not found")
+        check(client.call(FORGET, id=name).found, "the backup was not found")
         client.call(REPORT, report=facts(target="s3://17th"))
     server.stop()
     with open(path, "r+b") as file:
@@ -174,6 +176,20 @@ def forgetting(scratch):
     same([reports(member) for member in cluster.members], [[], [], []])
 
 
+@test("a backup keeps its one report when its writer moves, cannot read the marker, or finds a new marker")
+def identity(scratch):
+    server = started(scratch)
+    send(server, marker_id=1, writer_id=10)
+    first = overdue(server)
+    for marker_id, writer_id in ((1, 11), (0, 11), (0, 12), (1, 12)):
+        send(server, marker_id=marker_id, writer_id=writer_id)
+    same(overdue(server), first)
+    send(server, marker_id=2, writer_id=12)
+    send(server, marker_id=0, writer_id=13)
+    send(server, marker_id=0, writer_id=14)
+    same([(report.marker_id, report.writer_id) for report in reports(server)], [(2, 12), (0, 13), (0, 14)])
+
+
 @test("the status page follows the reports, and their texts stay text there and in a terminal")
 def status_page(scratch):
     server = started(scratch)
@@ -189,6 +205,6 @@ def status_page(scratch):
     check("<script" not in shown and "\x1b" not in shown + printed and "\n$(id)" not in printed, printed)
     has(printed, r"ssh 'root@<script>\x1b[2J\n$(id)' systemctl")
     with server.client() as client:
-        for report in reports(server):
-            client.call(FORGET, target=report.target)
+        for name in overdue(server):
+            client.call(FORGET, id=name)
     check("drill failed" not in web.shows("backups", "No backup writer has reported"), "a finding remains")

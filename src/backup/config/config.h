@@ -60,6 +60,7 @@ struct backup_config {
     /* From a file: can_verify is set, and there is either a recipient or `plaintext`. can_sign is
      * set if the file has the writer's signing key. There are no identities. */
     struct backup_keys keys;
+    uint32_t marker_id; /* a checksum of the marker, set by backup_target_check; otherwise 0 */
     struct arena arena; /* owns the strings */
 };
 

@@ -2,6 +2,7 @@
 
 #include "backup/format/manifest.h"
 #include "backup/format/marker.h"
+#include "core/base/crc32c.h"
 
 #define LISTED_MAX  10000 /* names that backup_target_recognize looks at */
 #define SAMPLES_MAX 8     /* objects that backup_target_recognize tries to verify */
@@ -96,6 +97,7 @@ enum rc backup_target_check(struct backup_config *c, struct backup_store *store,
     rc = backup_marker_open(buf_slice(&bytes), &marker, &why);
     if (rc != RC_OK)
         return err_set(err, rc, "cannot use the backup in %s: %s", url, why.text);
+    c->marker_id = crc32c(0, buf_slice(&bytes));
     return c->keys.can_verify ? compare_marker(c, &marker, url, err)
                               : adopt_marker(&c->keys, &marker, url, err);
 }

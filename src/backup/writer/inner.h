@@ -292,6 +292,7 @@ struct writer_findings {
     struct backup_gap gaps[BACKUP_REPORT_GAPS_MAX]; /* the newest ones */
     size_t gaps_n;
     size_t gaps_total;
+    uint32_t marker_id;
     struct backup_header drill;
     int64_t untested_ms; /* see backup_untested_since_ms */
     uint64_t objects;

@@ -2,6 +2,7 @@
  * while the backup is stale. No text here contains a key or a value. */
 #include "backup/writer/inner.h"
 #include "backup/writer/reporter.h"
+#include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/metric.h"
 #include "core/os/process.h"
@@ -12,6 +13,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define SCRAPERS_MAX 64u
 #define STREAMS_MAX  8u
@@ -27,6 +29,7 @@ struct writer_status {
     struct io_listener *listeners[CONF_URLS_MAX];
     size_t listeners_n;
     struct reporter *reporter;
+    uint32_t writer_id;
     uint64_t report_ns; /* when the next report is due */
     uint64_t news_ns;   /* from when a change is reported at once */
     struct report_news {
@@ -169,11 +172,22 @@ static enum rc listen_at(struct writer *w, const struct conf_url *url, struct er
     return rc == RC_OK ? io_listener_begin(s->listeners[s->listeners_n++], err) : rc;
 }
 
+static uint32_t writer_id(const struct writer *w)
+{
+    const struct verify_key *key = &w->config->keys.writer_verify;
+    AUTO(mem_free_at) char *endpoint = backup_store_endpoint(w->logs.lane.store);
+    char host[256] = "";
+    (void)gethostname(host, sizeof(host) - 1);
+    AUTO(mem_free_at) char *place = mem_printf("%s %s", host, endpoint ? endpoint : "");
+    return crc32c(crc32c(0, slice_of(key->key, sizeof(key->key))), slice_str(place));
+}
+
 enum rc writer_status_open(struct writer *w, struct err *err)
 {
     const struct writer_options *opt = w->opt;
     struct writer_status *s = w->status = mem_zalloc(sizeof(*s));
     fixed_page_init(&s->page, METRIC_CONTENT_TYPE, write_page, w);
+    s->writer_id = writer_id(w);
     s->report_ns = writer_after(w, REPORTER_EVERY_MS);
     s->stale_log_ns = writer_after(w, STALE_GRACE_MS);
     s->reporter = reporter_new(&(struct reporter_options){.loop = opt->loop,
@@ -202,6 +216,8 @@ static void send_report(struct writer *w, bool stopped)
         gaps[i] = (struct pb_backup_gap){.first = f->gaps[i].first, .last = f->gaps[i].last};
     const struct pb_backup_report report = {
         .target = slice_str(w->target),
+        .marker_id = f->marker_id,
+        .writer_id = w->status->writer_id,
         .started_ms = f->oldest_ms != 0 ? f->oldest_ms : w->started_ms,
         .every_ms = w->opt->once ? 0 : w->config->every_ms,
         .base_every_ms = w->config->base_every_ms,

@@ -317,6 +317,7 @@ static void take_findings(struct writer *w, const struct bucket_survey *s)
 {
     const struct backup_summary *sum = &s->summary;
     struct writer_findings f = {.gaps_total = sum->gaps_n,
+                                .marker_id = s->config.marker_id,
                                 .drill = sum->drill,
                                 .untested_ms = backup_untested_since_ms(sum),
                                 .objects = s->catalog->objects - s->pruned.objects,

@@ -6,15 +6,16 @@
 #include "cmd/backup/cluster.h"
 #include "cmd/backup/settings.h"
 #include "core/base/text.h"
+#include "wire/backup_report.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
 const char backup_forget_about[] =
     "Makes every member forget the last report of the writer for URL, so that `moat doctor`, the\n"
-    "status page and the alerts no longer expect that backup. Stop the writer first, or it "
-    "reports\n"
-    "again. The backup itself is neither read nor changed. Needs the role root or moat:snapshot.";
+    "status page and the alerts no longer expect that backup. Stop the writer first, or it\n"
+    "reports again. If several backups have the same URL, give the ID that `moat doctor` shows.\n"
+    "The backup itself is neither read nor changed. Needs the role root or moat:snapshot.";
 
 struct forgetting {
     struct backup_cluster cluster;
@@ -24,7 +25,9 @@ struct forgetting {
     struct slice canonical; /* the same target, as a writer names it */
     size_t forgotten;       /* counts of members */
     size_t failed;
-    struct pb_backup_forget_response others; /* the last response that names other targets */
+    const struct pb_backup_report **known; /* one report for each ID */
+    size_t known_n;
+    const struct pb_backup_report *chosen;
 };
 
 static const char *shown(struct forgetting *f, struct slice text)
@@ -42,15 +45,6 @@ static struct slice canonical_url(struct arena *arena, const char *url)
         arena, slice_str(backup_location_parse(url, &target, NULL) == RC_OK ? target.url : url));
 }
 
-static enum rc ask(struct forgetting *f, const struct survey_server *server, struct slice target,
-                   struct pb_backup_forget_response *out)
-{
-    const struct client_request request = {METHOD_BACKUP_FORGET,
-                                           &(struct pb_backup_forget_request){target},
-                                           blocking_deadline(f->cluster.timeout_ms)};
-    return survey_call(f->survey, server, &request, &f->arena, out, &f->cluster.status);
-}
-
 static void complain(struct forgetting *f, const struct survey_member *m, struct slice why)
 {
     f->failed++;
@@ -58,18 +52,19 @@ static void complain(struct forgetting *f, const struct survey_member *m, struct
                       shown(f, m->listed->name), shown(f, why));
 }
 
-static void forget_at(struct forgetting *f, const struct survey_member *m)
+/* Remove the report with this ID, which may be empty. Returns false if the member has not answered.
+ */
+static bool ask(struct forgetting *f, const struct survey_member *m, const char *id,
+                struct pb_backup_forget_response *out)
 {
     AUTO(buf_fini) struct buf why = {0};
-    const struct client_status *status = &f->cluster.status;
-    struct pb_backup_forget_response response = {0};
-    enum rc rc = ask(f, m->server, f->given, &response);
-    if (rc == RC_OK && !response.found && !slice_eq(f->given, f->canonical))
-        rc = ask(f, m->server, f->canonical, &response);
-    if (rc == RC_OK) {
-        f->forgotten += response.found;
-        f->others = response.remaining_n > 0 ? response : f->others;
-    } else if (*m->server->login_error) {
+    struct client_status *status = &f->cluster.status;
+    const struct client_request request = {METHOD_BACKUP_FORGET,
+                                           &(struct pb_backup_forget_request){slice_str(id)},
+                                           blocking_deadline(f->cluster.timeout_ms)};
+    if (survey_call(f->survey, m->server, &request, &f->arena, out, status) == RC_OK)
+        return true;
+    if (*m->server->login_error) {
         complain(f, m, slice_str(m->server->login_error));
     } else if (status->code != GRPC_UNIMPLEMENTED) { /* such a server keeps no reports */
         client_status_print(status, &why);
@@ -77,12 +72,73 @@ static void forget_at(struct forgetting *f, const struct survey_member *m)
         buf_append_slice(&why, buf_slice(&status->explain));
         complain(f, m, buf_slice(&why));
     }
+    return false;
+}
+
+static bool is_named(const struct forgetting *f, const struct pb_backup_report *r)
+{
+    char id[BACKUP_REPORT_ID_MAX];
+    return slice_is(f->given, backup_report_id(r, id)) || slice_eq(r->target, f->given) ||
+           slice_eq(r->target, f->canonical);
+}
+
+/* The members can know one backup by several IDs, if some have missed the newer reports. */
+static void take_known(struct forgetting *f, const struct pb_backup_forget_response *listed)
+{
+    for (size_t i = 0; i < listed->remaining_n && i < BACKUP_REPORTS_MAX; i++) {
+        const struct pb_backup_report *r = &listed->remaining[i];
+        char id[BACKUP_REPORT_ID_MAX];
+        char other[BACKUP_REPORT_ID_MAX];
+        size_t k = 0;
+        backup_report_id(r, id);
+        while (k < f->known_n && strcmp(id, backup_report_id(f->known[k], other)) != 0)
+            k++;
+        if (k == f->known_n)
+            f->known[f->known_n++] = r;
+    }
+}
+
+/* Set f->chosen if the argument names a backup. Returns false if it names several. */
+static bool choose(struct forgetting *f)
+{
+    for (size_t i = 0; i < f->known_n; i++) {
+        if (!is_named(f, f->known[i]))
+            continue;
+        if (f->chosen && !backup_report_same(f->chosen, f->known[i]))
+            return false;
+        f->chosen = f->known[i];
+    }
+    return true;
+}
+
+static void forget_at(struct forgetting *f, const struct survey_member *m,
+                      const struct pb_backup_forget_response *listed)
+{
+    bool found = false;
+    for (size_t i = 0; f->chosen && i < listed->remaining_n; i++) {
+        struct pb_backup_forget_response response = {0};
+        char id[BACKUP_REPORT_ID_MAX];
+        if (backup_report_same(f->chosen, &listed->remaining[i]) &&
+            ask(f, m, backup_report_id(&listed->remaining[i], id), &response))
+            found = found || response.found;
+    }
+    f->forgotten += found;
+}
+
+static int list_known(struct forgetting *f)
+{
+    char id[BACKUP_REPORT_ID_MAX];
+    for (size_t i = 0; i < f->known_n; i++)
+        fprintf(stderr, "%s  %s  %s (writer on %s)\n",
+                i == 0 ? "The members have reports for:\n" : "", backup_report_id(f->known[i], id),
+                shown(f, f->known[i]->target), shown(f, f->known[i]->host));
+    return BACKUP_EXIT_FAILED;
 }
 
 static int conclude(struct forgetting *f)
 {
     if (f->forgotten > 0)
-        printf("Removed the report for %s from %zu member%s.\n", shown(f, f->canonical),
+        printf("Removed the report for %s from %zu member%s.\n", shown(f, f->chosen->target),
                f->forgotten, f->forgotten == 1 ? "" : "s");
     if (f->failed > 0)
         return backup_fail(BACKUP_EXIT_FAILED,
@@ -90,11 +146,8 @@ static int conclude(struct forgetting *f)
                            "used without TLS, list all members in --endpoints");
     if (f->forgotten > 0)
         return 0;
-    (void)backup_fail(BACKUP_EXIT_FAILED, "no member has a report for %s", shown(f, f->canonical));
-    for (size_t i = 0; i < f->others.remaining_n; i++)
-        fprintf(stderr, "%s  %s\n", i == 0 ? "The members have reports for:\n" : "",
-                shown(f, f->others.remaining[i]));
-    return BACKUP_EXIT_FAILED;
+    (void)backup_fail(BACKUP_EXIT_FAILED, "no member has a report for %s", shown(f, f->given));
+    return list_known(f);
 }
 
 static int forget_everywhere(struct forgetting *f)
@@ -109,13 +162,28 @@ static int forget_everywhere(struct forgetting *f)
         return backup_fail(BACKUP_EXIT_UNKNOWN, "cannot list the members at %s: %s", s->url,
                            shown(f, slice_str(why)));
     }
+    f->known = arena_alloc(&f->arena, r->members_n * BACKUP_REPORTS_MAX * sizeof(void *));
+    struct pb_backup_forget_response *listed =
+        arena_alloc(&f->arena, r->members_n * sizeof(*listed));
     for (size_t i = 0; i < r->members_n; i++) {
         const struct survey_member *m = &r->members[i];
-        if (m->answered)
-            forget_at(f, m);
-        else if (m->server) /* a member without a client URL has never started */
+        struct pb_backup_forget_response response = {0};
+        listed[i] = response;
+        if (m->answered && ask(f, m, "", &response))
+            listed[i] = response;
+        else if (!m->answered && m->server) /* a member without a client URL has never started */
             complain(f, m, slice_str(m->cause));
+        take_known(f, &listed[i]);
     }
+    if (!choose(f)) {
+        (void)backup_fail(BACKUP_EXIT_FAILED,
+                          "several backups have the URL %s, so no report was removed; give the ID "
+                          "of one instead: moat backup forget ID",
+                          shown(f, f->canonical));
+        return list_known(f);
+    }
+    for (size_t i = 0; i < r->members_n; i++)
+        forget_at(f, &r->members[i], &listed[i]);
     return conclude(f);
 }
 
@@ -142,7 +210,7 @@ int moat_backup_forget(struct cli *cli)
     struct forgetting f = {0};
     if (cli->args.n != 1 || !*cli->args.v[0])
         return cli_usage_error(
-            cli, "expected one argument: the backup's URL, as `moat doctor` shows it");
+            cli, "expected one argument: the backup's URL or ID, as `moat doctor` shows it");
     f.given = slice_str(cli->args.v[0]);
     f.canonical = canonical_url(&f.arena, cli->args.v[0]);
     int status = backup_session_begin(&session, cli);

@@ -321,7 +321,7 @@ static const struct cmd commands[] = {
      .is.text = backup_about, COMMAND_FLAGS(backup_flags)},
     {"backup drill", "[url]", "restore the newest revision, and compare it with the cluster",
      .is.text = backup_drill_about, COMMAND_FLAGS(backup_drill_flags), .run = moat_backup_drill},
-    {"backup forget", "<url>", "make the members forget a backup that is no longer written",
+    {"backup forget", "<url|id>", "make the members forget a backup that is no longer written",
      .is.text = backup_forget_about, .run = moat_backup_forget},
     {"backup init", "<url>", "create a backup in an S3 bucket or a directory, and its keys",
      .is.text = backup_init_about, COMMAND_FLAGS(backup_init_flags), .run = moat_backup_init},

@@ -19,6 +19,7 @@ static struct view_backup show(struct arena *texts, const struct known_backup *k
     const struct pb_backup_gap gap =
         f->gaps_n > 0 ? f->gaps[f->gaps_n - 1] : (struct pb_backup_gap){0};
     return (struct view_backup){.target = arena_copy(texts, f->target),
+                                .id = arena_copy(texts, slice_str(k->shares_target ? k->id : "")),
                                 .host = arena_copy(texts, k->host),
                                 .read_s = k->from_bucket ? f->received_ms / 1000 : 0,
                                 .oldest_revision = f->oldest_revision,

@@ -38,6 +38,11 @@ static void append_target(const struct view_backup *b, struct buf *out)
     buf_append_str(out, "<div class=target><dt>Target</dt><dd><code>");
     html_text(b->target, SECTION_KEY_MAX, out);
     buf_append_str(out, "</code><small>");
+    if (b->id.n > 0) {
+        buf_append_str(out, "ID ");
+        html_text(b->id, SECTION_NAME_MAX, out);
+        buf_append_str(out, ". ");
+    }
     if (b->host.n > 0) {
         buf_append_str(out, "Writer on <bdi>");
         html_text(b->host, SECTION_NAME_MAX, out);
@@ -124,7 +129,7 @@ void section_backups(const struct view_backups *b, struct buf *out)
 {
     buf_append_str(out, "<section id=backups><div class=title><h2>Backups</h2><small>");
     if (b->total > b->n)
-        buf_printf(out, "%zu of %zu targets. <code>moat doctor</code> lists all. ", b->n, b->total);
+        buf_printf(out, "%zu of %zu backups. <code>moat doctor</code> lists all. ", b->n, b->total);
     if (b->n > 0)
         buf_append_str(out, "Age is the time since the backup last held every revision.");
     buf_append_str(out, "</small></div>\n");

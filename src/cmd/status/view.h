@@ -123,6 +123,7 @@ struct view_backups {
     } bucket; /* --backup */
     struct view_backup {
         struct slice target;
+        struct slice id;   /* empty unless another backup has the same target */
         struct slice host; /* of the writer; empty if no member has a report */
         int64_t read_s;    /* Unix time at which the facts were read from the bucket, or 0 */
         int64_t oldest_revision;

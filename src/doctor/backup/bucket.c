@@ -90,6 +90,7 @@ static void *read_bucket(void *arg)
         rc = backup_verify_named_metas(catalog, &out->failure);
     if (rc == RC_OK) {
         out->failure = (struct err){0};
+        out->report.marker_id = b->config.marker_id;
         take_summary(catalog, &summary, out);
     }
     backup_summary_fini(&summary);

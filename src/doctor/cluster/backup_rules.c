@@ -52,7 +52,7 @@ static const char *say_status(const struct backup_subject *s)
 
 static const char *say_forget(const struct backup_subject *s)
 {
-    const struct slice target = s->k->facts.target;
+    const struct slice target = s->k->shares_target ? slice_str(s->k->id) : s->k->facts.target;
     return say(s->e, "%s %s%s", say_client(s->e, "moat backup forget"),
                target.p[0] == '-' ? "-- " : "", say_quoted(s->e, target));
 }
@@ -283,7 +283,8 @@ void backups_examine(const struct backups *b, const struct survey_result *r,
         examine_failed_reading(&e, b->bucket);
     for (size_t i = 0; i < b->n; i++) {
         const struct backup_subject s = {&e, &b->v[i], b->v[i].from_bucket ? b->bucket : NULL};
-        const char *where = say(&e, "backup %s", say_text(&e, s.k->facts.target));
+        const char *where = say(&e, "backup %s%s", say_text(&e, s.k->facts.target),
+                                s.k->shares_target ? say(&e, " (ID %s)", s.k->id) : "");
         (void)rule_apply(writer_rules, ARRAY_LEN(writer_rules), THOROUGH, &s, where, report);
         (void)rule_apply(restore_rules, ARRAY_LEN(restore_rules), THOROUGH, &s, where, report);
         rule_report_checked(report, "%s: age, gaps, last drill (%s)", where,

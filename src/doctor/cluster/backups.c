@@ -1,6 +1,7 @@
 /* Merges the sources, and prints the result. The rules are in backup_rules.c. */
 #include "doctor/cluster/backups.h"
 
+#include "core/base/must.h"
 #include "core/base/text.h"
 
 #include <inttypes.h>
@@ -12,6 +13,7 @@ static void take_facts(struct known_backup *k, const struct pb_backup_report *r,
 {
     const int64_t existed_ms = backup_report_since_ms(r, r->started_ms, now_ms);
     k->facts = *r;
+    backup_report_id(r, k->id);
     k->age_ms = backup_report_since_ms(r, r->confirmed_ms, now_ms);
     k->base_age_ms = backup_report_since_ms(r, r->base_ms, now_ms);
     k->drill_age_ms = backup_report_since_ms(r, r->drill_ms, now_ms);
@@ -23,10 +25,11 @@ static void take_facts(struct known_backup *k, const struct pb_backup_report *r,
                        k->untested_age_ms > BACKUPS_DRILL_MS;
 }
 
-static struct known_backup *find_or_add(struct backups *b, struct slice target, size_t max)
+static struct known_backup *find_or_add(struct backups *b, const struct pb_backup_report *r,
+                                        size_t max)
 {
     for (size_t i = 0; i < b->n; i++)
-        if (slice_eq(b->v[i].facts.target, target))
+        if (backup_report_same(&b->v[i].facts, r))
             return &b->v[i];
     return b->n < max ? &b->v[b->n++] : NULL;
 }
@@ -34,8 +37,7 @@ static struct known_backup *find_or_add(struct backups *b, struct slice target, 
 /* A member that the writer cannot reach has an old report, so the newest one counts. */
 static void take_report(struct backups *b, const struct pb_backup_report *r, int64_t now_ms)
 {
-    struct known_backup *k =
-        backup_report_check(r) ? NULL : find_or_add(b, r->target, BACKUP_REPORTS_MAX);
+    struct known_backup *k = backup_report_check(r) ? NULL : find_or_add(b, r, BACKUP_REPORTS_MAX);
     if (!k || (k->reported && k->silence_ms <= backup_report_silence_ms(r, now_ms)))
         return;
     *k = (struct known_backup){.reported = true,
@@ -50,7 +52,8 @@ static void take_report(struct backups *b, const struct pb_backup_report *r, int
 static void take_bucket(struct backups *b)
 {
     struct pb_backup_report r = b->bucket->report;
-    struct known_backup *k = find_or_add(b, r.target, BACKUPS_MAX);
+    struct known_backup *k = find_or_add(b, &r, BACKUPS_MAX);
+    must(k);           /* the reports leave one entry free */
     if (k->reported) { /* the writer's flags may override the file's schedule */
         r.every_ms = k->facts.every_ms;
         r.base_every_ms = k->facts.base_every_ms;
@@ -69,10 +72,12 @@ static enum backups_source source_of(const struct survey_server *s)
     return s->backups_denied ? BACKUPS_DENIED : BACKUPS_UNANSWERED;
 }
 
-static int by_target(const void *a, const void *b)
+static int by_target(const void *x, const void *y)
 {
-    return slice_cmp(((const struct known_backup *)a)->facts.target,
-                     ((const struct known_backup *)b)->facts.target);
+    const struct known_backup *a = x;
+    const struct known_backup *b = y;
+    const int order = slice_cmp(a->facts.target, b->facts.target);
+    return order != 0 ? order : strcmp(a->id, b->id);
 }
 
 void backups_collect(const struct survey_result *r, const struct bucket_reading *bucket,
@@ -91,6 +96,9 @@ void backups_collect(const struct survey_result *r, const struct bucket_reading 
     if (bucket && bucket->failure.rc == RC_OK)
         take_bucket(out);
     qsort(out->v, out->n, sizeof(*out->v), by_target);
+    for (size_t i = 1; i < out->n; i++)
+        if (slice_eq(out->v[i - 1].facts.target, out->v[i].facts.target))
+            out->v[i - 1].shares_target = out->v[i].shares_target = true;
 }
 
 /* ---- Printing ---- */
@@ -153,7 +161,7 @@ static void print_backup(const struct known_backup *k, struct buf *out)
         buf_append_str(out, k->facts.drill_passed ? " ago, passed" : " ago, failed");
         buf_append_str(out, k->untested_age_ms >= 0 ? ", but it tested an earlier timeline" : "");
     }
-    buf_append_str(out, ".\n");
+    buf_printf(out, ". ID: %s.\n", k->id);
 }
 
 void backups_print(const struct backups *b, struct buf *out)
@@ -174,9 +182,9 @@ static void write_backup(const struct known_backup *k, struct json_writer *w)
 {
     const struct pb_backup_report *r = &k->facts;
     json_begin_object(w, NULL);
-    JSON_PUT(w, "target", BYTES(r->target), "source", STR(k->from_bucket ? "bucket" : "report"),
-             "oldest_revision", I64(r->oldest_revision), "newest_revision", I64(r->newest_revision),
-             "gaps_total", U64(count_gaps(r)));
+    JSON_PUT(w, "id", STR(k->id), "target", BYTES(r->target), "source",
+             STR(k->from_bucket ? "bucket" : "report"), "oldest_revision", I64(r->oldest_revision),
+             "newest_revision", I64(r->newest_revision), "gaps_total", U64(count_gaps(r)));
     json_begin_array(w, "gaps");
     for (size_t i = 0; i < r->gaps_n; i++)
         JSON_PUT_OBJECT(w, NULL, "first", I64(r->gaps[i].first), "last", I64(r->gaps[i].last));

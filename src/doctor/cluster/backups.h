@@ -1,7 +1,7 @@
 /* backups - what is known about a cluster's backups, and the rules about them. No I/O is done.
  *
  * There are two sources: the reports that writers have sent to the members, and a reading of the
- * bucket. Where both describe the same target, the facts come from the bucket, and the state of the
+ * bucket. Where both describe the same backup, the facts come from the bucket, and the state of the
  * writer from its report. All texts are foreign, and must be escaped before they are shown. */
 #ifndef MOAT_DOCTOR_CLUSTER_BACKUPS_H
 #define MOAT_DOCTOR_CLUSTER_BACKUPS_H
@@ -17,6 +17,8 @@
 /* Ages are in milliseconds, and -1 means never. */
 struct known_backup {
     struct pb_backup_report facts;
+    char id[BACKUP_REPORT_ID_MAX];
+    bool shares_target; /* another backup has the same URL, so only the ID tells them apart */
     bool from_bucket;
     int64_t age_ms; /* since the target was known to hold everything that the cluster had */
     int64_t base_age_ms;
@@ -37,7 +39,7 @@ struct known_backup {
 enum backups_source { BACKUPS_UNANSWERED, BACKUPS_UNSUPPORTED, BACKUPS_DENIED, BACKUPS_LISTED };
 
 struct backups {
-    struct known_backup v[BACKUPS_MAX]; /* sorted by target */
+    struct known_backup v[BACKUPS_MAX]; /* sorted by target and ID */
     size_t n;
     enum backups_source members;         /* the best answer of any member */
     const struct bucket_reading *bucket; /* may be NULL */

@@ -13,9 +13,9 @@ void serve_backup_report(void *arg, struct rpc_call *call, struct slice message)
     if (invalid)
         rpc_fail(call, GRPC_INVALID_ARGUMENT, "moat: invalid backup report", invalid);
     else if (!backup_reports_put(a->backups, r.report))
-        rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "moat: too many backup targets",
-                 "this member already has reports for 16 targets; remove one that is no longer "
-                 "used with: moat backup forget TARGET");
+        rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "moat: too many backups",
+                 "this member already has reports for 16 backups; remove one that is no longer "
+                 "used with: moat backup forget URL");
     else
         api_reply(call, &wire_backup_report_response,
                   &(struct pb_backup_report_response){.header = &header});
@@ -38,14 +38,19 @@ void serve_backup_forget(void *arg, struct rpc_call *call, struct slice message)
     if (!api_decode(call, &wire_backup_forget_request, message, &r))
         return;
     struct pb_response_header header = api_header(a);
-    struct slice remaining[BACKUP_REPORTS_MAX];
+    struct pb_backup_report remaining[BACKUP_REPORTS_MAX];
     struct pb_backup_forget_response out = {.header = &header,
-                                            .found = backup_reports_forget(a->backups, r.target),
+                                            .found = backup_reports_forget(a->backups, r.id),
                                             .remaining = remaining};
     const struct pb_backup_list_response list = backup_reports_list(a->backups);
-    for (size_t i = 0; i < list.reports_n; i++)
-        remaining[out.remaining_n++] = list.reports[i].target;
+    for (size_t i = 0; i < list.reports_n; i++) {
+        const struct pb_backup_report *kept = &list.reports[i];
+        remaining[out.remaining_n++] = (struct pb_backup_report){.target = kept->target,
+                                                                 .host = kept->host,
+                                                                 .marker_id = kept->marker_id,
+                                                                 .writer_id = kept->writer_id};
+    }
     if (out.found)
-        log_info(a->opt.env->log, "backup.forgotten", "target", BYTES(r.target));
+        log_info(a->opt.env->log, "backup.forgotten", "id", BYTES(r.id));
     api_reply(call, &wire_backup_forget_response, &out);
 }

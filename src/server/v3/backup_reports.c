@@ -7,9 +7,11 @@
 #include "core/base/wr.h"
 #include "core/os/atomic_file.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-#define CRC_LEN 4u
+#define CRC_LEN   4u
+#define LABEL_MAX 32u
 
 struct backup_reports {
     struct env *env;
@@ -139,48 +141,47 @@ void backup_reports_close(struct backup_reports *b)
 
 /* ---- Changes ---- */
 
-static size_t index_of(const struct backup_reports *b, struct slice target)
+/* The reports may point into the current list. */
+static void replace_all(struct backup_reports *b, struct pb_backup_report *reports, size_t n)
 {
-    size_t i = 0;
-    while (i < b->list.reports_n && !slice_eq(b->list.reports[i].target, target))
-        i++;
-    return i;
-}
-
-/* Replace the report at an index, append one, or remove one if `report` is NULL. */
-static void replace(struct backup_reports *b, size_t at, const struct pb_backup_report *report)
-{
-    struct pb_backup_report reports[BACKUP_REPORTS_MAX];
-    struct pb_backup_list_response list = {.reports = reports};
+    const struct pb_backup_list_response list = {.reports = reports, .reports_n = n};
     struct buf encoded = {0};
-    for (size_t i = 0; i <= b->list.reports_n; i++) {
-        if (i == at && report)
-            reports[list.reports_n++] = *report;
-        else if (i != at && i < b->list.reports_n)
-            reports[list.reports_n++] = b->list.reports[i];
-    }
-    save_after(b, list.reports_n == b->list.reports_n ? BACKUP_REPORTS_SAVE_MS : 0);
+    save_after(b, n == b->list.reports_n ? BACKUP_REPORTS_SAVE_MS : 0);
     wire_encode(&wire_backup_list_response, &list, &encoded);
     adopt(b, &encoded);
 }
 
 bool backup_reports_put(struct backup_reports *b, const struct pb_backup_report *report)
 {
+    struct pb_backup_report kept[BACKUP_REPORTS_MAX];
     struct pb_backup_report stamped = *report;
-    size_t at = index_of(b, report->target);
-    if (at == BACKUP_REPORTS_MAX)
-        return false;
+    size_t n = 0;
     stamped.received_ms = wall_ms(b);
-    replace(b, at, &stamped);
+    for (size_t i = 0; i < b->list.reports_n; i++) {
+        const struct pb_backup_report *old = &b->list.reports[i];
+        if (!backup_report_same(old, report))
+            kept[n++] = *old;
+        else if (stamped.marker_id == 0) /* the writer has restarted, and cannot read the bucket */
+            stamped.marker_id = old->marker_id;
+    }
+    if (n == BACKUP_REPORTS_MAX)
+        return false;
+    kept[n++] = stamped;
+    replace_all(b, kept, n);
     return true;
 }
 
-bool backup_reports_forget(struct backup_reports *b, struct slice target)
+bool backup_reports_forget(struct backup_reports *b, struct slice id)
 {
-    size_t at = index_of(b, target);
-    if (at == b->list.reports_n)
+    struct pb_backup_report kept[BACKUP_REPORTS_MAX];
+    char text[BACKUP_REPORT_ID_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < b->list.reports_n; i++)
+        if (!slice_is(id, backup_report_id(&b->list.reports[i], text)))
+            kept[n++] = b->list.reports[i];
+    if (n == b->list.reports_n)
         return false;
-    replace(b, at, NULL);
+    replace_all(b, kept, n);
     return true;
 }
 
@@ -191,26 +192,33 @@ struct pb_backup_list_response backup_reports_list(struct backup_reports *b)
     return list;
 }
 
+static const char *label_of(const struct pb_backup_report *r, char out[LABEL_MAX])
+{
+    char id[BACKUP_REPORT_ID_MAX];
+    snprintf(out, LABEL_MAX, "backup=\"%s\"", backup_report_id(r, id));
+    return out;
+}
+
 void backup_reports_metrics(const struct backup_reports *b, struct buf *out)
 {
     static const char age[] = "moat_server_backup_age_seconds";
-    static const char overdue[] = "moat_server_backups_overdue";
+    static const char overdue[] = "moat_server_backup_overdue";
     const int64_t now_ms = wall_ms(b);
-    int64_t oldest_ms = 0;
-    uint64_t overdue_n = 0;
+    char label[LABEL_MAX];
     if (b->list.reports_n == 0)
         return;
+    metric_family(out, age, METRIC_GAUGE, "The age of the backup, by its writer's last report.");
     for (size_t i = 0; i < b->list.reports_n; i++) {
         const struct pb_backup_report *r = &b->list.reports[i];
         const int64_t age_ms =
             backup_report_since_ms(r, r->confirmed_ms ? r->confirmed_ms : r->started_ms, now_ms);
-        oldest_ms = age_ms > oldest_ms ? age_ms : oldest_ms;
-        overdue_n += backup_report_writer_is_down(r, now_ms) || backup_report_is_stale(r, now_ms);
+        metric_sample_real(out, age, label_of(r, label), age_ms > 0 ? (double)age_ms / 1000 : 0);
     }
-    metric_family(out, age, METRIC_GAUGE,
-                  "The age of the oldest backup, by the writers' last reports.");
-    metric_sample_real(out, age, "", (double)oldest_ms / 1000);
     metric_family(out, overdue, METRIC_GAUGE,
-                  "The number of backups that are stale or whose writer is down.");
-    metric_sample(out, overdue, "", overdue_n);
+                  "1 if the backup is stale or its writer is down, otherwise 0.");
+    for (size_t i = 0; i < b->list.reports_n; i++) {
+        const struct pb_backup_report *r = &b->list.reports[i];
+        metric_sample(out, overdue, label_of(r, label),
+                      backup_report_writer_is_down(r, now_ms) || backup_report_is_stale(r, now_ms));
+    }
 }
