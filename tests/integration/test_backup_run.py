@@ -205,6 +205,9 @@ def _(scratch):
     lab.sshd()
     writer.logs("backup.recovered", "/log/")
     has(lab.sh("moat backup log --key restore.key --values", "ann"), "key", "value")
+    wait_for(lambda: "objects: revisions 1 to 2" in lab.run("moat doctor", "etcd")[1], 60, "the report")
+    writer.kill()
+    has(lab.sh("moat backup forget objects", "ann"), "from 1 member.")
 
 
 @test("the writer prefers a follower, leaves a frozen member, and ages without a quorum")

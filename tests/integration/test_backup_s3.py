@@ -13,6 +13,7 @@ import buckets
 from backuplab import Backup
 from buckets import BUCKET, KEY_ID, SECRET, MinIO, Mock, SeaweedFS, error
 from certificates import Certificates
+from diagnosis import Doctor
 from harness import MOAT, check, has, run, same, test, wait_for
 
 URL = f"s3://{BUCKET}/etcd"
@@ -89,6 +90,12 @@ def round_trip(scratch, bucket):
         check_restore(scratch, bucket, backup, last, client)
         backup("drill", "--key", backup.key)
         has(backup("status"), "passed")
+        doctor = Doctor(scratch, "--endpoints", server.url, "--backup", backup.config, **backup.environment)
+        doctor.findings()
+        same([(found["source"], found["newest_revision"], found["drill_passed"], "writer" in found)
+              for found in doctor.report["backups"]], [("bucket", last, True, True)])
+        doctor.environment["AWS_SECRET_ACCESS_KEY"] = "hunter2"
+        has(doctor.findings()["backup-unreadable"][0]["cause"], "the secret key is wrong")
 
         client.put(b"/k", b"after")
 
