@@ -7,6 +7,9 @@
 #include <zstd.h>
 
 #define PIECE_LEN (128u << 10) /* zstd's block size */
+/* The writer often shares a machine with a member. zstd's default level makes text 10% smaller, but
+ * takes up to seven times the processor time for values that do not compress. */
+#define ZSTD_LEVEL 1
 
 struct sealer {
     ZSTD_CCtx *zstd;
@@ -28,6 +31,7 @@ struct sealer *sealer_new(const struct backup_keys *keys)
     struct sealer *s = mem_alloc(sizeof(*s));
     s->zstd = ZSTD_createCCtx();
     must(s->zstd && !ZSTD_isError(ZSTD_CCtx_setParameter(s->zstd, ZSTD_c_checksumFlag, 1)));
+    must(!ZSTD_isError(ZSTD_CCtx_setParameter(s->zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL)));
     s->header = (struct buf){0};
     s->age =
         keys->plaintext ? NULL : age_writer_new(keys->recipients, keys->recipients_n, &s->header);
