@@ -14,7 +14,7 @@ from datetime import datetime, timezone
 import backuplab
 from cluster import TOKEN, Cluster
 from etcd import ENVIRONMENT, Ctl, Etcd
-from harness import MOAT, Client, check, free_port, has, peer, run, same, test
+from harness import MOAT, Client, LeftOut, check, free_port, has, peer, run, same, test
 
 LEASE = "/etcdserverpb.Lease/Lease"
 BILLION = 1000000000
@@ -480,6 +480,23 @@ def full_disk(scratch):
     os.symlink(small, backup.sub("new/m2"))
     has(backup.refused("--data-dir", "new", *cluster_flags(Cluster(scratch))), "new/m2", "space")
     same((os.listdir(small), os.listdir(backup.sub("new"))), ([], ["m2"]))
+
+
+@test("a restored database is synced after its last write, before it gets its name")
+def synced(scratch):
+    if not shutil.which("strace"):
+        raise LeftOut("there is no strace")
+    backup = Backup(scratch, started(scratch, "moat")[0].url)
+    backup.once()
+    trace = ["strace", "-qq", "-y", "-o", scratch.sub("trace"), "-e", "trace=/write|^rename|^f(data)?sync$"]
+    environment = {**backup.environment, "ASAN_OPTIONS": "detect_leaks=0"}  # it fails under strace
+    for name, flags in (("alone", []), ("members", cluster_flags(Cluster(scratch)))):
+        words = [MOAT, "backup", "restore", "--key", backup.key, "--data-dir", backup.sub(name), *flags]
+        status, _, said = run(trace + words, cwd=backup.home, env=environment)
+        same(status, 0, said)
+        with open(scratch.sub("trace"), encoding="ascii") as f:
+            calls = " ".join(line.split("(")[0] for line in f if re.search(r'\.part(>|",)', line))
+        check(re.fullmatch(r"(((?!rename)\w+ )*\w*write\w* (f\w*sync )+rename\w* ?)+", calls), calls)
 
 
 @test("an interrupted restore leaves no data directory")

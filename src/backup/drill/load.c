@@ -18,7 +18,7 @@ static enum rc open_nameless(const char *dir, struct storage **out, struct err *
     }
     AUTO(mem_free_at) char *path = mem_printf("%s/db", private);
     AUTO(mem_free_at) char *lock = mem_printf("%s-lock", path);
-    enum rc rc = store_open(&(struct store_options){.path = path}, out, err);
+    enum rc rc = store_open(&(struct store_options){.path = path, .bulk_load = true}, out, err);
     (void)unlink(path);
     (void)unlink(lock);
     (void)rmdir(private);

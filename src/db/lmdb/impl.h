@@ -32,6 +32,7 @@ struct store {
     struct log *log;
     struct faults *faults;
     char *path;
+    bool bulk_load;
     /* A descriptor separate from LMDB's, used to lock the file, reserve space and read the size. */
     int fd;
     MDB_env *env;

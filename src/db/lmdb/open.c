@@ -111,9 +111,10 @@ static int try_map(struct store *s, const char *path, uint64_t bytes)
     /* And the tally. */
     if (!code)
         code = mdb_env_set_maxreaders(s->env, STORE_VIEWS_MAX + 1);
+    unsigned sync = s->bulk_load ? MDB_NOSYNC : MDB_NOMETASYNC;
     if (!code)
-        code = readers_open(s->env, path, MDB_NOSUBDIR | MDB_NOMETASYNC | MDB_NOTLS | MDB_NORDAHEAD,
-                            &s->guard);
+        code =
+            readers_open(s->env, path, MDB_NOSUBDIR | sync | MDB_NOTLS | MDB_NORDAHEAD, &s->guard);
     /* After a failed open it is good for nothing else. */
     if (code)
         store_close_env(s);
@@ -523,6 +524,7 @@ enum rc store_open(const struct store_options *opt, struct storage **out, struct
     s->storage.ops = &store_ops;
     s->log = opt->log;
     s->faults = opt->faults;
+    s->bulk_load = opt->bulk_load;
     s->path = mem_strdup(opt->path);
     s->fd = s->guard = -1;
     must(mtx_init(&s->lock, mtx_plain) == thrd_success);

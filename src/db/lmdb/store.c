@@ -6,6 +6,7 @@
 #include "db/lmdb/impl.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -113,6 +114,9 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
         rc = commit_batch(s, ops, n, &unwritten);
     if (rc == RC_OK)
         rc = store_count(s);
+    /* The disk writes this batch while the next one is prepared. The sync reports any failure. */
+    if (rc == RC_OK && s->bulk_load)
+        (void)sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     store_note_room(s);
     return final(s, rc);
 }

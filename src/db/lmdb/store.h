@@ -45,6 +45,9 @@ struct store_options {
     /* The member ID to record in the database file, under the same conditions as cluster_id.
      * Offline tools pass 0 to record no member. */
     uint64_t member_id;
+    /* The caller discards the file unless a storage_sync follows the last commit. A commit then
+     * does not wait for the disk, and a power loss before that sync can damage the whole file. */
+    bool bulk_load;
     bool adopts;           /* record these IDs even if the file belonged to another member */
     struct log *log;       /* may be NULL */
     struct faults *faults; /* may be NULL */

@@ -111,10 +111,10 @@ void restore_close(struct restore_file *f)
 }
 
 /* For the member that the flags have chosen, if they have. */
-static enum rc open_store(const struct conf *conf, const char *path, struct env *env,
-                          struct storage **out, struct err *err)
+static enum rc open_store(const struct conf *conf, const char *path, bool bulk_load,
+                          struct env *env, struct storage **out, struct err *err)
 {
-    struct store_options options = {.path = path, .log = env->log};
+    struct store_options options = {.path = path, .bulk_load = bulk_load, .log = env->log};
     struct identity id = {0};
     options.quota_bytes = conf->quota_backend_bytes > 0 ? (uint64_t)conf->quota_backend_bytes : 0;
     if (identity_is_chosen(conf)) {
@@ -132,7 +132,7 @@ enum rc restore_storage(const struct conf *conf, struct env *env, struct storage
     struct datadir dir = {0};
     enum rc rc = datadir_find(conf->data_dir, conf->wal_dir, &dir, err);
     if (rc == RC_OK)
-        rc = open_store(conf, dir.db, env, out, err);
+        rc = open_store(conf, dir.db, false, env, out, err);
     datadir_fini(&dir);
     return rc;
 }
@@ -196,12 +196,12 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
 
 /* ---- Into a new directory ---- */
 
-/* Fill a new store at that path. */
+/* Fill a new store at that path. Both steps end with a sync. */
 static enum rc fill(const struct filling *f, const char *path, struct import_result *out,
                     struct err *err)
 {
     struct storage *storage = NULL;
-    enum rc rc = open_store(f->conf, path, f->env, &storage, err);
+    enum rc rc = open_store(f->conf, path, true, f->env, &storage, err);
     if (rc == RC_OK)
         rc = snapshot_import(&f->file.bbolt, &f->opt->import, f->env, storage, out, err);
     /* Members that the flags name stay the same, whatever flags the servers get later. */
