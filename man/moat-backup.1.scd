@@ -311,7 +311,7 @@ revision. Without *--revision*, it also fails if a damaged or forged object may 
 
 *--scratch-dir* _DIR_
 	Keep the decrypted base and log in _DIR_, in files without a name. The default is the output's directory, or else *$TMPDIR* or
-	_/var/tmp_. Allow the size of the base and the log, and with *--data-dir* twice that.
+	_/var/tmp_. Allow the size of the base and the log.
 
 Keys are restored exactly, with their versions and leases. Users, roles, leases without keys, limits and the v2 store come from the
 last copy that the writer made before the revision. From moat, that copy is at most about a minute older; from etcd, it is the

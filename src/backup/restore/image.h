@@ -66,7 +66,11 @@ void backup_image_keys(const struct backup_image *image,
 MUST_USE enum rc backup_image_write(const struct backup_image *image, int fd, const char *name,
                                     struct err *err);
 
-/* Write the snapshot to a scratch file, and map it until the image is freed. */
+/* Write the snapshot to a scratch file, and map it until the image is freed or mapped again. */
 MUST_USE enum rc backup_image_map(struct backup_image *image, struct bbolt *out, struct err *err);
+/* Like backup_image_map, but leave the bucket `key` empty. This saves a copy of the database for a
+ * caller that can use backup_image_keys. */
+MUST_USE enum rc backup_image_map_without_keys(struct backup_image *image, struct bbolt *out,
+                                               struct err *err);
 
 #endif

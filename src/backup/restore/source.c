@@ -16,8 +16,10 @@
 struct filling {
     struct backup_scratch *scratch;
     uint64_t size_max;
-    struct err trouble; /* of the scratch file; the object is not at fault */
-    struct err why;     /* of the object */
+    struct digest *hash; /* of a base, or NULL */
+    uint64_t unhashed;   /* bytes that remain before the base's trailer */
+    struct err trouble;  /* of the scratch file; the object is not at fault */
+    struct err why;      /* of the object */
     struct unsealer *unsealer;
 };
 
@@ -27,6 +29,10 @@ static enum rc fill_scratch(void *arg, struct slice bytes, struct err *err)
     if (f->scratch->written + f->scratch->pending.n + bytes.n > f->size_max)
         return err_set(err, RC_CORRUPT, "the snapshot is larger than %" PRIu64 " bytes",
                        f->size_max);
+    size_t n = bytes.n < f->unhashed ? bytes.n : (size_t)f->unhashed;
+    if (n > 0)
+        digest_add(f->hash, slice_of(bytes.p, n));
+    f->unhashed -= n;
     buf_append_slice(&f->scratch->pending, bytes);
     return backup_scratch_drain(f->scratch, &f->trouble);
 }
@@ -110,15 +116,6 @@ static bool survey_bucket(void *arg, const struct bbolt_bucket *bucket)
     return !v->damaged;
 }
 
-static bool has_its_hash(struct slice snapshot)
-{
-    uint8_t sum[DIGEST_SHA256_LEN];
-    if (snapshot.n < sizeof(sum))
-        return false;
-    digest_sha256(slice_of(snapshot.p, snapshot.n - sizeof(sum)), sum);
-    return slice_has_suffix(snapshot, slice_of(sum, sizeof(sum)));
-}
-
 static enum rc survey(struct backup_source *s, const char *name, struct err *err)
 {
     struct survey v = {.s = s};
@@ -135,6 +132,11 @@ static enum rc survey(struct backup_source *s, const char *name, struct err *err
 
 /* ---- A base ---- */
 
+static enum rc check_part(const void *manifest, size_t number, struct slice bytes, struct err *err)
+{
+    return backup_manifest_check_part(manifest, (uint32_t)number, bytes, err);
+}
+
 static enum rc read_parts(struct filling *f, struct backup_reader *r,
                           const struct backup_manifest *m, struct err *err)
 {
@@ -143,6 +145,8 @@ static enum rc read_parts(struct filling *f, struct backup_reader *r,
     struct backup_prefetch *prefetch = NULL;
     uint32_t parts = backup_manifest_parts(m);
     enum rc rc = backup_prefetch_new(r->store, &prefetch, err);
+    if (rc == RC_OK)
+        backup_prefetch_set_check(prefetch, check_part, m);
     for (uint32_t i = 0; i < parts && rc == RC_OK; i++)
         backup_prefetch_add(prefetch, backup_manifest_part_name(m, i, name),
                             backup_manifest_part_size(m, i), BACKUP_OBJECT_MAX);
@@ -151,8 +155,6 @@ static enum rc read_parts(struct filling *f, struct backup_reader *r,
         rc = backup_prefetch_next(prefetch, &part, err);
         if (rc == RC_NOT_FOUND || rc == RC_LIMIT)
             rc = RC_CORRUPT;
-        if (rc == RC_OK)
-            rc = backup_manifest_check_part(m, i, buf_slice(&part), err);
         if (rc == RC_OK)
             rc = filling_result(f, backup_manifest_part_name(m, i, name),
                                 unsealer_add(f->unsealer, buf_slice(&part), &f->why), err);
@@ -164,14 +166,20 @@ static enum rc read_parts(struct filling *f, struct backup_reader *r,
 enum rc backup_source_open_base(struct backup_source *s, struct backup_reader *r,
                                 const struct backup_manifest *m, struct err *err)
 {
-    struct filling f = {.scratch = &s->scratch, .size_max = (uint64_t)m->header.base.snapshot_size};
+    uint8_t sum[DIGEST_SHA256_LEN];
+    uint64_t size = (uint64_t)m->header.base.snapshot_size;
+    struct filling f = {.scratch = &s->scratch,
+                        .size_max = size,
+                        .hash = digest_begin(),
+                        .unhashed = size > sizeof(sum) ? size - sizeof(sum) : 0};
     char name[BACKUP_NAME_MAX];
     backup_name_text(&m->header.name, name);
     enum rc rc = filling_begin(&f, r, err);
     if (rc == RC_OK)
         rc = read_parts(&f, r, m, err);
     rc = filling_end(&f, name, rc, err);
-    if (rc == RC_OK && !has_its_hash(s->scratch.map))
+    digest_end(f.hash, sum);
+    if (rc == RC_OK && !slice_has_suffix(s->scratch.map, slice_of(sum, sizeof(sum))))
         rc = err_set(err, RC_CORRUPT, "%s is damaged: the snapshot does not match its SHA-256",
                      name);
     if (rc == RC_OK)

@@ -18,6 +18,7 @@
 
 struct item {
     struct item *next;
+    size_t number;
     size_t size;
     struct store_read read;
     bool done;
@@ -37,7 +38,10 @@ struct backup_prefetch {
     struct backup_store *store;
     struct reader readers[BACKUP_PREFETCH_THREADS];
     size_t reader_count;
+    size_t added;
     size_t pending;
+    backup_prefetch_check *check;
+    const void *check_arg;
     int done_fd; /* an eventfd that a reader signals when it has finished the oldest item */
 
     pthread_mutex_t lock; /* protects the fields below, and `next` and `done` of the items */
@@ -58,10 +62,13 @@ static bool may_start(const struct backup_prefetch *p)
            p->started_bytes + p->unstarted->size <= BACKUP_PREFETCH_BYTES_MAX;
 }
 
-static void read_item(struct backup_store *store, struct item *item)
+static void read_item(const struct reader *r, struct item *item)
 {
+    const struct backup_prefetch *p = r->prefetch;
     struct err err = {0};
-    item->rc = store_read(store, &item->read, &item->bytes, &err);
+    item->rc = store_read(r->store, &item->read, &item->bytes, &err);
+    if (item->rc == RC_OK && p->check)
+        item->rc = p->check(p->check_arg, item->number, buf_slice(&item->bytes), &err);
     if (item->rc != RC_OK)
         item->why = mem_strdup(err.text);
 }
@@ -83,7 +90,7 @@ static void *reader_run(void *arg)
         if (may_start(p))
             pthread_cond_signal(&p->work);
         pthread_mutex_unlock(&p->lock);
-        read_item(r->store, item);
+        read_item(r, item);
         pthread_mutex_lock(&p->lock);
         item->done = true;
         if (item == p->oldest)
@@ -165,11 +172,20 @@ void backup_prefetch_free(struct backup_prefetch *p)
     free(p);
 }
 
+void backup_prefetch_set_check(struct backup_prefetch *p, backup_prefetch_check *check,
+                               const void *arg)
+{
+    must(p->added == 0);
+    p->check = check;
+    p->check_arg = arg;
+}
+
 static void add(struct backup_prefetch *p, struct store_read read, size_t size)
 {
     size_t name_size = strlen(read.name) + 1;
     struct item *item = mem_zalloc(sizeof(*item) + name_size);
     item->size = size < BACKUP_PREFETCH_BYTES_MAX ? size : BACKUP_PREFETCH_BYTES_MAX;
+    item->number = p->added++;
     item->read = read;
     item->read.name = memcpy(item->name, read.name, name_size);
 

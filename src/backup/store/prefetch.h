@@ -22,6 +22,14 @@ MUST_USE enum rc backup_prefetch_new(struct backup_store *store, struct backup_p
 /* Cancel the remaining reads, and wait for the threads. Accepts NULL. */
 void backup_prefetch_free(struct backup_prefetch *p);
 
+/* Verifies an object that has been read. `number` counts the added objects from 0. */
+typedef enum rc backup_prefetch_check(const void *arg, size_t number, struct slice bytes,
+                                      struct err *err);
+/* Let the worker threads call `check` for each object, several at the same time. Its result becomes
+ * the result of reading the object. Call this before the first object is added. */
+void backup_prefetch_set_check(struct backup_prefetch *p, backup_prefetch_check *check,
+                               const void *arg);
+
 /* Add an object to the queue, which has no limit. The name is copied. `size` is the expected size,
  * as in a listing, and counts towards BACKUP_PREFETCH_BYTES_MAX. size_max is as for
  * backup_store_get. */

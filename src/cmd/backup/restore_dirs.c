@@ -214,14 +214,22 @@ static void on_import(void *arg, uint64_t done, uint64_t bytes)
         NULL, w->done * bytes + done, w->dirs->n * bytes);
 }
 
+static void each_key(const void *image, bool (*fn)(void *arg, struct slice key, struct slice value),
+                     void *arg)
+{
+    backup_image_keys(image, fn, arg);
+}
+
 enum rc restore_dirs_write(const struct restore_dirs *d, struct backup_reader *reader,
                            struct backup_image *image, uint64_t bump, struct err *err)
 {
     struct writing w = {.dirs = d, .reader = reader};
     struct bbolt snapshot;
+    const struct import_keys keys = {each_key, image, backup_image_facts(image)->size};
     const struct restore_options opt = {
-        .snapshot = &snapshot, .import = {.bump_revision = bump, .progress = on_import, .arg = &w}};
-    enum rc rc = backup_image_map(image, &snapshot, err);
+        .snapshot = &snapshot,
+        .import = {.bump_revision = bump, .keys = keys, .progress = on_import, .arg = &w}};
+    enum rc rc = backup_image_map_without_keys(image, &snapshot, err);
     if (rc != RC_OK)
         return rc;
     hold_signals(&w.before);

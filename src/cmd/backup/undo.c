@@ -57,7 +57,7 @@ static enum rc make_plan(struct undoing *u, struct backup_image *image)
     backup_image_keys(image, live_keys_add_row, &u->keys);
     rc = live_keys_finish(&u->keys, &u->err);
     if (rc == RC_OK && flag_bool(&u->session->cli->flags, "grant-leases")) {
-        rc = backup_image_map(image, &u->snapshot, &u->err);
+        rc = backup_image_map_without_keys(image, &u->snapshot, &u->err);
         u->options.grant_from = &u->snapshot;
     }
     if (rc != RC_OK)

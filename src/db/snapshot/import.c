@@ -40,7 +40,7 @@ static bool commit(struct import *im)
                     rc_text(im->rc));
     }
     if (im->opt->progress)
-        im->opt->progress(im->opt->arg, im->total, bbolt_size(im->file));
+        im->opt->progress(im->opt->arg, im->total, bbolt_size(im->file) + im->opt->keys.bytes);
     arena_fini(&im->arena);
     im->n = 0;
     im->bytes = 0;
@@ -266,7 +266,10 @@ static enum rc import_bucket(struct import *im, size_t which)
     if (rc == RC_NOT_FOUND)
         return err_set(im->err, RC_FOREIGN,
                        "the file is not an etcd snapshot: it has no bucket \"%s\"", im->bucket);
-    if (rc == RC_OK)
+    const struct import_keys *keys = &im->opt->keys;
+    if (rc == RC_OK && keys->each && buckets[which].row == import_key)
+        keys->each(keys->source, import_key, im);
+    else if (rc == RC_OK)
         rc = bbolt_rows(im->file, &bucket, buckets[which].row, im);
     if (rc == RC_OK)
         rc = im->rc;

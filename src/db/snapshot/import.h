@@ -15,10 +15,20 @@
 #define IMPORT_BATCH_OPS   10000u
 #define IMPORT_BATCH_BYTES (16u << 20)
 
+/* Rows of the bucket `key` that are not in the snapshot file. */
+struct import_keys {
+    /* Call fn for each row, in order, until it returns false. The slices must stay valid. */
+    void (*each)(const void *source, bool (*fn)(void *arg, struct slice key, struct slice value),
+                 void *arg);
+    const void *source;
+    uint64_t bytes; /* their approximate size, for the progress */
+};
+
 struct import_options {
     /* Increase the revision by this amount and mark all earlier revisions as compacted, so that
      * existing watchers notice the gap (etcdutl --bump-revision). 0 changes nothing. */
     uint64_t bump_revision;
+    struct import_keys keys; /* if keys.each is set, these replace the file's keys */
     void *arg;
     void (*progress)(void *arg, uint64_t done, uint64_t bytes); /* may be NULL */
 };

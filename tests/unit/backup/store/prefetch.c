@@ -33,6 +33,34 @@ static void objects_and_failures_arrive_in_order_whatever_their_sizes(void **sta
     backup_prefetch_free(p);
 }
 
+static enum rc refuse_one(const void *refused, size_t number, struct slice bytes, struct err *err)
+{
+    if (number != *(const size_t *)refused)
+        return RC_OK;
+    return err_set(err, RC_CORRUPT, "refused %.*s", (int)bytes.n, (const char *)bytes.p);
+}
+
+static void a_failed_check_is_the_result_of_that_object_alone(void **state)
+{
+    const size_t refused = 5;
+    struct backup_prefetch *p = NULL;
+    AUTO(buf_fini) struct buf got = {0};
+    struct err err = {0};
+    scratch_put(*state, "a", "bytes");
+    assert_int_equal(backup_prefetch_new(*state, &p, &err), RC_OK);
+    backup_prefetch_set_check(p, refuse_one, &refused);
+    for (size_t i = 0; i < 10; i++)
+        backup_prefetch_add(p, "a", 5, 5);
+    for (size_t i = 0; i < 10; i++) {
+        enum rc rc = backup_prefetch_next(p, &got, &err);
+        if (i == refused)
+            scratch_expect_error(rc, RC_CORRUPT, &err, "refused bytes");
+        else
+            assert_int_equal(rc, RC_OK);
+    }
+    backup_prefetch_free(p);
+}
+
 static void canceling_the_store_cancels_the_prefetcher(void **state)
 {
     struct backup_prefetch *p = NULL;
@@ -51,6 +79,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SCRATCH_TEST(objects_and_failures_arrive_in_order_whatever_their_sizes),
+        SCRATCH_TEST(a_failed_check_is_the_result_of_that_object_alone),
         SCRATCH_TEST(canceling_the_store_cancels_the_prefetcher),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
