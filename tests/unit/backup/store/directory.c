@@ -104,8 +104,10 @@ static void files_are_private_unless_the_directory_is_shared_with_a_group(void *
 
 static void root_writes_as_the_owner_and_follows_no_link(void **state)
 {
-    if (chown("top", 12345, 12345) != 0)
+    if (chown("top", 12345, 12345) != 0) {
+        print_message("# skipped: only root can give a directory to another account\n");
         skip();
+    }
     scratch_put(*state, "drill/a", "x");
     assert_int_equal(stat_of("top/drill").st_uid, 12345);
     assert_int_equal(stat_of("top/drill/a").st_uid, 12345);
@@ -134,8 +136,10 @@ static void named_uploads_replace_nothing_and_old_ones_are_removed(void **state)
     if (pid == 0)
         _exit(put_without_proc(*state));
     assert_int_equal(waitpid(pid, &status, 0), pid);
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 2)
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 2) {
+        print_message("# skipped: hiding /proc needs the right to mount\n");
         skip();
+    }
     assert_int_equal(status, 0);
     expect_list(*state, NULL, NULL, "t/a=1 ");
     assert_int_equal(backup_store_delete(*state, "t/a", NULL), RC_OK);
