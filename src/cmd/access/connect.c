@@ -9,15 +9,6 @@ static void on_trouble(void *arg, const char *sentence)
     err_set(&c->trouble, RC_CLOSED, "%s", sentence);
 }
 
-static bool uses_tls(const struct survey_options *s)
-{
-    bool tls = s->secure;
-    for (size_t i = 0; i < s->endpoints_n; i++)
-        tls = tls || slice_has_prefix(s->endpoints[i], SLICE_LIT("https://")) ||
-              slice_has_prefix(s->endpoints[i], SLICE_LIT("unixs:"));
-    return tls;
-}
-
 static struct client *new_client(struct access_connection *c, const struct survey_options *s,
                                  struct err *err)
 {
@@ -30,7 +21,7 @@ static struct client *new_client(struct access_connection *c, const struct surve
                                  .dial_timeout_ms = c->calls.timeout_ms,
                                  .trouble = on_trouble,
                                  .arg = c};
-    if (uses_tls(s)) {
+    if (client_needs_tls(&opt)) {
         opt.tls = client_tls_new(&s->tls, err);
         if (!opt.tls)
             return NULL;

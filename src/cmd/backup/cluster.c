@@ -105,15 +105,6 @@ int backup_cluster_open(struct backup_cluster *c, const struct backup_session *s
     return 0;
 }
 
-static bool uses_tls(const struct survey_options *s)
-{
-    bool tls = s->secure;
-    for (size_t i = 0; i < s->endpoints_n; i++)
-        tls = tls || slice_has_prefix(s->endpoints[i], SLICE_LIT("https://")) ||
-              slice_has_prefix(s->endpoints[i], SLICE_LIT("unixs:"));
-    return tls;
-}
-
 static uint64_t flag_ms(const struct backup_cluster *c, const char *name)
 {
     int64_t ns = flag_duration(c->settings.flags, name);
@@ -124,20 +115,19 @@ enum rc backup_cluster_options(const struct backup_cluster *c, struct client_opt
                                struct err *err)
 {
     const struct survey_options *s = &c->settings.survey;
-    struct tls *tls = uses_tls(s) ? client_tls_new(&s->tls, err) : NULL;
-    if (uses_tls(s) && !tls)
-        return RC_INVALID;
     *out = (struct client_options){.endpoints = s->endpoints,
                                    .endpoints_n = s->endpoints_n,
                                    .user = s->user,
                                    .password = s->password,
                                    .token = s->token,
-                                   .tls = tls,
                                    .secure = s->secure,
                                    .dial_timeout_ms = c->timeout_ms,
                                    .keepalive_ms = flag_ms(c, "keepalive-time"),
                                    .keepalive_timeout_ms = flag_ms(c, "keepalive-timeout")};
-    return RC_OK;
+    if (!client_needs_tls(out))
+        return RC_OK;
+    out->tls = client_tls_new(&s->tls, err);
+    return out->tls ? RC_OK : RC_INVALID;
 }
 
 /* ---- Blocking calls ---- */

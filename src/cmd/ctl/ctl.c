@@ -256,22 +256,13 @@ int ctl_split_user(struct ctl *ctl, const char *prompt, struct credentials *who)
     return EXIT_OK;
 }
 
-static bool needs_tls(const struct slice *endpoints, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (slice_has_prefix(endpoints[i], SLICE_LIT("https://")) ||
-            slice_has_prefix(endpoints[i], SLICE_LIT("unixs:")))
-            return true;
-    return false;
-}
-
 /* As etcdctl: files, or --insecure-transport=false, mean TLS for endpoints without a scheme. */
 static int resolve_tls(const struct credentials *who, struct client_options *opt)
 {
     const struct tls_options *tls = &who->tls;
     struct err err = {0};
     opt->secure = who->secure || *tls->cacert || *tls->cert || *tls->key;
-    if (!opt->secure && !needs_tls(opt->endpoints, opt->endpoints_n))
+    if (!client_needs_tls(opt))
         return EXIT_OK;
     opt->tls = client_tls_new(tls, &err);
     return opt->tls ? EXIT_OK : cli_fail(EXIT_BAD_ARGS, "%s", err.text);

@@ -43,8 +43,7 @@ static enum rc log_in(struct rights_reader *r, const char *url)
                                  o->token,
                                  .secure = o->secure,
                                  .dial_timeout_ms = r->calls.timeout_ms};
-    if (o->secure || slice_has_prefix(endpoint, SLICE_LIT("https://")) ||
-        slice_has_prefix(endpoint, SLICE_LIT("unixs:"))) {
+    if (client_needs_tls(&opt)) {
         opt.tls = client_tls_new(&o->tls, &(struct err){0});
         if (!opt.tls)
             return RC_INVALID;

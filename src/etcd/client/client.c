@@ -20,6 +20,15 @@ struct client {
     unsigned logins;            /* that have ended, well or not */
 };
 
+bool client_needs_tls(const struct client_options *opt)
+{
+    for (size_t i = 0; i < opt->endpoints_n; i++)
+        if (slice_has_prefix(opt->endpoints[i], SLICE_LIT("https://")) ||
+            slice_has_prefix(opt->endpoints[i], SLICE_LIT("unixs:")))
+            return true;
+    return opt->secure;
+}
+
 struct tls *client_tls_new(const struct tls_options *opt, struct err *err)
 {
     struct tls_options with = *opt;

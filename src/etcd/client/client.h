@@ -52,6 +52,9 @@ struct client_options {
 
 struct client;
 
+/* Return true if a client with these options needs opt->tls. */
+bool client_needs_tls(const struct client_options *opt);
+
 /* Create the TLS settings for a client. From opt, only the file names, `skip_verify` and
  * `protocols` (if set) are used; net/fetch/get.h needs the protocol "http/1.1". Each new connection
  * rereads the files, because certificates may be renewed during a long watch or lock. Returns NULL
