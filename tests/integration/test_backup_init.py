@@ -308,6 +308,21 @@ def tls(scratch):
              ETCDCTL_ENDPOINTS=nowhere), "from ETCDCTL_ENDPOINTS", "cannot reach the cluster")
 
 
+@test("an error in the connection flags begins with moat:, like the other errors")
+def connection_errors(scratch):
+    here = Folder(scratch)
+    url = f"http://127.0.0.1:{free_port()}"
+    here("init", "objects", "--endpoints", url, "--command-timeout", "100ms")
+    for flags, variables, cause in ((["--seeds", url, "--endpoints", url], {}, "--seeds and --endpoints"),
+                                    (["--seeds", "ftp://"], {}, "ftp://"),
+                                    (["--cacert", ""], {}, "--cacert"),
+                                    (["--ssh-id", "absent"], {}, "--ssh-url"),
+                                    (["--user", "ann"], {}, "password"),
+                                    ([], {"ETCDCTL_DIAL_TIMEOUT": "soon"}, "soon")):
+        said = here("run", "--once", *flags, status=2, **variables)
+        check(said.startswith("moat: ") and cause in said, flags, said)
+
+
 def with_users(url):
     """Enable authentication. The user ro may read all keys, and the user guest may do nothing."""
     for line in ("user add root:s3cret", "user add guest:guest", "role add root", "user grant-role root root",

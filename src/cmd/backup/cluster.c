@@ -94,7 +94,7 @@ int backup_cluster_open(struct backup_cluster *c, const struct backup_session *s
     int status = make_ctl_flags(s, &flags);
     if (status != 0)
         return status;
-    if (!ctl_connection_open(&c->settings, &flags, NULL, false))
+    if (!ctl_connection_open_with_prefix(&c->settings, &flags, BACKUP_ERROR_PREFIX))
         return BACKUP_EXIT_UNKNOWN;
     /* If the flags are set, only the login to the SSH host can have failed. */
     if (!c->settings.flags || failure->rc == RC_PERMISSION || failure->rc == RC_FOREIGN)

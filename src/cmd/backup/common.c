@@ -18,7 +18,7 @@ int backup_fail(int status, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    cli_print_escaped("moat: ", fmt, args);
+    cli_print_escaped(BACKUP_ERROR_PREFIX, fmt, args);
     va_end(args);
     return status;
 }

@@ -16,6 +16,8 @@
 #define BACKUP_EXIT_FAILED  1 /* a finding, or a failed operation */
 #define BACKUP_EXIT_UNKNOWN 2 /* bad usage or settings, or the command could not find out */
 
+#define BACKUP_ERROR_PREFIX "moat: " /* usage errors have it too */
+
 /* Rows for a subcommand's own flags. */
 /* clang-format off */
 #define BACKUP_FLAG_WRITE_OUT                                                                      \
@@ -55,7 +57,7 @@ struct backup_session { /* {0} is valid for backup_close */
     bool endpoints_from_variable; /* ETCDCTL_ENDPOINTS has replaced the file's endpoints */
 };
 
-/* Print an error with the prefix "moat: ", which usage errors have too, and return status. */
+/* Print an error with BACKUP_ERROR_PREFIX, and return status. */
 PRINTF(2, 3) int backup_fail(int status, const char *fmt, ...);
 
 /* Load the settings and the keys, open the store, and check the marker. The command's only

@@ -15,6 +15,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+int ctl_fail(const struct ctl *ctl, int code, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    cli_print_escaped(ctl->error_prefix ? ctl->error_prefix : "Error: ", fmt, args);
+    va_end(args);
+    return code;
+}
+
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...)
 {
     va_list args;
@@ -39,7 +48,7 @@ int ctl_apply_environment(struct ctl *ctl)
     struct err err = {0};
     enum rc rc = environment_apply(&ctl_program, ctl->flags, environ, &warnings, &err);
     cli_print(&warnings, stderr);
-    return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
+    return rc == RC_OK ? EXIT_OK : ctl_fail(ctl, EXIT_ERROR, "%s", err.text);
 }
 
 static int apply_directory(struct ctl *ctl)
@@ -102,7 +111,7 @@ static int reject_missing(struct ctl *ctl)
     static const char *const files[] = {"cert", "key", "cacert"};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         if (!*flag_string(ctl->flags, files[i]) && flag_changed(ctl->flags, files[i]))
-            return cli_fail(EXIT_BAD_ARGS, "empty string is passed to --%s option", files[i]);
+            return ctl_fail(ctl, EXIT_BAD_ARGS, "empty string is passed to --%s option", files[i]);
     }
     return EXIT_OK;
 }
@@ -120,14 +129,14 @@ static int take_seeds(struct ctl *ctl, const struct flag_value *seeds)
 {
     struct err err = {0};
     if (flag_changed(ctl->flags, "endpoints"))
-        return cli_fail(
-            EXIT_BAD_ARGS,
+        return ctl_fail(
+            ctl, EXIT_BAD_ARGS,
             "--seeds and --endpoints cannot be used together: both specify the servers");
     ctl->endpoints.v = arena_alloc(&ctl->arena, seeds->list_n * sizeof(struct slice));
     for (size_t i = 0; i < seeds->list_n; i++) {
         const char *url;
         if (tunnel_seed_url(seeds->list[i], &ctl->arena, &url, &err) != RC_OK)
-            return cli_fail(EXIT_BAD_ARGS, "%s", err.text);
+            return ctl_fail(ctl, EXIT_BAD_ARGS, "%s", err.text);
         ctl->endpoints.v[ctl->endpoints.n++] = slice_str(url);
     }
     return EXIT_OK;
@@ -162,7 +171,7 @@ static int resolve_endpoints(struct ctl *ctl)
         return take_seeds(ctl, seeds);
     if (*domain.name) {
         if (client_discover(&ctl->loop, &domain, &ctl->arena, &ctl->endpoints, &err) != RC_OK)
-            return cli_fail(EXIT_ERROR, "%s", err.text);
+            return ctl_fail(ctl, EXIT_ERROR, "%s", err.text);
         if (flag_bool(ctl->flags, "debug"))
             ctl_print_dnssec_status(domain.name, &ctl->endpoints);
         if (!flag_bool(ctl->flags, "insecure-discovery"))

@@ -36,6 +36,7 @@ extern const size_t ctl_commands_n;
 
 struct ctl {
     const struct ctl_caller *caller;
+    const char *error_prefix; /* for ctl_fail; NULL means "Error: " */
     struct cli *cli;
     const struct ctl_command *command;
     struct flag_values *flags; /* flags, and the strings in args, are owned by cli */
@@ -57,6 +58,9 @@ struct ctl {
     void (*tick)(void *arg);     /* called after each wait in ctl_exec; may be NULL */
     void *tick_arg;
 };
+
+/* Like cli_fail, for the connection settings, which commands with another error prefix also use. */
+int ctl_fail(const struct ctl *ctl, int code, const char *fmt, ...) PRINTF(3, 4);
 
 /* Print an extra explanation that the original etcdctl would not print. Does nothing if the program
  * was invoked as etcdctl. */

@@ -14,9 +14,10 @@
 
 #define PASSWORD_MAX 1024
 
-static int too_long(void)
+static int too_long(const struct ctl *ctl)
 {
-    return cli_fail(EXIT_ERROR, "the password is too long: the limit is %d bytes", PASSWORD_MAX);
+    return ctl_fail(ctl, EXIT_ERROR, "the password is too long: the limit is %d bytes",
+                    PASSWORD_MAX);
 }
 
 /* A line out of a pipe or a file, as a script gives it. */
@@ -30,10 +31,10 @@ static int read_piped(struct ctl *ctl, struct slice *out)
     *out = arena_copy(&ctl->arena, text_trim_blanks(buf_slice(&line)));
     secret_buf_fini(&line);
     if (rc == RC_LIMIT)
-        return too_long();
+        return too_long(ctl);
     if (rc == RC_END)
-        return cli_fail(EXIT_ERROR, "cannot read the password from standard input");
-    return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
+        return ctl_fail(ctl, EXIT_ERROR, "cannot read the password from standard input");
+    return rc == RC_OK ? EXIT_OK : ctl_fail(ctl, EXIT_ERROR, "%s", err.text);
 }
 
 int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out)
@@ -47,13 +48,13 @@ int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out)
     }
     enum rc rc = prompt_secret(prompt, text, sizeof(text), &n);
     if (rc == RC_NOT_FOUND)
-        return cli_fail(EXIT_ERROR, "cannot prompt for the password: there is no terminal");
+        return ctl_fail(ctl, EXIT_ERROR, "cannot prompt for the password: there is no terminal");
     *out = arena_copy(&ctl->arena, text_trim_blanks(slice_of(text, n)));
     secret_wipe(text, sizeof(text));
     if (n == sizeof(text))
-        return too_long();
+        return too_long(ctl);
     return rc == RC_OK ? EXIT_OK
-                       : cli_fail(EXIT_ERROR, "cannot read the password from the terminal");
+                       : ctl_fail(ctl, EXIT_ERROR, "cannot read the password from the terminal");
 }
 
 int ctl_read_password(struct ctl *ctl, struct slice *out)

@@ -173,13 +173,15 @@ static enum rc choose_settings(struct ctl_connection *c, const struct machine_se
     return RC_OK;
 }
 
-bool ctl_connection_open(struct ctl_connection *c, const struct flag_values *given,
-                         const struct machine_server *server, bool prefer_server)
+static bool open_connection(struct ctl_connection *c, const struct flag_values *given,
+                            const struct machine_server *server, bool prefer_server,
+                            const char *error_prefix)
 {
     static const struct ctl_caller caller = {.name = "moat ctl"};
     AUTO(buf_fini) struct buf sources = {0};
     struct ctl *ctl = mem_alloc(sizeof(*ctl));
-    *ctl = (struct ctl){.caller = &caller, .flags = mem_zalloc(sizeof(*ctl->flags))};
+    *ctl = (struct ctl){
+        .caller = &caller, .error_prefix = error_prefix, .flags = mem_zalloc(sizeof(*ctl->flags))};
     *c = (struct ctl_connection){.ctl = ctl, .loop = &ctl->loop, .ca_dir = ""};
     ctl->loop.stop_fd = -1;
     command_flags(&ctl_program, NULL, ctl->flags);
@@ -212,8 +214,20 @@ bool ctl_connection_open(struct ctl_connection *c, const struct flag_values *giv
     const struct bastion_options route = bastion_options_of(ctl->flags);
     if (bastion_open(ctl->loop.io, &route, &c->failure) != RC_INVALID)
         return true;
-    cli_fail(EXIT_BAD_ARGS, "%s", c->failure.text);
+    ctl_fail(ctl, EXIT_BAD_ARGS, "%s", c->failure.text);
     return false;
+}
+
+bool ctl_connection_open(struct ctl_connection *c, const struct flag_values *given,
+                         const struct machine_server *server, bool prefer_server)
+{
+    return open_connection(c, given, server, prefer_server, NULL);
+}
+
+bool ctl_connection_open_with_prefix(struct ctl_connection *c, const struct flag_values *given,
+                                     const char *error_prefix)
+{
+    return open_connection(c, given, NULL, false, error_prefix);
 }
 
 void ctl_connection_close(struct ctl_connection *c)

@@ -35,6 +35,9 @@ struct ctl_connection {
  * ctl_connection_close in either case. */
 bool ctl_connection_open(struct ctl_connection *c, const struct flag_values *given,
                          const struct machine_server *server, bool prefer_server);
+/* The same without a server, for a command whose errors do not begin with "Error: ". */
+bool ctl_connection_open_with_prefix(struct ctl_connection *c, const struct flag_values *given,
+                                     const char *error_prefix);
 void ctl_connection_close(struct ctl_connection *c);
 
 #endif
