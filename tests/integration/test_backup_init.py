@@ -189,6 +189,9 @@ def misspelt_url(scratch):
         has(lines[2], "comments in the restore key", str(home.path / "etcd"))
         has(lines[3], "EMPTY backup")
     has(home("status", typo, status=2).splitlines()[2], "backup.yaml", str(home.path / "etcd"))
+    Folder(scratch, "other")("init", "etcd")
+    for wrong in (typo, home.path / "absent", scratch.sub("other/etcd")):
+        has(home("run", wrong, status=2), str(wrong), f"backup.yaml, the backup is in {home.path}/etcd\n")
     has(here("status", "absent", "--key", "../home/restore.key", status=2), str(home.path / "etcd"))
     (home.path / "etcd/moat-backup").unlink()
     said = home("status", "--key", "restore.key", status=2)

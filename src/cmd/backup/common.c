@@ -190,13 +190,18 @@ static void print_other_location(const char *source, const char *location)
     fprintf(stderr, "According to %s, the backup is in %s\n", source, shown);
 }
 
+static bool overrides_target(const struct backup_session *s)
+{
+    return *s->file_target && !is_same_target(s->file_target, s->config.target);
+}
+
 static void print_other_locations(const struct backup_session *s)
 {
     AUTO(buf_fini) struct buf location = {0};
     backup_append_location(&s->config, &location);
     if (*s->key_location && !slice_is(buf_slice(&location), s->key_location))
         print_other_location("the comments in the restore key", s->key_location);
-    if (*s->file_target && !is_same_target(s->file_target, s->config.target))
+    if (overrides_target(s))
         print_other_location(s->config.path, s->file_target);
 }
 
@@ -234,19 +239,39 @@ static int open_without_marker(struct backup_session *s, unsigned needs, enum rc
     return status;
 }
 
+/* `rc` and `err` are the result of backup_target_check. */
+static int report_marker(struct backup_session *s, unsigned needs, enum rc rc,
+                         const struct err *err)
+{
+    if (backup_store_warning(s->store))
+        fprintf(stderr, "warning: %s\n", backup_store_warning(s->store));
+    if (rc == RC_NOT_FOUND || rc == RC_CORRUPT)
+        return open_without_marker(s, needs, rc, err);
+    int status = rc == RC_OK ? 0 : backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err->text);
+    /* A misspelt URL can name a missing bucket or directory, a forbidden one, or another backup. */
+    if (rc == RC_INVALID || rc == RC_PERMISSION || rc == RC_FOREIGN)
+        print_other_locations(s);
+    return status;
+}
+
 static int check_marker(struct backup_session *s, unsigned needs)
 {
     struct err err = {0};
     enum rc rc = backup_target_check(&s->config, s->store, &err);
     backup_store_set_retry(s->store, ANSWERED_RETRY_MS);
-    if (backup_store_warning(s->store))
-        fprintf(stderr, "warning: %s\n", backup_store_warning(s->store));
-    if (rc == RC_NOT_FOUND || rc == RC_CORRUPT)
-        return open_without_marker(s, needs, rc, &err);
-    int status = rc == RC_OK ? 0 : backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
-    if (rc == RC_INVALID) /* such as a bucket or a directory that does not exist */
-        print_other_locations(s);
-    return status;
+    return report_marker(s, needs, rc, &err);
+}
+
+/* The writer checks the marker too, but knows only one URL. It waits for an unavailable bucket. */
+static int check_overriding_target(struct backup_session *s)
+{
+    struct err err = {0};
+    enum rc rc = backup_target_check(&s->config, s->store, &err);
+    if (rc != RC_CLOSED && rc != RC_TIMEOUT)
+        return report_marker(s, BACKUP_SIGNS, rc, &err);
+    fprintf(stderr, "warning: cannot check the backup in %s: %s\n", s->config.target, err.text);
+    print_other_locations(s);
+    return 0;
 }
 
 int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs)
@@ -258,8 +283,10 @@ int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs)
 int backup_open_for_writer(struct backup_session *s, const struct cli *cli)
 {
     int status = open_store(s, cli, BACKUP_SIGNS);
-    if (status != 0 || *s->config.path)
+    if (status != 0)
         return status;
+    if (*s->config.path)
+        return overrides_target(s) ? check_overriding_target(s) : 0;
     /* With the defaults, the writer could follow the wrong cluster, and prune too much. The marker
      * is checked first, so that init is not suggested for a wrong URL or a wrong key. */
     status = check_marker(s, BACKUP_SIGNS);

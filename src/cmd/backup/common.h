@@ -63,9 +63,9 @@ PRINTF(2, 3) int backup_fail(int status, const char *fmt, ...);
 /* Load the settings and the keys, open the store, and check the marker. The command's only
  * argument, which is optional, is the backup's URL. Call backup_close in either case. */
 MUST_USE int backup_open(struct backup_session *s, const struct cli *cli, unsigned needs);
-/* Like backup_open with BACKUP_SIGNS, but require backup.yaml and make no request, because the
- * writer waits for an unavailable bucket. The caller must call backup_target_check before it reads
- * or writes any object. */
+/* Like backup_open with BACKUP_SIGNS, but require backup.yaml and succeed even if the bucket is
+ * unavailable, because the writer waits for it. The caller must call backup_target_check before it
+ * reads or writes any object. */
 MUST_USE int backup_open_for_writer(struct backup_session *s, const struct cli *cli);
 void backup_close(struct backup_session *s);
 
