@@ -67,7 +67,7 @@ _restore.key_
 	away from the cluster and from the bucket. The writer does not need it.
 
 If connection options or *ETCDCTL\_* variables are given, *init* stores them, tries them, and warns if the cluster does not
-answer, or if the user may not read all keys or take snapshots.
+answer, or if the user may not read all keys or take snapshots. A malformed address or an unusable certificate file is an error.
 A password is stored in a third file, _backup.password_, unless it comes from
 *--password-file*. The bucket's credentials are never stored.
 

@@ -106,6 +106,26 @@ def never_overwrites(scratch):
     same((here.files(), other.files()), (before, {}))
 
 
+@test("init rejects the settings with which the writer could never run, and writes nothing")
+def unusable_settings(scratch):
+    here = Folder(scratch)
+    files = Certificates(scratch)
+    url = f"https://127.0.0.1:{free_port()}"
+    for flags, cause in ((["--listen-metrics-urls", "127.0.0.1:2382"], "invalid --listen-metrics-urls"),
+                         (["--listen-metrics-urls", url], "does not serve TLS"),
+                         (["--listen-metrics-urls", "unix:///" + "a" * 120], "too long"),
+                         (["--endpoints", url.replace("https", "htps")], "invalid endpoint"),
+                         (["--endpoints", f"{url} {url}"], "comma-separated"),
+                         (["--endpoints", "127.0.0.1:237900"], "invalid endpoint"),
+                         (["--endpoints", url, "--user", "ann:"], "the password is empty"),
+                         (["--endpoints", url, "--cacert", "absent.pem"], "absent.pem"),
+                         (["--endpoints", url, "--cacert", "/dev/stdin"], "give the name of a file"),
+                         (["--endpoints", url, "--cert", files.file("client.pem"),
+                           "--cert-key", files.file("ca.pem")], "ca.pem")):
+        has(here("init", "objects", *flags, status=2), cause)
+    same(list(here.path.iterdir()), [])
+
+
 @test("init on a full disk names the cause, and creates no backup whose key is lost")
 def full_disk(scratch):
     small = Path(scratch.tmpfs("small", "size=4k"))

@@ -162,8 +162,9 @@ static enum rc set(struct parser *p, struct slice name, const struct yml_node *v
         k = slice_is(name, key_settings[i].name) ? &key_settings[i] : k;
     if (!s && !k)
         return unknown_setting(name, err);
-    enum rc rc =
-        value_text(v, k ? k->set == set_recipients : s->type == BACKUP_SETTING_LIST, &text, &why);
+    bool may_be_list = k ? k->set == set_recipients
+                         : s->type == BACKUP_SETTING_LIST || s->type == BACKUP_SETTING_LISTEN_URLS;
+    enum rc rc = value_text(v, may_be_list, &text, &why);
     if (rc == RC_OK && k) {
         remove_spaces(&text);
         rc = k->set(p, buf_slice(&text), &why);

@@ -3,6 +3,8 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "core/text/url.h"
+#include "net/io/address.h"
 #include "setup/profile/places.h"
 
 #include <inttypes.h>
@@ -26,7 +28,7 @@ const struct backup_setting backup_settings[] = {
     ROW("base-every", DURATION, SCHEDULE, base_every_ms),
     ROW("keep", DURATION, SCHEDULE, keep_ms),
     ROW("no-prune", BOOL, SCHEDULE, no_prune),
-    ROW("listen-metrics-urls", LIST, SCHEDULE, listen_metrics_urls),
+    ROW("listen-metrics-urls", LISTEN_URLS, SCHEDULE, listen_metrics_urls),
     ROW("endpoints", LIST, CLUSTER, cluster.endpoints),
     ROW("seeds", LIST, CLUSTER, cluster.seeds),
     ROW("discovery-srv", TEXT, CLUSTER, cluster.discovery_srv),
@@ -96,6 +98,24 @@ static bool is_relative_path(const struct backup_setting *s, const char *text)
     return is_path && *text && *text != '/' && *text != '~';
 }
 
+static enum rc check_listen_urls(struct slice text, struct err *err)
+{
+    AUTO(conf_urls_fini) struct conf_urls urls = {0};
+    struct err why = {0};
+    if (conf_urls_parse(text, &urls, &why) != RC_OK)
+        return err_set(err, RC_INVALID, "%s; expected URLs such as http://127.0.0.1:2382",
+                       why.text);
+    for (size_t i = 0; i < urls.n; i++) {
+        const struct conf_url *url = &urls.v[i];
+        if (conf_url_is_tls(url))
+            return err_set(err, RC_INVALID,
+                           "%s: the writer does not serve TLS; use http:// or unix://", url->text);
+        if (strlen(url->host) >= IO_HOST_MAX || strlen(url->path) >= IO_PATH_MAX)
+            return err_set(err, RC_INVALID, "the address is too long: %s", url->text);
+    }
+    return RC_OK;
+}
+
 static enum rc set_text(struct backup_config *c, const struct backup_setting *s, struct slice text,
                         const char *dir, struct err *err)
 {
@@ -103,6 +123,9 @@ static enum rc set_text(struct backup_config *c, const struct backup_setting *s,
     const char *hidden = slice_has_byte(text, '\0') ? "a NUL byte" : text_hidden(text);
     if (hidden)
         return err_set(err, RC_INVALID, "the value contains %s", hidden);
+    if (s->type == BACKUP_SETTING_LISTEN_URLS && text.n > 0 &&
+        check_listen_urls(text, err) != RC_OK)
+        return RC_INVALID;
     const char *copy = arena_string(&c->arena, text);
     if (is_relative_path(s, copy)) {
         AUTO(mem_free_at) char *joined = mem_printf("%s%s%s", dir ? dir : "", dir ? "/" : "", copy);

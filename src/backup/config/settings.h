@@ -6,10 +6,11 @@
 
 enum backup_setting_type {
     BACKUP_SETTING_TEXT,
-    BACKUP_SETTING_COMMAND, /* text in which quotation marks are significant */
-    BACKUP_SETTING_LIST,    /* comma-separated text; the file may also have a YAML list */
-    BACKUP_SETTING_FILE,    /* stored as an absolute path */
-    BACKUP_SETTING_TARGET,  /* a URL, or a directory that is stored as an absolute path */
+    BACKUP_SETTING_COMMAND,     /* text in which quotation marks are significant */
+    BACKUP_SETTING_LIST,        /* comma-separated text; the file may also have a YAML list */
+    BACKUP_SETTING_LISTEN_URLS, /* a list of URLs at which the writer can listen */
+    BACKUP_SETTING_FILE,        /* stored as an absolute path */
+    BACKUP_SETTING_TARGET,      /* a URL, or a directory that is stored as an absolute path */
     BACKUP_SETTING_BOOL,
     BACKUP_SETTING_DURATION, /* stored in milliseconds */
 };

@@ -6,8 +6,10 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
+#include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/text/encoding.h"
+#include "net/fetch/endpoint.h"
 #include "setup/profile/renew.h"
 
 #include <stdio.h>
@@ -128,6 +130,41 @@ enum rc backup_cluster_options(const struct backup_cluster *c, struct client_opt
         return RC_OK;
     out->tls = client_tls_new(&s->tls, err);
     return out->tls ? RC_OK : RC_INVALID;
+}
+
+/* The client accepts any text, and finds a mistake only when it connects. */
+static int check_endpoint(struct slice text)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint e;
+    char quoted[TEXT_QUOTED_MAX];
+    fetch_endpoint_parse(text, &e);
+    bool unknown_scheme = e.bare && strstr(e.text, "://");
+    bool port_too_large = e.port && strtoull(e.port, NULL, 10) > UINT16_MAX;
+    bool has_space = strchr(e.text, ' ');
+    if (e.path || (text.n > 0 && !unknown_scheme && !port_too_large && !has_space))
+        return 0;
+    return backup_fail(
+        BACKUP_EXIT_UNKNOWN,
+        "invalid endpoint %s; expected comma-separated URLs such as https://10.0.0.1:2379",
+        text_quote(text, quoted));
+}
+
+int backup_cluster_check(const struct backup_cluster *c)
+{
+    const struct survey_options *s = &c->settings.survey;
+    struct client_options opt;
+    struct err err = {0};
+    for (size_t i = 0; i < s->endpoints_n; i++)
+        if (check_endpoint(s->endpoints[i]) != 0)
+            return BACKUP_EXIT_UNKNOWN;
+    if (s->user.n > 0 && s->password.n == 0 && s->token.n == 0)
+        return backup_fail(
+            BACKUP_EXIT_UNKNOWN,
+            "the password is empty; give --user NAME:PASSWORD, or add --password-file");
+    if (backup_cluster_options(c, &opt, &err) != RC_OK)
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+    tls_free(opt.tls);
+    return 0;
 }
 
 /* ---- Blocking calls ---- */

@@ -33,6 +33,9 @@ MUST_USE int backup_cluster_open(struct backup_cluster *c, const struct backup_s
  * the client takes over out->tls. Any thread may call this. */
 MUST_USE enum rc backup_cluster_options(const struct backup_cluster *c, struct client_options *out,
                                         struct err *err);
+/* After backup_cluster_open, reject settings that cannot work with any cluster, such as a malformed
+ * endpoint or an unreadable certificate. No request is made. */
+MUST_USE int backup_cluster_check(const struct backup_cluster *c);
 
 /* Call backup_cluster_open, create c->client for blocking calls, log in, and check that an endpoint
  * answers. */

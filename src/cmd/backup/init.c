@@ -107,6 +107,30 @@ static int read_recipients(struct init *in)
     return 0;
 }
 
+static bool names_descriptor(const char *path)
+{
+    return strcmp(path, "/dev/stdin") == 0 ||
+           slice_has_prefix(slice_str(path), SLICE_LIT("/dev/fd/")) ||
+           slice_has_prefix(slice_str(path), SLICE_LIT("/proc/self/"));
+}
+
+/* A pipe, as from the shell's <(...), is gone when the writer starts. keep_password copies its own.
+ */
+static int refuse_pipes(const struct backup_config *c)
+{
+    for (size_t i = 0; i < backup_settings_n; i++) {
+        const struct backup_setting *setting = &backup_settings[i];
+        AUTO(mem_free_at) char *path = backup_setting_text(c, setting);
+        if (setting->type == BACKUP_SETTING_FILE && names_descriptor(path) &&
+            strcmp(setting->name, "password-file") != 0)
+            return backup_fail(
+                BACKUP_EXIT_UNKNOWN,
+                "invalid --%s: the writer cannot read %s later; give the name of a file",
+                setting->name, path);
+    }
+    return 0;
+}
+
 static int choose_paths(struct init *in)
 {
     const char *path = flag_given(&in->s.cli->flags, "config");
@@ -145,6 +169,8 @@ static int read_command_line(struct init *in, const struct cli *cli)
     if (status == 0)
         status = backup_session_override(&in->s, cert_key);
     if (status == 0)
+        status = refuse_pipes(&in->s.config);
+    if (status == 0)
         status = read_recipients(in);
     return status == 0 ? choose_paths(in) : status;
 }
@@ -158,13 +184,6 @@ static bool names_cluster(const struct backup_config *c)
             !backup_setting_is_default(c, &backup_settings[i]))
             return true;
     return false;
-}
-
-static bool names_descriptor(const char *path)
-{
-    return strcmp(path, "/dev/stdin") == 0 ||
-           slice_has_prefix(slice_str(path), SLICE_LIT("/dev/fd/")) ||
-           slice_has_prefix(slice_str(path), SLICE_LIT("/proc/self/"));
 }
 
 /* The writer runs unattended, so a password that was typed or piped goes into a file of its own. */
@@ -241,6 +260,8 @@ static int check_cluster(struct init *in)
     if (!names_cluster(&in->s.config))
         return 0;
     int status = backup_cluster_open(&cluster, &in->s);
+    if (status == 0)
+        status = backup_cluster_check(&cluster);
     if (status == 0)
         status = keep_password(in, cluster.settings.survey.password);
     if (status == 0 && cluster.settings.failure.rc == RC_OK)

@@ -70,7 +70,9 @@ static void every_setting_is_read_back(void **state)
             const struct backup_setting *s = &backup_settings[i];
             const char *other = s->type == BACKUP_SETTING_BOOL       ? (t % 2 ? "yes" : "no")
                                 : s->type == BACKUP_SETTING_DURATION ? "1h30m0.5s"
-                                                                     : NULL;
+                                : s->type == BACKUP_SETTING_LISTEN_URLS
+                                    ? "http://[::1]:2382,unix:///a"
+                                    : NULL;
             enum rc rc = backup_setting_set(&c, s, slice_str(other ? other : texts[t]), NULL, NULL);
             assert_int_equal(rc, other || valid ? RC_OK : RC_INVALID);
         }
