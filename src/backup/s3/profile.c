@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
+#include "core/text/encoding.h"
 
 #include <pwd.h>
 #include <stdlib.h>
@@ -36,9 +37,10 @@ static char *read_file(const char *variable, const char *usual, struct buf *out,
                      ? path_in_home(slice_skip(name, 2))
                      : mem_printf("%.*s", (int)name.n, (const char *)name.p);
     struct err why = {0};
-    enum rc rc = atomic_file_read(path, out, &why);
-    if (rc != RC_OK)
-        buf_clear(out);
+    AUTO(secret_buf_fini) struct buf bytes = {0};
+    enum rc rc = atomic_file_read(path, &bytes, &why);
+    if (rc == RC_OK)
+        encoding_normalize(buf_slice(&bytes), out);
     if (rc != RC_OK && (rc != RC_NOT_FOUND || given.n > 0))
         err_set(err, rc, "%s", why.text);
     else if (slice_has_byte(buf_slice(out), 0))

@@ -18,6 +18,8 @@ static void a_file_from_another_editor_gives_the_same_values(void **state)
     expect("default", "key", "a=b#c");
     expect("other", "key", "d");
     expect("othe", "key", "");
+    home_write("credentials", "[default]\rkey = e\r");
+    expect("default", "key", "e");
 }
 
 static void the_credentials_file_precedes_the_config_file(void **state)
