@@ -1,13 +1,14 @@
 """A backup in format 1, as a release's writer stored it. Its key protects nothing else.
 
-The first timeline has a base at revision 3 and logs up to revision 6. The cluster then compacted
-revisions 7 and 8 while the writer was stopped, so a second timeline has revisions 9 and 10."""
+The first timeline has bases at revisions 3 and 6, and logs up to revision 6. The cluster then
+compacted revisions 7 and 8 while the writer was stopped, so a second timeline has revisions 9
+and 10."""
 
 import json
 import shutil
 from pathlib import Path
 
-from backup_format import Reader
+from backup_format import Reader, documented_members
 from harness import MOAT, has, plain_environment, run, same, test
 from test_pki_directory import clock_at
 
@@ -17,9 +18,12 @@ NOW = 1798848000  # 2 January 2027
 CONTENTS = {
     2: {b"/a": b"1"},
     4: {b"/a": b"1", b"/b": b"2", b"/leased": b"3"},
+    5: {b"/a": b"\0\xff", b"/b": b"2", b"/c": b"", b"/leased": b"3"},
     6: {b"/a": b"\0\xff", b"/c": b"", b"/leased": b"3"},
     10: {b"/a": b"\0\xff", b"/c": b"", b"/d": b"4", b"/e": b"5", b"/leased": b"3"},
 }
+EMPTY = (0, "", "0" * 64)
+ALWAYS_EMPTY = {"marker": {"plaintext"}, "mark": {"body_size"}, "drill": {"body_size"}}
 
 
 def backup(scratch, command, *words, status=0):
@@ -47,7 +51,7 @@ def summary(scratch):
 @test("the first format of backups is restored with its restore.key")
 def restored(scratch):
     for revision, contents in CONTENTS.items():
-        target = ["--time=2026-12-27T07:49:02Z"] if revision == 4 else [f"--revision={revision}"]
+        target = ["--time=2026-12-27T11:15:53.540Z"] if revision == 4 else [f"--revision={revision}"]
         backup(scratch, "restore", "--key=restore.key", *target, "--data-dir", scratch.sub(f"at-{revision}"))
         server = scratch.server(data=f"at-{revision}")
         server.start()
@@ -62,6 +66,8 @@ def restored(scratch):
 @test("the page of the first format of backups describes the sample")
 def described(scratch):
     reader = Reader(scratch, SAMPLE / "objects", SAMPLE / "restore.key")
-    same([kind for kind, objects in reader.objects.items() if not objects], [])
+    for kind, objects in reader.objects.items():
+        used = {member for header, _ in objects for member, value in header.items() if value not in EMPTY}
+        same(documented_members(kind) - used - ALWAYS_EMPTY.get(kind, set()), set(), f"unused in {kind}")
     same(reader.history(), ({4: [(b"/leased", b"3")], 5: [(b"/a", b"\0\xff"), (b"/c", b"")],
                              6: [(b"/b", None)], 10: [(b"/e", b"5")]}, {7: 3600}))
