@@ -1,10 +1,12 @@
 """docs/howto/backup-and-restore.md, as written. test_howto.py has its plain snapshots."""
 
 import json
+import shutil
 
 import buckets
 from backup_howto import MEMBERS, PAGE, await_backup, bucket_values, create_cluster, follow, start_backup
-from harness import check, has, same, test, wait_for
+from certificates import Certificates
+from harness import check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import blocks
 
@@ -80,3 +82,41 @@ def page(scratch):
     restore_lost_data(site)
     restore_lost_machines(site, bucket)
     recover_without_moat(site, bucket)
+
+
+@test("backup-and-restore: etcd 3.7 with client certificates is backed up to a directory, and restored")
+def etcd_to_a_directory(scratch):
+    peer("etcd-3.7/etcd")
+    files = Certificates(scratch)
+    site = Site(scratch)
+    shell = site.shell
+    shell.sh("mount -t tmpfs -o mode=755 none /var/backups && mkdir -p /etc/moat /etc/pki")
+    for name in ("ca.pem", "server.pem", "server.key", "client.pem", "client.key"):
+        shutil.copy(files.file(name), "/etc/pki")
+    url = "https://127.0.0.1:2379"
+    login = f"--endpoints {url} --cacert /etc/pki/ca.pem --cert /etc/pki/client.pem"
+    shell.sh("chown moat-backup /etc/pki/client.key; PATH=$PATH:/run/lab/peers/etcd-3.7\n"
+             f'ctl() {{ etcdctl {login} --key /etc/pki/client.key --command-timeout 60s "$@"; }}')
+
+    def start(data):
+        server = site.lab.start(
+            f"/run/lab/peers/etcd-3.7/etcd --data-dir {data} --heartbeat-interval 10 --election-timeout 100 "
+            f"--listen-client-urls {url} --advertise-client-urls {url} --cert-file /etc/pki/server.pem "
+            "--key-file /etc/pki/server.key --trusted-ca-file /etc/pki/ca.pem --client-cert-auth")
+        server.logs("serving client traffic securely")
+        return server
+
+    server = start("data")
+    shell.sh("for u in root client; do ctl user add $u --no-password; ctl user grant-role $u root; done\n"
+             "ctl auth enable && ctl put k before")
+    _, _, *steps = blocks(PAGE, "Start the backup")
+    follow(shell, steps, {"s3://acme/etcd --s3-endpoint https://s3.example.org":
+                          f"/var/backups/moat/etcd {login} --cert-key /etc/pki/client.key",
+                          "s3://acme": "file:///var/backups/moat"})
+    shell.sh("ctl put k after && systemctl stop moat-backup")
+    server.kill()
+    shell.follow(PAGE, "Restore to etcd")
+    start("restored")
+    has(shell.sh("ctl get k && ctl auth status"), "after", "Authentication Status: true")
+    has(shell.fails("ctl get k --rev 3"), "compacted")
+    check(int(shell.sh("ctl get k -w json | jq .header.revision")) > 10**9, "the revision was not raised")

@@ -1,0 +1,92 @@
+"""The real kube-apiserver, on a cluster that is restored by docs/howto/backup-and-restore.md."""
+
+import http.client
+import json
+import os
+import ssl
+
+import backup_howto
+import buckets
+from harness import LeftOut, check, same, test, wait_for
+from hosts import Site
+from invited import tokens_in
+from setting import CLIENTS
+
+PROGRAM = os.path.join(CLIENTS, "kube-apiserver")
+if not os.access(PROGRAM, os.X_OK):
+    raise LeftOut("there is no kube-apiserver; see tools/clients")
+START_S_MAX = 90
+PORT = 6443
+TOKEN = "secret"
+MAPS = "/api/v1/namespaces/default/configmaps"
+
+
+def request(method, path, body=None):
+    """Return the status and the first JSON object of the response, which for a watch is its first event."""
+    trusting = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    trusting.check_hostname, trusting.verify_mode = False, ssl.CERT_NONE
+    connection = http.client.HTTPSConnection("127.0.0.1", PORT, context=trusting, timeout=START_S_MAX)
+    try:
+        connection.request(method, path, body and json.dumps(body),
+                           {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"})
+        response = connection.getresponse()
+        return response.status, json.loads(response.readline() or "null")
+    finally:
+        connection.close()
+
+
+def create(name):
+    status, created = request("POST", MAPS, {"metadata": {"name": name}, "data": {"of": name}})
+    same(status, 201, created)
+    return created
+
+
+def start_apiserver(site):
+    """It runs on the admin host, with the client directory `kube`."""
+    endpoints = ",".join(f"https://10.0.0.{n}:2379" for n, _ in enumerate(site.names, 1))
+    server = site.lab.start(
+        f"{PROGRAM} --etcd-servers {endpoints} --etcd-cafile kube/servers.pem --etcd-certfile kube/cert.pem "
+        f"--etcd-keyfile kube/key.pem --cert-dir certs --secure-port {PORT} --advertise-address 10.0.0.100 "
+        "--token-auth-file tokens.csv --service-cluster-ip-range 10.96.0.0/24 --service-account-issuer test "
+        "--service-account-key-file sa.key --service-account-signing-key-file sa.key")
+
+    def serves():
+        check(server.alive(), "kube-apiserver has ended:\n" + server.log()[-3000:])
+        try:
+            return all(request("GET", path)[0] == 200 for path in ("/api/v1/namespaces/default", MAPS))
+        except OSError:
+            return False
+
+    wait_for(serves, START_S_MAX, "kube-apiserver to start")
+    return server
+
+
+@test("its objects come back from a bucket by the how-to, and an older watch must list again")
+def from_a_bucket(scratch):
+    scratch.not_on("etcd-3.4", "is not what the how-to is about")
+    scratch.not_on("etcd-3.7", "is not what the how-to is about")
+    site = Site(scratch, *backup_howto.MEMBERS)
+    backup_howto.create_cluster(site)
+    backup_howto.start_backup(site.shell, buckets.Mock(scratch))
+    token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user kube --root"))
+    site.shell.sh(f"moat join --dir kube {token} && echo {TOKEN},admin,1,system:masters >tokens.csv\n"
+                  "openssl ecparam -name prime256v1 -genkey -noout -out sa.key")
+    server = start_apiserver(site)
+    kept = create("kept")
+    backup_howto.await_backup(site.shell)
+    site.shell.sh("systemctl stop moat-backup")
+    same(request("DELETE", MAPS + "/kept")[0], 200)
+    seen = int(create("lost")["metadata"]["resourceVersion"])  # an informer would resume from here
+    server.kill()
+
+    site.shell.follow(backup_howto.PAGE, "Restore")
+    start_apiserver(site)
+    same(request("GET", MAPS)[1]["items"], [{k: kept[k] for k in ("metadata", "data")}])
+    _, event = request("GET", f"{MAPS}?watch=1&resourceVersion={seen}&timeoutSeconds=10")
+    same(event and (event["type"], event["object"].get("code")), ("ERROR", 410), event)
+    status, refusal = request("GET", f"{MAPS}?resourceVersion={seen}&resourceVersionMatch=Exact")
+    same(status, 410, refusal)
+    listed = request("GET", MAPS)[1]["metadata"]["resourceVersion"]
+    new = create("new")
+    check(int(listed) > seen, listed, "is not after", seen)
+    same(request("GET", f"{MAPS}?watch=1&resourceVersion={listed}")[1], {"type": "ADDED", "object": new})
