@@ -541,20 +541,24 @@ The writer's user needs the right to read all keys and the right to take snapsho
 
 # SERVICES
 
-_moat-backup.service_ runs the writer, and _moat-backup-drill.timer_ runs a drill every day. Both run as the account
-*moat-backup*, use that account's client directory, and read these files:
+_moat-backup.service_ runs the writer as the account *moat-backup*. _moat-backup-drill.timer_ runs a drill every day as the
+account *moat-backup-drill*, so that the writer cannot obtain the restore key. Each account has its own home directory below
+_/var/lib_, with its own client directory and _~/.aws_. Enrol each account with *moat join --owner* _ACCOUNT_.
+
+Both accounts have the group *moat-backup*. The services read these files:
 
 _/etc/moat/backup.yaml_
 	If root runs *init* with *--config /etc/moat/backup.yaml*, this file gets the group *moat-backup* and mode 0640, and an
-	empty backup directory is given to that account.
+	empty backup directory gets the owner *moat-backup:moat-backup* and mode 0770. Give each file that the settings name, such
+	as a certificate's key, the owner *root:moat-backup* and mode 0640; *init* warns if the group cannot read the file, or
+	if the writer can change it. A credential command or an SSH command must also belong to root.
 
 _/etc/moat/backup.env_
 	Optional: the bucket's credentials, as lines such as *AWS_ACCESS_KEY_ID=*... Create it with mode 0600.
 
 _/etc/moat/restore.key_
 	Only for the drill, to which systemd passes it; leave it readable only by root. A machine that runs only the writer
-	should not keep this file. The drill and the writer share an account, so whoever controls the writer on a machine that
-	runs drills can obtain the key.
+	should not keep this file.
 
 The services can write to a backup directory below _/var/backups/moat_. For another directory, add *ReadWritePaths=* to
 both units with *systemctl edit*.

@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -IS
 """Stands in for systemctl, journalctl and dpkg on the hosts of hosts.py.
 
-  systemctl start|stop|restart|reload UNIT   runs ExecStart of the unit's file in debian/ as its User
+  systemctl start|stop|restart|reload UNIT   runs ExecStart of the unit in debian/ as its User and Group
   systemctl enable|disable [--now] UNIT      notes it in /run/host/UNIT.enabled; a timer never fires
   systemctl cat|is-active|is-enabled UNIT    only sets the exit status
   systemctl disable --now etcd               stops the process that /run/host/etcd.pid names
@@ -46,10 +46,11 @@ def environment_of(unit, user):
     return {**os.environ, **dict(line.split("=", 1) for line in lines)}
 
 
-def command_of(line, user, environment):
+def command_of(line, unit, user, environment):
+    group = (settings(unit, "Group") or [user])[0]
     line = re.sub(r" \$([A-Z]+)\b", lambda found: " " + environment.get(found[1], ""), line)
     words = shlex.split(line.removeprefix("+").replace("$$", "$").replace("/usr/bin/moat", PROGRAM))
-    return ["setpriv", "--reuid", user, "--regid", user, "--clear-groups", *words]
+    return ["setpriv", "--reuid", user, "--regid", group, "--clear-groups", *words]
 
 
 def make_directories(unit, user):
@@ -78,14 +79,14 @@ def start(unit):
     user = (settings(unit, "User") or ["root"])[0]
     environment = environment_of(unit, user)
     make_directories(unit, user)
-    command = command_of(settings(unit, "ExecStart")[0], user, environment)
+    command = command_of(settings(unit, "ExecStart")[0], unit, user, environment)
     source = (settings(unit, "StandardInput") or [os.devnull])[0].removeprefix("file:")
     journal = (os.POSIX_SPAWN_OPEN, 1, JOURNAL, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     files = [(os.POSIX_SPAWN_OPEN, 0, source, os.O_RDONLY, 0), journal, (os.POSIX_SPAWN_DUP2, 1, 2)]
     os.chdir("/")
     os.umask(int(settings(unit, "UMask")[0], 8))
     for line in settings(unit, "ExecStartPre"):
-        subprocess.check_output(command_of(line, user, environment), env=environment)
+        subprocess.check_output(command_of(line, unit, user, environment), env=environment)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
         notify.bind(f"\0notify-{unit}")
         environment["NOTIFY_SOCKET"] = f"@notify-{unit}"

@@ -43,7 +43,8 @@ class Site:
     process = True  # makes the runner print log() after a failure
 
     def __init__(self, scratch, *names, program=MOAT):
-        self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres", "moat-backup")
+        self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres", "moat-backup",
+                             "moat-backup-drill")
         self.names = names
         scratch.servers.append(self)
         lab.needs("nsenter", "runuser", "curl", "jq")

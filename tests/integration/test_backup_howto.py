@@ -51,7 +51,7 @@ def restore_lost_data(site):
 def restore_lost_machines(site, bucket):
     """Only the bucket and one line of restore.key are left."""
     key = site.shell.sh("grep ^AGE /etc/moat/restore.key")
-    site.shell.sh("systemctl stop moat-backup && rm -r /etc/moat/* ~/.config /home/moat-backup/.config")
+    site.shell.sh("systemctl stop moat-backup && rm -r /etc/moat/* ~/.config /home/moat-backup*/.config")
     site.on(MEMBERS, "systemctl stop moat-ca && systemctl stop moat && "
                      "find /var/lib/moat /var/lib/moat-ca /etc/moat /home/root -mindepth 1 -delete")
     create_cluster(site)

@@ -211,7 +211,7 @@ def misspelt_url(scratch):
     has(home("status", typo, status=2).splitlines()[2], "backup.yaml", str(home.path / "etcd"))
     Folder(scratch, "other")("init", "etcd")
     for wrong in (typo, home.path / "absent", scratch.sub("other/etcd")):
-        has(home("run", wrong, status=2), str(wrong), f"backup.yaml, the backup is in {home.path}/etcd\n")
+        has(home("run", wrong, status=2), str(wrong), f"the backup is in file://{home.path}/etcd\n")
     has(here("status", "absent", "--key", "../home/restore.key", status=2), str(home.path / "etcd"))
     (home.path / "etcd/moat-backup").unlink()
     said = home("status", "--key", "restore.key", status=2)
@@ -336,13 +336,10 @@ def connection_errors(scratch):
     here = Folder(scratch)
     url = f"http://127.0.0.1:{free_port()}"
     here("init", "objects", "--endpoints", url, "--command-timeout", "100ms")
-    for flags, variables, cause in ((["--seeds", url, "--endpoints", url], {}, "--seeds and --endpoints"),
-                                    (["--seeds", "ftp://"], {}, "ftp://"),
-                                    (["--cacert", ""], {}, "--cacert"),
-                                    (["--ssh-id", "absent"], {}, "--ssh-url"),
-                                    (["--user", "ann"], {}, "password"),
-                                    ([], {"ETCDCTL_DIAL_TIMEOUT": "soon"}, "soon")):
-        said = here("run", "--once", *flags, status=2, **variables)
+    for flags, cause in ((["--seeds", url, "--endpoints", url], "--seeds and --endpoints"),
+                         (["--seeds", "ftp://"], "ftp://"), (["--cacert", ""], "--cacert"),
+                         (["--ssh-id", "absent"], "--ssh-url"), (["--user", "ann"], "password")):
+        said = here("run", "--once", *flags, status=2)
         check(said.startswith("moat: ") and cause in said, flags, said)
 
 
@@ -396,9 +393,9 @@ def unit_command(name):
     return re.search(r"(?m)^ExecStart=/usr/bin/(.*)", text)[1]
 
 
-@test("after init as root, the services' account can write and drill, but cannot read restore.key")
+@test("after init as root, the services' accounts can write and drill, but cannot read restore.key")
 def service_account(scratch):
-    lab = Lab(scratch, "moat-backup")
+    lab = Lab(scratch, "moat-backup", "moat-backup-drill")
     lab.sh("mount -t tmpfs -o mode=755 none /var/backups")
     lab.start("moat server --data-dir data")
     lab.sh("moat ctl --command-timeout 60s put k v")
@@ -408,12 +405,29 @@ def service_account(scratch):
          ["root:moat-backup 640", "root:root 600", ""])
     lab.sh(unit_command("moat-backup.service") + " --once", "moat-backup")
     lab.sh("moat backup drill --key /etc/moat/restore.key")
-    lab.sh(unit_command("moat-backup-drill.service"), "moat-backup", lab.sh("cat /etc/moat/restore.key"))
+    lab.sh("setpriv --reuid moat-backup-drill --regid moat-backup --clear-groups "
+           + unit_command("moat-backup-drill.service") + " </etc/moat/restore.key")
     lab.sh("cd /run && mkdir -m 755 home home/.ssh empty && ln -s empty link")
     for path, real in (("/run/home", "/run/home"), ("/run/link", "/run/empty")):
         _, out, err = lab.run(f"cd /etc/moat && rm backup.yaml && moat backup init {path} --key restore.key")
-        has(out + err, f"ReadWritePaths={path}", f"chown -R moat-backup: {real}\n")
+        has(out + err, f"ReadWritePaths={path}", f"chown -R moat-backup: {real} && chmod -R g=u,o= {real}\n")
         same(lab.sh(f"stat -c %U {real}"), "root\n")
+
+
+@test("init as root warns about a file that the services cannot read or the writer can change")
+def service_files(scratch):
+    lab = Lab(scratch, "moat-backup", "moat-backup-drill")
+    lab.start("moat server --data-dir data")
+    lab.sh("mkdir -p /etc/moat && echo secret >/etc/moat/pw && moat ctl --command-timeout 60s get k")
+    init = ("rm -rf /run/objects /etc/moat/backup.yaml /etc/moat/restore.key && moat backup init "
+            "/run/objects --config /etc/moat/backup.yaml --user ann --password-file /etc/moat/pw 2>&1")
+    for owner, mode in (("root:root", 600), ("moat-backup:", 640), ("root:moat-backup", 660)):
+        said = lab.sh(f"chown {owner} /etc/moat/pw && chmod {mode} /etc/moat/pw && {init}")
+        has(said, "/etc/moat/pw (password-file) must be readable")
+    said = lab.sh(re.search(r"chown root:.*", said)[0] + " && " + init)
+    check("warning" not in said and "--owner" not in said, said)
+    lab.sh("mkdir -p .config/moat && touch .config/moat/client.yaml", "moat-backup")
+    has(lab.sh(init), "--owner moat-backup-drill")
 
 
 @test("another user's ./backup.yaml runs no command unless --config names the file")

@@ -239,6 +239,8 @@ def with_services(scratch):
     has((units / "moat-hub.service").read_text("utf-8"), "ExecStart=/usr/local/bin/moat hub")
     accounts = re.findall(r"(?m)^u (\S+)", (stage / "usr/local/lib/sysusers.d/moat.conf").read_text("ascii"))
     same(accounts, re.findall(r"account (moat\S*) /", (debian / "moat.postinst").read_text("utf-8")))
+    homes = (stage / "usr/local/lib/tmpfiles.d/moat.conf").read_text("ascii")
+    has(homes, "d /var/lib/moat-backup 0700 moat-backup ", "d /var/lib/moat-backup-drill 0700 ")
     same(install("--remove", **places)[0], 0)
     same(files_below(stage), {"etc/moat/" + name for name in samples})
     status, _, said = install(PREFIX=scratch.sub("elsewhere"), SERVICES="yes")

@@ -546,6 +546,7 @@ int moat_backup_init(struct cli *cli)
     if (status == 0) {
         (in.s.json ? print_json : print_text)(&in);
         warn_if_key_is_in_backup(&in);
+        backup_service_check_files(&in.service, &in.s.config);
     }
     while (status != 0 && in.written_n > 0)
         unlink(in.written[--in.written_n]);

@@ -1,10 +1,11 @@
 #include "cmd/backup/service.h"
 
-#include "backup/config/config.h"
+#include "backup/config/settings.h"
 #include "backup/store/location.h"
 #include "core/base/mem.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
+#include "setup/profile/profile.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -14,15 +15,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* These are in debian/system/moat-backup.service. */
+/* These are in debian/system/moat-backup*.service. */
 #define ACCOUNT          "moat-backup"
+#define DRILL_ACCOUNT    "moat-backup-drill"
 #define WRITABLE_DIR     "/var/backups/moat"
 #define CREDENTIALS_FILE "/etc/moat/backup.env"
+
+/* The drill writes through the group. The store gives this mode to the subdirectories. */
+#define DIRECTORY_MODE  0770
+#define ENTRY_BYTES_MAX 4096 /* for the strings of one entry in the password database */
 
 struct backup_service backup_service_find(const char *config_path)
 {
     AUTO(mem_free_at) char *path = places_absolute(config_path);
-    char strings[4096];
+    char strings[ENTRY_BYTES_MAX];
     struct passwd entry;
     struct passwd *found = NULL;
     if (geteuid() != 0 || strcmp(path, BACKUP_CONFIG_SYSTEM) != 0 ||
@@ -68,9 +74,9 @@ static bool give_if_unused(const struct backup_service *s, const char *path)
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     /* A shared directory such as /tmp is not the backup's own. */
-    bool given = dir && fstat(fd, &st) == 0 && st.st_uid == 0 &&
+    bool given = dir && fstat(fd, &st) == 0 && (st.st_uid == 0 || st.st_uid == s->uid) &&
                  !(st.st_mode & (S_IWGRP | S_IWOTH)) && is_empty(dir) &&
-                 fchown(fd, s->uid, s->gid) == 0;
+                 fchown(fd, s->uid, s->gid) == 0 && fchmod(fd, DIRECTORY_MODE) == 0;
     if (dir)
         closedir(dir);
     else if (fd >= 0)
@@ -82,14 +88,74 @@ void backup_service_give_directory(const struct backup_service *s, struct backup
 {
     const char *dir = backup_store_directory(store);
     struct stat st;
-    if (!s->applies || !dir || stat(dir, &st) != 0 || st.st_uid == s->uid || give_if_unused(s, dir))
+    if (!s->applies || !dir || stat(dir, &st) != 0)
+        return;
+    bool ready =
+        st.st_uid == s->uid && st.st_gid == s->gid && (st.st_mode & 0777) == DIRECTORY_MODE;
+    if (ready || give_if_unused(s, dir))
         return;
     AUTO(mem_free_at) char *real = realpath(dir, NULL); /* chown -R follows no symbolic link */
     AUTO(mem_free_at) char *word = shell_word(real ? real : dir);
     fprintf(stderr,
-            "warning: moat-backup.service may be unable to write to %s. If the directory holds "
-            "only this backup, run:\n  chown -R " ACCOUNT ": %s\n",
-            word, word);
+            "warning: the writer's or the drill's service may be unable to write to %s. If the "
+            "directory holds "
+            "only this backup, run:\n  chown -R " ACCOUNT ": %s && chmod -R g=u,o= %s\n",
+            word, word, word);
+}
+
+/* Return true if both accounts can read the file, and the writer cannot replace it. */
+static bool is_shared(const struct backup_service *s, const char *file)
+{
+    AUTO(mem_free_at) char *path = realpath(file, NULL);
+    struct stat st;
+    if (!path)
+        return false;
+    for (char *slash; (slash = strrchr(path, '/')); *slash = '\0') {
+        if (stat(path, &st) != 0 || st.st_uid == s->uid)
+            return false;
+        mode_t bits = st.st_gid == s->gid ? st.st_mode >> 3 : st.st_mode;
+        if (bits & S_IWOTH || !(bits & (S_ISDIR(st.st_mode) ? S_IXOTH : S_IROTH)))
+            return false;
+    }
+    return true;
+}
+
+void backup_service_check_files(const struct backup_service *s, const struct backup_config *c)
+{
+    for (size_t i = 0; s->applies && i < backup_settings_n; i++) {
+        const struct backup_setting *setting = &backup_settings[i];
+        AUTO(mem_free_at) char *path = backup_setting_text(c, setting);
+        /* The only relative path is that of the password file, which init itself has written. */
+        if (setting->type != BACKUP_SETTING_FILE || *path != '/' || is_shared(s, path))
+            continue;
+        AUTO(mem_free_at) char *word = shell_word(path);
+        if (strcmp(setting->name, "client-dir") == 0)
+            fprintf(stderr,
+                    "warning: the writer's and the drill's services cannot share the client "
+                    "directory %s. "
+                    "Remove client-dir from " BACKUP_CONFIG_SYSTEM
+                    ", and enrol each account with `moat join --owner`.\n",
+                    word);
+        else
+            fprintf(stderr,
+                    "warning: %s (%s) must be readable by the group " ACCOUNT
+                    ", and not writable by the writer. "
+                    "Keep the file in a directory such as /etc/moat, and run:\n"
+                    "  chown root:" ACCOUNT " %s && chmod 640 %s\n",
+                    word, setting->name, word, word);
+    }
+}
+
+static bool is_enrolled(const char *account)
+{
+    char strings[ENTRY_BYTES_MAX];
+    struct passwd entry;
+    struct passwd *found = NULL;
+    if (getpwnam_r(account, &entry, strings, sizeof(strings), &found) != 0 || !found)
+        return false;
+    AUTO(mem_free_at)
+    char *path = mem_printf("%s/.config/moat/" PROFILE_SETTINGS_FILE, found->pw_dir);
+    return access(path, F_OK) == 0;
 }
 
 void backup_service_print_steps(const struct backup_store *store)
@@ -106,5 +172,9 @@ void backup_service_print_steps(const struct backup_store *store)
                "  [Service]\n  ReadWritePaths=%s\n",
                word);
     }
+    if (is_enrolled(ACCOUNT) && !is_enrolled(DRILL_ACCOUNT))
+        printf("\nThe daily drill needs its own client certificate. Create another invitation like "
+               "the\n"
+               "writer's, and run:\n  moat join TOKEN --owner " DRILL_ACCOUNT "\n");
     printf("\nNothing is backed up until the writer runs:\n  systemctl enable --now moat-backup\n");
 }

@@ -1,10 +1,11 @@
-/* service - prepares what `moat backup init` creates for moat-backup.service, which runs under its
- * own account.
+/* service - prepares what `moat backup init` creates for moat-backup.service and
+ * moat-backup-drill.service. Each has its own account, and both have the writer's group.
  *
  * This applies only when root writes /etc/moat/backup.yaml and the account exists. */
 #ifndef MOAT_CMD_BACKUP_SERVICE_H
 #define MOAT_CMD_BACKUP_SERVICE_H
 
+#include "backup/config/config.h"
 #include "backup/store/store.h"
 
 #include <sys/types.h>
@@ -17,15 +18,19 @@ struct backup_service {
 
 struct backup_service backup_service_find(const char *config_path);
 
-/* Let the service read, but not change, an open file. Returns false and sets errno on failure. */
+/* Let the services read, but not change, an open file. Returns false and sets errno on failure. */
 MUST_USE bool backup_service_share_file(const struct backup_service *s, int fd);
 
-/* Create the missing parents of a directory target, so that the service can enter them. */
+/* Create the missing parents of a directory target, so that the services can enter them. */
 void backup_service_make_parents(const struct backup_service *s, const char *url);
 
-/* Give a directory target to the service if it is empty and belongs to root. A failure is only a
- * warning, because some network file systems do not allow this. */
+/* Give a directory target to the writer and its group if it is empty and belongs to root or the
+ * writer. A failure is only a warning, because some network file systems do not allow this. */
 void backup_service_give_directory(const struct backup_service *s, struct backup_store *store);
+
+/* Warn about each file in the settings that a service cannot read, or that the writer can change.
+ */
+void backup_service_check_files(const struct backup_service *s, const struct backup_config *c);
 
 /* Print how to start the service, and what it needs first. */
 void backup_service_print_steps(const struct backup_store *store);
