@@ -555,6 +555,8 @@ _/etc/moat/backup.yaml_
 
 _/etc/moat/backup.env_
 	Optional: the bucket's credentials, as lines such as *AWS_ACCESS_KEY_ID=*... Create it with mode 0600.
+	systemd reads the file, and does not accept *export*, a comment after a value, a byte-order mark or UTF-16; *init* warns
+	about these.
 
 _/etc/moat/restore.key_
 	Only for the drill, to which systemd passes it; leave it readable only by root. A machine that runs only the writer

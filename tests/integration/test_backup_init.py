@@ -430,6 +430,20 @@ def service_files(scratch):
     has(lab.sh(init), "--owner moat-backup-drill")
 
 
+@test("init as root names what systemd would misread in backup.env, and shows no secret")
+def service_credentials(scratch):
+    lab = Lab(scratch, "moat-backup")
+    lab.sh("mkdir -p /etc/moat")
+    line = "AWS_SECRET_ACCESS_KEY=s3cret#1"
+    for text, encoding, cause in ((f"# a # b\r\n{line} \r\n", "utf-8", ""), (line, "utf-16", "UTF-16"),
+                                  (line, "utf-8-sig", "byte-order mark"), (f"{line} # a", "utf-8", "comment"),
+                                  (f"A=1\nexport {line}", "utf-8", "line 2 of /etc/moat/backup.env")):
+        Path("/etc/moat/backup.env").write_text(text, encoding)
+        said = lab.sh("rm -rf /run/objects /etc/moat/backup.yaml /etc/moat/restore.key && "
+                      "moat backup init /run/objects --config /etc/moat/backup.yaml 2>&1")
+        check(cause in said and ("misread" in said) == bool(cause) and "s3cret" not in said, text, said)
+
+
 @test("another user's ./backup.yaml runs no command unless --config names the file")
 def foreign_settings(scratch):
     lab = Lab(scratch, "ann")

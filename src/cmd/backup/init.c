@@ -384,6 +384,7 @@ static int open_target(struct init *in)
     struct backup_store_options opt = backup_target_options(&in->s.config);
     struct err err = {0};
     opt.create = true;
+    backup_service_check_credentials(&in->service);
     backup_service_make_parents(&in->service, opt.url);
     enum rc rc = backup_store_open(&opt, &in->s.store, &err);
     int status = rc == RC_OK ? find_existing(in) : store_failed(rc, &err);

@@ -3,6 +3,9 @@
 #include "backup/config/settings.h"
 #include "backup/store/location.h"
 #include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
@@ -144,6 +147,36 @@ void backup_service_check_files(const struct backup_service *s, const struct bac
                     "  chown root:" ACCOUNT " %s && chmod 640 %s\n",
                     word, setting->name, word, word);
     }
+}
+
+/* Return why systemd would read the file differently than its author expects, or NULL. */
+static const char *credentials_mistake(struct slice text, unsigned *number)
+{
+    *number = 1;
+    if (slice_has_byte(text, '\0'))
+        return "the file is in UTF-16; save it in UTF-8";
+    if (slice_has_prefix(text, SLICE_LIT("\xef\xbb\xbf")))
+        return "the file begins with a byte-order mark; save it in UTF-8 without one";
+    for (; text.n > 0; ++*number) {
+        struct slice line = text_trim_blanks(slice_take_until(&text, '\n'));
+        if (slice_has_prefix(line, SLICE_LIT("export ")))
+            return "the line begins with \"export\"; remove that word";
+        if (line.n > 0 && line.p[0] != '#' && memmem(line.p, line.n, " #", 2))
+            return "a comment follows the value; move the comment to its own line";
+    }
+    return NULL;
+}
+
+void backup_service_check_credentials(const struct backup_service *s)
+{
+    AUTO(secret_buf_fini) struct buf text = {0};
+    unsigned number;
+    if (!s->applies || atomic_file_read(CREDENTIALS_FILE, &text, &(struct err){0}) != RC_OK)
+        return;
+    const char *mistake = credentials_mistake(buf_slice(&text), &number);
+    if (mistake)
+        fprintf(stderr, "warning: systemd will misread line %u of " CREDENTIALS_FILE ": %s\n",
+                number, mistake);
 }
 
 static bool is_enrolled(const char *account)

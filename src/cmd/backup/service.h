@@ -32,6 +32,10 @@ void backup_service_give_directory(const struct backup_service *s, struct backup
  */
 void backup_service_check_files(const struct backup_service *s, const struct backup_config *c);
 
+/* Warn if systemd would misread backup.env. The services get only the variables, so they cannot
+ * name the cause themselves. */
+void backup_service_check_credentials(const struct backup_service *s);
+
 /* Print how to start the service, and what it needs first. */
 void backup_service_print_steps(const struct backup_store *store);
 
