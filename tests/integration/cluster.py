@@ -21,7 +21,7 @@ class Etcd(Server):
         return [peer("etcd-3.7/etcd"), *super().command()[2:]]
 
     def listens(self):
-        """Its port is open before it speaks, and who comes then is never answered."""
+        """etcd opens its port before it serves requests."""
         return run(["curl", "-sfm5", self.url + "/health"])[0] == 0
 
 
@@ -153,7 +153,7 @@ class Cluster:
         return [member for member in self.members if member.alive()]
 
     def client(self, member):
-        """One for each run of it, made once it listens: else gRPC's library never sees it there."""
+        """One client for each run of the member, made once the member listens."""
         pid = member.process.pid
         if pid not in self.clients:
             self.comes_up(member)

@@ -301,6 +301,9 @@ class Client:
     """etcd's API over Google's gRPC library."""
 
     def __init__(self, target, **options):
+        # After a failed connection, calls fail at once, and only gRPC's background poller advances the
+        # next handshake. By default it runs every 5 s, so each handshake would time out before that.
+        os.environ["GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS"] = "100"
         import grpc  # pylint: disable=import-outside-toplevel
 
         self.grpc = grpc
@@ -309,7 +312,7 @@ class Client:
             "grpc.max_send_message_length": -1,
             "grpc.use_local_subchannel_pool": 1,
             "grpc.enable_http_proxy": 0,
-            "grpc.min_reconnect_backoff_ms": 50,
+            "grpc.min_reconnect_backoff_ms": 1000,  # despite its name, the time limit of a handshake
             "grpc.max_reconnect_backoff_ms": 200,
             **options,
         }

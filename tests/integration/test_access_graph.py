@@ -6,7 +6,8 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from cluster import Cluster
-from harness import MOAT, Server, check, has, peer, run, same, test
+from diagnosis import Etcd34
+from harness import MOAT, check, has, run, same, test
 from status_page import Web, text_of
 
 SVG = "{http://www.w3.org/2000/svg}"
@@ -123,13 +124,7 @@ def many(scratch):
 
 @test("the status page draws the users of etcd 3.4")
 def etcd(scratch):
-    class Etcd(Server):
-        """A real etcd."""
-
-        def command(self):
-            return [peer("etcd-3.4/etcd"), *super().command()[2:]]
-
-    url = Cluster(scratch, kind=Etcd).start().leader().url
+    url = Cluster(scratch, kind=Etcd34).start().leader().url
     add_users(url)
     moat("ctl", "--endpoints", url, "auth", "enable")
     flags = ["--endpoints", url, "--command-timeout=60s"]

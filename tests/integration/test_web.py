@@ -7,7 +7,8 @@ import socket
 
 from certificates import Certificates
 from cluster import Cluster
-from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
+from diagnosis import for_each_kind
+from harness import MOAT, check, free_port, has, run, same, test, wait_for
 from howto import Shell, blocks
 from sshlab import Lab
 from status_page import SHOWN_S_MAX, Web, text_of
@@ -210,22 +211,12 @@ def howto(scratch):
     has(lab.sh(f"moat ctl web --ssh-url ann@127.0.0.1 --out - {PATIENT}", "ann"), "<title>Healthy.")
 
 
-def against_etcd(version):
-    class Etcd(Server):
-        """A real etcd."""
-
-        def command(self):
-            return [peer(f"etcd-{version}/etcd"), *super().command()[2:]]
-
-    @test(f"the page works against etcd {version}, and says what etcd does not report")
-    def check_page(scratch):
-        cluster = Cluster(scratch, kind=Etcd).start()
-        web = Web(scratch, "--endpoints", cluster.endpoints)
-        web.shows("members", rf"Leader etcd {version}\.\d+ \d+ [\d.]+ m?s")
-        web.shows(None, "Healthy. Can lose 1", "Reads 0/s", "of 2.1 GB quota", "etcd does not report sizes")
-        cluster.leader().kill()
-        web.shows("verdict", "Degraded. 1 member is unreachable.")
-
-
-against_etcd("3.4")
-against_etcd("3.7")
+@for_each_kind("the page works against etcd, and says what etcd does not report", "etcd 3.4", "etcd 3.7")
+def against_etcd(scratch, kind):
+    cluster = Cluster(scratch, kind=kind).start()
+    web = Web(scratch, "--endpoints", cluster.endpoints)
+    version = cluster.status(cluster.leader()).version
+    web.shows("members", rf"Leader etcd {version} \d+ [\d.]+ m?s")
+    web.shows(None, "Healthy. Can lose 1", "Reads 0/s", "of 2.1 GB quota", "etcd does not report sizes")
+    cluster.leader().kill()
+    web.shows("verdict", "Degraded. 1 member is unreachable.")
