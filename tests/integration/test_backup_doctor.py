@@ -6,7 +6,7 @@ import time
 from datetime import datetime
 
 import buckets
-from backup_reports import overdue, reports
+from backup_reports import overdue, reports, send
 from backuplab import Backup
 from certificates import Certificates
 from cluster import Cluster
@@ -47,6 +47,10 @@ def every_member(scratch):
     doctor.finds()
     has(doctor.run()[1], "ago, passed.")
     has(backup("forget", backup.dir + "/"), "from 3 members")
+    for number in range(16):
+        send(first, target=f"s3://other/{number}")
+    has(backup.once(), "backup.report_failed", "too many backups")
+    same(len(reports(second)), 1, "reports at another member while the endpoint is full")
 
 
 @test("the writer sends its password to another member only over verified TLS")

@@ -1,6 +1,9 @@
 /* Each server has a link, which makes one call at a time. An endpoint gets the report and is then
  * asked for the members. A URL from the member list is first asked for its cluster ID: an
- * advertised URL such as http://localhost:2379 can lead to another cluster on this machine. */
+ * advertised URL such as http://localhost:2379 can lead to another cluster on this machine.
+ *
+ * An endpoint that cannot keep the report is asked for the members too, unless it is an etcd:
+ * during an upgrade, the other members may already accept reports. */
 #include "backup/writer/reporter.h"
 
 #include "core/base/mem.h"
@@ -9,13 +12,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum step { STEP_IDLE, STEP_LOGIN, STEP_IDENTIFY, STEP_REPORT, STEP_MEMBERS };
+enum step { STEP_IDLE, STEP_LOGIN, STEP_IDENTIFY, STEP_REPORT, STEP_IS_MOAT, STEP_MEMBERS };
 
 struct link {
     char *url;
     bool given;          /* an endpoint, as opposed to a URL from the member list */
     bool listed;         /* in the last member list */
-    uint64_t member_id;  /* of an endpoint; 0 until it has accepted a report */
+    uint64_t member_id;  /* of an endpoint; 0 until it has answered */
     uint64_t generation; /* of the report that was last begun */
     uint64_t resting_ns; /* no report is begun before this time */
     bool failing;        /* a failure has been logged, and no report accepted since */
@@ -144,30 +147,19 @@ static void drop_former_members(struct reporter *r)
 /* ---- The calls of one link ---- */
 
 /* Members that are not endpoints are often unreachable by design, as behind a proxy. */
-static void fail(struct reporter *r, struct link *l, struct slice why)
+static void log_failure(struct reporter *r, struct link *l, struct slice why)
 {
     if (!l->failing && l->given)
         log_warn(r->opt.log, "backup.report_failed", "endpoint", STR(l->url), "why", BYTES(why));
     else if (!l->failing)
         log_info(r->opt.log, "backup.report_failed", "endpoint", STR(l->url), "why", BYTES(why));
     l->failing = true;
-    disconnect(l);
 }
 
-static void fail_with_status(struct reporter *r, struct link *l, const struct client_status *status)
+static void fail(struct reporter *r, struct link *l, struct slice why)
 {
-    AUTO(buf_fini) struct buf why = {0};
-    if (l->step == STEP_MEMBERS) { /* a learner lists no members */
-        l->step = STEP_IDLE;
-    } else if (status->code == GRPC_UNIMPLEMENTED) {
-        l->resting_ns = blocking_deadline(REPORTER_UNSUPPORTED_MS);
-        disconnect(l);
-    } else {
-        client_status_print(status, &why);
-        buf_append_str(&why, status->explain.n > 0 ? "; " : "");
-        buf_append_slice(&why, buf_slice(&status->explain));
-        fail(r, l, buf_slice(&why));
-    }
+    log_failure(r, l, why);
+    disconnect(l);
 }
 
 static void ask(struct link *l, enum step step, enum wire_method_id method, const void *request)
@@ -175,6 +167,37 @@ static void ask(struct link *l, enum step step, enum wire_method_id method, cons
     l->step = step;
     l->call = client_unary_begin(
         l->client, &(struct client_request){method, request, blocking_deadline(REPORTER_CALL_MS)});
+}
+
+static void ask_members(struct link *l)
+{
+    ask(l, STEP_MEMBERS, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0});
+}
+
+static void fail_with_status(struct reporter *r, struct link *l, const struct client_status *status)
+{
+    AUTO(buf_fini) struct buf why = {0};
+    /* Every release of moat knows this method, and a prefix without keys makes it cheap. */
+    const struct pb_usage_request is_moat = {.prefix = SLICE_LIT("/_moat/none/")};
+    const bool lists_members = l->given && l->step == STEP_REPORT;
+    if (l->step == STEP_MEMBERS) { /* a learner lists no members */
+        l->step = STEP_IDLE;
+    } else if (status->code == GRPC_UNIMPLEMENTED || l->step == STEP_IS_MOAT) {
+        l->resting_ns = blocking_deadline(REPORTER_UNSUPPORTED_MS);
+        if (lists_members)
+            ask(l, STEP_IS_MOAT, METHOD_USAGE, &is_moat);
+        else
+            disconnect(l);
+    } else {
+        client_status_print(status, &why);
+        buf_append_str(&why, status->explain.n > 0 ? "; " : "");
+        buf_append_slice(&why, buf_slice(&status->explain));
+        log_failure(r, l, buf_slice(&why));
+        if (lists_members && status->code == GRPC_RESOURCE_EXHAUSTED)
+            ask_members(l);
+        else
+            disconnect(l);
+    }
 }
 
 static void send_report(struct reporter *r, struct link *l)
@@ -222,6 +245,7 @@ static void begin(struct reporter *r, struct link *l)
 union response {
     struct pb_status_response status;
     struct pb_backup_report_response report;
+    struct pb_usage_response usage;
     struct pb_member_list_response members;
 };
 
@@ -231,13 +255,16 @@ static void take_response(struct reporter *r, struct link *l, const union respon
     l->step = STEP_IDLE;
     if (step == STEP_LOGIN) {
         ask_first(r, l);
+    } else if (step == STEP_IS_MOAT) {
+        ask_members(l);
     } else if (step == STEP_MEMBERS) {
+        l->member_id = response->members.header ? response->members.header->member_id : 0;
         take_members(r, &response->members);
     } else if (step == STEP_REPORT) {
         l->failing = false;
         l->member_id = response->report.header ? response->report.header->member_id : 0;
         if (l->given)
-            ask(l, STEP_MEMBERS, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0});
+            ask_members(l);
     } else if (response->status.header && response->status.header->cluster_id == r->cluster_id) {
         send_report(r, l);
     } else {
