@@ -11,7 +11,7 @@ import etcd
 from backuplab import Backup, contents, restored
 from certificates import Certificates
 from cluster import Cluster, Etcd
-from harness import MOAT, Client, check, free_port, has, run, same, test, wait_for
+from harness import MOAT, Client, Server, check, free_port, has, peer, run, same, test, wait_for
 from sshlab import Lab
 
 GRANT = "/etcdserverpb.Lease/LeaseGrant"
@@ -228,9 +228,16 @@ def _(scratch):
     same(len(backup.timelines()), 1)
 
 
-@test("the writer, a drill, an import and a watch skip a learner of etcd 3.7 that is the first endpoint")
-def _(scratch):
-    cluster = Cluster(scratch, 1, "--heartbeat-interval=10", "--election-timeout=100", kind=Etcd).start()
+class OldEtcd(Etcd):
+    """A member of a cluster of etcd 3.4, whose learners also reject snapshots."""
+
+    def command(self):
+        return [peer("etcd-3.4/etcd"), *Server.command(self)[2:]]
+
+
+def skips_learner(scratch, kind):
+    """The learner is the first endpoint."""
+    cluster = Cluster(scratch, 1, "--heartbeat-interval=10", "--election-timeout=100", kind=kind).start()
     voter, learner = cluster.members[0], cluster.make()
     cluster.ctl(voter)("member", "add", learner.name, "--peer-urls", learner.peer_url, "--learner")
     cluster.introduce(learner, cluster.members, "existing")
@@ -247,7 +254,18 @@ def _(scratch):
     same(status, 0, said.decode())
     watch = [MOAT, "ctl", "watch", "k", "--rev=1", "--endpoints"]
     has(run([*watch, endpoints, "--", "sh", "-c", "kill $PPID"])[1].decode(), "value")
-    has(run([*watch, learner.url])[2].decode(), "rpc not supported for learner")
+    return [*watch, learner.url]
+
+
+@test("the writer, a drill, an import and a watch skip a learner of etcd 3.4")
+def _(scratch):
+    skips_learner(scratch, OldEtcd)
+
+
+@test("the writer, a drill, an import and a watch skip a learner of etcd 3.7")
+def _(scratch):
+    watch_on_learner = skips_learner(scratch, Etcd)
+    has(run(watch_on_learner)[2].decode(), "rpc not supported for learner")
 
 
 @test("an idle writer notifies systemd, survives SIGHUP, and keeps the backup fresh with two marks")

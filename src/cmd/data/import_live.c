@@ -53,7 +53,8 @@ static enum rc take_part(struct live *v, struct slice message, int fd)
     return rc == RC_OK ? RC_OK : err_set(v->err, rc, "cannot save the snapshot: %s", rc_text(rc));
 }
 
-static enum rc receive(struct live *v, int fd)
+/* Returns RC_AGAIN if a learner of etcd 3.4 has rejected the call, and `last` is not set. */
+static enum rc receive_once(struct live *v, int fd, bool last)
 {
     const struct pb_snapshot_request ask = {0};
     struct buf message = {0};
@@ -66,10 +67,22 @@ static enum rc receive(struct live *v, int fd)
     while (rc == RC_OK && client_await(v->remote.client, call, BLOCKING_FOREVER, &message) == RC_OK)
         rc = take_part(v, buf_slice(&message), fd);
     client_status_copy(&v->remote.status, client_call_status(call));
-    if (rc == RC_OK && v->remote.status.code != GRPC_OK)
+    if (!last && client_status_is(&v->remote.status, ETCD_NOT_SUPPORTED_FOR_LEARNER)) {
+        (void)client_call_lost(v->remote.client, call); /* selects the next endpoint */
+        rc = RC_AGAIN;
+    } else if (rc == RC_OK && v->remote.status.code != GRPC_OK) {
         rc = remote_failed(&v->remote, v->err);
+    }
     client_call_free(call);
     buf_fini(&message);
+    return rc;
+}
+
+static enum rc receive(struct live *v, int fd)
+{
+    enum rc rc = RC_AGAIN;
+    for (size_t left = client_endpoint_count(v->remote.client); rc == RC_AGAIN && left > 0; left--)
+        rc = receive_once(v, fd, left == 1);
     return rc;
 }
 
