@@ -54,7 +54,7 @@ separation()
     on a systemctl start --no-block moat-backup-drill
     soon drill_has_key
     process=$(pid a moat-backup-drill)
-    not as_writer kill -0 "$process"
+    says "not permitted" as_writer sh -c "kill -0 $process"
     for file in mem environ fd/0 root/var/tmp; do
         on a test -r "/proc/$process/$file"
         not as_writer test -r "/proc/$process/$file"
