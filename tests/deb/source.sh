@@ -18,7 +18,8 @@ state()
 
 from_git()
 {
-    install a git make
+    # git recommends patch, and unsetup keeps a package that an installed package recommends.
+    install a git make patch
     git clone --quiet --bare . "$work/a/opt/moat.git"
     state >"$work/before"
     online a git clone --quiet file:///opt/moat.git /opt/checkout
