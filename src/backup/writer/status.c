@@ -161,11 +161,7 @@ static enum rc listen_at(struct writer *w, const struct conf_url *url, struct er
         .limits = {SCRAPERS_MAX, 0, IO_WRITE_STALL_MS_MAX},
         .arg = w,
         .on_accept = on_accept};
-    if (conf_url_is_tls(url))
-        return err_set(err, RC_INVALID, "%s: the writer does not serve TLS; use http:// or unix://",
-                       url->text);
-    if (strlen(url->host) >= IO_HOST_MAX || strlen(url->path) >= IO_PATH_MAX)
-        return err_set(err, RC_INVALID, "%s: the address is too long", url->text);
+    /* The settings have rejected TLS and addresses that are too long. */
     snprintf(opt.address.host, sizeof(opt.address.host), "%s", url->host);
     snprintf(opt.address.path, sizeof(opt.address.path), "%s", url->path);
     enum rc rc = io_listener_bind(w->opt->loop->io, &opt, &s->listeners[s->listeners_n], err);

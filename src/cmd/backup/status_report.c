@@ -2,6 +2,7 @@
 
 #include "core/text/gotext.h"
 #include "core/text/json_write.h"
+#include "core/text/time_span.h"
 
 #include <inttypes.h>
 #include <time.h>
@@ -13,21 +14,9 @@ static int64_t since(const struct backup_status_report *r, int64_t time_ms)
     return r->now_ms > time_ms ? r->now_ms - time_ms : 0;
 }
 
-static void append_span(int64_t ms, struct buf *out)
-{
-    static const struct {
-        int64_t ms;
-        const char *name;
-    } units[] = {{86400000, "days"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
-    size_t i = 0;
-    while (i + 1 < ARRAY_LEN(units) && ms < 2 * units[i].ms)
-        i++;
-    buf_printf(out, "%" PRId64 " %s", ms / units[i].ms, units[i].name);
-}
-
 static void append_ago(const struct backup_status_report *r, int64_t time_ms, struct buf *out)
 {
-    append_span(since(r, time_ms), out);
+    time_span_append(since(r, time_ms), out);
     buf_append_str(out, " ago");
 }
 
@@ -271,7 +260,7 @@ size_t backup_status_text(const struct backup_status_report *r, struct buf *out)
     if (s->revision > 0) {
         buf_append_str(out, s->complete_ms ? "Age: " : "Age: unknown");
         if (s->complete_ms)
-            append_span(since(r, s->complete_ms), out);
+            time_span_append(since(r, s->complete_ms), out);
         buf_append_str(out, ". Last base: ");
         append_ago(r, s->base_ms, out);
         buf_append_str(out, ".\n");

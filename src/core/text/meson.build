@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'json_write.c',
   'percent.c',
   'shell_quote.c',
+  'time_span.c',
   'url.c',
   'url_split.c',
   'utf8.c',

@@ -1,6 +1,7 @@
 /* The rules about backups. A cluster without a backup gets a hint and no finding, because its
  * operator may use another tool. */
 #include "core/base/mem.h"
+#include "core/text/time_span.h"
 #include "doctor/cluster/backups.h"
 #include "doctor/cluster/inner.h"
 
@@ -20,7 +21,7 @@ struct backup_subject {
 static const char *say_span(const struct exam *e, int64_t ms)
 {
     AUTO(buf_fini) struct buf out = {0};
-    backups_append_span(ms, &out);
+    time_span_append(ms, &out);
     return arena_string(e->texts, buf_slice(&out));
 }
 

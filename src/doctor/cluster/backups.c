@@ -3,6 +3,7 @@
 
 #include "core/base/must.h"
 #include "core/base/text.h"
+#include "core/text/time_span.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -103,18 +104,6 @@ void backups_collect(const struct survey_result *r, const struct bucket_reading 
 
 /* ---- Printing ---- */
 
-void backups_append_span(int64_t ms, struct buf *out)
-{
-    static const struct {
-        int64_t ms;
-        const char *name;
-    } units[] = {{86400000, "days"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
-    size_t i = 0;
-    while (i + 1 < ARRAY_LEN(units) && ms < 2 * units[i].ms)
-        i++;
-    buf_printf(out, "%" PRId64 " %s", ms / units[i].ms, units[i].name);
-}
-
 static uint64_t count_gaps(const struct pb_backup_report *r)
 {
     return r->gaps_total > r->gaps_n ? r->gaps_total : r->gaps_n;
@@ -149,7 +138,7 @@ static void print_backup(const struct known_backup *k, struct buf *out)
     } else {
         buf_printf(out, ": revisions %" PRId64 " to %" PRId64 ", age ", k->facts.oldest_revision,
                    k->facts.newest_revision);
-        backups_append_span(k->age_ms, out);
+        time_span_append(k->age_ms, out);
     }
     buf_append_str(out, ", ");
     backups_append_gaps(&k->facts, out);
@@ -157,7 +146,7 @@ static void print_backup(const struct known_backup *k, struct buf *out)
     if (k->drill_age_ms < 0) {
         buf_append_str(out, "never");
     } else {
-        backups_append_span(k->drill_age_ms, out);
+        time_span_append(k->drill_age_ms, out);
         buf_append_str(out, k->facts.drill_passed ? " ago, passed" : " ago, failed");
         buf_append_str(out, k->untested_age_ms >= 0 ? ", but it tested an earlier timeline" : "");
     }

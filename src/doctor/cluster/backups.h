@@ -58,9 +58,6 @@ void backups_print(const struct backups *b, struct buf *out);
 /* Write the same as the array "backups". */
 void backups_write_json(const struct backups *b, struct json_writer *w);
 
-/* Append a time span in its largest unit that gives at least 2: "45 s", "3 min", "9 h", "80 days".
- */
-void backups_append_span(int64_t ms, struct buf *out);
 /* Append "no gaps", or their number and the revisions of the newest. */
 void backups_append_gaps(const struct pb_backup_report *facts, struct buf *out);
 

@@ -10,6 +10,7 @@ foreach name : [
   'json_write',
   'percent',
   'shell_quote',
+  'time_span',
   'url',
   'url_split',
   'utf8',
