@@ -12,7 +12,7 @@ static void the_unit_changes_at_twice_its_length(void **state)
     struct buf out = {0};
     (void)state;
     for (size_t i = 0; i < sizeof(spans) / sizeof(*spans); i++) {
-        time_span_append(&out, spans[i]);
+        time_span_append(spans[i], &out);
         buf_append_u8(&out, ' ');
     }
     buf_append_u8(&out, 0);
