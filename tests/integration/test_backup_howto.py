@@ -95,7 +95,8 @@ def etcd_to_a_directory(scratch):
         shutil.copy(files.file(name), "/etc/pki")
     url = "https://127.0.0.1:2379"
     login = f"--endpoints {url} --cacert /etc/pki/ca.pem --cert /etc/pki/client.pem"
-    shell.sh("chown moat-backup /etc/pki/client.key; PATH=$PATH:/run/lab/peers/etcd-3.7\n"
+    shell.sh("chown root:moat-backup /etc/pki/client.key; chmod 640 /etc/pki/client.key\n"
+             "PATH=$PATH:/run/lab/peers/etcd-3.7\n"
              f'ctl() {{ etcdctl {login} --key /etc/pki/client.key --command-timeout 60s "$@"; }}')
 
     def start(data):

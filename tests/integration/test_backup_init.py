@@ -428,6 +428,13 @@ def service_files(scratch):
     check("warning" not in said and "--owner" not in said, said)
     lab.sh("mkdir -p .config/moat && touch .config/moat/client.yaml", "moat-backup")
     has(lab.sh(init), "--owner moat-backup-drill")
+    # The writer can point a link in its own directory at restore.key, so no chown may be suggested.
+    lab.sh("install -d -o moat-backup /run/own && ln -s /etc/moat/pw /run/own/pw")
+    for old, new, advice in (("/etc/moat/pw", "/run/own/pw", "Copy the file to /etc/moat"),
+                             ("/run/objects", "/run/own/objects", "below /var/backups/moat instead")):
+        said = lab.sh(init.replace(old, new))
+        has(said, f"a directory above {new} ", advice)
+        check("chown" not in said, said)
 
 
 @test("init as root names what systemd would misread in backup.env, and shows no secret")

@@ -59,6 +59,34 @@ void backup_service_make_parents(const struct backup_service *s, const char *url
     umask(mask);
 }
 
+/* Return true if both accounts can read the file or enter the directory, and the writer cannot
+ * change it. */
+static bool is_shared(const struct backup_service *s, const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0 || st.st_uid == s->uid)
+        return false;
+    mode_t bits = st.st_gid == s->gid ? st.st_mode >> 3 : st.st_mode;
+    return !(bits & S_IWOTH) && bits & (S_ISDIR(st.st_mode) ? S_IXOTH : S_IROTH);
+}
+
+/* Return true if every directory above the path is shared, both as the path is written and after
+ * its symbolic links are resolved. Otherwise the writer may be able to replace the path by a link,
+ * so no chown of that path may be suggested. */
+static bool has_shared_parents(const struct backup_service *s, const char *path)
+{
+    AUTO(mem_free_at) char *written = places_absolute(path);
+    AUTO(mem_free_at) char *real = realpath(path, NULL);
+    char *const both[] = {written, real};
+    for (size_t i = 0; i < ARRAY_LEN(both) && both[i]; i++)
+        for (char *slash; (slash = strrchr(both[i], '/')) && slash != both[i];) {
+            *slash = '\0';
+            if (!is_shared(s, both[i]))
+                return false;
+        }
+    return true;
+}
+
 /* Hidden files count too: a home directory may have nothing else. */
 static bool is_empty(DIR *dir)
 {
@@ -95,32 +123,24 @@ void backup_service_give_directory(const struct backup_service *s, struct backup
         return;
     bool ready =
         st.st_uid == s->uid && st.st_gid == s->gid && (st.st_mode & 0777) == DIRECTORY_MODE;
-    if (ready || give_if_unused(s, dir))
+    ready = ready || give_if_unused(s, dir);
+    if (!has_shared_parents(s, dir)) {
+        fprintf(stderr,
+                "warning: a directory above %s is closed to the group " ACCOUNT
+                ", or writable by the writer, so the services may be unable to use the backup. "
+                "Keep the backup below " WRITABLE_DIR " instead.\n",
+                dir);
+        return;
+    }
+    if (ready)
         return;
     AUTO(mem_free_at) char *real = realpath(dir, NULL); /* chown -R follows no symbolic link */
     AUTO(mem_free_at) char *word = shell_word(real ? real : dir);
     fprintf(stderr,
             "warning: the writer's or the drill's service may be unable to write to %s. If the "
-            "directory holds "
-            "only this backup, run:\n  chown -R " ACCOUNT ": %s && chmod -R g=u,o= %s\n",
+            "directory holds only this backup, run:\n  chown -R " ACCOUNT
+            ": %s && chmod -R g=u,o= %s\n",
             word, word, word);
-}
-
-/* Return true if both accounts can read the file, and the writer cannot replace it. */
-static bool is_shared(const struct backup_service *s, const char *file)
-{
-    AUTO(mem_free_at) char *path = realpath(file, NULL);
-    struct stat st;
-    if (!path)
-        return false;
-    for (char *slash; (slash = strrchr(path, '/')); *slash = '\0') {
-        if (stat(path, &st) != 0 || st.st_uid == s->uid)
-            return false;
-        mode_t bits = st.st_gid == s->gid ? st.st_mode >> 3 : st.st_mode;
-        if (bits & S_IWOTH || !(bits & (S_ISDIR(st.st_mode) ? S_IXOTH : S_IROTH)))
-            return false;
-    }
-    return true;
 }
 
 void backup_service_check_files(const struct backup_service *s, const struct backup_config *c)
@@ -129,21 +149,28 @@ void backup_service_check_files(const struct backup_service *s, const struct bac
         const struct backup_setting *setting = &backup_settings[i];
         AUTO(mem_free_at) char *path = backup_setting_text(c, setting);
         /* The only relative path is that of the password file, which init itself has written. */
-        if (setting->type != BACKUP_SETTING_FILE || *path != '/' || is_shared(s, path))
+        if (setting->type != BACKUP_SETTING_FILE || *path != '/')
+            continue;
+        bool well_placed = has_shared_parents(s, path);
+        if (well_placed && is_shared(s, path))
             continue;
         AUTO(mem_free_at) char *word = shell_word(path);
         if (strcmp(setting->name, "client-dir") == 0)
             fprintf(stderr,
                     "warning: the writer's and the drill's services cannot share the client "
-                    "directory %s. "
-                    "Remove client-dir from " BACKUP_CONFIG_SYSTEM
+                    "directory %s. Remove client-dir from " BACKUP_CONFIG_SYSTEM
                     ", and enrol each account with `moat join --owner`.\n",
                     word);
+        else if (!well_placed)
+            fprintf(stderr,
+                    "warning: a directory above %s is closed to the group " ACCOUNT
+                    ", or writable by the writer. Copy the file to /etc/moat with the owner "
+                    "root:" ACCOUNT " and mode 0640, and change %s in " BACKUP_CONFIG_SYSTEM ".\n",
+                    word, setting->name);
         else
             fprintf(stderr,
                     "warning: %s (%s) must be readable by the group " ACCOUNT
-                    ", and not writable by the writer. "
-                    "Keep the file in a directory such as /etc/moat, and run:\n"
+                    ", and not writable by the writer. Run:\n"
                     "  chown root:" ACCOUNT " %s && chmod 640 %s\n",
                     word, setting->name, word, word);
     }
@@ -206,8 +233,7 @@ void backup_service_print_steps(const struct backup_store *store)
                word);
     }
     if (is_enrolled(ACCOUNT) && !is_enrolled(DRILL_ACCOUNT))
-        printf("\nThe daily drill needs its own client certificate. Create another invitation like "
-               "the\n"
-               "writer's, and run:\n  moat join TOKEN --owner " DRILL_ACCOUNT "\n");
+        printf("\nThe daily drill needs its own client certificate. Create another invitation\n"
+               "like the writer's, and run:\n  moat join TOKEN --owner " DRILL_ACCOUNT "\n");
     printf("\nNothing is backed up until the writer runs:\n  systemctl enable --now moat-backup\n");
 }
