@@ -264,8 +264,9 @@ def _(scratch):
 
 @test("the writer, a drill, an import and a watch skip a learner of etcd 3.7")
 def _(scratch):
-    watch_on_learner = skips_learner(scratch, Etcd)
-    has(run(watch_on_learner)[2].decode(), "rpc not supported for learner")
+    *watch, learner = skips_learner(scratch, Etcd)
+    for learners in (learner, f"{learner},{learner.replace('127.0.0.1', 'localhost')}"):
+        has(run([*watch, learners])[2].decode(), "rpc not supported for learner")
 
 
 @test("an idle writer notifies systemd, survives SIGHUP, and keeps the backup fresh with two marks")

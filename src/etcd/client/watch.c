@@ -17,6 +17,7 @@ struct client_watch {
     bool renewing;      /* the token, before the stream is opened again … */
     bool renewed;       /* … and no server has taken the new one yet */
     unsigned logins;    /* the client's, when the stream was opened */
+    size_t learners;    /* rejections by learners since the last response */
     bool over;
 };
 
@@ -117,10 +118,10 @@ static enum rc give_up(struct client_watch *w, struct pb_watch_response *out, st
 /* etcd's learners reject watches, and another endpoint may be a voting member. etcd's client
  * retries this error for other calls, but for a watch only if the code is UNAVAILABLE (etcd 3.4).
  */
-static bool may_find_voter(const struct client_watch *w)
+static bool may_find_voter(struct client_watch *w)
 {
     return client_status_is(&w->status, ETCD_NOT_SUPPORTED_FOR_LEARNER) &&
-           client_endpoint_count(w->client) > 1;
+           ++w->learners < client_endpoint_count(w->client);
 }
 
 /* The stream was lost: open it again, unless the error is permanent. INTERNAL is permanent: it also
@@ -148,6 +149,7 @@ static void note(struct client_watch *w, const struct pb_watch_response *r)
     }
     if (r->events_n == 0 && !r->created && revision >= w->next_revision)
         w->next_revision = revision + 1; /* progress: nothing before it is missing */
+    w->learners = 0;
     w->over |= r->canceled;
     w->renewed &= r->canceled;
 }
