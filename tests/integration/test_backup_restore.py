@@ -497,6 +497,12 @@ def synced(scratch):
         with open(scratch.sub("trace"), encoding="ascii") as f:
             calls = " ".join(line.split("(")[0] for line in f if re.search(r'\.part(>|",)', line))
         check(re.fullmatch(r"(((?!rename)\w+ )*\w*write\w* (f\w*sync )+rename\w* ?)+", calls), calls)
+    failing = ["strace", "-qq", "-o", "/dev/null", "-P", backup.sub("failed/moat/db.part"), "-e",
+               "inject=fdatasync:error=ENOSPC:when=2+"]
+    words = [MOAT, "backup", "restore", "--key", backup.key, "--data-dir", backup.sub("failed")]
+    status, _, said = run(failing + words, cwd=backup.home, env=environment)
+    has(said.decode(), "cannot sync the database", "free space")
+    same((status, os.path.exists(backup.sub("failed"))), (1, False))
 
 
 @test("an interrupted restore leaves no data directory")

@@ -338,8 +338,9 @@ enum rc snapshot_import(const struct bbolt *file, const struct import_options *o
     v2_store_free(im->v2.store);
     if (rc == RC_OK && !import_marks(im))
         rc = im->rc;
-    if (rc == RC_OK)
-        rc = storage_sync(to);
+    if (rc == RC_OK && (rc = storage_sync(to)) != RC_OK)
+        err_set(err, rc, "cannot sync the database: %s; check the disk and its free space",
+                rc_text(rc));
     if (rc == RC_OK)
         rc = try_restore(im, env, err);
     if (rc == RC_OK)
