@@ -422,7 +422,8 @@ The writer reports to every moat member, and each member keeps the last report f
 status page and the alert rules use these reports to notice a writer that has died. A member keeps the reports for 16 backups.
 
 Two backups can have the same URL, on different S3 servers or machines. The members tell them apart by their marker objects, so a copy of
-a backup that has the same URL counts as the same backup. *moat-doctor*(1) shows each backup's ID.
+a backup that has the same URL counts as the same backup. If a writer ends before it could read the marker, the next report for its URL
+replaces its report. *moat-doctor*(1) shows each backup's ID.
 
 *moat backup forget* _URL_ removes the report of a backup that you no longer write. Stop the writer first, or it reports again. The backup
 itself is neither read nor changed, and backup.yaml is optional. The command requires the role root or moat:snapshot. The exit status is 1

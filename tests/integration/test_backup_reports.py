@@ -188,6 +188,10 @@ def identity(scratch):
     send(server, marker_id=0, writer_id=13)
     send(server, marker_id=0, writer_id=14)
     same([(report.marker_id, report.writer_id) for report in reports(server)], [(2, 12), (0, 13), (0, 14)])
+    # A writer that has ended without reading the marker is replaced, as when its pod was replaced.
+    send(server, marker_id=0, writer_id=13, stopped=True)
+    send(server, marker_id=2, writer_id=15)
+    same([(report.marker_id, report.writer_id) for report in reports(server)], [(0, 14), (2, 15)])
 
 
 @test("the status page follows the reports, and their texts stay text there and in a terminal")

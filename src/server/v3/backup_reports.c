@@ -151,6 +151,14 @@ static void replace_all(struct backup_reports *b, struct pb_backup_report *repor
     adopt(b, &encoded);
 }
 
+/* A writer that could never read the bucket is known only by its host. If it has ended, as a pod
+ * does when it is replaced, the next writer for that URL is taken to be its successor. */
+static bool is_succeeded(const struct pb_backup_report *old, const struct pb_backup_report *next)
+{
+    return old->marker_id == 0 && slice_eq(old->target, next->target) &&
+           (old->stopped || backup_report_writer_is_down(old, next->received_ms));
+}
+
 bool backup_reports_put(struct backup_reports *b, const struct pb_backup_report *report)
 {
     struct pb_backup_report kept[BACKUP_REPORTS_MAX];
@@ -159,9 +167,10 @@ bool backup_reports_put(struct backup_reports *b, const struct pb_backup_report 
     stamped.received_ms = wall_ms(b);
     for (size_t i = 0; i < b->list.reports_n; i++) {
         const struct pb_backup_report *old = &b->list.reports[i];
-        if (!backup_report_same(old, report))
+        bool same = backup_report_same(old, report);
+        if (!same && !is_succeeded(old, &stamped))
             kept[n++] = *old;
-        else if (stamped.marker_id == 0) /* the writer has restarted, and cannot read the bucket */
+        if (same && stamped.marker_id == 0) /* it has restarted, and cannot read the bucket */
             stamped.marker_id = old->marker_id;
     }
     if (n == BACKUP_REPORTS_MAX)
