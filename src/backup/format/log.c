@@ -27,11 +27,11 @@ static void hash_revision_number(struct digest *hash, int64_t revision)
 }
 
 /* Move *at past the revision whose number and events `hash` has received. */
-static void advance(struct backup_position *at, struct digest *hash, const uint8_t *key)
+static void advance(struct backup_position *at, struct digest *hash, struct digest_key *key)
 {
     uint8_t sha256[BACKUP_DIGEST_LEN];
     digest_restart(hash, sha256);
-    digest_hmac(slice_of(key, BACKUP_DIGEST_LEN), slice_of(sha256, sizeof(sha256)), at->events);
+    digest_key_hmac(key, slice_of(sha256, sizeof(sha256)), at->events);
     digest_add(hash, slice_of(at->digest, sizeof(at->digest)));
     digest_add(hash, slice_of(at->events, sizeof(at->events)));
     digest_restart(hash, at->digest);
@@ -44,13 +44,14 @@ void backup_log_builder_init(struct backup_log_builder *b,
                              const struct backup_position *after)
 {
     *b = (struct backup_log_builder){.at = *after, .hash = digest_begin()};
-    memcpy(b->key, digest_key, sizeof(b->key));
+    b->key = digest_key_new(slice_of(digest_key, BACKUP_DIGEST_LEN));
 }
 
 void backup_log_builder_fini(struct backup_log_builder *b)
 {
     buf_fini(&b->records);
     digest_abandon(b->hash);
+    digest_key_free(b->key);
     secret_wipe(b, sizeof(*b));
 }
 
@@ -167,10 +168,10 @@ static bool take_record(struct slice *rest, struct record *out)
 void backup_log_reader_init(struct backup_log_reader *r, const struct backup_header *h,
                             struct slice records, const uint8_t *digest_key)
 {
-    *r = (struct backup_log_reader){
-        .rest = records, .at.revision = h->name.first - 1, .header = h, .key = digest_key};
+    *r = (struct backup_log_reader){.rest = records, .at.revision = h->name.first - 1, .header = h};
     if (!digest_key)
         return;
+    r->key = digest_key_new(slice_of(digest_key, BACKUP_DIGEST_LEN));
     r->hash = digest_begin();
     memcpy(r->at.digest, h->log.before, sizeof(r->at.digest));
 }
@@ -178,7 +179,9 @@ void backup_log_reader_init(struct backup_log_reader *r, const struct backup_hea
 void backup_log_reader_fini(struct backup_log_reader *r)
 {
     digest_abandon(r->hash);
+    digest_key_free(r->key);
     r->hash = NULL;
+    r->key = NULL;
 }
 
 static enum rc malformed(const struct backup_log_reader *r, struct err *err)

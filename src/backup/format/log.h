@@ -34,7 +34,7 @@ struct backup_log_builder {
     uint64_t size;    /* bytes of its records, including those that the caller has taken */
     /* Private. */
     uint8_t before[BACKUP_DIGEST_LEN];
-    uint8_t key[BACKUP_DIGEST_LEN];
+    struct digest_key *key;
     struct digest *hash;
 };
 
@@ -72,12 +72,12 @@ struct backup_log_reader {
     struct backup_position at; /* after the last revision that was returned */
     /* Private. */
     const struct backup_header *header;
-    const uint8_t *key;
+    struct digest_key *key;
     struct digest *hash;
 };
 
-/* Read the unsealed body of a verified log object. All three arguments must outlive the reader. If
- * digest_key is NULL, no digests are computed or checked. */
+/* Read the unsealed body of a verified log object. The header and the records must outlive the
+ * reader. If digest_key is NULL, no digests are computed or checked. */
 void backup_log_reader_init(struct backup_log_reader *r, const struct backup_header *h,
                             struct slice records, const uint8_t *digest_key);
 void backup_log_reader_fini(struct backup_log_reader *r);

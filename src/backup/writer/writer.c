@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define TICK_MS   100  /* the longest wait between two rounds of steps */
-#define BATCH_MS  5    /* a busy watch is read this often */
+#define BATCH_MS  10   /* a busy watch is read this often */
 #define REPORT_MS 2000 /* how long the last report may take */
 /* How long one call to the store retries. A log is retried by the writer itself, which reports each
  * failure. A part cannot be retried later without taking the whole snapshot again. */

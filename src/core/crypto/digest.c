@@ -37,6 +37,34 @@ void digest_hmac(struct slice key, struct slice in, uint8_t out[DIGEST_SHA256_LE
     must(done && n == DIGEST_SHA256_LEN);
 }
 
+struct digest_key {
+    HMAC_CTX *context;
+};
+
+struct digest_key *digest_key_new(struct slice key)
+{
+    struct digest_key *k = mem_alloc(sizeof(*k));
+    const uint8_t *bytes = key.n ? key.p : (const uint8_t *)"";
+    k->context = HMAC_CTX_new();
+    int ok = k->context && HMAC_Init_ex(k->context, bytes, (int)key.n, EVP_sha256(), NULL);
+    must(ok == 1);
+    return k;
+}
+
+void digest_key_hmac(struct digest_key *k, struct slice in, uint8_t out[DIGEST_SHA256_LEN])
+{
+    int ok = HMAC_Init_ex(k->context, NULL, 0, NULL, NULL) && HMAC_Update(k->context, in.p, in.n) &&
+             HMAC_Final(k->context, out, NULL);
+    must(ok == 1);
+}
+
+void digest_key_free(struct digest_key *k)
+{
+    if (k)
+        HMAC_CTX_free(k->context);
+    free(k);
+}
+
 struct digest {
     SHA256_CTX context;
 };

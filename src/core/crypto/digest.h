@@ -13,6 +13,12 @@ void digest_sha256(struct slice in, uint8_t out[DIGEST_SHA256_LEN]);
 /* HMAC-SHA-256 (RFC 2104). */
 void digest_hmac(struct slice key, struct slice in, uint8_t out[DIGEST_SHA256_LEN]);
 
+/* The same for many messages with one key, at a fraction of the cost. */
+struct digest_key;
+struct digest_key *digest_key_new(struct slice key);
+void digest_key_hmac(struct digest_key *k, struct slice in, uint8_t out[DIGEST_SHA256_LEN]);
+void digest_key_free(struct digest_key *k); /* wipes the key; accepts NULL */
+
 /* An incremental SHA-256 computation. */
 struct digest;
 struct digest *digest_begin(void);

@@ -59,6 +59,12 @@ static void a_keyed_digest_is_that_of_the_rfc(void **state)
     (void)state;
     digest_hmac(SLICE_LIT("Jefe"), SLICE_LIT("what do ya want for nothing?"), out);
     assert_memory_equal(out, wanted, sizeof(wanted));
+    struct digest_key *key = digest_key_new(SLICE_LIT("Jefe"));
+    digest_key_hmac(key, (struct slice){0}, out);
+    assert_memory_not_equal(out, wanted, sizeof(wanted));
+    digest_key_hmac(key, SLICE_LIT("what do ya want for nothing?"), out);
+    assert_memory_equal(out, wanted, sizeof(wanted));
+    digest_key_free(key);
 }
 
 int main(void)
