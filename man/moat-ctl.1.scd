@@ -38,7 +38,8 @@ The directory is not used in these cases, so its certificate is never presented 
 - The program is named *etcdctl*. Use *moat ctl env* to set its variables.
 
 If *--endpoints* names an https URL that the directory does not list, and there are no TLS options,
-*moat ctl* first asks the cluster for up to a second whether the URL belongs to a new member.
+*moat ctl* first asks the cluster for up to a second whether the URL belongs to a new member. The directory
+also lists the learners that were members at its last renewal, so a standby can be read while it is cut off.
 
 If the certificate is due for renewal and the directory is writable, *moat ctl* tries for up to 1.5 seconds
 to fetch the renewed certificate after a successful command. The output and exit status do not change.

@@ -226,6 +226,7 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
                                                            .user = a->user,
                                                            .endpoints = endpoints,
                                                            .endpoints_n = urls.n,
+                                                           .standby_url = standby ? own : NULL,
                                                            .ssh_url = n->plan.ssh_url,
                                                            .ssh_id = n->plan.ssh_id,
                                                            .ca_dir = n->plan.ca_dir},

@@ -45,10 +45,12 @@ static struct url_list urls_of(const struct flag_value *v, struct arena *arena)
 }
 
 /* Return the index of the first wanted endpoint that is not known, or wanted->n. */
-static size_t first_unknown(const struct url_list *wanted, const struct slice *known, size_t n)
+static size_t first_unknown(const struct url_list *wanted, const struct profile_settings *known)
 {
     size_t i = 0;
-    while (i < wanted->n && endpoints_contain(known, n, wanted->v[i]))
+    while (i < wanted->n &&
+           (endpoints_contain(known->endpoints, known->endpoints_n, wanted->v[i]) ||
+            profile_knows_learner(known, wanted->v[i])))
         i++;
     return i;
 }
@@ -57,14 +59,16 @@ static bool are_members(struct profile_use *use, struct flag_values *flags,
                         const struct url_list *wanted, bool intact)
 {
     struct profile *p = &use->profile;
-    size_t at = first_unknown(wanted, p->settings.endpoints, p->settings.endpoints_n);
+    size_t at = first_unknown(wanted, &p->settings);
     if (at == wanted->n)
         return wanted->n > 0;
     bool own_tls = is_set(flags, "cacert") || is_set(flags, "cert") ||
                    is_set(flags, "insecure-skip-tls-verify");
     if (intact && !own_tls && profile_endpoint_valid(wanted->v[at]) && !*p->settings.ssh_url) {
         struct url_list members = renew_ask_members(p, MEMBERS_TIMEOUT_MS, &p->arena);
-        if (first_unknown(wanted, members.v, members.n) == wanted->n)
+        const struct profile_settings now = {
+            .endpoints = members.v, .endpoints_n = members.n, .standby_url = ""};
+        if (first_unknown(wanted, &now) == wanted->n)
             return true;
     }
     if (!own_tls)

@@ -27,6 +27,13 @@ bool endpoints_contain(const struct slice *v, size_t n, struct slice url)
     return found;
 }
 
+bool profile_knows_learner(const struct profile_settings *s, struct slice url)
+{
+    const struct slice standby = slice_str(s->standby_url);
+    return endpoints_contain(s->learners, s->learners_n, url) ||
+           endpoints_contain(&standby, standby.n > 0, url);
+}
+
 static bool is_loopback(struct slice url)
 {
     static const uint8_t v6[16] = {[15] = 1};
@@ -74,5 +81,15 @@ struct url_list endpoints_update(const struct profile_settings *s, struct slice 
     for (size_t i = 0; direct && i < r->members_n; i++)
         if (!r->members[i].is_learner)
             add_member(&list, &r->members[i], local);
+    return list;
+}
+
+struct url_list endpoints_of_learners(struct slice answered,
+                                      const struct pb_member_list_response *r, struct arena *arena)
+{
+    struct url_list list = {arena_alloc(arena, PROFILE_ENDPOINTS_MAX * sizeof(struct slice)), 0};
+    for (size_t i = 0; i < r->members_n; i++)
+        if (r->members[i].is_learner)
+            add_member(&list, &r->members[i], is_loopback(answered));
     return list;
 }

@@ -34,6 +34,14 @@ bool endpoints_contain(const struct slice *v, size_t n, struct slice url);
 struct url_list endpoints_update(const struct profile_settings *s, struct slice answered,
                                  const struct pb_member_list_response *r, struct arena *arena);
 
+/* Return one client URL of each learner in the member list that `answered` has sent. */
+struct url_list endpoints_of_learners(struct slice answered,
+                                      const struct pb_member_list_response *r, struct arena *arena);
+
+/* Like profile_set_endpoints, and also replace the learners unless `learners` is NULL. */
+MUST_USE enum rc profile_set_members(const struct profile *p, const struct slice *v, size_t n,
+                                     const struct url_list *learners, struct err *err);
+
 /* Return the client URLs of all members, or none if the cluster does not answer in time. Also
  * update the directory's endpoints if it is writable. */
 struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms,

@@ -24,6 +24,10 @@ struct profile_settings {
     const char *user;
     const struct slice *endpoints; /* client URLs, at least one; NUL-terminated after reading */
     size_t endpoints_n;
+    /* A learner rejects most requests, so it is used only if a command names its client URL. */
+    const struct slice *learners; /* optional: from the last member list */
+    size_t learners_n;
+    const char *standby_url; /* optional: the client URL of the standby that has joined here */
     const char *ssh_url; /* optional: the value of --ssh-url with which to reach the endpoints */
     const char *ssh_id;  /* optional: the value of --ssh-id that belongs to ssh_url */
     const char *ca_dir;  /* optional: the CA directory that `moat init` created on this machine */
@@ -51,6 +55,9 @@ MUST_USE enum rc profile_parse(struct slice text, struct arena *arena, struct pr
 
 /* Return true if url can be stored as an endpoint: an https URL without blanks or commas. */
 bool profile_endpoint_valid(struct slice url);
+
+/* Return true if url is one of the directory's learners, or its standby. */
+bool profile_knows_learner(const struct profile_settings *s, struct slice url);
 
 /* What profile_write stores. */
 struct profile_contents {

@@ -202,10 +202,20 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
     }
     if (answered)
         return RC_OK;
-    return err_set(err, RC_TIMEOUT,
-                   "cannot renew %s: no member of the cluster answered (%s); to find the cause, "
-                   "run `moat doctor`",
-                   v->profile->dir, first.text);
+    return err_set(
+        err, RC_TIMEOUT,
+        "cannot renew %s: no member of the cluster answered (%.250s); to find the cause, "
+        "run `moat doctor`. If the cluster has moved, run `moat join --renew "
+        "--endpoints https://HOST:2379`",
+        v->profile->dir, first.text);
+}
+
+static bool differs(const struct url_list *now, const struct slice *stored, size_t n)
+{
+    bool changed = now->n != n;
+    for (size_t i = 0; !changed && i < n; i++)
+        changed = !slice_eq(now->v[i], stored[i]);
+    return changed;
 }
 
 /* Returns true if other endpoints were stored. Only a member list that a quorum has confirmed is
@@ -216,10 +226,11 @@ static bool refresh_endpoints(const struct visit *v)
     if (!v->current)
         return false;
     struct url_list now = endpoints_update(s, v->url, &v->members, v->arena);
-    bool changed = now.n != s->endpoints_n;
-    for (size_t i = 0; !changed && i < now.n; i++)
-        changed = !slice_eq(now.v[i], s->endpoints[i]);
-    return changed && profile_set_endpoints(v->profile, now.v, now.n, NULL) == RC_OK;
+    struct url_list learners = endpoints_of_learners(v->url, &v->members, v->arena);
+    bool changed = differs(&now, s->endpoints, s->endpoints_n);
+    if (!changed && !differs(&learners, s->learners, s->learners_n))
+        return false;
+    return profile_set_members(v->profile, now.v, now.n, &learners, NULL) == RC_OK && changed;
 }
 
 struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms, struct arena *arena)

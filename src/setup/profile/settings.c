@@ -17,12 +17,12 @@ static enum rc take_text(const struct yml_node *node, const char *what, struct a
     return RC_OK;
 }
 
-static enum rc take_endpoints(const struct yml_node *node, struct arena *arena,
-                              struct profile_settings *s, struct err *err)
+static enum rc take_urls(const struct yml_node *node, const char *what, struct arena *arena,
+                         const struct slice **out, size_t *out_n, struct err *err)
 {
     if (node->kind != YML_SEQUENCE || node->n > PROFILE_ENDPOINTS_MAX)
-        return err_set(err, RC_MALFORMED, "line %u: endpoints must be a list of at most %d URLs",
-                       node->at.line, PROFILE_ENDPOINTS_MAX);
+        return err_set(err, RC_MALFORMED, "line %u: %s must be a list of at most %d URLs",
+                       node->at.line, what, PROFILE_ENDPOINTS_MAX);
     struct slice *v = arena_alloc(arena, (node->n + 1) * sizeof(*v));
     for (size_t i = 0; i < node->n; i++) {
         struct slice url = text_trim(node->values[i]->text);
@@ -32,8 +32,8 @@ static enum rc take_endpoints(const struct yml_node *node, struct arena *arena,
                            node->values[i]->at.line);
         v[i] = slice_str(arena_string(arena, url));
     }
-    s->endpoints = v;
-    s->endpoints_n = node->n;
+    *out = v;
+    *out_n = node->n;
     return RC_OK;
 }
 
@@ -51,7 +51,13 @@ static enum rc take_pair(struct slice key, const struct yml_node *value, struct 
         return take_text(value, "ssh-id", arena, &s->ssh_id, err);
     if (slice_is(key, "ca-dir"))
         return take_text(value, "ca-dir", arena, &s->ca_dir, err);
-    return slice_is(key, "endpoints") ? take_endpoints(value, arena, s, err) : RC_OK;
+    if (slice_is(key, "standby-url"))
+        return take_text(value, "standby-url", arena, &s->standby_url, err);
+    if (slice_is(key, "learners"))
+        return take_urls(value, "learners", arena, &s->learners, &s->learners_n, err);
+    if (slice_is(key, "endpoints"))
+        return take_urls(value, "endpoints", arena, &s->endpoints, &s->endpoints_n, err);
+    return RC_OK;
 }
 
 static enum rc syntax_error(const struct yml_error *e, struct err *err)
@@ -77,7 +83,7 @@ enum rc profile_parse(struct slice text, struct arena *arena, struct profile_set
                       struct err *err)
 {
     struct profile_settings s = {
-        .cluster = "", .user = "", .ssh_url = "", .ssh_id = "", .ca_dir = ""};
+        .cluster = "", .user = "", .standby_url = "", .ssh_url = "", .ssh_id = "", .ca_dir = ""};
     struct yml_error error;
     const struct yml_node *root;
     if (!yml_check(text, SETTINGS_DEPTH_MAX, &error))
@@ -122,6 +128,10 @@ void profile_format(const struct profile_settings *s, struct buf *out)
     buf_append_str(out, "endpoints:\n");
     for (size_t i = 0; i < s->endpoints_n; i++)
         put_line(out, "  - ", s->endpoints[i]);
+    buf_append_str(out, s->learners_n > 0 ? "learners:\n" : "");
+    for (size_t i = 0; i < s->learners_n; i++)
+        put_line(out, "  - ", s->learners[i]);
+    put_line(out, "standby-url: ", or_empty(s->standby_url));
     put_line(out, "ssh-url: ", or_empty(s->ssh_url));
     put_line(out, "ssh-id: ", or_empty(s->ssh_id));
     put_line(out, "ca-dir: ", or_empty(s->ca_dir));

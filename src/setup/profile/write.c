@@ -331,6 +331,12 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
 enum rc profile_set_endpoints(const struct profile *p, const struct slice *v, size_t n,
                               struct err *err)
 {
+    return profile_set_members(p, v, n, NULL, err);
+}
+
+enum rc profile_set_members(const struct profile *p, const struct slice *v, size_t n,
+                            const struct url_list *learners, struct err *err)
+{
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf before = {0};
     AUTO(buf_fini) struct buf after = {0};
@@ -346,6 +352,10 @@ enum rc profile_set_endpoints(const struct profile *p, const struct slice *v, si
     profile_format(&s, &before);
     s.endpoints = v;
     s.endpoints_n = n;
+    if (learners) {
+        s.learners = learners->v;
+        s.learners_n = learners->n;
+    }
     rc = format_checked(&s, &after, err);
     if (rc != RC_OK || slice_eq(buf_slice(&before), buf_slice(&after)))
         return rc;

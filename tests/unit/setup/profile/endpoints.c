@@ -55,6 +55,21 @@ static void test_a_proxy_is_kept(void **state)
     expect("https://a:1 https://proxy:1", "https://a:1 https://proxy:1 https://b:1");
 }
 
+static void test_only_learners_and_the_standby_are_known_as_learners(void **state)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct pb_member_list_response r = {.members = members, .members_n = ARRAY_LEN(members)};
+    const struct url_list list = endpoints_of_learners(of_a[1], &r, &arena);
+    const struct profile_settings s = {
+        .learners = list.v, .learners_n = list.n, .standby_url = "https://own:1"};
+    (void)state;
+    assert_true(profile_knows_learner(&s, SLICE_LIT("https://c:1")));
+    assert_true(profile_knows_learner(&s, SLICE_LIT("https://own:1")));
+    assert_false(profile_knows_learner(&s, SLICE_LIT("https://a:1")));
+    assert_false(profile_knows_learner(&s, SLICE_LIT("https://own:2")));
+    assert_false(profile_knows_learner(&s, SLICE_LIT("http://own:1")));
+}
+
 static void test_endpoints_are_compared_by_host_and_port(void **state)
 {
     static const struct slice v[] = {SLICE_INIT("https://a:1"), SLICE_INIT("https://[::1]:2")};
@@ -73,6 +88,7 @@ int main(void)
         cmocka_unit_test(test_voters_are_added_and_former_members_removed),
         cmocka_unit_test(test_only_a_local_client_gets_loopback_urls),
         cmocka_unit_test(test_a_proxy_is_kept),
+        cmocka_unit_test(test_only_learners_and_the_standby_are_known_as_learners),
         cmocka_unit_test(test_endpoints_are_compared_by_host_and_port),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
