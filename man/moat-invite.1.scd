@@ -45,7 +45,9 @@ foreground, or *moat pki attend*.
 
 *--standby*
 	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes it a voter. See
-	docs/howto/standby.md.
+	docs/howto/standby.md. With *--replace*, this is the default if the replaced member is a standby, or if it was
+	already removed and its last invitation was for a standby; *--standby=false* invites a voter instead. If the CA
+	directory no longer has that invitation, the command only warns.
 
 While the cluster has fewer members than *moat init* was asked for, a learner is promoted only if the number of voters
 then becomes odd. The second member of three therefore stays a learner until the third has caught up.

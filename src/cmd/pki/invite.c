@@ -100,7 +100,9 @@ static struct invitation_terms read_terms(struct invite *v)
                                                 read_patterns(v, "write"), read_patterns(v, "may")},
                                      .host = host,
                                      .replace = read_word(v, "replace"),
-                                     .standby = flag_bool(f, "standby")};
+                                     .standby = flag_bool(f, "standby"),
+                                     .voter =
+                                         flag_changed(f, "standby") && !flag_bool(f, "standby")};
 }
 
 /* ---- Output ---- */

@@ -129,11 +129,16 @@ MUST_USE enum rc members_unmark(struct step *s, uint64_t id);
 const struct pb_member *members_find_replaced(struct step *s, const char *name);
 /* Return RC_EXISTS if that member is alive. */
 MUST_USE enum rc members_check_lost(struct step *s, const char *name);
+enum members_past { PAST_OTHER, PAST_STANDBY, PAST_MAYBE_STANDBY };
+/* Find out whether that member is a standby or, if the cluster no longer lists it, was one. */
+MUST_USE enum rc members_find_past(struct step *s, const char *name, enum members_past *out);
 /* Promote the newcomers that have caught up, as far as their terms allow. */
 MUST_USE enum rc members_promote(struct step *s);
 
 /* ---- review.c ---- */
 
+/* Set t->standby if the member to replace was a standby, and report that to the operator. */
+MUST_USE enum rc review_keep_standby(struct step *s, struct invitation_terms *t);
 /* Check a request against the invitation's terms, the cluster and the CA directory. Returns
  * RC_INVALID, or RC_EXISTS for a name that is taken, with the reason in `refusal`. */
 MUST_USE enum rc review_request(struct step *s, const struct invitation *i,

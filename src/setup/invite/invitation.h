@@ -17,6 +17,7 @@ struct invitation_terms { /* unused strings are NULL or "" */
     const char *host;    /* the only host that the member may use */
     const char *replace; /* the lost member that is removed first */
     bool standby;        /* the member stays a learner */
+    bool voter;          /* the member votes, even if it replaces a standby; not stored */
     /* The number of members that `moat init` was asked for; 0 for `moat invite`. Until the cluster
      * has that many, a learner is promoted only if the number of voters then becomes odd. */
     int64_t members;

@@ -8,6 +8,8 @@
 /* A newcomer is not reported as waiting for a partner that has come within this time. */
 #define PARTNER_S 5
 
+#define MARK_PREFIX MAILBOX_PREFIX "learner/"
+
 const struct pb_member *members_with_id(const struct step *s, uint64_t id)
 {
     for (size_t i = 0; i < s->members.members_n; i++)
@@ -75,7 +77,7 @@ const char *members_initial_cluster(struct step *s, const struct invitation *new
 /* The key that tells `moat doctor` that a member is a learner on purpose. */
 static const char *mark_of(struct step *s, uint64_t id)
 {
-    return step_printf(s, MAILBOX_PREFIX "learner/%" PRIx64, id);
+    return step_printf(s, MARK_PREFIX "%" PRIx64, id);
 }
 
 enum rc members_unmark(struct step *s, uint64_t id)
@@ -259,4 +261,36 @@ enum rc members_check_lost(struct step *s, const char *name)
                    "the member %s is alive, so it was not removed: stop it and run this command "
                    "again, or add a member without --replace",
                    name);
+}
+
+/* Return the newest invitation that has brought or replaced a member with this name, or NULL. */
+static const struct invitation *find_last_invitation(const struct step *s, const char *name)
+{
+    for (size_t k = s->list.n; k-- > 0;) {
+        const struct invitation *i = &s->list.v[k];
+        if (i->terms.kind == TOKEN_MEMBER &&
+            (strcmp(i->request.name, name) == 0 || strcmp(i->terms.replace, name) == 0))
+            return i;
+    }
+    return NULL;
+}
+
+/* A mark outlasts a promotion by hand and a restore, and has only the member's ID. */
+enum rc members_find_past(struct step *s, const char *name, enum members_past *out)
+{
+    const struct pb_member *m = members_find_replaced(s, name);
+    const struct invitation *last = find_last_invitation(s, name);
+    struct pb_range_response marks = {0};
+    *out = !m && last && last->terms.standby ? PAST_STANDBY : PAST_OTHER;
+    if (m ? !m->is_learner : last != NULL)
+        return RC_OK;
+    enum rc rc = calls_get_prefix(&s->calls, MARK_PREFIX, false, &marks);
+    for (size_t k = 0; rc == RC_OK && k < marks.kvs_n; k++) {
+        const char *key = arena_string(&s->calls.arena, marks.kvs[k].key);
+        const struct pb_member *owner =
+            members_with_id(s, strtoull(key + strlen(MARK_PREFIX), NULL, 16));
+        if (owner == m && slice_is(marks.kvs[k].value, "standby"))
+            *out = m ? PAST_STANDBY : PAST_MAYBE_STANDBY;
+    }
+    return calls_explain(&s->calls, rc, "read the learners' marks", s->err);
 }

@@ -168,11 +168,14 @@ static enum rc begin_locked(struct step *s, struct attendant *a, struct err *err
 
 static enum rc invite(struct step *s, const struct invitation_terms *given, struct invitation *out)
 {
-    const struct invitation_terms terms = complete_terms(s, given);
+    struct invitation_terms terms = complete_terms(s, given);
+    enum rc rc = review_keep_standby(s, &terms);
+    if (rc != RC_OK)
+        return rc;
     struct invitation *same = find_same_replacement(s, &terms);
     const char *id = same ? same->id : NULL;
     struct invitations now = {0};
-    enum rc rc = !same ? create(s, &terms, &id) : same->prepared ? RC_OK : admit_prepare(s, same);
+    rc = !same ? create(s, &terms, &id) : same->prepared ? RC_OK : admit_prepare(s, same);
     if (rc == RC_OK)
         rc = publish_all(s);
     if (rc == RC_OK)

@@ -284,6 +284,28 @@ static enum rc check_host(struct step *s, const char *host)
                    text_quote(slice_str(host), quoted), names_host_hint(host));
 }
 
+/* A voter in a distant site would slow down writes and change the quorum. */
+enum rc review_keep_standby(struct step *s, struct invitation_terms *t)
+{
+    enum members_past past = PAST_OTHER;
+    if (!*t->replace || t->standby || t->voter)
+        return RC_OK;
+    enum rc rc = members_find_past(s, t->replace, &past);
+    t->standby = past == PAST_STANDBY;
+    if (past == PAST_STANDBY)
+        warn(s, step_printf(s,
+                            "%s was a standby, so the new member will be a standby too. To invite "
+                            "a voting member instead, add --standby=false",
+                            t->replace));
+    else if (past == PAST_MAYBE_STANDBY)
+        warn(s, step_printf(s,
+                            "warning: the new member will vote, but the cluster had a standby that "
+                            "is no longer a member. If that standby was %s, do not use this token, "
+                            "and run: moat invite --member --standby --replace %s",
+                            t->replace, t->replace));
+    return rc;
+}
+
 enum rc review_terms(struct step *s, const struct invitation_terms *t)
 {
     if (t->valid_s < 1 || t->valid_s > INVITATION_VALID_S_MAX)
