@@ -123,6 +123,9 @@ _peer-link-down_ (warning)
 _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
 	A running member cannot be reached at its advertised client URL.
 
+_learner-no-leader_ (error)
+	A learner, such as a standby on this machine, runs but is cut off from the voting members, or the cluster no longer lists it. The finding gives the learner's revision.
+
 _learner-not-promoted_ (warning)
 	A learner is neither a standby nor waiting for *moat init* or *moat invite*. To keep another learner, put the key /\_moat/learner/_ID_ with the value _standby_.
 

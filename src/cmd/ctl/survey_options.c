@@ -173,6 +173,21 @@ static enum rc choose_settings(struct ctl_connection *c, const struct machine_se
     return RC_OK;
 }
 
+/* A learner is not among the directory's endpoints, and no member list leads to it when it is cut
+ * off. Returns an empty slice unless the server is a running learner of the directory's cluster. */
+static struct slice find_local_learner(const struct profile_use *use,
+                                       const struct machine_server *server)
+{
+    if (!use->endpoints || !server || !server->running)
+        return (struct slice){0};
+    for (struct slice rest = slice_str(server->client_urls); rest.n > 0;) {
+        struct slice url = slice_take_until(&rest, ',');
+        if (profile_knows_learner(&use->profile.settings, url))
+            return url;
+    }
+    return (struct slice){0};
+}
+
 static bool open_connection(struct ctl_connection *c, const struct flag_values *given,
                             const struct machine_server *server, bool prefer_server,
                             const char *error_prefix)
@@ -201,6 +216,7 @@ static bool open_connection(struct ctl_connection *c, const struct flag_values *
         err_set(&c->failure, RC_NOT_FOUND, "no endpoints were found");
         return true;
     }
+    c->survey.local_learner = find_local_learner(&ctl->directory, server);
     const struct cluster_context chosen = c->context;
     ctl_cluster_context(ctl, &c->context);
     c->context.borrowed_certificate = chosen.borrowed_certificate;

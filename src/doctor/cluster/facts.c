@@ -4,6 +4,8 @@
 #include "doctor/cluster/inner.h"
 #include "net/io/address.h"
 
+#include <inttypes.h>
+
 bool url_is_loopback(struct slice url)
 {
     struct fetch_endpoint at;
@@ -74,6 +76,22 @@ const struct survey_member *exam_member_at(const struct exam *e, const struct su
                 return m;
     }
     return NULL;
+}
+
+struct slice survey_learner_mark(const struct survey_result *r, const struct pb_member *m)
+{
+    const struct pb_range_response *marks = r->learner_marks;
+    char key[sizeof(SURVEY_LEARNER_PREFIX) + 16];
+    WORD(key, SURVEY_LEARNER_PREFIX "%" PRIx64, m->id);
+    for (size_t i = 0; marks && m->is_learner && i < marks->kvs_n; i++)
+        if (slice_is(marks->kvs[i].key, key))
+            return marks->kvs[i].value;
+    return (struct slice){0};
+}
+
+bool exam_stays_learner(const struct exam *e, const struct survey_member *m)
+{
+    return m->listed->is_learner && !slice_is(survey_learner_mark(e->r, m->listed), "waiting");
 }
 
 bool exam_has_finding(const struct exam *e, const char *id)

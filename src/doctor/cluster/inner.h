@@ -42,6 +42,7 @@ void examine_access(struct exam *e);       /* access_rules.c */
 void examine_availability(struct exam *e); /* quorum_rules.c */
 void examine_members(struct exam *e);      /* member_rules.c; part of examine_availability */
 void examine_endpoints(struct exam *e);    /* access_rules.c */
+void examine_learners(struct exam *e);     /* learner_rules.c */
 void examine_data(struct exam *e);         /* data_rules.c */
 void examine_security(struct exam *e);     /* security_rules.c */
 
@@ -101,6 +102,8 @@ const struct machine_server *exam_local_server(const struct exam *e, const struc
 bool exam_knows_settings(const struct exam *e, const struct survey_member *m);
 /* Return the member that a server is, or at whose client URL it is, or NULL. */
 const struct survey_member *exam_member_at(const struct exam *e, const struct survey_server *s);
+/* Return true if the member is a learner that is not waiting to be promoted. */
+bool exam_stays_learner(const struct exam *e, const struct survey_member *m);
 bool exam_has_finding(const struct exam *e, const char *id);
 /* Return true if the report says already that the server at this client URL is not running. */
 bool exam_is_stopped(const struct exam *e, const char *url);

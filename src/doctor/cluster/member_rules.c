@@ -24,17 +24,6 @@ static bool is_seen_by_peers(const struct exam *e, const struct survey_member *m
     return false;
 }
 
-/* Return the learner's mark, or an empty slice. */
-static struct slice mark_of(const struct exam *e, const struct survey_member *m)
-{
-    const struct pb_range_response *marks = e->r->learner_marks;
-    const char *key = say(e, SURVEY_LEARNER_PREFIX "%" PRIx64, m->listed->id);
-    for (size_t i = 0; marks && m->listed->is_learner && i < marks->kvs_n; i++)
-        if (slice_is(marks->kvs[i].key, key))
-            return marks->kvs[i].value;
-    return (struct slice){0};
-}
-
 /* ---- Each member ---- */
 
 static bool has_lost_data(const void *subject, struct rule_values *w)
@@ -127,6 +116,11 @@ static bool is_down(const void *subject, struct rule_values *w)
     return true;
 }
 
+static bool is_learner_down(const void *subject, struct rule_values *w)
+{
+    return ((const struct subject *)subject)->member->listed->is_learner && is_down(subject, w);
+}
+
 static bool is_not_ready(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
@@ -198,7 +192,8 @@ static bool has_broken_link(const void *subject, struct rule_values *w)
 static bool is_idle_learner(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
-    if (!s->member->listed->is_learner || !s->e->r->learner_marks || mark_of(s->e, s->member).n > 0)
+    if (!s->member->listed->is_learner || !s->e->r->learner_marks ||
+        survey_learner_mark(s->e->r, s->member->listed).n > 0)
         return false;
     w->fix = mem_printf("%s member promote %" PRIx64, say_ctl(s->e), s->member->listed->id);
     return true;
@@ -226,6 +221,10 @@ static const struct diag_rule member_rules[] = {
      "{fix}on member {who}, add that URL to --listen-client-urls, and open its port for this "
      "machine",
      STATE, .warning = true, .last = true},
+    {"member-down", is_learner_down, "the learner is down or unreachable: {got}",
+     "a learner does not count towards the quorum, but its copy of the data becomes stale while it "
+     "is down or cut off",
+     "{fix}", STATE, .last = true},
     {"member-down", is_down, "the member is down or unreachable: {got}",
      "each member that is down brings the cluster closer to losing its quorum", "{fix}", STATE,
      .last = true},
@@ -257,7 +256,8 @@ static bool has_even_voters(const void *subject, struct rule_values *w)
     const struct survey_member *follower = NULL;
     for (size_t i = 0; i < r->members_n; i++) {
         const struct survey_member *m = &r->members[i];
-        if (m->listed->is_learner && (!r->learner_marks || slice_is(mark_of(e, m), "waiting")))
+        if (m->listed->is_learner &&
+            (!r->learner_marks || slice_is(survey_learner_mark(e->r, m->listed), "waiting")))
             return false; /* the cluster is growing */
         if (!m->listed->is_learner && m->listed->id != r->leader)
             follower = m;
@@ -306,7 +306,8 @@ static bool is_exempt(const struct exam *e, const struct survey_member *m)
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
     return exam_refuses_client(e, m) || unmarked ||
-           (slice_is(mark_of(e, m), "waiting") && (m->answered || m->listed->client_urls_n == 0)) ||
+           (slice_is(survey_learner_mark(e->r, m->listed), "waiting") &&
+            (m->answered || m->listed->client_urls_n == 0)) ||
            (local && !local->running && !m->answered && exam_has_finding(e, "server-stopped"));
 }
 

@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'data_rules.c',
   'facts.c',
   'handshake.c',
+  'learner_rules.c',
   'member_rules.c',
   'membership.c',
   'metric.c',

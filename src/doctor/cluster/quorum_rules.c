@@ -146,7 +146,9 @@ static bool is_waiting_for_quorum(const void *subject, struct rule_values *w)
     const char *why = server->list_error;
     const char *advice = strstr(why, "; start the missing");
     bool explained = strncmp(why, "no quorum: ", strlen("no quorum: ")) == 0;
-    if (server->has_leader || (server->reach != SURVEY_ANSWERED && !explained))
+    /* A learner that is cut off knows nothing about the quorum. */
+    if (server->has_leader || server->status.is_learner ||
+        (server->reach != SURVEY_ANSWERED && !explained))
         return false;
     why += explained ? strlen("no quorum: ") : 0;
     if (explained)

@@ -175,6 +175,7 @@ void cluster_examine(const struct survey_result *r, const struct cluster_context
     examine_access(&e);
     examine_availability(&e);
     examine_endpoints(&e);
+    examine_learners(&e);
     examine_data(&e);
     for (size_t i = 0; i < r->members_n; i++)
         add_own_findings(&e, &r->members[i]);

@@ -80,7 +80,8 @@ static void drop_former_targets(struct survey *s)
 {
     size_t kept = 0;
     for (size_t i = 0; i < s->targets_n; i++) {
-        if (s->targets[i]->given || is_listed(&s->known_list, s->targets[i]->at.text))
+        if (s->targets[i]->given || is_listed(&s->known_list, s->targets[i]->at.text) ||
+            slice_is(s->opt.local_learner, s->targets[i]->at.text))
             s->targets[kept++] = s->targets[i];
         else
             target_free(s->targets[i]);
@@ -121,6 +122,7 @@ struct survey *survey_new(struct blocking_loop *loop, const struct survey_option
                                              .skip_verify = opt->tls.skip_verify,
                                              .domain = copy_string(a, opt->tls.domain)},
                                      .secure = opt->secure,
+                                     .local_learner = arena_copy(a, opt->local_learner),
                                      .user = arena_copy(a, opt->user),
                                      .password = arena_copy(a, opt->password),
                                      .token = arena_copy(a, opt->token),
@@ -129,6 +131,7 @@ struct survey *survey_new(struct blocking_loop *loop, const struct survey_option
     s->shared = (struct target_shared){.loop = loop->io, .opt = &s->opt};
     for (size_t i = 0; i < opt->endpoints_n; i++)
         (void)add_target(s, opt->endpoints[i], true);
+    (void)add_target(s, opt->local_learner, false);
     if (opt->initial_cluster)
         assume_members(s, slice_str(opt->initial_cluster));
     return s;

@@ -21,6 +21,9 @@
 struct survey_options { /* copied */
     const struct slice *endpoints;
     size_t endpoints_n;
+    /* The client URL of a learner on this machine, which is asked even if no member list has it. It
+     * is not one of the endpoints. May be empty. */
+    struct slice local_learner;
     /* The file names, skip_verify and domain are used. Files that change are read
      * again. */
     struct tls_options tls;
@@ -163,6 +166,9 @@ void survey_free(struct survey *s); /* accepts NULL */
  * meanwhile. The result is valid until the next run begins. Returns early, with what is known, if
  * loop->stop_fd is readable. */
 const struct survey_result *survey_run(struct survey *s, enum survey_depth depth);
+
+/* Return the value of a learner's mark, such as "standby", or an empty slice. */
+struct slice survey_learner_mark(const struct survey_result *r, const struct pb_member *m);
 
 /* Make one more unary call on the connection to a server that has answered in the last run, and
  * wait for the response. Its contents are allocated in arena. */

@@ -119,7 +119,8 @@ const char *say_fix_on_host(const struct exam *e, const struct survey_member *m,
 const char *say_replace(const struct exam *e, const struct survey_member *m)
 {
     if (e->context->invites && m->listed->name.n > 0)
-        return say(e, "moat invite --member --replace %s", say_quoted(e, m->listed->name));
+        return say(e, "moat invite --member%s --replace %s",
+                   exam_stays_learner(e, m) ? " --standby" : "", say_quoted(e, m->listed->name));
     return say(e, "%s member remove %" PRIx64, say_ctl(e), m->listed->id);
 }
 
