@@ -225,6 +225,10 @@ int cmd_get(struct ctl *ctl)
         code = get_stream(ctl, &request, &response);
     else
         code = ctl_call(ctl, METHOD_RANGE, &request, &response);
+    if (code != EXIT_OK && !request.serializable &&
+        client_status_is(&ctl->status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
+        ctl_explain(ctl, "a learner serves only serializable reads, which may return stale data; "
+                         "to accept that, add --consistency s");
     if (code != EXIT_OK)
         return code;
     if (request.count_only && ctl->format != FORMAT_FIELDS)

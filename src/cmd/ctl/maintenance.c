@@ -1,7 +1,9 @@
 /* maintenance - the etcdctl commands alarm, defrag, move-leader and downgrade. */
 #include "cmd/ctl/member_id.h"
 #include "cmd/ctl/print.h"
+#include "core/base/mem.h"
 #include "core/text/gotext.h"
+#include "core/text/shell_quote.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -170,6 +172,23 @@ static int find_leader(struct ctl *ctl, uint64_t *leader)
 
 static const struct print_form form_move = {&wire_move_leader_response, NULL};
 
+static void explain_learner(struct ctl *ctl, uint64_t id)
+{
+    struct pb_member_list_response list;
+    if (!client_status_is(&ctl->status, ETCD_BAD_LEADER_TRANSFEREE) ||
+        ctl_try(ctl, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &list) != RC_OK)
+        return;
+    for (size_t i = 0; i < list.members_n; i++) {
+        if (list.members[i].id != id || !list.members[i].is_learner)
+            continue;
+        AUTO(mem_free_at) char *word = shell_word(ctl->args.v[0]);
+        ctl_explain(ctl,
+                    "the member is a learner, and only a voting member can be the leader; first "
+                    "run: moat ctl member promote %s",
+                    word);
+    }
+}
+
 int cmd_move_leader(struct ctl *ctl)
 {
     struct pb_move_leader_request request = {0};
@@ -185,10 +204,13 @@ int cmd_move_leader(struct ctl *ctl)
         code = find_leader(ctl, &leader);
     if (code == EXIT_OK)
         code = member_id_resolve(ctl, ctl->args.v[0], &request.target_id);
-    if (code == EXIT_OK)
-        code = ctl_call(ctl, METHOD_MOVE_LEADER, &request, &response);
     if (code != EXIT_OK)
         return code;
+    code = ctl_call(ctl, METHOD_MOVE_LEADER, &request, &response);
+    if (code != EXIT_OK) {
+        explain_learner(ctl, request.target_id);
+        return code;
+    }
     if (ctl->format != FORMAT_SIMPLE)
         return print_reply(ctl, &form_move, &response);
     printf("Leadership transferred from %" PRIx64 " to %" PRIx64 "\n", leader, request.target_id);

@@ -247,6 +247,7 @@ static void append_member(const struct view_member *m, int64_t now_s, struct buf
         [VIEW_LEADER] = {"<b>Leader</b>", VERDICT_GOOD},
         [VIEW_FOLLOWER] = {"Follower", VERDICT_GOOD},
         [VIEW_LEARNER] = {"Learner", VERDICT_GOOD},
+        [VIEW_STANDBY] = {"Standby", VERDICT_GOOD},
     };
     enum verdict_level level = roles[m->role].level;
     buf_printf(out, "<tr class=%s><th scope=row><b>", section_class(level));

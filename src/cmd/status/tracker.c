@@ -171,6 +171,8 @@ static void add_member(struct tracker *t, const struct survey_result *r,
                                 .role = s ? VIEW_UNREACHABLE : VIEW_NOT_STARTED,
                                 .cause = keep(t, m->cause),
                                 .seen_s = slot->seen_s};
+    if (r->learner_marks)
+        slot->standby = slice_is(survey_learner_mark(r, m->listed), "standby");
     if (!s || !m->answered)
         return;
     slot->seen_s = r->now_s;
@@ -178,6 +180,8 @@ static void add_member(struct tracker *t, const struct survey_result *r,
     if (s->metrics.n > 0 || !slot->release[0])
         snprintf(slot->release, sizeof(slot->release), "%s", s->release);
     row->role = role_of(s, m->listed->is_learner);
+    if (row->role == VIEW_LEARNER && slot->standby)
+        row->role = VIEW_STANDBY;
     row->release = keep(t, slot->release);
     row->lag = (double)m->lag;
     row->sync_s = slot->sync_s;

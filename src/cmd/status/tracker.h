@@ -21,6 +21,7 @@ struct tracker_member {
     uint64_t id; /* 0 if the slot is free */
     int64_t seen_s;
     char release[48];
+    bool standby; /* only a thorough run reads the learners' marks */
     struct tracker_counter reads;
     struct metric_histogram sync;
     struct metric_histogram round_trip;

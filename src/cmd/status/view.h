@@ -24,6 +24,7 @@ enum view_role {
     VIEW_LEADER,
     VIEW_FOLLOWER,
     VIEW_LEARNER,
+    VIEW_STANDBY, /* a learner that is not meant to be promoted */
 };
 
 struct view_member {
