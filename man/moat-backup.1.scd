@@ -157,7 +157,7 @@ cluster or uploading fails, before the first base, and if the age exceeds twice 
 	the age grows while the cluster has no quorum, but not while it is idle.
 
 *moat\_backup\_revision*, *moat\_backup\_oldest\_revision*, *moat\_backup\_cluster\_revision*
-	The newest and the oldest revision that can be restored, and the cluster's revision.
+	The newest and the oldest revision that the current timeline can restore, and the cluster's revision.
 
 *moat\_backup\_gaps*, *moat\_backup\_other\_writers*
 	The number of gaps, and 1 if another writer has uploaded in the last few minutes.
@@ -182,6 +182,9 @@ the bucket or directory, and needs either _backup.yaml_ or the restore key.
 ```
 Restorable: revisions 1 to 90412 (12 Dec 03:00 UTC to 4 s ago), no gaps. Last drill: 9 h ago, passed.
 ```
+
+The revisions in this line belong to the newest timeline that can be restored. If other timelines can be restored too, the
+line adds, for example, "and 2 earlier timelines", and their revisions are listed below it.
 
 The _age_ is the time since the backup was last known to hold everything that the cluster had. The writer records this
 also while the cluster is idle. The _current_ timeline is the one that a writer added to last.

@@ -54,7 +54,8 @@ Fixes never contain the password.
 	_rule_, _fix_, and possibly _cis_. Without a subcommand, the object also has the lists _checked_ and _not\_checked_
 	(_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
 
-	Each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_, _age\_seconds_,
+	Each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
+	_earlier\_timelines_, _age\_seconds_,
 	_gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_), _base\_age\_seconds_, _drill\_age\_seconds_, _drill\_passed_
 	and _drill\_earlier\_timeline_.
 	An age is null for "never". If a member has a report, _writer_ has _host_, _report\_age\_seconds_, _stopped_ and _error_.
@@ -175,6 +176,8 @@ settings cannot be read, _clients-plaintext_, _peers-plaintext_, _clients-no-cer
 
 *moat doctor* prints a line for each backup of *moat-backup*(1), with its revisions, age, gaps, last drill and ID. The age is the time
 since the backup last held every revision of the cluster. A cluster without a known backup gets a hint under _Not checked_.
+The revisions are those of the current timeline. The line also counts the earlier timelines that can be restored, and
+*moat backup status* lists their revisions.
 
 The facts come from the last report that the writer has sent to the members, which requires the role root or moat:inspect. With
 *--backup*, they come from the bucket itself, which also works for etcd. If the default file /etc/moat/backup.yaml or its bucket is not

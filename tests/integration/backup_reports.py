@@ -17,7 +17,7 @@ FACTS = pb.Message(
     base_every_ms=(6, int), oldest_revision=(7, int), newest_revision=(8, int), confirmed_ms=(9, int),
     gaps=(10, [GAP]), gaps_total=(11, int), base_ms=(12, int), drill_ms=(13, int), drill_passed=(14, bool),
     drill_error=(15, str), error=(16, str), stopped=(17, bool), received_ms=(18, int),
-    untested_ms=(19, int), marker_id=(20, int), writer_id=(21, int),
+    untested_ms=(19, int), marker_id=(20, int), writer_id=(21, int), earlier_timelines=(22, int),
 )
 PART = pb.Message(blob=(3, bytes), revision=(4, int), digest=(5, bytes))
 pb.METHODS[REPORT] = (pb.Message(report=(1, FACTS)), pb.Message())

@@ -143,7 +143,7 @@ def wrong_backup(scratch):
     elsewhere = Doctor(scratch, "--endpoints", other.url, "--backup", backup.config, PATIENT)
     elsewhere.finds("backup-other-cluster", "backup-gap")
     server.stop()
-    has(doctor.run()[1], f"Backup file://{backup.dir}: revisions 1 to 6")
+    has(doctor.run()[1], f"Backup file://{backup.dir}: revision 6 and 1 earlier timeline, age")
     with open(backup.key, "rb") as file:
         secret = file.read().split()[-1]
     for command in (["doctor"], ["ctl", "web"]):
@@ -202,6 +202,28 @@ def earlier_timeline(scratch):
     backup("drill", "--key", backup.key, *flags)
     web.shows("backups", "Passed .* ago$")
     same(writer.metric("untested_timeline_timestamp_seconds"), 0)
+
+
+@test("after a restore that raised the revision, the doctor, the page and status show the same revisions")
+def raised_revision(scratch):
+    old = single(scratch, Server)
+    ctl(old, "put", "a", "1")
+    backup = Backup(scratch, old.url)
+    backup.once()
+    server = scratch.server(data="restored", log="restored.log")
+    backup("restore", "--key", backup.key, "--data-dir", server.data)
+    server.start()
+    ctl(server, "put", "a", "2")
+    flags = ["--endpoints", server.url]
+    backup.once(*flags)
+    revisions = "revisions 1000000002 to 1000000003"
+    has(backup("status").splitlines()[0], revisions, ") and 1 earlier timeline, no gaps.")
+    for source in ([], ["--backup", backup.config]):
+        doctor = Doctor(scratch, *flags, *source, PATIENT)
+        has(doctor.run()[1], f": {revisions} and 1 earlier timeline, age")
+        doctor.finds()
+        same([found["earlier_timelines"] for found in doctor.report["backups"]], [1])
+    Web(scratch, *flags).shows("backups", "Revisions 1,000,000,002 to 1,000,000,003 and 1 earlier timeline")
 
 
 @test("the doctor reads /etc/moat/backup.yaml by itself, but runs no command that another user can change")

@@ -145,6 +145,10 @@ enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out, s
         find_gaps(&s, i);
         if (t->ranges_n == 0)
             continue;
+        if (s.oldest_ms == 0 || t->ranges[0].first_ms < s.oldest_ms)
+            s.oldest_ms = t->ranges[0].first_ms;
+        s.earlier_timelines += s.revision != 0;
+        s.first_revision = t->ranges[0].first;
         s.revision = t->ranges[t->ranges_n - 1].last;
         s.complete_ms = t->complete_ms;
         s.base_ms = t->last_base.name.time_ms;

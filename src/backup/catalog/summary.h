@@ -54,11 +54,16 @@ struct backup_summary {
     size_t timelines_n;
     struct backup_gap *gaps; /* oldest first */
     size_t gaps_n;
-    /* Of the first timeline that has a range, or 0: the newest revision that can be restored, the
-     * time from which the age is measured, and the time of the newest usable base. */
+    /* Of the first timeline that has a range, or 0: the oldest and the newest revision that can be
+     * restored, the time from which the age is measured, and the time of the newest usable base.
+     * The revisions of different timelines do not form one range, because a restore can raise or
+     * repeat their numbers. */
+    int64_t first_revision;
     int64_t revision;
     int64_t complete_ms;
     int64_t base_ms;
+    size_t earlier_timelines;   /* the number of other timelines that have a range */
+    int64_t oldest_ms;          /* the time of the oldest usable base of any timeline, or 0 */
     struct backup_header drill; /* the last verified drill; name.time_ms is 0 if there is none */
 };
 

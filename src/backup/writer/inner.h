@@ -287,8 +287,10 @@ void writer_meta_fini(struct writer *w);
 
 /* What the last listing showed. */
 struct writer_findings {
-    int64_t oldest_revision;
-    int64_t oldest_ms;                              /* of the oldest base */
+    char timeline[BACKUP_TIMELINE_MAX]; /* the writer's own if it could be restored, or else "" */
+    int64_t oldest_revision;            /* of that timeline, or else of the newest restorable one */
+    size_t earlier_timelines;           /* the number of other restorable timelines */
+    int64_t oldest_ms;                  /* of the oldest base */
     struct backup_gap gaps[BACKUP_REPORT_GAPS_MAX]; /* the newest ones */
     size_t gaps_n;
     size_t gaps_total;

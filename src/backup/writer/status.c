@@ -36,6 +36,7 @@ struct writer_status {
         uint64_t confirmed;
         uint64_t failing;
         uint64_t gaps;
+        uint64_t timelines;
         int64_t drill_ms;
         int64_t untested_ms;
         int64_t base_ms;
@@ -53,6 +54,24 @@ static int64_t age_ms(const struct writer *w)
 static bool is_stale(const struct writer *w)
 {
     return age_ms(w) > STALE_EVERY * w->config->every_ms + STALE_GRACE_MS;
+}
+
+/* After the first base of a timeline, the findings describe the previous timeline until the next
+ * listing has ended. */
+static bool has_unlisted_timeline(const struct writer *w)
+{
+    return w->bases.usable && strcmp(w->surveys.found.timeline, w->timeline.id) != 0;
+}
+
+static int64_t oldest_revision(const struct writer *w)
+{
+    return has_unlisted_timeline(w) ? w->confirmed : w->surveys.found.oldest_revision;
+}
+
+static uint64_t earlier_timelines(const struct writer *w)
+{
+    const struct writer_findings *f = &w->surveys.found;
+    return f->earlier_timelines + (has_unlisted_timeline(w) && f->oldest_revision != 0);
 }
 
 /* Return why the backup is not up to date, or NULL if it is. */
@@ -83,8 +102,8 @@ static void write_metrics(const struct writer *w, struct buf *out)
         {"moat_backup_age_seconds", age_ms(w),
          "Time since the backup was last known to hold everything that the cluster had."},
         {"moat_backup_revision", w->confirmed, "Newest revision that the backup can restore."},
-        {"moat_backup_oldest_revision", f->oldest_revision,
-         "Oldest revision that the backup can restore."},
+        {"moat_backup_oldest_revision", oldest_revision(w),
+         "Oldest revision that the current timeline can restore."},
         {"moat_backup_cluster_revision", w->session.cluster_revision,
          "Revision of the cluster at the writer's last linearizable read."},
         {"moat_backup_gaps", (int64_t)f->gaps_total,
@@ -217,7 +236,8 @@ static void send_report(struct writer *w, bool stopped)
         .started_ms = f->oldest_ms != 0 ? f->oldest_ms : w->started_ms,
         .every_ms = w->opt->once ? 0 : w->config->every_ms,
         .base_every_ms = w->config->base_every_ms,
-        .oldest_revision = f->oldest_revision,
+        .oldest_revision = oldest_revision(w),
+        .earlier_timelines = earlier_timelines(w),
         .newest_revision = w->confirmed,
         .confirmed_ms = w->confirmed_ms,
         .gaps = gaps,
@@ -240,6 +260,7 @@ static void report_if_due(struct writer *w)
     const struct report_news news = {.confirmed = w->has_confirmed && f->oldest_revision != 0,
                                      .failing = writer_problem_text(w, WRITER_PRUNE) != NULL,
                                      .gaps = f->gaps_total,
+                                     .timelines = f->earlier_timelines,
                                      .drill_ms = f->drill.name.time_ms,
                                      .untested_ms = f->untested_ms,
                                      .base_ms = w->has_confirmed ? w->bases.last_ms : 0};

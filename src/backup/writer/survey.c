@@ -316,20 +316,19 @@ static bool is_known(const struct writer_findings *f, const struct backup_gap *g
 static void take_findings(struct writer *w, const struct bucket_survey *s)
 {
     const struct backup_summary *sum = &s->summary;
-    struct writer_findings f = {.gaps_total = sum->gaps_n,
+    struct writer_findings f = {.oldest_revision =
+                                    s->own ? s->own->ranges[0].first : sum->first_revision,
+                                .earlier_timelines = sum->earlier_timelines,
+                                .oldest_ms = sum->oldest_ms,
+                                .gaps_total = sum->gaps_n,
                                 .marker_id = s->config.marker_id,
                                 .drill = sum->drill,
                                 .untested_ms = backup_untested_since_ms(sum),
                                 .objects = s->catalog->objects - s->pruned.objects,
                                 .bytes = s->catalog->bytes - s->pruned.bytes,
                                 .problems = s->catalog->problems_n};
-    for (size_t i = 0; i < sum->timelines_n; i++) {
-        const struct backup_range *r = sum->timelines[i].ranges;
-        if (sum->timelines[i].ranges_n > 0 && (f.oldest_ms == 0 || r->first_ms < f.oldest_ms)) {
-            f.oldest_ms = r->first_ms;
-            f.oldest_revision = r->first;
-        }
-    }
+    if (s->own)
+        memcpy(f.timeline, s->own->timeline->id, sizeof(f.timeline));
     f.gaps_n = sum->gaps_n < ARRAY_LEN(f.gaps) ? sum->gaps_n : ARRAY_LEN(f.gaps);
     for (size_t i = 0; i < f.gaps_n; i++) {
         AUTO(buf_fini) struct buf text = {0};

@@ -194,15 +194,19 @@ static void append_headline(const struct backup_status_report *r, struct buf *ou
     const struct backup_timeline_summary *t = restorable(s);
     buf_append_str(out, t ? "Restorable: " : "Restorable: nothing");
     if (t) {
-        backup_revisions_describe(t->ranges[0].first, s->revision, out);
+        backup_revisions_describe(s->first_revision, s->revision, out);
         buf_append_str(out, " (");
         append_date(t->ranges[0].first_ms, out);
         buf_append_str(out, " to ");
         append_ago(r, s->complete_ms ? s->complete_ms : t->ranges[t->ranges_n - 1].last_ms, out);
+        buf_append_u8(out, ')');
+        if (s->earlier_timelines > 0)
+            buf_printf(out, " and %zu earlier timeline%s", s->earlier_timelines,
+                       s->earlier_timelines == 1 ? "" : "s");
         if (s->gaps_n == 0)
-            buf_append_str(out, "), no gaps");
+            buf_append_str(out, ", no gaps");
         else
-            buf_printf(out, "), %zu gap%s", s->gaps_n, s->gaps_n == 1 ? "" : "s");
+            buf_printf(out, ", %zu gap%s", s->gaps_n, s->gaps_n == 1 ? "" : "s");
     }
     buf_append_str(out, ". Last drill: ");
     if (s->drill.name.time_ms == 0) {
@@ -327,10 +331,9 @@ size_t backup_status_json(const struct backup_status_report *r, struct buf *out)
 {
     const struct backup_catalog *c = r->catalog;
     const struct backup_summary *s = r->summary;
-    const struct backup_timeline_summary *t = restorable(s);
     struct json_writer w = json_begin(out, JSON_GO);
     JSON_PUT(&w, "target", STR(backup_store_url(c->opt.store)), "encrypted",
-             BOOL(!c->opt.keys->plaintext), "first_revision", I64(t ? t->ranges[0].first : 0),
+             BOOL(!c->opt.keys->plaintext), "first_revision", I64(s->first_revision),
              "last_revision", I64(s->revision));
     if (s->complete_ms)
         JSON_PUT_RAW(&w, "age_seconds", "%.3f", (double)since(r, s->complete_ms) / 1000);

@@ -24,6 +24,7 @@ static struct view_backup show(struct arena *texts, const struct known_backup *k
                                 .read_s = k->from_bucket ? f->received_ms / 1000 : 0,
                                 .oldest_revision = f->oldest_revision,
                                 .newest_revision = f->newest_revision,
+                                .earlier_timelines = f->earlier_timelines,
                                 .age_ms = k->age_ms,
                                 .drill_age_ms = k->drill_age_ms,
                                 .gaps = f->gaps_total > f->gaps_n ? f->gaps_total : f->gaps_n,

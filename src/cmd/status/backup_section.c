@@ -29,6 +29,8 @@ static void append_ago(int64_t ms, struct buf *out)
 static void append_revisions(int64_t first, int64_t last, struct buf *out)
 {
     html_count((uint64_t)first, out);
+    if (first == last)
+        return;
     buf_append_str(out, " to ");
     html_count((uint64_t)last, out);
 }
@@ -74,6 +76,11 @@ static void append_age(const struct view_backup *b, struct buf *out)
         append_revisions(b->oldest_revision, b->newest_revision, out);
     else
         buf_append_str(out, HTML_DASH);
+    if (b->earlier_timelines > 0) {
+        buf_append_str(out, "<small>and ");
+        html_count(b->earlier_timelines, out);
+        buf_printf(out, " earlier timeline%s</small>", b->earlier_timelines == 1 ? "" : "s");
+    }
     end_fact(out);
 }
 

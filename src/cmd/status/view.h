@@ -129,6 +129,7 @@ struct view_backups {
         int64_t read_s;    /* Unix time at which the facts were read from the bucket, or 0 */
         int64_t oldest_revision;
         int64_t newest_revision;
+        uint64_t earlier_timelines;
         int64_t age_ms; /* these two are negative for "never" */
         int64_t drill_age_ms;
         uint64_t gaps;

@@ -31,28 +31,14 @@ struct bucket {
 
 /* ---- On the thread ---- */
 
-static void take_timelines(const struct backup_summary *s, struct bucket_reading *out)
-{
-    struct pb_backup_report *r = &out->report;
-    if (s->timelines_n == 0)
-        return;
-    for (size_t i = 0; i < s->timelines_n; i++) {
-        const struct backup_timeline_summary *t = &s->timelines[i];
-        if (t->ranges_n > 0 && (r->oldest_revision == 0 || t->ranges[0].first_ms < r->started_ms)) {
-            r->oldest_revision = t->ranges[0].first;
-            r->started_ms = t->ranges[0].first_ms;
-        }
-    }
-    if (r->oldest_revision > s->revision && s->timelines[0].ranges_n > 0) /* after a restore */
-        r->oldest_revision = s->timelines[0].ranges[0].first;
-    out->cluster_id = s->timelines[0].newest.cluster_id;
-}
-
 static void take_summary(const struct backup_catalog *c, const struct backup_summary *s,
                          struct bucket_reading *out)
 {
     struct pb_backup_report *r = &out->report;
-    take_timelines(s, out);
+    out->cluster_id = s->timelines_n > 0 ? s->timelines[0].newest.cluster_id : 0;
+    r->started_ms = s->oldest_ms;
+    r->earlier_timelines = s->earlier_timelines;
+    r->oldest_revision = s->first_revision;
     r->newest_revision = s->revision;
     r->confirmed_ms = s->complete_ms;
     r->base_ms = s->base_ms;

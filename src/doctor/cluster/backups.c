@@ -129,6 +129,18 @@ static void append_shown(struct slice text, struct buf *out)
     buf_append_str(out, shown);
 }
 
+static void append_revisions(const struct pb_backup_report *r, struct buf *out)
+{
+    if (r->oldest_revision == r->newest_revision)
+        buf_printf(out, ": revision %" PRId64, r->newest_revision);
+    else
+        buf_printf(out, ": revisions %" PRId64 " to %" PRId64, r->oldest_revision,
+                   r->newest_revision);
+    if (r->earlier_timelines > 0)
+        buf_printf(out, " and %" PRIu64 " earlier timeline%s", r->earlier_timelines,
+                   r->earlier_timelines == 1 ? "" : "s");
+}
+
 static void print_backup(const struct known_backup *k, struct buf *out)
 {
     buf_append_str(out, "Backup ");
@@ -136,8 +148,8 @@ static void print_backup(const struct known_backup *k, struct buf *out)
     if (k->age_ms < 0) {
         buf_append_str(out, ": nothing confirmed yet");
     } else {
-        buf_printf(out, ": revisions %" PRId64 " to %" PRId64 ", age ", k->facts.oldest_revision,
-                   k->facts.newest_revision);
+        append_revisions(&k->facts, out);
+        buf_append_str(out, ", age ");
         time_span_append(k->age_ms, out);
     }
     buf_append_str(out, ", ");
@@ -173,7 +185,8 @@ static void write_backup(const struct known_backup *k, struct json_writer *w)
     json_begin_object(w, NULL);
     JSON_PUT(w, "id", STR(k->id), "target", BYTES(r->target), "source",
              STR(k->from_bucket ? "bucket" : "report"), "oldest_revision", I64(r->oldest_revision),
-             "newest_revision", I64(r->newest_revision), "gaps_total", U64(count_gaps(r)));
+             "newest_revision", I64(r->newest_revision), "earlier_timelines",
+             U64(r->earlier_timelines), "gaps_total", U64(count_gaps(r)));
     json_begin_array(w, "gaps");
     for (size_t i = 0; i < r->gaps_n; i++)
         JSON_PUT_OBJECT(w, NULL, "first", I64(r->gaps[i].first), "last", I64(r->gaps[i].last));

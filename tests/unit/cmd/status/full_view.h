@@ -47,9 +47,9 @@ static inline void full_view(struct slice text, double number, struct view *v)
     v->backups.total = 99;
     while (v->backups.n < VIEW_BACKUPS_MAX)
         v->backups.v[v->backups.n++] = (struct view_backup){
-            text,      text,      text,       FULL_VIEW_TIME, INT64_MAX, INT64_MAX,
-            INT64_MAX, INT64_MAX, UINT64_MAX, INT64_MAX,      INT64_MAX, true,
-            true,      true,      false,      true,           true};
+            text,       text,      text,      FULL_VIEW_TIME, INT64_MAX, INT64_MAX,
+            UINT64_MAX, INT64_MAX, INT64_MAX, UINT64_MAX,     INT64_MAX, INT64_MAX,
+            true,       true,      true,      false,          true,      true};
     for (size_t series = 0; series < VIEW_SERIES_COUNT; series++)
         for (int64_t slot = SERIES_SLOTS - 1; slot >= 0; slot--)
             series_add(&v->series[series], FULL_VIEW_TIME - slot * SERIES_SLOT_S, number);
