@@ -374,6 +374,10 @@ The drill fails with status 1 if the restore fails, if the cluster differs, if a
 older revisions cannot be restored because an object is missing. It also fails if the cluster has compacted the backup's
 newest revision and the writer uploads no newer one within *--every*.
 
+*status* shows the result at once. The writer finds the result when it next lists the bucket: within three times *--every*,
+or 5 seconds for each 1000 objects if that is longer, and at most after 10 minutes. Until then, the writer's metrics and its
+reports, which *moat-doctor*(1) and the status page use, show the previous drill.
+
 If objects are pruned during the drill, it starts again. If the cluster compacts the revision during a comparison key by key,
 only the keys that have not changed since are compared, and the result says so.
 

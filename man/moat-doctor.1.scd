@@ -200,7 +200,10 @@ _backup-gap_ (warning)
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
 	The last drill has failed, or there has been none for 50 hours. If the last drill tested an earlier timeline, the backup's line says
-	so at once, and the drill is also overdue when the current timeline is 50 hours old.
+	so, and the drill is also overdue when the current timeline is 50 hours old.
+
+	The writer learns a drill's result when it next lists the bucket, so its report can show the previous drill for 30 seconds with the
+	default *--every*, and for up to 10 minutes if the backup is large. A check that reads the bucket has no such delay.
 
 _backup-unreadable_, _backup-damaged_ (error)
 	The bucket cannot be read, or an object fails verification. Only the manifests and the newest objects are verified.
