@@ -165,7 +165,7 @@ def _(scratch):
     b.save()
     has(b.read("restore", "--prefix=/app/", "--to-cluster"), "nothing to put back",
         "moat backup log --key restore.key --prefix /app/")
-    has(b.read(*undo_words(good, "/a b")), "no key under this prefix", "--prefix '/a b'")
+    has(b.read(*undo_words(good, "/a b")), "no key under this prefix", "Check the prefix", "--prefix '/a b'")
     [result] = b.json(*undo_words(good), "--values", "--yes")
     same(result, {"prefix": "/app/", "revision": good, "unchanged": 0, "newer": 0, "written": 2, "changes": [
         {"key_base64": base64.b64encode(ODD_KEY).decode(), "change": "deleted", "state": "written",

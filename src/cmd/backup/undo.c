@@ -75,11 +75,15 @@ static void suggest_log(const struct undoing *u)
     const struct flag_values *flags = &s->cli->flags;
     struct buf text = {0};
     if (u->keys.n == 0)
-        buf_printf(&text, "The backup has no key under this prefix at revision %" PRId64 ". ",
+        buf_printf(&text,
+                   "The backup has no key under this prefix at revision %" PRId64
+                   ". Check the prefix, including any leading slash.\nIf the prefix is right, use",
                    u->report.revision);
     else if (flag_changed(flags, "revision") || flag_changed(flags, "time"))
         return;
-    buf_append_str(&text, "Use --revision with the last revision before the mistake. To find "
+    else
+        buf_append_str(&text, "Use");
+    buf_append_str(&text, " --revision with the last revision before the mistake. To find "
                           "that revision, run:\n");
     buf_printf(&text, "  moat backup log%s", s->flags);
     if (*s->key_file) {
