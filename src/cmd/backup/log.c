@@ -45,7 +45,8 @@ struct listing {
     const char *timeline; /* being listed */
     bool needs_heading;   /* several timelines are listed, and this one has shown nothing yet */
     int64_t compacted;    /* of the base being listed */
-    int64_t logged;       /* the timeline's first revision that is listed from a log */
+    const struct backup_entry *untimed; /* the base whose note on --since is still to be printed */
+    int64_t logged; /* the timeline's first revision that is listed from a log */
     uint64_t shown;
     bool incomplete;
     struct buf line;
@@ -144,6 +145,17 @@ static void show_event(struct listing *l, int64_t revision, int64_t time_ms,
 
 /* ---- Revisions that only a base has ---- */
 
+static void note_untimed(struct listing *l)
+{
+    char time[BACKUP_TIME_MAX];
+    if (l->untimed)
+        notify(l, "note: ",
+               "the changes up to revision %" PRId64 " have no times, and may be older than "
+               "--since; they were made before the base of %s",
+               l->untimed->last, backup_time_text(l->untimed->time_ms, time));
+    l->untimed = NULL;
+}
+
 static bool show_row(void *arg, struct slice revision, struct slice key_value)
 {
     struct listing *l = arg;
@@ -157,8 +169,11 @@ static bool show_row(void *arg, struct slice revision, struct slice key_value)
     }
     const struct backup_event e = {deleted,    kv.key,  kv.value, kv.create_revision,
                                    kv.version, kv.lease};
-    if (rev.main > l->compacted && rev.main < l->logged && kv.key.n > 0)
+    if (rev.main > l->compacted && rev.main < l->logged && kv.key.n > 0 &&
+        slice_has_prefix(kv.key, l->prefix)) {
+        note_untimed(l);
         show_event(l, rev.main, 0, &e);
+    }
     return !ferror(stdout);
 }
 
@@ -204,11 +219,7 @@ static enum rc list_base(struct listing *l, struct backup_timeline *t,
                base->last, backup_time_text(base->time_ms, time));
         return RC_OK;
     }
-    if (l->since_ms != INT64_MIN)
-        notify(l, "note: ",
-               "the changes up to revision %" PRId64 " have no times, and may be older than "
-               "--since; they were made before the base of %s",
-               base->last, backup_time_text(base->time_ms, time));
+    l->untimed = l->since_ms != INT64_MIN ? base : NULL;
     if (load_base(l, t, base, &image) == RC_OK && image) {
         l->compacted = backup_image_facts(image)->compact_revision;
         backup_image_keys(image, show_row, l);
