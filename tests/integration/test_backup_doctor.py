@@ -4,6 +4,7 @@ import re
 import shutil
 import time
 from datetime import datetime
+from pathlib import Path
 
 import buckets
 from backup_reports import overdue, reports, send
@@ -224,6 +225,30 @@ def raised_revision(scratch):
         doctor.finds()
         same([found["earlier_timelines"] for found in doctor.report["backups"]], [1])
     Web(scratch, *flags).shows("backups", "Revisions 1,000,000,002 to 1,000,000,003 and 1 earlier timeline")
+
+
+@test("fixes name the restore.key and the backup.env beside backup.yaml, and work when they are pasted")
+def neighbors(scratch):
+    server, bucket = single(scratch, Server), buckets.Mock(scratch)
+    backup = Backup(scratch, server.url, "--s3-endpoint", bucket.endpoint, name="my backup",
+                    target=f"s3://{buckets.BUCKET}/etcd", environment=buckets.environment(scratch.path))
+    backup.once()
+    has(backup.run("log", "--config", backup.config)[2], f"add --key '{backup.key}'\n")
+    credentials = Path(backup.home, "backup.env")
+    credentials.write_text("".join(f"{name}={backup.environment.pop(name)}\n"
+                                   for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")), "ascii")
+    credentials.chmod(0o666)
+    check("set -a" not in (said := backup.run("status")[2]), said)
+    credentials.chmod(0o600)
+    load = f"set -a; . '{credentials}'; set +a"
+    has(backup.run("run", "--once")[2], "\n  set -a; . ./backup.env; set +a\n")
+    has(backup.run("status", "--config", backup.config)[2], "no S3 credentials", f"\n  {load}\n")
+    has(backup.run("init", backup.target + "2", "--s3-endpoint", bucket.endpoint, "--key", backup.key,
+                   "--config", backup.config + "2")[2], f"\n  {load}\n")
+    doctor = Doctor(scratch, "--endpoints", server.url, "--backup", backup.config, PATIENT)
+    doctor.paste(doctor.finds("backup-unreadable"), load)
+    send(server, drill_passed=False)
+    has(doctor.findings()["backup-drill-failed"][0]["fix"], "drill --key /etc/moat/restore.key")
 
 
 @test("the doctor reads /etc/moat/backup.yaml by itself, but runs no command that another user can change")

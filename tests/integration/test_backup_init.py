@@ -195,7 +195,7 @@ def settings_and_keys(scratch):
             said = here(command, *words, *flags, "--endpoints", endpoints, status=status)
             check("diverged" not in said and (status == 0 or cause in said), words, said)
     said = here("status", *reader, *second, "--max-age", "1ns", status=1)
-    has(said, f"moat backup run --config {reader[1]} --key restore.key\n")
+    has(said, f"moat backup run --config {reader[1]} --key {backup.key}\n")
 
 
 @test("for a misspelt URL, the first advice is to check it, with the URL from restore.key or backup.yaml")

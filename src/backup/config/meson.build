@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'config.c',
+  'neighbors.c',
   'parse.c',
   'settings.c',
   'target.c',

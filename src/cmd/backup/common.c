@@ -1,5 +1,6 @@
 #include "cmd/backup/common.h"
 
+#include "backup/config/neighbors.h"
 #include "backup/format/name.h"
 #include "backup/store/location.h"
 #include "cmd/backup/settings.h"
@@ -9,7 +10,6 @@
 #include "core/text/shell_quote.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 /* Once the bucket has responded, a long restore must survive a restart of the S3 server. */
 #define ANSWERED_RETRY_MS 20000u
@@ -25,12 +25,20 @@ int backup_fail(int status, const char *fmt, ...)
 
 /* ---- Suggested commands ---- */
 
+void backup_suggest_credentials(const struct backup_session *s, const char *config_path, enum rc rc)
+{
+    AUTO(mem_free_at) char *command = backup_neighbor_credentials(&s->config, config_path, rc);
+    if (command)
+        fprintf(stderr, "To load the bucket's credentials into this shell, run:\n  %s\n", command);
+}
+
 void backup_append_own_key(const struct backup_session *s, struct buf *out)
 {
     const struct backup_keys *k = &s->config.keys;
     bool may_be_own = *s->key_file && (k->can_sign_drill || !k->can_verify);
-    AUTO(mem_free_at) char *key = shell_word(may_be_own ? s->key_file : BACKUP_KEY_FILE);
-    buf_printf(out, " --key %s", key);
+    AUTO(mem_free_at)
+    char *key = may_be_own ? shell_word(s->key_file) : backup_neighbor_key(s->config.path);
+    buf_printf(out, " --key %s", key ? key : BACKUP_KEY_FILE);
 }
 
 void backup_append_init_command(const struct backup_session *s, struct buf *out)
@@ -90,13 +98,15 @@ static int no_settings(const struct backup_session *s, unsigned needs)
     backup_fail(BACKUP_EXIT_UNKNOWN, "there is no ./" BACKUP_CONFIG_FILE " or " BACKUP_CONFIG_SYSTEM
                                      ", and --config is not given");
     bool writes = needs & BACKUP_SIGNS;
+    AUTO(mem_free_at) char *key = backup_neighbor_key("");
     fprintf(stderr,
             "%s, give its URL and its key:\n"
-            "  moat %s%s --key " BACKUP_KEY_FILE "\n"
+            "  moat %s%s --key %s\n"
             "To create a backup, run `moat backup init URL`.\n",
             writes ? "To write that file again for an existing backup"
                    : "To use an existing backup without that file",
-            writes ? "backup init" : s->cli->command->path, s->cli->args.n > 0 ? s->flags : " URL");
+            writes ? "backup init" : s->cli->command->path, s->cli->args.n > 0 ? s->flags : " URL",
+            key ? key : BACKUP_KEY_FILE);
     return BACKUP_EXIT_UNKNOWN;
 }
 
@@ -137,10 +147,9 @@ static int read_config(struct backup_session *s, const struct backup_keys *given
 
 static int missing_key(const struct backup_session *s, const char *why)
 {
-    return backup_fail(BACKUP_EXIT_UNKNOWN, "%s; add --key " BACKUP_KEY_FILE "%s", why,
-                       access(BACKUP_KEY_FILE, F_OK) == 0 || *s->key_file
-                           ? ""
-                           : ", with the file that `moat backup init` wrote");
+    AUTO(mem_free_at) char *key = backup_neighbor_key(s->config.path);
+    return backup_fail(BACKUP_EXIT_UNKNOWN, "%s; add --key %s%s", why, key ? key : BACKUP_KEY_FILE,
+                       key || *s->key_file ? "" : ", with the file that `moat backup init` wrote");
 }
 
 static int check_needs(const struct backup_session *s, unsigned needs)
@@ -251,6 +260,7 @@ static int report_marker(struct backup_session *s, unsigned needs, enum rc rc,
     /* A misspelt URL can name a missing bucket or directory, a forbidden one, or another backup. */
     if (rc == RC_INVALID || rc == RC_PERMISSION || rc == RC_FOREIGN)
         print_other_locations(s);
+    backup_suggest_credentials(s, s->config.path, rc);
     return status;
 }
 

@@ -69,6 +69,10 @@ MUST_USE int backup_open(struct backup_session *s, const struct cli *cli, unsign
 MUST_USE int backup_open_for_writer(struct backup_session *s, const struct cli *cli);
 void backup_close(struct backup_session *s);
 
+/* After a failure `rc`, print the command that loads the backup.env beside config_path, if that
+ * can help. */
+void backup_suggest_credentials(const struct backup_session *s, const char *config_path,
+                                enum rc rc);
 /* Append --key with the backup's own restore key, quoted, with a blank before it. The key of an
  * additional recipient cannot sign, so it is never suggested. */
 void backup_append_own_key(const struct backup_session *s, struct buf *out);

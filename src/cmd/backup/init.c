@@ -300,8 +300,11 @@ static int find_existing(struct init *in)
                            "%s; delete that object, and run init with --key and the backup's "
                            "restore.key",
                            err.text);
-    if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+    if (rc != RC_OK && rc != RC_NOT_FOUND) {
+        int status = backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        backup_suggest_credentials(&in->s, in->config_path, rc);
+        return status;
+    }
     if (rc == RC_OK && c->keys.plaintext != in->plaintext)
         return backup_fail(BACKUP_EXIT_UNKNOWN, "the backup in %s is %s --plaintext",
                            backup_store_url(in->s.store),

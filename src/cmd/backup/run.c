@@ -110,7 +110,10 @@ static int serve(struct service *s, const struct cli *cli)
     if (rc == RC_OK)
         return 0;
     bool settings_wrong = rc == RC_INVALID || rc == RC_PERMISSION;
-    return backup_fail(settings_wrong ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err.text);
+    int status =
+        backup_fail(settings_wrong ? BACKUP_EXIT_UNKNOWN : BACKUP_EXIT_FAILED, "%s", err.text);
+    backup_suggest_credentials(&s->session, opt.config->path, rc);
+    return status;
 }
 
 int moat_backup_run(struct cli *cli)

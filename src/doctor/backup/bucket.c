@@ -2,6 +2,7 @@
 
 #include "backup/catalog/summary.h"
 #include "backup/catalog/verify.h"
+#include "backup/config/neighbors.h"
 #include "backup/config/target.h"
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
@@ -20,6 +21,8 @@
 
 struct bucket {
     char *file;
+    char *key;
+    char *load_credentials;
     struct backup_config config;
     struct backup_store *store; /* NULL if the settings cannot be used */
     struct bucket_reading last;
@@ -106,7 +109,8 @@ struct bucket *bucket_new(const char *file, bool implied)
     struct bucket *b = mem_zalloc(sizeof(*b));
     struct err *err = &b->last.failure;
     b->file = mem_printf("%s", file);
-    b->last = (struct bucket_reading){.file = b->file, .implied = implied};
+    b->key = backup_neighbor_key(file);
+    b->last = (struct bucket_reading){.file = b->file, .key = b->key, .implied = implied};
     backup_config_init(&b->config);
     if (backup_config_read(&b->config, file, err) != RC_OK ||
         (implied && *b->config.s3_credential_command && check_owner(file, err) != RC_OK) ||
@@ -140,6 +144,8 @@ void bucket_free(struct bucket *b)
     backup_store_close(b->store);
     backup_config_fini(&b->config);
     free(b->file);
+    free(b->key);
+    free(b->load_credentials);
     free(b);
 }
 
@@ -158,6 +164,7 @@ void bucket_begin(struct bucket *b)
         return;
     const struct pb_backup_report *r = &b->last.report;
     b->next = (struct bucket_reading){.file = b->file,
+                                      .key = b->key,
                                       .implied = b->last.implied,
                                       .report = {.target = r->target,
                                                  .every_ms = r->every_ms,
@@ -188,6 +195,9 @@ const struct bucket_reading *bucket_await(struct bucket *b, struct blocking_loop
         pthread_join(b->thread, NULL);
         b->reading = false;
         b->last = b->next;
+        free(b->load_credentials);
+        b->load_credentials = backup_neighbor_credentials(&b->config, b->file, b->last.failure.rc);
+        b->last.load_credentials = b->load_credentials;
         b->last.report.gaps = b->last.gaps;
         b->last.report.drill_error = slice_str(b->last.drill_error);
     }

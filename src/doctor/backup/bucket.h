@@ -12,10 +12,12 @@
 #define BUCKET_READ_MS 20000u /* how long a command waits for a reading */
 
 struct bucket_reading {
-    const char *file;   /* the backup.yaml */
-    bool implied;       /* the user has not named the file */
-    bool pending;       /* the first reading has not ended; `failure` says so */
-    struct err failure; /* if set, only report.target is known, and it may be empty */
+    const char *file; /* the backup.yaml */
+    const char *key;  /* the restore.key beside that file, quoted for the shell, or NULL */
+    const char *load_credentials; /* a shell command that can fix `failure`, or NULL */
+    bool implied;                 /* the user has not named the file */
+    bool pending;                 /* the first reading has not ended; `failure` says so */
+    struct err failure;           /* if set, only report.target is known, and it may be empty */
     /* What a writer would report at the time of the reading, which is in sent_ms and received_ms.
      */
     struct pb_backup_report report;

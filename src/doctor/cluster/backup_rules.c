@@ -51,6 +51,15 @@ static const char *say_status(const struct backup_subject *s)
                      : say_at_writer(s, "moat backup status");
 }
 
+/* A report does not say where the key is, so the path of the packaged drill is assumed. */
+static const char *say_drill(const struct backup_subject *s)
+{
+    if (!s->bucket)
+        return "moat backup drill --key /etc/moat/restore.key";
+    return say(s->e, "moat backup drill%s --key %s", say_config(s->e, s->bucket),
+               s->bucket->key ? s->bucket->key : "restore.key");
+}
+
 static const char *say_forget(const struct backup_subject *s)
 {
     const struct slice target = s->k->shares_target ? slice_str(s->k->id) : s->k->facts.target;
@@ -196,7 +205,7 @@ static bool has_failed_drill(const void *subject, struct rule_values *w)
         return false;
     WORD(w->who, "%s", say_span(s->e, s->k->drill_age_ms));
     WORD(w->got, "%s%s", why.n > 0 ? ": " : "", say_text(s->e, why));
-    WORD(w->want, "%s", say_config(s->e, s->bucket));
+    w->fix = mem_printf("%s  # on the machine that has restore.key", say_drill(s));
     return true;
 }
 
@@ -214,7 +223,7 @@ static bool lacks_drill(const void *subject, struct rule_values *w)
             say_span(s->e, s->k->drill_age_ms), say_span(s->e, s->k->untested_age_ms));
     else
         WORD(w->got, "the last drill was %s ago", say_span(s->e, s->k->drill_age_ms));
-    WORD(w->want, "%s", say_config(s->e, s->bucket));
+    w->fix = mem_printf("%s  # the timer moat-backup-drill.timer runs it daily", say_drill(s));
     return true;
 }
 
@@ -228,13 +237,9 @@ static const struct diag_rule restore_rules[] = {
     {"backup-gap", has_gap, "the backup has {got}",
      "every revision within --keep should be restorable", "{fix}", THOROUGH, .warning = true},
     {"backup-drill-failed", has_failed_drill, "the last drill failed {who} ago{got}",
-     "a drill must be able to restore the backup",
-     "moat backup drill{want} --key restore.key  # on the machine that has restore.key", THOROUGH,
-     .last = true},
+     "a drill must be able to restore the backup", "{fix}", THOROUGH, .last = true},
     {"backup-drill-overdue", lacks_drill, "{got}",
-     "a daily drill proves that the backup can be restored",
-     "moat backup drill{want} --key restore.key  # the timer moat-backup-drill.timer runs it daily",
-     THOROUGH, .warning = true},
+     "a daily drill proves that the backup can be restored", "{fix}", THOROUGH, .warning = true},
 };
 
 /* ---- The sources ---- */
@@ -250,10 +255,14 @@ static void examine_failed_reading(const struct exam *e, const struct bucket_rea
     const char *where = opened ? say(e, "backup %s", say_text(e, bucket->report.target))
                                : say(e, "the backup in %s", bucket->file);
     const char *status = say(e, "moat backup status%s", say_config(e, bucket));
+    const char *load = bucket->load_credentials;
     if (!broken && (bucket->implied || bucket->pending))
-        rule_report_skipped(e->report, where, "%s", bucket->failure.text);
+        rule_report_skipped(e->report, where, "%s%s%s", bucket->failure.text,
+                            load ? ". To load the bucket's credentials into this shell, run: " : "",
+                            load ? load : "");
     else
-        rule_report_add(e->report, &rule, where, bucket->failure.text, status);
+        rule_report_add(e->report, &rule, where, bucket->failure.text,
+                        load ? say(e, "%s; %s", load, status) : status);
 }
 
 static void record_members(const struct exam *e, const struct backups *b)

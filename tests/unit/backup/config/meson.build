@@ -1,5 +1,6 @@
 foreach name : [
   'config',
+  'neighbors',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
