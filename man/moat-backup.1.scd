@@ -128,6 +128,10 @@ logs *backup.failed* with the cause, keeps trying, and logs *backup.recovered* w
 The bucket is slow, full or unreachable
 	The writer holds up to 8 MiB of compressed revisions, and then stops reading. It catches up when the bucket works again.
 
+All members have moved to other addresses
+	Run *runuser -u* _ACCOUNT_ *-- moat join --renew --endpoints* _URL_ for the accounts *moat-backup* and *moat-backup-drill*,
+	and restart the writer. If _backup.yaml_ has *endpoints*, change that setting instead.
+
 The cluster was restored or replaced
 	Whenever the writer connects, it compares the cluster's ID, Raft term, revision and last changes with the backup's. If
 	they differ, it logs *backup.timeline\_ended* and begins a new timeline with a base. The old timeline stays restorable.
@@ -564,7 +568,8 @@ _/etc/moat/backup.yaml_
 _/etc/moat/backup.env_
 	Optional: the bucket's credentials, as lines such as *AWS_ACCESS_KEY_ID=*... Create it with mode 0600.
 	systemd reads the file, and does not accept *export*, a comment after a value, a byte-order mark or UTF-16; *init* warns
-	about these.
+	about these. Commands in a shell do not read the file. Load it there with *set -a; . /etc/moat/backup.env; set +a*.
+	A command that lacks the credentials prints this line, unless another user than you or root can change the file.
 
 _/etc/moat/restore.key_
 	Only for the drill, to which systemd passes it; leave it readable only by root. A machine that runs only the writer

@@ -45,6 +45,6 @@ def await_backup(shell):
 
 
 def restore_snapshot(shell, third="etcd-3"):
-    stop, _, start, _ = blocks(PAGE, "Restore")
+    stop, _, start, *_ = blocks(PAGE, "Restore")
     steps = [stop, blocks(PAGE, "Plain snapshots")[1], start]
     return follow(shell, steps, {"/app/": "greeting", "etcd-3": third})

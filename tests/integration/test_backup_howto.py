@@ -9,6 +9,7 @@ from certificates import Certificates
 from harness import check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import blocks
+from invited import roles, tokens_in
 
 AS_WRITER = "runuser -u moat-backup -- env HOME=/home/moat-backup moat ctl"
 
@@ -37,9 +38,13 @@ def recover_without_moat(site, bucket):
 
 
 def restore_lost_data(site):
+    token, = tokens_in(site.sh("etcd-1", "moat invite --member --standby --no-wait"))
+    site.sh("etcd-4", f"moat join {token}")
     await_backup(site.shell)
     site.on(MEMBERS, "kill -KILL $(cat /run/host/moat.pid) && rm -r /var/lib/moat/moat")
-    has(site.shell.follow(PAGE, "Restore"), "/app/config", "/app/newer")
+    standby = {'STANDBYS=""': "STANDBYS=etcd-4"}
+    has(follow(site.shell, blocks(PAGE, "Restore"), standby), "/app/config", "/app/newer")
+    same(roles(site.sh("etcd-1", "moat ctl member list -w json"))["etcd-4"], "learner")
     site.shell.sh("moat ctl put /app/config v2")
     check(await_backup(site.shell) > 10**9, "the revision was not raised")
     site.shell.sh("systemctl start moat-backup-drill")
@@ -48,10 +53,21 @@ def restore_lost_data(site):
     site.on(MEMBERS, "moat doctor")
 
 
+def change_endpoints(site):
+    site.shell.sh("systemctl stop moat-backup && "
+                  r"sed -i -E 's/10\.0\.0\.[0-9]+:2379/127.0.0.1:9/g' /home/moat-backup*/.config/moat/*.yaml")
+    site.shell.fails(f"{AS_WRITER} --command-timeout 100ms get a")
+    follow(site.shell, blocks(PAGE, "Change the endpoints"), {"10.0.0.4": "10.0.0.2"})
+    site.shell.sh("moat ctl put /moved yes")
+    await_backup(site.shell)
+    site.shell.sh("systemctl start moat-backup-drill")
+
+
 def restore_lost_machines(site, bucket):
     """Only the bucket and one line of restore.key are left."""
     key = site.shell.sh("grep ^AGE /etc/moat/restore.key")
     site.shell.sh("systemctl stop moat-backup && rm -r /etc/moat/* ~/.config /home/moat-backup*/.config")
+    site.sh("etcd-4", "systemctl stop moat")
     site.on(MEMBERS, "systemctl stop moat-ca && systemctl stop moat && "
                      "find /var/lib/moat /var/lib/moat-ca /etc/moat /home/root -mindepth 1 -delete")
     create_cluster(site)
@@ -59,7 +75,7 @@ def restore_lost_machines(site, bucket):
     enrol, credentials, init, *_ = blocks(PAGE, "Start the backup")
     again = {"--config": "--key /etc/moat/restore.key --config", "Created": "Found"}
     follow(site.shell, [credentials, init], bucket_values(bucket) | again)
-    *restore, start_writer = blocks(PAGE, "Restore")
+    *restore, start_writer, _ = blocks(PAGE, "Restore")
     follow(site.shell, [*restore, enrol, start_writer], {})
     same(value(site, "/app/config"), "v2")
     check(await_backup(site.shell) > 2 * 10**9, "the writer does not follow the restored cluster")
@@ -68,9 +84,9 @@ def restore_lost_machines(site, bucket):
     wait_for(lambda: "revoked" in site.lab.run(asks)[2], 60, "the revocation")
 
 
-@test("backup-and-restore: enrolment, a drill, an undo, lost data, lost machines, and age with zstd")
+@test("backup-and-restore: enrolment, a drill, an undo, new endpoints, lost data and machines, and age")
 def page(scratch):
-    site = Site(scratch, *MEMBERS)
+    site = Site(scratch, *MEMBERS, "etcd-4")
     bucket = buckets.Mock(scratch)
     create_cluster(site)
     site.shell.sh("moat ctl put /app/config v1")
@@ -79,6 +95,7 @@ def page(scratch):
         has(site.shell.fails(f"{AS_WRITER} {words}"), "permission denied")
     site.shell.fails("runuser -u moat-backup -- cat /etc/moat/restore.key")
     undo(site)
+    change_endpoints(site)
     restore_lost_data(site)
     restore_lost_machines(site, bucket)
     recover_without_moat(site, bucket)
