@@ -102,11 +102,11 @@ groups:
         annotations: {summary: "The last drill of the backup of {{ $labels.instance }} was {{ $value | humanizeDuration }} ago. Check moat-backup-drill.timer on the machine that has restore.key."}
       - alert: MoatBackupTimelineNotDrilled
         expr: time() - (moat_backup_untested_timeline_timestamp_seconds > 0) > 50 * 3600
-        annotations: {summary: "The last drill of the backup of {{ $labels.instance }} tested an earlier timeline, and the current timeline began {{ $value | humanizeDuration }} ago. Run moat backup drill --key restore.key."}
+        annotations: {summary: "The last drill of the backup of {{ $labels.instance }} tested an earlier timeline, and the current timeline began {{ $value | humanizeDuration }} ago. Run moat backup drill --key /etc/moat/restore.key."}
       - alert: MoatBackupNeverDrilled
         expr: moat_backup_last_drill_timestamp_seconds == 0
         for: 50h
-        annotations: {summary: "No drill has ever tested the backup of {{ $labels.instance }}. Run moat backup drill --key restore.key."}
+        annotations: {summary: "No drill has ever tested the backup of {{ $labels.instance }}. Run moat backup drill --key /etc/moat/restore.key."}
       - alert: MoatBackupTwoWriters
         expr: moat_backup_other_writers > 0
         for: 15m
