@@ -96,7 +96,6 @@ def three_members(scratch):
     lagging.stop()
     for number in range(60):
         client.put(b"/missed/%d" % number)
-    leader.logs("saved snapshot")
     for member in (leader, other):
         wait_for(lambda m=member: cluster.trims(m) or m.log().count("saved snapshot") > 1, 20, "trimming")
     cluster.start_member(lagging)
