@@ -183,6 +183,8 @@ static uint64_t ms_left(const struct visit *v)
     return now_ns < v->deadline_ns ? (v->deadline_ns - now_ns) / NS_PER_MS : 0;
 }
 
+#define CAUSE_SHORT_MAX 250 /* leaves room for more advice within ERR_TEXT_MAX */
+
 /* Ask the endpoints in turn, until one with a quorum has answered. */
 static enum rc ask_cluster(struct visit *v, struct err *err)
 {
@@ -202,12 +204,15 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
     }
     if (answered)
         return RC_OK;
-    return err_set(
-        err, RC_TIMEOUT,
-        "cannot renew %s: no member of the cluster answered (%.250s); to find the cause, "
-        "run `moat doctor`. If the cluster has moved, run `moat join --renew "
-        "--endpoints https://HOST:2379`",
-        v->profile->dir, first.text);
+    /* A long cause, such as an SSH server's refusal, has its own fix, which must not be cut off. */
+    const char *moved = strlen(first.text) > CAUSE_SHORT_MAX
+                            ? ""
+                            : ". If the cluster has moved, run `moat join --renew --endpoints "
+                              "https://HOST:2379`";
+    return err_set(err, RC_TIMEOUT,
+                   "cannot renew %s: no member of the cluster answered (%s); to find the cause, "
+                   "run `moat doctor`%s",
+                   v->profile->dir, first.text, moved);
 }
 
 static bool differs(const struct url_list *now, const struct slice *stored, size_t n)
