@@ -1,5 +1,6 @@
 """moat invite, and what the attendant does with an invitation. test_join.py tests the other side."""
 
+import base64
 import json
 import re
 from pathlib import Path
@@ -17,6 +18,14 @@ def states(cluster, directory="ca"):
 
 def await_cleanup(cluster):
     wait_for(lambda: not leftovers(cluster), WAIT_S, "the deletion of the tokens' users and keys")
+
+
+def with_wrong_signature(csr):
+    """Return the PEM request with one bit of its signature inverted."""
+    begin, *body, end = csr.splitlines()
+    der = bytearray(base64.b64decode("".join(body)))
+    der[-2] ^= 1
+    return f"{begin}\n{base64.encodebytes(der).decode()}{end}\n"
 
 
 @test("a user gets exactly its rights, and the used token is worthless")
@@ -115,7 +124,7 @@ def requests(scratch):
     token = cluster.invite("--member --host 127.0.0.1")
     newcomer = Newcomer(cluster, token)
     attendant = cluster.attend()
-    unproven = newcomer.csrs[0].replace(newcomer.csrs[0].split("\n")[-3][:4], "AAAA")
+    unproven = with_wrong_signature(newcomer.csrs[0])
     for name, changes, cause in (
             (first, {}, "is taken"), ("ops", {}, "is taken"), ("root", {}, "reserved"),
             ("b", {"host": "127.0.0.2"}, "only for the host 127.0.0.1"),
