@@ -46,7 +46,8 @@ class Browser:
         environment = {k: v for k, v in os.environ.items() if not k.startswith(("XDG_", "DBUS_"))}
         environment.update(HOME=scratch.path, TMPDIR=scratch.path, LD_LIBRARY_PATH=":".join(libraries))
         environment["FONTCONFIG_FILE"] = scratch.sub("fonts.conf")
-        with open(scratch.sub("chromium.log"), "ab") as log:
+        self.log_path = scratch.sub("chromium.log")
+        with open(self.log_path, "ab") as log:
             # Chromium reads commands from descriptor 3, and answers on 4.
             self.process = subprocess.Popen(
                 ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >&2', "sh", program, *FLAGS]
@@ -85,7 +86,9 @@ class Browser:
         while b"\0" not in self.unread:
             ready = select.select([self.process.stdout], [], [], max(deadline - time.monotonic(), 0))[0]
             piece = self.process.stdout.read(1 << 20) if ready else b""
-            harness.check(piece, "Chromium does not answer")
+            if not piece:
+                with open(self.log_path, encoding="utf-8", errors="replace") as log:
+                    raise harness.Failure(f"Chromium does not answer. Its log:\n{log.read()[-2000:]}")
             self.unread += piece
         text, self.unread = self.unread.split(b"\0", 1)
         message = json.loads(text)
