@@ -253,6 +253,8 @@ void leader_rpc_cancel(struct leader_rpc *a); /* does nothing if the request is 
 void member_connected(struct member *m, uint64_t to, bool up);
 /* Report a new incoming stream from a member. */
 void member_accepted(struct member *m, uint64_t from);
+/* See consensus_unreachable. */
+void member_unreachable(struct member *m, uint64_t id);
 /* Return true if id is a connected member or this member. */
 bool member_reaches(const struct member *m, uint64_t id);
 /* See consensus_emit and consensus_has_output. */

@@ -48,6 +48,11 @@ void member_accepted(struct member *m, uint64_t from)
     forward_check_lost(m); /* a refusal may have been lost */
 }
 
+void member_unreachable(struct member *m, uint64_t id)
+{
+    consensus_unreachable(m->consensus, id);
+}
+
 bool member_reaches(const struct member *m, uint64_t id)
 {
     return id == m->id.member || consensus_is_connected(m->consensus, id);

@@ -7,6 +7,7 @@
 #include "db/raft/driver.h"
 #include "db/raft/membership.h"
 #include "db/raft/progress.h"
+#include "db/raft/reads.h"
 
 #include <stdlib.h>
 
@@ -15,8 +16,7 @@
 #define CONSENSUS_KEPT_BYTES (8u << 20) /* … and bytes of them */
 
 /* The synthetic candidate of R8: an ID no member can have by chance (a member ID is a hash). */
-#define NOBODY       1u
-#define ASK_AGAIN_MS 500u
+#define NOBODY 1u
 
 static void apply_entries(struct consensus *q);
 /* As in etcd, a heartbeat has failed if more than two intervals have passed since the last one. */
@@ -28,9 +28,6 @@ static void count_late_heartbeats(struct consensus *q)
 }
 
 static void on_timeout(struct timer *t);
-static void ask_voters(void *arg, uint64_t number, uint64_t term);
-static void ask_leader(void *arg, uint64_t leader, uint64_t number);
-static void ask_again(struct timer *t);
 
 struct consensus *consensus_new(const struct consensus_options *opt)
 {
@@ -48,10 +45,8 @@ struct consensus *consensus_new(const struct consensus_options *opt)
                                opt->heartbeat_ms ? opt->heartbeat_ms : CONSENSUS_HEARTBEAT_MS);
     raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX); /* R10 */
     q->timeout.fire = on_timeout;
-    q->ask_again.fire = ask_again;
-    read_index_init(&q->reads, opt->member_id, q, ask_voters);
-    q->reads.ask_leader = ask_leader;
-    q->reads.number = rng_u64(q->env->rng) >> 1; /* an answer to an earlier run must not count */
+    reads_init(q);
+    election_init(q);
     return q;
 }
 
@@ -60,8 +55,8 @@ void consensus_free(struct consensus *q)
     if (!q)
         return;
     timer_stop(q->env->timers, &q->timeout);
-    timer_stop(q->env->timers, &q->ask_again);
-    read_index_fail(&q->reads);
+    election_fini(q);
+    reads_fini(q);
     progress_free_all(q);
     if (q->phase == CONSENSUS_LOADING)
         raft_configuration_close(&q->raft.configuration);
@@ -176,87 +171,6 @@ void consensus_durable(struct consensus *q, uint64_t index)
     driver_apply(q);
 }
 
-/* The index up to which writes may have been acknowledged. A member without others acknowledges an
- * entry only after applying it; a learner might have applied it before. So reads need not wait for
- * an entry that is still being applied, once everything is applied that earlier leaders may have
- * acknowledged. */
-static uint64_t acknowledged(const struct consensus *q)
-{
-    const struct raft *r = &q->raft;
-    bool alone = driver_sole_voter(q) && r->configuration.n == 1 &&
-                 r->configuration_uncommitted_index == 0 &&
-                 r->configuration_committed_index <= q->applied && q->applied >= q->leader_since;
-    return alone ? q->applied : raft_commit_index(&q->raft);
-}
-
-static void step_reads(struct consensus *q)
-{
-    uint64_t leader = consensus_connected_leader(q);
-    if (leader == 0) {
-        read_index_restart(&q->reads);
-        return;
-    }
-    if (leader != q->opt.member_id) {
-        read_index_follow(&q->reads, leader, q->applied);
-        return;
-    }
-    /* A new leader does not know what is committed until its own first entry is (thesis 6.4). */
-    if (raft_commit_index(&q->raft) < q->leader_since)
-        return;
-    uint64_t ids[READ_INDEX_VOTERS_MAX];
-    struct read_voters voters = {ids, driver_voters(q, ids)};
-    read_index_step(&q->reads, raft_current_term(&q->raft), acknowledged(q), q->applied, voters);
-}
-
-/* Questions and answers may have been lost with a connection. */
-void driver_connection_changed(struct consensus *q)
-{
-    read_index_restart(&q->reads);
-    if (q->phase != CONSENSUS_LOADING && !q->failed)
-        step_reads(q);
-}
-
-void consensus_read(struct consensus *q, struct read_waiter *w)
-{
-    read_index_add(&q->reads, w);
-    step_reads(q);
-}
-
-void consensus_read_cancel(struct read_waiter *w)
-{
-    list_remove(&w->link); /* whichever of the lists it is in */
-}
-
-/* Send a question about reads, which is repeated until it is answered. */
-static void send_read_request(struct consensus *q, uint64_t to, enum message_kind kind,
-                              struct message_pair pair)
-{
-    progress_send_pair(q, to, kind, pair);
-    if (!timer_active(&q->ask_again))
-        env_after(q->env, &q->ask_again, ASK_AGAIN_MS * (uint64_t)NS_PER_MS);
-}
-
-static void ask_again(struct timer *t)
-{
-    read_index_repeat(&CONTAINER_OF(t, struct consensus, ask_again)->reads);
-}
-
-static void ask_voters(void *arg, uint64_t number, uint64_t term)
-{
-    struct consensus *q = arg;
-    uint64_t ids[READ_INDEX_VOTERS_MAX];
-    size_t n = driver_voters(q, ids);
-    for (size_t i = 0; i < n; i++)
-        if (ids[i] != q->opt.member_id)
-            send_read_request(q, ids[i], MESSAGE_READ_HEARTBEAT,
-                              (struct message_pair){number, term});
-}
-
-static void ask_leader(void *arg, uint64_t leader, uint64_t number)
-{
-    send_read_request(arg, leader, MESSAGE_READ_INDEX, (struct message_pair){number, 0});
-}
-
 void driver_commit_change(struct consensus *q, uint64_t index)
 {
     struct raft_event event = {.type = RAFT_CONFIGURATION};
@@ -321,7 +235,7 @@ void driver_apply(struct consensus *q)
     /* Before anything else can commit: who votes may have changed. */
     membership_follow(q);
     if (!q->failed)
-        step_reads(q);
+        reads_step(q);
 }
 
 /* A leader whose disk hangs can commit what others have, and apply nothing: another one had better
@@ -394,82 +308,24 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
     wal_trim(q->wal, index > trailing ? index - trailing : 0);
 }
 
-void consensus_configuration(const struct consensus *q, uint64_t *index, struct buf *out)
-{
-    *index = q->raft.configuration_committed_index;
-    buf_clear(out);
-    configuration_encode(&q->raft.configuration_committed, out);
-}
-
-uint64_t consensus_configuration_index(const struct consensus *q)
-{
-    const struct raft *r = &q->raft;
-    return r->configuration_uncommitted_index ? r->configuration_uncommitted_index
-                                              : r->configuration_committed_index;
-}
-
-bool consensus_is_changing(const struct consensus *q)
-{
-    return q->raft.configuration_uncommitted_index != 0;
-}
-
-size_t consensus_servers(const struct consensus *q, struct consensus_server *out, size_t max)
-{
-    const struct raft_configuration *c = &q->raft.configuration;
-    size_t n = 0;
-    while (n < c->n && n < max) {
-        out[n] = (struct consensus_server){c->servers[n].id, c->servers[n].address};
-        n++;
-    }
-    return n;
-}
-
-size_t consensus_voters_of(struct slice conf, struct arena *arena, struct consensus_server *out,
-                           size_t max)
-{
-    struct raft_configuration c;
-    size_t n = 0;
-    if (configuration_decode(conf, &c) != RC_OK)
-        return 0;
-    for (unsigned i = 0; i < c.n && n < max; i++) {
-        const struct raft_server *s = &c.servers[i];
-        struct slice address = slice_of((const uint8_t *)s->address, strlen(s->address) + 1);
-        if (s->role == RAFT_VOTER)
-            out[n++] = (struct consensus_server){s->id, (const char *)arena_copy(arena, address).p};
-    }
-    raft_configuration_close(&c);
-    return n;
-}
-
-const char *consensus_address(const struct consensus *q, uint64_t id)
-{
-    const struct raft_configuration *c = &q->raft.configuration;
-    for (unsigned i = 0; i < c->n; i++)
-        if (c->servers[i].id == id)
-            return c->servers[i].address;
-    return NULL;
-}
-
-bool consensus_has_server(const struct consensus *q, uint64_t id)
-{
-    const struct raft_configuration *c = &q->raft.configuration_committed;
-    for (unsigned i = 0; i < c->n; i++)
-        if (c->servers[i].id == id)
-            return true;
-    return consensus_address(q, id);
-}
-
 void consensus_send(struct consensus *q, uint64_t to, struct slice message)
 {
     progress_send(q, to, message);
 }
 
-uint64_t consensus_match(const struct consensus *q, uint64_t id)
+void consensus_connected(struct consensus *q, uint64_t to, bool up)
 {
-    raft_index index = 0;
-    if (q->phase == CONSENSUS_LOADING || raft_match_index(&q->raft, id, &index) != 0)
-        return 0;
-    return index;
+    progress_connected(q, to, up);
+    reads_connection_changed(q);
+    if (up)
+        election_connected(q);
+}
+
+void consensus_accepted(struct consensus *q, uint64_t from)
+{
+    (void)from;
+    reads_connection_changed(q);
+    election_connected(q);
 }
 
 /* The voter whose log is the longest, of those that are connected. */
@@ -496,66 +352,6 @@ enum rc consensus_transfer(struct consensus *q, uint64_t to)
     event.transfer.server_id = to;
     driver_step(q, &event);
     return !consensus_is_leader(q) || raft_transferee(&q->raft) ? RC_OK : RC_NOT_FOUND;
-}
-
-uint64_t consensus_transferee(const struct consensus *q)
-{
-    return consensus_is_leader(q) ? raft_transferee(&q->raft) : 0;
-}
-
-uint64_t consensus_transfer_term(const struct consensus *q)
-{
-    return q->transfer_term;
-}
-
-struct consensus_quorum consensus_quorum(const struct consensus *q)
-{
-    uint64_t ids[READ_INDEX_VOTERS_MAX];
-    size_t n = driver_voters(q, ids);
-    return (struct consensus_quorum){n / 2 + 1, n};
-}
-
-bool consensus_is_leader(const struct consensus *q)
-{
-    return q->phase != CONSENSUS_LOADING && !q->failed && q->raft.state == RAFT_LEADER;
-}
-
-bool consensus_is_caught_up_leader(const struct consensus *q)
-{
-    return consensus_is_leader(q) && q->applied >= q->leader_since;
-}
-
-uint64_t consensus_leader(const struct consensus *q)
-{
-    if (q->raft.state == RAFT_FOLLOWER) /* the core still names the one before an election */
-        return q->led_term == q->raft.current_term ? q->raft.follower_state.current_leader.id : 0;
-    return consensus_is_leader(q) ? q->opt.member_id : 0;
-}
-
-uint64_t consensus_connected_leader(const struct consensus *q)
-{
-    uint64_t leader = consensus_leader(q);
-    return leader == q->opt.member_id || progress_is_connected(q, leader) ? leader : 0;
-}
-
-uint64_t consensus_term(const struct consensus *q)
-{
-    return q->raft.current_term;
-}
-
-uint64_t consensus_applied(const struct consensus *q)
-{
-    return q->applied;
-}
-
-uint64_t consensus_committed(const struct consensus *q)
-{
-    return q->raft.commit_index;
-}
-
-size_t consensus_pending_bytes(const struct consensus *q)
-{
-    return q->proposal_bytes + q->waiting_bytes;
 }
 
 void consensus_check(const struct consensus *q)

@@ -61,7 +61,7 @@ struct consensus_options {
     bool joins;
     /* Start elections without Raft's pre-vote phase. */
     bool no_pre_vote;
-    /* Wait a full election timeout before the first election, instead of half of it. */
+    /* Wait a full election timeout before the first election, even if a quorum is connected. */
     bool patient;
     void *arg;
     /* Called to apply each committed entry, in index order. ctx is the value passed to
@@ -160,6 +160,10 @@ bool consensus_is_connected(const struct consensus *q, uint64_t to);
 /* Report a new incoming stream from a member. Messages that the member sent on an older stream may
  * have been lost. */
 void consensus_accepted(struct consensus *q, uint64_t from);
+/* Report that no stream to or from a member is open, and that an attempt to open one has just
+ * failed. If that member is the leader, an election starts at once (election.h). A wrong report is
+ * safe. */
+void consensus_unreachable(struct consensus *q, uint64_t id);
 /* Append up to about max bytes of pending output for member `to`. Messages are framed as in
  * core/base/frames.h; the last one may be incomplete. */
 void consensus_emit(struct consensus *q, uint64_t to, struct buf *out, size_t max);

@@ -19,21 +19,6 @@ void driver_fail(struct consensus *q, const char *what, int raft_code)
     q->opt.on_fatal(q->opt.arg, sentence);
 }
 
-size_t driver_voters(const struct consensus *q, uint64_t ids[READ_INDEX_VOTERS_MAX])
-{
-    const struct raft_configuration *c = &q->raft.configuration;
-    size_t n = 0;
-    for (unsigned i = 0; i < c->n; i++)
-        if (c->servers[i].role == RAFT_VOTER && n < READ_INDEX_VOTERS_MAX)
-            ids[n++] = c->servers[i].id;
-    return n;
-}
-
-bool driver_sole_voter(const struct consensus *q)
-{
-    return configuration_sole_voter(&q->raft.configuration, q->opt.member_id);
-}
-
 /* Drop entries that a leader replaces, and tell their proposers. */
 static void truncate_cache(struct consensus *q, uint64_t from)
 {
@@ -139,6 +124,8 @@ static void carry_out(struct consensus *q, const struct raft_update *u, bool sub
 {
     if (u->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR))
         keep_hard_state(q);
+    if ((u->flags & RAFT_UPDATE_VOTED_FOR) && q->raft.voted_for != 0)
+        election_voted(q);
     if (u->flags & RAFT_UPDATE_ENTRIES)
         keep_entries(q, u, submission);
     must(!(u->flags & RAFT_UPDATE_SNAPSHOT)); /* receive.c does not tell the core of any */

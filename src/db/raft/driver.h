@@ -8,6 +8,7 @@
 
 #include "db/raft/configuration.h"
 #include "db/raft/consensus.h"
+#include "db/raft/election.h"
 #include "db/raft/entry_cache.h"
 #include "db/raft/traffic.h"
 
@@ -70,6 +71,7 @@ struct consensus {
     size_t scratch_cap;
     struct read_index reads;
     struct timer ask_again; /* repeats unanswered ReadIndex requests */
+    struct timer overlap;   /* starts a ReadIndex round while others are in progress */
     /* The members according to the state machine. */
     struct consensus_member wanted[CONFIGURATION_SERVERS_MAX];
     size_t wanted_n;         /* 0 until the members are known */
@@ -77,6 +79,7 @@ struct consensus {
     size_t peer_n;
     size_t peer_cap;
     struct timer timeout;
+    struct election election;
     struct traffic traffic;
 };
 
@@ -103,10 +106,6 @@ void driver_commit_change(struct consensus *q, uint64_t index);
 
 /* Start the election that the leader requested with TimeoutNow, if the whole log is now durable. */
 void driver_take_lead(struct consensus *q);
-
-/* Send the ReadIndex requests of pending linearizable reads again, after a peer connection was
- * opened or lost. */
-void driver_connection_changed(struct consensus *q);
 
 /* Apply the entries that are committed and locally durable (rule R3), then complete the reads that
  * waited for them. */

@@ -382,7 +382,7 @@ static struct progress *add_progress(struct consensus *q, uint64_t id)
     return l;
 }
 
-void consensus_connected(struct consensus *q, uint64_t to, bool up)
+void progress_connected(struct consensus *q, uint64_t to, bool up)
 {
     struct progress *l = find_progress(q, to);
     if (!l && !up)
@@ -393,7 +393,6 @@ void consensus_connected(struct consensus *q, uint64_t to, bool up)
     l->up = up;
     if (!up && !l->log_read.busy) /* else fetch_done does it */
         discard(l);
-    driver_connection_changed(q);
 }
 
 bool consensus_is_connected(const struct consensus *q, uint64_t to)
@@ -401,10 +400,10 @@ bool consensus_is_connected(const struct consensus *q, uint64_t to)
     return progress_is_connected(q, to);
 }
 
-void consensus_accepted(struct consensus *q, uint64_t from)
+uint64_t consensus_connected_leader(const struct consensus *q)
 {
-    (void)from;
-    driver_connection_changed(q);
+    uint64_t leader = consensus_leader(q);
+    return leader == q->opt.member_id || progress_is_connected(q, leader) ? leader : 0;
 }
 
 void progress_wake_all(struct consensus *q)

@@ -77,6 +77,8 @@ void progress_confirmed(struct consensus *q, uint64_t from,
 /* Signal that all peers may have new output, for example a new commit index. */
 void progress_wake_all(struct consensus *q);
 bool progress_is_connected(const struct consensus *q, uint64_t id);
+/* Record that the outgoing stream was opened or lost, and drop the output queued for it. */
+void progress_connected(struct consensus *q, uint64_t to, bool up);
 void progress_free_all(struct consensus *q);
 
 #endif

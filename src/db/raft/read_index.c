@@ -2,10 +2,11 @@
 
 #include "core/base/must.h"
 
-void read_index_init(struct read_index *ri, uint64_t self, void *arg,
+void read_index_init(struct read_index *ri, uint64_t self, uint64_t number, void *arg,
                      void (*ask)(void *arg, uint64_t number, uint64_t term))
 {
-    *ri = (struct read_index){.self = self, .arg = arg, .ask = ask};
+    *ri = (struct read_index){
+        .self = self, .number = number, .finished = number, .arg = arg, .ask = ask};
     list_init(&ri->asking);
     list_init(&ri->queued);
     list_init(&ri->applying);
@@ -14,6 +15,26 @@ void read_index_init(struct read_index *ri, uint64_t self, void *arg,
 void read_index_add(struct read_index *ri, struct read_waiter *w)
 {
     list_add_tail(&ri->queued, &w->link);
+}
+
+static uint64_t rounds_in_progress(const struct read_index *ri)
+{
+    return ri->number - ri->finished;
+}
+
+static bool is_in_progress(const struct read_index *ri, uint64_t number)
+{
+    return number > ri->finished && number <= ri->number;
+}
+
+bool read_index_is_delaying(const struct read_index *ri)
+{
+    return !list_empty(&ri->queued) && rounds_in_progress(ri) > 0 && !ri->may_overlap;
+}
+
+void read_index_overlap(struct read_index *ri)
+{
+    ri->may_overlap = true;
 }
 
 static void move_all(struct list *from, struct list *to)
@@ -43,49 +64,69 @@ static void finish_applied(struct read_index *ri, uint64_t applied)
     }
 }
 
-/* The number is increased first, so that answers still in flight belong to an older question. */
-static void begin_round(struct read_index *ri, uint64_t leader)
+static bool needs_round(const struct read_index *ri)
 {
+    uint64_t most = ri->may_overlap ? READ_INDEX_ROUNDS_MAX : 1;
+    return !list_empty(&ri->queued) && rounds_in_progress(ri) < most;
+}
+
+/* The number is increased first, so that answers still in flight belong to an older question. */
+static void begin_round(struct read_index *ri, uint64_t leader, uint64_t index)
+{
+    if (rounds_in_progress(ri) == 0)
+        ri->ack_n = 0;
     ri->number++;
     ri->leader = leader;
-    ri->out = true;
-    move_all(&ri->queued, &ri->asking);
-}
-
-static void ask_voters(struct read_index *ri, uint64_t term, uint64_t committed)
-{
-    begin_round(ri, 0);
-    ri->term = term;
-    ri->index = committed;
-    ri->acked[0] = ri->self;
-    ri->acked_n = 1;
-    ri->ask(ri->arg, ri->number, term);
-}
-
-/* The round is over: who reads elsewhere goes at once, the others when `index` is applied. */
-static void confirm(struct read_index *ri, uint64_t index)
-{
-    ri->out = false;
-    for (struct list *item = list_pop(&ri->asking); item; item = list_pop(&ri->asking)) {
+    ri->may_overlap = false;
+    for (struct list *item = list_pop(&ri->queued); item; item = list_pop(&ri->queued)) {
         struct read_waiter *w = CONTAINER_OF(item, struct read_waiter, link);
+        w->round = ri->number;
         w->index = index;
-        if (w->elsewhere)
-            w->ready(w, RC_OK);
-        else
-            list_add_tail(&ri->applying, item);
+        list_add_tail(&ri->asking, item);
     }
 }
 
-static bool is_quorum(const struct read_index *ri, struct read_voters voters)
+/* Finish the rounds up to `number`. Their reads wait for `index`, unless they need a later one. */
+static void confirm(struct read_index *ri, uint64_t number, uint64_t index)
+{
+    ri->finished = number;
+    while (!list_empty(&ri->asking)) {
+        struct read_waiter *w = CONTAINER_OF(ri->asking.next, struct read_waiter, link);
+        if (w->round > number)
+            return;
+        list_remove(&w->link);
+        if (w->index < index)
+            w->index = index;
+        if (w->elsewhere)
+            w->ready(w, RC_OK);
+        else
+            list_add_tail(&ri->applying, &w->link);
+    }
+}
+
+static size_t find_ack(const struct read_index *ri, uint64_t from)
+{
+    size_t i = 0;
+    while (i < ri->ack_n && ri->acks[i].from != from)
+        i++;
+    return i;
+}
+
+static bool is_quorum(const struct read_index *ri, struct read_voters voters, uint64_t number)
 {
     size_t yes = 0;
-    for (size_t v = 0; v < voters.n; v++)
-        for (size_t a = 0; a < ri->acked_n; a++)
-            if (ri->acked[a] == voters.ids[v]) {
-                yes++;
-                break;
-            }
+    for (size_t v = 0; v < voters.n; v++) {
+        size_t at = find_ack(ri, voters.ids[v]);
+        if (voters.ids[v] == ri->self || (at < ri->ack_n && ri->acks[at].number >= number))
+            yes++;
+    }
     return yes > voters.n / 2;
+}
+
+static void count_acks(struct read_index *ri, struct read_voters voters)
+{
+    while (rounds_in_progress(ri) > 0 && is_quorum(ri, voters, ri->finished + 1))
+        confirm(ri, ri->finished + 1, 0);
 }
 
 void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, uint64_t applied,
@@ -93,24 +134,24 @@ void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, u
 {
     must(applied <= committed);
     /* Leader again, but in another term: the old answers prove nothing. */
-    if (ri->out && (ri->leader != 0 || ri->term != term))
+    if (rounds_in_progress(ri) > 0 && (ri->leader != 0 || ri->term != term))
         read_index_restart(ri);
-    if (!ri->out && !list_empty(&ri->queued))
-        ask_voters(ri, term, committed);
-    if (ri->out && is_quorum(ri, voters)) {
-        confirm(ri, ri->index);
-        if (!list_empty(&ri->queued))
-            ask_voters(ri, term, committed);
+    count_acks(ri, voters);
+    if (needs_round(ri)) {
+        begin_round(ri, 0, committed);
+        ri->term = term;
+        ri->ask(ri->arg, ri->number, term);
+        count_acks(ri, voters); /* a sole voter is its own quorum */
     }
     finish_applied(ri, applied);
 }
 
 void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied)
 {
-    if (ri->out && ri->leader != leader)
+    if (rounds_in_progress(ri) > 0 && ri->leader != leader)
         read_index_restart(ri);
-    if (!ri->out && !list_empty(&ri->queued)) {
-        begin_round(ri, leader);
+    if (needs_round(ri)) {
+        begin_round(ri, leader, 0);
         ri->ask_leader(ri->arg, leader, ri->number);
     }
     finish_applied(ri, applied);
@@ -118,39 +159,43 @@ void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied)
 
 void read_index_leader_answer(struct read_index *ri, uint64_t from, uint64_t number, uint64_t index)
 {
-    if (ri->out && ri->leader == from && number == ri->number)
-        confirm(ri, index);
+    if (ri->leader == from && is_in_progress(ri, number))
+        confirm(ri, number, index);
 }
 
 void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, uint64_t term)
 {
-    if (!ri->out || ri->leader != 0 || number != ri->number || term != ri->term)
+    size_t at = find_ack(ri, from);
+    if (ri->leader != 0 || !is_in_progress(ri, number) || term != ri->term)
         return;
-    for (size_t i = 0; i < ri->acked_n; i++)
-        if (ri->acked[i] == from)
-            return;
-    if (ri->acked_n < READ_INDEX_VOTERS_MAX)
-        ri->acked[ri->acked_n++] = from;
+    if (at == READ_INDEX_VOTERS_MAX)
+        return;
+    if (at == ri->ack_n)
+        ri->acks[ri->ack_n++] = (struct read_ack){.from = from};
+    if (number > ri->acks[at].number)
+        ri->acks[at].number = number;
 }
 
 void read_index_restart(struct read_index *ri)
 {
-    ri->out = false;
+    ri->finished = ri->number;
     move_all(&ri->applying, &ri->queued);
     move_all(&ri->asking, &ri->queued);
 }
 
 void read_index_repeat(struct read_index *ri)
 {
-    if (ri->out && ri->leader == 0)
+    if (rounds_in_progress(ri) == 0)
+        return;
+    if (ri->leader == 0)
         ri->ask(ri->arg, ri->number, ri->term);
-    else if (ri->out)
+    else
         ri->ask_leader(ri->arg, ri->leader, ri->number);
 }
 
 void read_index_fail(struct read_index *ri)
 {
-    ri->out = false;
+    ri->finished = ri->number;
     finish_all(&ri->asking, RC_NOT_LEADER);
     finish_all(&ri->applying, RC_NOT_LEADER);
     finish_all(&ri->queued, RC_NOT_LEADER);

@@ -4,8 +4,11 @@
  * confirm the leader's term. When a quorum has confirmed it and the recorded index is applied, the
  * round's reads see every write that was acknowledged before they arrived. Round numbers are never
  * reused, even after a leader change or a pause, because a response to an old round must not count
- * for a new one (etcd#20418). A round starts only after the previous one has finished, so all reads
- * that arrive in between share one round.
+ * for a new one (etcd#20418). A response does count for all earlier rounds, because their reads had
+ * arrived before its request was sent.
+ *
+ * Reads that arrive during a round share the next one. That round starts when all earlier rounds
+ * have finished, or when the caller allows it to overlap them (read_index_overlap).
  *
  * On a follower, a round is one request to the leader, which responds with the index that its own
  * round has confirmed. */
@@ -18,6 +21,7 @@
 #include <stdint.h>
 
 #define READ_INDEX_VOTERS_MAX 64
+#define READ_INDEX_ROUNDS_MAX 256u /* maximum rounds in progress */
 
 struct read_waiter {
     struct list link;
@@ -25,19 +29,24 @@ struct read_waiter {
     /* The read was requested by another member, so it completes as soon as the read index is
      * confirmed, without waiting for this member to apply it. */
     bool elsewhere;
-    uint64_t index; /* the confirmed index, which must be applied before the read */
+    uint64_t round;
+    uint64_t index; /* the read index, which must be applied before the read */
 };
 
 struct read_index {
     uint64_t self;
-    uint64_t number; /* number of the current or last round */
+    uint64_t number;   /* number of the newest round */
+    uint64_t finished; /* the rounds after this number are in progress */
+    bool may_overlap;  /* the next round need not wait for those in progress */
+    /* These two fields are the same for all rounds in progress. */
     uint64_t term;
-    uint64_t index;  /* the commit index when the round began */
-    bool out;        /* a round is in progress */
     uint64_t leader; /* the leader being asked; 0 if this member is the leader */
-    uint64_t acked[READ_INDEX_VOTERS_MAX];
-    size_t acked_n;
-    struct list asking;   /* reads in the current round */
+    struct read_ack {
+        uint64_t from;
+        uint64_t number; /* the newest round that this member has confirmed */
+    } acks[READ_INDEX_VOTERS_MAX];
+    size_t ack_n;
+    struct list asking;   /* reads of the rounds in progress, oldest first */
     struct list queued;   /* reads for the next round */
     struct list applying; /* confirmed reads whose index is not yet applied */
     void *arg;
@@ -52,14 +61,20 @@ struct read_voters {
     size_t n;
 };
 
-void read_index_init(struct read_index *ri, uint64_t self, void *arg,
+/* The first round gets the number after `number`. */
+void read_index_init(struct read_index *ri, uint64_t self, uint64_t number, void *arg,
                      void (*ask)(void *arg, uint64_t number, uint64_t term));
 
 /* Queue a read; read_index_step starts it. */
 void read_index_add(struct read_index *ri, struct read_waiter *w);
 
-/* Make progress as the leader of `term`: start a round if reads are queued and no round is in
- * progress, count the responses, and complete reads. */
+/* Return true if queued reads wait only because other rounds are in progress. */
+bool read_index_is_delaying(const struct read_index *ri);
+/* Let the next round start although other rounds are in progress. */
+void read_index_overlap(struct read_index *ri);
+
+/* Make progress as the leader of `term`: count the responses, start a round for the queued reads,
+ * and complete reads. */
 void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, uint64_t applied,
                      struct read_voters voters);
 
@@ -70,8 +85,8 @@ void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, ui
  * complete reads. */
 void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied);
 
-/* Record the leader's response to round `number`. The round's reads complete when index is
- * applied. */
+/* Record the leader's response to round `number`. The reads of this and all earlier rounds complete
+ * when index is applied. */
 void read_index_leader_answer(struct read_index *ri, uint64_t from, uint64_t number,
                               uint64_t index);
 
@@ -79,7 +94,7 @@ void read_index_leader_answer(struct read_index *ri, uint64_t from, uint64_t num
  * been lost. */
 void read_index_restart(struct read_index *ri);
 
-/* Resend the request of the current round. The request or a response may have been lost because the
+/* Resend the request of the newest round. The request or a response may have been lost because the
  * other member had not yet opened its connection. Duplicate responses are counted only once. */
 void read_index_repeat(struct read_index *ri);
 

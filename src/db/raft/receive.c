@@ -1,8 +1,8 @@
 /* Validates messages from other members and passes them to libraft. libraft trusts its input, so
  * this file enforces the rules R5, R6, R7, R12 to R14, and R16. */
-#include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/raft/progress.h"
+#include "db/raft/reads.h"
 
 #include <stdlib.h>
 
@@ -164,47 +164,11 @@ static enum rc receive_append(struct consensus *q, struct raft_message *m, bool 
         skip_known(q, a);
     }
     append(q, m, answer);
-    if (a->term == raft_current_term(&q->raft))
+    if (a->term == raft_current_term(&q->raft)) {
         q->led_term = a->term;
-    return RC_OK;
-}
-
-/* ---- Reads ---- */
-
-/* Another member's question, from which index on it may answer reads. */
-struct remote_read {
-    struct read_waiter waiter;
-    struct consensus *consensus;
-    uint64_t from;
-    uint64_t number;
-};
-
-static void remote_read_ready(struct read_waiter *w, enum rc rc)
-{
-    struct remote_read *r = CONTAINER_OF(w, struct remote_read, waiter);
-    if (rc == RC_OK)
-        progress_send_pair(r->consensus, r->from, MESSAGE_READ_INDEX_RESP,
-                           (struct message_pair){r->number, w->index});
-    free(r);
-}
-
-static void receive_pair(struct consensus *q, uint64_t from, enum message_kind kind,
-                         struct message_pair pair)
-{
-    if (kind == MESSAGE_READ_HEARTBEAT && pair.value == raft_current_term(&q->raft))
-        progress_send_pair(q, from, MESSAGE_READ_HEARTBEAT_RESP, pair);
-    if (kind == MESSAGE_READ_HEARTBEAT_RESP)
-        read_index_answer(&q->reads, from, pair.number, pair.value);
-    if (kind == MESSAGE_READ_INDEX_RESP)
-        read_index_leader_answer(&q->reads, from, pair.number, pair.value);
-    if (kind == MESSAGE_READ_INDEX) {
-        struct remote_read *r = mem_zalloc(sizeof(*r));
-        *r = (struct remote_read){.waiter = {.ready = remote_read_ready, .elsewhere = true},
-                                  .consensus = q,
-                                  .from = from,
-                                  .number = pair.number};
-        consensus_read(q, &r->waiter);
+        election_heard_leader(q);
     }
+    return RC_OK;
 }
 
 /* ---- Votes ---- */
@@ -330,6 +294,8 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
     case RAFT_REQUEST_VOTE_RESULT: /* R12: else the core reads another state's memory */
         if (raft_state(&q->raft) != RAFT_CANDIDATE)
             return RC_OK;
+        if (!election_admits_result(q, &m->request_vote_result))
+            return RC_OK;
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
         if (has_shrunk(q, m->server_id, &m->append_entries_result))
@@ -344,7 +310,8 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
     case RAFT_REQUEST_VOTE:
         if (m->request_vote.disrupt_leader)
             q->transfer_term = m->request_vote.term;
-        vote(q, m);
+        if (election_admits_request(q, &m->request_vote))
+            vote(q, m);
         return RC_OK;
     }
     step_with_message(q, m, ANSWER_GIVEN);
@@ -362,7 +329,7 @@ enum rc consensus_receive(struct consensus *q, uint64_t from, struct slice messa
     if (kind >= MESSAGE_READ_HEARTBEAT) {
         rc = message_decode_pair(message, &pair);
         if (rc == RC_OK)
-            receive_pair(q, from, kind, pair);
+            reads_receive(q, from, kind, pair);
     } else {
         rc = message_decode(message, &m);
         m.server_id = from;

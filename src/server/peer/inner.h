@@ -55,6 +55,8 @@ struct peers {
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Return true if the member has accepted this member's outgoing connection. */
 bool peers_is_connected(const struct peers *p, uint64_t id);
+/* Append the preface and the hello that open a connection to member `to`. */
+void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, struct buf *out);
 /* Check all peer connections again at the end of this event loop iteration. Call this after an
  * event that a connection's identity check may be waiting for. */
 static inline void peers_review(struct peers *p)

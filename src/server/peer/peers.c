@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/text/url.h"
 #include "db/member/address.h"
+#include "db/member/level.h"
 #include "db/state/members.h"
 #include "server/peer/inner.h"
 #include "server/peer/pins.h"
@@ -80,6 +81,27 @@ bool peers_is_connected(const struct peers *p, uint64_t id)
 {
     size_t at = find_sender(p, id);
     return at < p->n && sender_is_up(p->senders[at]);
+}
+
+void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, struct buf *out)
+{
+    const struct peers_options *opt = &p->opt;
+    const struct pb_member *noted =
+        members_find(state_members(member_state(opt->member)), opt->self);
+    AUTO(mem_free_at)
+    char *urls = noted ? address_join(noted->peer_urls, noted->peer_urls_n) : mem_strdup(opt->urls);
+    const struct member_support own = member_support(opt->member, opt->self);
+    buf_append_str(out, PEER_PREFACE);
+    peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
+                                           .newest = PEER_VERSION_NEWEST,
+                                           .cluster = opt->cluster,
+                                           .from = opt->self,
+                                           .to = to,
+                                           .urls = slice_str(urls),
+                                           .for_state = for_state,
+                                           .level = own.level,
+                                           .founding_level = own.founding},
+                      out);
 }
 
 struct wanted {

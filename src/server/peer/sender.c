@@ -6,15 +6,14 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "core/text/url.h"
-#include "db/member/address.h"
 #include "db/member/conflict.h"
 #include "db/member/level.h"
-#include "db/state/members.h"
 #include "net/io/address.h"
 #include "net/io/dial.h"
 #include "net/tls/layer.h"
 #include "server/peer/identity.h"
 #include "server/peer/inner.h"
+#include "server/peer/receiver.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,6 +44,7 @@ struct sender {
     struct frames in;
     struct timer timer; /* the next try, the end of this one, or the next ping */
     struct backoff backoff;
+    unsigned quick_retries; /* attempts left before the backoff applies */
     uint64_t heard_ns;
     uint64_t rtt_ns;
     char address[IO_PEER_TEXT_MAX]; /* that its name had last */
@@ -95,6 +95,8 @@ static void count_disconnect(struct sender *o)
     struct peer_stats *peer_stats = peer_stats_of(&o->peers->peer_stats_table, o->id);
     if (o->state == SENDER_ACTIVE)
         member_connected(o->peers->opt.member, o->id, false);
+    else if (!receivers_include(o->peers, o->id))
+        member_unreachable(o->peers->opt.member, o->id);
     peer_stats->lost += peer_stats->connected;
     peer_stats->send_failures++;
     peer_stats->connected = false;
@@ -112,6 +114,12 @@ static void back_off(struct sender *o, const char *why)
         sender_free(o);
         return;
     }
+    if (o->quick_retries > 0) {
+        o->quick_retries--;
+        snprintf(o->last_error, sizeof(o->last_error), "%s", why);
+        start_timer(o, SENDER_QUICK_RETRY_MS);
+        return;
+    }
     log_failure(o, why);
     uint64_t ms = backoff_next(&o->backoff, SENDER_BACKOFF_MS_MIN, SENDER_BACKOFF_MS_MAX);
     start_timer(o, ms + rng_below(o->peers->env->rng, ms));
@@ -122,28 +130,6 @@ static void back_off(struct sender *o, const char *why)
 static struct sender *sender_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct sender, layer);
-}
-
-static void append_hello(struct sender *o, struct buf *out)
-{
-    const struct peers_options *opt = &o->peers->opt;
-    const struct pb_member *noted =
-        members_find(state_members(member_state(opt->member)), opt->self);
-    AUTO(mem_free_at)
-    char *urls = noted ? address_join(noted->peer_urls, noted->peer_urls_n) : mem_strdup(opt->urls);
-    const struct member_support own = member_support(opt->member, opt->self);
-    o->hello_sent = true;
-    buf_append_str(out, PEER_PREFACE);
-    peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
-                                           .newest = PEER_VERSION_NEWEST,
-                                           .cluster = opt->cluster,
-                                           .from = opt->self,
-                                           .to = o->id,
-                                           .urls = slice_str(urls),
-                                           .for_state = o->snapshot_send,
-                                           .level = own.level,
-                                           .founding_level = own.founding},
-                      out);
 }
 
 static bool has_parts(const struct sender *o)
@@ -166,11 +152,12 @@ static enum rc sender_emit(struct layer *l, struct buf *out, size_t max)
     if (o->trust != TRUST_GRANTED)
         return RC_OK;
     if (!o->hello_sent)
-        append_hello(o, out);
+        peers_append_hello(o->peers, o->id, o->snapshot_send, out);
     else if (o->snapshot_send)
         emit_state(o, out);
     else if (o->state == SENDER_ACTIVE)
         member_emit(o->peers->opt.member, o->id, out, max);
+    o->hello_sent = true;
     peer_stats_of(&o->peers->peer_stats_table, o->id)->sent += out->n - before;
     return RC_OK;
 }
@@ -264,6 +251,7 @@ static void take_pong(struct sender *o, struct slice message)
     if (kind != PEER_PING || rd_done(&r) != RC_OK || sent_ns > o->heard_ns)
         return;
     o->rtt_ns = o->heard_ns - sent_ns;
+    o->quick_retries = SENDER_QUICK_RETRIES;
     metric_observe_ns(&peer_stats_of(&o->peers->peer_stats_table, o->id)->rtt, o->rtt_ns);
 }
 

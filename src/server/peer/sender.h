@@ -20,6 +20,11 @@
 #define SENDER_DIAL_MS        5000u
 #define SENDER_BACKOFF_MS_MIN 50u
 #define SENDER_BACKOFF_MS_MAX 1000u
+/* A connection that has carried a ping is opened again almost at once, because a refused attempt
+ * shows that the member's process is gone (consensus_unreachable). One attempt is not enough: the
+ * kernel closes the sockets of a dying process one after another. */
+#define SENDER_QUICK_RETRIES  3u
+#define SENDER_QUICK_RETRY_MS 5u
 
 struct sender;
 struct peers;

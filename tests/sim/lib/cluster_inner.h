@@ -27,7 +27,8 @@ struct cluster;
 struct pipe {
     bool up;
     bool cut;
-    bool woken; /* the sender has data to send */
+    bool woken;   /* the sender has data to send */
+    bool refused; /* the next connection attempt is refused, and the sender learns that */
     /* time of the next connection attempt, or when a partition breaks the connection */
     uint64_t due_ns;
     struct frames in;
@@ -246,6 +247,8 @@ void net_step(struct cluster *c, const struct pipe *p);  /* runs the event that 
 void net_down(struct site *s);                           /* drops all connections of a member */
 void net_lose(struct site *from, const struct site *to); /* drops one connection */
 void net_storm(struct cluster *c);                       /* drops many random connections */
+/* Drop both connections between two members, and refuse the next attempt of `from` to connect. */
+void net_refuse(struct site *from, struct site *to);
 void net_free(struct cluster *c);
 
 /* Defined in cluster_clients.c. */

@@ -7,6 +7,7 @@
 
 #define EMIT_BYTES     4096u
 #define RECONNECT_MS   300u
+#define REFUSAL_MS     15u
 #define CUT_NOTICED_MS 1500u
 #define FRAME_MAX      ((1u << 20) + (32u << 10)) /* entries are split at a MiB (R10) */
 
@@ -52,7 +53,7 @@ static void lose(struct cluster *c, size_t from, size_t to)
     struct pipe *p = pipe_of(c, from, to);
     struct site *s = &c->sites[from];
     bool was = p->up;
-    p->up = false;
+    p->up = p->refused = false;
     p->due_ns = c->now_ns + rng_below(&c->rng, RECONNECT_MS * (uint64_t)NS_PER_MS);
     forget_chunks(p);
     s->busy = true;
@@ -107,8 +108,6 @@ static void end_stall(struct site *s)
 
 void net_pump(struct site *s)
 {
-    if (is_stalled(s) && consensus_leader(s->node.consensus) == 0)
-        end_stall(s);
     look_who_is_there(s);
     for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
         struct pipe *p = pipe_of(s->c, s->at, o->at);
@@ -121,6 +120,8 @@ void net_pump(struct site *s)
             if (bytes.n > 0) {
                 s->said = consensus_term(s->node.consensus);
                 send(s->c, p, &bytes);
+                if (is_stalled(s) && consensus_leader(s->node.consensus) == 0)
+                    end_stall(s);
             }
         }
     }
@@ -181,6 +182,16 @@ void net_lose(struct site *from, const struct site *to)
     lose(from->c, from->at, to->at);
 }
 
+void net_refuse(struct site *from, struct site *to)
+{
+    struct cluster *c = from->c;
+    struct pipe *p = pipe_of(c, from->at, to->at);
+    net_lose(from, to);
+    net_lose(to, from);
+    p->refused = true;
+    p->due_ns = c->now_ns + c->calm_delay_ns + rng_below(&c->rng, REFUSAL_MS * (uint64_t)NS_PER_MS);
+}
+
 void net_storm(struct cluster *c)
 {
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
@@ -198,13 +209,15 @@ static bool may_connect(const struct site *from, const struct site *to)
 static uint64_t pipe_due(const struct site *from, const struct site *to)
 {
     const struct pipe *p = pipe_of(from->c, from->at, to->at);
+    if (p->refused)
+        return site_is_still(from) || from->node.stopped ? UINT64_MAX : p->due_ns;
     if (!p->up)
         return !p->cut && may_connect(from, to) ? p->due_ns : UINT64_MAX;
     if (p->cut)
         return p->due_ns;
     if (site_is_still(to))
         return UINT64_MAX;
-    if (is_stalled(to) && consensus_leader(to->node.consensus) == from->links.id)
+    if (is_stalled(to) && consensus_is_leader(from->node.consensus))
         return UINT64_MAX;
     return p->chunks[0].due_ns;
 }
@@ -249,12 +262,20 @@ static void connect(struct site *from, struct site *to)
     member_accepted(to->node.member, from->links.id);
 }
 
+static void refuse(struct site *from, const struct site *to)
+{
+    net_lose(from, to);
+    member_unreachable(from->node.member, to->links.id);
+}
+
 void net_step(struct cluster *c, const struct pipe *p)
 {
     size_t at = (size_t)(p - c->pipes[0]);
     size_t from = at / CLUSTER_MEMBERS_MAX;
     size_t to = at % CLUSTER_MEMBERS_MAX;
-    if (p->up && p->cut)
+    if (p->refused)
+        refuse(&c->sites[from], &c->sites[to]);
+    else if (p->up && p->cut)
         lose(c, from, to);
     else if (p->up)
         deliver(c, from, to);

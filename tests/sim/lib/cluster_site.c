@@ -131,6 +131,9 @@ void site_stop(struct site *s, bool power_loss)
     c->out->crashes++;
     cluster_trace(c, 5, s->at);
     end(s);
+    for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
+        if (o->up && !power_loss) /* its kernel still answers */
+            net_refuse(o, s);
     lose_disk(s, power_loss);
     operator_note_stop(s);
 }

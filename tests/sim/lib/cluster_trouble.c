@@ -52,6 +52,15 @@ static void cut_off(struct cluster *c, const struct site *s)
     }
 }
 
+/* A firewall resets a running member's connections, so that others may take the member for dead. */
+static void reset_connections(struct cluster *c, struct site *s)
+{
+    cluster_say(c, "connections of member %zu are reset and refused", s->at);
+    for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
+        if (o != s && o->up && rng_chance(&c->rng, 700000))
+            net_refuse(o, s);
+}
+
 /* ---- Disks ---- */
 
 static void give_room(struct site *s)
@@ -149,7 +158,7 @@ void trouble_step(struct cluster *c)
         return;
     s->busy = true;
     uint64_t effects = sim_disk_effects(s->disk);
-    switch (rng_below(&c->rng, 23)) {
+    switch (rng_below(&c->rng, 25)) {
     case 0:
     case 1:
         cut_some(c);
@@ -205,6 +214,10 @@ void trouble_step(struct cluster *c)
     case 20:
     case 21:
         operator_err(s);
+        return;
+    case 22:
+    case 23:
+        reset_connections(c, s);
         return;
     default:
         if (s->up && member_transfer(s->node.member, 0) == RC_OK)

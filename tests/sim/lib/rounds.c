@@ -100,6 +100,8 @@ static void read_somewhere(struct rounds *r)
     reader->at = m;
     reader->committed = r->committed;
     read_index_add(&m->ri, &reader->waiter);
+    if (rng_chance(&r->rng, 500000))
+        read_index_overlap(&m->ri);
     move_on(m);
 }
 
@@ -188,7 +190,7 @@ void rounds_run(uint64_t seed, uint64_t steps, struct rounds_result *out)
     for (size_t i = 0; i < r->n; i++) {
         r->ids[i] = i;
         r->members[i] = (struct member){.r = r, .id = i};
-        read_index_init(&r->members[i].ri, i, &r->members[i], ask);
+        read_index_init(&r->members[i].ri, i, 0, &r->members[i], ask);
     }
     for (size_t i = 0; i < READS_MAX; i++)
         r->readers[i] = (struct reader){.waiter = {.ready = ready}, .r = r};

@@ -26,8 +26,8 @@ static void requests_take_few_round_trips(void **state)
     calm_run(&far, &r);
     takes_trips(&r, CALM_LEADER_PUT, 1, 1);
     takes_trips(&r, CALM_FOLLOWER_PUT, 2, 2);
-    takes_trips(&r, CALM_LEADER_GET, 1, 2);
-    takes_trips(&r, CALM_FOLLOWER_GET, 2, 6);
+    takes_trips(&r, CALM_LEADER_GET, 1, 1);
+    takes_trips(&r, CALM_FOLLOWER_GET, 2, 2);
     assert_in_range((uint64_t)r.bytes, 2 * 256, 4 * 256); /* once to each follower */
 }
 

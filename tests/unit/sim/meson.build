@@ -5,6 +5,7 @@ foreach name : [
   'client',
   'cluster',
   'cluster_admission',
+  'cluster_election',
   'cluster_level',
   'cluster_trouble',
   'disk',

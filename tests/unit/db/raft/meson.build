@@ -2,6 +2,7 @@ foreach name : [
   'configuration',
   'consensus',
   'driver',
+  'election',
   'entry_cache',
   'membership',
   'message',

@@ -50,7 +50,7 @@ static void ready(struct read_waiter *w, enum rc rc)
 static void begin(struct bench *b, uint64_t voters)
 {
     *b = (struct bench){.voters = voters, .committed = 10, .applied = 10, .leading = 5};
-    read_index_init(&b->ri, SELF, b, ask);
+    read_index_init(&b->ri, SELF, 100, b, ask);
 }
 
 static void step(struct bench *b)
@@ -268,7 +268,7 @@ static void at_the_end_all_fail(void **state)
     expect_done(&asking, RC_NOT_LEADER);
     expect_done(&queued, RC_NOT_LEADER);
     answer(&b, 3, b.number, 5); /* the round is over */
-    assert_false(b.ri.out);
+    assert_int_equal(asking.calls + queued.calls, 2);
 }
 
 /* Voters are those of now: one that was removed meanwhile does not count. */
@@ -362,6 +362,95 @@ static void a_question_is_repeated(void **state)
     assert_int_equal(b.asked, 2);
 }
 
+static void add_overlapping(struct bench *b, struct waiter *w)
+{
+    unsigned asked = b->asked;
+    add(b, w);
+    assert_int_equal(b->asked, asked);
+    assert_true(read_index_is_delaying(&b->ri));
+    read_index_overlap(&b->ri);
+    step(b);
+    assert_false(read_index_is_delaying(&b->ri));
+}
+
+static void overlapping_rounds_keep_their_own_index_and_quorum(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct waiter w[3];
+    begin(&b, 5);
+    add(&b, &w[0]);
+    uint64_t first = b.number;
+    b.committed = 12;
+    add_overlapping(&b, &w[1]);
+    add_overlapping(&b, &w[2]);
+    assert_int_equal(b.asked, 3);
+    answer(&b, 2, first + 2, 5); /* counts for the earlier rounds, too */
+    answer(&b, 2, first, 5);     /* does not take back the later response */
+    assert_int_equal(w[0].calls, 0);
+    answer(&b, 3, first + 1, 5);
+    expect_done(&w[0], RC_OK);
+    assert_int_equal(w[1].calls, 0);
+    b.applied = 12;
+    step(&b);
+    expect_done(&w[1], RC_OK);
+    assert_int_equal(w[2].calls, 0);
+    answer(&b, 4, first + 2, 5);
+    expect_done(&w[2], RC_OK);
+}
+
+static void rounds_in_progress_are_limited(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct waiter w[READ_INDEX_ROUNDS_MAX + 1];
+    begin(&b, 3);
+    add(&b, &w[0]);
+    uint64_t first = b.number;
+    for (size_t i = 1; i < ARRAY_LEN(w); i++)
+        add_overlapping(&b, &w[i]);
+    assert_int_equal(b.asked, READ_INDEX_ROUNDS_MAX);
+    answer(&b, 2, first, 5);
+    assert_int_equal(b.asked, READ_INDEX_ROUNDS_MAX + 1);
+    answer(&b, 2, b.number, 5);
+    for (size_t i = 0; i < ARRAY_LEN(w); i++)
+        expect_done(&w[i], RC_OK);
+}
+
+static void ask_leader(void *arg, uint64_t leader, uint64_t number)
+{
+    assert_int_equal(leader, 2);
+    ask(arg, number, 0);
+}
+
+static void a_follower_overlaps_its_requests(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct waiter w[3];
+    begin(&b, 3);
+    b.ri.ask_leader = ask_leader;
+    for (size_t i = 0; i < ARRAY_LEN(w); i++) {
+        w[i] = (struct waiter){.read.ready = ready};
+        read_index_add(&b.ri, &w[i].read);
+        read_index_overlap(&b.ri);
+        read_index_follow(&b.ri, 2, 10);
+    }
+    assert_int_equal(b.asked, 3);
+    read_index_leader_answer(&b.ri, 3, b.number, 10);     /* not from the leader */
+    read_index_leader_answer(&b.ri, 2, b.number + 1, 10); /* never requested */
+    read_index_leader_answer(&b.ri, 2, b.number - 1, 11);
+    read_index_follow(&b.ri, 2, 10);
+    assert_int_equal(w[0].calls + w[1].calls + w[2].calls, 0);
+    read_index_follow(&b.ri, 2, 11);
+    expect_done(&w[0], RC_OK);
+    expect_done(&w[1], RC_OK);
+    assert_int_equal(w[2].calls, 0);
+    read_index_leader_answer(&b.ri, 2, b.number, 11);
+    read_index_follow(&b.ri, 2, 11);
+    expect_done(&w[2], RC_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -369,6 +458,9 @@ int main(void)
         cmocka_unit_test(a_quorum_must_answer),
         cmocka_unit_test(others_do_not_count),
         cmocka_unit_test(a_question_is_repeated),
+        cmocka_unit_test(overlapping_rounds_keep_their_own_index_and_quorum),
+        cmocka_unit_test(rounds_in_progress_are_limited),
+        cmocka_unit_test(a_follower_overlaps_its_requests),
         cmocka_unit_test(later_reads_need_a_question_of_their_own),
         cmocka_unit_test(waits_until_what_was_committed_is_applied),
         cmocka_unit_test(no_read_waits_for_what_a_later_one_needs),

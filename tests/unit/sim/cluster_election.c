@@ -1,0 +1,168 @@
+/* A cluster elects a leader as soon as it needs one, and only then. All times are simulated. */
+#include "sim/lib/cluster_inner.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#define SEEDS 10u
+
+struct stage {
+    struct cluster_result result;
+    struct cluster *c;
+    uint64_t round_trip_ms;
+    uint64_t first_leader_ms;
+};
+
+static void pass_ms(struct stage *s, uint64_t ms)
+{
+    uint64_t until = s->c->now_ns + ms * NS_PER_MS;
+    cluster_end_turns(s->c);
+    while (!s->result.failed && s->c->now_ns < until)
+        cluster_step(s->c, until);
+    assert_string_equal(s->result.text, "");
+}
+
+static struct site *leader_of(struct stage *s)
+{
+    for (struct site *site = site_after(s->c, NULL); site; site = site_after(s->c, site))
+        if (site->up && !site_is_still(site) && consensus_is_leader(site->node.consensus))
+            return site;
+    return NULL;
+}
+
+static uint64_t await_leader_ms(struct stage *s)
+{
+    uint64_t ms = 0;
+    for (; ms < 10000 && !leader_of(s); ms++)
+        pass_ms(s, 1);
+    return ms;
+}
+
+/* An election takes two round trips and a few disk writes, after a repeated request at most. */
+static uint64_t election_ms(const struct stage *s)
+{
+    return 3 * s->round_trip_ms + 80;
+}
+
+/* Run the scenario on three and on five members, near and far, while clients write, read and hold
+ * leases. The simulator fails if a lease ends early. */
+static void in_each_cluster(void (*scenario)(struct stage *s))
+{
+    for (uint64_t seed = 0; seed < 4 * SEEDS; seed++) {
+        struct stage s = {.round_trip_ms = seed & 1 ? 100 : 2};
+        s.c = cluster_new(&(struct cluster_options){.seed = seed}, &s.result);
+        s.c->healing = true;
+        s.c->calm_delay_ns = s.round_trip_ms * NS_PER_MS / 2;
+        cluster_bootstrap(s.c, seed & 2 ? 5 : 3);
+        s.first_leader_ms = await_leader_ms(&s);
+        s.c->client_ns = s.c->now_ns;
+        pass_ms(&s, 1500 + rng_below(&s.c->rng, 500));
+        scenario(&s);
+        cluster_free(s.c);
+    }
+}
+
+static uint64_t term_of_leader(struct stage *s)
+{
+    assert_non_null(leader_of(s));
+    return consensus_term(leader_of(s)->node.consensus);
+}
+
+static void start(struct stage *s)
+{
+    enum { LAST_START_MS = 200 }; /* site_make */
+    assert_in_range(s->first_leader_ms, 1, LAST_START_MS + election_ms(s));
+    assert_int_equal(term_of_leader(s), 2);
+}
+
+static void the_first_election_starts_when_a_quorum_is_connected(void **state)
+{
+    (void)state;
+    in_each_cluster(start);
+}
+
+static void kill_leader(struct stage *s)
+{
+    struct site *leader = leader_of(s);
+    uint64_t term = term_of_leader(s);
+    site_stop(leader, false);
+    leader->start_ns = UINT64_MAX;
+    assert_in_range(await_leader_ms(s), 1, election_ms(s));
+    pass_ms(s, 3000);
+    assert_int_equal(term_of_leader(s), term + 1); /* no vote was split */
+}
+
+static void a_killed_leader_is_replaced_at_once(void **state)
+{
+    (void)state;
+    in_each_cluster(kill_leader);
+}
+
+static void silence_leader(struct stage *s)
+{
+    uint64_t term = term_of_leader(s);
+    leader_of(s)->still_until_ns = s->c->now_ns + 20 * (uint64_t)NS_PER_S;
+    assert_in_range(await_leader_ms(s), CONSENSUS_ELECTION_MS - CONSENSUS_HEARTBEAT_MS,
+                    CONSENSUS_ELECTION_MS + election_ms(s));
+    assert_int_equal(term_of_leader(s), term + 1);
+}
+
+static void a_silent_leader_is_replaced_after_one_election_timeout(void **state)
+{
+    (void)state;
+    in_each_cluster(silence_leader);
+}
+
+static void reset_everything(struct stage *s)
+{
+    uint64_t term = term_of_leader(s);
+    for (unsigned i = 0; i < 5; i++) {
+        for (struct site *site = site_after(s->c, NULL); site; site = site_after(s->c, site))
+            net_down(site);
+        pass_ms(s, 1000);
+    }
+    assert_int_equal(term_of_leader(s), term);
+}
+
+static void connection_resets_cause_no_election(void **state)
+{
+    (void)state;
+    in_each_cluster(reset_everything);
+}
+
+static void refuse_minority(struct stage *s)
+{
+    struct site *leader = leader_of(s);
+    size_t n = s->c->beginning.server_n;
+    uint64_t term = term_of_leader(s);
+    for (size_t i = 1; i <= n / 2; i++) {
+        struct site *follower = &s->c->sites[(leader->at + i) % n];
+        s->c->pipes[follower->at][leader->at].cut = true;
+        s->c->pipes[leader->at][follower->at].cut = true;
+        net_refuse(follower, leader);
+    }
+    pass_ms(s, 200);
+    assert_int_equal(consensus_leader(s->c->sites[(leader->at + 1) % n].node.consensus), 0);
+    pass_ms(s, 3000);
+    assert_int_equal(term_of_leader(s), term);
+}
+
+static void followers_with_a_broken_link_do_not_depose_the_leader(void **state)
+{
+    (void)state;
+    in_each_cluster(refuse_minority);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_election_starts_when_a_quorum_is_connected),
+        cmocka_unit_test(a_killed_leader_is_replaced_at_once),
+        cmocka_unit_test(a_silent_leader_is_replaced_after_one_election_timeout),
+        cmocka_unit_test(connection_resets_cause_no_election),
+        cmocka_unit_test(followers_with_a_broken_link_do_not_depose_the_leader),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
