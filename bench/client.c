@@ -33,6 +33,7 @@ struct stream *stream_take(struct client *c)
         s->out = malloc(s->out_cap);
     }
     s->out_n = s->out_at = s->in_n = 0;
+    s->received = 0;
     s->stays_open = s->ok = false;
     s->next_free = NULL;
     return s;
@@ -137,6 +138,8 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     struct stream *s = nghttp2_session_get_stream_user_data(session, id);
     (void)flags;
     c->load->bytes_in += (int64_t)n;
+    if (s)
+        s->received += (int64_t)n;
     if (s && s->stays_open)
         take_messages(c->load, s, p, n);
     return 0;
@@ -151,7 +154,10 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t error, void *
         return 0;
     double now = now_seconds();
     c->in_flight--;
-    l->failed += error != 0 || !s->ok;
+    bool too_short = s->ok && s->received < l->opt.response_min;
+    if (too_short && l->failed < SAID_MAX)
+        fprintf(stderr, "kvload: a response has only %lld bytes\n", (long long)s->received);
+    l->failed += error != 0 || !s->ok || too_short;
     l->done++;
     histogram_add(&l->latency, now - s->begin);
     s->next_free = l->client->free_streams;

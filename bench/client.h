@@ -20,8 +20,9 @@ struct stream {
     size_t out_n;
     size_t out_at;
     size_t out_cap;
-    bool stays_open; /* a watch: more may be sent, and answers are read */
-    bool ok;         /* grpc-status 0 has come */
+    bool stays_open;  /* a watch: more may be sent, and answers are read */
+    int64_t received; /* bytes of the response */
+    bool ok;          /* grpc-status 0 has come */
     uint8_t *in;
     size_t in_n;
     size_t in_cap;

@@ -26,6 +26,7 @@ static const char usage_text[] =
     "  txn             one compare, one put        fresh           a new connection, one put\n"
     "  lease           grant a lease               leaseput        a put with such a lease\n"
     "  watch           -n puts to -w watchers      idlewatch       -w watchers, each of a key\n"
+    "  fill            100 puts in one transaction\n"
     "  stream          the keys of the prefix by RangeStream (etcd 3.7)\n"
     "  compact         at the revision -l, and wait until it is done\n"
     "\n"
@@ -39,7 +40,10 @@ static const char usage_text[] =
     "  -L SECONDS    of a lease (3600)             -w N        watchers (1000)\n"
     "  -W            a stream for each watcher     -I SECONDS  hold idle watchers\n"
     "  -R            TLS, resuming sessions      -A TOKEN    of a logged-in user\n"
+    "  -i ID         lease of fill's keys          -B BYTES    a shorter response fails\n"
     "\n"
+    "lease grants consecutive IDs, offset by -s. leaseput uses the first -k IDs of -s 0.\n"
+    "The exit status is 3 if a request has failed.\n"
     "-r does not correct for coordinated omission: look at max, too, not only at p99.\n";
 
 static const char *const op_names[OP_MAX] = {
@@ -51,6 +55,7 @@ static const char *const op_names[OP_MAX] = {
     [OP_LIST_STREAM] = "stream",
     [OP_COUNT] = "count",
     [OP_TXN] = "txn",
+    [OP_FILL] = "fill",
     [OP_LEASE] = "lease",
     [OP_LEASE_PUT] = "leaseput",
     [OP_FRESH] = "fresh",
@@ -184,6 +189,12 @@ static void set_option(struct options *o, int letter, char *value)
     case 'L':
         o->lease_ttl = atoll(value);
         break;
+    case 'i':
+        o->lease = atoll(value);
+        break;
+    case 'B':
+        o->response_min = atoll(value);
+        break;
     case 'w':
         o->watchers = atoll(value);
         break;
@@ -207,7 +218,8 @@ static struct options parse(int argc, char **argv)
         refuse("what is to be done?");
     o.op = op_of(argv[1]);
     optind = 2;
-    for (int letter; (letter = getopt(argc, argv, "A:e:c:m:n:t:k:qv:l:P:p:RTL:w:Wr:I:s:")) != -1;)
+    for (int letter;
+         (letter = getopt(argc, argv, "A:B:i:e:c:m:n:t:k:qv:l:P:p:RTL:w:Wr:I:s:")) != -1;)
         set_option(&o, letter, optarg);
     if (o.connections < 1 || o.streams < 1 || o.keys < 1 || o.value_bytes < 0 || o.ops < 0)
         refuse("a number is too small");

@@ -10,7 +10,8 @@
 
 #define HOST_MAX    64 /* bytes, with the zero */
 #define PREFIX_MAX  64
-#define SERVERS_MAX 16 /* processes whose CPU time is counted */
+#define SERVERS_MAX 16  /* processes whose CPU time is counted */
+#define FILL_PUTS   100 /* in one transaction; etcd accepts 128 */
 
 enum op {
     OP_PUT,
@@ -21,6 +22,7 @@ enum op {
     OP_LIST_STREAM,
     OP_COUNT,
     OP_TXN,
+    OP_FILL,
     OP_LEASE,
     OP_LEASE_PUT,
     OP_FRESH,
@@ -44,11 +46,13 @@ struct options {
     double rate;    /* puts a second at most; 0: as fast as answers come */
     int64_t keys;
     bool sequential;
-    int64_t first_key; /* where a sequence begins; seeds random keys */
+    int64_t first_key; /* where a sequence of keys or lease IDs begins; seeds random keys */
     int value_bytes;
     int64_t limit; /* of a list; the revision of a compaction */
     char prefix[PREFIX_MAX];
     int64_t lease_ttl;
+    int64_t lease;        /* of the keys that OP_FILL writes; 0: none */
+    int64_t response_min; /* bytes; a shorter response is a failure */
     int64_t watchers;
     bool stream_each;    /* a stream for each watcher */
     double hold_seconds; /* idle watchers */

@@ -138,6 +138,19 @@ static void put_txn(struct writer *w, const struct load *l, const char *key, siz
     end_message(w, failure);
 }
 
+static void put_fill(struct writer *w, struct load *l)
+{
+    char key[KEY_MAX];
+    for (int i = 0; i < FILL_PUTS; i++) {
+        size_t success = begin_message(w, TXN_SUCCESS);
+        size_t put = begin_message(w, REQUEST_PUT);
+        size_t n = make_key(l, next_key(l), key);
+        put_put(w, l, key, n, l->opt.lease);
+        end_message(w, put);
+        end_message(w, success);
+    }
+}
+
 static void put_request(struct writer *w, struct load *l, enum op op, int64_t number)
 {
     char key[KEY_MAX];
@@ -168,9 +181,12 @@ static void put_request(struct writer *w, struct load *l, enum op op, int64_t nu
         n = make_key(l, next_key(l), key);
         put_txn(w, l, key, n);
         break;
+    case OP_FILL:
+        put_fill(w, l);
+        break;
     case OP_LEASE:
         put_number(w, LEASE_TTL, l->opt.lease_ttl);
-        put_number(w, LEASE_ID, LEASE_FIRST + number);
+        put_number(w, LEASE_ID, LEASE_FIRST + l->opt.first_key + number);
         break;
     case OP_COMPACT:
         put_number(w, COMPACT_REVISION, l->opt.limit);
@@ -194,7 +210,7 @@ static size_t frame(struct writer *w)
 
 size_t request_room(const struct options *opt)
 {
-    return (size_t)opt->value_bytes + 1024;
+    return ((size_t)opt->value_bytes + 1024) * (opt->op == OP_FILL ? FILL_PUTS : 1);
 }
 
 size_t request_encode(struct load *l, enum op op, int64_t number, uint8_t *out)
@@ -223,6 +239,7 @@ const char *request_path(enum op op)
     case OP_LEASE_PUT:
         return "/etcdserverpb.KV/Put";
     case OP_TXN:
+    case OP_FILL:
         return "/etcdserverpb.KV/Txn";
     case OP_COMPACT:
         return "/etcdserverpb.KV/Compact";
@@ -268,8 +285,10 @@ void response_watch(struct load *l, const uint8_t *p, size_t n)
             p += v < (uint64_t)(end - p) ? v : (uint64_t)(end - p);
         } else if ((tag & 7) == 0) {
             l->watch_created += tag >> 3 == WATCH_CREATED && v;
-            if (tag >> 3 == WATCH_CANCELED && v)
+            if (tag >> 3 == WATCH_CANCELED && v) {
                 fprintf(stderr, "kvload: a watch was cancelled\n");
+                l->failed++;
+            }
         } else {
             return;
         }

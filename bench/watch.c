@@ -13,8 +13,12 @@
 
 static void pump_until(struct load *l, const int64_t *counter, int64_t target)
 {
-    while (*counter < target)
+    while (*counter < target) {
         client_pump(l->client, 100);
+        /* After a failed put or watch, the expected events never arrive. */
+        if (l->failed)
+            exit(3);
+    }
 }
 
 static struct usage usage_now(const struct load *l)

@@ -1,0 +1,93 @@
+"""Remove a server's own files from the page cache, and measure the disk."""
+import ctypes
+import os
+import subprocess
+import time
+from pathlib import Path
+from typing import List
+
+from .load import Failed
+
+VALUE_BYTES = 4000  # with its key, a value fills one page, so the file is as large as the data
+SYS_PROCESS_MADVISE = 440  # the same on all current architectures
+MADV_PAGEOUT = 21
+STEP_BYTES = 1 << 30  # the kernel accepts less than 2 GiB in one call
+CACHED_SHARE_MAX = 0.05
+CACHED_BYTES_MAX = 8 << 20  # a running server reads a few pages again at once
+
+
+def files(directory: str) -> List[Path]:
+    """Return the files below a directory."""
+    return [path for path in Path(directory).rglob("*") if path.is_file()]
+
+
+def database(directory: str) -> Path:
+    """Return the database file of moat or etcd."""
+    return next(path for path in files(directory) if path.name == "db")
+
+
+def unmap(pid: int, path: Path) -> None:
+    """Page out a process's mappings of a file, because posix_fadvise skips mapped pages."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    pidfd = os.pidfd_open(pid)
+    try:
+        for line in Path(f"/proc/{pid}/maps").read_text("utf-8").splitlines():
+            if not line.endswith(f" {path.resolve()}"):
+                continue
+            begin, end = (int(address, 16) for address in line.split()[0].split("-"))
+            end = min(end, begin + path.stat().st_size)
+            for at in range(begin, end, STEP_BYTES):
+                iovec = (ctypes.c_size_t * 2)(at, min(STEP_BYTES, end - at))
+                if libc.syscall(SYS_PROCESS_MADVISE, pidfd, iovec, ctypes.c_size_t(1),
+                                MADV_PAGEOUT, 0) < 0:
+                    why = os.strerror(ctypes.get_errno())
+                    raise Failed(f"process_madvise: {why}; it needs root and Linux 5.10")
+    finally:
+        os.close(pidfd)
+
+
+def cached_bytes(path: Path) -> int:
+    """Return how much of a file is in the page cache."""
+    command = ["fincore", "--bytes", "--noheadings", "--output=RES", str(path)]
+    return int(subprocess.run(command, check=True, capture_output=True).stdout)
+
+
+def evict(directory: str, pid: int = 0) -> None:
+    """Remove a data directory from the page cache. `pid` is its server, if that is running."""
+    db = database(directory)
+    for path in [db] if pid else files(directory):
+        with open(path, "rb") as file:
+            os.fsync(file.fileno())
+            if pid:
+                unmap(pid, path)
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    cached = cached_bytes(db)
+    if cached > max(CACHED_BYTES_MAX, CACHED_SHARE_MAX * db.stat().st_size):
+        raise Failed(f"{cached >> 20} MB of {db} remain in the page cache")
+
+
+def read_ms(directory: str) -> float:
+    """Return the time to read a stopped server's database sequentially from the disk."""
+    evict(directory)
+    room = bytearray(4 << 20)
+    with open(database(directory), "rb", buffering=0) as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_SEQUENTIAL)
+        began = time.monotonic()
+        while file.readinto(room):
+            pass
+        return (time.monotonic() - began) * 1e3
+
+
+def write_ms(directory: str, size: int) -> float:
+    """Return the time to write and sync a file of this size."""
+    path = Path(directory, "plain")
+    piece = os.urandom(1 << 20)
+    began = time.monotonic()
+    with open(path, "wb") as file:
+        for _ in range(size >> 20):
+            file.write(piece)
+        file.flush()
+        os.fsync(file.fileno())
+    ms = (time.monotonic() - began) * 1e3
+    path.unlink()
+    return ms

@@ -1,0 +1,55 @@
+"""The row about other clients' longest wait while a lease with many keys expires."""
+import time
+
+from .beside import GETS, PUTS, UNTIL_STOPPED
+from .load import Failed, Figures
+from .server import Server, wait_for
+from .session import Session
+
+TTL_S = 5
+AFTERMATH_S = 2  # a server may write the deletion to its database after the keys have disappeared
+
+
+def attach_keys(server: Server, keys: int) -> None:
+    """Write keys with one lease, which expires TTL_S after the return."""
+    lease = server.call("/v3/lease/grant", {"TTL": TTL_S})["ID"]
+
+    def renew() -> bool:
+        if not server.call("/v3/lease/keepalive", {"ID": lease}).get("result", {}).get("TTL"):
+            raise Failed("the lease expired while its keys were written")
+        return True
+
+    with server.begin(f"fill -q -P /e/ -k {keys} -n {-(-keys // 100)} -m 8 -i {lease}") as fill:
+        wait_for(lambda: renew() and fill.process.poll() is not None, "the lease's keys", 600, 0.5)
+        fill.wait()
+    if server.count("/e/") != keys:
+        raise Failed("some keys of the lease are missing")
+    renew()
+
+
+def expire(server: Server, keys: int) -> Figures:
+    """Return the longest get and put from just before the expiry until after the deletion."""
+    try:
+        server.renew()
+        server.load("put -P /others/ -k 1 -n 1")
+        attach_keys(server, keys)
+        time.sleep(TTL_S - 1)
+        with server.begin(f"{GETS} {UNTIL_STOPPED}") as reader, \
+                server.begin(f"{PUTS} {UNTIL_STOPPED}") as writer:
+            # A count would walk etcd's index, and delay the other clients by itself.
+            wait_for(lambda: not server.has(f"/e/{0:016}") and not server.has(f"/e/{keys - 1:016}"),
+                     "the lease to expire", 300, 0.1)
+            time.sleep(AFTERMATH_S)
+            figures = {"reader_ms": reader.stop()["max"], "writer_ms": writer.stop()["max"]}
+        if server.count("/e/"):
+            raise Failed("keys remain after their lease has expired")
+        return figures
+    finally:
+        server.erase()
+
+
+def measure(session: Session) -> None:
+    """Measure the row."""
+    keys = session.args.lease_keys
+    row = f"others during the expiry of a lease with {keys / 1e3:g}k keys"
+    session.measure(row, session.servers(), lambda s, _: expire(s, keys), 1)

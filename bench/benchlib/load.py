@@ -1,0 +1,118 @@
+"""Build and run the load generators. A load either returns its figures or raises Failed."""
+import os
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+from typing import Dict, List, Sequence
+
+HERE = Path(__file__).resolve().parents[1]
+ROOT = HERE.parent
+BUILD = ROOT / "build" / "bench"
+PEERS = Path(os.environ.get("MOAT_PEERS", ROOT / "build" / "peers")).absolute()
+MOAT = os.path.abspath(os.environ.get("MOAT", ROOT / "build" / "moat"))
+KVLOAD, HTTPLOAD, ECHO = (str(BUILD / name) for name in ("kvload", "httpload", "echo"))
+SOURCES = {
+    KVLOAD: "kvload.c client.c request.c watch.c histogram.c usage.c",
+    HTTPLOAD: "httpload.c histogram.c usage.c",
+    ECHO: "echo.c usage.c",
+}
+# The preferences in /etc/ssl/openssl.cnf differ between machines.
+ENVIRONMENT = {**os.environ, "OPENSSL_CONF": os.devnull}
+PATIENCE_S = 300  # a load that takes longer is taken to hang
+
+Figures = Dict[str, float]
+
+
+class Failed(Exception):
+    """A round has no valid result."""
+
+
+def say(text: str) -> None:
+    """Report progress or a failure."""
+    print(f"bench: {text}", file=sys.stderr, flush=True)
+
+
+def build(program: str) -> str:
+    """Compile a load generator if it is older than its sources, and return its path."""
+    sources = [HERE / name for name in SOURCES[program].split()]
+    newest = max(path.stat().st_mtime for path in (*sources, *HERE.glob("*.h")))
+    if not os.path.exists(program) or os.path.getmtime(program) <= newest:
+        BUILD.mkdir(parents=True, exist_ok=True)
+        flags = "-std=gnu17 -D_GNU_SOURCE -O2 -g -Wall -Wextra".split()
+        libraries = "-lnghttp2 -lssl -lcrypto".split() if program == KVLOAD else []
+        partial = f"{program}.{os.getpid()}"
+        subprocess.run(["cc", *flags, "-o", partial, *sources, *libraries], check=True)
+        os.rename(partial, program)
+    return program
+
+
+def parse(output: str) -> Figures:
+    """Return the name=value pairs that a load generator has printed."""
+    return {key: float(value) for key, value in re.findall(r"(\w+)=(-?[\d.]+)", output)}
+
+
+def checked(status: int, output: str, errors: str = "") -> Figures:
+    """Return the figures of a load in which every request has succeeded."""
+    figures = parse(output)
+    detail = " ".join(errors.split())[:200]
+    if figures.get("err"):
+        raise Failed(f"{figures['err']:.0f} of {figures['n']:.0f} requests failed: {detail}")
+    if status:
+        raise Failed(f"the load generator exited with status {status}: {detail}")
+    if not figures.get("n") or "srv_us" not in figures:
+        raise Failed("the load generator reported no completed request")
+    return figures
+
+
+def require_running(servers: Sequence["subprocess.Popen[bytes]"]) -> None:
+    """Fail if one of the servers has exited."""
+    for server in servers:
+        if server.poll() is not None:
+            raise Failed(f"a server exited with status {server.returncode}")
+
+
+class Load:
+    """A running load generator. Leaving its `with` block kills it."""
+
+    def __init__(self, command: List[str], servers: Sequence["subprocess.Popen[bytes]"] = ()):
+        require_running(servers)
+        self.servers = servers
+        pids = ["-p", ",".join(str(server.pid) for server in servers)] if servers else []
+        self.process = subprocess.Popen([*command, *pids], env=ENVIRONMENT, text=True,
+                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+    def __enter__(self) -> "Load":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with self.process:
+            self.process.kill()
+
+    def wait(self, seconds: float = PATIENCE_S) -> Figures:
+        """Wait for the end of the load, and return its figures."""
+        with self:
+            try:
+                output, errors = self.process.communicate(timeout=seconds)
+            except subprocess.TimeoutExpired:
+                raise Failed(f"the load did not finish within {seconds:g} s") from None
+        require_running(self.servers)
+        return checked(self.process.returncode, output, errors)
+
+    def stop(self) -> Figures:
+        """End kvload before its time, and return its figures."""
+        self.process.send_signal(signal.SIGUSR1)
+        return self.wait()
+
+
+def cost(line: Figures) -> Figures:
+    """Return the figures of a load under the names that tables use."""
+    return {"rate": line["rate"], "cpu_us": line["srv_us"],
+            "p50_ms": line["p50"] / 1e3, "p99_ms": line["p99"] / 1e3}
+
+
+def disturbance(before: Figures, during: Figures) -> Figures:
+    """Return the latencies of one load before and during an event."""
+    return {"before_ms": before["p99"] / 1e3, "during_ms": during["p99"] / 1e3,
+            "longest_ms": during["max"]}

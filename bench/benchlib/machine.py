@@ -1,0 +1,53 @@
+"""The description of the machine and of the programs, which is saved with the results."""
+import hashlib
+import json
+import os
+import platform
+import re
+import subprocess
+from pathlib import Path
+from typing import Dict
+
+from .load import MOAT, PEERS, ROOT
+
+
+def first_line(*command: str) -> str:
+    """Return the first line that a command prints, or "unknown"."""
+    try:
+        lines = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    except (OSError, subprocess.CalledProcessError):
+        return "unknown"
+    return lines.partition("\n")[0].strip()
+
+
+def field(path: str, pattern: str) -> str:
+    """Return a pattern's group from a file, or "unknown"."""
+    found = re.search(pattern, Path(path).read_text("utf-8"), re.M)
+    return found[1] if found else "unknown"
+
+
+def build_type() -> str:
+    """Return meson's main options for build/moat."""
+    path = ROOT / "build" / "meson-info" / "intro-buildoptions.json"
+    if not path.exists() or Path(MOAT).resolve() != (ROOT / "build" / "moat").resolve():
+        return "unknown"
+    options = {o["name"]: o["value"] for o in json.loads(path.read_text("utf-8"))}
+    return str(options["buildtype"]) + " with link-time optimization" * bool(options.get("b_lto"))
+
+
+def describe() -> Dict[str, str]:
+    """Return the facts that must stay the same during a run."""
+    flags = field("/proc/cpuinfo", r"^flags\s*: (.*)")
+    return {
+        "processor": field("/proc/cpuinfo", r"^model name\s*: (.*)"),
+        "cores": f"{len(os.sched_getaffinity(0))}{' virtual' * ('hypervisor' in flags)}",
+        "memory": f"{os.sysconf('SC_PHYS_PAGES') * os.sysconf('SC_PAGESIZE') / 2**30:.0f} GiB",
+        "file system": first_line("findmnt", "-no", "FSTYPE", "-T", str(ROOT / "build")),
+        "system": field("/etc/os-release", r'^PRETTY_NAME="(.*)"'),
+        "kernel": platform.release().partition("-")[0],
+        "compiler": first_line("cc", "--version"),
+        "build": build_type(),
+        "moat sha256": hashlib.sha256(Path(MOAT).read_bytes()).hexdigest(),
+        **{f"etcd {v}": first_line(str(PEERS / f"etcd-{v}" / "etcd"), "--version").split()[-1]
+           for v in ("3.4", "3.7")},
+    }

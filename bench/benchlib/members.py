@@ -1,0 +1,169 @@
+"""The rows about three members under load, with a faulty follower, and with a new member."""
+import functools
+import os
+import signal
+import statistics
+import subprocess
+import tempfile
+import time
+
+from . import disk
+from .beside import PUTS, beside
+from .cluster import SIZE, Cluster, Member
+from .load import Figures, cost, disturbance
+from .server import wait_for
+from .session import Session
+
+LOADS = {
+    "put c1": "put -c 1",
+    "put 10x10": "put -c 10 -m 10",
+    "put 10x10 at a follower": "put -c 10 -m 10",
+    "put c100": "put -c 100",
+    "get 10x10": "range -c 10 -m 10 -B 256",
+    "get 10x10 at a follower": "range -c 10 -m 10 -B 256",
+    "get serializable 10x10 at a follower": "srange -c 10 -m 10 -B 256",
+}
+FAULTS = {
+    "puts while a follower is suspended": signal.SIGSTOP,
+    "puts while a follower is down": signal.SIGKILL,
+}
+SLOW_DISK = "puts while a follower has a slow disk"
+SLOW_SYNC = """
+#include <sys/syscall.h>
+#include <unistd.h>
+int fdatasync(int fd) { usleep(100000); return syscall(SYS_fdatasync, fd); }
+"""
+
+
+def load_keys(cluster: Cluster) -> None:
+    """Start a cluster that has the keys of the loads."""
+    cluster.renew()
+    cluster.settled()[0].fill("/bench/", 10000)
+
+
+def load(row: str, seconds: float, cluster: Cluster, r: int) -> Figures:
+    """Run one round of a load."""
+    leader, followers = cluster.settled()
+    member = followers[0] if "follower" in row else leader
+    return cost(member.load(f"{LOADS[row]} -t {seconds} -s {r}"))
+
+
+def faulty_follower(how: int, seconds: float, cluster: Cluster, _: int) -> Figures:
+    """Return the leader's put latency before and after a follower gets the signal."""
+    leader, (follower, *_others) = cluster.settled()
+    before = leader.load(f"{PUTS} -t {seconds}")
+    try:
+        if how == signal.SIGKILL:
+            follower.kill()
+        else:
+            follower.process.send_signal(how)
+        return disturbance(before, leader.load(f"{PUTS} -t {seconds}"))
+    finally:
+        if follower.started:
+            follower.process.send_signal(signal.SIGCONT)
+        else:
+            follower.spawn()
+        cluster.settled()
+
+
+def slow_disk(seconds: float, cluster: Cluster, _: int) -> Figures:
+    """Return the leader's put latency while each sync of a follower takes 100 ms."""
+    library = os.path.join(cluster.home, "slow.so")
+    if not os.path.exists(library):
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=SLOW_SYNC,
+                       text=True, check=True)
+    leader, (follower, *_others) = cluster.settled()
+    lines = []
+    for preload in (library, ""):
+        follower.stop()
+        follower.spawn(LD_PRELOAD=preload)
+        wait_for(follower.revision, f"{follower.name} to start")
+        leader.load(f"{PUTS} -t {seconds}")  # a start keeps the disk busy for a while
+        lines.append(leader.load(f"{PUTS} -t {seconds}"))
+    return disturbance(lines[1], lines[0])
+
+
+def join(session: Session, home: str, cluster: Cluster) -> Figures:
+    """Add a learner with its data in `home`, and remove it when it has caught up."""
+    os.sync()
+    time.sleep(session.args.rest)
+    leader, _ = cluster.settled()
+    learner = Member(cluster, SIZE, home)
+    learner.state = "existing"
+    request = {"peerURLs": [learner.peer_url], "isLearner": True}
+    added = []
+
+    def has_caught_up() -> bool:
+        goal = leader.revision()
+        time.sleep(0.02)
+        return 0 < goal <= learner.revision()
+
+    def catch_up() -> None:
+        added.append(leader.call("/v3/cluster/member/add", request)["member"]["ID"])
+        cluster.members.append(learner)
+        learner.spawn()
+        wait_for(has_caught_up, f"{learner.name} to catch up", 600)
+
+    try:
+        figures = beside(leader, PUTS, session.args.seconds, catch_up)
+        leader.call("/v3/cluster/member/remove", {"ID": added[0]})
+        return figures
+    finally:
+        learner.erase()
+        del cluster.members[SIZE:]
+
+
+def measure_new_member(session: Session, cluster: Cluster) -> None:
+    """Measure the transfer of the data to a new member."""
+    size = session.args.keys * disk.VALUE_BYTES
+    row = f"puts while a new member receives {size / 1e6:g} MB"
+    apart = f"{row} on another disk"
+
+    def fill(_: Cluster) -> None:
+        cluster.renew()
+        began = time.monotonic()
+        cluster.settled()[0].fill("/m/", session.args.keys, f"-v {disk.VALUE_BYTES}")
+        # etcd refuses a new member until all members have been connected for 5 s.
+        time.sleep(max(0, began + 6 - time.monotonic()))
+
+    def join_apart(*_: object) -> Figures:
+        with tempfile.TemporaryDirectory(dir=session.args.other_disk) as home:
+            return join(session, home, cluster)
+
+    session.prepare([row, apart], [cluster], fill)
+    session.measure(apart, [cluster], join_apart, 1)
+    session.measure(row, [cluster], lambda c, _: {
+        **join(session, c.home, c), "disk_ms": disk.write_ms(c.home, size)}, 1)
+    cluster.erase()
+
+
+def memory(keys: int, cluster: Cluster, _: int) -> Figures:
+    """Return the median member's memory."""
+    try:
+        cluster.renew()
+        cluster.settled()[0].load(f"put -P /m/ -q -k {keys} -n {keys} -c 10 -m 100")
+        time.sleep(2)
+        each = [member.memory() for member in cluster.members]
+        return {key: statistics.median(m[key] for m in each) for key in each[0]}
+    finally:
+        cluster.erase()
+
+
+def measure(session: Session) -> None:
+    """Measure all rows."""
+    clusters = session.clusters()
+    seconds, keys = session.args.seconds, session.args.million
+    session.prepare([*LOADS, *FAULTS, SLOW_DISK], clusters, load_keys)
+    for row in LOADS:
+        session.measure(row, clusters, functools.partial(load, row, seconds))
+    for row, how in FAULTS.items():
+        session.measure(row, clusters, functools.partial(faulty_follower, how, seconds))
+    # LD_PRELOAD has no effect on etcd, because Go does not call the C library.
+    moats = [cluster for cluster in clusters if cluster.name in ("moat", "other")]
+    session.measure(SLOW_DISK, moats, functools.partial(slow_disk, seconds))
+    for cluster in clusters:
+        cluster.erase()
+    for _, cluster in session.turns(clusters, 1):
+        measure_new_member(session, cluster)
+    session.measure(f"memory of a member with {keys / 1e6:g}M keys", clusters,
+                    functools.partial(memory, keys), 1)
