@@ -7,7 +7,8 @@ from .server import Server
 
 # Many requests may be in flight, so that the client keeps its rate while the server stalls.
 PUTS = "put -P /others/ -r 500 -c 4 -m 250"
-GETS = "range -P /others/ -k 1 -B 256 -r 500 -c 4 -m 250"
+# Only four gets, because etcd copies its uncommitted writes for each get in flight.
+GETS = "range -P /others/ -k 1 -B 256 -r 500 -c 4"
 UNTIL_STOPPED = "-t 86400"
 LEAD_S = 0.1  # for kvload to connect
 

@@ -1,8 +1,10 @@
-"""The row about other clients' longest wait while a lease with many keys expires."""
+"""The rows about other clients' longest wait while a lease with many keys expires."""
+import functools
 import time
+from typing import List
 
 from .beside import GETS, PUTS, UNTIL_STOPPED
-from .load import Failed, Figures
+from .load import STALL_S, Failed, Load
 from .server import Server, wait_for
 from .session import Session
 
@@ -27,8 +29,13 @@ def attach_keys(server: Server, keys: int) -> None:
     renew()
 
 
-def expire(server: Server, keys: int) -> Figures:
-    """Return the longest get and put from just before the expiry until after the deletion."""
+def expire(session: Session, rows: List[str], server: Server) -> None:
+    """Record the longest get and put from just before the expiry until after the deletion."""
+    keys = session.args.lease_keys
+
+    def record(row: str, load: Load) -> None:
+        session.record(row, server.name, {"longest_ms": load.stop()["max"]})
+
     try:
         server.renew()
         server.load("put -P /others/ -k 1 -n 1")
@@ -38,18 +45,19 @@ def expire(server: Server, keys: int) -> Figures:
                 server.begin(f"{PUTS} {UNTIL_STOPPED}") as writer:
             # A count would walk etcd's index, and delay the other clients by itself.
             wait_for(lambda: not server.has(f"/e/{0:016}") and not server.has(f"/e/{keys - 1:016}"),
-                     "the lease to expire", 300, 0.1)
+                     "the lease to expire", STALL_S, 0.1)
             time.sleep(AFTERMATH_S)
-            figures = {"reader_ms": reader.stop()["max"], "writer_ms": writer.stop()["max"]}
+            # Puts that time out must not discard the readers' figure.
+            for row, load in zip(rows, (reader, writer)):
+                session.attempt([row], server.name, functools.partial(record, row, load))
         if server.count("/e/"):
             raise Failed("keys remain after their lease has expired")
-        return figures
     finally:
         server.erase()
 
 
 def measure(session: Session) -> None:
-    """Measure the row."""
-    keys = session.args.lease_keys
-    row = f"others during the expiry of a lease with {keys / 1e3:g}k keys"
-    session.measure(row, session.servers(), lambda s, _: expire(s, keys), 1)
+    """Measure the readers' and the writers' row."""
+    rows = [f"{kind} during the expiry of a lease with {session.args.lease_keys / 1e3:g}k keys"
+            for kind in ("gets", "puts")]
+    session.prepare(rows, session.servers(), functools.partial(expire, session, rows))

@@ -1,7 +1,9 @@
 """The rows about gigabytes of data that are not in the page cache."""
+import argparse
 import contextlib
 import functools
 import shutil
+import subprocess
 import time
 from typing import List
 
@@ -52,7 +54,8 @@ def cold_start(keys: int, clean: bool, server: Server, _: int) -> Figures:
     if clean:
         server.stop()
         figures["size_mb"] = disk.database(server.dir).stat().st_size / (1 << 20)
-        figures["disk_ms"] = disk.read_ms(server.dir)
+        if server.name == "moat":  # reading each program's file would only make the run longer
+            figures["disk_ms"] = disk.read_ms(server.dir)
     else:
         server.kill()
     disk.evict(server.dir)
@@ -79,13 +82,23 @@ def hot_key(keys: int, cold: bool, seconds: float, server: Server, r: int) -> Fi
     return {"p99_ms": hot["p99"] / 1e3, "longest_ms": hot["max"]}
 
 
-def compaction(server: Server, keys: int, seconds: float) -> Figures:
+def compaction(server: Server, keys: int, args: argparse.Namespace) -> Figures:
     """Return the put latency before and during a compaction with a cold page cache."""
+    finished = []
+
+    def compact() -> None:
+        with server.begin_compaction() as load, contextlib.suppress(subprocess.TimeoutExpired):
+            load.process.wait(args.window)
+            finished.append(load.wait())
+
     server.load(f"put -P /big/ -k {keys} -n {int(keys * REWRITTEN_SHARE)} {VALUES} -c 10 -m 20")
     time.sleep(2)  # until the puts are in the database
     disk.evict(server.dir, server.process.pid)
     server.load(f"{PUTS} -t 1")  # the pages that these puts need are read before the measurement
-    return beside(server, PUTS, seconds, server.compact)
+    figures = beside(server, PUTS, args.seconds, compact)
+    if not finished:
+        figures["unfinished_ms"] = figures.pop("took_ms")
+    return figures
 
 
 def term(servers: List[Server]) -> int:
@@ -93,22 +106,23 @@ def term(servers: List[Server]) -> int:
     return max(int(server.status()["raftTerm"]) for server in servers)
 
 
-def largest(keys: int, seconds: float, server: Server, _: int) -> Figures:
+def largest(args: argparse.Namespace, server: Server, _: int) -> Figures:
     """Grow a single member, and compact it."""
+    keys = keys_of(args.largest)
     grow(server, WARM_KEYS)
     before = term([server])
     grow(server, keys)
-    return {**compaction(server, keys, seconds), "elections": term([server]) - before}
+    return {**compaction(server, keys, args), "elections": term([server]) - before}
 
 
-def limited(megabytes: int, seconds: float, cluster: Cluster, _: int) -> Figures:
+def limited(args: argparse.Namespace, cluster: Cluster, _: int) -> Figures:
     """Load, read and compact three members whose data is four times their memory limit."""
-    keys = keys_of(4 * (megabytes << 20) / 1e9)
+    keys = keys_of(4 * (args.memory << 20) / 1e9)
     require_room(cluster.home, 3 * keys)
     cluster.create()
     with contextlib.ExitStack() as cleanup:
         for member in cluster.members:
-            enter = cleanup.enter_context(cgroup.limited(member.name, megabytes))
+            enter = cleanup.enter_context(cgroup.limited(member.name, args.memory))
             member.command = [*enter, *member.command]
             member.quota = QUOTA
         cleanup.callback(cluster.erase)
@@ -117,8 +131,8 @@ def limited(megabytes: int, seconds: float, cluster: Cluster, _: int) -> Figures
         before = term(list(cluster.members))
         leader.fill("/big/", keys, VALUES)
         for member in cluster.members:
-            member.load(f"range -P /big/ -k {keys} -B {disk.VALUE_BYTES} -c 64 -t {seconds}")
-        figures = compaction(cluster.settled()[0], keys, seconds)
+            member.load(f"range -P /big/ -k {keys} -B {disk.VALUE_BYTES} -c 64 -t {args.seconds}")
+        figures = compaction(cluster.settled()[0], keys, args)
         figures["elections"] = term(list(cluster.members)) - before
     return figures
 
@@ -138,7 +152,7 @@ def measure_member(session: Session, server: Server) -> None:
         session.measure(row, [server], functools.partial(hot_key, keys, cold, args.seconds))
     if args.etcd_too or server.name in ("moat", "other"):
         session.measure(f"puts during a compaction of one member with {args.largest:g} GB", [server],
-                        functools.partial(largest, keys_of(args.largest), args.seconds), 1)
+                        functools.partial(largest, args), 1)
     server.erase()
 
 
@@ -150,6 +164,6 @@ def measure(session: Session) -> None:
     row = f"puts during a compaction of three members with data four times their {args.memory} MB"
     clusters = [c for c in session.clusters() if args.etcd_too or c.name in ("moat", "other")]
     try:
-        session.measure(row, clusters, functools.partial(limited, args.memory, args.seconds), 1)
+        session.measure(row, clusters, functools.partial(limited, args), 1)
     except cgroup.Unavailable as why:
         session.table.data["left_out"][row] = str(why)

@@ -21,6 +21,7 @@ SOURCES = {
 # The preferences in /etc/ssl/openssl.cnf differ between machines.
 ENVIRONMENT = {**os.environ, "OPENSSL_CONF": os.devnull}
 PATIENCE_S = 300  # a load that takes longer is taken to hang
+STALL_S = 90  # a server that stalls for longer fails the row
 
 Figures = Dict[str, float]
 
@@ -56,9 +57,10 @@ def parse(output: str) -> Figures:
 def checked(status: int, output: str, errors: str = "") -> Figures:
     """Return the figures of a load in which every request has succeeded."""
     figures = parse(output)
-    detail = " ".join(errors.split())[:200]
+    detail = "; ".join(dict.fromkeys(errors.replace("kvload: ", "").splitlines()))[:200]
     if figures.get("err"):
-        raise Failed(f"{figures['err']:.0f} of {figures['n']:.0f} requests failed: {detail}")
+        raise Failed(f"{figures['err']:.0f} of {figures['n']:.0f} requests failed, and the slowest "
+                     f"took {figures['max']:,.0f} ms: {detail}")
     if status:
         raise Failed(f"the load generator exited with status {status}: {detail}")
     if not figures.get("n") or "srv_us" not in figures:
@@ -103,7 +105,7 @@ class Load:
     def stop(self) -> Figures:
         """End kvload before its time, and return its figures."""
         self.process.send_signal(signal.SIGUSR1)
-        return self.wait()
+        return self.wait(STALL_S)
 
 
 def cost(line: Figures) -> Figures:

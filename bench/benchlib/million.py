@@ -90,7 +90,7 @@ class Million:
     def compact(self, server: Server, _: int) -> Figures:
         """Compact as many old revisions as there are keys."""
         server.load(f"fill -q -P /c/ -n {-(-self.keys // 100)} -m 8")
-        return beside(server, PUTS, self.session.args.seconds, server.compact)
+        return beside(server, PUTS, self.session.args.seconds, lambda: server.begin_compaction().wait())
 
     def delete(self, server: Server, _: int) -> Figures:
         """Delete all keys with one request."""

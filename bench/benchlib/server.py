@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 from typing import Any, Callable, Dict, List, Optional
 
-from .load import KVLOAD, PATIENCE_S, Failed, Figures, Load, require_running
+from .load import KVLOAD, PATIENCE_S, STALL_S, Failed, Figures, Load, require_running
 
 QUOTA = 8 << 30
 # Below the kernel's range for outgoing connections, which could take a stopped server's port.
@@ -174,7 +174,7 @@ class Server:
 
     def has(self, key: str) -> bool:
         """Return whether a key exists."""
-        return "kvs" in self.call("/v3/kv/range", {"key": encode(key)})
+        return "kvs" in self.call("/v3/kv/range", {"key": encode(key), "serializable": True}, STALL_S)
 
     def count(self, prefix: str) -> int:
         """Return the number of keys with a prefix that ends in a slash."""
@@ -212,6 +212,6 @@ class Server:
         load = self.begin(f"fill -q -P {prefix} -k {keys} -n {-(-keys // 100)} -m 8 {options}")
         load.wait(PATIENCE_S + keys / 1000)
 
-    def compact(self) -> None:
-        """Compact at the current revision, and wait until the old revisions are removed."""
-        self.begin(f"compact -n 1 -l {self.status()['header']['revision']}").wait(3600)
+    def begin_compaction(self) -> Load:
+        """Compact at the current revision. The load ends when the old revisions are removed."""
+        return self.begin(f"compact -n 1 -l {self.status()['header']['revision']}")

@@ -25,7 +25,7 @@ KILL = "writes resume after kill -9 of the leader"
 SILENT = "writes resume after the leader goes silent"
 STOPPED = "cold start after a clean stop with (.*)"
 COLD, WARM = (f"a hot key beside 64 gets of {kind} keys in .*" for kind in ("cold", "warm"))
-EXPIRY = "others during the expiry of a lease with (.*) keys"
+EXPIRY = " during the expiry of a lease with (.*) keys"
 LINES = [
     Line("Writes resume after kill -9 of the leader", "cluster", KILL, "ms", "readme chart"),
     Line("Writes resume after kill -9 of the leader, worst", "cluster", KILL, "worst_ms"),
@@ -38,8 +38,9 @@ LINES = [
     Line("Hot key's get during 64 gets of warm keys, p99", "large", WARM, "p99_ms"),
     Line("Hot key's get during 64 gets of cold keys, p99", "large", COLD, "p99_ms"),
     Line("Hot key's get during 64 gets of cold keys, worst", "large", COLD, "longest_ms"),
-    Line("Longest get while a lease with {} keys expires", "run", EXPIRY, "reader_ms"),
-    Line("Longest put while a lease with {} keys expires", "run", EXPIRY, "writer_ms", "chart"),
+    Line("Longest get while a lease with {} keys expires", "run", "gets" + EXPIRY, "longest_ms",
+         "chart"),
+    Line("Longest put while a lease with {} keys expires", "run", "puts" + EXPIRY, "longest_ms"),
     Line("CPU per put, 1,000 in flight", "run", "put 10x100", "cpu_us", "readme chart"),
     Line("CPU per linearizable get, 100 connections", "run", "get c100", "cpu_us", "readme"),
     Line("CPU per list of 10,000 keys", "run", "list 10k keys", "cpu_us", "chart"),

@@ -12,11 +12,11 @@ LABELS = {
     "ms": "ms", "worst_ms": "worst ms", "cpu_ms": "CPU ms",
     "VmRSS": "VmRSS MB", "RssAnon": "RssAnon MB", "size_mb": "size MB",
     "before_ms": "p99 ms before", "during_ms": "p99 ms during", "longest_ms": "longest wait ms",
-    "reader_ms": "readers' longest wait ms", "writer_ms": "writers' longest wait ms",
-    "took_ms": "duration ms", "disk_ms": "ms for the disk alone", "elections": "elections",
+    "took_ms": "duration ms", "unfinished_ms": "still running after ms",
+    "disk_ms": "ms for the disk alone", "elections": "elections",
 }
 # One bad round must show in these figures, so a cell is their maximum instead of their median.
-MAXIMA = ("worst_ms", "longest_ms", "reader_ms", "writer_ms", "elections")
+MAXIMA = ("worst_ms", "longest_ms", "elections")
 
 
 def number(value: float) -> str:
