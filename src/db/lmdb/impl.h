@@ -32,6 +32,7 @@ struct store {
     struct log *log;
     struct faults *faults;
     char *path;
+    bool read_ahead_deferred;
     bool bulk_load;
     /* A descriptor separate from LMDB's, used to lock the file, reserve space and read the size. */
     int fd;
@@ -119,6 +120,7 @@ enum rc store_raise_format(struct store *s, MDB_txn *txn, uint32_t needed);
 
 /* Close the LMDB environment and everything that was opened with it (open.c). */
 void store_close_env(struct store *s);
+void store_read_ahead(struct storage *base, enum read_ahead what);
 
 /* Reopen the LMDB environment and everything that depends on it (open.c). Call this on the event
  * loop, while no commit is running and no worker is reading. */

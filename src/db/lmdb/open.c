@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -484,6 +485,18 @@ static void read_ahead(struct store *s)
         (void)posix_fadvise(s->fd, (off_t)at, AHEAD_BYTES, POSIX_FADV_WILLNEED);
 }
 
+void store_read_ahead(struct storage *base, enum read_ahead what)
+{
+    struct store *s = CONTAINER_OF(base, struct store, storage);
+    if (what != READ_AHEAD_ALL) {
+        (void)madvise((void *)(uintptr_t)s->map.base, s->map.n,
+                      what == READ_AHEAD_NEARBY ? MADV_NORMAL : MADV_RANDOM);
+    } else if (s->read_ahead_deferred) {
+        s->read_ahead_deferred = false;
+        read_ahead(s);
+    }
+}
+
 static int open_handles(struct store *s)
 {
     MDB_txn *txn;
@@ -525,6 +538,7 @@ enum rc store_open(const struct store_options *opt, struct storage **out, struct
     s->log = opt->log;
     s->faults = opt->faults;
     s->bulk_load = opt->bulk_load;
+    s->read_ahead_deferred = opt->defers_read_ahead;
     s->path = mem_strdup(opt->path);
     s->fd = s->guard = -1;
     must(mtx_init(&s->lock, mtx_plain) == thrd_success);
@@ -539,7 +553,7 @@ enum rc store_open(const struct store_options *opt, struct storage **out, struct
         rc = open_views(s, err);
     if (rc == RC_OK)
         rc = open_room(s, opt, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !opt->defers_read_ahead)
         read_ahead(s);
     if (rc != RC_OK) {
         storage_close(&s->storage);

@@ -457,6 +457,7 @@ const struct storage_ops store_ops = {
     .view_close = store_view_close,
     .sync = store_sync,
     .shrink = store_shrink,
+    .read_ahead = store_read_ahead,
     .stats = store_stats,
     .close = store_close,
 };

@@ -48,6 +48,8 @@ struct store_options {
     /* The caller discards the file unless a storage_sync follows the last commit. A commit then
      * does not wait for the disk, and a power loss before that sync can damage the whole file. */
     bool bulk_load;
+    /* Leave it to storage_read_ahead to read the file, because the caller may not scan it. */
+    bool defers_read_ahead;
     bool adopts;           /* record these IDs even if the file belonged to another member */
     struct log *log;       /* may be NULL */
     struct faults *faults; /* may be NULL */

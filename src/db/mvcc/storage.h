@@ -41,6 +41,13 @@ struct storage_op {
     struct slice value;
 };
 
+/* What a storage should read from the disk before it is asked for it. */
+enum read_ahead {
+    READ_AHEAD_NONE,
+    READ_AHEAD_NEARBY, /* the neighbors of each page that is read, for a scan of recent revisions */
+    READ_AHEAD_ALL     /* what a scan of all revisions needs */
+};
+
 struct storage;
 struct storage_view;
 
@@ -86,6 +93,8 @@ struct storage_ops {
      * more remain. Call this on the thread that commits. Pages that the last commit freed, or that
      * a view may still read, are returned later. */
     bool (*shrink)(struct storage *s);
+    /* Prepare for a scan at startup, or end that with READ_AHEAD_NONE. May be NULL. */
+    void (*read_ahead)(struct storage *s, enum read_ahead what);
     /* Get the statistics as of the last commit. May be called from any thread. */
     void (*stats)(struct storage *s, struct storage_stats *out);
     /* Close the storage. No commit may be running and no view may be open. */
@@ -127,6 +136,12 @@ static inline enum rc storage_sync(struct storage *s)
 static inline bool storage_shrink(struct storage *s)
 {
     return s->ops->shrink(s);
+}
+
+static inline void storage_read_ahead(struct storage *s, enum read_ahead what)
+{
+    if (s->ops->read_ahead)
+        s->ops->read_ahead(s, what);
 }
 
 static inline void storage_stats(struct storage *s, struct storage_stats *out)
