@@ -66,7 +66,7 @@ static struct record base_of(int64_t create_main, uint64_t gone)
                            .note = (uint32_t)(gone >> 32) & NOTE_MAX};
 }
 
-static uint64_t base_gone(const struct record *base)
+uint64_t history_base_puts(const struct record *base)
 {
     return (uint64_t)base->note << 32 | base->sub;
 }
@@ -277,7 +277,7 @@ enum rc history_at(const struct history *h, int64_t at, struct index_hit *hit)
     hit->mod = record_rev(r);
     /* The stored KeyValue has only the main revision of the creation, so a base has no more. */
     hit->create = based ? (struct revision){first->main, 0} : record_rev(first);
-    hit->version = (int64_t)((based ? base_gone(first) - 1 : 0) + (i - g.begin) + 1);
+    hit->version = (int64_t)((based ? history_base_puts(first) - 1 : 0) + (i - g.begin) + 1);
     hit->size = r->note;
     return RC_OK;
 }
@@ -310,6 +310,29 @@ static uint32_t run_find(const struct history_run *run, struct revision rev)
             return i - 1;
     }
     return all.end;
+}
+
+const struct record *history_records(const struct history *h, size_t *n)
+{
+    if (is_inline(h) || !h->run) {
+        *n = is_inline(h);
+        return &h->one;
+    }
+    *n = h->run->n;
+    return &h->run->r[h->run->head];
+}
+
+bool history_find(const struct history *h, struct revision rev, size_t *at)
+{
+    if (is_inline(h) || !h->run) {
+        *at = 0;
+        return is_inline(h) && revision_cmp(record_rev(&h->one), rev) == 0;
+    }
+    uint32_t i = run_find(h->run, rev);
+    if (i == run_end(h->run))
+        return false;
+    *at = i - h->run->head;
+    return true;
 }
 
 bool history_may_drop(const struct history *h, struct revision rev, int64_t c)
@@ -367,7 +390,7 @@ static void drop_put(struct history_run *run, uint32_t i)
     bool ends = i + 1 == run_end(run);
     uint32_t removed = based;
     if (!ends && run->r[i + 1].kind == RECORD_PUT) {
-        run->r[i] = based ? base_of(run->r[g.begin].main, base_gone(&run->r[g.begin]) + 1)
+        run->r[i] = based ? base_of(run->r[g.begin].main, history_base_puts(&run->r[g.begin]) + 1)
                           : base_of(run->r[i].main, 1);
         run->bases++;
     } else {

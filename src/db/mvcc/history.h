@@ -77,6 +77,13 @@ size_t history_heap(const struct history *h);
  * RC_NOT_FOUND if the key did not exist at that revision. */
 MUST_USE enum rc history_at(const struct history *h, int64_t at, struct index_hit *hit);
 
+/* Return the *n records, oldest first. They are valid until the history changes. */
+const struct record *history_records(const struct history *h, size_t *n);
+/* Find the position of a put or tombstone among history_records. */
+bool history_find(const struct history *h, struct revision rev, size_t *at);
+/* Return the number of removed puts that a base record replaces. */
+uint64_t history_base_puts(const struct record *base);
+
 bool history_may_drop(const struct history *h, struct revision rev, int64_t c);
 /* Remove rev from the key's history. rev must be the oldest remaining revision of its generation
  * (the revisions from the key's creation to its deletion). Returns false if the history does not

@@ -139,6 +139,17 @@ enum rc index_restore_tombstone(struct index *x, struct slice key, struct revisi
     return apply_at(x, &p, &(struct change){.what = CHANGE_TOMBSTONE, .rev = rev});
 }
 
+bool index_adopt(struct index *x, struct slice key, struct history *h)
+{
+    struct tree_path p;
+    must(!history_empty(h));
+    if (tree_find(&x->tree, key, &p))
+        return false;
+    tree_insert(&x->tree, &p, key, *h);
+    *h = (struct history){0};
+    return true;
+}
+
 bool index_may_drop(const struct index *x, struct slice key, struct revision rev, int64_t c)
 {
     struct tree_path p;
@@ -323,6 +334,18 @@ unsigned index_iter_take(struct index_iter *it, struct index_hit *hits, unsigned
 bool index_iter_next(struct index_iter *it, struct index_hit *hit)
 {
     return index_iter_take(it, hit, 1) == 1;
+}
+
+void index_walk(const struct index *x, struct slice from,
+                bool (*fn)(void *arg, struct slice key, const struct history *h), void *arg)
+{
+    struct index_iter it;
+    index_iter_init(&it, x, &(struct index_range){.from = from, .open_end = true}, INDEX_NOW);
+    iter_seek(&it);
+    const struct entry *e = iter_on(&it);
+    while (e && fn(arg, entry_key(e), &e->history))
+        e = iter_on(&it);
+    index_iter_fini(&it);
 }
 
 /* --- Ending many --- */

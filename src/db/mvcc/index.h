@@ -19,6 +19,7 @@
 #define INDEX_NOW      INT64_MAX /* Pass this as a revision to read at the current revision. */
 #define INDEX_SIZE_MAX ((1u << 30) - 1) /* maximum size of one encoded KeyValue */
 
+struct history;
 struct index;
 
 /* A revision, as in etcd: `main` numbers the transaction, and `sub` numbers the changes within
@@ -70,6 +71,9 @@ MUST_USE enum rc index_tombstone(struct index *x, struct slice key, struct revis
 MUST_USE enum rc index_restore_put(struct index *x, struct slice key, struct revision rev,
                                    int64_t create_main, int64_t version, uint32_t size);
 MUST_USE enum rc index_restore_tombstone(struct index *x, struct slice key, struct revision rev);
+/* Add a key with its whole history, which must not be empty, and leave *h empty. Returns false and
+ * changes nothing if the index has the key. This is fastest if the keys come in order. */
+MUST_USE bool index_adopt(struct index *x, struct slice key, struct history *h);
 
 /* Look up the key as of revision `at` (a main revision or INDEX_NOW). Returns RC_NOT_FOUND if the
  * key did not exist then. */
@@ -117,6 +121,11 @@ bool index_iter_next(struct index_iter *it, struct index_hit *hit);
  * of the range. This is faster than index_iter_next. The keys are valid until the index changes. */
 unsigned index_iter_take(struct index_iter *it, struct index_hit *hits, unsigned max);
 void index_iter_fini(struct index_iter *it);
+
+/* Call fn for each key >= from, including deleted keys, in order, until fn returns false. fn must
+ * not change the index. `from` is not used after the first call. */
+void index_walk(const struct index *x, struct slice from,
+                bool (*fn)(void *arg, struct slice key, const struct history *h), void *arg);
 
 /* ---- Deleting many keys ----
  *

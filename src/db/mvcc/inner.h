@@ -113,6 +113,11 @@ struct kv {
  * or an unfinished range response still needs them. */
 bool kv_sweep_is_pinned(const struct kv *kv);
 
+/* Like kv_restore, for an index that has the revisions up to `after` already. Stores the size of
+ * the revisions that it has read in *bytes. */
+MUST_USE enum rc kv_restore_after(struct kv *kv, const struct kv_marks *marks, int64_t after,
+                                  uint64_t *bytes);
+
 /* Keep the hash of a compaction for later HashKV requests (db/mvcc/hash.h). */
 void kv_hash_remember(struct kv *kv, struct kv_hash_value value);
 

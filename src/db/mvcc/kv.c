@@ -68,6 +68,7 @@ struct restore {
     bool verify;
     enum rc rc;
     struct revision at;
+    uint64_t bytes;
 };
 
 /* The index counts the size that a pair takes in an answer. So the size of an answer is known
@@ -95,6 +96,7 @@ static bool restore_one(void *arg, struct slice key, struct slice stored)
         r->rc = RC_CORRUPT;
     if (r->rc != RC_OK)
         return false;
+    r->bytes += key.n + stored.n;
     if (tombstone)
         r->rc = index_restore_tombstone(r->kv->index, pair.key, r->at);
     else
@@ -104,17 +106,14 @@ static bool restore_one(void *arg, struct slice key, struct slice stored)
     return r->rc == RC_OK;
 }
 
-enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify, struct err *err)
+static enum rc restore_from(struct restore *r, const struct kv_marks *marks, struct slice from)
 {
-    struct restore r = {.kv = kv, .last = marks->revision, .verify = verify};
-    enum rc rc = storage_scan(kv->storage, TABLE_KEY, (struct slice){0}, restore_one, &r);
-    if (rc == RC_OK)
-        rc = r.rc;
-    if (rc != RC_OK)
-        return err_set(err, rc,
-                       "the stored data is damaged after revision %lld.%lld (%s); restore a "
-                       "snapshot into an empty data directory",
-                       (long long)r.at.main, (long long)r.at.sub, rc_text(rc));
+    struct kv *kv = r->kv;
+    storage_read_ahead(kv->storage, from.n ? READ_AHEAD_NEARBY : READ_AHEAD_ALL);
+    enum rc rc = storage_scan(kv->storage, TABLE_KEY, from, restore_one, r);
+    storage_read_ahead(kv->storage, READ_AHEAD_NONE);
+    if (rc != RC_OK || r->rc != RC_OK)
+        return rc != RC_OK ? rc : r->rc;
     kv->revision = kv->flushed = marks->revision;
     kv->compacted = marks->compacted;
     kv->swept = marks->swept;
@@ -124,6 +123,30 @@ enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify, str
     }
     CHECKED(kv_check(kv));
     return RC_OK;
+}
+
+enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify, struct err *err)
+{
+    struct restore r = {.kv = kv, .last = marks->revision, .verify = verify};
+    enum rc rc = restore_from(&r, marks, (struct slice){0});
+    if (rc != RC_OK)
+        return err_set(err, rc,
+                       "the stored data is damaged after revision %lld.%lld (%s); restore a "
+                       "snapshot into an empty data directory",
+                       (long long)r.at.main, (long long)r.at.sub, rc_text(rc));
+    return RC_OK;
+}
+
+enum rc kv_restore_after(struct kv *kv, const struct kv_marks *marks, int64_t after,
+                         uint64_t *bytes)
+{
+    struct restore r = {.kv = kv, .last = marks->revision};
+    uint8_t from[REVISION_TOMBSTONE_LEN];
+    revision_key_store(from, (struct revision){after + 1, 0}, false);
+    enum rc rc = restore_from(&r, marks, slice_of(from, REVISION_KEY_LEN));
+    if (rc == RC_OK)
+        *bytes = r.bytes;
+    return rc;
 }
 
 void kv_marks(const struct kv *kv, struct kv_marks *out)

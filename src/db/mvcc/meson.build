@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'checkpoint.c',
   'compact.c',
   'delete.c',
   'hash.c',

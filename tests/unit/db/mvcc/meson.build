@@ -1,4 +1,5 @@
 foreach name : [
+  'checkpoint',
   'compact',
   'delete',
   'hash',
@@ -15,6 +16,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['db/mvcc'], folders['db/mvcc'], cmocka]),
+      dependencies: [fixtures['db/mvcc'], folders['db/mvcc'], sim_disk, cmocka]),
     kwargs: tap)
 endforeach
