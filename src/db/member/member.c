@@ -233,6 +233,7 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
                                                  .verify = m->opt.verify,
                                                  .token_ttl_ns = m->opt.token_ttl_ns,
                                                  .keys_at_once = keys_at_once,
+                                                 .checkpoints = m->opt.checkpoints,
                                                  .arg = m,
                                                  .configuration = configuration,
                                                  .on_flushed = on_flushed,
@@ -505,6 +506,8 @@ void member_stop(struct member *m)
         if (rc != RC_OK)
             log_warn(m->env->log, "server.unfinished_flush", "why", STR(rc_text(rc)), "note",
                      STR("no data is lost: the next start replays the WAL"));
+        else
+            checkpointer_finish(state_checkpointer(m->state));
     }
     worker_drain(m->env->workers, QUEUE_STORE);
     member_refuse_all(m);

@@ -58,8 +58,9 @@ struct member_options {
     /* If this member bootstraps a new cluster, raise the cluster to the highest feature level that
      * all initial members support. */
     bool raises_new_cluster;
-    struct member_observer *observer; /* sees all entries from startup on; may be NULL */
-    struct changes_observer *changes; /* see db/state/changes.h; may be NULL */
+    struct checkpointer_options checkpoints; /* of the index */
+    struct member_observer *observer;        /* sees all entries from startup on; may be NULL */
+    struct changes_observer *changes;        /* see db/state/changes.h; may be NULL */
 
     const char *storage_name; /* the database's name in error messages */
     void *arg;

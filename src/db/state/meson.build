@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'auth_table.c',
   'changes.c',
   'check.c',
+  'checkpointer.c',
   'downgrade.c',
   'entry.c',
   'flush.c',

@@ -31,6 +31,8 @@
 #define META_FOUNDING_LEVEL "foundingLevel"
 /* The limits document and its version (moatpb.LimitsSetRequest); absent while it is empty. */
 #define META_LIMITS "limits"
+/* Two u64: the IDs of the index checkpoints that fit this database (db/state/checkpointer.h). */
+#define META_CHECKPOINT "indexCheckpoint"
 
 /* Key length of a stored user or role. The key is a big-endian number. */
 #define AUTH_ROW_KEY_LEN 8

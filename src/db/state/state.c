@@ -26,6 +26,9 @@ struct state *state_new(const struct state_options *opt)
     limits_init(s);
     s->v2 = v2_store_new(opt->env->rng);
     flush_init(s);
+    if (opt->verify) /* every start reads all values */
+        s->opt.checkpoints.path = NULL;
+    s->checkpointer = checkpointer_new(s, &s->opt.checkpoints);
     return s;
 }
 
@@ -33,6 +36,7 @@ void state_free(struct state *s)
 {
     if (!s)
         return;
+    checkpointer_free(s->checkpointer);
     flush_fini(s);
     limits_fini(s);
     auth_free(s->auth);
@@ -63,7 +67,7 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
         rc = level_restore(s, err);
     if (rc == RC_OK)
         rc = lease_restore(s, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !checkpointer_load(s->checkpointer, &meta.marks))
         rc = kv_restore(s->kv, &meta.marks, s->opt.verify, err);
     if (rc == RC_OK)
         rc = alarms_restore(s, err);
@@ -254,6 +258,11 @@ void state_read_auth(struct state *s, uint32_t field, struct slice request,
     must(known);
     arena_fini(&s->arena);
     s->arena = applying;
+}
+
+struct checkpointer *state_checkpointer(struct state *s)
+{
+    return s->checkpointer;
 }
 
 static bool hash_one(void *arg, const struct index_hit *hit, struct slice encoded)

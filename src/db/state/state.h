@@ -14,6 +14,7 @@
 #include "db/mvcc/kv.h"
 #include "db/mvcc/range.h"
 #include "db/state/auth.h"
+#include "db/state/checkpointer.h"
 #include "db/state/limits.h"
 #include "db/v2store/error.h"
 
@@ -64,6 +65,7 @@ struct state_options {
     uint64_t token_ttl_ns; /* TTL of simple tokens; 0 if they are not used */
     /* Maximum keys deleted without serving other requests in between; 0 means no limit. */
     size_t keys_at_once;
+    struct checkpointer_options checkpoints; /* ignored if `verify` is set */
     void *arg;
     /* Return the committed Raft configuration, which is stored with the next batch
      * (consensus_configuration). */
@@ -169,6 +171,7 @@ bool state_is_tight(const struct state *s);
  * before state_free at a clean shutdown. */
 MUST_USE enum rc state_sync(struct state *s);
 
+struct checkpointer *state_checkpointer(struct state *s);
 struct kv *state_kv(struct state *s);
 struct leases *state_leases(struct state *s);
 struct lessor *state_lessor(struct state *s);

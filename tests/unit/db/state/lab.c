@@ -61,6 +61,7 @@ static enum rc start(struct lab *l)
                                                  .quota_bytes = l->quota,
                                                  .token_ttl_ns = LAB_TOKEN_TTL_NS,
                                                  .keys_at_once = l->keys_at_once,
+                                                 .checkpoints = l->checkpoints,
                                                  .arg = l,
                                                  .configuration = configuration,
                                                  .on_flushed = on_flushed,

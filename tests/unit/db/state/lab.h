@@ -30,6 +30,7 @@ struct lab {
     struct err err;
     int64_t quota;
     size_t keys_at_once; /* as in struct state_options; both to be set before lab_open … */
+    struct checkpointer_options checkpoints; /* for the next lab_restart; needs env.disk */
     /* Called in each turn that ends within an entry; may be NULL. */
     void (*meanwhile)(struct lab *l);
 

@@ -6,6 +6,7 @@ foreach name : [
   'auth_check',
   'auth_table',
   'check',
+  'checkpointer',
   'downgrade',
   'entry',
   'flush',
