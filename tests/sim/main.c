@@ -73,6 +73,7 @@ static void add(struct world_result *sum, const struct world_result *r)
     sum->disk_errors += r->disk_errors;
     sum->full_disks += r->full_disks;
     sum->undone_commits += r->undone_commits;
+    sum->checkpoint_starts += r->checkpoint_starts;
     sum->replayed += r->replayed;
     sum->compactions += r->compactions;
     sum->majorities += r->majorities;
@@ -135,15 +136,16 @@ int main(int argc, char **argv)
             failed++;
     printf("writes %" PRIu64 ", acknowledged %" PRIu64 ", refused to users %" PRIu64
            ", beyond limits %" PRIu64 ", reads %" PRIu64 ", power losses %" PRIu64 " (%" PRIu64
-           " undid a commit), kills %" PRIu64 ", clean stops %" PRIu64 ", disk errors %" PRIu64
-           ", full disks %" PRIu64 ", entries replayed %" PRIu64 ", majorities lost %" PRIu64
+           " undid a commit), kills %" PRIu64 ", clean stops %" PRIu64
+           ", starts from a checkpoint %" PRIu64 ", disk errors %" PRIu64 ", full disks %" PRIu64
+           ", entries replayed %" PRIu64 ", majorities lost %" PRIu64
            ", turns within an entry %" PRIu64 ", compactions %" PRIu64 ", batches watched %" PRIu64
            " (%" PRIu64 " watches lost to compaction), reads among voters %" PRIu64
            ", simulated %.0f s\n",
            sum.writes, sum.acknowledged, sum.refused, sum.limited, sum.reads, sum.power_losses,
-           sum.undone_commits, sum.kills, sum.clean_stops, sum.disk_errors, sum.full_disks,
-           sum.replayed, sum.majorities, sum.slices, sum.compactions, sum.watched, sum.watch_lost,
-           round_reads, (double)sum.sim_ns / 1e9);
+           sum.undone_commits, sum.kills, sum.clean_stops, sum.checkpoint_starts, sum.disk_errors,
+           sum.full_disks, sum.replayed, sum.majorities, sum.slices, sum.compactions, sum.watched,
+           sum.watch_lost, round_reads, (double)sum.sim_ns / 1e9);
     printf("%" PRIu64 " passed, %" PRIu64 " failed\n", o.count - failed, failed);
     return failed != 0;
 }

@@ -32,6 +32,7 @@ lib = static_library('sim', files(
   'model.c',
   'node.c',
   'promises.c',
+  'rebuild.c',
   'rights.c',
   'roster.c',
   'rounds.c',

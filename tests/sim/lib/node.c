@@ -1,6 +1,7 @@
 #include "sim/lib/node.h"
 
 #include "db/mvcc/map_storage.h"
+#include "sim/lib/rebuild.h"
 
 #include <stdio.h>
 
@@ -71,6 +72,25 @@ static void on_removed(void *arg)
     n->left = true;
 }
 
+static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
+{
+    struct node *n = arg;
+    struct state *s = member_state(n->member);
+    (void)index;
+    if (rc != RC_OK || !checkpointer_was_used(state_checkpointer(s)) ||
+        rebuild_matches(s, &n->env, n->storage))
+        return rc;
+    return err_set(err, RC_CORRUPT, "the index from the checkpoint differs from a rebuilt one");
+}
+
+static struct checkpointer_options checkpoints(const struct node_place *place)
+{
+    return (struct checkpointer_options){.path = place->checkpoints ? "/index" : NULL,
+                                         .bytes = 500,
+                                         .block_bytes = 100 + place->seed % 2000,
+                                         .step = 1 + place->seed % 23};
+}
+
 enum rc node_start(struct node *n, const struct node_place *place, struct err *err)
 {
     const struct node_links *links = place->links;
@@ -114,7 +134,9 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
                                  .client_url_count = place->name ? 1 : 0,
                                  .storage_name = "storage",
                                  .arg = n,
+                                 .checkpoints = checkpoints(place),
                                  .open_storage = open_storage,
+                                 .loaded = loaded,
                                  .on_stop = on_stop},
         &n->member, err);
     n->state = member_state(n->member);

@@ -58,6 +58,7 @@ struct node_place {
     bool alone; /* --force-new-cluster */
     /* use the normal limits on pending writes and log length instead of tiny ones */
     bool usual_limits;
+    bool checkpoints;                 /* write checkpoints of the index, often and in tiny steps */
     struct member_observer *observer; /* may be NULL */
     const struct node_links *links;   /* NULL for a standalone node */
     const char *name;                 /* the name that the member publishes; NULL for none */

@@ -154,6 +154,7 @@ static void after_start(struct world *w)
     uint64_t term = consensus_term(w->node.consensus);
     bool leads = consensus_is_leader(w->node.consensus);
     w->node.wall_ns = V2_MODEL_WALL_NS;
+    w->out->checkpoint_starts += checkpointer_was_used(state_checkpointer(w->node.state));
     note_majority(w);
     if (!leads && !w->majority.lost)
         world_fail(w, "the only voter does not lead");
@@ -188,6 +189,7 @@ static void start(struct world *w)
                                    .storage = w->storage,
                                    .now_ns = w->now_ns,
                                    .seed = rng_u64(&w->rng),
+                                   .checkpoints = true,
                                    .observer = &w->observer};
         place.alone = majority_forces(&w->majority, &w->rng);
         enum rc rc = node_start(&w->node, &place, &err);

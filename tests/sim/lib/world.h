@@ -49,7 +49,8 @@ struct world_result {
     uint64_t disk_errors;
     uint64_t full_disks;
     uint64_t undone_commits;
-    uint64_t replayed; /* entries applied again after a start */
+    uint64_t checkpoint_starts; /* starts from a checkpoint of the index */
+    uint64_t replayed;          /* entries applied again after a start */
     uint64_t compactions;
     uint64_t renewals;   /* acknowledged lease renewals */
     uint64_t v2_expired; /* expired v2 nodes */

@@ -42,6 +42,7 @@ static void much_happens(void **state)
         sum.disk_errors += r.disk_errors;
         sum.full_disks += r.full_disks;
         sum.undone_commits += r.undone_commits;
+        sum.checkpoint_starts += r.checkpoint_starts;
         sum.replayed += r.replayed;
         sum.compactions += r.compactions;
         sum.majorities += r.majorities;
@@ -52,6 +53,7 @@ static void much_happens(void **state)
     assert_true(sum.acknowledged > 2000 && sum.reads > 500 && sum.replayed > 200);
     assert_true(sum.power_losses > 5 && sum.kills > 5 && sum.clean_stops > 5);
     assert_true(sum.disk_errors > 0 && sum.full_disks > 0 && sum.undone_commits > 0);
+    assert_true(sum.checkpoint_starts > 0);
     assert_true(sum.compactions > 10 && sum.majorities > 0);
     assert_true(sum.watched > 1000 && sum.watch_lost > 0 && sum.v2_expired > 10);
 }
