@@ -17,6 +17,7 @@ struct datadir {
     char *part;   /* name of the database while a restore is writing it */
     char *unused; /* Name of the database while it is being discarded (server/datadir/inspect.h). */
     char *wal;
+    char *index;    /* checkpoint of the index (db/state/checkpointer.h) */
     char *keys;     /* pinned keys of other members (server/peer/identity.h) */
     char *spool;    /* path prefix of temporary files (server/v3/spool.h) */
     char *backups;  /* reports of backup writers (server/v3/backup_reports.h) */

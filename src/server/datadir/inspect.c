@@ -104,7 +104,9 @@ static enum rc read_log(const struct inspection *s, struct env *env, const struc
 static enum rc open_store(struct inspection *s, struct env *env, const char *db, struct err *err)
 {
     *s = (struct inspection){0};
-    enum rc rc = store_open(&(struct store_options){.path = db, .log = env->log}, &s->storage, err);
+    enum rc rc =
+        store_open(&(struct store_options){.path = db, .defers_read_ahead = true, .log = env->log},
+                   &s->storage, err);
     if (rc == RC_OK)
         store_owner(s->storage, &s->cluster, &s->member);
     return rc;

@@ -14,14 +14,27 @@ static void on_released(struct job *job)
 }
 
 /* Not on the loop: of a large file that takes long. */
+static void release(struct resident *r)
+{
+    if (r->busy)
+        return;
+    r->busy = true;
+    r->job = (struct job){.run = release_pages, .done = on_released};
+    worker_submit(r->env->workers, QUEUE_POOL, &r->job);
+}
+
+static void on_quiet(struct timer *t)
+{
+    struct resident *r = CONTAINER_OF(t, struct resident, quiet);
+    r->released = r->stored;
+    release(r);
+}
+
 static void poll_resident(struct timer *t)
 {
     struct resident *r = CONTAINER_OF(t, struct resident, timer);
-    if (!r->busy && process_resident_file_bytes() > r->max_bytes) {
-        r->busy = true;
-        r->job = (struct job){.run = release_pages, .done = on_released};
-        worker_submit(r->env->workers, QUEUE_POOL, &r->job);
-    }
+    if (process_resident_file_bytes() > r->max_bytes)
+        release(r);
     env_after(r->env, t, RESIDENT_POLL_NS);
 }
 
@@ -29,11 +42,23 @@ void resident_begin(struct resident *r, struct env *env, struct storage *storage
 {
     *r = (struct resident){
         .env = env, .storage = storage, .max_bytes = max_bytes, .timer.fire = poll_resident};
+    r->quiet.fire = on_quiet;
     env_after(env, &r->timer, RESIDENT_POLL_NS);
+}
+
+void resident_turn(struct resident *r, uint64_t stored)
+{
+    if (!r->env || stored == r->stored)
+        return;
+    r->stored = stored;
+    if (stored - r->released >= RESIDENT_BURST)
+        env_after(r->env, &r->quiet, RESIDENT_QUIET_NS);
 }
 
 void resident_end(struct resident *r)
 {
-    if (r->env)
-        timer_stop(r->env->timers, &r->timer);
+    if (!r->env)
+        return;
+    timer_stop(r->env->timers, &r->timer);
+    timer_stop(r->env->timers, &r->quiet);
 }

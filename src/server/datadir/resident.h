@@ -12,18 +12,27 @@
 #define RESIDENT_POLL_NS ((uint64_t)10 * NS_PER_S)
 /* Pages are released when more than this many bytes of mapped files are resident. */
 #define RESIDENT_MAX (64u << 20)
+/* Each database commit maps pages that are never read again. They are released when the database
+ * has received this many entries and then none for RESIDENT_QUIET_NS. */
+#define RESIDENT_BURST    100000u
+#define RESIDENT_QUIET_NS ((uint64_t)NS_PER_S)
 
 struct resident { /* zeroed until resident_begin starts the periodic check */
     struct env *env;
     struct storage *storage;
     size_t max_bytes;
     struct timer timer;
+    struct timer quiet;
+    uint64_t stored;   /* index of the last entry in the database */
+    uint64_t released; /* the same, at the last release after a burst */
     struct job job;
     bool busy; /* the job that releases pages has been submitted and has not finished */
 };
 
 /* Start a periodic check that releases mapped pages when more than max_bytes are resident. */
 void resident_begin(struct resident *r, struct env *env, struct storage *storage, size_t max_bytes);
+/* Report the index of the last entry in the database, in each event loop iteration. */
+void resident_turn(struct resident *r, uint64_t stored);
 /* Stop the periodic check of resident memory. A job that was already submitted still uses the
  * storage, so wait for the worker pool (QUEUE_POOL) before closing the storage. */
 void resident_end(struct resident *r);

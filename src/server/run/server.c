@@ -123,6 +123,7 @@ static void on_turn(void *arg)
     peers_turn(s->peer_transport.peers);
     cluster_log_turn(&s->cluster_log);
     revocations_turn(&s->revocations);
+    resident_turn(&s->resident, state_flushed(member_state(s->member)));
     announce_progress(s);
 }
 
@@ -174,8 +175,7 @@ static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
 
 static struct layer *on_peer(void *arg, const struct http_peer *peer)
 {
-    struct server *s = arg;
-    return peer_transport_accept(&s->peer_transport, peer);
+    return peer_transport_accept(&((struct server *)arg)->peer_transport, peer);
 }
 
 static void on_peer_output(void *arg, uint64_t to)
@@ -215,13 +215,15 @@ static void on_removed(void *arg)
 static enum rc open_store(struct server *s, struct err *err)
 {
     int64_t quota = s->conf->quota_backend_bytes;
-    enum rc rc = store_open(&(struct store_options){.path = s->dir.db,
-                                                    .cluster_id = s->id.cluster_id,
-                                                    .member_id = s->id.member_id,
-                                                    .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
-                                                    .log = s->env->log,
-                                                    .faults = s->env->faults},
-                            &s->storage, err);
+    enum rc rc =
+        store_open(&(struct store_options){.path = s->dir.db,
+                                           .cluster_id = s->id.cluster_id,
+                                           .member_id = s->id.member_id,
+                                           .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
+                                           .defers_read_ahead = !s->peer_transport.received,
+                                           .log = s->env->log,
+                                           .faults = s->env->faults},
+                   &s->storage, err);
     if (rc == RC_CORRUPT)
         datadir_advise_damaged(&s->dir, s->env->disk, err);
     return rc;
@@ -245,7 +247,7 @@ static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
     store_on_row(s->storage, NULL, NULL); /* from here on the member has timers */
     if (rc == RC_CORRUPT)
         datadir_advise_damaged(&s->dir, s->env->disk, err);
-    /* Loading all revisions has mapped the whole file. */
+    /* Loading the revisions has mapped their pages. */
     if (rc == RC_OK && !s->conf->memory_mlock)
         store_trim_resident(s->storage);
     return rc == RC_OK ? datadir_check_log(&s->dir, s->env->disk, index, err) : rc;
@@ -253,13 +255,13 @@ static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
 
 static enum rc open_member(struct server *s, struct err *err)
 {
-    const struct conf *c = s->conf;
     struct bootstrap plan;
-    bootstrap_plan(c, &plan);
+    bootstrap_plan(s->conf, &plan);
     struct member_options opt = {.env = s->env,
                                  .address = s->id.address,
                                  .log_dir = s->dir.wal,
-                                 .alone = c->force_new_cluster &&
+                                 .checkpoints.path = s->dir.index,
+                                 .alone = s->conf->force_new_cluster &&
                                           !s->peer_transport.received, /* not at an install */
                                  .raises_new_cluster = true,
                                  .changes = audit_log_observer(s->audit),
@@ -274,7 +276,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .on_snapshot = on_snapshot,
                                  .on_removed = on_removed,
                                  .on_stop = on_stop};
-    member_options_from_conf(c, &opt);
+    member_options_from_conf(s->conf, &opt);
     enum rc rc = member_open(&opt, &s->member, err);
     bootstrap_fini(&plan);
     return rc;
@@ -529,8 +531,7 @@ static enum rc run(void *arg, struct err *err)
 
 static bool follows(void *arg)
 {
-    const struct server *s = arg;
-    return !consensus_is_leader(member_consensus(s->member));
+    return !consensus_is_leader(member_consensus(((const struct server *)arg)->member));
 }
 
 static bool has_no_clients(void *arg)

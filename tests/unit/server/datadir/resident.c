@@ -84,6 +84,30 @@ static void few_are_left_alone(void **state)
     end(&w);
 }
 
+static void store(struct world *w, uint64_t index, uint64_t then_ns)
+{
+    resident_turn(&w->resident, index);
+    w->now_ns += then_ns;
+    timers_run(&w->timers, w->now_ns);
+}
+
+static void pages_are_released_once_when_a_burst_of_writes_ends(void **state)
+{
+    struct world w;
+    (void)state;
+    begin(&w, SIZE_MAX);
+    store(&w, RESIDENT_BURST - 1, RESIDENT_QUIET_NS);
+    for (uint64_t i = 0; i < 5; i++)
+        store(&w, RESIDENT_BURST + i, RESIDENT_QUIET_NS / 2);
+    assert_int_equal(w.jobs, 0);
+    store(&w, RESIDENT_BURST + 4, RESIDENT_QUIET_NS / 2);
+    assert_int_equal(w.jobs, 1);
+    w.job->done(w.job);
+    store(&w, RESIDENT_BURST + 5, RESIDENT_QUIET_NS);
+    assert_int_equal(w.jobs, 1);
+    end(&w);
+}
+
 static void what_was_not_begun_ends_too(void **state)
 {
     struct resident r = {0};
@@ -96,6 +120,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(too_many_are_given_back),
         cmocka_unit_test(few_are_left_alone),
+        cmocka_unit_test(pages_are_released_once_when_a_burst_of_writes_ends),
         cmocka_unit_test(what_was_not_begun_ends_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
