@@ -6,8 +6,6 @@
 #include <stdlib.h>
 
 #define CACHE_LINE 64
-/* Moving fewer keys to a sibling would cost as much time as a split, and gain little. */
-#define SPILL_MIN (NODE_CAP / 2 - 2)
 
 _Static_assert(offsetof(struct leaf, keys) == 0 && offsetof(struct inner, bounds) == 0,
                "prefetch() counts on it");
@@ -333,31 +331,6 @@ static void grow_root(struct tree *t, const struct split *s)
     t->depth++;
 }
 
-/* Make room for e in the full leaf at p by filling the leaf before it. The weights along p include
- * e already. Returns false if that is not worthwhile. */
-static bool spill_left(struct tree *t, const struct tree_path *p, struct entry *e)
-{
-    unsigned slot = t->depth > 0 ? p->slot[t->depth - 1] : 0;
-    if (slot == 0)
-        return false;
-    struct inner *parent = p->inner[t->depth - 1];
-    struct leaf *left = p->leaf->prev;
-    unsigned kept = left->keys.n;
-    unsigned moved = NODE_CAP - kept;
-    if (moved < SPILL_MIN || p->at < moved)
-        return false;
-    struct weight both = parent->weight[slot - 1];
-    weight_add(&both, parent->weight[slot]);
-    keys_share(&left->keys, &p->leaf->keys, NULL, NODE_CAP);
-    keys_put(&p->leaf->keys, p->at - moved, e);
-    for (unsigned i = kept; i < NODE_CAP; i++)
-        weight_add(&parent->weight[slot - 1], tree_weigh(t, left->keys.of[i]));
-    parent->weight[slot] = weight_minus(both, parent->weight[slot - 1]);
-    free_entry(t, keys_take(&parent->bounds, slot - 1));
-    keys_put(&parent->bounds, slot - 1, bound_new(t, left, p->leaf));
-    return true;
-}
-
 void tree_insert(struct tree *t, const struct tree_path *p, struct slice key,
                  struct history history)
 {
@@ -371,8 +344,6 @@ void tree_insert(struct tree *t, const struct tree_path *p, struct slice key,
         return;
     }
     bool edge = p->leaf == t->last && p->at == NODE_CAP;
-    if (!edge && spill_left(t, p, e))
-        return;
     struct split s = leaf_split(t, p->leaf, p->at, e);
     for (unsigned i = t->depth; i > 0; i--) {
         struct inner *inner = p->inner[i - 1];

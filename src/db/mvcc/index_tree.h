@@ -5,10 +5,9 @@
  *
  * Every node has at least NODE_MIN items, except the root and the nodes on the right edge. A full
  * node is split in half. On the right edge it is left full instead, so that keys inserted in order
- * produce full nodes. A full leaf first fills its left sibling, if that is about half empty, so
- * that keys inserted nearly in order produce full leaves too. A node that falls below NODE_MIN is
- * merged with a sibling if the result has at most NODE_JOIN_MAX items, so that it does not split
- * again at once. Otherwise the two nodes share their items equally. */
+ * produce full nodes. A node that falls below NODE_MIN is merged with a sibling if the result has
+ * at most NODE_JOIN_MAX items, so that it does not split again at once. Otherwise the two nodes
+ * share their items equally. */
 #ifndef MOAT_DB_MVCC_INDEX_TREE_H
 #define MOAT_DB_MVCC_INDEX_TREE_H
 

@@ -493,28 +493,6 @@ static void test_memory(void **state)
     index_free(x);
 }
 
-/* Several clients that load keys in order deliver them in runs that overtake each other. */
-static void test_nearly_ordered_keys_fill_the_leaves(void **state)
-{
-    (void)state;
-    const unsigned n = 50000;
-    uint64_t heap[2];
-    for (unsigned overtaking = 0; overtaking < 2; overtaking++) {
-        struct index *x = index_new();
-        char text[KEY_LEN_MAX];
-        struct index_stats stats;
-        for (unsigned i = 0; i < n; i++) {
-            unsigned key = !overtaking ? i : i % 1000 < 100 ? i + 900 : i - 100;
-            index_put(x, number_key(text, key), (struct revision){i + 2, 0}, 300);
-        }
-        index_check(x);
-        index_stats(x, &stats);
-        heap[overtaking] = stats.heap_bytes;
-        index_free(x);
-    }
-    assert_true(heap[1] < heap[0] + 3 * (uint64_t)n);
-}
-
 /* One key rewritten often, or locked and unlocked often: neither looking nor compacting may walk
  * all its revisions each time (this test would take minutes). */
 static void test_hot_key(void **state)
@@ -686,7 +664,6 @@ int main(void)
         cmocka_unit_test(test_many_keys),
         cmocka_unit_test(test_walk_over_changes),
         cmocka_unit_test(test_memory),
-        cmocka_unit_test(test_nearly_ordered_keys_fill_the_leaves),
         cmocka_unit_test(test_hot_key),
         cmocka_unit_test(test_tombstones_in_order),
         cmocka_unit_test(test_compaction_keeps),
