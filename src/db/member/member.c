@@ -507,7 +507,7 @@ void member_stop(struct member *m)
             log_warn(m->env->log, "server.unfinished_flush", "why", STR(rc_text(rc)), "note",
                      STR("no data is lost: the next start replays the WAL"));
         else
-            checkpointer_finish(state_checkpointer(m->state));
+            state_finish_checkpoint(m->state);
     }
     worker_drain(m->env->workers, QUEUE_STORE);
     member_refuse_all(m);

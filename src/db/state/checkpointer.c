@@ -24,6 +24,8 @@ struct checkpointer {
     struct checkpointer_options opt;
     char *temporary;
     bool used;
+    uint64_t loaded_index; /* the applied index at startup */
+    bool tight;            /* the database is short of disk space */
 
     struct {
         uint64_t id; /* 0 if there is none */
@@ -129,7 +131,6 @@ static void record_id(struct checkpointer *c)
     enter(c, PHASE_RECORDING);
     pending_put(&c->state->pending, TABLE_META, SLICE_LIT(META_CHECKPOINT),
                 slice_of(ids, sizeof(ids)));
-    flush_local_change(c->state);
 }
 
 static void renamed(struct checkpointer *c)
@@ -177,7 +178,11 @@ static bool has_grown(const struct checkpointer *c)
 static uint64_t due_ns(const struct checkpointer *c)
 {
     const struct state *s = c->state;
-    if (!c->opt.path || s->used_bytes < c->opt.bytes || state_is_tight(s) || s->flush.broken)
+    if (!c->opt.path || s->used_bytes < c->opt.bytes || c->tight || s->flush.broken)
+        return TIMERS_NEVER;
+    /* The first commit declares that the WAL continues the database (META_APPLIED, META_INSTALLED),
+     * which is certain only after an entry has been applied. */
+    if (s->applied == c->loaded_index)
         return TIMERS_NEVER;
     if (c->current.id == 0 || has_grown(c))
         return c->retry_ns;
@@ -203,7 +208,7 @@ static void begin(struct checkpointer *c)
 
 static void encode(struct checkpointer *c)
 {
-    if (state_is_tight(c->state)) { /* the database needs the space more */
+    if (c->tight) { /* the database needs the space more */
         give_up(c, RC_NO_SPACE);
         return;
     }
@@ -276,9 +281,10 @@ void checkpointer_free(struct checkpointer *c)
     free(c);
 }
 
-bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks)
+bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks, uint64_t index)
 {
     struct file *f = NULL;
+    c->loaded_index = index;
     if (!c->opt.path)
         return false;
     (void)disk_unlink(c->env->disk, c->temporary, NULL);
@@ -304,6 +310,11 @@ bool checkpointer_was_used(const struct checkpointer *c)
     return c->used;
 }
 
+bool checkpointer_awaits_batch(const struct checkpointer *c)
+{
+    return c->phase == PHASE_RECORDING;
+}
+
 void checkpointer_batch_begins(struct checkpointer *c, size_t bytes)
 {
     c->newer_bytes += bytes;
@@ -317,8 +328,9 @@ void checkpointer_batch_committed(struct checkpointer *c)
         submit(c, PHASE_RENAMING);
 }
 
-bool checkpointer_turn(struct checkpointer *c)
+bool checkpointer_turn(struct checkpointer *c, bool tight)
 {
+    c->tight = tight;
     uint64_t due = c->phase == PHASE_IDLE ? due_ns(c) : TIMERS_NEVER;
     if (due != TIMERS_NEVER && due <= env_now_ns(c->env))
         begin(c);
@@ -329,23 +341,17 @@ bool checkpointer_turn(struct checkpointer *c)
     return c->phase == PHASE_ENCODING;
 }
 
-static void complete(struct checkpointer *c)
+bool checkpointer_hurry(struct checkpointer *c, bool tight)
 {
-    while (c->phase != PHASE_IDLE) {
+    c->tight = tight;
+    for (;;) {
         if (c->phase == PHASE_ENCODING)
             encode(c);
         else if (has_job(c))
             worker_drain(c->env->workers, QUEUE_POOL);
-        else if (state_sync(c->state) != RC_OK)
-            return;
+        else if (c->phase == PHASE_IDLE && !c->failing && due_ns(c) != TIMERS_NEVER)
+            begin(c);
+        else
+            return c->phase != PHASE_IDLE;
     }
-}
-
-void checkpointer_finish(struct checkpointer *c)
-{
-    complete(c);
-    if (c->phase != PHASE_IDLE || due_ns(c) == TIMERS_NEVER)
-        return;
-    begin(c);
-    complete(c);
 }

@@ -36,17 +36,22 @@ struct checkpointer *checkpointer_new(struct state *s, const struct checkpointer
 void checkpointer_free(struct checkpointer *c);
 
 /* Load the key space with the help of the checkpoint. Returns false if there is no usable
- * checkpoint; the caller then calls kv_restore. The leases must be loaded. Blocks. */
-bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks);
+ * checkpoint; the caller then calls kv_restore. The leases must be loaded. `index` is the
+ * database's applied index. Blocks. */
+bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks, uint64_t index);
 /* Return true if checkpointer_load has used a checkpoint. */
 bool checkpointer_was_used(const struct checkpointer *c);
 
+/* Return true if a database batch must begin, even if nothing was applied. */
+bool checkpointer_awaits_batch(const struct checkpointer *c);
 /* Report that a database batch with this many bytes of revisions begins, or was committed. */
 void checkpointer_batch_begins(struct checkpointer *c, size_t bytes);
 void checkpointer_batch_committed(struct checkpointer *c);
-/* Do a slice of work. Returns true if it should be called again soon. */
-bool checkpointer_turn(struct checkpointer *c);
-/* Write a checkpoint that is due or in progress to its end. Blocks. Call it at a clean shutdown. */
-void checkpointer_finish(struct checkpointer *c);
+/* Do a slice of work. `tight` says that the database is short of disk space. Returns true if it
+ * should be called again soon. */
+bool checkpointer_turn(struct checkpointer *c, bool tight);
+/* Work on a checkpoint that is due or in progress without pausing. Blocks. Returns true if it must
+ * be called again after a database commit. */
+bool checkpointer_hurry(struct checkpointer *c, bool tight);
 
 #endif

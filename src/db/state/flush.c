@@ -62,7 +62,7 @@ static void begin(struct state *s)
     buf_fini(&conf);
     changes_seal(s);
     s->flush.index = s->applied;
-    s->flush.dirty = s->flush.local = false;
+    s->flush.dirty = false;
     timer_stop(s->env->timers, &s->flush.timer);
     checkpointer_batch_begins(s->checkpointer, kv_unflushed_bytes(s->kv));
     submit(s);
@@ -104,8 +104,8 @@ static uint64_t next_ms(const struct state *s)
 {
     if (s->flush.shrink == SHRINK_ON)
         return STATE_SHRINK_MS;
-    if (s->flush.dirty || s->flush.local || s->flush.sync_wanted ||
-        s->flush.shrink == SHRINK_WANTED || (s->flush.low && !s->flush.full))
+    if (s->flush.dirty || s->flush.sync_wanted || s->flush.shrink == SHRINK_WANTED ||
+        (s->flush.low && !s->flush.full))
         return STATE_FLUSH_MS;
     return s->flush.full ? STATE_RETRY_MS : 0; /* is there room again? */
 }
@@ -190,8 +190,8 @@ static void retry_batch(struct state *s)
 /* Is everything safe from a power loss already, so that another batch would change nothing? */
 static bool is_synced(const struct state *s)
 {
-    return !s->flush.dirty && !s->flush.local && s->flush.safe == s->applied && !s->flush.low &&
-           s->flush.shrink == SHRINK_IDLE;
+    return !s->flush.dirty && !checkpointer_awaits_batch(s->checkpointer) &&
+           s->flush.safe == s->applied && !s->flush.low && s->flush.shrink == SHRINK_IDLE;
 }
 
 static void report_synced(struct state *s)
@@ -247,12 +247,6 @@ void flush_hurry(struct state *s)
         env_after(s->env, &s->flush.timer, 0);
 }
 
-void flush_local_change(struct state *s)
-{
-    s->flush.local = true;
-    flush_hurry(s);
-}
-
 void state_request_sync(struct state *s)
 {
     s->flush.sync_wanted = true;
@@ -297,10 +291,12 @@ bool state_turn(struct state *s)
     more = kv_sweep(s->kv) || more;
     more = kv_hash_turn(s->kv) || more;
     bool applying = state_v2_turn(s) || kv_is_planned(s->kv);
-    bool encoding = checkpointer_turn(s->checkpointer);
+    bool encoding = checkpointer_turn(s->checkpointer, state_is_tight(s));
     /* The job's end brings the next turn. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
         return applying || encoding;
+    if (checkpointer_awaits_batch(s->checkpointer))
+        flush_hurry(s);
     if (is_batch_full(s) && v2_is_tidy(s->v2))
         begin(s);
     return more || applying || encoding;
@@ -315,7 +311,7 @@ enum rc state_sync(struct state *s)
         retry_batch(s);
         worker_drain(s->env->workers, QUEUE_STORE);
     }
-    if ((s->flush.dirty || s->flush.local) && !s->flush.retry) {
+    if ((s->flush.dirty || checkpointer_awaits_batch(s->checkpointer)) && !s->flush.retry) {
         begin(s);
         worker_drain(s->env->workers, QUEUE_STORE);
     }

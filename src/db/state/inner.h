@@ -57,7 +57,6 @@ struct state {
         bool low;         /* the database has nearly used up its reserved space */
         bool full;        /* on_storage has reported that the database is full */
         bool dirty;       /* something was applied since the last batch began */
-        bool local;       /* there is a pending change that no entry has made */
         bool broken;      /* the database has failed permanently */
         bool sync_wanted; /* fully sync the next batch, so that it survives a power loss */
         bool syncing;     /* the current batch is being fully synced */
@@ -143,8 +142,6 @@ void flush_note(struct state *s);
 /* Write and fully sync the applied changes as soon as possible, so that they survive a power
  * loss. */
 void flush_hurry(struct state *s);
-/* Like flush_hurry, for a pending change that no entry has made. */
-void flush_local_change(struct state *s);
 void flush_init(struct state *s);
 void flush_fini(struct state *s);
 

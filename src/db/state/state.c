@@ -67,7 +67,7 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
         rc = level_restore(s, err);
     if (rc == RC_OK)
         rc = lease_restore(s, err);
-    if (rc == RC_OK && !checkpointer_load(s->checkpointer, &meta.marks))
+    if (rc == RC_OK && !checkpointer_load(s->checkpointer, &meta.marks, meta.applied_index))
         rc = kv_restore(s->kv, &meta.marks, s->opt.verify, err);
     if (rc == RC_OK)
         rc = alarms_restore(s, err);
@@ -258,6 +258,12 @@ void state_read_auth(struct state *s, uint32_t field, struct slice request,
     must(known);
     arena_fini(&s->arena);
     s->arena = applying;
+}
+
+void state_finish_checkpoint(struct state *s)
+{
+    while (checkpointer_hurry(s->checkpointer, state_is_tight(s)) && state_sync(s) == RC_OK) {
+    }
 }
 
 struct checkpointer *state_checkpointer(struct state *s)

@@ -170,6 +170,9 @@ bool state_is_tight(const struct state *s);
 /* Flush all remaining changes and sync them, so that they survive a power loss. Blocks. Call this
  * before state_free at a clean shutdown. */
 MUST_USE enum rc state_sync(struct state *s);
+/* Complete a checkpoint of the index that is due or in progress. Blocks. Call this after state_sync
+ * at a clean shutdown. */
+void state_finish_checkpoint(struct state *s);
 
 struct checkpointer *state_checkpointer(struct state *s);
 struct kv *state_kv(struct state *s);

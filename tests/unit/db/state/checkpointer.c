@@ -86,8 +86,24 @@ static void test_a_small_database_gets_no_checkpoint(void **state)
     assert_int_equal(lab_restart(&b.l), RC_OK);
     fill(&b, 100);
     settle(&b);
-    checkpointer_finish(state_checkpointer(b.l.state));
+    state_finish_checkpoint(b.l.state);
     assert_false(exists(&b, "/index"));
+    bench_close(&b);
+}
+
+static void test_no_checkpoint_causes_a_commit_before_an_entry_is_applied(void **state)
+{
+    (void)state;
+    struct bench b;
+    bench_open(&b);
+    fill(&b, 100);
+    assert_false(restart(&b));
+    unsigned flushes = b.l.flushes;
+    settle(&b);
+    assert_int_equal(b.l.flushes, flushes);
+    lab_put(&b.l, "/first", "");
+    settle(&b);
+    assert_true(restart(&b));
     bench_close(&b);
 }
 
@@ -229,7 +245,7 @@ static void test_a_clean_stop_completes_the_checkpoint(void **state)
     fill(&b, 100);
     turn(&b);
     assert_false(exists(&b, "/index"));
-    checkpointer_finish(state_checkpointer(b.l.state));
+    state_finish_checkpoint(b.l.state);
     assert_true(restart(&b));
     bench_close(&b);
 }
@@ -238,6 +254,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_small_database_gets_no_checkpoint),
+        cmocka_unit_test(test_no_checkpoint_causes_a_commit_before_an_entry_is_applied),
         cmocka_unit_test(test_keys_return_to_their_leases),
         cmocka_unit_test(test_the_next_checkpoint_waits_for_many_times_its_size_in_writes),
         cmocka_unit_test(test_compactions_cause_checkpoints_at_a_limited_rate),
