@@ -166,6 +166,7 @@ void site_start(struct site *s)
                                      .seed = rng_u64(&c->rng),
                                      .alone = s->alone,
                                      .usual_limits = c->calm_delay_ns != 0,
+                                     .checkpoints = c->calm_delay_ns == 0,
                                      .observer = &s->observer,
                                      .links = &s->links,
                                      .name = "member",
