@@ -12,6 +12,8 @@ TXNS = 170  # of 100 values: just over the 64 MiB from which a checkpoint is wri
 
 
 class PreviousServer(Server):
+    """A server of the previous release."""
+
     def command(self):
         return [PREVIOUS, *super().command()[1:]]
 
