@@ -489,8 +489,7 @@ void store_read_ahead(struct storage *base, enum read_ahead what)
 {
     struct store *s = CONTAINER_OF(base, struct store, storage);
     if (what != READ_AHEAD_ALL) {
-        (void)madvise((void *)(uintptr_t)s->map.base, s->map.n,
-                      what == READ_AHEAD_NEARBY ? MADV_NORMAL : MADV_RANDOM);
+        (void)madvise(s->map.base, s->map.n, what == READ_AHEAD_NEARBY ? MADV_NORMAL : MADV_RANDOM);
     } else if (s->read_ahead_deferred) {
         s->read_ahead_deferred = false;
         read_ahead(s);
