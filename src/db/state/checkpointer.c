@@ -24,8 +24,8 @@ struct checkpointer {
     struct checkpointer_options opt;
     char *temporary;
     bool used;
-    uint64_t loaded_index; /* the applied index at startup */
-    bool tight;            /* the database is short of disk space */
+    uint64_t first_index; /* no checkpoint begins before this entry is applied */
+    bool tight;           /* the database is short of disk space */
 
     struct {
         uint64_t id; /* 0 if there is none */
@@ -180,9 +180,7 @@ static uint64_t due_ns(const struct checkpointer *c)
     const struct state *s = c->state;
     if (!c->opt.path || s->used_bytes < c->opt.bytes || c->tight || s->flush.broken)
         return TIMERS_NEVER;
-    /* The first commit declares that the WAL continues the database (META_APPLIED, META_INSTALLED),
-     * which is certain only after an entry has been applied. */
-    if (s->applied == c->loaded_index)
+    if (s->applied < c->first_index)
         return TIMERS_NEVER;
     if (c->current.id == 0 || has_grown(c))
         return c->retry_ns;
@@ -281,10 +279,9 @@ void checkpointer_free(struct checkpointer *c)
     free(c);
 }
 
-bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks, uint64_t index)
+bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks)
 {
     struct file *f = NULL;
-    c->loaded_index = index;
     if (!c->opt.path)
         return false;
     (void)disk_unlink(c->env->disk, c->temporary, NULL);
@@ -303,6 +300,11 @@ bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks, uin
              "effect", STR("no data is lost; this start reads the whole database"));
     (void)disk_unlink(c->env->disk, c->opt.path, NULL);
     return false;
+}
+
+void checkpointer_wait_for(struct checkpointer *c, uint64_t index)
+{
+    c->first_index = index;
 }
 
 bool checkpointer_was_used(const struct checkpointer *c)

@@ -36,9 +36,10 @@ struct checkpointer *checkpointer_new(struct state *s, const struct checkpointer
 void checkpointer_free(struct checkpointer *c);
 
 /* Load the key space with the help of the checkpoint. Returns false if there is no usable
- * checkpoint; the caller then calls kv_restore. The leases must be loaded. `index` is the
- * database's applied index. Blocks. */
-bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks, uint64_t index);
+ * checkpoint; the caller then calls kv_restore. The leases must be loaded. Blocks. */
+bool checkpointer_load(struct checkpointer *c, const struct kv_marks *marks);
+/* Begin no checkpoint before the entry at this index has been applied. */
+void checkpointer_wait_for(struct checkpointer *c, uint64_t index);
 /* Return true if checkpointer_load has used a checkpoint. */
 bool checkpointer_was_used(const struct checkpointer *c);
 

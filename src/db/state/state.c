@@ -67,7 +67,7 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
         rc = level_restore(s, err);
     if (rc == RC_OK)
         rc = lease_restore(s, err);
-    if (rc == RC_OK && !checkpointer_load(s->checkpointer, &meta.marks, meta.applied_index))
+    if (rc == RC_OK && !checkpointer_load(s->checkpointer, &meta.marks))
         rc = kv_restore(s->kv, &meta.marks, s->opt.verify, err);
     if (rc == RC_OK)
         rc = alarms_restore(s, err);
@@ -100,6 +100,10 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
         storage_get(s->opt.storage, TABLE_META, SLICE_LIT(META_INSTALLED), &mark) == RC_OK;
     if (out->installed) /* by the next batch the log goes on from here */
         pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_INSTALLED));
+    /* A checkpoint causes a commit, and the first commit declares that the log continues this
+     * database. That is certain only after an entry has been applied. */
+    if (out->installed || meta.applied_index == 0)
+        checkpointer_wait_for(s->checkpointer, meta.applied_index + 1);
     buf_append_slice(&out->conf, meta.conf);
     return RC_OK;
 }

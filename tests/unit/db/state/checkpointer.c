@@ -1,5 +1,6 @@
 #include "db/mvcc/map_storage.h"
 #include "db/state/leases.h"
+#include "db/state/meta.h"
 #include "lab.h"
 #include "sim/lib/disk.h"
 
@@ -91,12 +92,15 @@ static void test_a_small_database_gets_no_checkpoint(void **state)
     bench_close(&b);
 }
 
-static void test_no_checkpoint_causes_a_commit_before_an_entry_is_applied(void **state)
+static void test_an_installed_database_gets_no_commit_before_an_entry_is_applied(void **state)
 {
     (void)state;
     struct bench b;
     bench_open(&b);
     fill(&b, 100);
+    const struct storage_op mark = {TABLE_META, STORAGE_PUT, SLICE_INIT(META_INSTALLED),
+                                    SLICE_INIT("")};
+    assert_int_equal(storage_commit(b.l.storage, &mark, 1), RC_OK);
     assert_false(restart(&b));
     unsigned flushes = b.l.flushes;
     settle(&b);
@@ -254,7 +258,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_small_database_gets_no_checkpoint),
-        cmocka_unit_test(test_no_checkpoint_causes_a_commit_before_an_entry_is_applied),
+        cmocka_unit_test(test_an_installed_database_gets_no_commit_before_an_entry_is_applied),
         cmocka_unit_test(test_keys_return_to_their_leases),
         cmocka_unit_test(test_the_next_checkpoint_waits_for_many_times_its_size_in_writes),
         cmocka_unit_test(test_compactions_cause_checkpoints_at_a_limited_rate),
