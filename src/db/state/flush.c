@@ -64,6 +64,7 @@ static void begin(struct state *s)
     s->flush.index = s->applied;
     s->flush.dirty = false;
     timer_stop(s->env->timers, &s->flush.timer);
+    checkpointer_batch_begins(s->checkpointer, kv_unflushed_bytes(s->kv));
     submit(s);
 }
 
@@ -139,6 +140,7 @@ static void committed(struct state *s)
     s->flush.tight = stats.room_tight;
     report_space(s, was_low);
     plan_shrink(s, &stats);
+    checkpointer_batch_committed(s->checkpointer);
     if (next_ms(s) > 0)
         env_after(s->env, &s->flush.timer, next_ms(s) * NS_PER_MS);
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
@@ -188,8 +190,8 @@ static void retry_batch(struct state *s)
 /* Is everything safe from a power loss already, so that another batch would change nothing? */
 static bool is_synced(const struct state *s)
 {
-    return !s->flush.dirty && s->flush.safe == s->applied && !s->flush.low &&
-           s->flush.shrink == SHRINK_IDLE;
+    return !s->flush.dirty && !checkpointer_awaits_batch(s->checkpointer) &&
+           s->flush.safe == s->applied && !s->flush.low && s->flush.shrink == SHRINK_IDLE;
 }
 
 static void report_synced(struct state *s)
@@ -289,12 +291,15 @@ bool state_turn(struct state *s)
     more = kv_sweep(s->kv) || more;
     more = kv_hash_turn(s->kv) || more;
     bool applying = state_v2_turn(s) || kv_is_planned(s->kv);
+    bool encoding = checkpointer_turn(s->checkpointer, state_is_tight(s));
     /* The job's end brings the next turn. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
-        return applying;
+        return applying || encoding;
+    if (checkpointer_awaits_batch(s->checkpointer))
+        flush_hurry(s);
     if (is_batch_full(s) && v2_is_tidy(s->v2))
         begin(s);
-    return more || applying;
+    return more || applying || encoding;
 }
 
 enum rc state_sync(struct state *s)
@@ -306,7 +311,7 @@ enum rc state_sync(struct state *s)
         retry_batch(s);
         worker_drain(s->env->workers, QUEUE_STORE);
     }
-    if (s->flush.dirty && !s->flush.retry) {
+    if ((s->flush.dirty || checkpointer_awaits_batch(s->checkpointer)) && !s->flush.retry) {
         begin(s);
         worker_drain(s->env->workers, QUEUE_STORE);
     }

@@ -20,6 +20,7 @@ struct state {
     struct state_options opt;
     struct env *env;
     struct kv *kv;
+    struct checkpointer *checkpointer;
     struct auth *auth;
     uint64_t applied; /* index of the last applied entry */
     uint64_t applied_term;
