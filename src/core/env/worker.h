@@ -12,9 +12,10 @@ struct workers;
 enum worker_queue {
     QUEUE_WAL,   /* WAL writes and syncs */
     QUEUE_STORE, /* database commits */
-    QUEUE_POOL,  /* slow work, such as uncached reads and hashing */
+    QUEUE_POOL,  /* slow work, such as snapshots and password hashes */
     QUEUE_KEYS,  /* public-key operations of handshakes; nothing waits for this queue to empty */
     QUEUE_FILES, /* reads of TLS files, which can block on a hung file system; one job at a time */
+    QUEUE_READ,  /* reads of database pages that are not in memory; threads start on demand */
     QUEUE_COUNT
 };
 

@@ -11,7 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define KEY_THREADS_MAX 4
+#define KEY_THREADS_MAX  4
+#define READ_THREADS_MAX 16 /* they wait for the disk, which serves many requests in parallel */
 
 struct queue {
     struct job *head;
@@ -28,6 +29,7 @@ struct queue_state {
     struct queue todo;
     struct queue done;
     unsigned running;
+    unsigned unfinished; /* jobs that wait for a thread or are running */
     bool draining;
     bool stopping;
     /* Used by the loop thread: finished jobs whose done was not called yet. It is not a local list,
@@ -86,6 +88,7 @@ static void run_one(struct queue_state *l, struct job *job)
     job->run(job);
     pthread_mutex_lock(&l->mu);
     l->running--;
+    l->unfinished--;
     /* One notification is enough until the loop has collected the jobs. A draining loop needs
      * none. */
     bool first = l->done.head == NULL;
@@ -116,6 +119,31 @@ static void *thread_main(void *arg)
     return NULL;
 }
 
+static int start_thread(struct queue_state *l, bool numbered)
+{
+    static const char *const names[QUEUE_COUNT] = {"wal", "store", "pool", "keys", "files", "read"};
+    char name[32];
+    if (numbered)
+        snprintf(name, sizeof(name), "moat-%s-%u", names[l->queue], l->thread_count);
+    else
+        snprintf(name, sizeof(name), "moat-%s", names[l->queue]);
+    int errnum = io_thread_start(&l->threads[l->thread_count], thread_main, l, name);
+    l->thread_count += errnum == 0;
+    return errnum;
+}
+
+/* Start another thread for QUEUE_READ. If the system allows not even one, run the job here. */
+static void add_read_thread(struct queue_state *l)
+{
+    if (!l->threads)
+        l->threads = mem_calloc(READ_THREADS_MAX, sizeof(*l->threads));
+    if (start_thread(l, true) == 0 || l->thread_count > 0)
+        return;
+    pthread_mutex_lock(&l->mu);
+    run_one(l, queue_pop(&l->todo));
+    pthread_mutex_unlock(&l->mu);
+}
+
 static void submit(struct workers *w, enum worker_queue queue, struct job *job)
 {
     struct io_workers *ws = CONTAINER_OF(w, struct io_workers, workers);
@@ -124,7 +152,10 @@ static void submit(struct workers *w, enum worker_queue queue, struct job *job)
     pthread_mutex_lock(&l->mu);
     must(!l->stopping);
     queue_push(&l->todo, job);
+    bool all_busy = ++l->unfinished > l->thread_count;
     pthread_mutex_unlock(&l->mu);
+    if (queue == QUEUE_READ && all_busy && l->thread_count < READ_THREADS_MAX)
+        add_read_thread(l);
     /* Signal after unlocking, or the thread would wake up only to wait for the mutex. */
     pthread_cond_signal(&l->submitted);
 }
@@ -199,20 +230,11 @@ int io_thread_start(pthread_t *out, void *(*run)(void *arg), void *arg, const ch
 /* Start the queue's threads. If one cannot be started, io_workers_free ends the others. */
 static int queue_start(struct queue_state *l, unsigned count)
 {
-    static const char *const names[QUEUE_COUNT] = {"wal", "store", "pool", "keys", "files"};
+    int errnum = 0;
     l->threads = mem_calloc(count, sizeof(*l->threads));
-    while (l->thread_count < count) {
-        char name[32];
-        if (count == 1)
-            snprintf(name, sizeof(name), "moat-%s", names[l->queue]);
-        else
-            snprintf(name, sizeof(name), "moat-%s-%u", names[l->queue], l->thread_count);
-        int errnum = io_thread_start(&l->threads[l->thread_count], thread_main, l, name);
-        if (errnum)
-            return errnum;
-        l->thread_count++;
-    }
-    return 0;
+    while (l->thread_count < count && !errnum)
+        errnum = start_thread(l, count > 1);
+    return errnum;
 }
 
 static void queue_stop(struct queue_state *l)
@@ -248,9 +270,10 @@ enum rc io_workers_new(unsigned pool_threads, void (*notify)(void *arg), void *a
         queue_init(&ws->queues[queue], ws, queue);
     int errnum = 0;
     for (enum worker_queue queue = 0; queue < QUEUE_COUNT && !errnum; queue++)
-        errnum = queue_start(&ws->queues[queue], queue == QUEUE_POOL   ? pool_threads
-                                                 : queue == QUEUE_KEYS ? key_threads()
-                                                                       : 1);
+        if (queue != QUEUE_READ)
+            errnum = queue_start(&ws->queues[queue], queue == QUEUE_POOL   ? pool_threads
+                                                     : queue == QUEUE_KEYS ? key_threads()
+                                                                           : 1);
     if (errnum) {
         io_workers_free(ws);
         return err_set(err, RC_LIMIT,
