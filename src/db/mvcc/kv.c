@@ -282,6 +282,23 @@ enum rc kv_each(struct kv *kv, struct slice key, struct slice range_end,
     return rc;
 }
 
+void kv_each_key(const struct kv *kv, struct slice key, struct slice range_end,
+                 bool (*fn)(void *arg, const struct index_hit *hit), void *arg)
+{
+    struct index_hit hit;
+    if (kv_range_is_point(range_end)) {
+        if (index_get(kv->index, key, INDEX_NOW, &hit) == RC_OK)
+            (void)fn(arg, &hit);
+        return;
+    }
+    struct index_range range = kv_index_range(key, range_end);
+    struct index_iter it;
+    index_iter_init(&it, kv->index, &range, INDEX_NOW);
+    while (index_iter_next(&it, &hit) && fn(arg, &hit)) {
+    }
+    index_iter_fini(&it);
+}
+
 void kv_flush_add(struct kv_flush *f, struct storage_op op)
 {
     if (f->n == f->cap) {

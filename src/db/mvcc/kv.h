@@ -100,6 +100,9 @@ MUST_USE enum rc kv_get_revision(struct kv *kv, struct revision rev, struct slic
 MUST_USE enum rc kv_each(struct kv *kv, struct slice key, struct slice range_end,
                          bool (*fn)(void *arg, const struct index_hit *hit, struct slice encoded),
                          void *arg);
+/* Like kv_each, but without reading any value, so that it never waits for the disk. */
+void kv_each_key(const struct kv *kv, struct slice key, struct slice range_end,
+                 bool (*fn)(void *arg, const struct index_hit *hit), void *arg);
 bool kv_exists(const struct kv *kv, struct slice key);
 /* Return the current number of keys in [key, range_end), in O(log n). */
 uint64_t kv_count(const struct kv *kv, struct slice key, struct slice range_end);

@@ -73,12 +73,27 @@ static bool compare_one(void *arg, const struct index_hit *hit, struct slice enc
     return now->holds;
 }
 
+static bool compare_indexed(void *arg, const struct index_hit *hit)
+{
+    struct comparing *now = arg;
+    const struct pb_key_value pair = {.create_revision = hit->create.main,
+                                      .mod_revision = hit->mod.main,
+                                      .version = hit->version};
+    now->any = true;
+    now->holds = result_holds(now->c->result, compare_pair(now->c, &pair));
+    return now->holds;
+}
+
 /* An unreadable value must not decide a comparison: a member with an intact copy would decide
  * differently. */
 static enum rc compare_holds(struct state *s, const struct pb_compare *c, bool *holds)
 {
     struct comparing now = {.c = c, .holds = true};
-    enum rc rc = kv_each(s->kv, c->key, c->range_end, compare_one, &now);
+    enum rc rc = RC_OK;
+    if (c->target == PB_COMPARE_TARGET_VALUE || c->target == PB_COMPARE_TARGET_LEASE)
+        rc = kv_each(s->kv, c->key, c->range_end, compare_one, &now);
+    else /* the index has these fields, and the value may not be in memory */
+        kv_each_key(s->kv, c->key, c->range_end, compare_indexed, &now);
     if (rc == RC_OK)
         rc = now.rc == RC_OK ? RC_OK : RC_CORRUPT;
     if (rc != RC_OK)
