@@ -4,6 +4,7 @@
 #include "core/base/must.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
+#include "db/lmdb/layout.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -16,19 +17,10 @@
 #define LMDB_VERSION 1u
 #define BBOLT_MAGIC  0xED0CDAEDu /* bbolt's meta page has it at the same offset */
 
-#define PAGE_HEAD  16 /* bytes: number, pad, flags, lower and upper (or the length of a run) */
 #define META_BYTES (PAGE_HEAD + 136)
-#define NODE_HEAD  8
-#define DEPTH_MAX  32           /* LMDB's cursor stack */
 #define NO_ROOT    UINT64_MAX   /* an empty tree */
 #define PAGES_MAX  (1ull << 47) /* no file has more, and products would overflow */
 #define CHUNK_IDS  512
-
-enum page_flag { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_RUN = 4, PAGE_META = 8 };
-enum node_flag {
-    /* The data are on pages of their own, and the node has the first one's number. */
-    NODE_BIG = 1
-};
 
 struct tree {
     uint16_t depth;

@@ -2,6 +2,7 @@
 #ifndef MOAT_DB_LMDB_IMPL_H
 #define MOAT_DB_LMDB_IMPL_H
 
+#include "db/lmdb/btree.h"
 #include "db/lmdb/map.h"
 #include "db/lmdb/reserve.h"
 #include "db/lmdb/row.h"
@@ -24,9 +25,9 @@
 
 struct log;
 
-/* An open database, shared between threads. The event loop owns `view` and `cache`. The thread that
- * commits owns `count_txn`, `reserve` and `pages`. The other fields are atomic or are set when the
- * store is opened. */
+/* An open database, shared between threads. The event loop owns `view`, `cache`, `keys` and
+ * `residency`. The thread that commits owns `count_txn`, `reserve` and `pages`. The other fields
+ * are atomic or are set when the store is opened. */
 struct store {
     struct storage storage; /* the generic interface; must be the first field */
     struct log *log;
@@ -47,6 +48,8 @@ struct store {
     MDB_txn *view;
     enum rc view_rc; /* RC_OK if `view` is usable */
     struct value_cache cache;
+    struct btree keys; /* table `key` as `view` shows it */
+    struct residency residency;
     uint64_t view_txn; /* ID of the commit that `view` shows */
     void (*on_row)(void *arg);
     void *on_row_arg;
@@ -82,6 +85,7 @@ struct store {
 struct storage_view {
     struct store *store;
     MDB_txn *txn;
+    bool skip_values; /* do not read large values ahead */
 };
 
 /* Convert an LMDB result code, or an errno value that LMDB passes on, to an enum rc. */
@@ -143,6 +147,12 @@ void store_note_room(struct store *s);
 /* Update the store's fields that depend on the event loop's read transaction, after that
  * transaction has advanced to a newer commit (store.c). */
 enum rc store_note_view(struct store *s);
+
+/* The storage operations begin_cached, get_cached and scan_cached (cached.c). */
+void cached_begin(struct storage *base, uint64_t now_ns);
+enum rc cached_get(struct storage *base, struct slice key, struct slice *value);
+enum rc cached_scan(struct storage *base, struct slice from,
+                    bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
 
 /* The LMDB implementation of the storage interface (store.c). */
 extern const struct storage_ops store_ops;

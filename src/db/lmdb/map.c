@@ -12,7 +12,6 @@
 #define PAGE_LEAST 4096u
 #define LMDB_MAGIC 0xBEEFC0DEu
 #define LINE_ROOM  4608 /* of /proc/self/maps: PATH_MAX and what stands before it */
-#define CHUNK      4096 /* pages asked about at once */
 #define TRIM_BYTES (4u << 20)
 
 /* Is the first header page of an LMDB file mapped there? Check that the address is mapped before
@@ -125,27 +124,17 @@ void map_catch_sigbus(void)
 
 /* ---- What is in memory ---- */
 
-bool map_resident(const struct map *m, struct slice s)
+uint64_t map_present(const struct map *m, uint64_t group)
 {
-    if (s.n == 0)
-        return true;
-    must(s.p >= m->base && (uint64_t)(s.p - m->base) + s.n <= m->n);
-    size_t page = (size_t)sysconf(_SC_PAGESIZE);
-    size_t end = (size_t)(s.p - m->base) + s.n;
-    size_t at = (size_t)(s.p - m->base) & ~(page - 1);
-    unsigned char present[CHUNK];
-    while (at < end) {
-        size_t n = (end - at + page - 1) / page;
-        n = n < CHUNK ? n : CHUNK;
-        /* unknown: read it as if it were in memory */
-        if (mincore(m->base + at, n * page, present))
-            return true;
-        for (size_t i = 0; i < n; i++)
-            if (!(present[i] & 1))
-                return false;
-        at += n * page;
-    }
-    return true;
+    unsigned char present[MAP_GROUP_PAGES] = {0};
+    uint64_t n = MAP_GROUP_PAGES * (uint64_t)sysconf(_SC_PAGESIZE);
+    uint64_t at = group * n;
+    if (at >= m->n || mincore(m->base + at, m->n - at < n ? m->n - at : n, present))
+        return UINT64_MAX;
+    uint64_t bits = 0;
+    for (unsigned i = 0; i < MAP_GROUP_PAGES; i++)
+        bits |= (uint64_t)(present[i] & 1) << i;
+    return bits;
 }
 
 void map_trim(const struct map *m, uint64_t n)

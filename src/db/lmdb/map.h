@@ -20,7 +20,10 @@ struct slice map_page(const struct map *m, const void *within, uint32_t page_byt
 /* Install a process-wide SIGBUS handler that prints the name of the unreadable file and exits. */
 void map_catch_sigbus(void);
 
-bool map_resident(const struct map *m, struct slice s);
+#define MAP_GROUP_PAGES 64u
+/* Ask the kernel about the n-th group of MAP_GROUP_PAGES pages of the machine's size. Returns one
+ * bit for each page, which is set if the page is in memory or if the kernel does not answer. */
+uint64_t map_present(const struct map *m, uint64_t group);
 /* Remove the first n bytes of the mapping from the process's resident set. */
 void map_trim(const struct map *m, uint64_t n);
 

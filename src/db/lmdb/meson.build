@@ -1,5 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'batch.c',
+  'btree.c',
+  'cached.c',
   'compact.c',
   'dbfile.c',
   'image.c',
@@ -7,8 +9,10 @@ lib = static_library(folder.underscorify(), files(
   'open.c',
   'punch_holes.c',
   'rc.c',
+  'read_ahead.c',
   'readers.c',
   'reserve.c',
+  'residency.c',
   'row.c',
   'store.c',
   'tables.c',

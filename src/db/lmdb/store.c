@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/read_ahead.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -275,10 +276,19 @@ static enum rc txn_scan(struct store *s, MDB_txn *txn, enum table t, struct slic
     return rc != RC_OK || code == MDB_NOTFOUND ? rc : store_rc(code);
 }
 
+static enum rc open_keys(const struct store *s, MDB_txn *txn, struct btree *t)
+{
+    *t = (struct btree){.map = s->map, .page_bytes = s->page_bytes};
+    return btree_open(t, txn, store_tables[TABLE_KEY]);
+}
+
 enum rc store_note_view(struct store *s)
 {
     MDB_cursor *cursor;
-    enum rc rc = store_rc(mdb_cursor_open(s->view, s->tables[TABLE_KEY], &cursor));
+    enum rc rc = open_keys(s, s->view, &s->keys);
+    s->keys.residency = &s->residency;
+    if (rc == RC_OK)
+        rc = store_rc(mdb_cursor_open(s->view, s->tables[TABLE_KEY], &cursor));
     if (rc != RC_OK)
         return rc;
     MDB_val k = {0};
@@ -360,7 +370,7 @@ static struct storage_view *store_view_open(struct storage *base)
     if (!open)
         return NULL;
     struct storage_view *v = mem_alloc(sizeof(*v));
-    *v = (struct storage_view){s, txn};
+    *v = (struct storage_view){.store = s, .txn = txn};
     return v;
 }
 
@@ -370,11 +380,43 @@ static enum rc store_view_get(struct storage_view *v, enum table t, struct slice
     return txn_get(v->store, v->txn, t, key, value);
 }
 
+struct scan_ahead {
+    const struct storage_view *view;
+    struct btree tree;
+    size_t rows; /* until the next read-ahead */
+    bool (*fn)(void *arg, struct slice key, struct slice value);
+    void *arg;
+};
+
+static bool scan_ahead_row(void *arg, struct slice key, struct slice value)
+{
+    struct scan_ahead *a = arg;
+    if (a->rows == 0)
+        a->rows = read_ahead_scan(&a->tree, a->view->store->fd, key, !a->view->skip_values);
+    a->rows -= a->rows > 0;
+    return a->fn(a->arg, key, value);
+}
+
 static enum rc store_view_scan(struct storage_view *v, enum table t, struct slice from,
                                bool (*fn)(void *arg, struct slice key, struct slice value),
                                void *arg)
 {
+    struct scan_ahead ahead = {.view = v, .fn = fn, .arg = arg};
+    if (t == TABLE_KEY && open_keys(v->store, v->txn, &ahead.tree) == RC_OK)
+        return txn_scan(v->store, v->txn, t, from, scan_ahead_row, &ahead);
     return txn_scan(v->store, v->txn, t, from, fn, arg);
+}
+
+static void store_view_skip_values(struct storage_view *v)
+{
+    v->skip_values = true;
+}
+
+static void store_view_load(struct storage_view *v, const struct slice *keys, size_t n)
+{
+    struct btree tree;
+    if (open_keys(v->store, v->txn, &tree) == RC_OK)
+        read_ahead_keys(&tree, v->store->fd, keys, n);
 }
 
 static void store_view_close(struct storage_view *v)
@@ -396,12 +438,6 @@ void store_owner(const struct storage *storage, uint64_t *cluster_id, uint64_t *
 }
 
 /* --- memory --- */
-
-bool store_resident(const struct storage *storage, struct slice value)
-{
-    const struct store *s = (const void *)storage;
-    return map_resident(&s->map, value);
-}
 
 void store_on_row(struct storage *storage, void (*fn)(void *arg), void *arg)
 {
@@ -440,6 +476,7 @@ static void store_close(struct storage *base)
     if (s->fd >= 0)
         close(s->fd);
     value_cache_fini(&s->cache);
+    residency_fini(&s->residency);
     holes_fini(&s->holes);
     mtx_destroy(&s->lock);
     free(s->path);
@@ -451,9 +488,14 @@ const struct storage_ops store_ops = {
     .refresh = store_refresh,
     .get = store_get,
     .scan = store_scan,
+    .begin_cached = cached_begin,
+    .get_cached = cached_get,
+    .scan_cached = cached_scan,
     .view_open = store_view_open,
     .view_get = store_view_get,
     .view_scan = store_view_scan,
+    .view_skip_values = store_view_skip_values,
+    .view_load = store_view_load,
     .view_close = store_view_close,
     .sync = store_sync,
     .shrink = store_shrink,

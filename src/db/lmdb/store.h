@@ -67,11 +67,7 @@ MUST_USE enum rc store_open(const struct store_options *opt, struct storage **ou
  * yet. */
 void store_owner(const struct storage *storage, uint64_t *cluster_id, uint64_t *member_id);
 
-/* store_resident and store_trim_resident require a storage from store_open. */
-
-/* Return true if all pages of a value from get or scan are in memory, so that reading it does not
- * wait for the disk. Costs one system call (1 to 2 µs) per 16 MiB of value. */
-bool store_resident(const struct storage *storage, struct slice value);
+/* store_trim_resident requires a storage from store_open. */
 
 /* Remove the file's pages from this process's resident set (VmRSS). They stay in the page cache, so
  * the next access maps 16 of them again without disk I/O. Every page that was read counts towards

@@ -103,7 +103,9 @@ bool kv_sweep(struct kv *kv)
     uint64_t begun_ns = env_now_ns(kv->env);
     struct pass p = {.kv = kv, .until_ns = begun_ns + KV_SWEEP_SLICE_NS};
     struct slice from = slice_of(kv->sweep.cursor, REVISION_TOMBSTONE_LEN);
-    enum rc rc = storage_scan(kv->storage, TABLE_KEY, from, sweep_one, &p);
+    enum rc rc = kv_scan_cached(kv, &kv->sweep.load, from, sweep_one, &p);
+    if (rc == RC_AGAIN) /* the end of the load brings the next turn */
+        return false;
     if (rc != RC_OK) { /* storage is broken, which reads will report */
         if (rc == RC_CORRUPT)
             kv->sweep.state = SWEEP_DAMAGED;

@@ -129,7 +129,9 @@ bool kv_hash_turn(struct kv *kv)
     struct slice_of_work w = {
         .kv = kv, .h = h, .until_ns = env_now_ns(kv->env) + KV_SWEEP_SLICE_NS};
     struct slice from = slice_of(h->cursor, REVISION_TOMBSTONE_LEN);
-    enum rc rc = storage_scan(kv->storage, TABLE_KEY, from, hash_row, &w);
+    enum rc rc = kv_scan_cached(kv, &kv->hash_load, from, hash_row, &w);
+    if (rc == RC_AGAIN) /* the end of the load brings the next turn */
+        return false;
     if (rc != RC_OK)
         h->rc = rc;
     if (h->rc == RC_OK && !h->ended && w.rows > 0) /* the last scan has no row left to give */

@@ -3,8 +3,9 @@
  * included.
  *
  * The hash is computed from storage, so it waits until the revisions are flushed. It runs on the
- * event loop, in time slices of KV_SWEEP_SLICE_NS. Until it is finished, no revisions are deleted
- * beyond the compaction that was current when it began.
+ * event loop, in time slices of KV_SWEEP_SLICE_NS, and pauses while rows are loaded from disk
+ * (db/mvcc/load.h). Until it is finished, no revisions are deleted beyond the compaction that was
+ * current when it began.
  *
  * Each compaction sweep also computes a hash. The last KV_HASHES_MAX of these are kept, and answer
  * later requests for the revision of that compaction. */

@@ -6,6 +6,7 @@
 #include "db/mvcc/hot_prefixes.h"
 #include "db/mvcc/interval_tree.h"
 #include "db/mvcc/kv.h"
+#include "db/mvcc/load.h"
 
 /* All watchers (client watches) and listeners (in-process change callbacks) of a key space
  * (db/mvcc/watch.h). */
@@ -29,7 +30,10 @@ struct watches {
         struct revision from; /* the revision at which the batch began */
         struct buf events;
         unsigned revisions;
-        int64_t last; /* the last revision in the batch */
+        int64_t last;            /* the last revision in the batch */
+        struct kv_load scan;     /* loads the history that the watcher reads next */
+        struct kv_load previous; /* loads the previous values of its events */
+        bool waited;             /* a load for this batch has ended */
     } batch;
 };
 
@@ -100,6 +104,7 @@ struct kv {
         /* True if `hash` is valid: the scan began at the first row, and the previous compaction was
          * swept completely. */
         bool hashed;
+        struct kv_load load;
     } sweep;
 
     struct watches watches;
@@ -107,6 +112,8 @@ struct kv {
     struct list hashing;                        /* queued hash requests, oldest first */
     struct kv_hash_value hashes[KV_HASHES_MAX]; /* Hashes of past compactions, oldest first. */
     size_t hash_n;
+    struct kv_load hash_load;
+    struct loader *loader; /* NULL until kv_loads_enable */
 };
 
 /* Return true if the deletion of compacted revisions must wait, because a reader (struct kv_hold)
@@ -142,5 +149,31 @@ static inline struct index_range kv_index_range(struct slice key, struct slice r
 /* Find the stored value of a revision, including its CRC, without verifying the CRC. The slice is
  * valid until the next change or flush. */
 MUST_USE enum rc kv_find_stored(struct kv *kv, struct revision rev, struct slice *stored);
+
+/* ---- load.c ---- */
+
+/* Wait for the worker threads. Every load of a range or watcher must have ended or been canceled.
+ */
+void kv_loads_fini(struct kv *kv);
+/* Call this before a series of calls to kv_find_cached. */
+void kv_cached_begin(struct kv *kv);
+/* The part of kv_find_cached for a revision that is in storage. */
+MUST_USE enum rc kv_find_flushed(struct kv *kv, struct revision rev, struct slice *stored);
+
+/* Like kv_find_stored, but return RC_AGAIN if the value is not in memory. */
+MUST_USE static inline enum rc kv_find_cached(struct kv *kv, struct revision rev,
+                                              struct slice *stored)
+{
+    return kv->loader && rev.main <= kv->flushed ? kv_find_flushed(kv, rev, stored)
+                                                 : kv_find_stored(kv, rev, stored);
+}
+
+/* Add a value of this size to the load. Returns false if the load is full now. */
+bool kv_load_note(struct kv *kv, struct kv_load *l, struct revision rev, size_t size);
+/* Scan table `key` like storage_scan. At a row that is not in memory, start l and return RC_AGAIN;
+ * the caller continues after the last row that fn has seen, once the load has ended. */
+MUST_USE enum rc kv_scan_cached(struct kv *kv, struct kv_load *l, struct slice from,
+                                bool (*fn)(void *arg, struct slice key, struct slice stored),
+                                void *arg);
 
 #endif

@@ -48,6 +48,7 @@ void kv_free(struct kv *kv)
     if (!kv)
         return;
     watches_fini(&kv->watches);
+    kv_loads_fini(kv);
     kv_drop_plan(kv);
     index_free(kv->index);
     write_buffer_fini(&kv->write_buffer);

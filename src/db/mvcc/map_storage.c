@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/rng.h"
 
 #include <stdlib.h>
 
@@ -15,6 +16,7 @@ struct row {
     unsigned refs;
     uint32_t key_n;
     uint32_t value_n;
+    bool evicted;
     uint8_t bytes[];
 };
 
@@ -44,11 +46,15 @@ struct map_storage {
     enum rc fail; /* of the next commit; RC_OK: none */
     bool dead;
     bool low;
+    uint32_t eviction_ppm;
+    struct rng rng;
+    uint64_t blocked;
 };
 
 struct storage_view {
     struct map_storage *m;
     struct image *image;
+    uint64_t waits; /* evicted rows that the view has read */
 };
 
 static const struct storage_ops map_storage_ops;
@@ -238,26 +244,35 @@ static enum rc image_apply(struct image *i, const struct storage_op *op)
     return RC_OK;
 }
 
+/* Read a row, and count it in *waits if it was evicted. */
+static struct slice row_read(struct row *r, uint64_t *waits)
+{
+    *waits += r->evicted;
+    r->evicted = false;
+    return row_value(r);
+}
+
 static enum rc image_get(const struct image *i, enum table table, struct slice key,
-                         struct slice *value)
+                         struct slice *value, uint64_t *waits)
 {
     must(table < TABLE_COUNT);
     bool found;
     size_t at = rows_find(i->table[table], key, &found);
     if (!found)
         return RC_NOT_FOUND;
-    *value = row_value(i->table[table]->row[at]);
+    *value = row_read(i->table[table]->row[at], waits);
     return RC_OK;
 }
 
 static enum rc image_scan(const struct image *i, enum table table, struct slice from,
-                          bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
+                          bool (*fn)(void *arg, struct slice key, struct slice value), void *arg,
+                          uint64_t *waits)
 {
     must(table < TABLE_COUNT);
     bool found;
     const struct rows *t = i->table[table];
     for (size_t at = rows_find(t, from, &found); at < t->n; at++)
-        if (!fn(arg, row_key(t->row[at]), row_value(t->row[at])))
+        if (!fn(arg, row_key(t->row[at]), row_read(t->row[at], waits)))
             break;
     return RC_OK;
 }
@@ -310,13 +325,50 @@ static void map_refresh(struct storage *s)
 
 static enum rc map_get(struct storage *s, enum table t, struct slice key, struct slice *value)
 {
-    return image_get(map_storage_of(s)->seen, t, key, value);
+    return image_get(map_storage_of(s)->seen, t, key, value, &map_storage_of(s)->blocked);
 }
 
 static enum rc map_scan(struct storage *s, enum table t, struct slice from,
                         bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
 {
-    return image_scan(map_storage_of(s)->seen, t, from, fn, arg);
+    return image_scan(map_storage_of(s)->seen, t, from, fn, arg, &map_storage_of(s)->blocked);
+}
+
+static void map_begin_cached(struct storage *s, uint64_t now_ns)
+{
+    (void)s;
+    (void)now_ns;
+}
+
+static bool is_evicted(struct map_storage *m, struct row *r)
+{
+    r->evicted = r->evicted || (m->eviction_ppm > 0 && rng_chance(&m->rng, m->eviction_ppm));
+    return r->evicted;
+}
+
+static enum rc map_get_cached(struct storage *s, struct slice key, struct slice *value)
+{
+    struct map_storage *m = map_storage_of(s);
+    const struct rows *t = m->seen->table[TABLE_KEY];
+    bool found;
+    size_t at = rows_find(t, key, &found);
+    return found && is_evicted(m, t->row[at]) ? RC_AGAIN : storage_get(s, TABLE_KEY, key, value);
+}
+
+static enum rc map_scan_cached(struct storage *s, struct slice from,
+                               bool (*fn)(void *arg, struct slice key, struct slice value),
+                               void *arg)
+{
+    struct map_storage *m = map_storage_of(s);
+    const struct rows *t = m->seen->table[TABLE_KEY];
+    bool found;
+    for (size_t at = rows_find(t, from, &found); at < t->n; at++) {
+        if (is_evicted(m, t->row[at]))
+            return RC_AGAIN;
+        if (!fn(arg, row_key(t->row[at]), row_value(t->row[at])))
+            break;
+    }
+    return RC_OK;
 }
 
 static struct storage_view *map_view_open(struct storage *s)
@@ -331,13 +383,25 @@ static struct storage_view *map_view_open(struct storage *s)
 static enum rc map_view_get(struct storage_view *v, enum table t, struct slice key,
                             struct slice *value)
 {
-    return image_get(v->image, t, key, value);
+    return image_get(v->image, t, key, value, &v->waits);
 }
 
 static enum rc map_view_scan(struct storage_view *v, enum table t, struct slice from,
                              bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
 {
-    return image_scan(v->image, t, from, fn, arg);
+    return image_scan(v->image, t, from, fn, arg, &v->waits);
+}
+
+static void map_view_skip_values(struct storage_view *v)
+{
+    (void)v;
+}
+
+static void map_view_load(struct storage_view *v, const struct slice *keys, size_t n)
+{
+    struct slice value;
+    for (size_t i = 0; i < n; i++)
+        (void)map_view_get(v, TABLE_KEY, keys[i], &value);
 }
 
 static void map_view_close(struct storage_view *v)
@@ -394,9 +458,14 @@ static const struct storage_ops map_storage_ops = {
     .refresh = map_refresh,
     .get = map_get,
     .scan = map_scan,
+    .begin_cached = map_begin_cached,
+    .get_cached = map_get_cached,
+    .scan_cached = map_scan_cached,
     .view_open = map_view_open,
     .view_get = map_view_get,
     .view_scan = map_view_scan,
+    .view_skip_values = map_view_skip_values,
+    .view_load = map_view_load,
     .view_close = map_view_close,
     .sync = map_sync,
     .shrink = map_shrink,
@@ -454,6 +523,24 @@ void map_storage_set_capacity(struct storage *s, uint64_t bytes)
 void map_storage_set_low(struct storage *s, bool low)
 {
     map_storage_of(s)->low = low;
+}
+
+void map_storage_set_eviction(struct storage *s, uint32_t ppm, uint64_t seed)
+{
+    map_storage_of(s)->eviction_ppm = ppm;
+    rng_seed(&map_storage_of(s)->rng, seed);
+}
+
+void map_storage_evict(struct storage *s)
+{
+    const struct rows *t = map_storage_of(s)->last->table[TABLE_KEY];
+    for (size_t i = 0; i < t->n; i++)
+        t->row[i]->evicted = true;
+}
+
+uint64_t map_storage_blocked(struct storage *s)
+{
+    return map_storage_of(s)->blocked;
 }
 
 void map_storage_fail_commit(struct storage *s, enum rc rc)

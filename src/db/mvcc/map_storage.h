@@ -37,6 +37,15 @@ void map_storage_set_capacity(struct storage *s, uint64_t bytes);
 /* Set the value that storage_stats reports as room_low, to simulate a nearly full disk. */
 void map_storage_set_low(struct storage *s, bool low);
 
+/* Simulate a small page cache: get_cached and scan_cached evict each row that they visit with this
+ * probability, in parts per million. They return RC_AGAIN for an evicted row until it has been read
+ * in another way. */
+void map_storage_set_eviction(struct storage *s, uint32_t ppm, uint64_t seed);
+/* Evict all rows now. */
+void map_storage_evict(struct storage *s);
+/* Return the number of evicted rows that get and scan have read, which would block the loop. */
+uint64_t map_storage_blocked(struct storage *s);
+
 /* Make the next non-empty commit fail with rc without changing anything. */
 void map_storage_fail_commit(struct storage *s, enum rc rc);
 

@@ -10,6 +10,7 @@ lib = static_library(folder.underscorify(), files(
   'interval_tree.c',
   'keys.c',
   'kv.c',
+  'load.c',
   'map_storage.c',
   'range.c',
   'range_sort.c',

@@ -338,15 +338,66 @@ static void prefetch(struct slice bytes)
         __builtin_prefetch(bytes.p + i);
 }
 
-/* Find the values of the pairs ahead. */
+/* Find the values of the pairs ahead, up to the first one that is not in memory. */
 static enum rc find_ahead(struct kv_range *r)
 {
     enum rc rc = RC_OK;
     for (unsigned i = r->ahead_next; i < r->ahead_end && rc == RC_OK; i++)
-        rc = kv_find_stored(r->kv, r->ahead[i].rev, &r->ahead[i].stored);
-    for (unsigned i = r->ahead_next; i < r->ahead_end && rc == RC_OK; i++)
+        rc = r->load ? kv_find_cached(r->kv, r->ahead[i].rev, &r->ahead[i].stored)
+                     : kv_find_stored(r->kv, r->ahead[i].rev, &r->ahead[i].stored);
+    for (unsigned i = r->ahead_next; i < r->ahead_end; i++)
         prefetch(r->ahead[i].stored);
+    return rc == RC_AGAIN ? RC_OK : rc;
+}
+
+/* Note the current value and those that follow it. */
+static void note_next_values(struct kv_range *r)
+{
+    uint64_t left = r->left;
+    bool room = kv_load_note(r->kv, r->load, r->current, r->current_size);
+    for (size_t i = r->next_sorted; i < r->sorted_n && room; i++)
+        room = kv_load_note(r->kv, r->load, r->sorted[i].rev, r->sorted[i].size);
+    for (unsigned i = r->ahead_next; i < r->ahead_end && room; i++, left--)
+        room = kv_load_note(r->kv, r->load, r->ahead[i].rev, r->ahead[i].size);
+    if (!r->walking)
+        return;
+    struct index_range rest = r->range;
+    struct index_iter it;
+    struct index_hit hit;
+    rest.from = buf_slice(&r->walk.last);
+    index_iter_init(&it, r->kv->index, &rest, r->at);
+    for (unsigned i = 0; i < LOAD_CHECKS_MAX && room && left > 0 && index_iter_next(&it, &hit); i++)
+        if (passes(r, &hit) && !slice_eq(hit.key, rest.from)) {
+            room = kv_load_note(r->kv, r->load, hit.mod, hit.size);
+            left--;
+        }
+    index_iter_fini(&it);
+}
+
+static enum rc find_current(struct kv_range *r)
+{
+    if (!r->load || r->load->waited) {
+        if (r->load)
+            r->load->waited = false;
+        return kv_find_stored(r->kv, r->current, &r->stored);
+    }
+    enum rc rc = kv_find_cached(r->kv, r->current, &r->stored);
+    if (rc == RC_AGAIN)
+        note_next_values(r);
     return rc;
+}
+
+/* Storage's view may have changed since the previous read, so values are looked up again. */
+static enum rc begin_reading(struct kv_range *r)
+{
+    if (r->load && kv_load_is_running(r->load))
+        return RC_AGAIN;
+    if (r->load)
+        kv_cached_begin(r->kv);
+    r->stored = (struct slice){0};
+    for (unsigned i = r->ahead_next; i < r->ahead_end; i++)
+        r->ahead[i].stored = (struct slice){0};
+    return find_ahead(r);
 }
 
 /* Get the next pairs of the walk that pass the filters, at most max. */
@@ -443,7 +494,7 @@ static enum rc read_pair(struct kv_range *r, struct buf *out, size_t room_end)
 {
     struct slice pair = buf_slice(&r->built);
     if (r->source != RANGE_BUILT) {
-        enum rc rc = r->stored.p ? RC_OK : kv_find_stored(r->kv, r->current, &r->stored);
+        enum rc rc = r->stored.p ? RC_OK : find_current(r);
         if (rc == RC_OK && r->source == RANGE_VERIFIED) /* a pair may be read in pieces */
             pair = slice_of(r->stored.p, r->stored.n - STORED_CRC_LEN);
         else if (rc == RC_OK)
@@ -482,8 +533,7 @@ static void begin_tail(struct kv_range *r)
 enum rc kv_range_read(struct kv_range *r, struct buf *out, size_t max)
 {
     size_t room_end = out->n + max;
-    r->stored = (struct slice){0}; /* the storage's view may have changed */
-    enum rc rc = find_ahead(r);
+    enum rc rc = begin_reading(r);
     while (rc == RC_OK && r->state != RANGE_DONE) {
         if (r->state == RANGE_NEXT && r->left == 0)
             begin_tail(r);
@@ -508,10 +558,10 @@ enum rc kv_range_read(struct kv_range *r, struct buf *out, size_t max)
 enum rc kv_range_read_pairs(struct kv_range *r, struct buf *out, size_t want)
 {
     size_t enough = out->n + want;
-    r->stored = (struct slice){0};
-    enum rc rc = find_ahead(r);
-    while (rc == RC_OK && r->left > 0 && out->n < enough) {
-        rc = next_pair(r);
+    enum rc rc = begin_reading(r);
+    while (rc == RC_OK && (r->left > 0 || r->state == RANGE_PAIR) && out->n < enough) {
+        if (r->state == RANGE_NEXT)
+            rc = next_pair(r);
         r->state = RANGE_PAIR;
         if (rc == RC_OK)
             rc = read_pair(r, out, SIZE_MAX);

@@ -9,6 +9,7 @@
 #define MOAT_DB_MVCC_RANGE_H
 
 #include "db/mvcc/kv.h"
+#include "db/mvcc/load.h"
 #include "db/mvcc/range_sort.h"
 
 /* Number of key-value pairs that a range read looks up in advance, so that their CPU cache misses
@@ -18,7 +19,8 @@
 struct range_next {
     struct revision rev;
     uint32_t size;
-    struct slice stored; /* the value with its CRC; valid until storage is refreshed */
+    struct slice stored; /* the value with its CRC; valid until storage is refreshed; empty if not
+                            in memory */
 };
 
 /* The source of the bytes of the key-value pair that a range read is currently encoding. */
@@ -30,6 +32,10 @@ enum range_source {
 
 struct kv_range {
     struct kv *kv;
+    /* The caller may set this after kv_range_open. Reading then stops at a value that is not in
+     * memory: it notes the next values here and returns RC_AGAIN, possibly after appending some
+     * bytes. Start the load, and read again when it has ended. */
+    struct kv_load *load;
     struct list pin;
     bool pinned;
     bool keys_only;

@@ -71,14 +71,26 @@ struct storage_ops {
      * refresh. fn must not call the storage. */
     enum rc (*scan)(struct storage *s, enum table t, struct slice from,
                     bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
+    /* get_cached and scan_cached work like get and scan on TABLE_KEY, but return RC_AGAIN instead
+     * of waiting for the disk. What is known about the page cache gets outdated, so call
+     * begin_cached with the monotonic time before each series of these reads. */
+    void (*begin_cached)(struct storage *s, uint64_t now_ns);
+    enum rc (*get_cached)(struct storage *s, struct slice key, struct slice *value);
+    enum rc (*scan_cached)(struct storage *s, struct slice from,
+                           bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
     /* Open a view of the last commit, for a short read on a worker thread. Close it soon, because
      * pages freed while it is open cannot be reused. view_get and view_scan work like get and scan,
-     * and their slices are valid until view_close. */
+     * and their slices are valid until view_close. view_scan reads ahead in TABLE_KEY. */
     struct storage_view *(*view_open)(struct storage *s);
     enum rc (*view_get)(struct storage_view *v, enum table t, struct slice key,
                         struct slice *value);
     enum rc (*view_scan)(struct storage_view *v, enum table t, struct slice from,
                          bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
+    /* Announce that scans of this view need only the sizes of values, so that the values are not
+     * read ahead. */
+    void (*view_skip_values)(struct storage_view *v);
+    /* Bring the rows of TABLE_KEY with these keys into memory. Missing keys are ignored. */
+    void (*view_load)(struct storage_view *v, const struct slice *keys, size_t n);
     void (*view_close)(struct storage_view *v);
     /* Make the last commit survive a power loss. Blocks. */
     enum rc (*sync)(struct storage *s);

@@ -53,23 +53,38 @@ bool change_is_filtered(const struct change *c, unsigned kind)
 
 /* The pair before the transaction. There is none if the transaction created the key, or if
  * compaction has removed the pair. */
-static enum rc find_previous(struct kv *kv, const struct change *c, struct slice *encoded)
+static bool find_previous(struct kv *kv, const struct change *c, unsigned kind,
+                          struct index_hit *hit)
 {
-    struct index_hit hit;
     int64_t before = c->rev.main - 1;
-    if (c->created || before < kv->compacted || index_get(kv->index, c->key, before, &hit) != RC_OK)
-        return RC_NOT_FOUND;
-    return kv_get_revision(kv, hit.mod, encoded);
+    return kind & WATCH_PREV_KV && !c->created && before >= kv->compacted &&
+           index_get(kv->index, c->key, before, hit) == RC_OK;
 }
 
-enum rc event_append(struct kv *kv, const struct change *c, unsigned kind, struct buf *out)
+enum rc event_append(struct kv *kv, const struct change *c, unsigned kind, bool may_block,
+                     struct buf *out)
 {
+    struct index_hit hit;
+    struct slice stored;
     struct slice previous = {0};
-    enum rc rc = kind & WATCH_PREV_KV ? find_previous(kv, c, &previous) : RC_NOT_FOUND;
-    if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return rc;
+    if (find_previous(kv, c, kind, &hit)) {
+        kv_cached_begin(kv);
+        enum rc rc =
+            may_block ? kv_find_stored(kv, hit.mod, &stored) : kv_find_cached(kv, hit.mod, &stored);
+        if (rc == RC_OK)
+            rc = stored_value(stored, &previous);
+        if (rc != RC_OK)
+            return rc;
+    }
     codec_event(c->deleted ? c->rev.main : 0, c->encoded, previous, out);
     return RC_OK;
+}
+
+void event_note_previous(struct kv *kv, const struct change *c, unsigned kind, struct kv_load *l)
+{
+    struct index_hit hit;
+    if (find_previous(kv, c, kind, &hit))
+        (void)kv_load_note(kv, l, hit.mod, hit.size);
 }
 
 /* ---- From within ---- */
@@ -277,7 +292,7 @@ static struct blob *encode(const struct live *l, const struct change_set *set, u
             continue;
         struct change c = live_change(l, i);
         if (!change_is_filtered(&c, kind))
-            *rc = event_append(l->kv, &c, kind, &out);
+            *rc = event_append(l->kv, &c, kind, false, &out);
     }
     if (*rc == RC_OK && out.n > 0)
         return blob_new(&out);
@@ -323,8 +338,8 @@ static void notify_members(struct kv *kv, struct interval *interval, struct blob
 static void notify_interval(struct live *l, const struct touched *t)
 {
     enum rc rc = RC_OK;
-    /* If the events cannot be read, or are very large, the watchers get them later as history, in
-     * turns. */
+    /* If the events cannot be read, need the disk, or are very large, the watchers get them later
+     * as history, in turns. */
     struct blob *b = l->n <= WATCH_LIVE_CHANGES_MAX ? encode_shared(l, t, &rc) : NULL;
     if (b || rc != RC_OK || l->n > WATCH_LIVE_CHANGES_MAX)
         notify_members(l->kv, t->interval, b);

@@ -2,6 +2,7 @@
 #ifndef MOAT_DB_MVCC_WATCH_INNER_H
 #define MOAT_DB_MVCC_WATCH_INNER_H
 
+#include "db/mvcc/load.h"
 #include "db/mvcc/watch.h"
 
 /* Convert a write buffer entry to a change. */
@@ -9,9 +10,11 @@ struct change change_of(const struct write_buffer_entry *e);
 /* Return true if a watcher with the WATCH_* flags in `kind` skips this change. */
 bool change_is_filtered(const struct change *c, unsigned kind);
 /* Append the encoded event for a change to out. Returns RC_CORRUPT if the previous KeyValue cannot
- * be read. */
-MUST_USE enum rc event_append(struct kv *kv, const struct change *c, unsigned kind,
+ * be read, and RC_AGAIN if it is not in memory and may_block is false. */
+MUST_USE enum rc event_append(struct kv *kv, const struct change *c, unsigned kind, bool may_block,
                               struct buf *out);
+/* Add the previous KeyValue to the load, if the event has one. */
+void event_note_previous(struct kv *kv, const struct change *c, unsigned kind, struct kv_load *l);
 
 /* ---- watch.c ---- */
 

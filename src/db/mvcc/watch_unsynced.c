@@ -1,6 +1,7 @@
 /* Serves unsynced watchers. Each is a cursor into the revision history, which is in storage up to
  * the last flush and in the write buffer after that. One watcher is served at a time, until its
- * time slice ends, its batch is full or it has caught up. */
+ * time slice ends, its batch is full or it has caught up. A watcher that needs the disk keeps its
+ * turn for one load (db/mvcc/load.h). */
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"
 #include "db/mvcc/watch.h"
@@ -13,10 +14,14 @@
 #define CLOCK_EVERY 64u /* revisions between looks at the clock */
 
 static void on_timer(struct timer *t);
+static void scan_loaded(struct kv_load *l);
+static void previous_loaded(struct kv_load *l);
 
 void watches_init(struct watches *w, const struct env *env)
 {
-    *w = (struct watches){.timer.fire = on_timer};
+    *w = (struct watches){.timer.fire = on_timer,
+                          .batch.scan.done = scan_loaded,
+                          .batch.previous.done = previous_loaded};
     interval_tree_init(&w->listeners, env->rng ? rng_u64(env->rng) : 1);
     interval_tree_init(&w->watchers, env->rng ? rng_u64(env->rng) : 2);
     list_init(&w->due);
@@ -28,6 +33,27 @@ static void wake(struct kv *kv)
 {
     if (!timer_active(&kv->watches.timer))
         env_after(kv->env, &kv->watches.timer, 0);
+}
+
+static void loaded(struct kv *kv)
+{
+    kv->watches.batch.waited = true;
+    wake(kv);
+}
+
+static void scan_loaded(struct kv_load *l)
+{
+    loaded(CONTAINER_OF(l, struct kv, watches.batch.scan));
+}
+
+static void previous_loaded(struct kv_load *l)
+{
+    loaded(CONTAINER_OF(l, struct kv, watches.batch.previous));
+}
+
+static bool is_loading(const struct watches *all)
+{
+    return kv_load_is_running(&all->batch.scan) || kv_load_is_running(&all->batch.previous);
 }
 
 void unsynced_add(struct watcher *w, enum watcher_state state)
@@ -44,14 +70,19 @@ static void drop_batch(struct watches *all)
 {
     all->batch.of = NULL;
     all->batch.revisions = 0;
+    all->batch.waited = false;
+    kv_load_cancel(&all->batch.scan);
+    kv_load_cancel(&all->batch.previous);
     buf_fini(&all->batch.events);
 }
 
 void unsynced_remove(struct watcher *w)
 {
     struct watches *all = &w->kv->watches;
-    if (all->batch.of == w)
+    if (all->batch.of == w) {
         drop_batch(all);
+        wake(w->kv); /* the others may have waited for this watcher's load */
+    }
     list_remove(&w->turn);
     all->slow_n--;
     if (list_empty(&all->unsynced))
@@ -93,7 +124,7 @@ struct reading {
     size_t found_n;
     size_t bytes; /* of the batch, about */
     unsigned visited;
-    enum { READ_ON, READ_FULL, READ_LATER, READ_BAD } state;
+    enum { READ_ON, READ_FULL, READ_LATER, READ_LOADING, READ_BAD } state;
     enum rc rc;
 };
 
@@ -154,9 +185,11 @@ static void find_in_storage(struct reading *r)
 {
     uint8_t from[REVISION_TOMBSTONE_LEN];
     revision_key_store(from, r->w->at, false);
-    enum rc rc =
-        storage_scan(r->kv->storage, TABLE_KEY, slice_of(from, REVISION_KEY_LEN), visit_stored, r);
-    if (rc != RC_OK)
+    enum rc rc = kv_scan_cached(r->kv, &r->kv->watches.batch.scan, slice_of(from, REVISION_KEY_LEN),
+                                visit_stored, r);
+    if (rc == RC_AGAIN)
+        r->state = READ_LOADING;
+    else if (rc != RC_OK)
         fail(r, rc);
     else if (r->state == READ_ON && r->found_n < FOUND_MAX)
         r->w->at = (struct revision){.main = r->kv->flushed + 1}; /* nothing more is there */
@@ -173,12 +206,40 @@ static void find_in_ring(struct reading *r)
     r->w->at = (struct revision){.main = r->kv->revision + 1};
 }
 
-/* Encode the changes that were found, now that storage can be asked for previous pairs. */
-static void encode_found(struct reading *r)
+/* Found change i needs a previous value from the disk. Take this change and the later ones out of
+ * the batch, so that they are found again after the load. `last` is the batch's last revision
+ * before these changes were found. */
+static void load_previous(struct reading *r, size_t i, int64_t last)
 {
-    struct buf *out = &r->kv->watches.batch.events;
+    struct watches *all = &r->kv->watches;
+    r->w->at = r->found[i].rev;
+    r->state = READ_LOADING;
+    last = i > 0 ? r->found[i - 1].rev.main : last;
+    all->batch.last = last;
+    for (; i < r->found_n; i++) {
+        all->batch.revisions -= r->found[i].rev.main != last;
+        last = r->found[i].rev.main;
+        event_note_previous(r->kv, &r->found[i], r->w->interval->kind, &all->batch.previous);
+    }
+    kv_load_cancel(&all->batch.scan);
+    all->batch.scan.waited =
+        true; /* the scan must reach that change again, even if it is evicted */
+    kv_load_start(r->kv, &all->batch.previous);
+}
+
+/* Encode the changes that were found, now that storage can be asked for previous pairs. */
+static void encode_found(struct reading *r, int64_t last)
+{
+    struct watches *all = &r->kv->watches;
+    struct buf *out = &all->batch.events;
     for (size_t i = 0; i < r->found_n; i++) {
-        enum rc rc = event_append(r->kv, &r->found[i], r->w->interval->kind, out);
+        enum rc rc = event_append(r->kv, &r->found[i], r->w->interval->kind,
+                                  all->batch.previous.waited, out);
+        all->batch.previous.waited = false;
+        if (rc == RC_AGAIN) {
+            load_previous(r, i, last);
+            break;
+        }
         if (rc == RC_OK && out->n > WATCH_REVISION_MAX + WATCH_BATCH_BYTES)
             rc = RC_LIMIT;
         if (rc != RC_OK) {
@@ -198,12 +259,13 @@ static void read_on(struct reading *r)
             r->state = READ_FULL;
             return;
         }
+        int64_t last = r->kv->watches.batch.last;
         if (r->w->at.main <= r->kv->flushed)
             find_in_storage(r);
         else
             find_in_ring(r);
         if (r->state != READ_BAD)
-            encode_found(r);
+            encode_found(r, last);
     }
 }
 
@@ -278,9 +340,13 @@ static void serve(struct kv *kv, struct watcher *w, uint64_t until_ns)
     struct reading r = {
         .kv = kv, .w = w, .until_ns = until_ns, .bytes = all->batch.events.n, .state = READ_ON};
     read_on(&r);
+    /* A long read from the disk must not hold up the other watchers. But a batch can end only
+     * between revisions. */
+    bool yields = r.state == READ_LOADING && all->batch.waited && w->at.main > all->batch.last &&
+                  revision_cmp(w->at, all->batch.from) > 0 && all->unsynced.prev != &w->turn;
     if (r.state == READ_BAD)
         end(w, 0, r.rc);
-    else if (r.state == READ_FULL)
+    else if (r.state == READ_FULL || yields)
         give_batch(w);
 }
 
@@ -291,7 +357,7 @@ static void on_timer(struct timer *t)
     uint64_t until_ns = env_now_ns(kv->env) + WATCH_SLICE_NS;
     must(!kv->open);
     do {
-        if (list_empty(&all->unsynced))
+        if (list_empty(&all->unsynced) || is_loading(all))
             return;
         serve(kv, CONTAINER_OF(all->unsynced.next, struct watcher, turn), until_ns);
     } while (env_now_ns(kv->env) < until_ns);

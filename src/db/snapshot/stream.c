@@ -284,6 +284,8 @@ enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err)
     s->src.view = s->src.ops->view_open(s->storage);
     if (!s->src.view)
         return err_set(err, RC_LIMIT, "too many database read transactions are open");
+    if (!s->counted)
+        s->src.ops->view_skip_values(s->src.view);
     s->rows = 0;
     s->full = false;
     s->rc = s->parts.n > 0 ? RC_OK : copy(s);

@@ -5,6 +5,7 @@
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
 #include "server/v3/latency.h"
+#include "server/v3/preload.h"
 #include "server/v3/token_cache.h"
 
 #include <stdlib.h>
@@ -67,6 +68,7 @@ struct api *api_new(const struct api_options *opt)
     range_cursors_init(&a->cursors, opt->env, opt->budget, opt->spool_path, opt->storage);
     a->cursors.kv = state_kv(a->state);
     a->leaderless.fire = api_leaderless;
+    preloads_init(a);
     readiness_init(a);
     throttle_init(&a->throttle, a);
     probes_init(a);
@@ -141,6 +143,7 @@ void api_free(struct api *a)
     timer_stop(a->opt.env->timers, &a->leaderless);
     readiness_stop(a);
     probes_stop(a);
+    preloads_stop(a);
     atomic_store(&a->closing, true);
     worker_drain(a->opt.env->workers, QUEUE_POOL);
     api_stop_passwords(a);

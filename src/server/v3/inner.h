@@ -41,6 +41,8 @@ struct api {
     size_t lazy_ranges;
     struct range_cursors cursors; /* cursors of large Range responses and of RangeStream calls */
     struct list range_streams;
+    struct list preloads; /* calls that wait for values from the disk */
+    size_t preloads_n;
     size_t pool_jobs; /* number of password hashing jobs, queued or running (passwords.c) */
     struct user_queue passwords;    /* password jobs that wait for a worker */
     unsigned passwords_now;         /* number of passwords being hashed */

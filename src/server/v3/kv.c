@@ -7,6 +7,7 @@
 #include "db/state/work.h"
 #include "server/v3/access.h"
 #include "server/v3/latency.h"
+#include "server/v3/preload.h"
 #include "wire/kv_codec.h"
 #include "wire/raft_request.h"
 #include "wire/scan.h"
@@ -36,7 +37,7 @@ static enum rc read_range(struct range_cursor *a, struct buf *out, size_t max)
 {
     struct lazy_range *l = lazy_of(a);
     enum rc rc = kv_range_read(&l->range, out, max);
-    l->api->damaged = l->api->damaged || (rc != RC_OK && rc != RC_END);
+    l->api->damaged = l->api->damaged || (rc != RC_OK && rc != RC_END && rc != RC_AGAIN);
     return rc;
 }
 
@@ -135,44 +136,56 @@ static void reply_lazily(struct api *a, struct rpc_call *call, struct kv_range *
     codec_header(header, &l->header);
     kv_range_pin(&l->range);
     range_cursor_begin(&l->cursor, &a->cursors, &cursor_ops, l->range.at);
+    l->range.load = &l->cursor.load;
     rpc_reply_source(call, &l->source, l->header.n + l->range.body_len);
 }
 
-/* False: the call was refused. */
-static bool answer_range(struct api *a, struct rpc_call *call,
-                         const struct pb_range_request *request)
+/* Returns RC_AGAIN if the call has not been answered because the values noted in `load` are not in
+ * memory, and RC_INVALID if the call was refused. Without a load, the disk is read at once. */
+static enum rc answer_range(struct api *a, struct rpc_call *call,
+                            const struct pb_range_request *request, struct kv_load *load)
 {
     struct kv_range range;
+    /* These requests read values already to sort and size the response. */
+    if (load && (request->sort_target == PB_SORT_TARGET_VALUE || request->keys_only)) {
+        kv_load_check_range(state_kv(a->state), load, request);
+        if (kv_load_is_needed(load))
+            return RC_AGAIN;
+    }
     enum etcd_error e = kv_range_open(state_kv(a->state), request, &range);
     if (e != ETCD_OK) {
         a->damaged = a->damaged || e == ETCD_CORRUPT;
         rpc_fail_etcd(call, e, NULL);
-        return false;
+        return RC_INVALID;
     }
-    env_count(a->opt.env, mvcc_ranges, 1);
     struct pb_response_header header = api_header(a);
     header.revision = range.revision;
     if (range.body_len > API_WHOLE_BYTES_MAX) {
+        env_count(a->opt.env, mvcc_ranges, 1);
         reply_lazily(a, call, &range, &header);
-        return true;
+        return RC_OK;
     }
     struct buf body = {0};
     buf_reserve(&body, RPC_FRAME_LEN + codec_header_len(&header) + range.body_len);
     rpc_body_begin(&body);
     codec_header(&header, &body);
+    range.load = load;
     enum rc rc = kv_range_read(&range, &body, range.body_len);
     kv_range_close(&range);
+    env_count(a->opt.env, mvcc_ranges, rc != RC_AGAIN);
     if (rc == RC_END) {
         rpc_reply(call, &body);
-        return true;
+        return RC_OK;
     }
     buf_fini(&body);
+    if (rc == RC_AGAIN)
+        return rc;
     a->damaged = true;
     rpc_fail_etcd(call, ETCD_CORRUPT, "the stored data of a key in the range is damaged");
-    return false;
+    return RC_INVALID;
 }
 
-static void range_now(struct api *a, struct rpc_call *call, void *request)
+static void try_range(struct api *a, struct rpc_call *call, void *request, struct kv_load *load)
 {
     const struct pb_range_request *r = request;
     uint64_t begun_ns = call->in.begun_ns; /* the call is gone after its answer */
@@ -181,7 +194,14 @@ static void range_now(struct api *a, struct rpc_call *call, void *request)
         return;
     }
     uint64_t reading_ns = env_now_ns(a->opt.env);
-    latency_range(a, begun_ns, reading_ns, answer_range(a, call, r));
+    enum rc rc = answer_range(a, call, r, load);
+    if (rc != RC_AGAIN)
+        latency_range(a, begun_ns, reading_ns, rc == RC_OK);
+}
+
+static void range_now(struct api *a, struct rpc_call *call, void *request)
+{
+    preload_run(a, call, try_range, request);
 }
 
 void serve_range(void *arg, struct rpc_call *call, struct slice message)
@@ -221,6 +241,56 @@ static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
     return (size_t)(most < stored ? most : stored);
 }
 
+/* A write that reads stored values when it is applied. The values are loaded before the write is
+ * proposed, because applying an entry cannot wait for the disk without delaying all later ones. */
+struct reading_write {
+    enum raft_request_field field;
+    struct slice message;
+    struct pb_request_op op; /* the decoded message */
+};
+
+static void propose_write(struct api *a, struct rpc_call *call, const struct reading_write *w)
+{
+    struct kv *kv = state_kv(a->state);
+    size_t bytes = 0;
+    uint64_t deletes = 0;
+    if (w->field == RAFT_REQUEST_PUT) {
+        bytes = put_cost(w->op.request_put) + kept_cost(a, call, w->op.request_put->ignore_value);
+    } else if (w->field == RAFT_REQUEST_TXN) {
+        bytes =
+            txn_cost(w->op.request_txn) + kept_cost(a, call, txn_kept_values(w->op.request_txn));
+        deletes = work_deletions(kv, w->op.request_txn);
+    } else {
+        deletes = work_deletions_of(kv, w->op.request_delete_range);
+    }
+    api_propose_deletes(a, call, w->field, w->message, bytes, deletes);
+}
+
+static void try_write(struct api *a, struct rpc_call *call, void *request, struct kv_load *load)
+{
+    const struct reading_write *w = request;
+    struct auth_who who;
+    struct auth_denial why = {0};
+    if (load)
+        preload_check_op(state_kv(a->state), load, &w->op);
+    if (load && kv_load_is_needed(load)) {
+        if (access_caller(a, call, &who) == ETCD_OK &&
+            auth_authorize(a->state, &who, w->field, w->message, &why) == ETCD_OK)
+            return;
+        /* Nothing is loaded for a caller without permission. The log entry decides the answer. */
+        kv_load_cancel(load);
+    }
+    propose_write(a, call, w);
+}
+
+static void load_and_propose(struct api *a, struct rpc_call *call, enum raft_request_field field,
+                             struct slice message, struct pb_request_op op)
+{
+    struct reading_write *w = arena_alloc(&call->arena, sizeof(*w));
+    *w = (struct reading_write){field, message, op};
+    preload_run(a, call, try_write, w);
+}
+
 /*~ 3. A put: decode it, check what does not depend on earlier log entries, and propose it. The
  * client's own message goes into the log; the decoded one is only for the checks. */
 void serve_put(void *arg, struct rpc_call *call, struct slice message)
@@ -232,34 +302,44 @@ void serve_put(void *arg, struct rpc_call *call, struct slice message)
         return;
     }
     enum etcd_error e = check_put(&r);
-    if (e != ETCD_OK)
+    if (e != ETCD_OK) {
         rpc_fail_etcd(call, e, NULL);
-    else
-        api_propose(arg, call, RAFT_REQUEST_PUT, message,
-                    put_cost(&r) + kept_cost(arg, call, r.ignore_value));
+    } else if (preload_put_reads(&r)) {
+        struct pb_put_request *kept = arena_alloc(&call->arena, sizeof(*kept));
+        *kept = r;
+        load_and_propose(arg, call, RAFT_REQUEST_PUT, message,
+                         (struct pb_request_op){.request_case = PB_OP_PUT, .request_put = kept});
+    } else {
+        api_propose(arg, call, RAFT_REQUEST_PUT, message, put_cost(&r));
+    }
 }
 
 void serve_delete_range(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
-    struct pb_delete_range_request r;
-    if (!api_decode(call, &wire_delete_range_request, message, &r))
+    struct pb_delete_range_request *r = arena_alloc(&call->arena, sizeof(*r));
+    if (!api_decode(call, &wire_delete_range_request, message, r))
         return;
-    enum etcd_error e = check_delete(&r);
+    enum etcd_error e = check_delete(r);
     if (e != ETCD_OK)
         rpc_fail_etcd(call, e, NULL);
     else
-        api_propose_deletes(a, call, RAFT_REQUEST_DELETE_RANGE, message, 0,
-                            work_deletions_of(state_kv(a->state), &r));
+        load_and_propose(
+            a, call, RAFT_REQUEST_DELETE_RANGE, message,
+            (struct pb_request_op){.request_case = PB_OP_DELETE_RANGE, .request_delete_range = r});
 }
 
-static void read_txn_now(struct api *a, struct rpc_call *call, void *request)
+static void try_read_txn(struct api *a, struct rpc_call *call, void *request, struct kv_load *load)
 {
     uint64_t begun_ns = call->in.begun_ns;
     if (!access_allows_txn(a, call, request)) {
         latency_read(a, &wire_methods[METHOD_TXN], begun_ns, false);
         return;
     }
+    if (load)
+        preload_check_txn(state_kv(a->state), load, request);
+    if (load && kv_load_is_needed(load))
+        return;
     struct state_reply reply = {.raft_term = consensus_term(a->consensus),
                                 .room = api_reply_room(a),
                                 .skip_body = rpc_gone(call)};
@@ -271,6 +351,11 @@ static void read_txn_now(struct api *a, struct rpc_call *call, void *request)
         rpc_reply(call, &reply.body);
     else
         api_refuse_reply(a, call, &reply);
+}
+
+static void read_txn_now(struct api *a, struct rpc_call *call, void *request)
+{
+    preload_run(a, call, try_read_txn, request);
 }
 
 /* The largest of a txn's lists: comparisons, or the operations of one branch. */
@@ -320,9 +405,8 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
     else if (txn_is_read_only(r))
         api_read(a, call, txn_is_serializable(r), read_txn_now, r);
     else
-        api_propose_deletes(a, call, RAFT_REQUEST_TXN, message,
-                            txn_cost(r) + kept_cost(a, call, txn_kept_values(r)),
-                            work_deletions(state_kv(a->state), r));
+        load_and_propose(a, call, RAFT_REQUEST_TXN, message,
+                         (struct pb_request_op){.request_case = PB_OP_TXN, .request_txn = r});
 }
 
 void serve_compact(void *arg, struct rpc_call *call, struct slice message)

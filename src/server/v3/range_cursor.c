@@ -13,6 +13,7 @@ static struct env *env_of(const struct range_cursors *all)
 static void finish_reading(struct range_cursor *a, enum rc end)
 {
     a->end = end;
+    kv_load_cancel(&a->load);
     list_remove(&a->link);
     list_add_tail(&a->all->others, &a->link);
     a->ops->unpin(a);
@@ -52,6 +53,31 @@ static void on_lost(void *arg, enum rc why)
     lose(arg, limit, explain);
 }
 
+static void on_loaded(struct kv_load *load)
+{
+    struct range_cursor *a = CONTAINER_OF(load, struct range_cursor, load);
+    bool awaited = a->awaits_load;
+    a->awaits_load = false;
+    if (kv_sweep_waits(a->all->kv))
+        env_after(env_of(a->all), &a->all->slice, 0);
+    if (awaited)
+        a->ops->ready(a);
+}
+
+/* Read from the range. Returns RC_AGAIN only if nothing was appended and a load is running. */
+static enum rc read_range(struct range_cursor *a, struct buf *out, size_t max)
+{
+    size_t before = out->n;
+    enum rc rc = a->ops->read(a, out, max);
+    if (rc == RC_AGAIN) {
+        kv_load_start(a->all->kv, &a->load);
+        return out->n > before ? RC_OK : RC_AGAIN;
+    }
+    if (rc != RC_OK)
+        finish_reading(a, rc);
+    return rc;
+}
+
 /* ---- Spooling ---- */
 
 /* Spool one piece. The cursor may be gone afterwards. */
@@ -62,9 +88,7 @@ static void spool_piece(struct range_cursor *a)
     if (!a->spool)
         a->spool = spool_new(&a->all->spools, &ops, a);
     buf_reserve(&piece, RANGE_CURSOR_PIECE_BYTES);
-    enum rc rc = a->ops->read(a, &piece, RANGE_CURSOR_PIECE_BYTES);
-    if (rc != RC_OK)
-        finish_reading(a, rc);
+    (void)read_range(a, &piece, RANGE_CURSOR_PIECE_BYTES);
     if (piece.n == 0)
         buf_fini(&piece);
     else
@@ -77,7 +101,8 @@ static struct range_cursor *next_to_spool(const struct range_cursors *all, uint6
 {
     list_each (item, &all->pinned) {
         struct range_cursor *a = CONTAINER_OF(item, struct range_cursor, link);
-        if (a->revision < kv_compacted(all->kv) && a->begun_ns + POLL_NS <= now)
+        if (a->revision < kv_compacted(all->kv) && a->begun_ns + POLL_NS <= now &&
+            !kv_load_is_running(&a->load))
             return a;
     }
     return NULL;
@@ -174,8 +199,12 @@ void range_cursor_begin(struct range_cursor *a, struct range_cursors *all,
                         const struct range_cursor_ops *ops, int64_t revision)
 {
     uint64_t now = env_now_ns(env_of(all));
-    *a = (struct range_cursor){
-        .all = all, .ops = ops, .revision = revision, .begun_ns = now, .moved_ns = now};
+    *a = (struct range_cursor){.all = all,
+                               .ops = ops,
+                               .revision = revision,
+                               .begun_ns = now,
+                               .moved_ns = now,
+                               .load.done = on_loaded};
     list_add_tail(&all->pinned, &a->link);
     if (!timer_active(&all->poll_cursors))
         env_after(env_of(all), &all->poll_cursors, POLL_NS);
@@ -196,9 +225,8 @@ enum rc range_cursor_read(struct range_cursor *a, struct buf *out, size_t max)
         return a->end == RC_END && spool_empty(a->spool) ? RC_END : RC_OK;
     if (a->end != RC_OK)
         return a->end;
-    rc = a->ops->read(a, out, max);
-    if (rc != RC_OK)
-        finish_reading(a, rc);
+    rc = read_range(a, out, max);
+    a->awaits_load = rc == RC_AGAIN;
     return rc;
 }
 
@@ -206,6 +234,7 @@ void range_cursor_end(struct range_cursor *a)
 {
     if (!a->all)
         return;
+    kv_load_cancel(&a->load);
     list_remove(&a->link);
     spool_free(a->spool);
     a->spool = NULL;

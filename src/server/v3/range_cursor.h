@@ -8,7 +8,7 @@
 #ifndef MOAT_SERVER_V3_RANGE_CURSOR_H
 #define MOAT_SERVER_V3_RANGE_CURSOR_H
 
-#include "db/mvcc/kv.h"
+#include "db/mvcc/load.h"
 #include "server/v3/spool.h"
 
 /* Interval between checks for a waiting compaction. A compaction waits one to two intervals before
@@ -30,7 +30,7 @@ struct range_cursor;
 struct range_cursor_ops {
     /* Append about max bytes of the range to out. Returns RC_OK if more follows, RC_END after the
      * last part, and any other code on an error. It is not called again after RC_END or an
-     * error. */
+     * error. RC_AGAIN means that the values noted in the cursor's `load` must be loaded first. */
     enum rc (*read)(struct range_cursor *a, struct buf *out, size_t max);
     void (*unpin)(struct range_cursor *a); /* Reading has finished: release the pinned revision. */
     /* Called when data is available after range_cursor_read has returned RC_AGAIN. */
@@ -60,6 +60,8 @@ struct range_cursor { /* a zeroed cursor has not been started */
     const struct range_cursor_ops *ops;
     /* buffer with the rest of the response; NULL if nothing has been buffered */
     struct spool *spool;
+    struct kv_load load; /* for kv_range.load */
+    bool awaits_load;    /* call ops->ready when the load ends */
     int64_t revision;
     uint64_t begun_ns;
     uint64_t moved_ns; /* when the client last read something */

@@ -154,6 +154,7 @@ static void open_range(struct range_stream *s)
     s->charged = bytes;
     kv_range_pin(&s->range);
     range_cursor_begin(&s->cursor, &a->cursors, &cursor_ops, s->range.at);
+    s->range.load = &s->cursor.load;
     send_more(s);
 }
 

@@ -7,6 +7,7 @@ void lazy_close(struct lazy *l)
     if (l->open)
         kv_range_close(&l->range);
     l->open = false;
+    kv_load_cancel(&l->load);
     buf_fini(&l->got);
     buf_fini(&l->want);
 }
@@ -23,6 +24,7 @@ static const char *begin(struct lazy *l, struct rng *rng, struct kv *kv, struct 
     l->open = kv_range_open(kv, &r, &l->range) == ETCD_OK;
     if (l->open)
         kv_range_pin(&l->range);
+    l->range.load = &l->load;
     return rc == RC_END ? NULL : "a range does not end where its length says";
 }
 
@@ -30,7 +32,8 @@ static const char *begin(struct lazy *l, struct rng *rng, struct kv *kv, struct 
 static const char *read_on(struct lazy *l, struct rng *rng)
 {
     enum rc rc = kv_range_read(&l->range, &l->got, (size_t)rng_between(rng, 1, 200));
-    if (rc == RC_OK)
+    kv_load_start(l->range.kv, &l->load);
+    if (rc == RC_OK || rc == RC_AGAIN)
         return NULL;
     bool same = rc == RC_END && slice_eq(buf_slice(&l->got), buf_slice(&l->want));
     lazy_close(l);

@@ -8,6 +8,7 @@
 struct lazy {
     bool open;
     struct kv_range range;
+    struct kv_load load;
     struct buf got;
     struct buf want;
 };

@@ -10,6 +10,7 @@ struct batch {
     struct blob *events;
     int64_t revision;  /* the header's */
     int64_t compacted; /* the compaction when it was sent: older pairs cannot be reported */
+    int64_t compacted_at_begin; /* the same when the server began to read its events */
 };
 
 static void say_wrong(struct watchers *w, const char *what)
@@ -27,18 +28,22 @@ static struct sim_watcher *of(struct watcher *w)
 
 static bool wants(struct watcher *w)
 {
-    return of(w)->takes > 0;
+    of(w)->wanted = of(w)->takes > 0;
+    of(w)->compacted_when_asked = kv_compacted(of(w)->all->kv);
+    return of(w)->wanted;
 }
 
 static void events(struct watcher *watcher, const struct watch_events *e)
 {
     struct sim_watcher *s = of(watcher);
     struct batch *b = mem_zalloc(sizeof(*b));
-    must(s->takes > 0);
-    s->takes--;
+    must(s->wanted); /* `takes` may have changed while the batch waited for the disk */
+    s->wanted = false;
+    s->takes -= s->takes > 0;
     *b = (struct batch){.events = blob_share(e->encoded),
                         .revision = e->revision,
-                        .compacted = kv_compacted(s->all->kv)};
+                        .compacted = kv_compacted(s->all->kv),
+                        .compacted_at_begin = s->compacted_when_asked};
     list_add_tail(&s->batches, &b->link);
 }
 
@@ -98,10 +103,12 @@ static size_t count_due(const struct sim_watcher *s, int64_t last)
 }
 
 static const char *judge_previous(const struct sim_watcher *s, const struct model_key *k,
-                                  const struct pb_event *e, int64_t compacted)
+                                  const struct pb_event *e, const struct batch *b)
 {
     int64_t before = e->kv->mod_revision - 1;
     const struct model_version *v = model_alive(k, before);
+    /* A pair that was compacted while the batch waited for the disk may or may not be shown. */
+    int64_t compacted = e->prev_kv ? b->compacted_at_begin : b->compacted;
     bool wanted = (s->kind & WATCH_PREV_KV) && v && before >= compacted;
     if (wanted != (e->prev_kv != NULL))
         return wanted ? "a watch misses the pair before" : "a watch shows a pair before";
@@ -112,7 +119,7 @@ static const char *judge_previous(const struct sim_watcher *s, const struct mode
 }
 
 static const char *judge_event(const struct sim_watcher *s, const struct pb_event *e,
-                               int64_t compacted)
+                               const struct batch *b)
 {
     for (size_t i = 0; i < s->all->model->n; i++) {
         const struct model_key *k = &s->all->model->keys[i];
@@ -127,7 +134,7 @@ static const char *judge_event(const struct sim_watcher *s, const struct pb_even
             if (!v->dead && (v->create != e->kv->create_revision || v->version != e->kv->version ||
                              !slice_eq(e->kv->value, buf_slice(&v->value))))
                 return "a watch shows another pair than was put";
-            return judge_previous(s, k, e, compacted);
+            return judge_previous(s, k, e, b);
         }
     }
     return "a watch shows what never happened";
@@ -148,7 +155,7 @@ static const char *judge_batch(struct sim_watcher *s, const struct batch *b, str
         for (size_t j = 0; j < i; j++)
             if (r.events[j].kv->mod_revision == last && slice_eq(r.events[j].kv->key, e->kv->key))
                 return "a watch shows a change twice";
-        const char *wrong = judge_event(s, e, b->compacted);
+        const char *wrong = judge_event(s, e, b);
         if (wrong)
             return wrong;
     }

@@ -23,7 +23,9 @@ struct sim_watcher {
     const char *key;
     const char *range_end;
     unsigned kind;
-    unsigned takes;      /* batches that the client accepts before it pauses */
+    unsigned takes; /* batches that the client accepts before it pauses */
+    bool wanted;    /* the client has agreed to accept the next batch */
+    int64_t compacted_when_asked;
     int64_t next;        /* the client has received all events before this revision */
     struct list batches; /* batches not yet checked */
 };

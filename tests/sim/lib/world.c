@@ -13,6 +13,7 @@
 #include <string.h>
 
 /* Per million worlds: those in which authentication is on most of the time. */
+#define EVICTION_PPM     200000 /* of the rows that the loop looks at, in a third of the seeds */
 #define GUARDED_PPM      400000u
 #define QUIET_S          10u  /* at the end: longer than any lease lasts */
 #define EFFECTS_TO_CRASH 120u /* power is lost within this many disk effects */
@@ -198,6 +199,7 @@ static void start(struct world *w)
             w->clean = false;
             if (place.alone && w->majority.lost)
                 world_fail(w, "a start with --force-new-cluster leaves other voters");
+            kv_loads_enable(state_kv(w->node.state));
             watchers_begin(&w->watchers, state_kv(w->node.state));
             return;
         }
@@ -389,6 +391,9 @@ void world_run(const struct world_options *opt, struct world_result *out)
     w->limited = w->guarded && opt->seed % 2 == 0;
     w->disk = sim_disk_new(&w->disk_rng);
     w->storage = map_storage_new();
+    if (opt->seed % 3 == 0)
+        map_storage_set_eviction(w->storage, opt->seed % 2 ? EVICTION_PPM : EVICTION_PPM / 10,
+                                 opt->seed);
     checker_init(&w->checker);
     watchers_init(&w->watchers, &w->checker.model);
     w->promises.now_ns = &w->now_ns;

@@ -1,11 +1,15 @@
 #include "helper.h"
 
+#include "db/lmdb/impl.h"
+
 #include "core/base/mem.h"
 #include "core/base/wr.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 static bool hit_once(struct faults *f, const char *point)
@@ -138,6 +142,29 @@ enum rc fill(struct place *p, unsigned first, unsigned n, size_t size)
 enum rc unfill(struct place *p, unsigned first, unsigned n)
 {
     return change(p, first, n, (struct storage_op){.table = TABLE_KEY, .change = STORAGE_DELETE});
+}
+
+void evict(struct place *p)
+{
+    struct statfs fs;
+    assert_int_equal(statfs(p->dir, &fs), 0);
+    if (fs.f_type == TMPFS_MAGIC)
+        skip();
+    int fd = open(p->path, O_RDONLY | O_CLOEXEC);
+    assert_true(fd >= 0);
+    store_trim_resident(p->s); /* mapped pages would stay */
+    assert_int_equal(fsync(fd), 0);
+    assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+    close(fd);
+}
+
+bool is_resident(const struct place *p, struct slice value)
+{
+    const struct store *s = (const void *)p->s;
+    struct residency fresh = {0};
+    bool resident = residency_has(&fresh, &s->map, value);
+    residency_fini(&fresh);
+    return resident;
 }
 
 void holds(struct place *p, enum table t, const char *key, const char *value)

@@ -49,6 +49,11 @@ enum rc fill(struct place *p, unsigned first, unsigned n, size_t size);
 enum rc unfill(struct place *p, unsigned first, unsigned n);
 struct slice filled_key(unsigned i, uint8_t key[17]);
 
+/* Remove the file's pages from the page cache. Skips the test if the file system is in memory. */
+void evict(struct place *p);
+/* Ask the kernel whether all pages of a value are in memory. */
+bool is_resident(const struct place *p, struct slice value);
+
 void holds(struct place *p, enum table t, const char *key, const char *value);
 void lacks(struct place *p, enum table t, const char *key);
 /* The sentence names the file and holds this. */

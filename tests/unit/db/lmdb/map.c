@@ -31,16 +31,6 @@ static void base_is_found_from_any_page(void **state)
     }
 }
 
-static void evict(struct place *p)
-{
-    int fd = open(p->path, O_RDONLY | O_CLOEXEC);
-    assert_true(fd >= 0);
-    store_trim_resident(p->s); /* mapped pages stay */
-    assert_int_equal(fsync(fd), 0);
-    assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
-    close(fd);
-}
-
 static void resident_tells_what_would_wait(void **state)
 {
     struct place *p = *state;
@@ -53,19 +43,19 @@ static void resident_tells_what_would_wait(void **state)
     uint8_t key[17];
     struct slice got;
     assert_int_equal(storage_get(p->s, TABLE_KEY, filled_key(1, key), &got), RC_OK);
-    assert_true(store_resident(p->s, (struct slice){0}));
-    assert_true(store_resident(p->s, got)); /* just written */
+    assert_true(is_resident(p, (struct slice){0}));
+    assert_true(is_resident(p, got)); /* just written */
     evict(p);
-    assert_false(store_resident(p->s, got));
+    assert_false(is_resident(p, got));
     const volatile uint8_t *bytes = got.p; /* each is really read */
     for (size_t i = 0; i < got.n; i += 1024)
         assert_int_equal(bytes[i], 'v');
     assert_int_equal(bytes[got.n - 1], 'v');
-    assert_true(store_resident(p->s, got));
+    assert_true(is_resident(p, got));
     evict(p);
     assert_int_equal(bytes[0], 'v'); /* one page is not all */
-    assert_true(store_resident(p->s, slice_of(got.p, 1)));
-    assert_false(store_resident(p->s, got));
+    assert_true(is_resident(p, slice_of(got.p, 1)));
+    assert_false(is_resident(p, got));
 }
 
 static bool add_up(void *arg, struct slice key, struct slice value)

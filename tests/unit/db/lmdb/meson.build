@@ -1,4 +1,5 @@
 foreach name : [
+  'cached',
   'compact',
   'dbfile',
   'differential',

@@ -52,7 +52,7 @@ static void works(struct place *p)
     uint8_t key[17];
     struct slice got;
     assert_int_equal(storage_get(p->s, TABLE_KEY, filled_key(599, key), &got), RC_OK);
-    assert_true(store_resident(p->s, got));
+    assert_true(is_resident(p, got));
 }
 
 static void a_file_serves_machines_of_any_page_size(void **state)

@@ -6,6 +6,7 @@ foreach name : [
   'index',
   'interval_tree',
   'kv',
+  'load',
   'map_storage',
   'range',
   'range_sort',
@@ -15,6 +16,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['db/mvcc'], folders['db/mvcc'], cmocka]),
+      dependencies: [fixtures['db/mvcc'], folders['db/mvcc'], sim_disk, cmocka]),
     kwargs: tap)
 endforeach

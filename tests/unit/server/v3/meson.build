@@ -15,6 +15,7 @@ foreach name : [
   'maintenance',
   'methods',
   'peer_url',
+  'preload',
   'probe',
   'range_cursor',
   'range_stream',

@@ -1,0 +1,45 @@
+/* The event loop's reads of table `key` that never wait for the disk (storage_ops.get_cached and
+ * scan_cached). */
+#include "core/base/cc.h"
+#include "db/lmdb/impl.h"
+
+void cached_begin(struct storage *base, uint64_t now_ns)
+{
+    residency_expire(&CONTAINER_OF(base, struct store, storage)->residency, now_ns);
+}
+
+enum rc cached_get(struct storage *base, struct slice key, struct slice *value)
+{
+    struct store *s = CONTAINER_OF(base, struct store, storage);
+    struct slice found;
+    if (s->view_rc != RC_OK)
+        return s->view_rc;
+    if (!value_cache_find(&s->cache, key, &found)) {
+        enum rc rc = btree_get(&s->keys, key, &found);
+        if (rc != RC_OK)
+            return rc;
+        value_cache_keep(&s->cache, key, found);
+    }
+    if (!residency_has(&s->residency, &s->map, found))
+        return RC_AGAIN;
+    *value = found;
+    return RC_OK;
+}
+
+enum rc cached_scan(struct storage *base, struct slice from,
+                    bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
+{
+    struct store *s = CONTAINER_OF(base, struct store, storage);
+    struct btree_cursor c;
+    struct slice key;
+    struct slice value;
+    enum rc rc = s->view_rc == RC_OK ? btree_seek(&c, &s->keys, from) : s->view_rc;
+    for (; rc == RC_OK; rc = btree_next(&c)) {
+        rc = btree_row(&c, &key, &value);
+        if (rc == RC_OK && !residency_has(&s->residency, &s->map, value))
+            rc = RC_AGAIN;
+        if (rc != RC_OK || !fn(arg, key, value))
+            break;
+    }
+    return rc == RC_END ? RC_OK : rc;
+}

@@ -1,0 +1,67 @@
+#include "db/lmdb/residency.h"
+
+#include "core/base/mem.h"
+
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define GROUPS 65536u /* 1 MB once all are in use, for 16 GiB of the file */
+
+struct page_group {
+    uint64_t present; /* one bit for each of MAP_GROUP_PAGES pages */
+    uint32_t number;
+    uint32_t epoch;
+};
+
+void residency_fini(struct residency *r)
+{
+    free(r->groups);
+    *r = (struct residency){0};
+}
+
+void residency_expire(struct residency *r, uint64_t now_ns)
+{
+    if (now_ns - r->checked_ns < RESIDENCY_SHORT_NS)
+        return;
+    struct rusage usage = {0};
+    (void)getrusage(RUSAGE_THREAD, &usage);
+    if (r->missed || usage.ru_majflt != r->major_faults ||
+        now_ns - r->epoch_ns >= RESIDENCY_LONG_NS) {
+        r->epoch++;
+        r->epoch_ns = now_ns;
+        r->missed = false;
+    }
+    r->major_faults = usage.ru_majflt;
+    r->checked_ns = now_ns;
+}
+
+/* A missing page is never remembered, because a worker thread is about to read it. */
+static bool has_page(struct residency *r, const struct map *m, uint64_t page)
+{
+    uint64_t number = page / MAP_GROUP_PAGES;
+    uint64_t bit = (uint64_t)1 << page % MAP_GROUP_PAGES;
+    struct page_group *g = &r->groups[number % GROUPS];
+    if (g->present & bit && g->number == number && g->epoch == r->epoch)
+        return true;
+    r->queries++;
+    *g = (struct page_group){map_present(m, number), (uint32_t)number, r->epoch};
+    r->missed = r->missed || !(g->present & bit);
+    return g->present & bit;
+}
+
+bool residency_has(struct residency *r, const struct map *m, struct slice s)
+{
+    if (s.n == 0)
+        return true;
+    if (!r->groups) {
+        r->groups = mem_calloc(GROUPS, sizeof(*r->groups));
+        r->page_shift = (unsigned)__builtin_ctzl((unsigned long)sysconf(_SC_PAGESIZE));
+    }
+    uint64_t at = (uint64_t)(s.p - m->base);
+    uint64_t last = (at + s.n - 1) >> r->page_shift;
+    for (uint64_t page = at >> r->page_shift; page <= last; page++)
+        if (!has_page(r, m, page))
+            return false;
+    return true;
+}
