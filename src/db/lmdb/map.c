@@ -124,16 +124,17 @@ void map_catch_sigbus(void)
 
 /* ---- What is in memory ---- */
 
-uint64_t map_present(const struct map *m, uint64_t group)
+uint64_t map_present(const struct map *m, uint64_t first, unsigned pages)
 {
     unsigned char present[MAP_GROUP_PAGES] = {0};
-    uint64_t n = MAP_GROUP_PAGES * (uint64_t)sysconf(_SC_PAGESIZE);
-    uint64_t at = group * n;
-    if (at >= m->n || mincore(m->base + at, m->n - at < n ? m->n - at : n, present))
-        return UINT64_MAX;
+    uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
+    uint64_t at = first * page_bytes;
+    uint64_t n = pages * page_bytes;
+    must(pages <= MAP_GROUP_PAGES);
+    bool unknown = at >= m->n || mincore(m->base + at, m->n - at < n ? m->n - at : n, present);
     uint64_t bits = 0;
-    for (unsigned i = 0; i < MAP_GROUP_PAGES; i++)
-        bits |= (uint64_t)(present[i] & 1) << i;
+    for (unsigned i = 0; i < pages; i++)
+        bits |= (uint64_t)(unknown || present[i] & 1) << i;
     return bits;
 }
 

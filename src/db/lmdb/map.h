@@ -21,9 +21,9 @@ struct slice map_page(const struct map *m, const void *within, uint32_t page_byt
 void map_catch_sigbus(void);
 
 #define MAP_GROUP_PAGES 64u
-/* Ask the kernel about the n-th group of MAP_GROUP_PAGES pages of the machine's size. Returns one
- * bit for each page, which is set if the page is in memory or if the kernel does not answer. */
-uint64_t map_present(const struct map *m, uint64_t group);
+/* Ask the kernel about at most MAP_GROUP_PAGES pages of the machine's size. Returns one bit for
+ * each page, which is set if the page is in memory or if the kernel does not answer. */
+uint64_t map_present(const struct map *m, uint64_t first, unsigned pages);
 /* Remove the first n bytes of the mapping from the process's resident set. */
 void map_trim(const struct map *m, uint64_t n);
 

@@ -30,6 +30,7 @@ void residency_expire(struct residency *r, uint64_t now_ns)
         now_ns - r->epoch_ns >= RESIDENCY_LONG_NS) {
         r->epoch++;
         r->epoch_ns = now_ns;
+        r->missed_before = r->missed;
         r->missed = false;
     }
     r->major_faults = usage.ru_majflt;
@@ -37,7 +38,7 @@ void residency_expire(struct residency *r, uint64_t now_ns)
 }
 
 /* A missing page is never remembered, because a worker thread is about to read it. */
-static bool has_page(struct residency *r, const struct map *m, uint64_t page)
+static bool has_page(struct residency *r, const struct map *m, uint64_t page, uint64_t last)
 {
     uint64_t number = page / MAP_GROUP_PAGES;
     uint64_t bit = (uint64_t)1 << page % MAP_GROUP_PAGES;
@@ -45,7 +46,14 @@ static bool has_page(struct residency *r, const struct map *m, uint64_t page)
     if (g->present & bit && g->number == number && g->epoch == r->epoch)
         return true;
     r->queries++;
-    *g = (struct page_group){map_present(m, number), (uint32_t)number, r->epoch};
+    if (g->number != number || g->epoch != r->epoch)
+        *g = (struct page_group){.number = (uint32_t)number, .epoch = r->epoch};
+    /* While answers expire quickly, asking about the neighboring pages is not worth its cost. */
+    bool narrow = r->missed || r->missed_before;
+    uint64_t first = narrow ? page : number * MAP_GROUP_PAGES;
+    uint64_t end = (number + 1) * MAP_GROUP_PAGES;
+    end = narrow && last < end ? last + 1 : end;
+    g->present |= map_present(m, first, (unsigned)(end - first)) << first % MAP_GROUP_PAGES;
     r->missed = r->missed || !(g->present & bit);
     return g->present & bit;
 }
@@ -61,7 +69,7 @@ bool residency_has(struct residency *r, const struct map *m, struct slice s)
     uint64_t at = (uint64_t)(s.p - m->base);
     uint64_t last = (at + s.n - 1) >> r->page_shift;
     for (uint64_t page = at >> r->page_shift; page <= last; page++)
-        if (!has_page(r, m, page))
+        if (!has_page(r, m, page, last))
             return false;
     return true;
 }

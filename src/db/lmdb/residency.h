@@ -21,8 +21,9 @@ struct residency {
     uint64_t epoch_ns;   /* when the epoch began */
     uint64_t checked_ns; /* when residency_expire last looked for signs of eviction */
     long major_faults;
-    bool missed;      /* a page was found missing in this epoch */
-    uint64_t queries; /* number of times that the kernel was asked */
+    bool missed;        /* a page was found missing in this epoch */
+    bool missed_before; /* the same for the previous epoch */
+    uint64_t queries;   /* number of times that the kernel was asked */
 };
 
 void residency_fini(struct residency *r);
