@@ -48,6 +48,7 @@ void kv_free(struct kv *kv)
     if (!kv)
         return;
     watches_fini(&kv->watches);
+    kv_loads_fini(kv);
     kv_drop_plan(kv);
     index_free(kv->index);
     write_buffer_fini(&kv->write_buffer);
@@ -303,6 +304,23 @@ enum rc kv_each(struct kv *kv, struct slice key, struct slice range_end,
     }
     index_iter_fini(&it);
     return rc;
+}
+
+void kv_each_key(const struct kv *kv, struct slice key, struct slice range_end,
+                 bool (*fn)(void *arg, const struct index_hit *hit), void *arg)
+{
+    struct index_hit hit;
+    if (kv_range_is_point(range_end)) {
+        if (index_get(kv->index, key, INDEX_NOW, &hit) == RC_OK)
+            (void)fn(arg, &hit);
+        return;
+    }
+    struct index_range range = kv_index_range(key, range_end);
+    struct index_iter it;
+    index_iter_init(&it, kv->index, &range, INDEX_NOW);
+    while (index_iter_next(&it, &hit) && fn(arg, &hit)) {
+    }
+    index_iter_fini(&it);
 }
 
 void kv_flush_add(struct kv_flush *f, struct storage_op op)

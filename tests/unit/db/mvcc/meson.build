@@ -7,6 +7,7 @@ foreach name : [
   'index',
   'interval_tree',
   'kv',
+  'load',
   'map_storage',
   'range',
   'range_sort',
