@@ -359,6 +359,53 @@ void index_commit_deletes(struct index *x, const struct index_range *r)
         tree_recount(&x->tree, &r->from, r->open_end ? NULL : &r->to);
 }
 
+/* A change to the weight of one node that has not been made yet. */
+struct recount {
+    struct weight *weight;
+    struct weight change;
+};
+
+/* The buffer begins with one open recount for each level, which sums up consecutive keys below the
+ * same node. Finished recounts follow. */
+static void defer_recount(struct buf *recounts, unsigned level, struct weight *weight,
+                          struct weight change)
+{
+    struct recount *open = (struct recount *)(void *)recounts->p + level;
+    if (open->weight == weight) {
+        weight_add(&open->change, change);
+        return;
+    }
+    const struct recount finished = *open;
+    *open = (struct recount){weight, change};
+    buf_append(recounts, &finished, sizeof(finished));
+}
+
+void index_stage_tombstone(struct index *x, struct slice key, struct revision rev,
+                           struct buf *recounts)
+{
+    const struct tree_path *p = &x->recent;
+    bool found = find_next(x, key);
+    must(found && history_alive(&tree_path_entry(p)->history));
+    struct history *h = &tree_path_entry(p)->history;
+    const struct weight change = weight_minus((struct weight){.revisions = 1},
+                                              (struct weight){.keys = 1, .bytes = history_size(h)});
+    size_t heap = history_heap(h);
+    history_tombstone(h, rev);
+    x->tree.heap_bytes += history_heap(h) - heap;
+    while (recounts->n <= x->tree.depth * sizeof(struct recount))
+        buf_append(recounts, &(struct recount){.weight = &x->tree.total}, sizeof(struct recount));
+    defer_recount(recounts, x->tree.depth, &x->tree.total, change);
+    for (unsigned i = 0; i < x->tree.depth; i++)
+        defer_recount(recounts, i, &p->inner[i]->weight[p->slot[i]], change);
+}
+
+void index_commit_staged(const struct buf *recounts)
+{
+    const struct recount *all = (const void *)recounts->p;
+    for (size_t i = 0; i < recounts->n / sizeof(*all); i++)
+        weight_add(all[i].weight, all[i].change);
+}
+
 /* --- State --- */
 
 void index_stats(const struct index *x, struct index_stats *out)

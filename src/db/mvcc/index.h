@@ -135,6 +135,13 @@ unsigned index_tombstone_next(struct index_iter *it, struct index *x, struct rev
 /* Count the keys of the range as deleted from now on. Every key of the range must already have a
  * tombstone. */
 void index_commit_deletes(struct index *x, const struct index_range *r);
+/* For keys that do not form a range: write a tombstone for a key that exists, and add its effect on
+ * the counts to `recounts`, which starts empty. Keys in ascending order are fastest. */
+void index_stage_tombstone(struct index *x, struct slice key, struct revision rev,
+                           struct buf *recounts);
+/* Count the keys of index_stage_tombstone as deleted from now on. This takes one addition for each
+ * tree node that contains some of them. */
+void index_commit_staged(const struct buf *recounts);
 
 /* Return true if a compaction at revision c may drop revision rev of the key. Every revision at or
  * below c may be dropped, except the newest such revision of its generation, which a read at c
