@@ -64,15 +64,20 @@ static bool stage_tombstones(struct kv *kv, struct deletion *d, size_t *max)
     return false;
 }
 
-static int64_t take_effect(struct kv *kv, struct deletion *d)
+static void publish(struct kv *kv, const struct deletion *d)
 {
     must(kv->open && d->first.main == kv->revision + 1);
     must(d->first.sub == kv->sub);
-    if (d->n == 0)
-        return 0;
     write_buffer_publish(&kv->write_buffer, (size_t)d->n, d->bytes);
     kv->sub += d->n;
     kv_update_visible(kv);
+}
+
+static int64_t take_effect(struct kv *kv, struct deletion *d)
+{
+    publish(kv, d);
+    if (d->n == 0)
+        return 0;
     index_commit_deletes(kv->index, &d->range);
     if (d->leased.n > 0)
         kv->lease_ops->ended(kv->lease_arg, (void *const *)(const void *)d->leased.p,
@@ -85,6 +90,7 @@ static void deletion_fini(struct deletion *d)
     index_iter_fini(&d->walk);
     buf_fini(&d->leased);
     buf_fini(&d->bounds);
+    buf_fini(&d->recounts);
 }
 
 int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end)
@@ -112,7 +118,7 @@ int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end)
 
 /* ---- Ahead of the transaction ---- */
 
-void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice range_end)
+static struct deletion *add_deletion(struct kv *kv, size_t puts)
 {
     must(!kv->open && kv->plan.ready == 0);
     if (kv->plan.n == kv->plan.cap) {
@@ -121,6 +127,12 @@ void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice r
     }
     struct deletion *d = &kv->plan.v[kv->plan.n++];
     *d = (struct deletion){.puts = puts};
+    return d;
+}
+
+void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice range_end)
+{
+    struct deletion *d = add_deletion(kv, puts);
     buf_append_slice(&d->bounds, key);
     if (kv_range_is_point(range_end)) {
         buf_append_slice(&d->bounds, key);
@@ -146,6 +158,32 @@ bool kv_prepare(struct kv *kv, size_t keys)
             return false;
     }
     return true;
+}
+
+void kv_plan_keys(struct kv *kv)
+{
+    must(kv->plan.n == 0);
+    add_deletion(kv, 0)->first = (struct revision){kv->revision + 1, 0};
+    kv->plan.ready = 1; /* kv_prepare has nothing to do */
+    kv_update_visible(kv);
+}
+
+void kv_stage_key(struct kv *kv, struct slice key)
+{
+    must(!kv->open && kv->plan.n == 1);
+    struct deletion *d = kv->plan.v;
+    struct revision rev = {d->first.main, d->n++};
+    index_stage_tombstone(kv->index, key, rev, &d->recounts);
+    hot_prefixes_count(&kv->hot_prefixes, key);
+    d->bytes += write_buffer_stage_tombstone(&kv->write_buffer, (size_t)rev.sub, rev, key);
+}
+
+void kv_delete_staged(struct kv *kv)
+{
+    must(kv->plan.n == 1 && kv->plan.done == 0);
+    kv->plan.done = 1;
+    publish(kv, kv->plan.v);
+    index_commit_staged(&kv->plan.v->recounts);
 }
 
 bool kv_is_planned(const struct kv *kv)

@@ -33,7 +33,7 @@ struct watches {
     } batch;
 };
 
-/* A range that is being deleted (delete.c). */
+/* A range or a list of keys that is being deleted (delete.c). */
 struct deletion {
     struct index_range range;
     struct index_iter walk; /* iterates over the keys that have no tombstone yet */
@@ -46,6 +46,7 @@ struct deletion {
     size_t puts;
     /* If the deletion is prepared in advance, the bytes that `range` points to. */
     struct buf bounds;
+    struct buf recounts; /* for kv_plan_keys, which has no range: see index_stage_tombstone */
 };
 
 /* The progress of the sweep, which deletes compacted revisions from storage. */

@@ -88,6 +88,12 @@ void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice r
 /* Continue to prepare the deletes announced with kv_plan_delete, for at most `keys` keys; keys that
  * are already deleted count too. Returns true if all deletes are prepared or none was announced. */
 bool kv_prepare(struct kv *kv, size_t keys);
+/* Announce that the next transaction will only delete a list of existing keys. Pass each key to
+ * kv_stage_key, in ascending order; the transaction then calls kv_delete_staged. The lease
+ * callbacks are not called. */
+void kv_plan_keys(struct kv *kv);
+void kv_stage_key(struct kv *kv, struct slice key);
+void kv_delete_staged(struct kv *kv);
 /* Return true if deletes are planned and their transaction has not ended yet. */
 bool kv_is_planned(const struct kv *kv);
 

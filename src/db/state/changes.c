@@ -342,27 +342,30 @@ void changes_delete(struct state *s, const struct pb_delete_range_request *r, in
         report_delete(s, r, deleted);
 }
 
-void changes_end_lease(struct state *s, const struct lease *l, bool expired,
-                       const struct slice *keys, size_t n)
+bool changes_audits_lease(const struct state *s, const struct lease *l, bool expired)
 {
     if (!s->changes.observer)
-        return;
+        return false;
     struct slice owner = lease_owner(l);
     /* A lease without an owner may hold the keys of any audited user. */
-    bool for_owner = owner.n > 0 ? limits_audits(s, owner) : expired && changes_audit_anybody(s);
-    if (!s->changes.audited && !for_owner)
-        return;
-    struct state_change c = {.op = slice_str(expired ? "lease-expire" : "lease-revoke"),
-                             .name = owner,
-                             .lease = (uint64_t)l->id,
-                             .count = n};
-    report(s, &c);
-    c.op = slice_str(expired ? "expire" : "delete");
-    c.count = 0;
-    for (size_t i = 0; i < n; i++) {
-        c.key = keys[i];
-        report(s, &c);
-    }
+    return s->changes.audited ||
+           (owner.n > 0 ? limits_audits(s, owner) : expired && changes_audit_anybody(s));
+}
+
+void changes_end_lease(struct state *s, const struct lease *l, bool expired)
+{
+    report(s, &(struct state_change){.op = slice_str(expired ? "lease-expire" : "lease-revoke"),
+                                     .name = lease_owner(l),
+                                     .lease = (uint64_t)l->id,
+                                     .count = l->key_n});
+}
+
+void changes_leased_key(struct state *s, const struct lease *l, bool expired, struct slice key)
+{
+    report(s, &(struct state_change){.op = slice_str(expired ? "expire" : "delete"),
+                                     .key = key,
+                                     .name = lease_owner(l),
+                                     .lease = (uint64_t)l->id});
 }
 
 static void on_v2_removed(void *arg, struct slice path, bool dir)

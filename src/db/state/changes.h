@@ -48,7 +48,9 @@ struct changes_start {
 struct changes_observer {
     /* A failure aborts the start of the member. */
     enum rc (*start)(struct changes_observer *o, const struct changes_start *at, struct err *err);
-    /* A change of the entry that is being applied. `user` is empty if the entry has none. */
+    /* A change of the entry that is being applied. `user` is empty if the entry has none. A large
+     * entry reports its changes over several event loop iterations, so batches may be sealed and
+     * persisted in between; they must not include these changes. */
     void (*changed)(struct changes_observer *o, struct slice user, const struct state_change *c);
     /* An entry that reported changes is finished. If `valid` is false, the database failed in the
      * middle of the entry, and its changes must be discarded. */
@@ -91,8 +93,11 @@ void changes_begin_entry(struct state *s, const struct raft_request *r);
 void changes_end_entry(struct state *s, const struct raft_request *r, enum etcd_error error);
 void changes_put(struct state *s, struct slice key, size_t size, int64_t lease);
 void changes_delete(struct state *s, const struct pb_delete_range_request *r, int64_t deleted);
-void changes_end_lease(struct state *s, const struct lease *l, bool expired,
-                       const struct slice *keys, size_t n);
+/* If changes_audits_lease returns true, call changes_end_lease, and then changes_leased_key for
+ * each key. */
+bool changes_audits_lease(const struct state *s, const struct lease *l, bool expired);
+void changes_end_lease(struct state *s, const struct lease *l, bool expired);
+void changes_leased_key(struct state *s, const struct lease *l, bool expired, struct slice key);
 /* Call before the v2 request is applied, and changes_v2 after it. */
 void changes_watch_v2(struct state *s, struct v2_request *r);
 void changes_v2(struct state *s, const struct v2_request *r, const struct v2_outcome *outcome);

@@ -79,6 +79,7 @@ struct state {
         uint64_t safe;       /* entries up to this index survive a power loss */
     } flush;
     struct previous previous;
+    struct ending ending;
     uint64_t used_bytes; /* database size as of the last batch, for the quota */
     uint64_t room_bytes; /* space available to the database as of the last batch */
 };

@@ -127,18 +127,32 @@ static void apply_grant(struct state *s, const struct pb_lease_grant_request *r,
     wire_encode(&wire_lease_grant_response, &out, &reply->body);
 }
 
+static void delete_keys_at_once(struct state *s, const struct lease *l, bool expired)
+{
+    AUTO(arena_fini) struct arena a = {0};
+    const struct slice *keys = lease_keys(l, &a);
+    bool audited = changes_audits_lease(s, l, expired);
+    if (audited)
+        changes_end_lease(s, l, expired);
+    for (size_t i = 0; i < l->key_n; i++) {
+        if (audited)
+            changes_leased_key(s, l, expired, keys[i]);
+        kv_delete_leased(s->kv, keys[i]);
+    }
+}
+
 /* Delete the lease's keys, in order, at one revision. */
 static void end_lease(struct state *s, struct lease *l, bool expired)
 {
-    struct arena a = {0};
-    size_t n = l->key_n;
-    const struct slice *keys = leases_take_keys(&s->leases, l, &a);
-    changes_end_lease(s, l, expired, keys, n);
     kv_begin(s->kv);
-    for (size_t i = 0; i < n; i++)
-        kv_delete_leased(s->kv, keys[i]);
+    if (s->ending.order.lease == l) {
+        kv_delete_staged(s->kv);
+        plan_fini(s);
+    } else {
+        delete_keys_at_once(s, l, expired);
+    }
+    leases_detach_all(&s->leases, l);
     kv_end(s->kv);
-    arena_fini(&a);
     unstore(s, l);
     lessor_revoked(&s->lessor, l);
     env_count(s->env, leases_revoked, 1);
@@ -153,6 +167,8 @@ static void apply_revoke(struct state *s, const struct pb_lease_revoke_request *
         reply->error = ETCD_LEASE_NOT_FOUND;
         return;
     }
+    if (plan_lease_end(s, l, false))
+        return;
     end_lease(s, l, false);
     struct pb_response_header h = state_header(s, reply->raft_term);
     codec_header(&h, &reply->body);
@@ -166,12 +182,19 @@ static struct lease *find_as_of(struct state *s, int64_t id, uint64_t as_of)
     return l && l->granted <= as_of ? l : NULL;
 }
 
+/* Only an entry that has changed nothing yet can wait for a plan. That suffices, because the lessor
+ * proposes a lease with many keys in an entry of its own. */
 static void apply_expire(struct state *s, const struct pb_lease_expire_request *r)
 {
+    bool first = true;
     for (size_t i = 0; i < r->ids_n; i++) {
         struct lease *l = find_as_of(s, r->ids[i], r->as_of);
-        if (l)
-            end_lease(s, l, true);
+        if (!l)
+            continue;
+        if (first && plan_lease_end(s, l, true))
+            return;
+        end_lease(s, l, true);
+        first = false;
     }
 }
 

@@ -3,14 +3,13 @@
 #include "core/base/fnv.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
-#include "core/base/wr.h"
 
 #include <stdlib.h>
 
 struct leased_key {
     struct map_node node;
-    struct list link; /* in its lease's keys */
-    struct lease *lease;
+    struct list link;    /* in its lease's keys, or in leases.taken */
+    struct lease *lease; /* NULL after leases_take */
     size_t n;
     uint8_t bytes[];
 };
@@ -28,6 +27,12 @@ struct slice leased_key_bytes(const struct leased_key *k)
     return slice_of(k->bytes, k->n);
 }
 
+void leased_key_prefetch(const struct leased_key *k)
+{
+    __builtin_prefetch(&k->n);
+    __builtin_prefetch((const uint8_t *)&k->n + 32);
+}
+
 void leases_init(struct leases *ls, struct rng *rng)
 {
     map_init(&ls->ids, rng);
@@ -36,6 +41,7 @@ void leases_init(struct leases *ls, struct rng *rng)
     for (size_t i = 0; i < LEASE_SIZES; i++)
         list_init(&ls->sizes[i]);
     list_init(&ls->taken);
+    list_init(&ls->removed);
 }
 
 void leases_fini(struct leases *ls)
@@ -44,9 +50,9 @@ void leases_fini(struct leases *ls)
         next = leases_after(ls, l); /* a walk that began anew would pass all empty buckets again */
         leases_remove(ls, l);
     }
-    must(ls->keys.n == 0);
     while (leases_tidy(ls)) {
     }
+    must(ls->keys.n == 0);
     map_fini(&ls->ids);
     map_fini(&ls->keys);
     map_fini(&ls->owners);
@@ -93,32 +99,52 @@ struct lease *leases_add(struct leases *ls, int64_t id, int64_t ttl, uint64_t gr
     if (ls->last_granted < granted)
         ls->last_granted = granted;
     list_init(&l->keys);
+    list_init(&l->former_keys);
     list_init(&l->term.renewals);
     list_add_tail(&ls->sizes[0], &l->sized);
     map_add(&ls->ids, &l->node, hash_id(ls, id));
     return l;
 }
 
+/* A detached key stays in the hash table until leases_tidy or leases_bind frees it. */
+static bool is_attached(const struct leased_key *k)
+{
+    return k->lease && !k->lease->emptied;
+}
+
 static void unbind(struct leases *ls, struct leased_key *k)
 {
     map_remove(&ls->keys, &k->node);
     list_remove(&k->link);
-    resize(ls, k->lease, k->lease->key_n - 1);
+    if (is_attached(k))
+        resize(ls, k->lease, k->lease->key_n - 1);
+    else
+        ls->detached--;
     free(k);
+}
+
+void leases_detach_all(struct leases *ls, struct lease *l)
+{
+    l->emptied = true;
+    ls->detached += l->key_n;
+    list_move_all(&l->former_keys, &l->keys);
+    resize(ls, l, 0);
 }
 
 void leases_remove(struct leases *ls, struct lease *l)
 {
     must(!timer_active(&l->term.timer) && list_empty(&l->term.renewals));
-    list_each (item, &l->keys)
-        unbind(ls, CONTAINER_OF(item, struct leased_key, link));
+    leases_detach_all(ls, l);
     list_remove(&l->sized);
     map_remove(&ls->ids, &l->node);
     if (l->owner && --l->owner->leases == 0) {
         map_remove(&ls->owners, &l->owner->node);
         free(l->owner);
     }
-    free(l);
+    if (list_empty(&l->former_keys))
+        free(l);
+    else
+        list_add_tail(&ls->removed, &l->sized);
 }
 
 static struct lease_owner *find_owner(const struct leases *ls, struct slice user)
@@ -189,7 +215,7 @@ void leases_bind(struct leases *ls, struct slice key, int64_t id)
     uint64_t hash = map_hash(&ls->keys, key);
     struct leased_key *k = find_key(ls, key, hash);
     struct lease *l = id != 0 ? leases_find(ls, id) : NULL;
-    if (k && k->lease == l)
+    if (k && l && k->lease == l)
         return;
     if (k)
         unbind(ls, k);
@@ -199,23 +225,22 @@ void leases_bind(struct leases *ls, struct slice key, int64_t id)
 
 struct leased_key *leases_find_key(const struct leases *ls, struct slice key)
 {
-    return ls->keys.n > 0 ? find_key(ls, key, map_hash(&ls->keys, key)) : NULL;
+    struct leased_key *k = ls->keys.n > 0 ? find_key(ls, key, map_hash(&ls->keys, key)) : NULL;
+    return k && is_attached(k) ? k : NULL;
 }
 
-/* Prefetch what unbinding will read: first the key's entry, … */
-static void expect(const struct leases *ls, const struct leased_key *k)
+/* Prefetch what detaching a key will change: its neighbors in the list, and its lease. */
+static void expect(const struct leased_key *k)
 {
-    map_expect(&ls->keys, &k->node);
     __builtin_prefetch(k->link.prev, 1);
     __builtin_prefetch(k->link.next, 1);
     __builtin_prefetch(&k->lease->key_n, 1);
     __builtin_prefetch(&k->lease->sized, 1);
 }
 
-/* … then its neighbours. */
-static void expect_more(const struct leases *ls, const struct leased_key *k)
+/* Prefetch the neighbors of the key's lease, which are known once the lease is in the cache. */
+static void expect_more(const struct leased_key *k)
 {
-    map_expect_first(&ls->keys, &k->node);
     __builtin_prefetch(k->lease->sized.prev, 1);
     __builtin_prefetch(k->lease->sized.next, 1);
 }
@@ -228,14 +253,15 @@ void leases_take(struct leases *ls, struct leased_key *const *keys, size_t n)
         if (i + 3 * ahead < n)
             __builtin_prefetch(keys[i + 3 * ahead], 1);
         if (i + 2 * ahead < n)
-            expect(ls, keys[i + 2 * ahead]);
+            expect(keys[i + 2 * ahead]);
         if (i + ahead < n)
-            expect_more(ls, keys[i + ahead]);
-        map_remove(&ls->keys, &k->node);
+            expect_more(keys[i + ahead]);
         list_remove(&k->link);
         resize(ls, k->lease, k->lease->key_n - 1);
+        k->lease = NULL;
         list_add_tail(&ls->taken, &k->link);
     }
+    ls->detached += n;
 }
 
 const struct lease *leases_of_key(const struct leases *ls, struct slice key)
@@ -244,98 +270,35 @@ const struct lease *leases_of_key(const struct leases *ls, struct slice key)
     return k ? k->lease : NULL;
 }
 
-/* ---- The keys in order. A lease may have a million, and all the server waits meanwhile: keys are
- * compared by the first bytes in which they differ, which stand beside them, and not at all if they
- * were bound in order. ---- */
-
-struct ordered {
-    uint64_t word; /* of the bytes after the common prefix */
-    struct slice key;
-};
-
-static int compare_ordered(const void *a, const void *b)
-{
-    const struct ordered *x = a;
-    const struct ordered *y = b;
-    if (x->word != y->word)
-        return x->word < y->word ? -1 : 1;
-    return slice_cmp(x->key, y->key);
-}
-
-static size_t common_len(struct slice a, struct slice b, size_t max)
+/* Free up to *max keys of a list, and subtract their number. The buckets of the hash table are
+ * prefetched first, so that the cache misses overlap. */
+static void free_detached(struct leases *ls, struct list *keys, size_t *max)
 {
     size_t n = 0;
-    while (n < max && n < a.n && n < b.n && a.p[n] == b.p[n])
-        n++;
-    return n;
-}
-
-static uint64_t word_at(struct slice key, size_t at)
-{
-    uint8_t bytes[8] = {0};
-    size_t left = key.n > at ? key.n - at : 0;
-    if (left > 0)
-        memcpy(bytes, key.p + at, left < 8 ? left : 8);
-    return load_u64_big(bytes);
-}
-
-static void sort(struct slice *keys, size_t n, struct arena *a)
-{
-    bool in_order = true;
-    size_t common = SIZE_MAX;
-    for (size_t i = 1; i < n; i++) {
-        in_order = in_order && slice_cmp(keys[i - 1], keys[i]) < 0;
-        common = common_len(keys[i - 1], keys[i], common);
-    }
-    if (in_order)
-        return;
-    struct ordered *all = arena_alloc(a, n * sizeof(*all));
-    for (size_t i = 0; i < n; i++)
-        all[i] = (struct ordered){word_at(keys[i], common), keys[i]};
-    qsort(all, n, sizeof(*all), compare_ordered);
-    for (size_t i = 0; i < n; i++)
-        keys[i] = all[i].key;
-}
-
-struct slice *lease_keys(const struct lease *l, struct arena *a)
-{
-    struct slice *keys = arena_alloc(a, (l->key_n + 1) * sizeof(*keys));
-    size_t n = 0;
-    list_each (item, &l->keys)
-        keys[n++] = leased_key_bytes(CONTAINER_OF(item, struct leased_key, link));
-    must(n == l->key_n);
-    sort(keys, n, a);
-    return keys;
-}
-
-struct slice *leases_take_keys(struct leases *ls, struct lease *l, struct arena *a)
-{
-    enum { AHEAD = 8 }; /* as many waits for memory at once */
-    size_t n = l->key_n;
-    size_t i = 0;
-    struct slice *keys = arena_alloc(a, (n + 1) * sizeof(*keys));
-    struct leased_key **taken = arena_alloc(a, (n + 1) * sizeof(struct leased_key *));
-    list_each (item, &l->keys)
-        taken[i++] = CONTAINER_OF(item, struct leased_key, link);
-    must(i == n);
-    for (i = 0; i < n; i++) {
-        if (i + AHEAD < n)
-            map_expect(&ls->keys, &taken[i + AHEAD]->node);
-        keys[i] = leased_key_bytes(taken[i]);
-        map_remove(&ls->keys, &taken[i]->node);
-    }
-    list_move_all(&ls->taken, &l->keys);
-    resize(ls, l, 0);
-    sort(keys, n, a);
-    return keys;
+    for (struct list *i = keys->next; i != keys && n < *max; i = i->next, n++)
+        map_expect(&ls->keys, &CONTAINER_OF(i, struct leased_key, link)->node);
+    *max -= n;
+    struct list *next = keys->next;
+    for (size_t i = 0; i < n; i++, next = next->next)
+        map_expect_first(&ls->keys, &CONTAINER_OF(next, struct leased_key, link)->node);
+    while (n-- > 0)
+        unbind(ls, CONTAINER_OF(list_pop(keys), struct leased_key, link));
 }
 
 bool leases_tidy(struct leases *ls)
 {
-    struct list *item = NULL;
-    for (unsigned i = 0; i < LEASES_TIDY_MAX && (item = list_pop(&ls->taken)); i++)
-        free(CONTAINER_OF(item, struct leased_key, link));
-    return !list_empty(&ls->taken);
+    size_t max = LEASES_TIDY_MAX;
+    free_detached(ls, &ls->taken, &max);
+    list_each (item, &ls->removed) {
+        struct lease *l = CONTAINER_OF(item, struct lease, sized);
+        free_detached(ls, &l->former_keys, &max);
+        if (max == 0)
+            break;
+        max--;
+        list_remove(item);
+        free(l);
+    }
+    return !list_empty(&ls->taken) || !list_empty(&ls->removed);
 }
 
 const struct leased_key *lease_key_before(const struct lease *l, const struct leased_key *k)
@@ -357,7 +320,7 @@ struct lease *leases_after(const struct leases *ls, const struct lease *l)
 
 size_t leases_key_count(const struct leases *ls)
 {
-    return ls->keys.n;
+    return ls->keys.n - ls->detached;
 }
 
 /* Keep the max biggest in order. */
@@ -425,5 +388,5 @@ void leases_check(const struct leases *ls)
         must(n == l->key_n && !list_empty(&ls->sizes[size_of(n)]));
         keys += n;
     }
-    must(keys == ls->keys.n);
+    must(keys == leases_key_count(ls));
 }

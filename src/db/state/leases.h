@@ -7,7 +7,6 @@
 #ifndef MOAT_DB_STATE_LEASES_H
 #define MOAT_DB_STATE_LEASES_H
 
-#include "core/base/arena.h"
 #include "core/base/list.h"
 #include "core/base/map.h"
 #include "core/base/timers.h"
@@ -32,6 +31,7 @@ struct lease_deadline {
     bool expiring;      /* an entry that revokes the lease was proposed */
     bool checkpointing; /* an entry that records the remaining TTL was proposed */
     bool clearing;      /* an entry that clears the checkpoint was proposed */
+    bool ending;        /* the deletion of the lease's keys is being prepared */
     bool over;          /* the lease is being revoked and can no longer be renewed */
 };
 
@@ -55,8 +55,10 @@ struct lease {
     struct lease_owner *owner; /* NULL if the lease has none */
     struct list keys;          /* in the order in which they were attached */
     size_t key_n;
-    struct list sized; /* link in one of the lists of leases.sizes */
-    uint64_t bound;    /* total number of keys ever attached */
+    struct list sized;       /* link in one of the lists of leases.sizes, or in leases.removed */
+    bool emptied;            /* leases_detach_all was called */
+    struct list former_keys; /* the keys that leases_detach_all has detached */
+    uint64_t bound;          /* total number of keys ever attached */
     struct lease_authorized authorized;
     struct lease_deadline term;
 };
@@ -67,6 +69,8 @@ struct leases {
     struct map owners;
     struct list sizes[LEASE_SIZES]; /* leases by size class, for leases_biggest */
     struct list taken;              /* detached keys that leases_tidy frees gradually */
+    struct list removed;            /* removed leases whose keys leases_tidy frees gradually */
+    size_t detached;                /* number of detached keys that are still in `keys` */
     uint64_t last_granted;          /* index of the last entry that granted a lease */
 };
 
@@ -76,7 +80,9 @@ void leases_fini(struct leases *ls);
 /* Return the lease with this ID, or NULL. */
 struct lease *leases_find(const struct leases *ls, int64_t id);
 struct lease *leases_add(struct leases *ls, int64_t id, int64_t ttl, uint64_t granted);
-/* Remove a lease and detach its keys. */
+/* Detach all keys of a lease that is about to be removed, in constant time. */
+void leases_detach_all(struct leases *ls, struct lease *l);
+/* Remove a lease and detach its keys, in constant time. leases_tidy frees the keys later. */
 void leases_remove(struct leases *ls, struct lease *l);
 
 /* Record the user who granted a lease that has no owner yet. An empty name changes nothing. */
@@ -98,11 +104,6 @@ struct leased_key *leases_find_key(const struct leases *ls, struct slice key);
 /* Detach n keys from their leases. n may be very large, so leases_tidy frees them later. */
 void leases_take(struct leases *ls, struct leased_key *const *keys, size_t n);
 
-/* Return the lease's key_n keys, sorted bytewise. The array is allocated in the arena; a key's
- * bytes are valid until its lease changes. */
-struct slice *lease_keys(const struct lease *l, struct arena *a);
-/* Like lease_keys, but also detach all the keys. Their bytes stay valid until leases_tidy. */
-struct slice *leases_take_keys(struct leases *ls, struct lease *l, struct arena *a);
 /* Free some of the detached keys; freeing a million at once would block the event loop. Returns
  * true if more remain. */
 bool leases_tidy(struct leases *ls);
@@ -111,6 +112,7 @@ bool leases_tidy(struct leases *ls);
  * Returns NULL if there is none. */
 const struct leased_key *lease_key_before(const struct lease *l, const struct leased_key *k);
 struct slice leased_key_bytes(const struct leased_key *k);
+void leased_key_prefetch(const struct leased_key *k);
 
 size_t leases_count(const struct leases *ls);
 /* Iterate over the leases in unspecified order: return the lease after l, or the first if l is

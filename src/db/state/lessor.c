@@ -171,7 +171,7 @@ void lessor_renew(struct lessor *l, int64_t id, struct lessor_renewal *r)
         return;
     }
     struct lease_deadline *t = &lease->term;
-    if (t->expiring || t->clearing) {
+    if (t->expiring || t->ending || t->clearing) {
         list_add_tail(&t->renewals, &r->link);
         return;
     }

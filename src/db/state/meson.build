@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'flush.c',
   'history.c',
   'lease.c',
+  'lease_order.c',
   'leases.c',
   'lessor.c',
   'level.c',

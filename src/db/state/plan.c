@@ -95,9 +95,46 @@ static bool keep_pair(void *arg, const struct index_hit *hit, struct slice encod
     return p->pairs.n <= STATE_REPLY_BYTES_MAX;
 }
 
+bool plan_lease_end(struct state *s, struct lease *l, bool expired)
+{
+    struct ending *e = &s->ending;
+    if (!deletes_many(s, l->key_n))
+        return false;
+    kv_plan_keys(s->kv);
+    lease_order_init(&e->order, l);
+    l->term.ending = true;
+    e->expired = expired;
+    e->reported = changes_audits_lease(s, l, expired) ? 0 : l->key_n;
+    buf_append_slice(&e->author, s->author);
+    return true;
+}
+
+static bool resume_lease_end(struct state *s)
+{
+    struct ending *e = &s->ending;
+    size_t n = e->order.n;
+    size_t left = s->opt.keys_at_once;
+    if (e->order.phase != ORDER_SORTED) {
+        (void)lease_order_step(&e->order, left);
+        return false;
+    }
+    for (; e->staged < n && left > 0; left--)
+        kv_stage_key(s->kv, lease_order_key(&e->order, e->staged++));
+    s->author = buf_slice(&e->author);
+    for (; e->reported < n && left > 0; left--) {
+        if (e->reported == 0)
+            changes_end_lease(s, e->order.lease, e->expired);
+        changes_leased_key(s, e->order.lease, e->expired,
+                           lease_order_key(&e->order, e->reported++));
+    }
+    return e->staged == n && e->reported == n;
+}
+
 bool plan_resume(struct state *s)
 {
     struct previous *p = &s->previous;
+    if (s->ending.order.lease)
+        return resume_lease_end(s);
     if (!p->reading)
         return kv_prepare(s->kv, s->opt.keys_at_once);
     p->left = s->opt.keys_at_once;
@@ -112,6 +149,9 @@ void plan_fini(struct state *s)
     buf_fini(&s->previous.end);
     buf_fini(&s->previous.pairs);
     s->previous = (struct previous){0};
+    lease_order_fini(&s->ending.order);
+    buf_fini(&s->ending.author);
+    s->ending = (struct ending){0};
 }
 
 bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r)

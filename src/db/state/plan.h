@@ -6,6 +6,7 @@
 #ifndef MOAT_DB_STATE_PLAN_H
 #define MOAT_DB_STATE_PLAN_H
 
+#include "db/state/lease_order.h"
 #include "db/state/path.h"
 #include "db/state/state.h"
 
@@ -21,10 +22,23 @@ struct previous {
     enum rc rc;
 };
 
+/* A lease with many keys that is being revoked or has expired. Its keys are sorted, get their
+ * tombstones, and are reported to the audit log, a few in each event loop iteration. */
+struct ending {
+    struct lease_order order; /* order.lease is NULL if no lease is ending */
+    size_t staged;            /* number of keys that have a tombstone */
+    size_t reported;          /* number of keys that need no further report */
+    bool expired;
+    struct buf author; /* the user of the entry */
+};
+
 /* If the request deletes very many keys, start preparing the deletion over several event loop
  * iterations. Returns true if the preparation has started and the entry must wait for it. */
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body);
 bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r);
+/* Like plan_delete, for the end of a lease. When the entry is applied again, it must call
+ * kv_delete_staged and plan_fini. */
+bool plan_lease_end(struct state *s, struct lease *l, bool expired);
 /* Continue preparing a large deletion for one event loop iteration. Returns true if the preparation
  * is complete or there is nothing to prepare. */
 bool plan_resume(struct state *s);

@@ -139,15 +139,28 @@ static void write_done(struct job *job)
     free(w);
 }
 
-/* The queue must end with a finished entry. */
+/* Remove the finished entries from the queue. An entry that is still being applied stays. */
+static struct buf take_finished(struct audit_log *a)
+{
+    struct buf finished = {0};
+    if (a->entry.parts == 0) {
+        finished = a->queue;
+        a->queue = a->spare;
+        a->spare = (struct buf){0};
+    } else if (a->entry_at > 0) {
+        buf_append(&finished, a->queue.p, a->entry_at);
+        buf_consume(&a->queue, a->entry_at);
+        a->entry_at = 0;
+    }
+    return finished;
+}
+
 static void submit(struct audit_log *a, bool syncs)
 {
     struct write_job *w = mem_alloc(sizeof(*w));
-    *w = (struct write_job){{write_run, write_done}, a, a->queue, syncs};
-    uint64_t interval_ms = a->queue.n >= AUDIT_BUSY_BYTES ? AUDIT_BUSY_WRITE_MS : AUDIT_WRITE_MS;
+    *w = (struct write_job){{write_run, write_done}, a, take_finished(a), syncs};
+    uint64_t interval_ms = w->queue.n >= AUDIT_BUSY_BYTES ? AUDIT_BUSY_WRITE_MS : AUDIT_WRITE_MS;
     a->next_write_ns = env_now_ns(a->env) + interval_ms * NS_PER_MS;
-    a->queue = a->spare;
-    a->spare = (struct buf){0};
     timer_stop(a->env->timers, &a->due);
     worker_submit(a->env->workers, QUEUE_STORE, &w->job);
 }
@@ -169,6 +182,8 @@ static enum rc start(struct changes_observer *o, const struct changes_start *at,
 {
     struct audit_log *a = log_of(o);
     drain(a);
+    buf_clear(&a->queue); /* an entry that the previous state machine did not finish */
+    a->entry.parts = 0;
     if (o->failure.rc != RC_OK)
         return err_set(err, o->failure.rc, "%s", o->failure.text);
     enum rc rc = audit_resume(&a->file, at, a->covered, err);

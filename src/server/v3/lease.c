@@ -1,7 +1,7 @@
 /* The Lease service (etcd's rpc.proto, service Lease). */
 #include "core/base/mem.h"
 #include "core/base/must.h"
-#include "db/state/leases.h"
+#include "db/state/lease_order.h"
 #include "server/v3/access.h"
 #include "wire/raft_request.h"
 

@@ -1,6 +1,8 @@
 /* The table of leases and their keys, held against a plain array under random changes. */
 #include "db/state/leases.h"
 
+#include "db/state/lease_order.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -224,19 +226,19 @@ static void test_the_keys_of_a_large_lease_are_taken(void **state)
         leases_bind(&ls, slice_str(text), 1);
     }
     assert_int_equal(l->key_n, MANY);
-    const struct slice *keys = leases_take_keys(&ls, l, &a);
+    const struct slice *keys = lease_keys(l, &a);
     for (int i = 1; i < MANY; i++)
         assert_true(slice_cmp(keys[i - 1], keys[i]) < 0);
-    assert_int_equal(l->key_n, 0);
+    leases_remove(&ls, l);
     assert_int_equal(leases_key_count(&ls), 1);
     assert_null(leases_of_key(&ls, keys[MANY / 2]));
     leases_check(&ls);
-    leases_bind(&ls, keys[MANY / 2], 2); /* again, before the old one is freed */
+    leases_bind(&ls, SLICE_LIT("/"), 2); /* again, before the old one is freed */
     assert_true(leases_tidy(&ls));
     assert_true(leases_tidy(&ls));
     assert_false(leases_tidy(&ls));
     assert_int_equal(leases_find(&ls, 2)->key_n, 2);
-    leases_take_keys(&ls, leases_find(&ls, 2), &a); /* whose memory the end gives back */
+    leases_remove(&ls, leases_find(&ls, 2)); /* whose memory the end gives back */
     arena_fini(&a);
     leases_fini(&ls);
 }

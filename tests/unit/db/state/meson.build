@@ -10,6 +10,7 @@ foreach name : [
   'entry',
   'flush',
   'lease',
+  'lease_order',
   'leases',
   'lessor',
   'level',

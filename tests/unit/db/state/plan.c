@@ -3,6 +3,7 @@
 #include "db/state/plan.h"
 
 #include "db/state/check.h"
+#include "db/state/lessor.h"
 #include "lab.h"
 
 #include <setjmp.h>
@@ -152,6 +153,122 @@ static void planned_or_not_the_outcome_is_the_same(void **state)
     assert_true(pauses > 1000);
 }
 
+static void put_leased(struct twin *t, unsigned number, int64_t lease)
+{
+    char key[16];
+    snprintf(key, sizeof(key), "k%u", number);
+    const struct pb_put_request put = {.key = slice_str(key), .lease = lease};
+    assert_int_equal(lab_apply(&t->plain, RAFT_REQUEST_PUT, &wire_put_request, &put), ETCD_OK);
+    assert_int_equal(lab_apply(&t->sliced, RAFT_REQUEST_PUT, &wire_put_request, &put), ETCD_OK);
+}
+
+static void grant_both(struct twin *t, int64_t id)
+{
+    const struct pb_lease_grant_request grant = {.id = id, .ttl = 60};
+    apply_both(t, RAFT_REQUEST_LEASE_GRANT, &wire_lease_grant_request, &grant);
+}
+
+/* Both have the same tombstones, in the same order, and the same counts in their indexes. */
+static void assert_same_keys(struct twin *t)
+{
+    struct kv *plain = state_kv(t->plain.state);
+    struct kv *sliced = state_kv(t->sliced.state);
+    kv_check(sliced);
+    assert_int_equal(kv_count(sliced, SLICE_LIT("k3"), SLICE_LIT("k7")),
+                     kv_count(plain, SLICE_LIT("k3"), SLICE_LIT("k7")));
+    assert_int_equal(state_sync(t->plain.state), RC_OK);
+    assert_int_equal(state_sync(t->sliced.state), RC_OK);
+    for (struct revision rev = {kv_revision(plain), 0};; rev.sub++) {
+        uint8_t row[REVISION_TOMBSTONE_LEN];
+        struct slice a;
+        struct slice b;
+        revision_key_store(row, rev, true);
+        enum rc rc = storage_get(t->plain.storage, TABLE_KEY, slice_of(row, sizeof(row)), &a);
+        assert_int_equal(storage_get(t->sliced.storage, TABLE_KEY, slice_of(row, sizeof(row)), &b),
+                         rc);
+        if (rc != RC_OK)
+            return;
+        assert_true(slice_eq(a, b));
+    }
+}
+
+/* The keys of three leases and keys without a lease are mixed, in an index of three levels. */
+static void a_lease_ends_the_same_way_in_steps(void **state)
+{
+    (void)state;
+    struct twin t;
+    open_twin(&t, 1);
+    t.sliced.keys_at_once = 200;
+    assert_int_equal(lab_restart(&t.sliced), RC_OK);
+    for (unsigned round = 0; round < 4; round++) {
+        int64_t ids[] = {9, 2, 3};
+        for (int64_t id = 1; id <= 3; id++)
+            grant_both(&t, id);
+        for (unsigned i = 0; i < 6000; i++)
+            put_leased(&t, (unsigned)rng_below(&t.rng, 9000), (int64_t)rng_below(&t.rng, 4));
+        size_t keys = leases_find(state_leases(t.sliced.state), 1)->key_n;
+        const struct pb_lease_revoke_request revoke = {.id = 1};
+        const struct pb_lease_expire_request expire = {
+            .ids = ids, .ids_n = ARRAY_LEN(ids), .as_of = t.plain.index};
+        t.pauses = 0;
+        apply_both(&t, RAFT_REQUEST_LEASE_REVOKE, &wire_lease_revoke_request, &revoke);
+        assert_true(t.pauses >= 3 * keys / 200); /* collected, abbreviated and deleted */
+        assert_same_keys(&t);
+        t.pauses = 0;
+        apply_both(&t, RAFT_REQUEST_LEASE_EXPIRE, &wire_lease_expire_request, &expire);
+        assert_true(t.pauses > 10);
+        assert_same_keys(&t);
+        assert_int_equal(leases_key_count(state_leases(t.sliced.state)), 0);
+    }
+    close_twin(&t);
+}
+
+struct renewing {
+    struct lab lab;
+    struct lessor_renewal renewal;
+    unsigned pauses;
+    enum rc rc;
+};
+
+static void renewed(struct lessor_renewal *r, enum rc rc, int64_t ttl)
+{
+    (void)ttl;
+    CONTAINER_OF(r, struct renewing, renewal)->rc = rc;
+}
+
+static void renew_meanwhile(struct lab *l)
+{
+    struct renewing *r = CONTAINER_OF(l, struct renewing, lab);
+    if (r->pauses++ == 0) {
+        lessor_renew(state_lessor(l->state), 2, &r->renewal);
+        assert_int_equal(r->rc, RC_OK);
+        r->rc = RC_AGAIN;
+        lessor_renew(state_lessor(l->state), 1, &r->renewal);
+    }
+    assert_int_equal(r->rc, RC_AGAIN);
+}
+
+/* Another member may already have answered the revocation, so the lease must not be renewed. */
+static void only_the_renewal_of_the_ending_lease_waits(void **state)
+{
+    (void)state;
+    struct renewing r = {.lab.keys_at_once = 2, .renewal.done = renewed, .rc = RC_AGAIN};
+    lab_open(&r.lab);
+    r.lab.meanwhile = renew_meanwhile;
+    lessor_lead(state_lessor(r.lab.state), &(struct lessor_ops){0});
+    for (int64_t id = 1; id <= 2; id++)
+        lab_apply(&r.lab, RAFT_REQUEST_LEASE_GRANT, &wire_lease_grant_request,
+                  &(struct pb_lease_grant_request){.id = id, .ttl = 60});
+    for (uint8_t key = 'a'; key < 'k'; key++)
+        lab_apply(&r.lab, RAFT_REQUEST_PUT, &wire_put_request,
+                  &(struct pb_put_request){.key = slice_of(&key, 1), .lease = 1});
+    lab_apply(&r.lab, RAFT_REQUEST_LEASE_REVOKE, &wire_lease_revoke_request,
+              &(struct pb_lease_revoke_request){.id = 1});
+    assert_true(r.pauses >= 10);
+    assert_int_equal(r.rc, RC_NOT_FOUND);
+    lab_close(&r.lab);
+}
+
 /* A key that is put, and deleted again by what goes from a key on, has two revisions of one
  * transaction: such deletes are done in one go. */
 static void what_is_taken_back_is_not_planned(void **state)
@@ -255,6 +372,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(planned_or_not_the_outcome_is_the_same),
+        cmocka_unit_test(a_lease_ends_the_same_way_in_steps),
+        cmocka_unit_test(only_the_renewal_of_the_ending_lease_waits),
         cmocka_unit_test(what_is_taken_back_is_not_planned),
         cmocka_unit_test(an_unfinished_entry_leaves_nothing),
         cmocka_unit_test(damage_in_between_stops_the_member),
