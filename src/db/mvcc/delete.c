@@ -160,6 +160,16 @@ bool kv_prepare(struct kv *kv, size_t keys)
     return true;
 }
 
+bool kv_planned_key(const struct kv *kv, size_t delete_no, size_t i, struct slice *key)
+{
+    must(!kv->open && delete_no < kv->plan.ready);
+    const struct deletion *d = &kv->plan.v[delete_no];
+    if (i >= (size_t)d->n)
+        return false;
+    *key = write_buffer_staged_key(&kv->write_buffer, (size_t)d->first.sub + i);
+    return true;
+}
+
 void kv_plan_keys(struct kv *kv)
 {
     must(kv->plan.n == 0);

@@ -88,6 +88,9 @@ void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice r
 /* Continue to prepare the deletes announced with kv_plan_delete, for at most `keys` keys; keys that
  * are already deleted count too. Returns true if all deletes are prepared or none was announced. */
 bool kv_prepare(struct kv *kv, size_t keys);
+/* Get the i-th key that the prepared delete with the number `delete_no` (from 0) will delete.
+ * Returns false if the delete has no more keys. Call this before the transaction begins. */
+bool kv_planned_key(const struct kv *kv, size_t delete_no, size_t i, struct slice *key);
 /* Announce that the next transaction will only delete a list of existing keys. Pass each key to
  * kv_stage_key, in ascending order; the transaction then calls kv_delete_staged. The lease
  * callbacks are not called. */

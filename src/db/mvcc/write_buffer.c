@@ -155,6 +155,14 @@ size_t write_buffer_stage_tombstone(struct write_buffer *r, size_t ahead, struct
     return entry_len(e);
 }
 
+struct slice write_buffer_staged_key(const struct write_buffer *r, size_t ahead)
+{
+    struct pb_key_value pair;
+    enum rc rc = codec_key_value_parse(write_buffer_entry_value(slot(r, r->n + ahead)), &pair);
+    must(rc == RC_OK);
+    return pair.key;
+}
+
 void write_buffer_publish(struct write_buffer *r, size_t n, size_t bytes)
 {
     r->n += n;

@@ -55,6 +55,8 @@ void write_buffer_seal_last(struct write_buffer *r);
  * without making it visible to readers yet. Returns the tombstone's size in bytes. */
 size_t write_buffer_stage_tombstone(struct write_buffer *r, size_t ahead, struct revision rev,
                                     struct slice key);
+/* Return the key of the tombstone that was staged `ahead` positions after the next free entry. */
+struct slice write_buffer_staged_key(const struct write_buffer *r, size_t ahead);
 /* Make the next n staged entries visible. `bytes` is their total size. */
 void write_buffer_publish(struct write_buffer *r, size_t n, size_t bytes);
 /* Discard n staged entries, starting `ahead` positions after the next free entry. */

@@ -1,6 +1,9 @@
 #include "db/state/plan.h"
 
+#include "core/base/mem.h"
 #include "db/state/inner.h"
+
+#include <stdlib.h>
 
 #define PLAN_PAIRS_MAX 1000000u /* comparisons of a put with a later delete */
 
@@ -69,30 +72,46 @@ static bool deletes_own_put(const struct pb_request_op *const *writes, size_t n)
     return false;
 }
 
+static void add_delete(struct state *s, size_t puts, const struct pb_delete_range_request *r,
+                       bool with_body)
+{
+    kv_plan_delete(s->kv, puts, r->key, r->range_end);
+    s->previous.of[s->previous.n++].wanted = r->prev_kv && with_body;
+}
+
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body)
 {
-    struct previous *p = &s->previous;
     if (!deletes_many(s, keys_looked_at(s, r)))
         return false;
-    kv_plan_delete(s->kv, 0, r->key, r->range_end);
-    p->wanted = p->reading = r->prev_kv && with_body;
-    buf_append_slice(&p->from, r->key);
-    buf_append_slice(&p->end, r->range_end);
+    s->previous.of = mem_calloc(1, sizeof(*s->previous.of));
+    add_delete(s, 0, r, with_body);
     return true;
 }
 
-static bool keep_pair(void *arg, const struct index_hit *hit, struct slice encoded)
+/* The tombstones say which keys each delete removes, also if the ranges overlap. Reading stops when
+ * the response is known to be too large. */
+static bool read_previous(struct state *s)
 {
-    struct previous *p = arg;
-    p->reading = p->left == 0;
-    if (p->reading) {
-        buf_clear(&p->from);
-        buf_append_slice(&p->from, hit->key);
-        return false;
+    struct previous *p = &s->previous;
+    for (size_t left = s->opt.keys_at_once; p->at < p->n && p->bytes <= STATE_REPLY_BYTES_MAX;) {
+        struct previous_pairs *d = &p->of[p->at];
+        struct slice key;
+        struct slice encoded;
+        if (!d->wanted || d->rc != RC_OK || !kv_planned_key(s->kv, p->at, p->read, &key)) {
+            p->at++;
+            p->read = 0;
+            continue;
+        }
+        if (left-- == 0)
+            return false;
+        size_t before = d->pairs.n;
+        d->rc = kv_get(s->kv, key, &encoded);
+        if (d->rc == RC_OK)
+            append_message(&d->pairs, 3, encoded);
+        p->bytes += d->pairs.n - before;
+        p->read++;
     }
-    p->left--;
-    append_message(&p->pairs, 3, encoded);
-    return p->pairs.n <= STATE_REPLY_BYTES_MAX;
+    return true;
 }
 
 bool plan_lease_end(struct state *s, struct lease *l, bool expired)
@@ -132,29 +151,23 @@ static bool resume_lease_end(struct state *s)
 
 bool plan_resume(struct state *s)
 {
-    struct previous *p = &s->previous;
     if (s->ending.order.lease)
         return resume_lease_end(s);
-    if (!p->reading)
-        return kv_prepare(s->kv, s->opt.keys_at_once);
-    p->left = s->opt.keys_at_once;
-    p->reading = false;
-    p->rc = kv_each(s->kv, buf_slice(&p->from), buf_slice(&p->end), keep_pair, p);
-    return false;
+    return kv_prepare(s->kv, s->opt.keys_at_once) && read_previous(s);
 }
 
 void plan_fini(struct state *s)
 {
-    buf_fini(&s->previous.from);
-    buf_fini(&s->previous.end);
-    buf_fini(&s->previous.pairs);
+    for (size_t i = 0; i < s->previous.n; i++)
+        buf_fini(&s->previous.of[i].pairs);
+    free(s->previous.of);
     s->previous = (struct previous){0};
     lease_order_fini(&s->ending.order);
     buf_fini(&s->ending.author);
     s->ending = (struct ending){0};
 }
 
-bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r)
+bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r, bool with_body)
 {
     struct buf list = {0};
     path->at = 0;
@@ -166,12 +179,13 @@ bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r
     size_t n = list.n / sizeof(struct pb_request_op *);
     bool plan = !deletes_own_put(writes, n);
     size_t puts = 0;
+    if (plan)
+        s->previous.of = mem_calloc(n, sizeof(*s->previous.of));
     for (size_t i = 0; i < n && plan; i++) {
         puts++;
         if (writes[i]->request_case == PB_OP_PUT)
             continue;
-        const struct pb_delete_range_request *d = writes[i]->request_delete_range;
-        kv_plan_delete(s->kv, puts - 1, d->key, d->range_end);
+        add_delete(s, puts - 1, writes[i]->request_delete_range, with_body);
         puts = 0;
     }
     buf_fini(&list);

@@ -10,16 +10,21 @@
 #include "db/state/path.h"
 #include "db/state/state.h"
 
-/* The previous key-value pairs that a large delete must return (prev_kv). A few pairs are read in
- * each event loop iteration while the delete is prepared. */
-struct previous {
+/* The previous key-value pairs that one planned delete must return (prev_kv). */
+struct previous_pairs {
     bool wanted;
-    bool reading;     /* more pairs remain to be read */
-    struct buf from;  /* the key at which reading continues */
-    struct buf end;   /* the request's range_end */
-    size_t left;      /* pairs still to read in this iteration */
     struct buf pairs; /* encoded as in the response; incomplete if over the size limit */
     enum rc rc;
+};
+
+/* The previous pairs of all planned deletes. A few are read in each event loop iteration, after the
+ * deletes have been prepared. */
+struct previous {
+    struct previous_pairs *of; /* one for each delete, in the order of execution */
+    size_t n;
+    size_t at;    /* the delete whose pairs are being read */
+    size_t read;  /* number of that delete's pairs that have been read */
+    size_t bytes; /* total size of the pairs */
 };
 
 /* A lease with many keys that is being revoked or has expired. Its keys are sorted, get their
@@ -35,7 +40,7 @@ struct ending {
 /* If the request deletes very many keys, start preparing the deletion over several event loop
  * iterations. Returns true if the preparation has started and the entry must wait for it. */
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body);
-bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r);
+bool plan_txn(struct state *s, struct path *path, const struct pb_txn_request *r, bool with_body);
 /* Like plan_delete, for the end of a lease. When the entry is applied again, it must call
  * kv_delete_staged and plan_fini. */
 bool plan_lease_end(struct state *s, struct lease *l, bool expired);

@@ -232,7 +232,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         s->applied_term = term_before;
         return false;
     }
-    if (s->previous.from.n > 0)
+    if (s->previous.n > 0)
         plan_fini(s);
     flush_note(s);
     return true;

@@ -181,6 +181,7 @@ struct carrying {
     bool cut;       /* it would have exceeded the room for it */
     size_t room;    /* bytes of pairs that still fit */
     uint64_t rewritten;
+    size_t deletes; /* number of deletes that have been executed */
 };
 
 /* May n more bytes of pairs go into the answer? */
@@ -250,11 +251,12 @@ static bool add_previous(void *arg, const struct index_hit *hit, struct slice en
 static enum rc find_previous(struct carrying *c, const struct pb_delete_range_request *r,
                              struct buf *pairs)
 {
-    struct previous *read = &c->s->previous;
+    struct previous *planned = &c->s->previous;
+    struct previous_pairs *read = c->deletes < planned->n ? &planned->of[c->deletes] : NULL;
     struct finding f = {.c = c};
     if (!r->prev_kv || !c->with_body || c->cut)
         return RC_OK;
-    if (!read->wanted) {
+    if (!read || !read->wanted) {
         enum rc rc = kv_each(c->s->kv, r->key, r->range_end, add_previous, &f);
         *pairs = f.pairs;
         return rc;
@@ -282,6 +284,7 @@ static void join(struct buf *out, struct buf *more)
         memcpy(more->p, out->p, n);
     buf_fini(out);
     *out = *more;
+    *more = (struct buf){0};
 }
 
 static enum rc do_delete(struct carrying *c, const struct pb_delete_range_request *r,
@@ -291,6 +294,7 @@ static enum rc do_delete(struct carrying *c, const struct pb_delete_range_reques
     struct buf pairs = {0};
     enum rc rc = find_previous(c, r, &pairs);
     int64_t deleted = kv_delete(s->kv, r->key, r->range_end);
+    c->deletes++;
     changes_delete(s, r, deleted);
     env_count(s->env, mvcc_deletes, 1);
     struct pb_response_header h = *header;
@@ -365,7 +369,11 @@ static enum rc do_txn(struct carrying *c, const struct pb_txn_request *r, struct
         enum rc one = do_op(c, &b.ops[i], &inner);
         rc = rc == RC_OK ? one : rc;
         append_head(out, 3, 1 + varint_len(inner.n) + inner.n); /* a ResponseOp, around its one */
-        append_message(out, b.ops[i].request_case, buf_slice(&inner));
+        append_head(out, b.ops[i].request_case, inner.n);
+        if (inner.n > STATE_COPY_FREE)
+            join(out, &inner);
+        else
+            buf_append_slice(out, buf_slice(&inner));
     }
     buf_fini(&inner);
     return rc;
@@ -414,6 +422,8 @@ static enum rc carry_out(struct carrying *c, const struct pb_txn_request *r,
     enum rc rc = do_txn(c, r, &responses);
     struct pb_response_header h = state_header(c->s, reply->raft_term);
     codec_header(&h, &reply->body);
+    if (responses.n > STATE_COPY_FREE)
+        join(&reply->body, &responses);
     buf_append_slice(&reply->body, buf_slice(&responses));
     buf_fini(&responses);
     return rc;
@@ -427,7 +437,7 @@ void apply_txn(struct state *s, const struct pb_txn_request *r, struct state_rep
     bool goes = begin_txn(&c, r, reply, &rc);
     if (!goes || !account_admit_txn(s, r, &path, reply)) {
         finish_write(&c, rc, reply);
-    } else if (!plan_txn(s, &path, r)) {
+    } else if (!plan_txn(s, &path, r, c.with_body)) {
         kv_begin(s->kv);
         finish_write(&c, carry_out(&c, r, reply), reply);
         kv_end(s->kv);

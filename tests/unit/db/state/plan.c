@@ -153,6 +153,34 @@ static void planned_or_not_the_outcome_is_the_same(void **state)
     assert_true(pauses > 1000);
 }
 
+/* Return the number of pauses of a transaction that deletes all keys with two overlapping ranges.
+ */
+static unsigned pauses_of_txn(bool prev_kv)
+{
+    struct twin t;
+    struct pb_delete_range_request first = {SLICE_LIT("k"), SLICE_LIT("kH"), prev_kv};
+    struct pb_delete_range_request second = {SLICE_LIT("k"), SLICE_LIT("l"), prev_kv};
+    struct pb_request_op ops[] = {
+        {.request_case = PB_OP_DELETE_RANGE, .request_delete_range = &first},
+        {.request_case = PB_OP_DELETE_RANGE, .request_delete_range = &second}};
+    open_twin(&t, 1);
+    for (unsigned i = 0; i < KEYS; i++) {
+        const uint8_t key[] = {'k', (uint8_t)('0' + i)};
+        const struct pb_put_request put = {.key = slice_of(key, 2), .value = SLICE_LIT("old")};
+        apply_both(&t, RAFT_REQUEST_PUT, &wire_put_request, &put);
+    }
+    apply_both(&t, RAFT_REQUEST_TXN, &wire_txn_request,
+               &(struct pb_txn_request){.success = ops, .success_n = 2});
+    close_twin(&t);
+    return t.pauses;
+}
+
+static void a_transaction_reads_previous_pairs_in_steps(void **state)
+{
+    (void)state;
+    assert_int_equal(pauses_of_txn(true) - pauses_of_txn(false), KEYS / 3 - 1);
+}
+
 static void put_leased(struct twin *t, unsigned number, int64_t lease)
 {
     char key[16];
@@ -372,6 +400,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(planned_or_not_the_outcome_is_the_same),
+        cmocka_unit_test(a_transaction_reads_previous_pairs_in_steps),
         cmocka_unit_test(a_lease_ends_the_same_way_in_steps),
         cmocka_unit_test(only_the_renewal_of_the_ending_lease_waits),
         cmocka_unit_test(what_is_taken_back_is_not_planned),
