@@ -5,44 +5,36 @@
 #include <stdlib.h>
 #include <string.h>
 
-static int by_number(const struct range_row *a, const struct range_row *b)
+/* Rows with equal sort keys stay in the order of their keys, ascending or descending, as in etcd.
+ */
+static bool may_precede(const struct range_sort *p, const struct range_row *a,
+                        const struct range_row *b)
 {
-    return (a->number > b->number) - (a->number < b->number);
+    int c = p->by_bytes ? slice_cmp(a->bytes, b->bytes)
+                        : (a->number > b->number) - (a->number < b->number);
+    return p->descend ? c >= 0 : c <= 0;
 }
 
-static int by_bytes(const struct range_row *a, const struct range_row *b)
+/* A stable merge sort. Only the first half is moved aside, so `spare` needs room for n / 2 rows. */
+static void merge_sort(const struct range_sort *p, struct range_row *v, size_t n,
+                       struct range_row *spare)
 {
-    return slice_cmp(a->bytes, b->bytes);
+    size_t half = n / 2;
+    if (n < 2)
+        return;
+    merge_sort(p, v, half, spare);
+    merge_sort(p, v + half, n - half, spare);
+    if (may_precede(p, &v[half - 1], &v[half]))
+        return;
+    memcpy(spare, v, half * sizeof(*v));
+    for (size_t a = 0, b = half, to = 0; a < half; to++)
+        v[to] = b == n || may_precede(p, &spare[a], &v[b]) ? spare[a++] : v[b++];
 }
 
-/* A stable merge sort: equal rows stay in the order of their keys, ascending or descending, as in
- * etcd. */
 static void sort(struct range_sort *p)
 {
-    int (*cmp)(const struct range_row *, const struct range_row *) =
-        p->by_bytes ? by_bytes : by_number;
-    size_t n = p->n;
-    struct range_row *from = p->v;
-    struct range_row *spare = mem_calloc(n ? n : 1, sizeof(*spare));
-    struct range_row *to = spare;
-    for (size_t run = 1; run < n; run *= 2) {
-        for (size_t lo = 0; lo < n; lo += 2 * run) {
-            size_t mid = lo + run < n ? lo + run : n;
-            size_t hi = lo + 2 * run < n ? lo + 2 * run : n;
-            size_t a = lo;
-            size_t b = mid;
-            for (size_t k = lo; k < hi; k++) {
-                int c = a < mid && b < hi ? cmp(&from[a], &from[b]) : 0;
-                bool left = b >= hi || (a < mid && (p->descend ? c >= 0 : c <= 0));
-                to[k] = left ? from[a++] : from[b++];
-            }
-        }
-        struct range_row *swap = from;
-        from = to;
-        to = swap;
-    }
-    if (from != p->v)
-        memcpy(p->v, from, n * sizeof(*p->v));
+    struct range_row *spare = mem_alloc((p->n / 2 + 1) * sizeof(*spare));
+    merge_sort(p, p->v, p->n, spare);
     free(spare);
 }
 

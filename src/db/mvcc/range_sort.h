@@ -13,11 +13,16 @@
 
 struct range_row {
     struct revision rev;
-    uint32_t size;  /* size in the response, including the field prefix */
-    int64_t number; /* the sort key, when sorting by a number */
-    /* The sort key, when sorting by key or value. Valid only until range_sort_finish. */
-    struct slice bytes;
+    uint32_t size; /* size in the response, including the field prefix */
+    union {
+        int64_t number; /* the sort key, when sorting by a number */
+        /* The sort key, when sorting by key or value. Valid only until range_sort_finish. */
+        struct slice bytes;
+    };
 };
+
+_Static_assert(sizeof(struct range_row) <= 40,
+               "docs/reference/limits.md states the memory per key");
 
 /* The state of a sort. Set want, by_bytes and descend, and zero the other fields. */
 struct range_sort {
