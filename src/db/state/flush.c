@@ -21,6 +21,7 @@ static void run(struct job *job)
 {
     struct state *s = CONTAINER_OF(job, struct state, flush.job);
     uint64_t begun_ns = env_now_ns(s->env);
+    pending_fill(&s->pending, &s->flush.batch);
     kv_flush_gather(&s->flush.batch);
     s->flush.rc = fault_hit(s->env->faults, "state.flush") || !changes_persist(s)
                       ? RC_IO

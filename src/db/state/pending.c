@@ -1,5 +1,6 @@
 #include "db/state/pending.h"
 
+#include "core/base/mem.h"
 #include "core/base/must.h"
 
 struct change {
@@ -51,14 +52,25 @@ void pending_take(struct pending *p, struct kv_flush *batch)
     struct pending_half empty = p->out;
     p->out = p->gathering;
     p->gathering = empty;
+    p->reserved_at = batch->n;
+    batch->n += count(&p->out);
+    if (batch->n > batch->cap) {
+        batch->cap = 2 * batch->n;
+        batch->ops = mem_realloc(batch->ops, batch->cap * sizeof(*batch->ops));
+    }
+}
+
+void pending_fill(const struct pending *p, struct kv_flush *batch)
+{
     const struct change *changes = (const struct change *)(const void *)p->out.changes.p;
     for (size_t i = 0; i < count(&p->out); i++) {
         const struct change *c = &changes[i];
         const uint8_t *at = p->out.bytes.p + c->at;
-        kv_flush_add(batch, (struct storage_op){.table = c->table,
-                                                .change = c->kind,
-                                                .key = slice_of(at, c->key_n),
-                                                .value = slice_of(at + c->key_n, c->value_n)});
+        batch->ops[p->reserved_at + i] =
+            (struct storage_op){.table = c->table,
+                                .change = c->kind,
+                                .key = slice_of(at, c->key_n),
+                                .value = slice_of(at + c->key_n, c->value_n)};
     }
 }
 

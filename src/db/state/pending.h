@@ -15,14 +15,18 @@ struct pending {
         struct buf bytes; /* the keys and values, concatenated */
         struct buf changes;
     } gathering, out;
+    size_t reserved_at; /* position of the first operation of `out` in its batch */
 };
 
 void pending_fini(struct pending *p);
 void pending_put(struct pending *p, enum table table, struct slice key, struct slice value);
 void pending_delete(struct pending *p, enum table table, struct slice key);
 
-/* Append the collected changes to the batch, which borrows them until pending_done. */
+/* Reserve operations in the batch for the collected changes. */
 void pending_take(struct pending *p, struct kv_flush *batch);
+/* Fill in the reserved operations, which borrow their bytes until pending_done. Deleting a v2
+ * directory can produce millions of them, so call this on the thread that commits. */
+void pending_fill(const struct pending *p, struct kv_flush *batch);
 void pending_done(struct pending *p);
 
 size_t pending_bytes(const struct pending *p); /* includes the batch being written */

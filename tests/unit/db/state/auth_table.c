@@ -27,6 +27,7 @@ static void flush(struct pending *pending, struct storage *storage)
 {
     struct kv_flush batch = {0};
     pending_take(pending, &batch);
+    pending_fill(pending, &batch);
     assert_int_equal(storage_commit(storage, batch.ops, batch.n), RC_OK);
     storage_refresh(storage);
     pending_done(pending);
@@ -119,6 +120,7 @@ static void what_is_no_record_is_refused(void **state)
     (void)state;
     put(&t, "role", "key");
     pending_take(&pending, &batch);
+    pending_fill(&pending, &batch);
     struct slice good = batch.ops[0].value;
     struct slice key = batch.ops[0].key;
     assert_int_equal(load_raw(key, good), RC_OK);

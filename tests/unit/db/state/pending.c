@@ -26,6 +26,7 @@ static void a_batch_takes_what_was_gathered_in_order(void **state)
     pending_put(&p, TABLE_ALARM, SLICE_LIT("a"), (struct slice){0});
     assert_int_equal(pending_count(&p), 3);
     pending_take(&p, &batch);
+    pending_fill(&p, &batch);
     assert_int_equal(pending_count(&p), 0);
     assert_int_equal(batch.n, 3);
     expect(&batch.ops[0], STORAGE_PUT, TABLE_LEASE, "one", "first");
@@ -43,6 +44,7 @@ static void what_comes_while_a_batch_is_out_waits_for_the_next(void **state)
     struct kv_flush second = {0};
     pending_put(&p, TABLE_AUTH_USER, SLICE_LIT("u"), SLICE_LIT("old"));
     pending_take(&p, &first);
+    pending_fill(&p, &first);
     for (unsigned i = 0; i < 1000; i++)
         pending_put(&p, TABLE_AUTH_USER, SLICE_LIT("u"), SLICE_LIT("new"));
     expect(&first.ops[0], STORAGE_PUT, TABLE_AUTH_USER, "u", "old"); /* still as it was */
@@ -50,6 +52,7 @@ static void what_comes_while_a_batch_is_out_waits_for_the_next(void **state)
     pending_done(&p);
     assert_int_equal(pending_bytes(&p), 1000 * 4);
     pending_take(&p, &second);
+    pending_fill(&p, &second);
     assert_int_equal(second.n, 1000);
     expect(&second.ops[999], STORAGE_PUT, TABLE_AUTH_USER, "u", "new");
     pending_done(&p);
