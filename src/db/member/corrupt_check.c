@@ -101,7 +101,7 @@ static enum rc receive_hash_request(struct corrupt_check *c, uint64_t from, stru
     struct question *q = mem_zalloc(sizeof(*q));
     *q =
         (struct question){.of = c, .hash = {.done = question_done}, .from = from, .number = number};
-    q->has_v2 = v2_digest(v2, index, &q->v2);
+    q->has_v2 = v2_digest_if_tidy(v2, index, &q->v2);
     list_add_tail(&c->foreign, &q->link);
     enum etcd_error e = kv_hash_begin(kv, revision, &q->hash, &known);
     if (e != ETCD_OK || known)
@@ -144,7 +144,7 @@ static bool differ(const struct answer *a, const struct answer *b)
 static bool is_v2_disputed(const struct corrupt_check *c)
 {
     for (size_t i = 1; i < c->n; i++)
-        if (c->answers[i].has_v2 && c->answers[i].v2 != c->answers[0].v2)
+        if (c->answers[0].has_v2 && c->answers[i].has_v2 && c->answers[i].v2 != c->answers[0].v2)
             return true;
     return false;
 }
@@ -254,7 +254,8 @@ static void own_hash_done(struct kv_hash *hash, enum rc rc)
     c->number = ++c->member->next_id;
     c->answers[0] = (struct answer){.id = c->member->id.member, .hash = c->ours.value};
     c->v2_index = v2_index(state_v2(c->member->state));
-    c->answers[0].has_v2 = v2_digest(state_v2(c->member->state), c->v2_index, &c->answers[0].v2);
+    c->answers[0].has_v2 =
+        v2_digest_if_tidy(state_v2(c->member->state), c->v2_index, &c->answers[0].v2);
     c->n = 1;
     c->rounds = 0;
     on_round(&c->round);

@@ -20,12 +20,12 @@ struct kept {
 struct walk {
     const struct node *top;
     struct node *dir;  /* whose children are being listed; NULL: top has ended */
-    struct node *next; /* of these; NULL: no more */
+    struct node *next; /* its next child, which may have to be skipped; NULL at the end */
     struct buf path;   /* of the last node that was begun, or ended; … */
     size_t dir_n;      /* … so many bytes of it are dir's */
     bool childless;    /* dir, so far */
     bool sorting;      /* dir; next is not known yet */
-    size_t sorted;     /* nodes, in the go at hand */
+    size_t handled;    /* nodes that were sorted or skipped in the current call */
     size_t at;         /* the first that was kept, and is not listed yet */
 };
 
@@ -103,25 +103,27 @@ static void kept_replace(struct v2_listing *l, size_t begin, size_t end, struct 
 
 /* ---- Walks ---- */
 
-static struct node *shown_after(const struct v2_listing *l, struct node *dir,
-                                const struct list *item)
+/* Return the child after `item`, or NULL. An unsorted child was created after the listing began, as
+ * were all children after it. */
+static struct node *sorted_after(struct node *dir, const struct list *item)
 {
-    for (struct list *i = item->next; i != &dir->children; i = i->next) {
-        struct node *n = CONTAINER_OF(i, struct node, sibling);
-        if (!n->sorted) /* it is young, as all behind it */
-            break;
-        if (n->name[0] != '_' && n->id < l->young)
-            return n;
-    }
-    return NULL;
+    if (item->next == &dir->children)
+        return NULL;
+    struct node *n = CONTAINER_OF(item->next, struct node, sibling);
+    return n->sorted ? n : NULL;
 }
 
-static void end_node(const struct v2_listing *l, struct walk *w, struct node *n, struct buf *out)
+static bool is_shown(const struct v2_listing *l, const struct node *n)
+{
+    return n->name[0] != '_' && n->id < l->young;
+}
+
+static void end_node(struct walk *w, struct node *n, struct buf *out)
 {
     v2_node_json_end(out, &n->is);
     w->childless = false;
     w->dir = n == w->top ? NULL : n->parent;
-    w->next = w->dir ? shown_after(l, w->dir, &n->sibling) : NULL;
+    w->next = w->dir ? sorted_after(w->dir, &n->sibling) : NULL;
     w->dir_n = w->dir ? w->path.n - 1 - n->name_n : 0;
 }
 
@@ -130,7 +132,7 @@ static void begin_node(const struct v2_listing *l, struct walk *w, struct node *
 {
     v2_node_json_begin(out, buf_slice(&w->path), &n->is, true, l->now_ns);
     if (!n->is.dir || !(l->recursive || n == l->walk.top)) {
-        end_node(l, w, n, out);
+        end_node(w, n, out);
         return;
     }
     w->dir = n;
@@ -143,22 +145,27 @@ static void begin_node(const struct v2_listing *l, struct walk *w, struct node *
 static void sort_step(const struct v2_listing *l, struct walk *w)
 {
     w->sorting = v2_tree_sort_one(w->dir, l->young);
-    w->sorted += w->sorting;
+    w->handled += w->sorting;
     if (!w->sorting)
-        w->next = shown_after(l, w->dir, &w->dir->children);
+        w->next = sorted_after(w->dir, &w->dir->children);
 }
 
 /* May a walk go on that has made so many bytes? */
 static bool fits(const struct walk *w, size_t made, size_t room)
 {
-    return made + w->sorted * V2_NODE_WORK <= room;
+    return made + w->handled * V2_NODE_WORK <= room;
 }
 
-/* Sort or list one more child of w->dir, or end it. */
+/* Sort, skip or list one more child of w->dir, or end it. */
 static void step(struct v2_listing *l, struct walk *w, struct buf *out)
 {
     if (w->sorting) {
         sort_step(l, w);
+        return;
+    }
+    if (w->next && !is_shown(l, w->next)) {
+        w->next = sorted_after(w->dir, &w->next->sibling);
+        w->handled++;
         return;
     }
     struct kept *k = w->at < l->kept_n ? l->kept[w->at] : NULL;
@@ -168,7 +175,7 @@ static void step(struct v2_listing *l, struct walk *w, struct buf *out)
     if (!k && !w->next) {
         if (!w->childless)
             v2_json_close(out, ']');
-        end_node(l, w, w->dir, out);
+        end_node(w, w->dir, out);
         return;
     }
     if (w->childless)
@@ -185,7 +192,7 @@ static void step(struct v2_listing *l, struct walk *w, struct buf *out)
     buf_append_slice(&w->path, name);
     buf_append(out, k->bytes + k->path_n, k->json_n);
     if (order == 0)
-        w->next = shown_after(l, w->dir, &w->next->sibling);
+        w->next = sorted_after(w->dir, &w->next->sibling);
     l->kept_bytes -= size_of(k);
     free(k);
     w->at++;
@@ -260,7 +267,7 @@ enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out)
     struct v2_store *s = l->store;
     if (l->lost)
         return RC_LIMIT;
-    l->walk.sorted = 0;
+    l->walk.handled = 0;
     while (l->walk.dir && fits(&l->walk, l->text.n - l->text_at, bytes))
         step(l, &l->walk, &l->text);
     size_t left = l->text.n - l->text_at - 1;
@@ -314,6 +321,7 @@ static void keep(struct v2_listing *l, struct node *n, struct slice path, size_t
     for (begin_node(l, &w, n, &json); w.dir && fits(&w, json.n, room);)
         step(l, &w, &json);
     buf_fini(&w.path);
+    l->walk.handled += w.handled;
     struct kept *k = mem_alloc(sizeof(*k) + path.n + json.n);
     *k = (struct kept){.parent = n->parent->id, .path_n = path.n, .json_n = json.n};
     memcpy(k->bytes, path.p, path.n);
@@ -331,18 +339,19 @@ static bool is_open(const struct walk *w, struct slice path)
 static void prepare(struct v2_listing *l, struct node *n, struct slice path, bool goes, size_t room)
 {
     struct walk *w = &l->walk;
-    if (!w->dir || n->id >= l->young)
+    w->handled = 0;
+    if (!w->dir)
         return;
     /* A directory that was begun needs nothing but its indexes, and those never change. */
-    w->sorted = 0;
-    while (goes && is_open(w, path) && fits(w, l->text.n - l->text_at, room))
+    bool old = n->id < l->young;
+    while (old && goes && is_open(w, path) && fits(w, l->text.n - l->text_at, room))
         step(l, w, &l->text);
-    if (goes && is_open(w, path))
+    if (old && goes && is_open(w, path))
         lose(l);
-    else if (w->dir && is_to_come(l, path))
+    else if (old && w->dir && is_to_come(l, path))
         keep(l, n, path, room);
     if (goes && w->next == n)
-        w->next = shown_after(l, w->dir, &n->sibling);
+        w->next = sorted_after(w->dir, &n->sibling);
 }
 
 /* Lose the largest until the others fit. */
@@ -371,6 +380,7 @@ void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, 
         size_t before = bytes_of(l);
         prepare(l, n, path, goes, room);
         size_t made = l->lost ? room : bytes_of(l) > before ? bytes_of(l) - before : 0;
+        made += l->walk.handled * V2_NODE_WORK;
         room -= made < room ? made : room;
     }
     s->work += V2_LISTING_KEPT_BYTES_MAX - room;

@@ -26,10 +26,10 @@ void v2_listing_free(struct v2_listing *l); /* accepts NULL */
  * listing. */
 void v2_listing_on_lost(struct v2_listing *l, void (*fn)(void *arg), void *arg);
 
-/* Append the next part of the listing: about `bytes` bytes, plus at most one node. Sorting a node
- * counts as V2_NODE_WORK bytes, so any part except the first may be empty. Read the first part
- * before the store changes. Returns RC_OK if more follows, RC_END after the last part, or RC_LIMIT
- * if the listing was aborted. */
+/* Append the next part of the listing: about `bytes` bytes, plus at most one node. Sorting or
+ * skipping a node counts as V2_NODE_WORK bytes, so any part except the first may be empty. Read the
+ * first part before the store changes. Returns RC_OK if more follows, RC_END after the last part,
+ * or RC_LIMIT if the listing was aborted. */
 MUST_USE enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out);
 
 #endif

@@ -121,6 +121,17 @@ void v2_each(struct v2_store *s, enum v2_root root, struct slice path,
     }
 }
 
+uint64_t v2_children(const struct v2_store *s, enum v2_root root, struct slice path, uint64_t max)
+{
+    const struct node *dir = find_node(s, root, path);
+    uint64_t n = 0;
+    if (!dir)
+        return 0;
+    for (const struct list *i = dir->children.next; i != &dir->children && n < max; i = i->next)
+        n++;
+    return n;
+}
+
 uint64_t v2_index(const struct v2_store *s)
 {
     return s->index;
@@ -157,6 +168,11 @@ bool v2_digest(struct v2_store *s, uint64_t index, uint64_t *out)
     else
         return false;
     return true;
+}
+
+bool v2_digest_if_tidy(struct v2_store *s, uint64_t index, uint64_t *out)
+{
+    return v2_is_tidy(s) && v2_digest(s, index, out);
 }
 
 struct v2_write_counts v2_write_counts(const struct v2_store *s)

@@ -83,6 +83,8 @@ bool v2_find(const struct v2_store *s, enum v2_root root, struct slice path, str
  * false. fn may read the store. */
 void v2_each(struct v2_store *s, enum v2_root root, struct slice path,
              bool (*fn)(void *arg, const struct v2_node *child), void *arg);
+/* Count the children of a directory without sorting them, stopping at max. */
+uint64_t v2_children(const struct v2_store *s, enum v2_root root, struct slice path, uint64_t max);
 
 uint64_t v2_index(const struct v2_store *s);
 /* Return the index of the last change in V2_ADMIN, which is never 0. Data derived from that tree is
@@ -96,6 +98,8 @@ bool v2_next_expiration(const struct v2_store *s, int64_t *out_ns);
 /* Get a digest of all nodes as they were at `index`, for comparing members. Returns false if that
  * index is not in the history. */
 bool v2_digest(struct v2_store *s, uint64_t index, uint64_t *out);
+/* Like v2_digest, but return false instead of freeing a removed directory in one step. */
+bool v2_digest_if_tidy(struct v2_store *s, uint64_t index, uint64_t *out);
 
 /* Number of kinds of v2 write operation that the metrics report, under etcd's names. Each counter
  * includes all writes since the store was loaded, even rejected ones. */

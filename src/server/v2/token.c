@@ -172,17 +172,10 @@ static bool read_origin(struct v2_call *call, struct token *t)
     return host.n > 0;
 }
 
-static bool count(void *arg, const struct v2_node *child)
-{
-    (void)child;
-    return ++*(size_t *)arg < V2_TOKENS_MAX;
-}
-
 static bool has_room(struct api *a)
 {
-    size_t n = 0;
-    v2_each(state_v2(a->state), V2_KEYS, SLICE_LIT(REGISTRY), count, &n);
-    return n < V2_TOKENS_MAX;
+    return v2_children(state_v2(a->state), V2_KEYS, SLICE_LIT(REGISTRY), V2_TOKENS_MAX) <
+           V2_TOKENS_MAX;
 }
 
 static void choose_path(struct v2_call *call)

@@ -177,11 +177,28 @@ static void entries_and_batches_wait_until_a_directory_is_freed(void **state)
     lab_close(&l);
 }
 
+static void a_comparison_does_not_free_a_directory(void **state)
+{
+    (void)state;
+    struct lab l;
+    uint64_t digest;
+    open_with_turns(&l);
+    remove_large_directory(&l);
+    struct v2_store *v2 = state_v2(l.state);
+    uint64_t nodes = v2_nodes(v2);
+    assert_false(v2_digest_if_tidy(v2, v2_index(v2), &digest));
+    assert_int_equal(v2_nodes(v2), nodes);
+    lab_turns(&l);
+    assert_true(v2_digest_if_tidy(v2, v2_index(v2), &digest));
+    lab_close(&l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_entry_must_be_whole_and_known_to_the_cluster),
         cmocka_unit_test(values_count_for_the_quota_until_they_are_deleted),
+        cmocka_unit_test(a_comparison_does_not_free_a_directory),
         cmocka_unit_test(a_start_finds_the_same_or_refuses),
         cmocka_unit_test(small_entries_with_large_answers_leave_others_a_turn),
         cmocka_unit_test(short_entries_that_make_many_nodes_leave_others_a_turn),

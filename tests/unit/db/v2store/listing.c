@@ -150,6 +150,30 @@ static void test_a_directory_is_sorted_in_parts_and_each_node_once(void **state)
     assert_int_equal(empty_parts(l), 0);
 }
 
+static void test_hidden_keys_are_skipped_in_parts(void **state)
+{
+    struct lab *l = *state;
+    const struct v2_query q = {.path = S("/d"), .now_ns = NOON};
+    AUTO(buf_fini) struct buf got = {0};
+    unsigned parts = 1;
+    for (unsigned i = 0; i < 1000; i++) {
+        char path[32];
+        snprintf(path, sizeof(path), "/d/_%u", i);
+        lab_set(l, path, "hidden");
+    }
+    lab_set(l, "/d/shown", "value");
+    assert_int_equal(v2_children(l->store, V2_KEYS, q.path, 2000), 1001);
+    assert_int_equal(v2_children(l->store, V2_KEYS, q.path, 10), 10);
+    AUTO(buf_fini) struct buf wanted = {0};
+    v2_get(l->store, &q, &(struct v2_outcome){0}, &wanted); /* also sorts the directory */
+    struct v2_listing *listing = v2_listing_new(l->store, &q);
+    while (v2_listing_read(listing, (size_t)10 * V2_NODE_WORK, &got) == RC_OK)
+        parts++;
+    assert_in_range(parts, 90, 110);
+    assert_true(slice_eq(buf_slice(&got), buf_slice(&wanted)));
+    v2_listing_free(listing);
+}
+
 static void fill(struct lab *l, struct slice value)
 {
     for (size_t i = 0; i <= V2_LISTING_KEPT_BYTES_MAX / value.n; i++) {
@@ -186,6 +210,7 @@ int main(void)
         LAB_TEST(test_writes_between_parts_do_not_show),
         LAB_TEST(test_of_too_many_the_one_read_longest_ago_is_lost),
         LAB_TEST(test_a_directory_is_sorted_in_parts_and_each_node_once),
+        LAB_TEST(test_hidden_keys_are_skipped_in_parts),
         LAB_TEST(test_one_that_needs_too_much_kept_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
