@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/recycle.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 void buf_fini(struct buf *b)
 {
     if (b->p) /* most that are there for a rare case stay empty */
-        free(b->p);
+        recycle_free(b->p);
     *b = (struct buf){0};
 }
 
@@ -23,7 +24,7 @@ static NOINLINE void grow(struct buf *b, size_t more)
     size_t cap = b->cap ? b->cap : BUF_CAP_MIN;
     while (cap < b->n + more)
         cap *= 2;
-    b->p = mem_realloc(b->p, cap);
+    b->p = b->p ? mem_realloc(b->p, cap) : recycle_alloc(cap);
     b->cap = cap;
 }
 

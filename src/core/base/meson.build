@@ -16,6 +16,7 @@ lib = static_library(folder.underscorify(), files(
   'must.c',
   'rc.c',
   'rd.c',
+  'recycle.c',
   'rng.c',
   'secret.c',
   'text.c',

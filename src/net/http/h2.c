@@ -513,7 +513,8 @@ void h2_attach(struct http_conn *c)
     h2_idle_reset_init(&h->idle_reset);
     nghttp2_session_callbacks *cb = make_callbacks();
     nghttp2_option *opt = make_options();
-    must(nghttp2_session_server_new2(&h->session, cb, h, opt) == 0);
+    nghttp2_mem memory = h2_memory();
+    must(nghttp2_session_server_new3(&h->session, cb, h, opt, &memory) == 0);
     nghttp2_session_callbacks_del(cb);
     nghttp2_option_del(opt);
     const nghttp2_settings_entry settings[] = {

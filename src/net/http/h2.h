@@ -50,6 +50,9 @@ void h2_fail(struct h2 *h); /* queue the final GOAWAY, with the code h->error */
 void h2_check_finished(struct h2 *h);
 void h2_fini(struct http_conn *c);
 
+/* h2_memory.c */
+nghttp2_mem h2_memory(void); /* the allocator for a new session, which copies it */
+
 /* h2_send.c */
 enum rc h2_emit(struct http_conn *c, struct buf *out, size_t max);
 bool h2_pending(const struct http_conn *c);

@@ -210,7 +210,8 @@ void h2_client_attach(struct http_conn *c)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(cb, on_data_chunk);
     nghttp2_session_callbacks_set_on_stream_close_callback(cb, on_stream_close);
     nghttp2_session_callbacks_set_send_data_callback(cb, h2_on_send_data);
-    must(nghttp2_session_client_new2(&h->session, cb, h, opt) == 0);
+    nghttp2_mem memory = h2_memory();
+    must(nghttp2_session_client_new3(&h->session, cb, h, opt, &memory) == 0);
     nghttp2_session_callbacks_del(cb);
     nghttp2_option_del(opt);
     const nghttp2_settings_entry settings[] = {

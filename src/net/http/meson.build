@@ -14,6 +14,7 @@ lib = static_library(folder.underscorify(), files(
   'h2_client.c',
   'h2_head.c',
   'h2_idle_reset.c',
+  'h2_memory.c',
   'h2_send.c',
   'on_behalf.c',
   'sniff.c',

@@ -1,10 +1,8 @@
 /* The stream code that HTTP/1 and HTTP/2 share: collects request headers and holds the response. */
 #include "net/http/conn.h"
 
-#include "core/base/mem.h"
 #include "core/base/must.h"
-
-#include <stdlib.h>
+#include "core/base/recycle.h"
 
 static void stream_charge(struct http_stream *s, size_t n)
 {
@@ -21,7 +19,7 @@ static size_t first_bytes(const struct http_conn *c)
 
 struct http_stream *http_stream_new(struct http_conn *c)
 {
-    struct http_stream *s = mem_alloc(sizeof(*s) + first_bytes(c));
+    struct http_stream *s = recycle_alloc(sizeof(*s) + first_bytes(c));
     memset(s, 0, sizeof(*s));
     s->conn = c;
     s->length = -1;
@@ -132,7 +130,7 @@ void http_stream_close(struct http_stream *s, enum rc why)
     http_conn_uncharge(c, s->held);
     buf_fini(&s->body);
     arena_fini(&s->arena);
-    free(s);
+    recycle_free(s);
 }
 
 void http_stream_kill(struct http_stream *s)

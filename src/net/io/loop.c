@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/recycle.h"
 #include "core/base/secret.h"
 #include "core/os/clock.h"
 #include "core/os/disk.h"
@@ -15,6 +16,15 @@
 
 #include <signal.h>
 #include <stdlib.h>
+
+/* AddressSanitizer finds a use after free only in a block that was really freed. */
+#ifdef __SANITIZE_ADDRESS__
+#    define RECYCLES false
+#elif defined(__has_feature)
+#    define RECYCLES (!__has_feature(address_sanitizer))
+#else
+#    define RECYCLES true
+#endif
 
 static const int loop_signals[LOOP_SIGNALS] = {SIGINT, SIGTERM, SIGQUIT, SIGHUP};
 
@@ -248,12 +258,16 @@ void io_loop_free(struct io_loop *loop)
 
 void io_loop_run(struct io_loop *loop)
 {
+    struct recycle_cache cache = {0};
+    struct recycle_cache *outer = recycle_use(RECYCLES ? &cache : NULL);
     uv_run(&loop->uv, UV_RUN_DEFAULT);
     loop->stop_asked = false;
     turn_end(loop);
     /* Asked to stop once more, in that very turn: we have, so this run only takes note of it. */
     if (loop->stop_asked)
         uv_run(&loop->uv, UV_RUN_NOWAIT);
+    recycle_use(outer);
+    recycle_cache_fini(&cache);
 }
 
 void io_loop_stop(struct io_loop *loop)

@@ -1,5 +1,7 @@
 #include "net/io/trim.h"
 
+#include "core/base/recycle.h"
+
 #include <malloc.h>
 
 /* Nobody is served meanwhile; so the longer it takes, the longer the pause until the next time. */
@@ -12,6 +14,7 @@ static void give_back(struct trim *t)
         return;
     }
     t->most = t->now;
+    recycle_flush();
 #ifdef __GLIBC__ /* others have no such heap */
     (void)malloc_trim(0);
 #endif
@@ -28,6 +31,7 @@ static void poll_quiet(struct timer *timer)
 {
     struct trim *t = CONTAINER_OF(timer, struct trim, poll_quiet);
     bool quiet = *t->reads - t->reads_seen < TRIM_READS;
+    recycle_flush(); /* the sizes that an earlier load needed must not fill the cache for ever */
     if (quiet && t->busy)
         give_back(t);
     t->busy = !quiet;

@@ -19,6 +19,7 @@ foreach name : [
   'must',
   'rc',
   'rd',
+  'recycle',
   'rng',
   'secret',
   'slice',

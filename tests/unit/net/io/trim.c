@@ -1,6 +1,8 @@
 /* Memory is given back when enough connections have left, and never for those that come and go. */
 #include "net/io/trim.h"
 
+#include "core/base/recycle.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -124,6 +126,25 @@ static void what_takes_long_is_done_seldom(void **state)
     tear_down(&r);
 }
 
+static void recycled_blocks_are_freed_even_while_busy(void **state)
+{
+    (void)state;
+    struct rig r;
+    struct recycle_cache cache = {0};
+    set_up(&r, 5000);
+    recycle_use(&cache);
+    recycle_free(recycle_alloc(100));
+    assert_int_not_equal(cache.bytes, 0);
+    r.reads = TRIM_READS;
+    pass_ms(&r, TRIM_POLL_MS);
+    assert_int_equal(cache.bytes, 0);
+    recycle_free(recycle_alloc(100));
+    trim_count(&r.trim, 5000 - TRIM_AT_ONCE);
+    assert_int_equal(cache.bytes, 0);
+    recycle_use(NULL);
+    tear_down(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +152,7 @@ int main(void)
         cmocka_unit_test(some_count_when_no_more_leave),
         cmocka_unit_test(few_and_those_that_come_again_do_not),
         cmocka_unit_test(what_takes_long_is_done_seldom),
+        cmocka_unit_test(recycled_blocks_are_freed_even_while_busy),
         cmocka_unit_test(it_is_quiet_after_a_busy_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
