@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SIZE_BASE     8u  /* the blocks of stack i hold SIZE_BASE + i * RECYCLE_SIZE_STEP bytes */
+#define SIZE_BASE     8u /* the blocks of stack i hold SIZE_BASE + i * RECYCLE_SIZE_STEP bytes */
+#define CACHE_LINE    64u
 #define STACK_CAP_MIN 16u /* blocks */
 
 _Static_assert(RECYCLE_BLOCK_MAX % RECYCLE_SIZE_STEP == SIZE_BASE, "the size of the last stack");
@@ -76,6 +77,9 @@ void *recycle_alloc(size_t n)
     void *p = s->blocks[--s->n];
     c->bytes -= size_of_stack(i);
     memset(p, 0, sizeof(uintptr_t));
+    if (s->n > 0) /* the next request will write to this block */
+        for (size_t at = 0; at < size_of_stack(i); at += CACHE_LINE)
+            __builtin_prefetch((const uint8_t *)s->blocks[s->n - 1] + at, 1);
     return p;
 }
 

@@ -2,6 +2,7 @@
  * messages to its method, and the method's responses. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/recycle.h"
 #include "core/base/secret.h"
 #include "etcd/rpc/gate.h"
 #include "etcd/rpc/inbox.h"
@@ -9,17 +10,11 @@
 
 #include <stdlib.h>
 
-/* ---- Calls come from a free list: a call is made and ended for every put ---- */
+_Static_assert(sizeof(struct rpc_call) <= RECYCLE_BLOCK_MAX, "every request allocates a call");
 
 static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening *o)
 {
-    struct rpc_call *call = s->free_calls;
-    if (call) {
-        s->free_calls = call->in.next_free;
-        s->free_count--;
-    } else {
-        call = mem_alloc(sizeof(*call));
-    }
+    struct rpc_call *call = recycle_alloc(sizeof(*call));
     call->server = s;
     call->method = o->method;
     call->token = (struct slice){0};
@@ -46,13 +41,7 @@ static void recycle_call(struct rpc_call *call)
     struct rpc_server *s = call->server;
     s->open--;
     list_remove(&call->in.link);
-    if (s->free_count >= RPC_FREE_CALLS_MAX) {
-        free(call);
-        return;
-    }
-    call->in.next_free = s->free_calls;
-    s->free_calls = call;
-    s->free_count++;
+    recycle_free(call);
 }
 
 static void charge(struct rpc_call *call, size_t n)

@@ -15,7 +15,6 @@ struct grpc {
     struct rpc_server *server;
     const struct rpc_method *method;
     void *call; /* the service side of the call; NULL unless it is open */
-    struct grpc *next_free;
     struct timer deadline;
     uint64_t margin_ns; /* the `deadline` timer fires this long before the call's deadline */
     /* Request state. */
@@ -47,7 +46,6 @@ void grpc_request_over(struct grpc *g);
 /* End the call with an error that the transport has detected, such as a malformed message or an
  * expired deadline. */
 void grpc_reject(struct grpc *g, enum grpc_code code, const char *text);
-void grpc_free_all(struct rpc_server *s); /* frees the structs kept for reuse */
 /* Resume parsing the request, because the method can accept more messages. */
 void grpc_resume_input(struct grpc *g);
 

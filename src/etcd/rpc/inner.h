@@ -9,7 +9,6 @@
 #include "etcd/rpc/transport.h"
 
 #define RPC_MESSAGE_MAX_DEFAULT (2u << 20)
-#define RPC_FREE_CALLS_MAX      1024u /* maximum number of freed calls kept for reuse */
 
 struct grpc;
 
@@ -40,13 +39,9 @@ struct rpc_server {
         struct rpc_server *server;
     } handlers[RPC_PROTOCOLS_COUNT];
     struct rpc_options opt;
-    struct rpc_call *free_calls;
-    size_t free_count;
     /* open calls of methods with rpc_stream_ops, which may run for a long time */
     struct list streams;
     struct list deferred; /* messages that are waiting (rpc_options.defers) */
-    struct grpc *free_grpc;
-    size_t free_grpc_n;
     struct credits credits;
     struct admission admission;
     struct counts *counts;

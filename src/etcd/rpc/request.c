@@ -1,6 +1,7 @@
 /* Turns the headers and bytes of an HTTP/2 request into the messages of a gRPC call. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/recycle.h"
 #include "core/base/secret.h"
 #include "core/base/wr.h"
 #include "etcd/rpc/access.h"
@@ -146,44 +147,11 @@ static void start_deadline(struct grpc *g, const struct http_request *request, u
     env_after(opt->env, &g->deadline, timeout_ns - g->margin_ns);
 }
 
-static struct grpc *new_grpc(struct rpc_server *s)
-{
-    struct grpc *g = s->free_grpc;
-    if (g) {
-        s->free_grpc = g->next_free;
-        s->free_grpc_n--;
-    } else {
-        g = mem_alloc(sizeof(*g));
-    }
-    return g;
-}
-
-static void free_grpc(struct grpc *g)
-{
-    struct rpc_server *s = g->server;
-    if (s->free_grpc_n >= RPC_FREE_CALLS_MAX) {
-        free(g);
-        return;
-    }
-    g->next_free = s->free_grpc;
-    s->free_grpc = g;
-    s->free_grpc_n++;
-}
-
 static void drop_message(struct grpc *g)
 {
     if (g->method->spec->secret)
         secret_wipe(g->message.p, g->message.cap);
     buf_fini(&g->message);
-}
-
-void grpc_free_all(struct rpc_server *s)
-{
-    while (s->free_grpc) {
-        struct grpc *g = s->free_grpc;
-        s->free_grpc = g->next_free;
-        free(g);
-    }
 }
 
 static void on_close(struct exchange *x)
@@ -194,7 +162,7 @@ static void on_close(struct exchange *x)
         outbox_fini(&g->box);
     if (g->server->opt.budget)
         g->server->opt.budget->used -= g->charged;
-    free_grpc(g);
+    recycle_free(g);
 }
 
 static void report_taken(struct credit *c, size_t n)
@@ -250,7 +218,7 @@ struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,
         buf_fini(&text);
         return NULL;
     }
-    struct grpc *g = new_grpc(s);
+    struct grpc *g = recycle_alloc(sizeof(*g));
     *g = (struct grpc){.exchange = {&exchange_ops, stream},
                        .server = s,
                        .method = method,

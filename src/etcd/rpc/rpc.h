@@ -88,7 +88,6 @@ struct rpc_call {
         void *transport;
         uint64_t origin;
         struct slice peer;
-        struct rpc_call *next_free;
         struct list link;          /* entry in rpc_server.streams */
         struct list inbox;         /* messages that the method has not consumed yet */
         struct buf message;        /* the message that the method is processing */

@@ -180,12 +180,6 @@ void rpc_server_free(struct rpc_server *s)
         return;
     must(s->open == 0);
     admission_fini(&s->admission);
-    while (s->free_calls) {
-        struct rpc_call *call = s->free_calls;
-        s->free_calls = call->in.next_free;
-        free(call);
-    }
-    grpc_free_all(s);
     counts_free(s->counts);
     free(s->json_paths.v);
     free(s);
