@@ -14,8 +14,9 @@ static void applied(struct member_observer *o, struct state *s, const struct wal
 {
     struct api *a = CONTAINER_OF(o, struct api, observer);
     (void)s;
+    (void)e;
     if (api_is_write(p))
-        latency_apply(a, e->body, took_ns, reply->error == ETCD_OK);
+        latency_apply(a, p->field, took_ns, reply->error == ETCD_OK);
     throttle_applied(&a->throttle);
     if (a->hooks)
         a->hooks->applied(a->hooks);

@@ -101,18 +101,16 @@ void latency_metrics(const struct metrics *m, struct buf *out)
 
 _Static_assert(RAFT_REQUEST_ALARM - RAFT_REQUEST_PUT + 1 == APPLY_KINDS, "a row for each");
 
-void latency_apply(struct api *a, struct slice entry, uint64_t took_ns, bool success)
+void latency_apply(struct api *a, uint32_t field, uint64_t took_ns, bool success)
 {
-    struct raft_request r;
     if (took_ns > a->opt.apply_warn_ns) {
         env_count(a->opt.env, slow_applies, 1);
         log_warn(a->opt.env->log, "apply request took too long", "took", NS(took_ns),
                  "expected-duration", NS(a->opt.apply_warn_ns));
     }
-    if (raft_request_parse(entry, &r) != RC_OK || r.field < RAFT_REQUEST_PUT ||
-        r.field > RAFT_REQUEST_ALARM)
+    if (field < RAFT_REQUEST_PUT || field > RAFT_REQUEST_ALARM)
         return;
-    struct metric_histogram *h = &a->applies[r.field - RAFT_REQUEST_PUT][success];
+    struct metric_histogram *h = &a->applies[field - RAFT_REQUEST_PUT][success];
     h->buckets = &metric_buckets_apply;
     metric_observe_ns(h, took_ns);
 }

@@ -19,8 +19,9 @@ void latency_range(struct api *a, uint64_t begun_ns, uint64_t reading_ns, bool s
 
 void latency_metrics(const struct metrics *m, struct buf *out);
 
-/* Record how long it took to apply a client's entry, and log a warning if that was too long. */
-void latency_apply(struct api *a, struct slice entry, uint64_t took_ns, bool success);
+/* Record how long it took to apply a client's entry, whose request is in the given field
+ * (RAFT_REQUEST_*), and log a warning if that was too long. */
+void latency_apply(struct api *a, uint32_t field, uint64_t took_ns, bool success);
 /* Append etcd_server_apply_duration_seconds in the Prometheus text format. */
 void latency_apply_metrics(const struct api *a, struct buf *out);
 /* Log a request that took too long. This is the callback for rpc_options.slow. */
