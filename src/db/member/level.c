@@ -102,10 +102,11 @@ void level_note_entry(struct member *m, struct slice entry)
 
 bool level_allows(const struct member *m, const struct member_proposal *p)
 {
-    struct err unused = {0};
-    if (p->field == RAFT_REQUEST_LEVEL_RAISE)
+    if (p->field == RAFT_REQUEST_LEVEL_RAISE) {
+        struct err unused = {0};
         return member_check_raise(m, entry_raises_to(buf_slice(&p->waiter.entry)), &unused) ==
                RC_OK;
+    }
     unsigned needed = entry_level(p->field);
     /* A follower may apply a raise before the leader does. The raise is in the leader's log then.
      */

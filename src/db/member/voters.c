@@ -11,9 +11,9 @@ bool member_has_left(const struct member *m, uint64_t id)
 void voters_follow(struct member *m)
 {
     const struct members *ms = state_members(m->state);
-    struct consensus_member all[MEMBERS_MAX];
     if (m->members_seen == ms->changes)
         return;
+    struct consensus_member all[MEMBERS_MAX];
     m->members_seen = ms->changes;
     for (size_t i = 0; i < ms->n; i++)
         all[i] = (struct consensus_member){ms->v[i]->m.id, ms->v[i]->m.is_learner};
