@@ -9,6 +9,9 @@
 
 #define CACHE_LINE   64
 #define PREFETCH_MAX 512 /* bytes of a value; the hardware goes on by itself */
+/* How many values are prefetched ahead of the one being copied. The processor can wait for only
+ * a few dozen cache lines at once. */
+#define PREFETCH_PAIRS 4
 
 static bool has_filters(const struct kv_range *r)
 {
@@ -344,7 +347,7 @@ static enum rc find_ahead(struct kv_range *r)
     enum rc rc = RC_OK;
     for (unsigned i = r->ahead_next; i < r->ahead_end && rc == RC_OK; i++)
         rc = kv_find_stored(r->kv, r->ahead[i].rev, &r->ahead[i].stored);
-    for (unsigned i = r->ahead_next; i < r->ahead_end && rc == RC_OK; i++)
+    for (unsigned i = r->ahead_next; i < r->ahead_end && i < r->ahead_next + PREFETCH_PAIRS; i++)
         prefetch(r->ahead[i].stored);
     return rc;
 }
@@ -386,6 +389,8 @@ static enum rc next_stored(struct kv_range *r)
     enum rc rc = r->ahead_next < r->ahead_end ? RC_OK : look_ahead(r);
     if (rc != RC_OK)
         return rc;
+    if (r->ahead_next + PREFETCH_PAIRS < r->ahead_end)
+        prefetch(r->ahead[r->ahead_next + PREFETCH_PAIRS].stored);
     const struct range_next *next = &r->ahead[r->ahead_next++];
     r->current = next->rev;
     r->current_size = next->size;
