@@ -336,8 +336,7 @@ enum etcd_error kv_range_open(struct kv *kv, const struct pb_range_request *req,
 
 static void prefetch(struct slice bytes)
 {
-    size_t n = bytes.n < PREFETCH_MAX ? bytes.n : PREFETCH_MAX;
-    for (size_t i = 0; i < n; i += CACHE_LINE)
+    for (size_t i = 0; i < bytes.n && i < PREFETCH_MAX; i += CACHE_LINE)
         __builtin_prefetch(bytes.p + i);
 }
 
