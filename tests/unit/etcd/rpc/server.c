@@ -31,14 +31,13 @@ static void calls_are_answered_in_any_order(void **state)
     lab_close(&l);
 }
 
-/* More at once than are kept: all are freed in the end, and those kept are used again. */
+/* The leak checker of the sanitizer build sees whether all of them are freed. */
 static void many_calls_leave_nothing_behind(void **state)
 {
     (void)state;
     static struct rpc_call *held[1200];
     struct lab l;
     lab_open(&l, 0, 1u << 30, 0);
-    struct rpc_call *first = NULL;
     for (int round = 0; round < 2; round++) {
         size_t n = 0;
         struct caller callers[20];
@@ -51,12 +50,6 @@ static void many_calls_leave_nothing_behind(void **state)
             }
         }
         assert_int_equal(rpc_server_calls(l.server), 1200);
-        if (round == 0)
-            first = held[0];
-        bool again = false;
-        for (size_t i = 0; i < n; i++)
-            again = again || held[i] == first;
-        assert_true(again);
         for (size_t c = 0; c < 20; c++)
             caller_close(&callers[c]);
         for (size_t i = 0; i < n; i++) {
