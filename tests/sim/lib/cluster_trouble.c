@@ -150,6 +150,20 @@ static void disaster(struct cluster *c, struct site *s)
         cluster_restore(s);
 }
 
+static void pause_member(struct cluster *c, struct site *s)
+{
+    s->still_until_ns = c->now_ns + some_ms(c, 4000);
+    c->out->pauses++;
+    cluster_say(c, "member %zu stands still", s->at);
+}
+
+static void fail_disk_soon(struct cluster *c, struct site *s)
+{
+    sim_disk_fail_at(s->disk, sim_disk_effects(s->disk) + rng_between(&c->rng, 1, 40), RC_IO);
+    s->fails = true;
+    c->out->disk_errors++;
+}
+
 void trouble_step(struct cluster *c)
 {
     struct site *s = pick(c);
@@ -178,9 +192,7 @@ void trouble_step(struct cluster *c)
         sim_disk_die_at(s->disk, effects + rng_between(&c->rng, 1, 60));
         return;
     case 9:
-        s->still_until_ns = c->now_ns + some_ms(c, 4000);
-        c->out->pauses++;
-        cluster_say(c, "member %zu stands still", s->at);
+        pause_member(c, s);
         return;
     case 10:
         hang(s, some_ms(c, 4000));
@@ -189,9 +201,7 @@ void trouble_step(struct cluster *c)
         s->node.wall_ns = rng_u64(&c->rng);
         return;
     case 12:
-        sim_disk_fail_at(s->disk, effects + rng_between(&c->rng, 1, 40), RC_IO);
-        s->fails = true;
-        c->out->disk_errors++;
+        fail_disk_soon(c, s);
         return;
     case 13:
         fill(s);
