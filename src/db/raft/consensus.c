@@ -238,6 +238,15 @@ void driver_apply(struct consensus *q)
         reads_step(q);
 }
 
+/* A pause of this process also pauses its log write, which then needs a moment to finish. A process
+ * that is late every time is excused only every second time. */
+static bool excuses_pause(struct consensus *q)
+{
+    uint64_t heartbeat_ns = (uint64_t)q->raft.heartbeat_timeout * NS_PER_MS;
+    q->excused = !q->excused && env_now_ns(q->env) > q->timeout.due_ns + heartbeat_ns;
+    return q->excused;
+}
+
 /* A leader whose disk hangs can commit what others have, and apply nothing: another one had better
  * lead. */
 static void leave_lead_if_stuck(struct consensus *q)
@@ -262,7 +271,8 @@ static void on_timeout(struct timer *t)
 {
     struct consensus *q = CONTAINER_OF(t, struct consensus, timeout);
     count_late_heartbeats(q);
-    leave_lead_if_stuck(q);
+    if (!excuses_pause(q))
+        leave_lead_if_stuck(q);
     forget_lost_leader(q);
     /* R8, when an election timeout makes a sole voter leader: a fake vote request for the next
      * term, which cannot be granted, makes the core adopt that term first, durably. */

@@ -79,6 +79,7 @@ struct consensus {
     size_t peer_n;
     size_t peer_cap;
     struct timer timeout;
+    bool excused; /* `timeout` last fired late, so the leader did not check its disk */
     struct election election;
     struct traffic traffic;
 };

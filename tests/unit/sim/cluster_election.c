@@ -1,4 +1,5 @@
 /* A cluster elects a leader as soon as it needs one, and only then. All times are simulated. */
+#include "db/raft/driver.h"
 #include "sim/lib/cluster_inner.h"
 
 #include <setjmp.h>
@@ -155,6 +156,26 @@ static void followers_with_a_broken_link_do_not_depose_the_leader(void **state)
     in_each_cluster(refuse_minority);
 }
 
+/* A log write that the pause interrupts must not look like a hung disk, or the leader would
+ * transfer its leadership. */
+static void pause_everyone(struct stage *s)
+{
+    const struct site *leader = leader_of(s);
+    uint64_t term = term_of_leader(s);
+    while (wal_writing_ns(leader->node.consensus->wal) == 0)
+        cluster_step(s->c, UINT64_MAX);
+    for (struct site *site = site_after(s->c, NULL); site; site = site_after(s->c, site))
+        site->still_until_ns = s->c->now_ns + (site == leader ? 850 : 800) * (uint64_t)NS_PER_MS;
+    pass_ms(s, 1500);
+    assert_int_equal(term_of_leader(s), term);
+}
+
+static void a_short_pause_of_all_members_causes_no_election(void **state)
+{
+    (void)state;
+    in_each_cluster(pause_everyone);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +184,7 @@ int main(void)
         cmocka_unit_test(a_silent_leader_is_replaced_after_one_election_timeout),
         cmocka_unit_test(connection_resets_cause_no_election),
         cmocka_unit_test(followers_with_a_broken_link_do_not_depose_the_leader),
+        cmocka_unit_test(a_short_pause_of_all_members_causes_no_election),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
