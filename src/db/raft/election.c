@@ -68,11 +68,18 @@ static void on_request(struct timer *t)
 /* Without pre-vote, a candidate would increase its term and depose a leader that works. */
 static void begin_early_election(struct consensus *q)
 {
+    struct election *e = &q->election;
+    uint64_t timeout_ms = q->raft.election_timeout;
     if (q->opt.no_pre_vote)
         return;
-    q->election.until_ns = ms_from_now(q, q->raft.election_timeout / 2);
+    if (env_now_ns(q->env) >= e->resume_ns) {
+        e->pause_ns = ms_from_now(q, timeout_ms);
+        e->resume_ns = ms_from_now(q, 3 * timeout_ms);
+    }
+    uint64_t until_ns = ms_from_now(q, timeout_ms / 2);
+    e->until_ns = until_ns < e->pause_ns ? until_ns : e->pause_ns;
     /* Not from within this call: a new connection must first carry the member's lineage. */
-    env_after(q->env, &q->election.request, 0);
+    env_after(q->env, &e->request, 0);
 }
 
 /* ---- When an election is needed ---- */
@@ -124,7 +131,7 @@ void election_fini(struct consensus *q)
 void election_heard_leader(struct consensus *q)
 {
     struct election *e = &q->election;
-    e->voting_until_ns = e->yield_until_ns = 0;
+    e->voting_until_ns = e->yield_until_ns = e->resume_ns = 0;
     timer_stop(q->env->timers, &e->request);
     if (!timer_active(&e->silence))
         timer_start(q->env->timers, &e->silence, ms_from_now(q, q->raft.election_timeout));

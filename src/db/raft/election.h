@@ -11,7 +11,11 @@
  * expires when it would have expired anyway.
  *
  * All voters start at about the same time, so they need an order to avoid a split vote. A voter
- * yields to a candidate with a newer log, or with the same log and a lower member ID. */
+ * yields to a candidate with a newer log, or with the same log and a lower member ID.
+ *
+ * The first candidate in that order may be unable to win, for example because it receives nothing.
+ * So early elections last at most one election timeout in a row, however often connections are
+ * opened. They then pause for libraft's longest timeout, during which no voter yields. */
 #ifndef MOAT_DB_RAFT_ELECTION_H
 #define MOAT_DB_RAFT_ELECTION_H
 
@@ -28,6 +32,8 @@ struct election {
     struct timer silence;    /* checks how long the leader has been silent */
     struct timer request;    /* active during an early election; sends the next pre-vote requests */
     uint64_t until_ns;       /* the end of the early election */
+    uint64_t pause_ns;       /* early elections pause at this time */
+    uint64_t resume_ns;      /* the end of that pause */
     uint64_t yield_until_ns; /* another candidate goes first until this time */
     /* A real election is under way. A new connection starts no early election until this time. */
     uint64_t voting_until_ns;

@@ -176,6 +176,37 @@ static void a_short_pause_of_all_members_causes_no_election(void **state)
     in_each_cluster(pause_everyone);
 }
 
+/* The member with the lowest ID receives nothing, and its own connections are reset repeatedly. The
+ * others would yield to this candidate for ever if each new connection renewed the early election.
+ */
+static void deafen_first_candidate(struct stage *s)
+{
+    struct site *deaf = leader_of(s);
+    for (struct site *site = site_after(s->c, NULL); site; site = site_after(s->c, site))
+        if (site->links.id < deaf->links.id)
+            deaf = site;
+    if (deaf != leader_of(s))
+        assert_int_equal(member_transfer(leader_of(s)->node.member, deaf->links.id), RC_OK);
+    pass_ms(s, 500);
+    assert_ptr_equal(leader_of(s), deaf);
+    for (unsigned ms = 0; !leader_of(s) || leader_of(s) == deaf; ms += 200) {
+        assert_in_range(ms, 0, 10 * CONSENSUS_ELECTION_MS);
+        for (struct site *site = site_after(s->c, NULL); site; site = site_after(s->c, site)) {
+            s->c->pipes[site->at][deaf->at].cut = true;
+            net_lose(site, deaf);
+            net_lose(deaf, site);
+            s->c->pipes[deaf->at][site->at].due_ns = s->c->now_ns;
+        }
+        pass_ms(s, 200);
+    }
+}
+
+static void a_candidate_that_cannot_win_does_not_block_the_others(void **state)
+{
+    (void)state;
+    in_each_cluster(deafen_first_candidate);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +216,7 @@ int main(void)
         cmocka_unit_test(connection_resets_cause_no_election),
         cmocka_unit_test(followers_with_a_broken_link_do_not_depose_the_leader),
         cmocka_unit_test(a_short_pause_of_all_members_causes_no_election),
+        cmocka_unit_test(a_candidate_that_cannot_win_does_not_block_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

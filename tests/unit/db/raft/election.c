@@ -167,6 +167,22 @@ static void a_new_connection_does_not_disturb_an_election(void **state)
     lab_fini(l);
 }
 
+static void new_connections_prolong_an_early_election_only_up_to_a_limit(void **state)
+{
+    (void)state;
+    struct lab *l = follower();
+    unsigned requests[4] = {0}; /* in each election timeout */
+    consensus_unreachable(l->consensus, LEADER);
+    for (unsigned ms = 0; ms < ARRAY_LEN(requests) * CONSENSUS_ELECTION_MS; ms += 100) {
+        consensus_accepted(l->consensus, LAB_MEMBER + 1);
+        requests[ms / CONSENSUS_ELECTION_MS] += sent_within(l, MESSAGE_VOTE, 100);
+    }
+    assert_in_range(requests[0], 45, 55);
+    assert_in_range(requests[1] + requests[2], 1, 2); /* libraft's own */
+    assert_in_range(requests[3], 45, 55);
+    lab_fini(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +193,7 @@ int main(void)
         cmocka_unit_test(a_paused_member_listens_before_it_blames_the_leader),
         cmocka_unit_test(a_candidate_yields_to_a_newer_log_or_a_lower_id),
         cmocka_unit_test(a_new_connection_does_not_disturb_an_election),
+        cmocka_unit_test(new_connections_prolong_an_early_election_only_up_to_a_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
