@@ -335,27 +335,38 @@ bool history_find(const struct history *h, struct revision rev, size_t *at)
     return true;
 }
 
+/* Return the number of records that are older than rev. A base record counts as part of the put
+ * that follows it. */
+static size_t count_older(const struct record *r, size_t n, struct revision rev)
+{
+    size_t lo = 0;
+    while (lo < n) {
+        size_t mid = lo + (n - lo) / 2;
+        if (revision_cmp(record_rev(&r[mid + (r[mid].kind == RECORD_BASE)]), rev) < 0)
+            lo = mid + 1;
+        else
+            n = mid;
+    }
+    return lo;
+}
+
 bool history_may_drop(const struct history *h, struct revision rev, int64_t c)
 {
-    if (rev.main > c)
+    size_t n = 0;
+    const struct record *r = history_records(h, &n);
+    size_t older = count_older(r, n, rev);
+    /* The sweep has passed the previous put. If that put is still here, its row is damaged or
+     * missing, and rev may be that row under another number. */
+    if (rev.main > c || (older > 0 && r[older - 1].kind == RECORD_PUT))
         return false;
-    const struct record *r = &h->one;
-    const struct record *next = NULL;
-    if (is_inline(h)) {
-        if (revision_cmp(record_rev(r), rev) != 0)
-            return true;
-    } else {
-        uint32_t i = h->run ? run_find(h->run, rev) : 0;
-        if (!h->run || i == run_end(h->run))
-            return true;
-        r = &h->run->r[i];
-        next = i + 1 < run_end(h->run) ? r + 1 : NULL;
-    }
-    if (r->kind == RECORD_TOMBSTONE)
-        return r->main < c;
+    size_t i = older + (older < n && r[older].kind == RECORD_BASE);
+    if (i == n || revision_cmp(record_rev(&r[i]), rev) != 0)
+        return true;
+    if (r[i].kind == RECORD_TOMBSTONE)
+        return older == 0 && r[i].main < c;
     /* A generation other than the newest ends with a tombstone, so the record after a put belongs
      * to the same generation. */
-    return next && next->main <= c;
+    return i + 1 < n && r[i + 1].main <= c;
 }
 
 /* Remove record i by moving the earlier ones up; later ones keep their positions. */

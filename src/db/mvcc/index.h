@@ -156,7 +156,10 @@ void index_commit_staged(const struct buf *recounts);
  * below c may be dropped, except the newest such revision of its generation, which a read at c
  * needs. If that revision is a tombstone, it may be dropped if it is below c; etcd 3.6 keeps a
  * tombstone at exactly c (etcd#19179). A revision that is not in the index may also be dropped,
- * because no read can find it. */
+ * because no read can find it.
+ *
+ * Ask in revision order, and drop each revision that may be dropped. A revision that remains in the
+ * index because its row is damaged keeps the rest of its generation and all later tombstones. */
 bool index_may_drop(const struct index *x, struct slice key, struct revision rev, int64_t c);
 /* Remove one revision, which must be the oldest remaining one of its generation (a compaction sweep
  * works in revision order). The key is removed with its last revision. An unknown revision is

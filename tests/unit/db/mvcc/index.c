@@ -602,6 +602,28 @@ static void test_compaction_keeps(void **state)
     }
 }
 
+/* The sweep meets the row of revision 2.0 under the number 2.256. */
+static void test_a_damaged_row_keeps_its_generation(void **state)
+{
+    (void)state;
+    struct index *x = index_new();
+    struct slice key = SLICE_LIT("k");
+    for (int64_t main = 2; main <= 7; main++) {
+        if (main == 4 || main == 6)
+            assert_int_equal(index_tombstone(x, key, (struct revision){main, 0}), RC_OK);
+        else
+            index_put(x, key, (struct revision){main, 0}, 1);
+    }
+    for (int64_t main = 2; main <= 7; main++) {
+        struct revision rev = {main, main == 2 ? 256 : 0};
+        assert_int_equal(index_may_drop(x, key, rev, 8), main == 5);
+        if (main == 5)
+            index_drop(x, key, rev);
+    }
+    index_check(x);
+    index_free(x);
+}
+
 /* What a store could not hold is refused, and leaves nothing behind. */
 static void test_restore_contradictions(void **state)
 {
@@ -667,6 +689,7 @@ int main(void)
         cmocka_unit_test(test_hot_key),
         cmocka_unit_test(test_tombstones_in_order),
         cmocka_unit_test(test_compaction_keeps),
+        cmocka_unit_test(test_a_damaged_row_keeps_its_generation),
         cmocka_unit_test(test_restore_contradictions),
     };
     return cmocka_run_group_tests_name("kv/index", tests, NULL, NULL);
