@@ -2,8 +2,10 @@
 
 import os
 import shutil
+import struct
 
 from harness import MOAT, LeftOut, Server, check, has, run, same, test, wait_for
+from watching import Stream
 
 PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
 SAVED, LOADED, IGNORED = (f"index.checkpoint_{what}" for what in ("saved", "loaded", "ignored"))
@@ -106,6 +108,42 @@ def wrong_files(scratch):
     shutil.copy(scratch.sub("old-db"), path(server, "db"))
     start(server, IGNORED, "not written for this database")
     same(keys(server), before)  # from the WAL
+
+
+def with_damaged_revision(scratch, main, sub):
+    """A server that started from its checkpoint, and whose row of revision 10.99 has another number."""
+    server = scratch.server()
+    server.start()
+    fill(server)
+    server.stop()
+    with open(path(server, "db"), "r+b") as db:
+        stored = db.read()
+        db.seek(0)
+        db.write(stored.replace(struct.pack(">QcQ", 10, b"_", 99), struct.pack(">QcQ", main, b"_", sub)))
+    start(server, LOADED)
+    return server
+
+
+@test("a damaged revision number fails a snapshot and a watch, instead of ending them early")
+def revision_out_of_order(scratch):
+    server = with_damaged_revision(scratch, 10 + (1 << 32), 99)
+    with server.client() as client, Stream(client) as stream:
+        stream.create(b"/k/100/00", start_revision=2)
+        client.put(b"/k/100/00", b"new")
+        reply = stream.next()
+        check(reply.canceled, "the watch began at", [event.kv.mod_revision for event in reply.events])
+    file = scratch.sub("snapshot")
+    status = run([MOAT, "ctl", "--endpoints", server.url, "snapshot", "save", file])[0]
+    check(status != 0, "a snapshot was saved, of", status or os.path.getsize(file), "bytes")
+
+
+@test("a compaction keeps a row with a damaged revision number, and the server keeps running")
+def revision_in_order(scratch):
+    server = with_damaged_revision(scratch, 10, 99 + 256)
+    with server.client() as client:
+        client.put(b"/k/008/99", b"second")
+        client.compact(client.put(b"/k/008/99", b"third").header.revision, physical=True)
+        same(client.value(b"/k/008/99"), b"third")
 
 
 @test("with the initial corruption check, a start does not use the checkpoint")

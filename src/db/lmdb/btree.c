@@ -186,3 +186,50 @@ enum rc btree_leaf(const struct btree_cursor *c, struct slice *page)
     *page = slice_of(t->map.base + number * t->page_bytes, t->page_bytes);
     return RC_OK;
 }
+
+/* ---- Scanning ---- */
+
+/* Return true if the keys of the current leaf ascend, and lie within the bounds that the branch
+ * pages above it set. */
+static bool is_leaf_in_order(const struct btree_cursor *c)
+{
+    const struct btree *t = c->tree;
+    const struct btree_level *leaf = &c->path[c->depth - 1];
+    struct slice first = {0};
+    struct slice last = {0};
+    struct slice key;
+    for (unsigned i = 0; i < leaf->n; i++) {
+        if (!node_at(t, leaf, i, &key) || (i > 0 && slice_cmp(last, key) >= 0))
+            return false;
+        first = i == 0 ? key : first;
+        last = key;
+    }
+    for (const struct btree_level *l = c->path; l < leaf; l++) {
+        if (l->at > 0 && (!node_at(t, l, l->at, &key) || slice_cmp(first, key) < 0))
+            return false;
+        if (l->at + 1 < l->n && (!node_at(t, l, l->at + 1, &key) || slice_cmp(last, key) >= 0))
+            return false;
+    }
+    return true;
+}
+
+enum rc btree_scan(const struct btree *t, struct slice from,
+                   bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
+{
+    struct btree_cursor c;
+    struct slice key;
+    struct slice value;
+    enum rc rc = descend(&c, t, t->depth, from);
+    for (; rc == RC_OK; rc = btree_next(&c)) {
+        if (!is_leaf_in_order(&c))
+            return RC_CORRUPT;
+        for (; !is_past_leaf(&c); c.path[c.depth - 1].at++) {
+            rc = btree_row(&c, &key, &value);
+            if (rc == RC_OK && t->residency && !residency_has(t->residency, &t->map, value))
+                rc = RC_AGAIN;
+            if (rc != RC_OK || !fn(arg, key, value))
+                return rc;
+        }
+    }
+    return rc == RC_END ? RC_OK : rc;
+}

@@ -44,6 +44,11 @@ MUST_USE enum rc btree_next(struct btree_cursor *c);
 MUST_USE enum rc btree_row(const struct btree_cursor *c, struct slice *key, struct slice *value);
 /* Find a value as btree_row does. Returns RC_NOT_FOUND if the key is missing. */
 MUST_USE enum rc btree_get(const struct btree *t, struct slice key, struct slice *value);
+/* Call fn for each row whose key is not below `from`, until it returns false. Keys have no
+ * checksum, and a caller that stops at a damaged key would miss all later rows. The scan therefore
+ * returns RC_CORRUPT before the first row of a leaf whose keys are out of order. */
+MUST_USE enum rc btree_scan(const struct btree *t, struct slice from,
+                            bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
 
 /* Move to the leaf page where `from` belongs, without reading that page. Returns RC_END if the tree
  * has no branch page. */

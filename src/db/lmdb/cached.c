@@ -30,16 +30,5 @@ enum rc cached_scan(struct storage *base, struct slice from,
                     bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
 {
     struct store *s = CONTAINER_OF(base, struct store, storage);
-    struct btree_cursor c;
-    struct slice key;
-    struct slice value;
-    enum rc rc = s->view_rc == RC_OK ? btree_seek(&c, &s->keys, from) : s->view_rc;
-    for (; rc == RC_OK; rc = btree_next(&c)) {
-        rc = btree_row(&c, &key, &value);
-        if (rc == RC_OK && !residency_has(&s->residency, &s->map, value))
-            rc = RC_AGAIN;
-        if (rc != RC_OK || !fn(arg, key, value))
-            break;
-    }
-    return rc == RC_END ? RC_OK : rc;
+    return s->view_rc == RC_OK ? btree_scan(&s->keys, from, fn, arg) : s->view_rc;
 }

@@ -350,11 +350,31 @@ static enum rc store_get(struct storage *base, enum table t, struct slice key, s
     return rc;
 }
 
+struct scan_hooked {
+    const struct store *store;
+    bool (*fn)(void *arg, struct slice key, struct slice value);
+    void *arg;
+};
+
+static bool scan_hooked_row(void *arg, struct slice key, struct slice value)
+{
+    const struct scan_hooked *h = arg;
+    if (h->store->on_row)
+        h->store->on_row(h->store->on_row_arg);
+    return h->fn(h->arg, key, value);
+}
+
 static enum rc store_scan(struct storage *base, enum table t, struct slice from,
                           bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
 {
     struct store *s = store_of(base);
-    return s->view_rc == RC_OK ? txn_scan(s, s->view, t, from, fn, arg) : s->view_rc;
+    if (s->view_rc != RC_OK)
+        return s->view_rc;
+    if (t != TABLE_KEY)
+        return txn_scan(s, s->view, t, from, fn, arg);
+    struct btree keys = s->keys;
+    keys.residency = NULL;
+    return btree_scan(&keys, from, scan_hooked_row, &(struct scan_hooked){s, fn, arg});
 }
 
 static struct storage_view *store_view_open(struct storage *base)
@@ -402,9 +422,10 @@ static enum rc store_view_scan(struct storage_view *v, enum table t, struct slic
                                void *arg)
 {
     struct scan_ahead ahead = {.view = v, .fn = fn, .arg = arg};
-    if (t == TABLE_KEY && open_keys(v->store, v->txn, &ahead.tree) == RC_OK)
-        return txn_scan(v->store, v->txn, t, from, scan_ahead_row, &ahead);
-    return txn_scan(v->store, v->txn, t, from, fn, arg);
+    if (t != TABLE_KEY)
+        return txn_scan(v->store, v->txn, t, from, fn, arg);
+    enum rc rc = open_keys(v->store, v->txn, &ahead.tree);
+    return rc == RC_OK ? btree_scan(&ahead.tree, from, scan_ahead_row, &ahead) : rc;
 }
 
 static void store_view_skip_values(struct storage_view *v)

@@ -41,6 +41,21 @@ static bool add_row(void *arg, struct slice key, struct slice value)
     return true;
 }
 
+static struct rows rows_of_lmdb(const struct place *p, struct slice from)
+{
+    struct rows rows = {0};
+    MDB_cursor *cursor;
+    MDB_val k = val_of(from);
+    MDB_val v;
+    assert_int_equal(mdb_cursor_open(store_in(p)->view, store_in(p)->tables[TABLE_KEY], &cursor),
+                     0);
+    for (int code = mdb_cursor_get(cursor, &k, &v, from.n ? MDB_SET_RANGE : MDB_FIRST); code == 0;
+         code = mdb_cursor_get(cursor, &k, &v, MDB_NEXT))
+        (void)add_row(&rows, slice_of_val(&k), slice_of_val(&v));
+    mdb_cursor_close(cursor);
+    return rows;
+}
+
 static void same_as_lmdb(const struct place *p, unsigned step)
 {
     for (unsigned i = 0; i < ROWS + 500; i++) {
@@ -59,7 +74,9 @@ static void same_as_lmdb(const struct place *p, unsigned step)
         struct slice from = i ? filled_key(i, key) : (struct slice){0};
         assert_int_equal(storage_scan(p->s, TABLE_KEY, from, add_row, &a), RC_OK);
         assert_int_equal(p->s->ops->scan_cached(p->s, from, add_row, &b), RC_OK);
-        assert_true(a.n == b.n && a.sum == b.sum);
+        struct rows wanted = rows_of_lmdb(p, from);
+        assert_true(a.n == wanted.n && a.sum == wanted.sum);
+        assert_true(b.n == wanted.n && b.sum == wanted.sum);
     }
 }
 
@@ -178,9 +195,53 @@ static void test_a_damaged_leaf_never_leads_outside_the_file(void **state)
             assert_true(rc != RC_OK || (value.p > copy && value.p + value.n <= copy + bytes));
             refused += rc == RC_CORRUPT;
         }
+        struct slice first = {copy, 0};
+        refused += btree_scan(&t, SLICE_LIT(""), keep_first, &first) == RC_CORRUPT;
+        assert_true(first.p >= copy && first.p + first.n <= copy + bytes);
         copy[at] ^= 0xff;
     }
     assert_true(refused > 0);
+    test_free(copy);
+}
+
+struct bounded {
+    struct slice end;
+    unsigned rows;
+};
+
+static bool count_below(void *arg, struct slice key, struct slice value)
+{
+    struct bounded *b = arg;
+    bool below = slice_cmp(key, b->end) < 0;
+    (void)value;
+    b->rows += below;
+    return below;
+}
+
+/* Each key in turn becomes too large or too small, also the first and the last of a leaf. */
+static void test_a_key_out_of_order_never_shortens_a_scan(void **state)
+{
+    struct place *p = *state;
+    assert_int_equal(place_open(p), RC_OK);
+    assert_int_equal(fill(p, 1000, 200, 300), RC_OK);
+    struct btree t = store_in(p)->keys;
+    size_t bytes = t.pages * t.page_bytes;
+    uint8_t *copy = memcpy(test_malloc(bytes), t.map.base, bytes);
+    t.map = (struct map){copy, bytes};
+    t.residency = NULL;
+    for (unsigned i = 2 * 1001; i < 2 * 1199; i++) {
+        uint8_t key[17];
+        uint8_t end[17];
+        struct slice value;
+        assert_int_equal(btree_get(&t, filled_key(i / 2, key), &value), RC_OK);
+        uint8_t *stored = copy + (value.p - copy) - sizeof(key);
+        (void)filled_key(i % 2 ? 5000 : 5, stored);
+        for (unsigned from = 1000; from <= i / 2; from++) {
+            struct bounded b = {.end = filled_key(1200, end)};
+            assert_int_equal(btree_scan(&t, filled_key(from, key), count_below, &b), RC_CORRUPT);
+        }
+        (void)filled_key(i / 2, stored);
+    }
     test_free(copy);
 }
 
@@ -194,6 +255,7 @@ int main(void)
         TEST(test_the_kernel_is_asked_again_only_when_its_answers_expire),
         TEST(test_a_view_scan_reads_ahead),
         TEST(test_a_damaged_leaf_never_leads_outside_the_file),
+        TEST(test_a_key_out_of_order_never_shortens_a_scan),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
