@@ -17,6 +17,7 @@ struct watches {
     struct interval_tree watchers; /* each interval lists struct watcher */
     size_t watcher_n;
     size_t slow_n;
+    size_t deferred_n;
     uint64_t given;
     struct touched *touched; /* intervals that the current transaction has changed */
     size_t touched_n;
@@ -117,8 +118,11 @@ struct kv {
     struct loader *loader; /* NULL until kv_loads_enable */
 };
 
-/* Return true if the deletion of compacted revisions must wait, because a reader (struct kv_hold)
- * or an unfinished range response still needs them. */
+/* Return true if a deferred watcher (struct watcher) still needs events before this revision. */
+bool watches_defer_before(const struct watches *all, int64_t revision);
+
+/* Return true if the deletion of compacted revisions must wait, because a reader (struct kv_hold),
+ * a deferred watcher or an unfinished range response still needs them. */
 bool kv_sweep_is_pinned(const struct kv *kv);
 
 /* Like kv_restore, for an index that has the revisions up to `after` already. Stores the size of

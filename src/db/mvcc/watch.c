@@ -328,10 +328,12 @@ static void notify_members(struct kv *kv, struct interval *interval, struct blob
         if (!is_due(w, kv->revision))
             continue;
         w->at = (struct revision){.main = kv->revision};
-        if (encoded && w->ops->wants(w))
+        if (!encoded)
+            unsynced_defer(w);
+        else if (w->ops->wants(w))
             watcher_deliver(w, kv->revision, encoded);
         else
-            unsynced_add(w, encoded ? WATCHER_PAUSED : WATCHER_UNSYNCED);
+            unsynced_add(w, WATCHER_PAUSED);
     }
 }
 

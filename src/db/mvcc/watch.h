@@ -96,6 +96,9 @@ struct watcher {
     struct list turn;   /* node in the list of unsynced or paused watchers */
     struct revision at; /* all events before this revision have been delivered */
     enum watcher_state state;
+    /* Unsynced only because the server postponed its events, for example to read the disk. The
+     * client has kept up, so a compaction does not cancel the watcher; the sweep waits for it. */
+    bool deferred;
 };
 
 /* Watch [key, range_end), starting at revision `from`, or at the next revision if `from` is 0. No

@@ -29,6 +29,7 @@ static struct sim_watcher *of(struct watcher *w)
 static bool wants(struct watcher *w)
 {
     of(w)->wanted = of(w)->takes > 0;
+    of(w)->keeps_up = of(w)->keeps_up && of(w)->wanted;
     of(w)->compacted_when_asked = kv_compacted(of(w)->all->kv);
     return of(w)->wanted;
 }
@@ -71,6 +72,8 @@ static void lost(struct watcher *watcher, int64_t compacted)
         say_wrong(s->all, "a watch was told another compaction than there was");
     if (s->next >= compacted)
         say_wrong(s->all, "a watch was said to have lost events that are there");
+    if (s->keeps_up)
+        say_wrong(s->all, "a compaction canceled a watch whose client kept up");
     s->all->lost++;
     s->next = kv_revision(s->all->kv) + 1;
 }
@@ -179,6 +182,7 @@ static void judge_batches(struct sim_watcher *s)
         free_batch(b);
         arena_fini(&a);
     }
+    s->keeps_up = s->keeps_up || watcher_is_synced(&s->watcher);
     /* A progress notification could be sent now, so no event may be missing. */
     if (watcher_is_synced(&s->watcher) && count_due(s, kv_revision(s->all->kv)) > 0)
         say_wrong(s->all, "a watch counts as current and misses a change");
@@ -190,6 +194,7 @@ static void open_watch(struct sim_watcher *s)
 {
     static const struct watcher_ops ops = {wants, events, lost, failed};
     s->watcher = (struct watcher){.ops = &ops};
+    s->keeps_up = false;
     watcher_open(&s->watcher, s->all->kv, slice_str(s->key), slice_str(s->range_end), s->kind,
                  s->next);
 }

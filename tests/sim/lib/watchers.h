@@ -25,6 +25,7 @@ struct sim_watcher {
     unsigned kind;
     unsigned takes; /* batches that the client accepts before it pauses */
     bool wanted;    /* the client has agreed to accept the next batch */
+    bool keeps_up;  /* it was synced, and has refused no events since */
     int64_t compacted_when_asked;
     int64_t next;        /* the client has received all events before this revision */
     struct list batches; /* batches not yet checked */

@@ -191,6 +191,29 @@ static void test_a_live_event_waits_for_its_previous_value_but_not_for_a_long_sc
     close_cold(&c);
 }
 
+static void test_a_compaction_does_not_cancel_a_watcher_that_waits_for_the_disk(void **state)
+{
+    struct cold c;
+    struct client live;
+    (void)state;
+    open_warm(&c);
+    watch(&c, &live, "k0007", "", 0);
+    cool(&c, 0);
+    lab_put(&c.lab, "k0007", "first");
+    lab_put(&c.lab, "k0007", "second");
+    lab_put(&c.lab, "other", "");
+    lab_flush(&c.lab);
+    int64_t revision = kv_revision(c.lab.kv);
+    assert_int_equal(kv_compact(c.lab.kv, revision), ETCD_OK);
+    assert_true(kv_sweep_waits(c.lab.kv));
+    catch_up(&c, &live);
+    assert_non_null(memmem(live.events.p, live.events.n, "first", 5));
+    assert_non_null(memmem(live.events.p, live.events.n, "second", 6));
+    assert_false(kv_sweep_waits(c.lab.kv));
+    unwatch(&live);
+    close_cold(&c);
+}
+
 static void test_closing_a_loading_watcher_lets_the_next_one_go_on(void **state)
 {
     struct cold c;
@@ -276,6 +299,7 @@ int main(void)
         cmocka_unit_test(test_a_range_waits_for_its_values),
         cmocka_unit_test(test_a_watcher_catches_up_with_previous_values),
         cmocka_unit_test(test_a_live_event_waits_for_its_previous_value_but_not_for_a_long_scan),
+        cmocka_unit_test(test_a_compaction_does_not_cancel_a_watcher_that_waits_for_the_disk),
         cmocka_unit_test(test_closing_a_loading_watcher_lets_the_next_one_go_on),
         cmocka_unit_test(test_hash_and_compaction_wait_for_their_rows),
         cmocka_unit_test(test_canceled_loads_do_not_pile_up),
