@@ -86,7 +86,8 @@ struct store {
 struct storage_view {
     struct store *store;
     MDB_txn *txn;
-    bool skip_values; /* do not read large values ahead */
+    size_t ahead_bytes; /* how far scans read ahead */
+    bool skip_values;   /* do not read large values ahead */
 };
 
 /* Convert an LMDB result code, or an errno value that LMDB passes on, to an enum rc. */

@@ -37,13 +37,13 @@ static void add(struct extent *e, struct slice s)
 }
 
 /* Request the leaves from the one that holds `from`. Returns their number. */
-static size_t request_leaves(struct extent *e, struct slice from)
+static size_t request_leaves(struct extent *e, struct slice from, size_t ahead)
 {
     struct btree_cursor c;
     struct slice page;
     size_t n = 0;
     enum rc rc = btree_seek_leaf(&c, e->tree, from);
-    for (; rc == RC_OK && n * e->tree->page_bytes < READ_AHEAD_BYTES; rc = btree_next(&c)) {
+    for (; rc == RC_OK && n * e->tree->page_bytes < ahead; rc = btree_next(&c)) {
         if (btree_leaf(&c, &page) != RC_OK)
             break;
         add(e, page);
@@ -53,14 +53,14 @@ static size_t request_leaves(struct extent *e, struct slice from)
     return n;
 }
 
-size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, bool values)
+size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t ahead, bool values)
 {
     struct extent e = {.tree = t, .fd = fd};
     struct btree_cursor c;
     struct slice key;
     struct slice value;
     /* Only the first half of the leaves is awaited. The rest arrives during the scan. */
-    size_t leaves = request_leaves(&e, from) / 2;
+    size_t leaves = request_leaves(&e, from, ahead) / 2;
     size_t rows = 0;
     size_t bytes = 0;
     for (enum rc rc = btree_seek(&c, t, from); rc == RC_OK; rc = btree_next(&c)) {
@@ -72,11 +72,11 @@ size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, bool va
             add(&e, value);
             bytes += value.n;
         }
-        if (bytes >= READ_AHEAD_BYTES || (leaf->at + 1 == leaf->n && leaves-- == 0))
+        if (bytes >= ahead || (leaf->at + 1 == leaf->n && leaves-- == 0))
             break;
     }
     request(&e);
-    return bytes >= READ_AHEAD_BYTES ? rows / 2 + 1 : rows;
+    return bytes >= ahead ? rows / 2 + 1 : rows;
 }
 
 static void touch(struct slice s, size_t page_bytes)

@@ -9,12 +9,13 @@
 
 #include "db/lmdb/btree.h"
 
-/* How far a scan reads ahead, in bytes of leaf pages and in bytes of values. */
+/* How far a scan reads ahead by default, in bytes of leaf pages and in bytes of values. */
 #define READ_AHEAD_BYTES (1u << 20)
 
-/* Request the pages of the rows that begin at `from`, and of their large values if `values` is set.
- * fd is the tree's file. Returns the number of rows after which the scan should call it again. */
-size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, bool values);
+/* Request `ahead` bytes of the rows that begin at `from`, and as many of their large values if
+ * `values` is set. fd is the tree's file. Returns the number of rows after which the scan should
+ * call it again. */
+size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t ahead, bool values);
 
 /* Read the rows with these keys into memory, and wait for them. */
 void read_ahead_keys(const struct btree *t, int fd, const struct slice *keys, size_t n);

@@ -390,7 +390,7 @@ static struct storage_view *store_view_open(struct storage *base)
     if (!open)
         return NULL;
     struct storage_view *v = mem_alloc(sizeof(*v));
-    *v = (struct storage_view){.store = s, .txn = txn};
+    *v = (struct storage_view){.store = s, .txn = txn, .ahead_bytes = READ_AHEAD_BYTES};
     return v;
 }
 
@@ -412,7 +412,8 @@ static bool scan_ahead_row(void *arg, struct slice key, struct slice value)
 {
     struct scan_ahead *a = arg;
     if (a->rows == 0)
-        a->rows = read_ahead_scan(&a->tree, a->view->store->fd, key, !a->view->skip_values);
+        a->rows = read_ahead_scan(&a->tree, a->view->store->fd, key, a->view->ahead_bytes,
+                                  !a->view->skip_values);
     a->rows -= a->rows > 0;
     return a->fn(a->arg, key, value);
 }
@@ -431,6 +432,11 @@ static enum rc store_view_scan(struct storage_view *v, enum table t, struct slic
 static void store_view_skip_values(struct storage_view *v)
 {
     v->skip_values = true;
+}
+
+static void store_view_limit_read_ahead(struct storage_view *v, size_t bytes)
+{
+    v->ahead_bytes = bytes;
 }
 
 static void store_view_load(struct storage_view *v, const struct slice *keys, size_t n)
@@ -516,6 +522,7 @@ const struct storage_ops store_ops = {
     .view_get = store_view_get,
     .view_scan = store_view_scan,
     .view_skip_values = store_view_skip_values,
+    .view_limit_read_ahead = store_view_limit_read_ahead,
     .view_load = store_view_load,
     .view_close = store_view_close,
     .sync = store_sync,

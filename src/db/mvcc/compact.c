@@ -1,14 +1,63 @@
 /* Compaction of the key space. A compaction takes effect for readers at once. The sweep then
  * deletes the compacted revisions in short time slices, in revision order (key order would cost
  * twenty times as much). One pass over storage deletes the revisions and removes them from the
- * index. A second compaction that arrives meanwhile waits until the pass ends. */
+ * index. A second compaction that arrives meanwhile waits until the pass ends.
+ *
+ * While clients write, the sweep is gentle, because each write waits for the event loop and for the
+ * disk: the slices are shorter, the deletes go into the regular flushes, and rows that are not in
+ * memory are read in small parts with pauses. The sweep runs at full speed again if it would
+ * otherwise fall behind the writes. */
 #include "core/base/must.h"
 #include "core/env/metrics.h"
 #include "db/mvcc/inner.h"
 #include "db/mvcc/range.h"
 #include "wire/kv_codec.h"
 
-#define SWEEP_CLOCK_EVERY 64u /* revisions between looks at the clock */
+#define SWEEP_CLOCK_EVERY   64u /* revisions between looks at the clock */
+#define GENTLE_SLICE_NS     (KV_SWEEP_SLICE_NS / 10)
+#define GENTLE_AFTER_NS     NS_PER_S /* how long after a write the sweep stays gentle */
+#define GENTLE_LEAD         4u       /* rows that a gentle sweep must visit for each row written */
+#define GENTLE_PAUSE_FACTOR 2u /* a pause lasts this many times as long as the load before it */
+
+void kv_sweep_note_writes(struct kv *kv, size_t rows)
+{
+    if (rows > 0)
+        kv->sweep.written_ns = env_now_ns(kv->env);
+    if (kv->sweep.target != 0)
+        kv->sweep.written += rows;
+}
+
+static bool is_gentle(const struct kv *kv)
+{
+    return kv->loader && kv->sweep.written_ns > 0 &&
+           env_now_ns(kv->env) - kv->sweep.written_ns < GENTLE_AFTER_NS &&
+           kv->sweep.written <= kv->sweep.scanned / GENTLE_LEAD + KV_SWEEP_DELETES_MAX;
+}
+
+bool kv_sweep_needs_flush(const struct kv *kv)
+{
+    if (kv->sweep.delete_n == 0)
+        return kv->sweep.state == SWEEP_SCANNED;
+    /* A hold takes effect only when the deletes so far are in storage. */
+    return kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX || kv->sweep.state != SWEEP_SCANNING ||
+           !list_empty(&kv->holds) || !is_gentle(kv);
+}
+
+/* The end of the pause only has to start a turn of the event loop. */
+static void on_pause_end(struct timer *t)
+{
+    (void)t;
+}
+
+static void on_loaded(struct kv_load *l)
+{
+    struct kv *kv = CONTAINER_OF(l, struct kv, sweep.load);
+    uint64_t pause_ns = (env_now_ns(kv->env) - kv->sweep.load_ns) * GENTLE_PAUSE_FACTOR;
+    kv->sweep.pause.fire = on_pause_end;
+    if (is_gentle(kv))
+        env_after(kv->env, &kv->sweep.pause,
+                  pause_ns < GENTLE_AFTER_NS ? pause_ns : GENTLE_AFTER_NS);
+}
 
 enum etcd_error kv_compact(struct kv *kv, int64_t rev)
 {
@@ -100,12 +149,21 @@ bool kv_sweep(struct kv *kv)
         return false;
     if (kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX)
         return true;
+    if (kv_load_is_running(&kv->sweep.load) || timer_active(&kv->sweep.pause))
+        return false;
+    bool gentle = is_gentle(kv);
     uint64_t begun_ns = env_now_ns(kv->env);
-    struct pass p = {.kv = kv, .until_ns = begun_ns + KV_SWEEP_SLICE_NS};
+    struct pass p = {.kv = kv,
+                     .until_ns = begun_ns + (gentle ? GENTLE_SLICE_NS : KV_SWEEP_SLICE_NS)};
+    kv->sweep.load.done = on_loaded;
+    kv->sweep.load.small = gentle;
     struct slice from = slice_of(kv->sweep.cursor, REVISION_TOMBSTONE_LEN);
     enum rc rc = kv_scan_cached(kv, &kv->sweep.load, from, sweep_one, &p);
-    if (rc == RC_AGAIN) /* the end of the load brings the next turn */
+    kv->sweep.scanned += p.visited;
+    if (rc == RC_AGAIN) { /* the end of the load brings the next turn */
+        kv->sweep.load_ns = env_now_ns(kv->env);
         return false;
+    }
     if (rc != RC_OK) { /* storage is broken, which reads will report */
         if (rc == RC_CORRUPT)
             kv->sweep.state = SWEEP_DAMAGED;

@@ -107,6 +107,11 @@ struct kv {
          * swept completely. */
         bool hashed;
         struct kv_load load;
+        uint64_t load_ns;    /* when the load began */
+        struct timer pause;  /* active while the sweep leaves the disk to the clients */
+        uint64_t written_ns; /* when a flush last stored new revisions; 0 if none has */
+        size_t written;      /* rows that clients have written during this sweep */
+        size_t scanned;      /* rows that this sweep has visited */
     } sweep;
 
     struct watches watches;
@@ -117,6 +122,11 @@ struct kv {
     struct kv_load hash_load;
     struct loader *loader; /* NULL until kv_loads_enable */
 };
+
+/* Call this when a flush has stored `rows` new revisions. */
+void kv_sweep_note_writes(struct kv *kv, size_t rows);
+/* Return true if the sweep's deletes must not wait for the next regular flush. */
+bool kv_sweep_needs_flush(const struct kv *kv);
 
 /* Return true if a deferred watcher (struct watcher) still needs events before this revision. */
 bool watches_defer_before(const struct watches *all, int64_t revision);

@@ -382,6 +382,7 @@ void kv_flush_done(struct kv *kv)
     must(kv->flush_out);
     kv->flush_out = false;
     kv->flushed = kv->flushing_revision;
+    kv_sweep_note_writes(kv, kv->flushing);
     kv->stored += kv->flushing;
     kv->flushing = 0;
     (void)kv_tidy(kv);
@@ -395,6 +396,7 @@ void kv_flush_done(struct kv *kv)
         log_info(kv->env->log, "finished scheduled compaction", "compact-revision",
                  I64(kv->sweep.target), "took", NS(now_ns - kv->sweep.begun_ns));
         kv->sweep.begun_ns = now_ns;
+        kv->sweep.written = kv->sweep.scanned = 0;
         kv->swept = kv->sweep.target;
         kv->sweep.state = SWEEP_SCANNING;
         kv->sweep.target = kv->compacted > kv->swept ? kv->compacted : 0;
@@ -429,7 +431,7 @@ static bool hash_waits(const struct kv *kv)
 
 bool kv_flush_urgent(const struct kv *kv)
 {
-    return kv->sweep.delete_n > 0 || kv->sweep.state == SWEEP_SCANNED ||
+    return kv_sweep_needs_flush(kv) ||
            (kv->sweep.target > kv->flushed && !kv_sweep_is_pinned(kv)) || hash_waits(kv);
 }
 

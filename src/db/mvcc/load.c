@@ -23,6 +23,7 @@ struct load_job {
     struct kv_load *load; /* NULL if canceled; not used by the worker */
     struct buf revisions; /* the values to read; if empty, the rows that begin at `from` */
     struct buf from;
+    bool small;
     size_t bytes; /* of the rows read so far */
 };
 
@@ -40,6 +41,7 @@ void kv_loads_fini(struct kv *kv)
     if (!kv->loader)
         return;
     kv_load_cancel(&kv->sweep.load);
+    timer_stop(kv->env->timers, &kv->sweep.pause);
     kv_load_cancel(&kv->hash_load);
     must(list_empty(&kv->loader->waiting));
     worker_drain(kv->env->workers, QUEUE_READ);
@@ -74,7 +76,8 @@ static bool read_row(void *arg, struct slice key, struct slice stored)
     (void)key;
     j->bytes += stored.n + ROW_OVERHEAD;
     /* Verifying the checksum reads every page of the value. */
-    return stored_value(stored, &encoded) == RC_OK && j->bytes < LOAD_BYTES_MAX / 2;
+    return stored_value(stored, &encoded) == RC_OK &&
+           j->bytes < (j->small ? LOAD_SMALL_BYTES : LOAD_BYTES_MAX / 2);
 }
 
 /* Failures are ignored, because the reader finds them when it reads the values itself. */
@@ -85,6 +88,8 @@ static void run(struct job *job)
     struct storage_view *view = storage->ops->view_open(storage);
     if (!view)
         return;
+    if (j->small)
+        storage->ops->view_limit_read_ahead(view, LOAD_SMALL_BYTES);
     if (j->revisions.n > 0)
         read_values(storage->ops, view, &j->revisions);
     else
@@ -133,7 +138,8 @@ static void start(struct kv *kv, struct kv_load *l, struct slice from)
     *j = (struct load_job){.job = {.run = run, .done = done},
                            .loader = kv->loader,
                            .load = l,
-                           .revisions = l->revisions};
+                           .revisions = l->revisions,
+                           .small = l->small};
     buf_append_slice(&j->from, from);
     *l = (struct kv_load){.done = l->done, .job = j};
     list_add_tail(&kv->loader->waiting, &j->link);

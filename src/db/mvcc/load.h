@@ -15,6 +15,8 @@
 #define LOAD_VALUES_MAX  1024u      /* values in one load */
 #define LOAD_BYTES_MAX   (1u << 20) /* bytes of values in one load; the last value may exceed it */
 #define LOAD_RUNNING_MAX 64u        /* loads handed to the worker threads; the others wait */
+/* Bytes that a small load of a scan reads. A sync of the WAL may have to wait for one such read. */
+#define LOAD_SMALL_BYTES (64u << 10)
 /* Keys that kv_load_check_range examines for one load. Further keys are assumed to be in memory. */
 #define LOAD_CHECKS_MAX 16384u
 
@@ -24,6 +26,7 @@ struct kv_load {                     /* a zeroed load is idle and empty */
     size_t bytes;                    /* total size of the noted values */
     unsigned checks;                 /* keys that kv_load_check_range has examined */
     struct load_job *job;            /* not NULL from the start of the load until `done` */
+    bool small;                      /* the next load of a scan reads only LOAD_SMALL_BYTES */
     bool waited;                     /* the load has ended, and nothing has been read since */
 };
 

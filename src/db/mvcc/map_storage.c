@@ -392,6 +392,12 @@ static enum rc map_view_scan(struct storage_view *v, enum table t, struct slice 
     return image_scan(v->image, t, from, fn, arg, &v->waits);
 }
 
+static void map_view_limit_read_ahead(struct storage_view *v, size_t bytes)
+{
+    (void)v;
+    (void)bytes;
+}
+
 static void map_view_skip_values(struct storage_view *v)
 {
     (void)v;
@@ -465,6 +471,7 @@ static const struct storage_ops map_storage_ops = {
     .view_get = map_view_get,
     .view_scan = map_view_scan,
     .view_skip_values = map_view_skip_values,
+    .view_limit_read_ahead = map_view_limit_read_ahead,
     .view_load = map_view_load,
     .view_close = map_view_close,
     .sync = map_sync,

@@ -96,6 +96,8 @@ struct storage_ops {
     /* Announce that scans of this view need only the sizes of values, so that the values are not
      * read ahead. */
     void (*view_skip_values)(struct storage_view *v);
+    /* Make scans of this view read at most about this many bytes ahead. */
+    void (*view_limit_read_ahead)(struct storage_view *v, size_t bytes);
     /* Bring the rows of TABLE_KEY with these keys into memory. Missing keys are ignored. */
     void (*view_load)(struct storage_view *v, const struct slice *keys, size_t n);
     void (*view_close)(struct storage_view *v);

@@ -268,6 +268,44 @@ static void test_hash_and_compaction_wait_for_their_rows(void **state)
     }
 }
 
+/* Sweep a cold store whose loads take 1 ms, and write some rows before each load. Returns the
+ * number of loads after which the sweep paused. */
+static unsigned count_pauses(unsigned rows_per_load)
+{
+    struct cold c;
+    unsigned pauses = 0;
+    open_warm(&c);
+    cool(&c, ALWAYS);
+    c.lab.now_ns = NS_PER_S;
+    int64_t revision = kv_revision(c.lab.kv);
+    assert_int_equal(kv_compact(c.lab.kv, revision), ETCD_OK);
+    for (unsigned turns = 0; turns < 20; turns++) {
+        for (unsigned i = 0; i < rows_per_load; i++)
+            lab_put(&c.lab, "other", "");
+        lab_flush(&c.lab);
+        (void)kv_sweep(c.lab.kv);
+        c.lab.now_ns += NS_PER_MS;
+        assert_true(run_load(&c));
+        if (timers_next(&c.lab.timers) == TIMERS_NEVER)
+            continue;
+        pauses++;
+        assert_false(kv_sweep(c.lab.kv) || kv_flush_urgent(c.lab.kv) || run_load(&c));
+        assert_int_equal(timers_next(&c.lab.timers), c.lab.now_ns + 2 * NS_PER_MS);
+        c.lab.now_ns = timers_next(&c.lab.timers);
+        lab_run(&c.lab);
+    }
+    close_cold(&c);
+    return pauses;
+}
+
+static void test_a_sweep_leaves_the_disk_to_writers_unless_it_falls_behind(void **state)
+{
+    (void)state;
+    assert_int_equal(count_pauses(0), 0);
+    assert_int_equal(count_pauses(1), 20);
+    assert_int_equal(count_pauses(KV_SWEEP_DELETES_MAX * 2 / 5), 2);
+}
+
 static void must_not_end(struct kv_load *l)
 {
     (void)l;
@@ -302,6 +340,7 @@ int main(void)
         cmocka_unit_test(test_a_compaction_does_not_cancel_a_watcher_that_waits_for_the_disk),
         cmocka_unit_test(test_closing_a_loading_watcher_lets_the_next_one_go_on),
         cmocka_unit_test(test_hash_and_compaction_wait_for_their_rows),
+        cmocka_unit_test(test_a_sweep_leaves_the_disk_to_writers_unless_it_falls_behind),
         cmocka_unit_test(test_canceled_loads_do_not_pile_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
