@@ -1,10 +1,13 @@
 /* Deletes keys and ranges in two steps. First, each key of the range gets a tombstone in the index
  * and in the write buffer, which readers cannot see yet. Then all tombstones take effect at once,
  * which takes almost no time. The first step can therefore be done incrementally before the
- * transaction begins (kv_plan_delete). */
+ * transaction begins (kv_plan_delete). A deferred delete takes the two steps in the opposite order.
+ */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"
+#include "db/mvcc/usage.h"
+#include "db/mvcc/watch_inner.h"
 #include "wire/kv_codec.h"
 
 #include <stdlib.h>
@@ -120,7 +123,7 @@ int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end)
 
 static struct deletion *add_deletion(struct kv *kv, size_t puts)
 {
-    must(!kv->open && kv->plan.ready == 0);
+    must(!kv->open && kv->plan.ready == 0 && !kv_is_deferring(kv));
     if (kv->plan.n == kv->plan.cap) {
         kv->plan.cap = kv->plan.cap ? kv->plan.cap * 2 : 4;
         kv->plan.v = mem_realloc(kv->plan.v, kv->plan.cap * sizeof(*kv->plan.v));
@@ -226,4 +229,70 @@ void kv_drop_plan(struct kv *kv)
     }
     free(kv->plan.v);
     memset(&kv->plan, 0, sizeof(kv->plan));
+}
+
+/* ---- After the transaction ---- */
+
+static void free_deferred_range(struct kv *kv)
+{
+    buf_fini(&kv->deferred_from);
+    buf_fini(&kv->deferred_to);
+}
+
+bool kv_delete_deferred(struct kv *kv, const struct kv_key_set *keys)
+{
+    must(!kv->open && kv->plan.n == 0 && !kv_is_deferring(kv) && keys->n > 0);
+    buf_append_slice(&kv->deferred_from, keys->prefix);
+    usage_range_end(keys->prefix, &kv->deferred_to);
+    const struct index_deferred d = {.revision = kv->revision + 1,
+                                     .range = {.from = buf_slice(&kv->deferred_from),
+                                               .to = buf_slice(&kv->deferred_to),
+                                               .open_end = kv->deferred_to.n == 0},
+                                     .left = keys->n,
+                                     .has = keys->has,
+                                     .arg = keys->arg};
+    if (listeners_may_hear(kv, &d)) {
+        free_deferred_range(kv);
+        return false;
+    }
+    index_defer(kv->index, &d);
+    write_buffer_reserve(&kv->write_buffer, (struct revision){d.revision, 0}, keys->n);
+    kv->revision = d.revision;
+    watches_hold(kv, &d);
+    return true;
+}
+
+void kv_write_deferred(struct kv *kv, struct slice key)
+{
+    must(!kv->open);
+    CHECKED(must(index_is_pending(kv->index, key)));
+    struct revision rev = write_buffer_fill(&kv->write_buffer, key);
+    enum rc rc = index_tombstone(kv->index, key, rev);
+    must(rc == RC_OK);
+    hot_prefixes_count(&kv->hot_prefixes, key);
+    if (kv_is_deferring(kv))
+        return;
+    free_deferred_range(kv);
+    watches_release(kv, rev);
+}
+
+bool kv_is_deferring(const struct kv *kv)
+{
+    return kv->write_buffer.reserved.n > 0;
+}
+
+bool kv_has_pending(const struct kv *kv, struct slice key, struct slice range_end)
+{
+    if (kv_range_is_point(range_end))
+        return index_is_pending(kv->index, key);
+    struct index_range range = kv_index_range(key, range_end);
+    return index_has_pending(kv->index, &range);
+}
+
+uint64_t kv_deferred_overlap(const struct kv *kv, struct slice key, struct slice range_end)
+{
+    if (kv_range_is_point(range_end))
+        return 0;
+    struct index_range range = kv_index_range(key, range_end);
+    return index_deferred_overlap(kv->index, &range);
 }

@@ -12,6 +12,7 @@ struct index {
     struct tree tree;
     struct tree_path recent; /* where the last tombstone was set; valid while … */
     uint64_t changes;        /* … the tree's changes are still these */
+    struct index_deferred deferred;
 };
 
 struct index *index_new(void)
@@ -27,6 +28,17 @@ void index_free(struct index *x)
         return;
     tree_fini(&x->tree);
     free(x);
+}
+
+static bool before_end(const struct index_range *r, struct slice key)
+{
+    return r->open_end || slice_cmp(key, r->to) < 0;
+}
+
+static bool is_pending(const struct index *x, const struct entry *e)
+{
+    const struct index_deferred *d = &x->deferred;
+    return d->left > 0 && history_alive(&e->history) && d->has(d->arg, entry_key(e));
 }
 
 /* --- Changes --- */
@@ -56,6 +68,9 @@ static enum rc apply_at(struct index *x, const struct tree_path *p, const struct
     struct entry *e = tree_path_entry(p);
     struct weight weight = entry_weight(e);
     size_t heap = history_heap(&e->history);
+    bool deferred = x->deferred.left > 0 && c->rev.main == x->deferred.revision;
+    must(deferred || !is_pending(x, e));
+    x->deferred.left -= deferred;
     enum rc rc = history_apply(&e->history, c);
     if (rc != RC_OK)
         return rc;
@@ -179,6 +194,8 @@ void index_drop(struct index *x, struct slice key, struct revision rev)
 static enum rc entry_at(const struct index *x, const struct entry *e, int64_t at,
                         struct index_hit *hit)
 {
+    if (at >= x->deferred.revision && is_pending(x, e))
+        return RC_NOT_FOUND;
     if (at >= x->tree.visible.main && tree_hides_tombstone(&x->tree, e))
         at = history_newest(&e->history).main - 1;
     hit->key = entry_key(e);
@@ -193,12 +210,9 @@ enum rc index_get(const struct index *x, struct slice key, int64_t at, struct in
     return entry_at(x, tree_path_entry(&p), at, hit);
 }
 
-static bool before_end(const struct index_range *r, struct slice key)
-{
-    return r->open_end || slice_cmp(key, r->to) < 0;
-}
+static struct weight pending_weight(const struct index *x, const struct index_range *r);
 
-/* The weights of all keys before the range, and before its end. */
+/* The weights of all keys before the range, and before its end. Pending keys count as existing. */
 static void range_ranks(const struct index *x, const struct index_range *r, struct weight *from,
                         struct weight *to)
 {
@@ -208,14 +222,20 @@ static void range_ranks(const struct index *x, const struct index_range *r, stru
         *to = *from;
 }
 
+static struct weight range_weight(const struct index *x, const struct index_range *r)
+{
+    struct weight from;
+    struct weight to;
+    range_ranks(x, r, &from, &to);
+    return weight_minus(to, from);
+}
+
 uint64_t index_count(const struct index *x, const struct index_range *r, int64_t at,
                      uint64_t *bytes)
 {
     struct weight sum = {0};
     if (at == INDEX_NOW) {
-        struct weight from;
-        range_ranks(x, r, &from, &sum);
-        sum = weight_minus(sum, from);
+        sum = weight_minus(range_weight(x, r), pending_weight(x, r));
     } else {
         struct index_iter it;
         struct index_hit hit;
@@ -231,11 +251,8 @@ uint64_t index_count(const struct index *x, const struct index_range *r, int64_t
 
 void index_weigh(const struct index *x, const struct index_range *r, struct index_weight *out)
 {
-    struct weight from;
-    struct weight to;
-    range_ranks(x, r, &from, &to);
-    to = weight_minus(to, from);
-    *out = (struct index_weight){to.keys, to.bytes, to.revisions};
+    struct weight w = range_weight(x, r);
+    *out = (struct index_weight){w.keys, w.bytes, w.revisions};
 }
 
 bool index_seek(const struct index *x, struct slice from, struct slice *key)
@@ -246,12 +263,17 @@ bool index_seek(const struct index *x, struct slice from, struct slice *key)
     return e != NULL;
 }
 
+static uint64_t pending_before_nth(const struct index *x, const struct index_range *r,
+                                   uint64_t rank);
+
 enum rc index_nth(const struct index *x, const struct index_range *r, uint64_t i,
                   struct index_hit *hit)
 {
     struct weight from;
     struct weight to;
     range_ranks(x, r, &from, &to);
+    if (i < to.keys - from.keys)
+        i += pending_before_nth(x, r, from.keys + i);
     if (i >= to.keys - from.keys)
         return RC_NOT_FOUND;
     const struct entry *e = tree_select(&x->tree, from.keys + i);
@@ -340,6 +362,7 @@ void index_walk(const struct index *x, struct slice from,
                 bool (*fn)(void *arg, struct slice key, const struct history *h), void *arg)
 {
     struct index_iter it;
+    must(x->deferred.left == 0);
     index_iter_init(&it, x, &(struct index_range){.from = from, .open_end = true}, INDEX_NOW);
     iter_seek(&it);
     const struct entry *e = iter_on(&it);
@@ -366,6 +389,7 @@ unsigned index_tombstone_next(struct index_iter *it, struct index *x, struct rev
         it->over = !e;
         if (!e || !history_alive(&e->history))
             continue;
+        must(!is_pending(x, e));
         size_t heap = history_heap(&e->history);
         history_tombstone(&e->history, (struct revision){rev.main, rev.sub + n});
         x->tree.heap_bytes += history_heap(&e->history) - heap;
@@ -429,13 +453,88 @@ void index_commit_staged(const struct buf *recounts)
         weight_add(all[i].weight, all[i].change);
 }
 
+/* --- Deferred tombstones --- */
+
+void index_defer(struct index *x, const struct index_deferred *d)
+{
+    must(x->deferred.left == 0 && x->tree.visible.main == INDEX_NOW);
+    x->deferred = *d;
+}
+
+/* Find the part of r that can have pending keys. Returns false if there is none. */
+static bool find_overlap(const struct index *x, const struct index_range *r,
+                         struct index_range *out)
+{
+    const struct index_range *d = &x->deferred.range;
+    if (x->deferred.left == 0)
+        return false;
+    *out = r->open_end || !before_end(d, r->to) ? *d : *r;
+    out->from = slice_cmp(r->from, d->from) > 0 ? r->from : d->from;
+    return before_end(out, out->from);
+}
+
+uint64_t index_deferred_overlap(const struct index *x, const struct index_range *r)
+{
+    struct index_range overlap;
+    return find_overlap(x, r, &overlap) ? range_weight(x, &overlap).revisions : 0;
+}
+
+static struct weight pending_weight(const struct index *x, const struct index_range *r)
+{
+    struct weight sum = {0};
+    struct index_range overlap;
+    struct index_iter it;
+    if (!find_overlap(x, r, &overlap))
+        return sum;
+    index_iter_init(&it, x, &overlap, INDEX_NOW);
+    iter_seek(&it);
+    for (const struct entry *e = iter_on(&it); e; e = iter_on(&it))
+        if (is_pending(x, e))
+            weight_add(&sum, entry_weight(e));
+    index_iter_fini(&it);
+    return sum;
+}
+
+/* Return how many pending keys of r must be skipped to reach the key that would have this rank in
+ * the tree if r had no pending keys. */
+static uint64_t pending_before_nth(const struct index *x, const struct index_range *r,
+                                   uint64_t rank)
+{
+    uint64_t skipped = 0;
+    struct index_range overlap;
+    struct index_iter it;
+    if (!find_overlap(x, r, &overlap))
+        return 0;
+    uint64_t at = tree_rank(&x->tree, overlap.from).keys;
+    index_iter_init(&it, x, &overlap, INDEX_NOW);
+    iter_seek(&it);
+    for (const struct entry *e = iter_on(&it); e && at <= rank + skipped; e = iter_on(&it)) {
+        skipped += is_pending(x, e);
+        at += history_alive(&e->history);
+    }
+    index_iter_fini(&it);
+    return skipped;
+}
+
+bool index_is_pending(const struct index *x, struct slice key)
+{
+    struct tree_path p;
+    return x->deferred.left > 0 && tree_find(&x->tree, key, &p) &&
+           is_pending(x, tree_path_entry(&p));
+}
+
+bool index_has_pending(const struct index *x, const struct index_range *r)
+{
+    return pending_weight(x, r).keys > 0;
+}
+
 /* --- State --- */
 
 void index_stats(const struct index *x, struct index_stats *out)
 {
     *out = (struct index_stats){.keys = x->tree.keys,
-                                .alive = x->tree.total.keys,
-                                .revisions = x->tree.total.revisions,
+                                .alive = x->tree.total.keys - x->deferred.left,
+                                .revisions = x->tree.total.revisions + x->deferred.left,
                                 .heap_bytes = x->tree.heap_bytes + heap_cost(sizeof(*x))};
 }
 

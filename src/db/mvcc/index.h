@@ -86,7 +86,8 @@ MUST_USE enum rc index_get(const struct index *x, struct slice key, int64_t at,
 uint64_t index_count(const struct index *x, const struct index_range *r, int64_t at,
                      uint64_t *bytes);
 
-/* Totals for a key range, which index_weigh computes in O(log n). */
+/* Totals for a key range, which index_weigh computes in O(log n). Pending keys (index_defer) count
+ * as existing. */
 struct index_weight {
     uint64_t keys;      /* keys that exist now */
     uint64_t bytes;     /* total size of the existing keys' encoded KeyValues */
@@ -123,7 +124,8 @@ unsigned index_iter_take(struct index_iter *it, struct index_hit *hits, unsigned
 void index_iter_fini(struct index_iter *it);
 
 /* Call fn for each key >= from, including deleted keys, in order, until fn returns false. fn must
- * not change the index. `from` is not used after the first call. */
+ * not change the index. `from` is not used after the first call. No key may be pending
+ * (index_defer). */
 void index_walk(const struct index *x, struct slice from,
                 bool (*fn)(void *arg, struct slice key, const struct history *h), void *arg);
 
@@ -151,6 +153,30 @@ void index_stage_tombstone(struct index *x, struct slice key, struct revision re
 /* Count the keys of index_stage_tombstone as deleted from now on. This takes one addition for each
  * tree node that contains some of them. */
 void index_commit_staged(const struct buf *recounts);
+
+/* ---- Deferred tombstones ----
+ *
+ * Keys can also be deleted first and get their tombstones later. Until then such a key is
+ * "pending": the tree still counts it, and every function but index_weigh corrects for that.
+ * index_count and index_nth then take time proportional to index_deferred_overlap. A pending key
+ * must not be changed, except by index_tombstone at the deletion's revision. */
+
+struct index_deferred {
+    int64_t revision;         /* the main revision at which the keys were deleted */
+    struct index_range range; /* contains all deleted keys, and possibly others */
+    uint64_t left;            /* number of pending keys */
+    /* Return true if the key is one of the deleted keys and has not been put again. */
+    bool (*has)(const void *arg, struct slice key);
+    const void *arg;
+};
+/* Declare d->left existing keys deleted. No other key may be pending. The slices in d must stay
+ * valid until the last tombstone has been written. */
+void index_defer(struct index *x, const struct index_deferred *d);
+/* Return an upper bound on the keys of r that must be examined to find the pending ones, in
+ * O(log n). */
+uint64_t index_deferred_overlap(const struct index *x, const struct index_range *r);
+bool index_is_pending(const struct index *x, struct slice key);
+bool index_has_pending(const struct index *x, const struct index_range *r);
 
 /* Return true if a compaction at revision c may drop revision rev of the key. Every revision at or
  * below c may be dropped, except the newest such revision of its generation, which a read at c

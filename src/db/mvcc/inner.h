@@ -86,6 +86,10 @@ struct kv {
         size_t done;  /* number of deletions that the transaction has executed */
     } plan;           /* the planned deletions of the next transaction, if any */
 
+    /* The bytes of the range of a deferred delete (struct index_deferred). */
+    struct buf deferred_from;
+    struct buf deferred_to;
+
     const struct kv_lease_ops *lease_ops;
     void *lease_arg;
 

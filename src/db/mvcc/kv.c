@@ -50,6 +50,7 @@ void kv_free(struct kv *kv)
     watches_fini(&kv->watches);
     kv_loads_fini(kv);
     kv_drop_plan(kv);
+    must(!kv_is_deferring(kv));
     index_free(kv->index);
     write_buffer_fini(&kv->write_buffer);
     buf_fini(&kv->sweep.deletes);
@@ -270,6 +271,16 @@ uint64_t kv_count(const struct kv *kv, struct slice key, struct slice range_end)
         return kv_exists(kv, key);
     struct index_range range = kv_index_range(key, range_end);
     return index_count(kv->index, &range, INDEX_NOW, NULL);
+}
+
+uint64_t kv_count_at_most(const struct kv *kv, struct slice key, struct slice range_end)
+{
+    if (kv_range_is_point(range_end))
+        return kv_exists(kv, key);
+    struct index_range range = kv_index_range(key, range_end);
+    struct index_weight w;
+    index_weigh(kv->index, &range, &w);
+    return w.keys;
 }
 
 uint64_t kv_revisions(const struct kv *kv, struct slice key, struct slice range_end)

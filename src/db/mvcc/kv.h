@@ -7,7 +7,7 @@
  * writes it to storage. The same calls produce the same state on every member.
  *
  * Invariants: flushed <= revision, and compacted <= revision. Revisions above `flushed` are in the
- * write buffer, and all others are in storage. */
+ * write buffer, which may have only reserved their entries, and all others are in storage. */
 #ifndef MOAT_DB_MVCC_KV_H
 #define MOAT_DB_MVCC_KV_H
 
@@ -100,6 +100,37 @@ void kv_delete_staged(struct kv *kv);
 /* Return true if deletes are planned and their transaction has not ended yet. */
 bool kv_is_planned(const struct kv *kv);
 
+/* ---- Deferred deletes ----
+ *
+ * A known set of keys can also be deleted first, in constant time, and get its tombstones
+ * afterwards, while other transactions go on. A deleted key without a tombstone is "pending"
+ * (db/mvcc/index.h). All reads give the same results as if the tombstones existed. While keys are
+ * pending:
+ * - no pending key may be put or deleted, no delete may be planned, and no flush may begin;
+ * - watchers that may be concerned, and unsynced watchers, receive no events;
+ * - the totals of db/mvcc/usage.h include the pending keys;
+ * - counting a range takes time proportional to kv_deferred_overlap. */
+
+struct kv_key_set {
+    struct slice prefix; /* all keys begin with it */
+    size_t n;            /* at least 1; all keys must exist */
+    /* Return true if the key is in the set and has not been put since its deletion. */
+    bool (*has)(const void *arg, struct slice key);
+    const void *arg;
+};
+/* Delete the keys in a transaction of their own, without calling the lease callbacks. Returns false
+ * and changes nothing if a listener may be concerned, because listeners are called at once. */
+MUST_USE bool kv_delete_deferred(struct kv *kv, const struct kv_key_set *keys);
+/* Write the tombstone of a pending key. Call this for each key, in ascending order. */
+void kv_write_deferred(struct kv *kv, struct slice key);
+/* Return true if keys are pending. */
+bool kv_is_deferring(const struct kv *kv);
+/* Return true if [key, range_end) has a pending key. This takes as long as counting the range. */
+bool kv_has_pending(const struct kv *kv, struct slice key, struct slice range_end);
+/* Return an upper bound on the keys that counting the range examines, in O(log n). The result is 0
+ * for a single key, and if no key is pending. */
+uint64_t kv_deferred_overlap(const struct kv *kv, struct slice key, struct slice range_end);
+
 /* Get the current encoded KeyValue of a key. The slice is valid until the next change or flush. */
 MUST_USE enum rc kv_get(struct kv *kv, struct slice key, struct slice *encoded);
 MUST_USE enum rc kv_get_revision(struct kv *kv, struct revision rev, struct slice *encoded);
@@ -115,6 +146,8 @@ void kv_each_key(const struct kv *kv, struct slice key, struct slice range_end,
 bool kv_exists(const struct kv *kv, struct slice key);
 /* Return the current number of keys in [key, range_end), in O(log n). */
 uint64_t kv_count(const struct kv *kv, struct slice key, struct slice range_end);
+/* Like kv_count, but pending keys may be included, so that it is fast while keys are pending. */
+uint64_t kv_count_at_most(const struct kv *kv, struct slice key, struct slice range_end);
 /* Return the number of revisions in [key, range_end), including those of deleted keys, in O(log n).
  * This is an upper bound on the keys that a scan of the range visits. range_end must not be
  * empty. */

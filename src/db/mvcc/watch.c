@@ -386,3 +386,63 @@ void watches_notify(struct kv *kv, size_t changes)
     if (kv->watches.listeners.n > 0)
         notify_all_listeners(kv, changes);
 }
+
+/* ---- Deferred deletes ---- */
+
+struct deferring {
+    struct kv *kv;
+    const struct index_deferred *d;
+    bool heard;
+};
+
+static bool may_concern(const struct index_deferred *d, const struct interval *interval)
+{
+    if (interval_is_point(interval))
+        return d->has(d->arg, interval->from);
+    return (d->range.open_end || slice_cmp(interval->from, d->range.to) < 0) &&
+           (interval->open_end || slice_cmp(d->range.from, interval->to) < 0);
+}
+
+static void note_if_concerned(void *arg, struct interval *interval)
+{
+    struct deferring *now = arg;
+    now->heard = now->heard || may_concern(now->d, interval);
+}
+
+bool listeners_may_hear(const struct kv *kv, const struct index_deferred *d)
+{
+    struct deferring now = {.d = d};
+    interval_tree_each(&kv->watches.listeners, note_if_concerned, &now);
+    return now.heard;
+}
+
+static void hold_if_concerned(void *arg, struct interval *interval)
+{
+    const struct deferring *now = arg;
+    if (may_concern(now->d, interval))
+        notify_members(now->kv, interval, NULL);
+}
+
+void watches_hold(struct kv *kv, const struct index_deferred *d)
+{
+    interval_tree_each(&kv->watches.watchers, hold_if_concerned,
+                       &(struct deferring){.kv = kv, .d = d});
+}
+
+/* A watcher whose range has none of the deleted keys skips the revision instead of scanning it. */
+void watches_release(struct kv *kv, struct revision last)
+{
+    const struct revision first = {last.main, 0};
+    const size_t n = (size_t)last.sub + 1;
+    const struct live l = {.kv = kv,
+                           .n = kv->write_buffer.n - write_buffer_seek(&kv->write_buffer, first)};
+    list_each (item, &kv->watches.unsynced) {
+        struct watcher *w = CONTAINER_OF(item, struct watcher, turn);
+        if (revision_cmp(w->at, first) != 0)
+            continue;
+        size_t i = find_change(&l, 0, n, w->interval->from);
+        if (i == n || !interval_has(w->interval, live_change(&l, i).key))
+            w->at.main++;
+    }
+    unsynced_resume(kv);
+}

@@ -23,6 +23,13 @@ void watches_fini(struct watches *w); /* All listeners and watchers must have be
  * entries of the write buffer. */
 void watches_notify(struct kv *kv, size_t changes);
 
+/* Return true if a listener may be concerned by a deferred delete. */
+bool listeners_may_hear(const struct kv *kv, const struct index_deferred *d);
+/* A deferred delete has taken effect: make the watchers that may be concerned unsynced. */
+void watches_hold(struct kv *kv, const struct index_deferred *d);
+/* The last tombstone of a deferred delete has been written: serve unsynced watchers again. */
+void watches_release(struct kv *kv, struct revision last);
+
 void watcher_deliver(struct watcher *w, int64_t revision, struct blob *encoded);
 
 /* ---- watch_unsynced.c ---- */
@@ -33,5 +40,7 @@ void watches_init(struct watches *w, const struct env *env);
  * events from w->at onwards. */
 void unsynced_add(struct watcher *w, enum watcher_state state);
 void unsynced_remove(struct watcher *w);
+/* Continue to serve the unsynced watchers, if there are any. */
+void unsynced_resume(struct kv *kv);
 
 #endif

@@ -89,6 +89,12 @@ void unsynced_remove(struct watcher *w)
         timer_stop(w->kv->env->timers, &all->timer);
 }
 
+void unsynced_resume(struct kv *kv)
+{
+    if (!list_empty(&kv->watches.unsynced))
+        wake(kv);
+}
+
 /* Insert into the sorted list of the slowest watchers; one that is not among them costs one
  * comparison. */
 static size_t insert(struct watcher **out, size_t n, size_t max, struct watcher *w)
@@ -357,7 +363,7 @@ static void on_timer(struct timer *t)
     uint64_t until_ns = env_now_ns(kv->env) + WATCH_SLICE_NS;
     must(!kv->open);
     do {
-        if (list_empty(&all->unsynced) || is_loading(all))
+        if (list_empty(&all->unsynced) || is_loading(all) || kv_is_deferring(kv))
             return;
         serve(kv, CONTAINER_OF(all->unsynced.next, struct watcher, turn), until_ns);
     } while (env_now_ns(kv->env) < until_ns);

@@ -40,6 +40,19 @@ static struct write_buffer_entry *slot(const struct write_buffer *r, size_t i)
     return &(*block_of(r, r->head + i))[(r->head + i) % WRITE_BUFFER_BLOCK];
 }
 
+static bool is_reserved(const struct write_buffer *r, size_t i)
+{
+    return r->head + i - r->reserved.next < r->reserved.n;
+}
+
+static struct revision revision_at(const struct write_buffer *r, size_t i)
+{
+    if (!is_reserved(r, i))
+        return slot(r, i)->rev;
+    struct revision first = r->reserved.rev;
+    return (struct revision){first.main, first.sub + (int64_t)(r->head + i - r->reserved.next)};
+}
+
 /* Room for more blocks: each stays where it is. */
 static void grow(struct write_buffer *r, size_t blocks)
 {
@@ -54,7 +67,7 @@ static void grow(struct write_buffer *r, size_t blocks)
     free(old.blocks);
 }
 
-/* The i-th slot, behind those in use. */
+/* The i-th slot, which has not been written yet. */
 static struct write_buffer_entry *new_slot(struct write_buffer *r, size_t i)
 {
     size_t blocks = (r->head + i) / WRITE_BUFFER_BLOCK - r->head / WRITE_BUFFER_BLOCK + 1;
@@ -103,14 +116,14 @@ static struct write_buffer_chunk *chunk_with_room(struct write_buffer *r, size_t
     return c;
 }
 
-static struct write_buffer_entry *write(struct write_buffer *r, size_t ahead, struct revision rev,
+static struct write_buffer_entry *write(struct write_buffer *r, size_t i, struct revision rev,
                                         bool tombstone, uint32_t value_len)
 {
-    must(r->n == 0 || revision_cmp(slot(r, r->n - 1)->rev, rev) < 0);
+    must(r->n == 0 || is_reserved(r, i) || revision_cmp(revision_at(r, r->n - 1), rev) < 0);
     uint32_t key_len = tombstone ? REVISION_TOMBSTONE_LEN : REVISION_KEY_LEN;
     size_t len = (size_t)key_len + value_len + STORED_CRC_LEN;
     struct write_buffer_chunk *c = chunk_with_room(r, REVISION_TOMBSTONE_LEN + len);
-    struct write_buffer_entry *e = new_slot(r, r->n + ahead);
+    struct write_buffer_entry *e = new_slot(r, i);
     *e = (struct write_buffer_entry){.rev = rev,
                                      .bytes = c->bytes + c->used,
                                      .key_len = key_len,
@@ -135,7 +148,7 @@ static void seal(struct write_buffer_entry *e)
 uint8_t *write_buffer_push(struct write_buffer *r, struct revision rev, bool tombstone,
                            uint32_t value_len)
 {
-    struct write_buffer_entry *e = write(r, 0, rev, tombstone, value_len);
+    struct write_buffer_entry *e = write(r, r->n, rev, tombstone, value_len);
     write_buffer_publish(r, 1, entry_len(e));
     return e->bytes + e->key_len;
 }
@@ -145,14 +158,20 @@ void write_buffer_seal_last(struct write_buffer *r)
     seal(slot(r, r->n - 1));
 }
 
-size_t write_buffer_stage_tombstone(struct write_buffer *r, size_t ahead, struct revision rev,
-                                    struct slice key)
+static size_t write_tombstone(struct write_buffer *r, size_t i, struct revision rev,
+                              struct slice key)
 {
     struct pb_key_value pair = {.key = key};
-    struct write_buffer_entry *e = write(r, ahead, rev, true, (uint32_t)codec_key_value_len(&pair));
+    struct write_buffer_entry *e = write(r, i, rev, true, (uint32_t)codec_key_value_len(&pair));
     codec_key_value_store(e->bytes + e->key_len, &pair);
     seal(e);
     return entry_len(e);
+}
+
+size_t write_buffer_stage_tombstone(struct write_buffer *r, size_t ahead, struct revision rev,
+                                    struct slice key)
+{
+    return write_tombstone(r, r->n + ahead, rev, key);
 }
 
 struct slice write_buffer_staged_key(const struct write_buffer *r, size_t ahead)
@@ -169,13 +188,33 @@ void write_buffer_publish(struct write_buffer *r, size_t n, size_t bytes)
     r->bytes += bytes;
 }
 
+void write_buffer_reserve(struct write_buffer *r, struct revision first, size_t n)
+{
+    must(r->reserved.n == 0 && (r->n == 0 || revision_cmp(revision_at(r, r->n - 1), first) < 0));
+    r->reserved.next = r->head + r->n;
+    r->reserved.n = n;
+    r->reserved.rev = first;
+    r->n += n;
+}
+
+struct revision write_buffer_fill(struct write_buffer *r, struct slice key)
+{
+    must(r->reserved.n > 0);
+    struct revision rev = r->reserved.rev;
+    r->bytes += write_tombstone(r, r->reserved.next - r->head, rev, key);
+    r->reserved.next++;
+    r->reserved.n--;
+    r->reserved.rev.sub++;
+    return rev;
+}
+
 size_t write_buffer_seek(const struct write_buffer *r, struct revision rev)
 {
     size_t lo = 0;
     size_t hi = r->n;
     while (lo < hi) {
         size_t mid = lo + (hi - lo) / 2;
-        if (revision_cmp(slot(r, mid)->rev, rev) < 0)
+        if (revision_cmp(revision_at(r, mid), rev) < 0)
             lo = mid + 1;
         else
             hi = mid;
@@ -187,12 +226,12 @@ const struct write_buffer_entry *write_buffer_find(const struct write_buffer *r,
                                                    struct revision rev)
 {
     size_t i = write_buffer_seek(r, rev);
-    return i < r->n && revision_cmp(slot(r, i)->rev, rev) == 0 ? slot(r, i) : NULL;
+    return i < r->n && revision_cmp(revision_at(r, i), rev) == 0 ? write_buffer_at(r, i) : NULL;
 }
 
 const struct write_buffer_entry *write_buffer_at(const struct write_buffer *r, size_t i)
 {
-    must(i < r->n);
+    must(i < r->n && !is_reserved(r, i));
     return slot(r, i);
 }
 
@@ -219,7 +258,7 @@ static void release_block(struct write_buffer *r, struct write_buffer_entry **bl
 
 void write_buffer_pop(struct write_buffer *r, size_t n)
 {
-    must(n <= r->n);
+    must(n <= r->n && (r->reserved.n == 0 || r->head + n <= r->reserved.next));
     for (size_t i = 0; i < n; i++) {
         const struct write_buffer_entry *e = slot(r, 0);
         r->bytes -= entry_len(e);
@@ -232,7 +271,7 @@ void write_buffer_pop(struct write_buffer *r, size_t n)
 
 void write_buffer_part(const struct write_buffer *r, size_t from, struct write_buffer_part *out)
 {
-    must(from <= r->n);
+    must(from <= r->n && r->reserved.n == 0);
     size_t first = (r->head + from) % WRITE_BUFFER_BLOCK;
     size_t blocks = (first + r->n - from + WRITE_BUFFER_BLOCK - 1) / WRITE_BUFFER_BLOCK;
     *out = (struct write_buffer_part){mem_calloc(blocks + 1, sizeof(struct write_buffer_entry *)),

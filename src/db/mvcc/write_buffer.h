@@ -7,7 +7,7 @@
  * are kept in blocks, so they do not move when the buffer grows.
  *
  * Tombstones can be staged after the last entry. Staged entries are invisible until
- * write_buffer_publish. */
+ * write_buffer_publish. Entries can also be reserved for tombstones that are written later. */
 #ifndef MOAT_DB_MVCC_WRITE_BUFFER_H
 #define MOAT_DB_MVCC_WRITE_BUFFER_H
 
@@ -40,6 +40,11 @@ struct write_buffer {
     /* An empty chunk that is kept for reuse, so that a steady load needs no allocations. */
     struct write_buffer_chunk *spare;
     struct write_buffer_entry *spare_block; /* an empty block kept for reuse */
+    struct {
+        size_t next;         /* sequence number of the first entry */
+        size_t n;            /* number of entries, which count in write_buffer.n */
+        struct revision rev; /* revision of the first entry */
+    } reserved;              /* the entries that are reserved and not yet written */
 };
 
 void write_buffer_fini(struct write_buffer *r);
@@ -61,6 +66,12 @@ struct slice write_buffer_staged_key(const struct write_buffer *r, size_t ahead)
 void write_buffer_publish(struct write_buffer *r, size_t n, size_t bytes);
 /* Discard n staged entries, starting `ahead` positions after the next free entry. */
 void write_buffer_unstage(struct write_buffer *r, size_t ahead, size_t n);
+
+/* Append n entries, from revision `first` on, without writing them. Other entries may be appended
+ * after them. A reserved entry must not be read, popped or flushed before it is written. */
+void write_buffer_reserve(struct write_buffer *r, struct revision first, size_t n);
+/* Write the first reserved entry as a tombstone for the key, and return its revision. */
+struct revision write_buffer_fill(struct write_buffer *r, struct slice key);
 
 /* Return the entry for rev, or NULL. */
 const struct write_buffer_entry *write_buffer_find(const struct write_buffer *r,

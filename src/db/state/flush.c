@@ -201,6 +201,12 @@ static void report_synced(struct state *s)
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
 }
 
+/* A batch has all rows of a v2 removal and all tombstones of a lease, or none. */
+static bool has_all_rows(const struct state *s)
+{
+    return v2_is_tidy(s->v2) && !kv_is_deferring(s->kv);
+}
+
 static void due(struct timer *t)
 {
     struct state *s = CONTAINER_OF(t, struct state, flush.timer);
@@ -210,7 +216,7 @@ static void due(struct timer *t)
         retry_batch(s);
     else if (s->flush.sync_wanted && is_synced(s))
         report_synced(s);
-    else if (!v2_is_tidy(s->v2)) /* a batch has all rows of a removal, or none */
+    else if (!has_all_rows(s))
         env_after(s->env, t, NS_PER_MS);
     else
         begin(s);
@@ -287,24 +293,27 @@ static bool is_batch_full(const struct state *s)
 
 bool state_turn(struct state *s)
 {
-    bool more = leases_tidy(&s->leases);
+    bool deferring = deferred_turn(s);
+    bool pending = kv_is_deferring(s->kv); /* the lease table still identifies the pending keys */
+    bool more = !pending && leases_tidy(&s->leases);
     more = kv_tidy(s->kv) || more;
     more = kv_sweep(s->kv) || more;
     more = kv_hash_turn(s->kv) || more;
-    bool applying = state_v2_turn(s) || kv_is_planned(s->kv);
-    bool encoding = checkpointer_turn(s->checkpointer, state_is_tight(s));
+    bool applying = state_v2_turn(s) || kv_is_planned(s->kv) || deferring;
+    bool encoding = !pending && checkpointer_turn(s->checkpointer, state_is_tight(s));
     /* The job's end brings the next turn. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
         return applying || encoding;
     if (checkpointer_awaits_batch(s->checkpointer))
         flush_hurry(s);
-    if (is_batch_full(s) && v2_is_tidy(s->v2))
+    if (is_batch_full(s) && has_all_rows(s))
         begin(s);
     return more || applying || encoding;
 }
 
 enum rc state_sync(struct state *s)
 {
+    deferred_finish(s);
     worker_drain(s->env->workers, QUEUE_STORE);
     if (s->flush.broken)
         return RC_IO;

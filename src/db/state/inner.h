@@ -7,6 +7,7 @@
 #include "db/state/alarm.h"
 #include "db/state/changes.h"
 #include "db/state/downgrade.h"
+#include "db/state/lease_deferred.h"
 #include "db/state/lessor.h"
 #include "db/state/level.h"
 #include "db/state/limits_inner.h"
@@ -81,6 +82,7 @@ struct state {
     } flush;
     struct previous previous;
     struct ending ending;
+    struct deferred deferred;
     uint64_t used_bytes; /* database size as of the last batch, for the quota */
     uint64_t room_bytes; /* space available to the database as of the last batch */
 };

@@ -37,6 +37,7 @@ void lease_init(struct state *s)
 
 void lease_fini(struct state *s)
 {
+    deferred_finish(s);
     lessor_fini(&s->lessor);
     leases_fini(&s->leases);
 }
@@ -141,9 +142,16 @@ static void delete_keys_at_once(struct state *s, const struct lease *l, bool exp
     }
 }
 
-/* Delete the lease's keys, in order, at one revision. */
-static void end_lease(struct state *s, struct lease *l, bool expired)
+/* Delete the lease's keys, in order, at one revision. Returns false if the entry must wait for a
+ * plan, which is possible only if it has changed nothing yet (`may_wait`). */
+static bool delete_keys(struct state *s, struct lease *l, bool expired, bool may_wait)
 {
+    if (deferred_begin(s, l, expired)) {
+        leases_detach_all(&s->leases, l);
+        return true;
+    }
+    if (may_wait && plan_lease_end(s, l, expired))
+        return false;
     kv_begin(s->kv);
     if (s->ending.order.lease == l) {
         kv_delete_staged(s->kv);
@@ -151,8 +159,13 @@ static void end_lease(struct state *s, struct lease *l, bool expired)
     } else {
         delete_keys_at_once(s, l, expired);
     }
-    leases_detach_all(&s->leases, l);
+    leases_detach_all(&s->leases, l); /* listeners must not see the keys attached */
     kv_end(s->kv);
+    return true;
+}
+
+static void remove_lease(struct state *s, struct lease *l)
+{
     unstore(s, l);
     lessor_revoked(&s->lessor, l);
     env_count(s->env, leases_revoked, 1);
@@ -167,9 +180,9 @@ static void apply_revoke(struct state *s, const struct pb_lease_revoke_request *
         reply->error = ETCD_LEASE_NOT_FOUND;
         return;
     }
-    if (plan_lease_end(s, l, false))
+    if (!delete_keys(s, l, false, true))
         return;
-    end_lease(s, l, false);
+    remove_lease(s, l);
     struct pb_response_header h = state_header(s, reply->raft_term);
     codec_header(&h, &reply->body);
 }
@@ -191,9 +204,9 @@ static void apply_expire(struct state *s, const struct pb_lease_expire_request *
         struct lease *l = find_as_of(s, r->ids[i], r->as_of);
         if (!l)
             continue;
-        if (first && plan_lease_end(s, l, true))
+        if (!delete_keys(s, l, true, first))
             return;
-        end_lease(s, l, true);
+        remove_lease(s, l);
         first = false;
     }
 }

@@ -116,7 +116,7 @@ static void next_pass(struct lease_order *o)
 bool lease_order_step(struct lease_order *o, size_t keys)
 {
     size_t moves = smaller(keys, SIZE_MAX / MOVES_PER_KEY) * MOVES_PER_KEY;
-    must(o->lease->key_n == o->n);
+    must(o->lease->emptied || o->lease->key_n == o->n);
     while (o->phase != ORDER_SORTED && moves > 0) {
         if (o->at == o->n) {
             next_pass(o);

@@ -1,7 +1,8 @@
 /* lease_order - sorts the keys of a lease bytewise, in steps of limited length.
  *
  * A lease's keys are deleted in this order, as in etcd. A lease can have millions of keys, so the
- * sort can be interrupted anywhere. The lease's keys must not change until lease_order_fini. */
+ * sort can be interrupted anywhere. The lease's keys must not change until lease_order_fini,
+ * except by leases_detach_all. */
 #ifndef MOAT_DB_STATE_LEASE_ORDER_H
 #define MOAT_DB_STATE_LEASE_ORDER_H
 

@@ -194,9 +194,25 @@ static struct leased_key *find_key(const struct leases *ls, struct slice key, ui
     return NULL;
 }
 
+struct slice lease_prefix(const struct lease *l)
+{
+    return slice_of(lease_key_before(l, NULL)->bytes, l->common);
+}
+
+static size_t common_len(struct slice a, struct slice b)
+{
+    size_t n = 0;
+    if (slice_has_prefix(b, a))
+        return a.n;
+    while (n < a.n && n < b.n && a.p[n] == b.p[n])
+        n++;
+    return n;
+}
+
 static void bind(struct leases *ls, struct lease *l, struct slice key, uint64_t hash)
 {
     struct leased_key *k = mem_alloc(sizeof(*k) + key.n);
+    l->common = (uint32_t)(l->key_n > 0 ? common_len(lease_prefix(l), key) : key.n);
     k->lease = l;
     k->n = key.n;
     if (key.n > 0)
@@ -221,6 +237,12 @@ void leases_bind(struct leases *ls, struct slice key, int64_t id)
         unbind(ls, k);
     if (l)
         bind(ls, l, key, hash);
+}
+
+bool leases_had_key(const struct leases *ls, const struct lease *l, struct slice key)
+{
+    const struct leased_key *k = find_key(ls, key, map_hash(&ls->keys, key));
+    return k && k->lease == l;
 }
 
 struct leased_key *leases_find_key(const struct leases *ls, struct slice key)
@@ -303,8 +325,9 @@ bool leases_tidy(struct leases *ls)
 
 const struct leased_key *lease_key_before(const struct lease *l, const struct leased_key *k)
 {
-    struct list *at = k ? k->link.prev : l->keys.prev;
-    return at == &l->keys ? NULL : CONTAINER_OF(at, struct leased_key, link);
+    const struct list *keys = l->emptied ? &l->former_keys : &l->keys;
+    struct list *at = k ? k->link.prev : keys->prev;
+    return at == keys ? NULL : CONTAINER_OF(at, struct leased_key, link);
 }
 
 size_t leases_count(const struct leases *ls)
@@ -382,7 +405,8 @@ void leases_check(const struct leases *ls)
     for (const struct lease *l = leases_after(ls, NULL); l; l = leases_after(ls, l)) {
         size_t n = 0;
         list_each (item, &l->keys) {
-            must(CONTAINER_OF(item, struct leased_key, link)->lease == l);
+            const struct leased_key *k = CONTAINER_OF(item, struct leased_key, link);
+            must(k->lease == l && slice_has_prefix(leased_key_bytes(k), lease_prefix(l)));
             n++;
         }
         must(n == l->key_n && !list_empty(&ls->sizes[size_of(n)]));

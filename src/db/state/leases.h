@@ -57,6 +57,7 @@ struct lease {
     size_t key_n;
     struct list sized;       /* link in one of the lists of leases.sizes, or in leases.removed */
     bool emptied;            /* leases_detach_all was called */
+    uint32_t common;         /* all keys share a prefix of at least this many bytes */
     struct list former_keys; /* the keys that leases_detach_all has detached */
     uint64_t bound;          /* total number of keys ever attached */
     struct lease_authorized authorized;
@@ -97,6 +98,13 @@ void leases_bind(struct leases *ls, struct slice key, int64_t id);
 /* Return the lease that a key is attached to, or NULL. */
 const struct lease *leases_of_key(const struct leases *ls, struct slice key);
 
+/* Return true if the key is attached to l, or was attached until leases_detach_all and has since
+ * been neither bound again nor freed by leases_tidy. */
+bool leases_had_key(const struct leases *ls, const struct lease *l, struct slice key);
+/* Return a prefix of all keys of a lease that has keys. The slice is valid until the lease changes.
+ */
+struct slice lease_prefix(const struct lease *l);
+
 /* The attachment of a key to a lease. leases_find_key returns NULL if the key has no lease. The
  * pointer is valid until the key's lease changes. */
 struct leased_key;
@@ -109,7 +117,7 @@ void leases_take(struct leases *ls, struct leased_key *const *keys, size_t n);
 bool leases_tidy(struct leases *ls);
 
 /* Return the key that was attached to the lease just before k, or the newest key if k is NULL.
- * Returns NULL if there is none. */
+ * Returns NULL if there is none. After leases_detach_all, the detached keys are returned. */
 const struct leased_key *lease_key_before(const struct lease *l, const struct leased_key *k);
 struct slice leased_key_bytes(const struct leased_key *k);
 void leased_key_prefetch(const struct leased_key *k);

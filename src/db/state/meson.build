@@ -12,6 +12,7 @@ lib = static_library(folder.underscorify(), files(
   'flush.c',
   'history.c',
   'lease.c',
+  'lease_deferred.c',
   'lease_order.c',
   'leases.c',
   'lessor.c',

@@ -27,8 +27,9 @@ struct previous {
     size_t bytes; /* total size of the pairs */
 };
 
-/* A lease with many keys that is being revoked or has expired. Its keys are sorted, get their
- * tombstones, and are reported to the audit log, a few in each event loop iteration. */
+/* A lease with many keys that is ending, and whose tombstones cannot be deferred
+ * (db/state/lease_deferred.h). Its keys are sorted, get their tombstones, and are reported to the
+ * audit log, a few in each event loop iteration. */
 struct ending {
     struct lease_order order; /* order.lease is NULL if no lease is ending */
     size_t staged;            /* number of keys that have a tombstone */
@@ -37,6 +38,8 @@ struct ending {
     struct buf author; /* the user of the entry */
 };
 
+/* Return the most keys that the delete has to look at. */
+uint64_t plan_keys_of(const struct state *s, const struct pb_delete_range_request *r);
 /* If the request deletes very many keys, start preparing the deletion over several event loop
  * iterations. Returns true if the preparation has started and the entry must wait for it. */
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body);

@@ -210,7 +210,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         return true;
     }
     must(index == s->applied + 1);
-    if (!plan_resume(s))
+    if (deferred_holds_entry(s, body) || !plan_resume(s))
         return false;
     uint64_t term_before = s->applied_term;
     s->applied = index;
@@ -248,7 +248,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
 
 bool state_is_applying(const struct state *s)
 {
-    return kv_is_planned(s->kv);
+    return kv_is_planned(s->kv) || s->deferred.entry_waits;
 }
 
 void state_read_auth(struct state *s, uint32_t field, struct slice request,

@@ -121,9 +121,10 @@ struct state_reply {
 
 /* Apply the entry at index. body is empty for entries without a request (barriers and
  * configurations). reply may be NULL. Returns false if the entry is not finished, because it
- * deletes more than keys_at_once keys or is a v2 entry that follows a similar amount of work. In
- * that case, call again with the same arguments once per event loop iteration. Until the entry is
- * finished, the state and reply are unchanged. */
+ * deletes more than keys_at_once keys, waits for deferred tombstones (db/state/lease_deferred.h),
+ * or is a v2 entry that follows a similar amount of work. In that case, call again with the same
+ * arguments once per event loop iteration. Until the entry is finished, the state and reply are
+ * unchanged. */
 bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice body,
                  struct state_reply *reply);
 /* Return true if an entry has been started but is not finished. */

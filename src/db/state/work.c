@@ -10,7 +10,7 @@ static uint64_t range_visits(const struct work *w, const struct pb_range_request
 {
     if (kv_range_is_point(r->range_end))
         return 1;
-    uint64_t keys = kv_count(w->kv, r->key, r->range_end);
+    uint64_t keys = kv_count_at_most(w->kv, r->key, r->range_end);
     if (r->revision > 0)
         return keys + w->dead + 1;
     bool all = r->sort_order != PB_SORT_ORDER_NONE || r->sort_target != PB_SORT_TARGET_KEY ||
@@ -46,7 +46,7 @@ static uint64_t branch_visits(const struct work *w, const struct pb_request_op *
 
 static uint64_t compare_visits(const struct work *w, const struct pb_compare *c)
 {
-    return kv_range_is_point(c->range_end) ? 1 : 1 + kv_count(w->kv, c->key, c->range_end);
+    return kv_range_is_point(c->range_end) ? 1 : 1 + kv_count_at_most(w->kv, c->key, c->range_end);
 }
 
 static uint64_t visits(const struct work *w, const struct pb_txn_request *r)
@@ -71,7 +71,7 @@ bool work_is_within_limit(const struct kv *kv, const struct pb_txn_request *r)
 
 uint64_t work_deletions_of(const struct kv *kv, const struct pb_delete_range_request *r)
 {
-    return kv_range_is_point(r->range_end) ? 1 : kv_count(kv, r->key, r->range_end);
+    return kv_range_is_point(r->range_end) ? 1 : kv_count_at_most(kv, r->key, r->range_end);
 }
 
 static uint64_t branch_deletions(const struct kv *kv, const struct pb_request_op *ops, size_t n)

@@ -11,6 +11,7 @@ foreach name : [
   'entry',
   'flush',
   'lease',
+  'lease_deferred',
   'lease_order',
   'leases',
   'lessor',

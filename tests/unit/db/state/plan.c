@@ -2,6 +2,7 @@
  * state, as if it was done in one go; and nobody sees anything of it before. */
 #include "db/state/plan.h"
 
+#include "db/mvcc/watch.h"
 #include "db/state/check.h"
 #include "db/state/lessor.h"
 #include "lab.h"
@@ -220,6 +221,19 @@ static void assert_same_keys(struct twin *t)
     }
 }
 
+static void ignore_change(struct listener *l, const struct change *c)
+{
+    (void)l;
+    (void)c;
+}
+
+/* With a listener, the tombstones of a lease are planned instead of deferred. */
+static void listen_to_all(struct listener *l, struct lab *lab)
+{
+    *l = (struct listener){.changed = ignore_change};
+    listener_begin(l, state_kv(lab->state), SLICE_LIT("\0"), SLICE_LIT("\0"));
+}
+
 /* The keys of three leases and keys without a lease are mixed, in an index of three levels. */
 static void a_lease_ends_the_same_way_in_steps(void **state)
 {
@@ -228,6 +242,8 @@ static void a_lease_ends_the_same_way_in_steps(void **state)
     open_twin(&t, 1);
     t.sliced.keys_at_once = 200;
     assert_int_equal(lab_restart(&t.sliced), RC_OK);
+    struct listener listener;
+    listen_to_all(&listener, &t.sliced);
     for (unsigned round = 0; round < 4; round++) {
         int64_t ids[] = {9, 2, 3};
         for (int64_t id = 1; id <= 3; id++)
@@ -248,6 +264,7 @@ static void a_lease_ends_the_same_way_in_steps(void **state)
         assert_same_keys(&t);
         assert_int_equal(leases_key_count(state_leases(t.sliced.state)), 0);
     }
+    listener_end(&listener);
     close_twin(&t);
 }
 
@@ -282,6 +299,8 @@ static void only_the_renewal_of_the_ending_lease_waits(void **state)
     (void)state;
     struct renewing r = {.lab.keys_at_once = 2, .renewal.done = renewed, .rc = RC_AGAIN};
     lab_open(&r.lab);
+    struct listener listener;
+    listen_to_all(&listener, &r.lab);
     r.lab.meanwhile = renew_meanwhile;
     lessor_lead(state_lessor(r.lab.state), &(struct lessor_ops){0});
     for (int64_t id = 1; id <= 2; id++)
@@ -294,6 +313,7 @@ static void only_the_renewal_of_the_ending_lease_waits(void **state)
               &(struct pb_lease_revoke_request){.id = 1});
     assert_true(r.pauses >= 10);
     assert_int_equal(r.rc, RC_NOT_FOUND);
+    listener_end(&listener);
     lab_close(&r.lab);
 }
 
