@@ -26,7 +26,7 @@ static void set_storage(const struct api *a, struct metrics *m)
     m->db_used_bytes = sizes.used_bytes;
     m->current_revision = (uint64_t)kv_revision(kv);
     m->compact_revision = (uint64_t)kv_compacted(kv);
-    m->keys = kv_count(kv, SLICE_LIT("\0"), SLICE_LIT("\0"));
+    m->keys = stats.index.alive;
     m->open_reads = stats.pins;
     m->pinned_revisions = stats.pins;
     m->unflushed_bytes = state_unflushed_bytes(a->state);
