@@ -5,6 +5,7 @@
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
 #include "server/v3/latency.h"
+#include "server/v3/postpone.h"
 #include "server/v3/preload.h"
 #include "server/v3/token_cache.h"
 
@@ -70,6 +71,7 @@ struct api *api_new(const struct api_options *opt)
     a->cursors.kv = state_kv(a->state);
     a->leaderless.fire = api_leaderless;
     preloads_init(a);
+    list_init(&a->postponed);
     readiness_init(a);
     throttle_init(&a->throttle, a);
     probes_init(a);
@@ -122,6 +124,7 @@ void api_turn(struct api *a)
 {
     readiness_turn(a);
     probes_turn(a);
+    postponed_turn(a);
     rpc_server_turn(a->rpc);
     api_begin_views(a);
     api_end_defrags(a, false);
@@ -145,6 +148,7 @@ void api_free(struct api *a)
     readiness_stop(a);
     probes_stop(a);
     preloads_stop(a);
+    postponed_stop(a);
     atomic_store(&a->closing, true);
     worker_drain(a->opt.env->workers, QUEUE_POOL);
     api_stop_passwords(a);

@@ -43,7 +43,8 @@ struct api {
     struct list range_streams;
     struct list preloads; /* calls that wait for values from the disk */
     size_t preloads_n;
-    size_t pool_jobs; /* number of password hashing jobs, queued or running (passwords.c) */
+    struct list postponed; /* reads that wait for the tombstones of a lease (postpone.h) */
+    size_t pool_jobs;      /* number of password hashing jobs, queued or running (passwords.c) */
     struct user_queue passwords;    /* password jobs that wait for a worker */
     unsigned passwords_now;         /* number of passwords being hashed */
     atomic_bool closing;            /* set at shutdown, so that running worker jobs stop early */

@@ -5,6 +5,7 @@
 #include "db/mvcc/watch.h"
 #include "db/state/lessor.h"
 #include "server/v3/access.h"
+#include "server/v3/postpone.h"
 #include "server/v3/user_usage.h"
 #include "server/v3/watch.h"
 
@@ -79,11 +80,22 @@ static bool may_see(struct api *a, struct rpc_call *call, struct slice prefix)
     return may;
 }
 
+static void serve_usage_again(struct api *a, struct rpc_call *call, void *message)
+{
+    serve_usage(a, call, *(const struct slice *)message);
+}
+
 void serve_usage(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
     struct pb_usage_request r;
     struct usage u;
+    if (kv_is_deferring(state_kv(a->state))) { /* the totals would include deleted keys */
+        struct slice *kept = arena_alloc(&call->arena, sizeof(*kept));
+        *kept = message;
+        postpone_call(a, call, serve_usage_again, kept);
+        return;
+    }
     if (!api_decode(call, &wire_usage_request, message, &r))
         return;
     if (r.delimiter.n > 1 || r.limit < 0 || r.limit > USAGE_STEPS_MAX) {

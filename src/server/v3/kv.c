@@ -4,9 +4,11 @@
 #include "core/base/wr.h"
 #include "core/env/metrics.h"
 #include "db/state/check.h"
+#include "db/state/lease_deferred.h"
 #include "db/state/work.h"
 #include "server/v3/access.h"
 #include "server/v3/latency.h"
+#include "server/v3/postpone.h"
 #include "server/v3/preload.h"
 #include "wire/kv_codec.h"
 #include "wire/raft_request.h"
@@ -201,7 +203,10 @@ static void try_range(struct api *a, struct rpc_call *call, void *request, struc
 
 static void range_now(struct api *a, struct rpc_call *call, void *request)
 {
-    preload_run(a, call, try_range, request);
+    if (deferred_slows_range(a->state, request))
+        postpone_call(a, call, range_now, request);
+    else
+        preload_run(a, call, try_range, request);
 }
 
 void serve_range(void *arg, struct rpc_call *call, struct slice message)
@@ -355,7 +360,10 @@ static void try_read_txn(struct api *a, struct rpc_call *call, void *request, st
 
 static void read_txn_now(struct api *a, struct rpc_call *call, void *request)
 {
-    preload_run(a, call, try_read_txn, request);
+    if (deferred_slows_txn(a->state, request))
+        postpone_call(a, call, read_txn_now, request);
+    else
+        preload_run(a, call, try_read_txn, request);
 }
 
 /* The largest of a txn's lists: comparisons, or the operations of one branch. */

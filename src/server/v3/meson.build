@@ -21,6 +21,7 @@ lib = static_library(folder.underscorify(), files(
   'methods.c',
   'passwords.c',
   'peer_url.c',
+  'postpone.c',
   'preload.c',
   'probe.c',
   'range_cursor.c',

@@ -6,7 +6,9 @@
 #include "core/base/mem.h"
 #include "core/base/wr.h"
 #include "db/state/check.h"
+#include "db/state/lease_deferred.h"
 #include "server/v3/access.h"
+#include "server/v3/postpone.h"
 #include "wire/kv_codec.h"
 
 #include <stdlib.h>
@@ -16,6 +18,7 @@
 
 struct range_stream {
     struct member_read waiting;
+    struct postponed postponed;
     struct list link; /* in range_streams */
     struct api *api;
     struct rpc_call *call;
@@ -29,6 +32,7 @@ struct range_stream {
 static void free_stream(struct range_stream *s)
 {
     member_read_cancel(&s->waiting);
+    list_remove(&s->postponed.link);
     if (s->open) {
         kv_range_close(&s->range);
         api_release_range_slot(s->api, s->charged);
@@ -136,6 +140,10 @@ static void open_range(struct range_stream *s)
         free_stream(s);
         return;
     }
+    if (deferred_slows_range(a->state, r)) {
+        postpone(a, &s->postponed);
+        return;
+    }
     enum etcd_error e = kv_range_open(state_kv(a->state), r, &s->range);
     if (e != ETCD_OK) {
         a->damaged = a->damaged || e == ETCD_CORRUPT;
@@ -167,6 +175,11 @@ static void may_read(struct member_read *r, enum rc rc)
         fail(s, ETCD_TIMEOUT, api_explain_voters(s->api));
     else
         fail(s, ETCD_STOPPED, NULL);
+}
+
+static void resume(struct postponed *p, enum rc rc)
+{
+    may_read(&CONTAINER_OF(p, struct range_stream, postponed)->waiting, rc);
 }
 
 static void drained(void *arg, struct rpc_call *call)
@@ -206,6 +219,8 @@ void serve_range_stream(void *arg, struct rpc_call *call, struct slice message)
     s->call = call;
     s->request = r;
     s->waiting.done = may_read;
+    s->postponed.done = resume;
+    list_init(&s->postponed.link);
     call->user = s;
     list_add_tail(&a->range_streams, &s->link);
     if (r.serializable)

@@ -15,6 +15,7 @@ foreach name : [
   'maintenance',
   'methods',
   'peer_url',
+  'postpone',
   'preload',
   'probe',
   'range_cursor',
