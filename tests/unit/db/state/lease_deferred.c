@@ -2,7 +2,8 @@
 #include "db/state/lease_deferred.h"
 
 #include "db/mvcc/watch.h"
-#include "lab.h"
+#include "db/state/inner.h"
+#include "users.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -380,6 +381,23 @@ static void a_later_lease_of_an_expiry_is_deferred_too(void **state)
     close_twin(&t);
 }
 
+static void with_limits_the_entry_writes_the_tombstones(void **state)
+{
+    (void)state;
+    struct twin t;
+    open_twin(&t, 1);
+    fill(&t);
+    users_enable_auth(&t.sliced.lab);
+    t.sliced.lab.state->limits.version = 1;
+    assert_int_equal(lab_apply_as(&t.sliced.lab, "root", RAFT_REQUEST_LEASE_REVOKE,
+                                  &wire_lease_revoke_request,
+                                  &(struct pb_lease_revoke_request){.id = 1}),
+                     ETCD_OK);
+    assert_true(t.waits >= KEYS / 2 / SLICE);
+    assert_false(kv_is_deferring(sliced_kv(&t)));
+    close_twin(&t);
+}
+
 static void watchers_of_other_keys_are_not_held_or_made_to_scan(void **state)
 {
     (void)state;
@@ -432,6 +450,7 @@ int main(void)
         cmocka_unit_test(only_reads_of_many_keys_under_the_prefix_are_slow),
         cmocka_unit_test(writes_that_need_the_tombstones_wait),
         cmocka_unit_test(a_later_lease_of_an_expiry_is_deferred_too),
+        cmocka_unit_test(with_limits_the_entry_writes_the_tombstones),
         cmocka_unit_test(watchers_of_other_keys_are_not_held_or_made_to_scan),
         cmocka_unit_test(no_batch_is_written_before_the_last_tombstone),
     };
