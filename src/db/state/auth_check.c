@@ -2,8 +2,13 @@
  *
  * A user's permissions are merged at the first check after a change. */
 #include "core/base/must.h"
+#include "db/mvcc/usage.h"
 #include "db/state/auth_inner.h"
 #include "wire/admin_roles.h"
+
+#define LEASE_KEYS_FEW                                                                             \
+    64u /* up to this many keys are checked without trying their prefix first                      \
+         */
 
 bool auth_is_enabled(const struct auth *a)
 {
@@ -138,6 +143,16 @@ static uint64_t count_unchecked_keys(const struct auth *a, const struct auth_rec
     return known ? l->bound - j->bound : l->bound;
 }
 
+/* Return true if one permission covers every key that begins like all of the lease's keys. */
+static bool may_touch_prefix(struct auth *a, const struct auth_who *who, enum auth_need need,
+                             const struct lease *l)
+{
+    AUTO(buf_fini) struct buf end = {0};
+    usage_range_end(lease_prefix(l), &end);
+    return may_touch(a, who, need, lease_prefix(l),
+                     end.n > 0 ? buf_slice(&end) : SLICE_LIT("\0")) == ETCD_OK;
+}
+
 enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum auth_need need,
                                struct lease *l, struct auth_denial *why)
 {
@@ -147,11 +162,13 @@ enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum 
         return e;
     const struct auth_record *u = auth_table_find(&a->users, who->user);
     uint64_t left = count_unchecked_keys(a, u, need, l);
+    if (left > LEASE_KEYS_FEW && may_touch_prefix(a, who, need, l))
+        return ETCD_OK;
     const struct leased_key *k = lease_key_before(l, NULL);
     do { /* at least one, because the auth revision may have changed */
         e = auth_may(a, who, need, leased_key_bytes(k), (struct slice){0}, why);
         k = lease_key_before(l, k);
-    } while (e == ETCD_OK && k && --left > 0);
+    } while (e == ETCD_OK && k && left-- > 1);
     if (e == ETCD_PERMISSION_DENIED)
         why->leased = true;
     if (e == ETCD_OK)

@@ -250,6 +250,50 @@ static void a_lease_is_judged_once_for_each_key(void **state)
     lab_close(&l);
 }
 
+/* A forbidden key that is recorded as checked shows whether the check reaches it. */
+static void an_unchanged_lease_has_only_its_newest_key_checked(void **state)
+{
+    struct lab l = {0};
+    (void)state;
+    lab_open(&l);
+    users_enable_auth(&l);
+    assert_int_equal(grant(&l, 7), ETCD_OK);
+    struct lease *lease = leases_find(state_leases(l.state), 7);
+    assert_int_equal(put_leased(&l, "alice", "inbox/1", 7), ETCD_OK);
+    assert_int_equal(put_leased(&l, "alice", "inbox/1", 7), ETCD_OK);
+    assert_int_equal(put_leased(&l, "root", "secret", 7), ETCD_OK);
+    assert_int_equal(put_leased(&l, "root", "inbox/2", 7), ETCD_OK);
+    lease->authorized.bound = lease->bound;
+    assert_int_equal(put_leased(&l, "alice", "inbox/2", 7), ETCD_OK);
+    lab_close(&l);
+}
+
+/* `authorized` is set only when the keys are checked one by one. */
+static void keys_under_a_permitted_prefix_are_not_checked_one_by_one(void **state)
+{
+    struct lab l = {0};
+    (void)state;
+    lab_open(&l);
+    users_enable_auth(&l);
+    assert_int_equal(grant(&l, 7), ETCD_OK);
+    const struct lease *lease = leases_find(state_leases(l.state), 7);
+    for (unsigned i = 0; i < 100; i++) {
+        char key[] = "inbox/00";
+        key[6] = (char)('0' + i / 10);
+        key[7] = (char)('0' + i % 10);
+        assert_int_equal(put_leased(&l, "root", key, 7), ETCD_OK);
+    }
+    assert_int_equal(put_leased(&l, "alice", "inbox/a", 7), ETCD_OK);
+    assert_int_equal(lease->authorized.bound, 0);
+    assert_int_equal(put_leased(&l, "root", "inbox0", 7), ETCD_OK);
+    assert_int_equal(put_leased(&l, "root", "inbox/b", 7), ETCD_OK);
+    assert_int_equal(put_leased(&l, "alice", "inbox/a", 7), ETCD_PERMISSION_DENIED);
+    assert_int_equal(put_leased(&l, "root", "inbox0", 0), ETCD_OK);
+    assert_int_equal(put_leased(&l, "alice", "inbox/a", 7), ETCD_OK);
+    assert_int_equal(lease->authorized.bound, lease->bound);
+    lab_close(&l);
+}
+
 /* Time is nobody's: what it ends needs no permission. */
 static void a_lease_expires_whoever_wrote_its_keys(void **state)
 {
@@ -343,6 +387,8 @@ int main(void)
         cmocka_unit_test(a_put_in_a_transaction_shows_nothing_unread),
         cmocka_unit_test(a_lease_is_as_its_keys_are),
         cmocka_unit_test(a_lease_is_judged_once_for_each_key),
+        cmocka_unit_test(an_unchanged_lease_has_only_its_newest_key_checked),
+        cmocka_unit_test(keys_under_a_permitted_prefix_are_not_checked_one_by_one),
         cmocka_unit_test(a_lease_expires_whoever_wrote_its_keys),
         cmocka_unit_test(a_change_of_roles_counts_at_once),
         cmocka_unit_test(what_was_judged_before_a_change_is_refused),
