@@ -6,7 +6,6 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"
-#include "db/mvcc/usage.h"
 #include "db/mvcc/watch_inner.h"
 #include "wire/kv_codec.h"
 
@@ -242,8 +241,8 @@ static void free_deferred_range(struct kv *kv)
 bool kv_delete_deferred(struct kv *kv, const struct kv_key_set *keys)
 {
     must(!kv->open && kv->plan.n == 0 && !kv_is_deferring(kv) && keys->n > 0);
-    buf_append_slice(&kv->deferred_from, keys->prefix);
-    usage_range_end(keys->prefix, &kv->deferred_to);
+    buf_append_slice(&kv->deferred_from, keys->from);
+    buf_append_slice(&kv->deferred_to, keys->to);
     const struct index_deferred d = {.revision = kv->revision + 1,
                                      .range = {.from = buf_slice(&kv->deferred_from),
                                                .to = buf_slice(&kv->deferred_to),

@@ -252,7 +252,9 @@ uint64_t index_count(const struct index *x, const struct index_range *r, int64_t
 void index_weigh(const struct index *x, const struct index_range *r, struct index_weight *out)
 {
     struct weight w = range_weight(x, r);
-    *out = (struct index_weight){w.keys, w.bytes, w.revisions};
+    struct weight pending = pending_weight(x, r);
+    *out = (struct index_weight){w.keys - pending.keys, w.bytes - pending.bytes,
+                                 w.revisions + pending.keys};
 }
 
 bool index_seek(const struct index *x, struct slice from, struct slice *key)
@@ -526,6 +528,11 @@ bool index_is_pending(const struct index *x, struct slice key)
 bool index_has_pending(const struct index *x, const struct index_range *r)
 {
     return pending_weight(x, r).keys > 0;
+}
+
+uint64_t index_count_at_most(const struct index *x, const struct index_range *r)
+{
+    return range_weight(x, r).keys;
 }
 
 /* --- State --- */

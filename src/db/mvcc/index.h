@@ -86,8 +86,7 @@ MUST_USE enum rc index_get(const struct index *x, struct slice key, int64_t at,
 uint64_t index_count(const struct index *x, const struct index_range *r, int64_t at,
                      uint64_t *bytes);
 
-/* Totals for a key range, which index_weigh computes in O(log n). Pending keys (index_defer) count
- * as existing. */
+/* Totals for a key range, which index_weigh computes in O(log n). */
 struct index_weight {
     uint64_t keys;      /* keys that exist now */
     uint64_t bytes;     /* total size of the existing keys' encoded KeyValues */
@@ -157,9 +156,9 @@ void index_commit_staged(const struct buf *recounts);
 /* ---- Deferred tombstones ----
  *
  * Keys can also be deleted first and get their tombstones later. Until then such a key is
- * "pending": the tree still counts it, and every function but index_weigh corrects for that.
- * index_count and index_nth then take time proportional to index_deferred_overlap. A pending key
- * must not be changed, except by index_tombstone at the deletion's revision. */
+ * "pending": the tree still counts it, and every function corrects for that. A count or
+ * a total then takes time proportional to index_deferred_overlap. A pending key must not be
+ * changed, except by index_tombstone at the deletion's revision. */
 
 struct index_deferred {
     int64_t revision;         /* the main revision at which the keys were deleted */
@@ -177,6 +176,8 @@ void index_defer(struct index *x, const struct index_deferred *d);
 uint64_t index_deferred_overlap(const struct index *x, const struct index_range *r);
 bool index_is_pending(const struct index *x, struct slice key);
 bool index_has_pending(const struct index *x, const struct index_range *r);
+/* Like index_count at INDEX_NOW, but include the pending keys. This always takes O(log n). */
+uint64_t index_count_at_most(const struct index *x, const struct index_range *r);
 
 /* Return true if a compaction at revision c may drop revision rev of the key. Every revision at or
  * below c may be dropped, except the newest such revision of its generation, which a read at c

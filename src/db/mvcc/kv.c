@@ -278,9 +278,7 @@ uint64_t kv_count_at_most(const struct kv *kv, struct slice key, struct slice ra
     if (kv_range_is_point(range_end))
         return kv_exists(kv, key);
     struct index_range range = kv_index_range(key, range_end);
-    struct index_weight w;
-    index_weigh(kv->index, &range, &w);
-    return w.keys;
+    return index_count_at_most(kv->index, &range);
 }
 
 uint64_t kv_revisions(const struct kv *kv, struct slice key, struct slice range_end)

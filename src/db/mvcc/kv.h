@@ -108,12 +108,13 @@ bool kv_is_planned(const struct kv *kv);
  * pending:
  * - no pending key may be put or deleted, no delete may be planned, and no flush may begin;
  * - watchers that may be concerned, and unsynced watchers, receive no events;
- * - the totals of db/mvcc/usage.h include the pending keys;
  * - counting a range takes time proportional to kv_deferred_overlap. */
 
 struct kv_key_set {
-    struct slice prefix; /* all keys begin with it */
-    size_t n;            /* at least 1; all keys must exist */
+    /* All keys are in [from, to). An empty `to` means no upper bound. The slices are copied. */
+    struct slice from;
+    struct slice to;
+    size_t n; /* at least 1; all keys must exist */
     /* Return true if the key is in the set and has not been put since its deletion. */
     bool (*has)(const void *arg, struct slice key);
     const void *arg;

@@ -146,7 +146,8 @@ static void delete_keys_at_once(struct state *s, const struct lease *l, bool exp
  * plan, which is possible only if it has changed nothing yet (`may_wait`). */
 static bool delete_keys(struct state *s, struct lease *l, bool expired, bool may_wait)
 {
-    if (deferred_begin(s, l, expired)) {
+    /* The audit log needs the sorted keys before the entry ends. */
+    if (!changes_audits_lease(s, l, expired) && deferred_begin(s, l)) {
         leases_detach_all(&s->leases, l);
         return true;
     }

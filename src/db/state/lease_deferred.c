@@ -1,5 +1,6 @@
 #include "db/state/lease_deferred.h"
 
+#include "db/mvcc/usage.h"
 #include "db/state/inner.h"
 #include "wire/kv_codec.h"
 
@@ -16,16 +17,18 @@ static bool is_large(const struct state *s, const struct lease *l)
     return l && s->opt.keys_at_once > 0 && l->key_n > s->opt.keys_at_once;
 }
 
-/* The audit log needs the sorted keys before the entry ends. Users' limits need exact totals
- * (db/mvcc/usage.h), which must not differ between members. */
-bool deferred_begin(struct state *s, const struct lease *l, bool expired)
+/* Users' limits need the totals of whole ranges for many writes, and those are slow while keys are
+ * pending. */
+bool deferred_begin(struct state *s, const struct lease *l)
 {
-    if (!is_large(s, l) || kv_is_deferring(s->kv) || kv_is_planned(s->kv) ||
-        changes_audits_lease(s, l, expired) || limits_are_active(s))
+    if (!is_large(s, l) || kv_is_deferring(s->kv) || kv_is_planned(s->kv) || limits_are_active(s))
         return false;
+    AUTO(buf_fini) struct buf end = {0};
+    usage_range_end(lease_prefix(l), &end);
+    const struct kv_key_set keys = {lease_prefix(l), buf_slice(&end), l->key_n, had_key, s};
     lease_order_init(&s->deferred.order, l);
     s->deferred.written = 0;
-    if (kv_delete_deferred(s->kv, &(struct kv_key_set){lease_prefix(l), l->key_n, had_key, s}))
+    if (kv_delete_deferred(s->kv, &keys))
         return true;
     lease_order_fini(&s->deferred.order);
     return false;
@@ -86,7 +89,7 @@ static bool put_waits(const struct examining *e, const struct pb_put_request *r)
 /* A delete that is large enough to be planned (db/state/plan.h) waits too. */
 static bool delete_waits(struct examining *e, const struct pb_delete_range_request *r)
 {
-    return read_waits(e, r->key, r->range_end) || exceeds_slice(e, plan_keys_of(e->s, r)) ||
+    return read_waits(e, r->key, r->range_end) || exceeds_slice(e, plan_keys_of(e->s->kv, r)) ||
            kv_has_pending(e->s->kv, r->key, r->range_end);
 }
 

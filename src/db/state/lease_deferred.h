@@ -26,9 +26,9 @@ struct deferred {
 };
 
 /* Delete the keys of a lease that is about to be removed. Returns false and changes nothing if the
- * lease has few keys, or if its tombstones are needed at once. leases_tidy must not be called while
- * keys are pending. */
-MUST_USE bool deferred_begin(struct state *s, const struct lease *l, bool expired);
+ * lease has few keys, if other keys are pending, or if limits or listeners prevent it. leases_tidy
+ * must not be called while keys are pending. */
+MUST_USE bool deferred_begin(struct state *s, const struct lease *l);
 /* Return true if the next entry cannot be applied yet. Each such call also does a slice of the
  * work, because state_turn is not called while the WAL is replayed. */
 bool deferred_holds_entry(struct state *s, struct slice body);

@@ -7,11 +7,6 @@
 
 #define PLAN_PAIRS_MAX 1000000u /* comparisons of a put with a later delete */
 
-uint64_t plan_keys_of(const struct state *s, const struct pb_delete_range_request *r)
-{
-    return kv_range_is_point(r->range_end) ? 1 : kv_revisions(s->kv, r->key, r->range_end);
-}
-
 static bool deletes_many(const struct state *s, uint64_t keys)
 {
     return s->opt.keys_at_once > 0 && keys > s->opt.keys_at_once && !kv_is_planned(s->kv);
@@ -25,7 +20,7 @@ static uint64_t txn_deletes(const struct state *s, struct path *path,
     uint64_t keys = 0;
     for (size_t i = 0; i < b.n; i++) {
         if (b.ops[i].request_case == PB_OP_DELETE_RANGE)
-            keys += plan_keys_of(s, b.ops[i].request_delete_range);
+            keys += plan_keys_of(s->kv, b.ops[i].request_delete_range);
         else if (b.ops[i].request_case == PB_OP_TXN)
             keys += txn_deletes(s, path, b.ops[i].request_txn);
     }
@@ -80,7 +75,7 @@ static void add_delete(struct state *s, size_t puts, const struct pb_delete_rang
 
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body)
 {
-    if (!deletes_many(s, plan_keys_of(s, r)))
+    if (!deletes_many(s, plan_keys_of(s->kv, r)))
         return false;
     s->previous.of = mem_calloc(1, sizeof(*s->previous.of));
     add_delete(s, 0, r, with_body);

@@ -39,7 +39,11 @@ struct ending {
 };
 
 /* Return the most keys that the delete has to look at. */
-uint64_t plan_keys_of(const struct state *s, const struct pb_delete_range_request *r);
+static inline uint64_t plan_keys_of(const struct kv *kv, const struct pb_delete_range_request *r)
+{
+    return kv_range_is_point(r->range_end) ? 1 : kv_revisions(kv, r->key, r->range_end);
+}
+
 /* If the request deletes very many keys, start preparing the deletion over several event loop
  * iterations. Returns true if the preparation has started and the entry must wait for it. */
 bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool with_body);

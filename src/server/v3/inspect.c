@@ -80,22 +80,13 @@ static bool may_see(struct api *a, struct rpc_call *call, struct slice prefix)
     return may;
 }
 
-static void serve_usage_again(struct api *a, struct rpc_call *call, void *message)
-{
-    serve_usage(a, call, *(const struct slice *)message);
-}
-
 void serve_usage(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
     struct pb_usage_request r;
     struct usage u;
-    if (kv_is_deferring(state_kv(a->state))) { /* the totals would include deleted keys */
-        struct slice *kept = arena_alloc(&call->arena, sizeof(*kept));
-        *kept = message;
-        postpone_call(a, call, serve_usage_again, kept);
+    if (postpone_request(a, call, serve_usage, message))
         return;
-    }
     if (!api_decode(call, &wire_usage_request, message, &r))
         return;
     if (r.delimiter.n > 1 || r.limit < 0 || r.limit > USAGE_STEPS_MAX) {
@@ -192,6 +183,8 @@ void serve_top(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
     struct pb_top_request r;
+    if (postpone_request(a, call, serve_top, message))
+        return;
     if (!api_decode(call, &wire_top_request, message, &r))
         return;
     if (r.limit < 0 || r.limit > TOP_MAX) {
@@ -246,11 +239,12 @@ const char *api_explain_space(struct api *a, struct rpc_call *call)
     uint64_t now = env_now_ns(a->opt.env);
     if (a->space.text.n > 0 && now - a->space.computed_ns < EXPLAIN_NS)
         return (const char *)a->space.text.p; /* refusals may come by the thousand */
-    struct usage u;
-    usage_find(
-        state_kv(a->state),
-        &(struct usage_request){.delimiter = '/', .descend = true, .groups_max = GROUPS_DEFAULT},
-        &u);
+    struct usage u = {0};
+    if (!kv_is_deferring(state_kv(a->state))) /* the totals would block the event loop */
+        usage_find(state_kv(a->state),
+                   &(struct usage_request){
+                       .delimiter = '/', .descend = true, .groups_max = GROUPS_DEFAULT},
+                   &u);
     usage_sort(&u);
     buf_clear(&a->space.text);
     buf_append_str(&a->space.text,

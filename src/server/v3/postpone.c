@@ -31,6 +31,29 @@ void postpone_call(struct api *a, struct rpc_call *call,
     postpone(a, &c->waiting);
 }
 
+struct request {
+    void (*serve)(void *api, struct rpc_call *call, struct slice message);
+    struct slice message;
+};
+
+static void serve_again(struct api *a, struct rpc_call *call, void *request)
+{
+    const struct request *r = request;
+    r->serve(a, call, r->message);
+}
+
+bool postpone_request(struct api *a, struct rpc_call *call,
+                      void (*serve)(void *api, struct rpc_call *call, struct slice message),
+                      struct slice message)
+{
+    if (!kv_is_deferring(state_kv(a->state)))
+        return false;
+    struct request *r = arena_alloc(&call->arena, sizeof(*r));
+    *r = (struct request){serve, message};
+    postpone_call(a, call, serve_again, r);
+    return true;
+}
+
 static void finish_first(struct api *a, enum rc rc)
 {
     struct postponed *p = CONTAINER_OF(a->postponed.next, struct postponed, link);

@@ -18,6 +18,10 @@ void postpone(struct api *a, struct postponed *p);
  * call. */
 void postpone_call(struct api *a, struct rpc_call *call,
                    void (*fn)(struct api *a, struct rpc_call *call, void *request), void *request);
+/* If keys are pending, return true, and call `serve` with the same arguments when none are. */
+bool postpone_request(struct api *a, struct rpc_call *call,
+                      void (*serve)(void *api, struct rpc_call *call, struct slice message),
+                      struct slice message);
 void postponed_turn(struct api *a);
 void postponed_stop(struct api *a);
 

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "server/v3/access.h"
+#include "server/v3/postpone.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,6 +95,8 @@ void serve_limits_usage(void *arg, struct rpc_call *call, struct slice message)
     struct pb_limits_usage_request r;
     struct pb_user_usage own;
     struct auth_who who;
+    if (postpone_request(a, call, serve_limits_usage, message))
+        return;
     if (!api_decode(call, &wire_limits_usage_request, message, &r))
         return;
     enum etcd_error e = access_caller(a, call, &who);
