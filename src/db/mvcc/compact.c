@@ -128,7 +128,7 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
  * it does not. */
 bool kv_sweep_is_pinned(const struct kv *kv)
 {
-    if (!list_empty(&kv->holds) || watches_defer_before(&kv->watches, kv->sweep.target))
+    if (!list_empty(&kv->holds) || watches_need_before(&kv->watches, kv->sweep.target))
         return true;
     list_each (item, &kv->pins)
         if (CONTAINER_OF(item, struct kv_range, pin)->at < kv->sweep.target)

@@ -17,7 +17,7 @@ struct watches {
     struct interval_tree watchers; /* each interval lists struct watcher */
     size_t watcher_n;
     size_t slow_n;
-    size_t deferred_n;
+    size_t postponed_n;
     uint64_t given;
     struct touched *touched; /* intervals that the current transaction has changed */
     size_t touched_n;
@@ -132,11 +132,11 @@ void kv_sweep_note_writes(struct kv *kv, size_t rows);
 /* Return true if the sweep's deletes must not wait for the next regular flush. */
 bool kv_sweep_needs_flush(const struct kv *kv);
 
-/* Return true if a deferred watcher (struct watcher) still needs events before this revision. */
-bool watches_defer_before(const struct watches *all, int64_t revision);
+/* Return true if a postponed watcher (struct watcher) still needs events before this revision. */
+bool watches_need_before(const struct watches *all, int64_t revision);
 
 /* Return true if the deletion of compacted revisions must wait, because a reader (struct kv_hold),
- * a deferred watcher or an unfinished range response still needs them. */
+ * a postponed watcher or an unfinished range response still needs them. */
 bool kv_sweep_is_pinned(const struct kv *kv);
 
 /* Like kv_restore, for an index that has the revisions up to `after` already. Stores the size of

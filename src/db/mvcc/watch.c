@@ -329,7 +329,7 @@ static void notify_members(struct kv *kv, struct interval *interval, struct blob
             continue;
         w->at = (struct revision){.main = kv->revision};
         if (!encoded)
-            unsynced_defer(w);
+            unsynced_postpone(w);
         else if (w->ops->wants(w))
             watcher_deliver(w, kv->revision, encoded);
         else

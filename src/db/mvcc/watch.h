@@ -98,7 +98,7 @@ struct watcher {
     enum watcher_state state;
     /* Unsynced only because the server postponed its events, for example to read the disk. The
      * client has kept up, so a compaction does not cancel the watcher; the sweep waits for it. */
-    bool deferred;
+    bool postponed;
 };
 
 /* Watch [key, range_end), starting at revision `from`, or at the next revision if `from` is 0. No

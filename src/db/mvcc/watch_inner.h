@@ -39,8 +39,8 @@ void watches_init(struct watches *w, const struct env *env);
 /* Add the watcher to the unsynced or the paused list, according to `state`. It later receives the
  * events from w->at onwards. */
 void unsynced_add(struct watcher *w, enum watcher_state state);
-/* Add a synced watcher to the unsynced list, and mark it as deferred. */
-void unsynced_defer(struct watcher *w);
+/* Add a synced watcher to the unsynced list, and mark it as postponed. */
+void unsynced_postpone(struct watcher *w);
 void unsynced_remove(struct watcher *w);
 /* Continue to serve the unsynced watchers, if there are any. */
 void unsynced_resume(struct kv *kv);

@@ -66,19 +66,19 @@ void unsynced_add(struct watcher *w, enum watcher_state state)
         wake(w->kv);
 }
 
-void unsynced_defer(struct watcher *w)
+void unsynced_postpone(struct watcher *w)
 {
     unsynced_add(w, WATCHER_UNSYNCED);
-    w->deferred = true;
-    w->kv->watches.deferred_n++;
+    w->postponed = true;
+    w->kv->watches.postponed_n++;
 }
 
-bool watches_defer_before(const struct watches *all, int64_t revision)
+bool watches_need_before(const struct watches *all, int64_t revision)
 {
-    for (struct list *l = all->unsynced.next; all->deferred_n > 0 && l != &all->unsynced;
+    for (struct list *l = all->unsynced.next; all->postponed_n > 0 && l != &all->unsynced;
          l = l->next) {
         const struct watcher *w = CONTAINER_OF(l, struct watcher, turn);
-        if (w->deferred && w->at.main < revision)
+        if (w->postponed && w->at.main < revision)
             return true;
     }
     return false;
@@ -103,8 +103,8 @@ void unsynced_remove(struct watcher *w)
     }
     list_remove(&w->turn);
     all->slow_n--;
-    all->deferred_n -= w->deferred;
-    w->deferred = false;
+    all->postponed_n -= w->postponed;
+    w->postponed = false;
     if (list_empty(&all->unsynced))
         timer_stop(w->kv->env->timers, &all->timer);
 }
@@ -309,12 +309,12 @@ static void end(struct watcher *w, int64_t compacted, enum rc rc)
 /* Deliver the batch. The watcher is current now, or moves to the end of the queue. */
 static void next_turn(struct watcher *w)
 {
-    bool deferred = w->deferred;
+    bool postponed = w->postponed;
     unsynced_remove(w);
     if (w->at.main > w->kv->revision)
         w->state = WATCHER_SYNCED;
-    else if (deferred)
-        unsynced_defer(w);
+    else if (postponed)
+        unsynced_postpone(w);
     else
         unsynced_add(w, WATCHER_UNSYNCED);
 }
@@ -355,7 +355,7 @@ static void give_batch(struct watcher *w)
 static void serve(struct kv *kv, struct watcher *w, uint64_t until_ns)
 {
     struct watches *all = &kv->watches;
-    if (w->at.main < kv->compacted && !w->deferred) {
+    if (w->at.main < kv->compacted && !w->postponed) {
         end(w, kv->compacted, RC_OK);
         return;
     }
