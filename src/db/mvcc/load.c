@@ -18,13 +18,14 @@ struct loader {
 /* A job is separate from its load, so that a canceled load can be freed while the job runs. */
 struct load_job {
     struct job job;
-    struct list link; /* in loader.waiting */
+    struct list link;   /* in loader.waiting, or in another job's `merged` */
+    struct list merged; /* jobs whose values this job reads, too; not used by the worker */
     struct loader *loader;
     struct kv_load *load; /* NULL if canceled; not used by the worker */
     struct buf revisions; /* the values to read; if empty, the rows that begin at `from` */
     struct buf from;
     bool small;
-    size_t bytes; /* of the rows read so far */
+    size_t bytes; /* of the values to read, or of the rows that a scan has read so far */
 };
 
 void kv_loads_enable(struct kv *kv)
@@ -107,28 +108,61 @@ static void free_job(struct load_job *j)
     free(j);
 }
 
+static bool may_merge(const struct load_job *j, const struct load_job *next)
+{
+    return j->revisions.n > 0 && next->revisions.n > 0 &&
+           j->revisions.n + next->revisions.n <= LOAD_VALUES_MAX * sizeof(struct revision) &&
+           j->bytes + next->bytes <= LOAD_BYTES_MAX;
+}
+
+/* Waking a thread costs more than requesting a page, and one job requests its pages in parallel. So
+ * a few threads that read for many requests leave more processor time to the event loop. */
+static void merge_waiting(struct loader *all, struct load_job *j)
+{
+    while (!list_empty(&all->waiting)) {
+        struct load_job *next = CONTAINER_OF(all->waiting.next, struct load_job, link);
+        if (!may_merge(j, next))
+            return;
+        buf_append_slice(&j->revisions, buf_slice(&next->revisions));
+        j->bytes += next->bytes;
+        list_remove(&next->link);
+        list_add_tail(&j->merged, &next->link);
+    }
+}
+
 static void submit_waiting(struct loader *all)
 {
     while (all->running < LOAD_RUNNING_MAX && !list_empty(&all->waiting)) {
         struct load_job *j = CONTAINER_OF(list_pop(&all->waiting), struct load_job, link);
+        merge_waiting(all, j);
         all->running++;
         worker_submit(all->env->workers, QUEUE_READ, &j->job);
     }
 }
 
-static void done(struct job *job)
+static void end_load(struct kv_load *l)
 {
-    struct load_job *j = CONTAINER_OF(job, struct load_job, job);
-    struct kv_load *l = j->load;
-    j->loader->running--;
-    submit_waiting(j->loader);
-    free_job(j);
     if (!l)
         return;
     l->job = NULL;
     l->waited = true;
     if (l->done)
         l->done(l);
+}
+
+static void done(struct job *job)
+{
+    struct load_job *j = CONTAINER_OF(job, struct load_job, job);
+    j->loader->running--;
+    submit_waiting(j->loader);
+    end_load(j->load);
+    while (!list_empty(&j->merged)) { /* a callback may cancel the later loads */
+        struct load_job *next = CONTAINER_OF(j->merged.next, struct load_job, link);
+        struct kv_load *l = next->load;
+        free_job(next);
+        end_load(l);
+    }
+    free_job(j);
 }
 
 static void start(struct kv *kv, struct kv_load *l, struct slice from)
@@ -139,7 +173,9 @@ static void start(struct kv *kv, struct kv_load *l, struct slice from)
                            .loader = kv->loader,
                            .load = l,
                            .revisions = l->revisions,
-                           .small = l->small};
+                           .small = l->small,
+                           .bytes = l->bytes};
+    list_init(&j->merged);
     buf_append_slice(&j->from, from);
     *l = (struct kv_load){.done = l->done, .job = j};
     list_add_tail(&kv->loader->waiting, &j->link);

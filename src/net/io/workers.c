@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #define KEY_THREADS_MAX  4
-#define READ_THREADS_MAX 16 /* they wait for the disk, which serves many requests in parallel */
+#define READ_THREADS_MAX 2 /* each of their jobs sends many requests to the disk in parallel */
 
 struct queue {
     struct job *head;

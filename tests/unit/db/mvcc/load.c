@@ -331,6 +331,43 @@ static void test_canceled_loads_do_not_pile_up(void **state)
     close_cold(&c);
 }
 
+static struct kv_load loads[LOAD_RUNNING_MAX + 10];
+
+static void cancel_the_last(struct kv_load *l)
+{
+    (void)l;
+    kv_load_cancel(&loads[ARRAY_LEN(loads) - 1]);
+}
+
+static void test_waiting_loads_share_one_job(void **state)
+{
+    struct cold c;
+    unsigned jobs = 0;
+    char keys[ARRAY_LEN(loads)][8];
+    (void)state;
+    open_warm(&c);
+    cool(&c, 0);
+    for (unsigned i = 0; i < ARRAY_LEN(loads); i++) {
+        snprintf(keys[i], sizeof(keys[i]), "k%04u", i * 100);
+        loads[i].done = i + 1 < ARRAY_LEN(loads) ? NULL : must_not_end;
+        kv_load_check_range(c.lab.kv, &loads[i],
+                            &(struct pb_range_request){.key = slice_str(keys[i])});
+        kv_load_start(c.lab.kv, &loads[i]);
+    }
+    loads[LOAD_RUNNING_MAX + 1].done = cancel_the_last;
+    while (run_load(&c))
+        jobs++;
+    assert_int_equal(jobs, LOAD_RUNNING_MAX + 1);
+    for (unsigned i = 0; i + 1 < ARRAY_LEN(loads); i++) {
+        struct kv_load again = {0};
+        assert_true(loads[i].waited);
+        kv_load_check_range(c.lab.kv, &again,
+                            &(struct pb_range_request){.key = slice_str(keys[i])});
+        assert_false(kv_load_is_needed(&again));
+    }
+    close_cold(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -341,6 +378,7 @@ int main(void)
         cmocka_unit_test(test_closing_a_loading_watcher_lets_the_next_one_go_on),
         cmocka_unit_test(test_hash_and_compaction_wait_for_their_rows),
         cmocka_unit_test(test_a_sweep_leaves_the_disk_to_writers_unless_it_falls_behind),
+        cmocka_unit_test(test_waiting_loads_share_one_job),
         cmocka_unit_test(test_canceled_loads_do_not_pile_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
