@@ -12,6 +12,8 @@ VALUE_BYTES = 4000  # with its key, a value fills one page, so the file is as la
 SYS_PROCESS_MADVISE = 440  # the same on all current architectures
 MADV_PAGEOUT = 21
 STEP_BYTES = 1 << 30  # the kernel accepts less than 2 GiB in one call
+# A virtual machine returns freed memory to its host, which stalls it for tens of milliseconds.
+SETTLE_S = 4
 CACHED_SHARE_MAX = 0.05
 CACHED_BYTES_MAX = 8 << 20  # a running server reads a few pages again at once
 
@@ -64,6 +66,7 @@ def evict(directory: str, pid: int = 0) -> None:
     cached = cached_bytes(db)
     if cached > max(CACHED_BYTES_MAX, CACHED_SHARE_MAX * db.stat().st_size):
         raise Failed(f"{cached >> 20} MB of {db} remain in the page cache")
+    time.sleep(SETTLE_S * min(1, db.stat().st_size / STEP_BYTES))
 
 
 def read_ms(directory: str) -> float:
