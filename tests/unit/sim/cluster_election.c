@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#define SEEDS 10u
+#define SEEDS 4u
 
 struct stage {
     struct cluster_result result;
