@@ -14,10 +14,9 @@
 
 #define LOAD_VALUES_MAX  1024u      /* values in one load */
 #define LOAD_BYTES_MAX   (1u << 20) /* bytes of values in one load; the last value may exceed it */
-#define LOAD_RUNNING_MAX 2u /* jobs in the worker threads; waiting loads are merged into one job   \
-                             */
+#define LOAD_RUNNING_MAX 2u         /* jobs in the worker threads; waiting loads are merged */
 /* Bytes that a small load of a scan reads. A sync of the WAL may have to wait for one such read. */
-#define LOAD_SMALL_BYTES (64u << 10)
+#define LOAD_SMALL_BYTES (32u << 10)
 /* Keys that kv_load_check_range examines for one load. Further keys are assumed to be in memory. */
 #define LOAD_CHECKS_MAX 16384u
 
