@@ -263,7 +263,7 @@ def _(scratch):
     has(run(["curl", "-s", server.url + "/metrics"])[1].decode(), "mvcc_slow_watcher_total 1")
     mock.fault = lambda request: None
     writer.confirms(last)
-    has(writer.log(), "backup.recovered")
+    writer.logs("backup.recovered")  # the task that failed may be another one, with its own retry time
     check("timeline_ended" not in writer.log(), writer.log())
     check(writer.peak_kb() < 100_000, writer.peak_kb(), "KiB of memory")
     mock.fault = lambda request: ALL_AWAY
