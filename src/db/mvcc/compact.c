@@ -11,6 +11,7 @@
 #include "core/env/metrics.h"
 #include "db/mvcc/inner.h"
 #include "db/mvcc/range.h"
+#include "db/mvcc/watch.h"
 #include "wire/kv_codec.h"
 
 #define SWEEP_CLOCK_EVERY   64u /* revisions between looks at the clock */
@@ -143,6 +144,9 @@ bool kv_sweep(struct kv *kv)
 {
     if (kv->sweep.target == 0 || kv->sweep.state != SWEEP_SCANNING)
         return false;
+    if (kv->watches.postponed_n > 0 &&
+        env_now_ns(kv->env) - kv->sweep.begun_ns >= (uint64_t)WATCH_SWEEP_HOLD_S * NS_PER_S)
+        watches_abandon_before(&kv->watches, kv->sweep.target);
     /* The scan must see every revision up to the target; and no key may be removed during a planned
      * delete. */
     if (kv->flushed < kv->sweep.target || kv_sweep_is_pinned(kv) || kv_is_planned(kv))

@@ -134,6 +134,8 @@ bool kv_sweep_needs_flush(const struct kv *kv);
 
 /* Return true if a postponed watcher (struct watcher) still needs events before this revision. */
 bool watches_need_before(const struct watches *all, int64_t revision);
+/* Treat those watchers as not postponed, so that each is canceled in its next turn. */
+void watches_abandon_before(struct watches *all, int64_t revision);
 
 /* Return true if the deletion of compacted revisions must wait, because a reader (struct kv_hold),
  * a postponed watcher or an unfinished range response still needs them. */

@@ -8,8 +8,8 @@
  * A synced watcher receives each revision's events when the transaction ends. An unsynced watcher
  * reads past revisions, in time slices of at most WATCH_SLICE_NS. A watcher whose owner accepts no
  * more events is paused until watcher_resume. A slow client therefore costs only a revision number,
- * not a queue. Watchers do not delay compaction: if a watcher's next events are compacted, its
- * owner is notified of the loss.
+ * not a queue. If a watcher's next events are compacted, its owner is notified of the loss. Only a
+ * postponed watcher (struct watcher) delays the compaction sweep instead, for a limited time.
  *
  * The same calls always give the same result. Callbacks run from kv_end and from timers. They may
  * read the key space, but must not change it. */
@@ -32,6 +32,9 @@
 /* If a transaction has more than this many changes, watchers receive them in time slices, like past
  * revisions, instead of when the transaction ends. */
 #define WATCH_LIVE_CHANGES_MAX 256u
+/* How long a compaction sweep waits for postponed watchers. Those that still need compacted events
+ * are then canceled, because the database grows while the sweep waits. */
+#define WATCH_SWEEP_HOLD_S 30u
 
 /* ---- Listeners ---- */
 
@@ -97,7 +100,8 @@ struct watcher {
     struct revision at; /* all events before this revision have been delivered */
     enum watcher_state state;
     /* Unsynced only because the server postponed its events, for example to read the disk. The
-     * client has kept up, so a compaction does not cancel the watcher; the sweep waits for it. */
+     * client has kept up, so a compaction does not cancel the watcher; the sweep waits for it, for
+     * up to WATCH_SWEEP_HOLD_S. */
     bool postponed;
 };
 

@@ -84,6 +84,18 @@ bool watches_need_before(const struct watches *all, int64_t revision)
     return false;
 }
 
+void watches_abandon_before(struct watches *all, int64_t revision)
+{
+    for (struct list *l = all->unsynced.next; all->postponed_n > 0 && l != &all->unsynced;
+         l = l->next) {
+        struct watcher *w = CONTAINER_OF(l, struct watcher, turn);
+        if (w->postponed && w->at.main < revision) {
+            w->postponed = false;
+            all->postponed_n--;
+        }
+    }
+}
+
 static void drop_batch(struct watches *all)
 {
     all->batch.of = NULL;

@@ -114,6 +114,7 @@ static void test_a_range_waits_for_its_values(void **state)
 struct client {
     struct watcher watcher;
     struct buf events;
+    int64_t lost_at; /* the compaction that canceled the watcher, or 0 */
 };
 
 static bool wants(struct watcher *w)
@@ -127,10 +128,15 @@ static void events(struct watcher *w, const struct watch_events *e)
     buf_append(&CONTAINER_OF(w, struct client, watcher)->events, e->encoded->p, e->encoded->n);
 }
 
+static void lost(struct watcher *w, int64_t compacted)
+{
+    CONTAINER_OF(w, struct client, watcher)->lost_at = compacted;
+}
+
 static void watch(struct cold *c, struct client *client, const char *key, const char *end,
                   int64_t from)
 {
-    static const struct watcher_ops ops = {.wants = wants, .events = events};
+    static const struct watcher_ops ops = {.wants = wants, .events = events, .lost = lost};
     *client = (struct client){.watcher.ops = &ops};
     watcher_open(&client->watcher, c->lab.kv, slice_str(key), slice_str(end), WATCH_PREV_KV, from);
 }
@@ -210,6 +216,31 @@ static void test_a_compaction_does_not_cancel_a_watcher_that_waits_for_the_disk(
     assert_non_null(memmem(live.events.p, live.events.n, "first", 5));
     assert_non_null(memmem(live.events.p, live.events.n, "second", 6));
     assert_false(kv_sweep_waits(c.lab.kv));
+    unwatch(&live);
+    close_cold(&c);
+}
+
+static void test_a_postponed_watcher_delays_the_sweep_for_a_limited_time(void **state)
+{
+    struct cold c;
+    struct client live;
+    (void)state;
+    open_warm(&c);
+    watch(&c, &live, "k", "l", 0);
+    assert_int_equal(lab_delete(&c.lab, "k", "l"), KEYS);
+    lab_put(&c.lab, "other", "");
+    lab_flush(&c.lab);
+    int64_t revision = kv_revision(c.lab.kv);
+    assert_int_equal(kv_compact(c.lab.kv, revision), ETCD_OK);
+    c.lab.now_ns += (uint64_t)(WATCH_SWEEP_HOLD_S - 1) * NS_PER_S;
+    assert_false(kv_sweep(c.lab.kv));
+    assert_true(kv_sweep_waits(c.lab.kv));
+    c.lab.now_ns += NS_PER_S;
+    assert_true(kv_sweep(c.lab.kv));
+    assert_false(kv_sweep_waits(c.lab.kv));
+    lab_run(&c.lab);
+    assert_int_equal(live.lost_at, revision);
+    assert_int_equal(live.events.n, 0);
     unwatch(&live);
     close_cold(&c);
 }
@@ -338,6 +369,7 @@ int main(void)
         cmocka_unit_test(test_a_watcher_catches_up_with_previous_values),
         cmocka_unit_test(test_a_live_event_waits_for_its_previous_value_but_not_for_a_long_scan),
         cmocka_unit_test(test_a_compaction_does_not_cancel_a_watcher_that_waits_for_the_disk),
+        cmocka_unit_test(test_a_postponed_watcher_delays_the_sweep_for_a_limited_time),
         cmocka_unit_test(test_closing_a_loading_watcher_lets_the_next_one_go_on),
         cmocka_unit_test(test_hash_and_compaction_wait_for_their_rows),
         cmocka_unit_test(test_a_sweep_leaves_the_disk_to_writers_unless_it_falls_behind),
