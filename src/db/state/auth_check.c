@@ -6,9 +6,8 @@
 #include "db/state/auth_inner.h"
 #include "wire/admin_roles.h"
 
-#define LEASE_KEYS_FEW                                                                             \
-    64u /* up to this many keys are checked without trying their prefix first                      \
-         */
+/* Up to this many keys are checked without trying their prefix first. */
+#define LEASE_KEYS_FEW 64u
 
 bool auth_is_enabled(const struct auth *a)
 {

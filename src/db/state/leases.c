@@ -196,7 +196,9 @@ static struct leased_key *find_key(const struct leases *ls, struct slice key, ui
 
 struct slice lease_prefix(const struct lease *l)
 {
-    return slice_of(lease_key_before(l, NULL)->bytes, l->common);
+    const struct leased_key *last = lease_key_before(l, NULL);
+    must(last);
+    return slice_of(last->bytes, l->common);
 }
 
 static size_t common_len(struct slice a, struct slice b)
