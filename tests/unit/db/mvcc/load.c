@@ -215,6 +215,7 @@ static void test_a_compaction_does_not_cancel_a_watcher_that_waits_for_the_disk(
     catch_up(&c, &live);
     assert_non_null(memmem(live.events.p, live.events.n, "first", 5));
     assert_non_null(memmem(live.events.p, live.events.n, "second", 6));
+    assert_null(memmem(live.events.p, live.events.n, "k0007=1501", 10)); /* a compacted prev_kv */
     assert_false(kv_sweep_waits(c.lab.kv));
     unwatch(&live);
     close_cold(&c);
