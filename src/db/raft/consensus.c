@@ -247,12 +247,28 @@ static bool excuses_pause(struct consensus *q)
     return q->excused;
 }
 
-/* A leader whose disk hangs can commit what others have, and apply nothing: another one had better
- * lead. */
+/* Return for how long the other members have committed entries that the log write in progress has
+ * not stored here. The time is counted from the first call that saw such entries. */
+static uint64_t measure_disk_lag(struct consensus *q)
+{
+    uint64_t now = env_now_ns(q->env);
+    uint64_t writing_ns = wal_writing_ns(q->wal);
+    if (!consensus_is_leader(q) || writing_ns == 0 || q->raft.commit_index <= q->raft.last_stored) {
+        q->lagging_since_ns = 0;
+        return 0;
+    }
+    if (q->lagging_since_ns == 0 || q->lagging_since_ns < now - writing_ns)
+        q->lagging_since_ns = now;
+    return now - q->lagging_since_ns;
+}
+
+/* A leader whose disk hangs can commit what the others have stored, but cannot apply it, so another
+ * member should lead. If the other disks are as slow, as on overloaded shared storage, a transfer
+ * would only add a pause. */
 static void leave_lead_if_stuck(struct consensus *q)
 {
     uint64_t patience = (uint64_t)q->raft.election_timeout * NS_PER_MS / 2;
-    if (!consensus_is_leader(q) || driver_sole_voter(q) || wal_writing_ns(q->wal) < patience)
+    if (measure_disk_lag(q) < patience)
         return;
     enum rc rc = consensus_transfer(q, 0); /* tried again at the next heartbeat */
     (void)rc;
