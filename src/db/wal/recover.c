@@ -197,9 +197,8 @@ static enum rc open_segment(struct segments *s, uint64_t seq, struct segment **o
 }
 
 /* Open the segments, newest first, back to the oldest one or to the log's last reset. The log
- * begins at the last segment whose first index is not above the oldest segment's: earlier entries
- * were trimmed, and those in between replaced, otherwise an interrupted removal would not have come
- * this far. */
+ * begins at the last of the segments with the lowest first index. That segment has replaced all
+ * entries of the segments before it, which an interrupted removal has left. */
 static enum rc open_segments(struct segments *s, const struct listing *l, struct err *err)
 {
     struct segment **found = mem_calloc(l->n, sizeof(struct segment *));
@@ -218,7 +217,7 @@ static enum rc open_segments(struct segments *s, const struct listing *l, struct
     }
     size_t start = i;
     for (size_t k = i; k < l->n && rc == RC_OK; k++)
-        if (found[k]->header.first_index <= found[i]->header.first_index)
+        if (found[k]->header.first_index <= found[start]->header.first_index)
             start = k;
     for (size_t k = i; k < l->n; k++) {
         if (rc == RC_OK && k >= start)

@@ -340,12 +340,26 @@ bool segments_void(struct segments *s, uint64_t index)
     return some;
 }
 
-/* Take the oldest segment off the list if it is void and nobody reads it. */
+/* Is the oldest segment void, and does nobody read it? The caller holds the lock. */
+static bool oldest_is_removable(const struct segments *s)
+{
+    return s->live > 0 && s->v[0]->readers == 0;
+}
+
+bool segments_can_remove(const struct segments *s)
+{
+    lock(s);
+    bool removable = oldest_is_removable(s);
+    unlock(s);
+    return removable;
+}
+
+/* Take the oldest segment off the list if it can be removed. */
 static struct segment *take_void(struct segments *s)
 {
     struct segment *seg = NULL;
     lock(s);
-    if (s->live > 0 && s->v[0]->readers == 0) {
+    if (oldest_is_removable(s)) {
         seg = s->v[0];
         s->n--;
         s->live--;
@@ -385,12 +399,12 @@ static enum rc drop_spare(struct segments *s, int slot, struct err *err)
     return wal_unlink(s->env, path, err);
 }
 
-enum rc segments_remove(struct segments *s, struct err *err)
+enum rc segments_remove(struct segments *s, size_t max, struct err *err)
 {
     enum rc rc = RC_OK;
     struct segment *seg;
     int slot;
-    while (rc == RC_OK && (seg = take_void(s)) != NULL)
+    for (size_t i = 0; i < max && rc == RC_OK && (seg = take_void(s)) != NULL; i++)
         rc = remove_one(s, seg, err);
     while (rc == RC_OK && exceeds_lean_limit(s, 0) && (slot = spare_slot(s, true)) >= 0)
         rc = drop_spare(s, slot, err);

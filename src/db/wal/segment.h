@@ -102,8 +102,10 @@ MUST_USE enum rc segments_begin(struct segments *s, uint64_t first_index, uint64
  * segments to remove. */
 bool segments_void(struct segments *s, uint64_t index);
 
-/* Remove obsolete segments, oldest first. Stops at a segment that a reader has pinned. */
-MUST_USE enum rc segments_remove(struct segments *s, struct err *err);
+/* Remove up to max obsolete segments, oldest first. Stops at a segment that a reader has pinned. */
+MUST_USE enum rc segments_remove(struct segments *s, size_t max, struct err *err);
+/* Return true if segments_remove would remove a segment. */
+bool segments_can_remove(const struct segments *s);
 
 /* The result of segments_find, which finds and pins the segment that holds an entry. segments_find
  * returns RC_NOT_FOUND if the entry was trimmed, and RC_END if it is not durable yet. */

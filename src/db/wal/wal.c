@@ -11,6 +11,9 @@
 #include <stdlib.h>
 
 #define RETRY_NS ((uint64_t)NS_PER_S) /* between attempts to get space */
+/* Removing a segment delays writes, by a tenth of a second on a file system that discards freed
+ * blocks. After each removal, the WAL therefore pauses for a multiple of the removal's duration. */
+#define WAL_REMOVAL_PAUSE_FACTOR 4u
 
 enum wal_state {
     WAL_OPEN,
@@ -64,6 +67,9 @@ struct wal {
     bool needs_spare;         /* the reserve is gone */
     bool lean;                /* as wal_set_lean said */
     struct timer retry;
+    size_t removals_max; /* for the running chore */
+    uint64_t chore_ns;   /* how long the last chore took */
+    struct timer removal;
 };
 
 static void write_run(struct job *job);
@@ -73,6 +79,7 @@ static void chore_done(struct job *job);
 static void reset_run(struct job *job);
 static void reset_done(struct job *job);
 static void retry_fire(struct timer *timer);
+static void removal_fire(struct timer *timer);
 static void submit_task(struct wal *w, struct task *t);
 static void submit_chore(struct wal *w);
 static void fail(struct wal *w, const struct task *t);
@@ -179,6 +186,7 @@ enum rc wal_open(const struct wal_options *opt, uint64_t from,
     w->chore = task_of(w, chore_run, chore_done);
     w->reset = task_of(w, reset_run, reset_done);
     w->retry.fire = retry_fire;
+    w->removal.fire = removal_fire;
     segments_init(&w->segments, opt->env, opt->dir, opt->segment_bytes);
     struct recovered rec = {0};
     enum rc rc = recover(&w->segments, opt, &rec, found, err);
@@ -212,6 +220,7 @@ void wal_close(struct wal *w)
     w->closing = true;
     wait_for_lane(w);
     timer_stop(w->env->timers, &w->retry);
+    timer_stop(w->env->timers, &w->removal);
     wal_free(w);
 }
 
@@ -400,7 +409,7 @@ static void reset_run(struct job *job)
         rc = segments_begin(s, w->reset_to.index + 1, w->reset_to.term, WAL_SEGMENT_RESET, &t->err);
     }
     if (rc == RC_OK)
-        rc = segments_remove(s, &t->err);
+        rc = segments_remove(s, SIZE_MAX, &t->err);
     run_end(t, rc);
 }
 
@@ -418,6 +427,7 @@ static void wal_move(struct wal *w, enum wal_state next)
 static void die(struct wal *w, const struct task *t)
 {
     timer_stop(w->env->timers, &w->retry);
+    timer_stop(w->env->timers, &w->removal);
     wal_move(w, WAL_DEAD);
     w->dead_rc = t->rc;
     w->opt.on_error(w->opt.arg, t->rc, t->err.text);
@@ -526,10 +536,13 @@ static void submit_write(struct wal *w)
 static void chore_run(struct job *job)
 {
     struct task *t = CONTAINER_OF(job, struct task, job);
-    struct segments *s = &t->wal->segments;
-    enum rc rc = s->failed ? s->failed : segments_remove(s, &t->err);
+    struct wal *w = t->wal;
+    struct segments *s = &w->segments;
+    uint64_t begun_ns = env_now_ns(w->env);
+    enum rc rc = s->failed ? s->failed : segments_remove(s, w->removals_max, &t->err);
     if (rc == RC_OK)
         rc = segments_prepare(s, &t->err);
+    w->chore_ns = env_now_ns(w->env) - begun_ns;
     run_end(t, rc);
 }
 
@@ -547,14 +560,23 @@ static void chore_done(struct job *job)
         submit_write(w);
     if (w->chore_again && w->state != WAL_DEAD)
         submit_chore(w);
+    else if (w->state != WAL_DEAD && !w->chore.busy && segments_can_remove(&w->segments))
+        env_after(w->env, &w->removal, w->chore_ns * WAL_REMOVAL_PAUSE_FACTOR);
     look_for_room(w);
 }
 
 static void submit_chore(struct wal *w)
 {
     w->chore_again = w->chore.busy;
-    if (!w->chore.busy)
-        submit_task(w, &w->chore);
+    if (w->chore.busy)
+        return;
+    w->removals_max = w->lean || wal_is_tight(w) ? SIZE_MAX : 1;
+    submit_task(w, &w->chore);
+}
+
+static void removal_fire(struct timer *timer)
+{
+    submit_chore(CONTAINER_OF(timer, struct wal, removal));
 }
 
 static void retry_fire(struct timer *timer)

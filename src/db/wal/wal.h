@@ -138,7 +138,8 @@ void wal_submit(struct wal *w);
  * permanent. */
 MUST_USE enum rc wal_sync(struct wal *w);
 
-/* Allow the removal of entries up to index. Only whole segments are removed. */
+/* Allow the removal of entries up to index. Only whole segments are removed, one at a time and
+ * with pauses unless disk space is short. */
 void wal_trim(struct wal *w, uint64_t index);
 
 /* Set whether disk space is short. While it is, the WAL uses only two segments and frees any

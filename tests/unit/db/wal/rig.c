@@ -11,7 +11,9 @@
 
 static uint64_t clock_now(struct clock *c)
 {
-    return CONTAINER_OF(c, struct rig, clock)->now_ns;
+    struct rig *r = CONTAINER_OF(c, struct rig, clock);
+    r->now_ns += r->tick_ns;
+    return r->now_ns;
 }
 
 static bool fault_now(struct faults *f, const char *point)
@@ -186,6 +188,10 @@ void rig_run(struct rig *r)
 {
     wal_submit(r->wal);
     worker_drain(&r->workers.workers, QUEUE_WAL);
+    while (timers_next(&r->timers) <= r->now_ns) { /* segments are removed one at a time */
+        timers_run(&r->timers, r->now_ns);
+        worker_drain(&r->workers.workers, QUEUE_WAL);
+    }
 }
 
 void rig_pass(struct rig *r, uint64_t ns)

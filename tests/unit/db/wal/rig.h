@@ -24,6 +24,7 @@ struct rig {
     struct env env;
     struct clock clock;
     uint64_t now_ns;
+    uint64_t tick_ns; /* added to now_ns at each reading of the clock */
     struct timers timers;
     struct rng rng;
     struct sim_disk *disk;

@@ -93,6 +93,51 @@ static void trim_keeps_what_it_must(void **state)
     assert_int_equal(rig_count(r, ".seg"), 1);
 }
 
+static void writes_continue_between_removals(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 59, 1, BODY_BYTES);
+    size_t segments = rig_count(r, ".seg");
+    r->tick_ns = 100 * (uint64_t)NS_PER_MS; /* the duration of a removal */
+    wal_trim(r->wal, 59);
+    worker_drain(&r->workers.workers, QUEUE_WAL);
+    r->tick_ns = 0;
+    rig_pass(r, 100 * (uint64_t)NS_PER_MS);
+    rig_fill(r, 60, 60, 1, 10);
+    assert_int_equal(r->durable, 60);
+    assert_int_equal(rig_count(r, ".seg"), segments - 1);
+    rig_pass(r, NS_PER_S);
+    rig_run(r);
+    assert_int_equal(rig_count(r, ".seg"), 1);
+}
+
+static void a_lean_log_removes_segments_without_pauses(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 60, 1, BODY_BYTES);
+    r->tick_ns = 100 * (uint64_t)NS_PER_MS;
+    wal_trim(r->wal, 60);
+    worker_drain(&r->workers.workers, QUEUE_WAL);
+    assert_true(rig_count(r, ".seg") > 3);
+    wal_set_lean(r->wal, true);
+    worker_drain(&r->workers.workers, QUEUE_WAL);
+    assert_int_equal(rig_count(r, ".seg"), 1);
+}
+
+/* After a truncation, the oldest remaining segment can begin later than the segments after it. */
+static void an_interrupted_removal_keeps_the_entries_after_a_truncation(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 40, 1, BODY_BYTES);
+    rig_fill(r, 4, 10, 2, RIG_SEGMENT_BYTES / 2); /* a segment for each entry */
+    size_t segments = rig_count(r, ".seg");
+    wal_trim(r->wal, 3);
+    worker_drain(&r->workers.workers, QUEUE_WAL);
+    assert_int_equal(rig_count(r, ".seg"), segments - 1);
+    rig_reopen(r);
+    rig_expect(r, 4, 10, 2, RIG_SEGMENT_BYTES / 2);
+}
+
 /* CVE-2020-15106, CVE-2020-15112: what was logged can be read, whatever its size. */
 static void large_entries_get_a_segment_of_their_size(void **state)
 {
@@ -322,6 +367,9 @@ int main(void)
         cmocka_unit_test(a_young_log_is_small),
         WITH_RIG(trimmed_segments_are_reused),
         WITH_RIG(trim_keeps_what_it_must),
+        WITH_RIG(writes_continue_between_removals),
+        WITH_RIG(a_lean_log_removes_segments_without_pauses),
+        WITH_RIG(an_interrupted_removal_keeps_the_entries_after_a_truncation),
         WITH_RIG(large_entries_get_a_segment_of_their_size),
         WITH_RIG(the_largest_entry_fits),
         WITH_RIG(a_full_disk_is_told_while_there_is_room),
