@@ -14,6 +14,7 @@ MADV_PAGEOUT = 21
 STEP_BYTES = 1 << 30  # the kernel accepts less than 2 GiB in one call
 # A virtual machine returns freed memory to its host, which stalls it for tens of milliseconds.
 SETTLE_S = 4
+REMOVAL_PAUSE_S = 3
 CACHED_SHARE_MAX = 0.05
 CACHED_BYTES_MAX = 8 << 20  # a running server reads a few pages again at once
 
@@ -26,6 +27,17 @@ def files(directory: str) -> List[Path]:
 def database(directory: str) -> Path:
     """Return the database file of moat or etcd."""
     return next(path for path in files(directory) if path.name == "db")
+
+
+def wait_for_removals(directory: str) -> None:
+    """Wait until the servers below a directory have removed the old log files of a load.
+
+    Each removal delays writes, which would make a later measurement depend on the load before it.
+    """
+    before, now = None, len(files(directory))
+    while now != before:
+        time.sleep(REMOVAL_PAUSE_S)
+        before, now = now, len(files(directory))
 
 
 def unmap(pid: int, path: Path) -> None:

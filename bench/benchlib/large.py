@@ -92,10 +92,10 @@ def compaction(server: Server, keys: int, args: argparse.Namespace) -> Figures:
             finished.append(load.wait())
 
     server.load(f"put -P /big/ -k {keys} -n {int(keys * REWRITTEN_SHARE)} {VALUES} -c 10 -m 20")
-    time.sleep(2)  # until the puts are in the database
+    disk.wait_for_removals(server.home)  # by then, the puts are also in the database
     disk.evict(server.dir, server.process.pid)
     server.load(f"{PUTS} -t 1")  # the pages that these puts need are read before the measurement
-    figures = beside(server, PUTS, args.seconds, compact)
+    figures = beside(server, PUTS, args.window, compact)
     if not finished:
         figures["unfinished_ms"] = figures.pop("took_ms")
     return figures

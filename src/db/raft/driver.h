@@ -80,7 +80,7 @@ struct consensus {
     size_t peer_cap;
     struct timer timeout;
     bool excused; /* `timeout` last fired late, so the leader did not check its disk */
-    /* Since when the other members have committed entries that this leader is still writing, or 0. */
+    /* Since when the others have committed entries that this leader is still writing, or 0. */
     uint64_t lagging_since_ns;
     struct election election;
     struct traffic traffic;
