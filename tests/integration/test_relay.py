@@ -1,6 +1,7 @@
 """moat relay in the place of socat, nc and tcpserver."""
 
 import concurrent.futures
+import contextlib
 import os
 import pty
 import socket
@@ -115,3 +116,27 @@ def _(scratch):
     os.close(keyboard)
     os.close(terminal)
     service.close()
+
+
+@test("a service that writes before it reads is not left blocked when its client has gone")
+def _(scratch):
+    lab = Lab(scratch)
+    relay = lab.start("moat relay -v -l /run/a.sock -c /run/b.sock")
+    relay.logs("listening")
+    fds = relay.fds()
+    with socket.create_server("/run/b.sock", family=socket.AF_UNIX) as service:
+        service.settimeout(WAIT_S)
+        # With some of these sizes, the service's socket accepts only a part of the last write.
+        for size in range(160 << 10, 400 << 10, 16 << 10):
+            with connect("/run/a.sock") as client, service.accept()[0] as served:
+                client.sendall(bytes(size))
+                client.close()
+                served.settimeout(WAIT_S)
+                with contextlib.suppress(ConnectionError):
+                    served.sendall(bytes(8 << 20))
+                received = 0
+                with contextlib.suppress(ConnectionError):
+                    while piece := served.recv(1 << 20):
+                        received += len(piece)
+                same(received, size)
+    wait_for(lambda: relay.fds() <= fds, WAIT_S, "descriptors to be given back")

@@ -19,6 +19,7 @@ struct end {
     bool paused;
     bool ended; /* nothing more will be fed */
     bool closed;
+    bool sending;         /* the stream may still hold bytes of the last emit */
     bool half_close_sent; /* the other end's EOF was forwarded to this stream */
 };
 
@@ -58,8 +59,9 @@ static void update_stream(struct end *e)
     if (pause != e->paused)
         below->pause(below, pause);
     e->paused = pause;
-    /* Keep reading until everything is sent, because the peer may write before it reads. */
-    if (s->cut || (e->other->closed && waiting(e) == 0))
+    /* Keep reading until everything is sent, because the peer may write before it reads. A
+     * half-closed stream calls emit again when it has sent the last bytes. */
+    if (s->cut || (e->other->closed && waiting(e) == 0 && !e->sending))
         below->finish(below);
     else if (e->other->ended && !e->half_close_sent)
         below->end(below);
@@ -138,6 +140,7 @@ static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
     if (n > 0)
         buf_append(out, e->waiting.p + e->at, n);
     e->at += n;
+    e->sending = n > 0;
     if (waiting(e) == 0)
         drop(e);
     if (e->other->closed)

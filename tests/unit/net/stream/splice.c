@@ -144,6 +144,9 @@ static void the_rest_is_sent_after_a_close_unless_nobody_takes_it(void **state)
             if (taken || i > 1)
                 assert_int_equal(take(&t.b, SPLICE_WAITING_MAX), taken ? SPLICE_WAITING_MAX : 0);
         }
+        /* The stream must go on reading until it has sent the last bytes and asks for more. */
+        assert_true(t.b.ended && t.b.finished == !taken);
+        assert_int_equal(take(&t.b, 1), 0);
         assert_true(t.b.finished);
     }
 }
