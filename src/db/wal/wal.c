@@ -11,10 +11,6 @@
 #include <stdlib.h>
 
 #define RETRY_NS ((uint64_t)NS_PER_S) /* between attempts to get space */
-/* Removing a segment delays writes, by a tenth of a second on a file system that discards freed
- * blocks. After each removal, the WAL therefore pauses for a multiple of the removal's duration. */
-#define WAL_REMOVAL_PAUSE_FACTOR 4u
-
 enum wal_state {
     WAL_OPEN,
     WAL_TIGHT,   /* there is no spare segment, or a batch waits for one: trimming may help */
@@ -303,7 +299,9 @@ void wal_trim(struct wal *w, uint64_t index)
     if (w->state == WAL_DEAD || !segments_void(&w->segments, index))
         return;
     terms_trim(&w->terms, segments_first_index(&w->segments) - 1);
-    submit_chore(w);
+    bool removing = w->chore.busy || timer_active(&w->removal); /* that continues after a pause */
+    if (!removing || w->lean || wal_is_tight(w))
+        submit_chore(w);
 }
 
 void wal_set_lean(struct wal *w, bool lean)
@@ -558,10 +556,12 @@ static void chore_done(struct job *job)
         fail(w, t);
     else if (w->flying && !w->write.busy)
         submit_write(w);
+    uint64_t pause_ns = w->chore_ns * WAL_REMOVAL_PAUSE_FACTOR;
+    uint64_t pause_max_ns = (uint64_t)WAL_REMOVAL_PAUSE_MS_MAX * NS_PER_MS;
     if (w->chore_again && w->state != WAL_DEAD)
         submit_chore(w);
     else if (w->state != WAL_DEAD && !w->chore.busy && segments_can_remove(&w->segments))
-        env_after(w->env, &w->removal, w->chore_ns * WAL_REMOVAL_PAUSE_FACTOR);
+        env_after(w->env, &w->removal, pause_ns < pause_max_ns ? pause_ns : pause_max_ns);
     look_for_room(w);
 }
 
@@ -570,6 +570,7 @@ static void submit_chore(struct wal *w)
     w->chore_again = w->chore.busy;
     if (w->chore.busy)
         return;
+    timer_stop(w->env->timers, &w->removal);
     w->removals_max = w->lean || wal_is_tight(w) ? SIZE_MAX : 1;
     submit_task(w, &w->chore);
 }

@@ -30,6 +30,11 @@
 /* Maximum size of one entry. Larger ones are rejected with RC_LIMIT. */
 #define WAL_ENTRY_BYTES_MAX (64u << 20)
 
+/* Removing a segment delays writes, by a tenth of a second on a file system that discards freed
+ * blocks. After each removal, the WAL therefore pauses for a multiple of the removal's duration. */
+#define WAL_REMOVAL_PAUSE_FACTOR 4u
+#define WAL_REMOVAL_PAUSE_MS_MAX 2000u
+
 struct wal;
 
 enum wal_entry_kind {

@@ -103,10 +103,25 @@ static void writes_continue_between_removals(void **state)
     worker_drain(&r->workers.workers, QUEUE_WAL);
     r->tick_ns = 0;
     rig_pass(r, 100 * (uint64_t)NS_PER_MS);
+    wal_trim(r->wal, 59); /* does not end the pause */
     rig_fill(r, 60, 60, 1, 10);
     assert_int_equal(r->durable, 60);
     assert_int_equal(rig_count(r, ".seg"), segments - 1);
     rig_pass(r, NS_PER_S);
+    rig_run(r);
+    assert_int_equal(rig_count(r, ".seg"), 1);
+}
+
+static void the_pause_after_a_stalled_removal_is_limited(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 59, 1, BODY_BYTES);
+    r->tick_ns = 60 * (uint64_t)NS_PER_S;
+    wal_trim(r->wal, 59);
+    worker_drain(&r->workers.workers, QUEUE_WAL);
+    r->tick_ns = 0;
+    assert_true(rig_count(r, ".seg") > 1);
+    rig_pass(r, (uint64_t)WAL_REMOVAL_PAUSE_MS_MAX * NS_PER_MS);
     rig_run(r);
     assert_int_equal(rig_count(r, ".seg"), 1);
 }
@@ -368,6 +383,7 @@ int main(void)
         WITH_RIG(trimmed_segments_are_reused),
         WITH_RIG(trim_keeps_what_it_must),
         WITH_RIG(writes_continue_between_removals),
+        WITH_RIG(the_pause_after_a_stalled_removal_is_limited),
         WITH_RIG(a_lean_log_removes_segments_without_pauses),
         WITH_RIG(an_interrupted_removal_keeps_the_entries_after_a_truncation),
         WITH_RIG(large_entries_get_a_segment_of_their_size),
