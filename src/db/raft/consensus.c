@@ -15,6 +15,8 @@
 #define CONSENSUS_KEPT       10000u
 #define CONSENSUS_KEPT_BYTES (8u << 20) /* … and bytes of them */
 
+#define HUNG_TIMEOUTS 5u /* a log write that takes this many election timeouts counts as hung */
+
 /* The synthetic candidate of R8: an ID no member can have by chance (a member ID is a hash). */
 #define NOBODY 1u
 
@@ -264,11 +266,13 @@ static uint64_t measure_disk_lag(struct consensus *q)
 
 /* A leader whose disk hangs can commit what the others have stored, but cannot apply it, so another
  * member should lead. If the other disks are as slow, as on overloaded shared storage, a transfer
- * would only add a pause. */
+ * would only add a pause. But a follower may also be slow because it needs old entries from this
+ * disk, so the leader does not wait for the others without limit. */
 static void leave_lead_if_stuck(struct consensus *q)
 {
-    uint64_t patience = (uint64_t)q->raft.election_timeout * NS_PER_MS / 2;
-    if (measure_disk_lag(q) < patience)
+    uint64_t timeout_ns = (uint64_t)q->raft.election_timeout * NS_PER_MS;
+    bool hung = consensus_is_leader(q) && wal_writing_ns(q->wal) >= HUNG_TIMEOUTS * timeout_ns;
+    if (measure_disk_lag(q) < timeout_ns / 2 && !hung)
         return;
     enum rc rc = consensus_transfer(q, 0); /* tried again at the next heartbeat */
     (void)rc;

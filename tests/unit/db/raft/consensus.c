@@ -335,6 +335,17 @@ static void a_leader_stays_while_the_other_disks_are_as_slow(void **state)
     lab_fini(l);
 }
 
+static void a_leader_whose_disk_hangs_does_not_wait_for_a_lagging_follower_forever(void **state)
+{
+    (void)state;
+    struct lab *l = leader_with_a_stuck_write();
+    assert_in_range(ms_until_transfer(l, 1, 6 * CONSENSUS_ELECTION_MS), 5 * CONSENSUS_ELECTION_MS,
+                    6 * CONSENSUS_ELECTION_MS);
+    assert_int_equal(consensus_transferee(l->consensus), LAB_MEMBER + 1);
+    lab_run(l);
+    lab_fini(l);
+}
+
 static void a_start_finishes_what_takes_long(void **state)
 {
     (void)state;
@@ -428,6 +439,7 @@ int main(void)
         cmocka_unit_test(who_has_a_learner_reads_what_is_committed),
         cmocka_unit_test(a_leader_whose_disk_hangs_hands_over),
         cmocka_unit_test(a_leader_stays_while_the_other_disks_are_as_slow),
+        cmocka_unit_test(a_leader_whose_disk_hangs_does_not_wait_for_a_lagging_follower_forever),
         cmocka_unit_test(a_start_finishes_what_takes_long),
         cmocka_unit_test(who_does_not_lead_drops),
         cmocka_unit_test(a_log_that_fails_applies_nothing_more),
