@@ -297,18 +297,18 @@ bool state_turn(struct state *s)
     bool pending = kv_is_deferring(s->kv); /* the lease table still identifies the pending keys */
     bool more = !pending && leases_tidy(&s->leases);
     more = kv_tidy(s->kv) || more;
-    more = kv_sweep(s->kv) || more;
+    bool sweeping = kv_sweep(s->kv);
     more = kv_hash_turn(s->kv) || more;
     bool applying = state_v2_turn(s) || kv_is_planned(s->kv) || deferring;
     bool encoding = !pending && checkpointer_turn(s->checkpointer, state_is_tight(s));
-    /* The job's end brings the next turn. */
+    /* The job's end brings the next turn. Until then, a sweep collects the next batch's deletes. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
-        return applying || encoding;
+        return applying || encoding || (s->flush.out && sweeping && !kv_flush_urgent(s->kv));
     if (checkpointer_awaits_batch(s->checkpointer))
         flush_hurry(s);
     if (is_batch_full(s) && has_all_rows(s))
         begin(s);
-    return more || applying || encoding;
+    return more || sweeping || applying || encoding;
 }
 
 enum rc state_sync(struct state *s)
