@@ -322,6 +322,13 @@ static enum rc forget_others(struct member *m, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
 }
 
+/* Return the index up to which the first flush will trim the log (on_flushed). The start need not
+ * read these entries, which can be gigabytes. */
+static uint64_t first_trim_index(const struct member *m, uint64_t stored)
+{
+    return stored >= m->opt.trim_step && stored > m->opt.trailing ? stored - m->opt.trailing : 0;
+}
+
 static enum rc open_log(struct member *m, const struct state_restored *restored, struct err *err)
 {
     struct wal_recovered found;
@@ -332,6 +339,7 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
                                                 .cluster_id = m->id.cluster,
                                                 .member_id = m->id.member,
                                                 .segment_bytes = m->opt.segment_bytes,
+                                                .skip_index = first_trim_index(m, from - 1),
                                                 .arg = m,
                                                 .on_durable = on_durable,
                                                 .on_error = on_log_error,

@@ -257,7 +257,7 @@ static enum rc take_entry(struct segments *s, const struct segment *seg, struct 
 /* Does the segment begin where those before it ended? */
 static bool joins(const struct segments *s, const struct wal_header *h, const struct recovered *out)
 {
-    return h->batch == s->next_batch && h->first_index >= s->v[0]->header.first_index &&
+    return h->batch == s->next_batch && h->first_index >= s->v[s->live]->header.first_index &&
            h->first_index <= out->next_index &&
            h->prev_term == terms_at(&out->terms, h->first_index - 1);
 }
@@ -318,11 +318,11 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     enum rc rc = tail_find(s->env, last, path, &tail, &damage);
     if (rc != RC_OK)
         return err_set(err, rc, "%s%s", damage.text, rc == RC_CORRUPT ? WHAT_TO_DO : "");
-    const struct wal_header *first = &s->v[0]->header;
+    const struct wal_header *first = &s->v[s->live]->header;
     terms_init(&out->terms, first->first_index - 1, first->prev_term);
     out->next_index = first->first_index;
     s->next_batch = first->batch;
-    for (size_t i = 0; i < s->n && rc == RC_OK; i++) {
+    for (size_t i = s->live; i < s->n && rc == RC_OK; i++) {
         struct segment *seg = s->v[i];
         seg->end = seg == last ? tail.end : s->v[i + 1]->header.prev_end;
         if (seg->end > seg->header.size)
@@ -340,7 +340,7 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     return s->read_only ? RC_OK : repair_and_sync_tail(s, &tail, err);
 }
 
-enum rc segments_recover(struct segments *s, struct recovered *out, struct err *err)
+enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *out, struct err *err)
 {
     AUTO(listing_fini) struct listing l = {0};
     enum rc rc = enter_dir(s, &l, err);
@@ -357,6 +357,7 @@ enum rc segments_recover(struct segments *s, struct recovered *out, struct err *
     if (rc != RC_OK)
         return rc;
     if (l.n > 0) {
+        segments_skip(s, skip);
         rc = replay_all(s, out, err);
         return rc == RC_OK && !s->read_only ? remove_void(s, &l, err) : rc;
     }

@@ -13,7 +13,9 @@ struct recovered {
     bool torn;
 };
 
-/* Load the segments from their directory. The directory is created if it does not exist. */
-MUST_USE enum rc segments_recover(struct segments *s, struct recovered *out, struct err *err);
+/* Load the segments from their directory. The directory is created if it does not exist. skip
+ * is wal_options.skip_index. */
+MUST_USE enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *out,
+                                  struct err *err);
 
 #endif

@@ -279,7 +279,7 @@ enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_t
     if (rc != RC_OK)
         return rc;
     lock(s);
-    s->live = s->n - 1;
+    s->live = s->trimmed = s->n - 1;
     offset_index_fini(&s->offset_index);
     s->readable = first_index;
     unlock(s);
@@ -327,15 +327,33 @@ enum rc segments_write(struct segments *s, struct batch *b, struct err *err)
     return RC_OK;
 }
 
+/* Return the position in v of the oldest segment that the entries after index need. The caller
+ * holds the lock. */
+static size_t oldest_needed(const struct segments *s, uint64_t index)
+{
+    size_t oldest = s->trimmed;
+    for (size_t i = oldest + 1; i < s->n; i++)
+        if (s->v[i]->header.first_index <= index + 1)
+            oldest = i;
+    return oldest;
+}
+
+void segments_skip(struct segments *s, uint64_t index)
+{
+    lock(s);
+    s->live = oldest_needed(s, index);
+    unlock(s);
+}
+
 bool segments_void(struct segments *s, uint64_t index)
 {
     lock(s);
-    for (size_t i = s->live + 1; i < s->n; i++)
-        if (s->v[i]->header.first_index <= index + 1)
-            s->live = i;
+    s->trimmed = oldest_needed(s, index);
+    if (s->live < s->trimmed)
+        s->live = s->trimmed;
     if (s->live < s->n)
         offset_index_trim(&s->offset_index, s->v[s->live]->header.seq);
-    bool some = s->live > 0;
+    bool some = s->trimmed > 0;
     unlock(s);
     return some;
 }
@@ -343,7 +361,7 @@ bool segments_void(struct segments *s, uint64_t index)
 /* Is the oldest segment void, and does nobody read it? The caller holds the lock. */
 static bool oldest_is_removable(const struct segments *s)
 {
-    return s->live > 0 && s->v[0]->readers == 0;
+    return s->trimmed > 0 && s->v[0]->readers == 0;
 }
 
 bool segments_can_remove(const struct segments *s)
@@ -363,6 +381,7 @@ static struct segment *take_void(struct segments *s)
         seg = s->v[0];
         s->n--;
         s->live--;
+        s->trimmed--;
         memmove(s->v, s->v + 1, s->n * sizeof(struct segment *));
         s->disk_bytes -= seg->header.size;
     }

@@ -52,8 +52,10 @@ struct segments {
     struct segment **v; /* sorted by sequence number */
     size_t n;
     size_t cap;
-    /* Index in v of the first live segment. Earlier ones are removed when no reader pins them. */
-    size_t live;
+    size_t live; /* index in v of the segment with which the log begins */
+    /* The segments before this index in v are removed when no reader pins them. It is less than
+     * `live` only while segments that recovery has skipped are not trimmed. */
+    size_t trimmed;
     struct offset_index offset_index;
     uint64_t readable;   /* entries below this index are durable */
     uint64_t disk_bytes; /* total size of all files */
@@ -97,6 +99,9 @@ MUST_USE enum rc segments_write(struct segments *s, struct batch *b, struct err 
  * (first_index - 1, prev_term). */
 MUST_USE enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_term,
                                 uint32_t flags, struct err *err);
+
+/* Begin the log behind the segments that hold only entries up to index, but keep their files. */
+void segments_skip(struct segments *s, uint64_t index);
 
 /* Mark the segments that hold only entries up to index as obsolete. Returns true if there are
  * segments to remove. */

@@ -126,7 +126,7 @@ static enum rc recover(struct segments *s, const struct wal_options *opt, struct
 {
     s->cluster_id = opt->cluster_id;
     s->member_id = opt->member_id;
-    enum rc rc = segments_recover(s, rec, err);
+    enum rc rc = segments_recover(s, opt->skip_index, rec, err);
     if (rc != RC_OK)
         return rc;
     uint64_t first = segments_first_index(s);

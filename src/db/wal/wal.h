@@ -63,6 +63,9 @@ struct wal_options {
     uint64_t cluster_id;
     uint64_t member_id;
     uint64_t segment_bytes; /* 0 means WAL_SEGMENT_BYTES. The simulator uses small segments. */
+    /* The entries up to this index are not needed. Segments that hold no others are not read, and
+     * are not part of the log. Their files remain until wal_trim allows their removal. */
+    uint64_t skip_index;
     /* For wal_inspect: do not take the lock, so that a server can start meanwhile. The result may
      * then be an error, or out of date. */
     bool unlocked;

@@ -96,6 +96,24 @@ static void the_log_is_kept_while_somebody_needs_it(void **state)
     lab_close(&l);
 }
 
+static void a_start_skips_what_the_first_trim_removes(void **state)
+{
+    (void)state;
+    struct lab l;
+    lab_open(&l);
+    member_keep_log(l.node.member, 1000 * (uint64_t)NS_PER_S);
+    assert_int_equal(forgotten_after(&l, 1000), 0);
+    uint64_t bytes = wal_disk_bytes(l.node.member->wal);
+    uint64_t stored = state_applied(l.node.state);
+    lab_restart(&l, false);
+    const struct member *m = l.node.member;
+    assert_in_range(wal_first_index(m->wal), 2, stored - m->opt.trailing + 1);
+    assert_true(wal_disk_bytes(m->wal) >= bytes);
+    (void)forgotten_after(&l, 20);
+    assert_true(wal_disk_bytes(m->wal) < bytes);
+    lab_close(&l);
+}
+
 static enum rc open_storage(void *arg, struct member_identity *id, struct storage **out,
                             struct err *err)
 {
@@ -152,6 +170,7 @@ int main(void)
         cmocka_unit_test(observers_see_each_entry_and_who_leads),
         cmocka_unit_test(after_a_clean_stop_nothing_is_replayed),
         cmocka_unit_test(the_log_is_kept_while_somebody_needs_it),
+        cmocka_unit_test(a_start_skips_what_the_first_trim_removes),
         cmocka_unit_test(the_data_say_who_it_is),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -268,7 +268,8 @@ static void model_recovered(struct model *m)
                  (unsigned long long)m->rig.found.next_index,
                  (unsigned long long)m->rig.found.hard.term, m->durable, m->n);
     assert_true(m->rig.found.first_index <= m->trimmed + 1 || m->rig.found.first_index == s->first);
-    s->first = m->rig.found.first_index;
+    if (m->rig.opt.skip_index == 0) /* skipped segments remain, so a later open can find them */
+        s->first = m->rig.found.first_index;
     m->base = *s;
     m->n = m->flying = m->durable = 0;
     if (m->trimmed < s->first - 1)
@@ -278,6 +279,7 @@ static void model_recovered(struct model *m)
 
 static void must_open(struct model *m)
 {
+    m->rig.opt.skip_index = rng_chance(&m->rng, 500000) ? m->trimmed : 0;
     enum rc rc = rig_open(&m->rig);
     if (rc != RC_OK)
         fail_msg("open: %s: %s", rc_text(rc), m->rig.err.text);

@@ -77,6 +77,49 @@ static void trimmed_segments_are_reused(void **state)
     assert_int_equal(wal_disk_bytes(r->wal), sim_disk_used(r->disk));
 }
 
+/* The owner may still refuse to start, for example on the wrong database. */
+static void skipped_segments_are_kept_until_they_are_trimmed(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 40, 1, BODY_BYTES);
+    size_t segments = rig_count(r, ".seg");
+    r->opt.skip_index = 30;
+    rig_reopen(r);
+    uint64_t first = r->found.first_index;
+    assert_in_range(first, 20, 31);
+    rig_expect(r, first, 40, 1, BODY_BYTES);
+    wal_set_lean(r->wal, true); /* which removes all that it may */
+    wal_trim(r->wal, 1);
+    rig_run(r);
+    assert_int_equal(wal_first_index(r->wal), first);
+    assert_int_equal(rig_count(r, ".seg"), segments);
+
+    r->opt.skip_index = 0;
+    rig_reopen(r);
+    rig_expect(r, 1, 40, 1, BODY_BYTES);
+
+    r->opt.skip_index = 30;
+    rig_reopen(r);
+    wal_set_lean(r->wal, true);
+    wal_trim(r->wal, 30);
+    rig_run(r);
+    r->opt.skip_index = 0;
+    rig_reopen(r);
+    rig_expect(r, first, 40, 1, BODY_BYTES);
+}
+
+static void skipping_keeps_the_entries_after_a_truncation(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 40, 1, BODY_BYTES);
+    rig_fill(r, 4, 10, 2, RIG_SEGMENT_BYTES / 2); /* a segment for each entry */
+    for (uint64_t skip = 3; skip < 10; skip++) {
+        r->opt.skip_index = skip;
+        rig_reopen(r);
+        rig_expect(r, skip + 1, 10, 2, RIG_SEGMENT_BYTES / 2);
+    }
+}
+
 static void trim_keeps_what_it_must(void **state)
 {
     struct rig *r = *state;
@@ -381,6 +424,8 @@ int main(void)
         WITH_RIG(a_spare_is_ready_before_it_is_needed),
         cmocka_unit_test(a_young_log_is_small),
         WITH_RIG(trimmed_segments_are_reused),
+        WITH_RIG(skipped_segments_are_kept_until_they_are_trimmed),
+        WITH_RIG(skipping_keeps_the_entries_after_a_truncation),
         WITH_RIG(trim_keeps_what_it_must),
         WITH_RIG(writes_continue_between_removals),
         WITH_RIG(the_pause_after_a_stalled_removal_is_limited),
