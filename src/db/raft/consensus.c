@@ -264,14 +264,33 @@ static uint64_t measure_disk_lag(struct consensus *q)
     return now - q->lagging_since_ns;
 }
 
+/* Return true if the other voters could elect a leader without this member, and one of them has
+ * stored an entry that this member has not. */
+static bool others_can_take_over(const struct consensus *q)
+{
+    uint64_t ids[READ_INDEX_VOTERS_MAX];
+    size_t n = driver_voters(q, ids);
+    size_t connected = 0;
+    bool faster = false;
+    for (size_t i = 0; i < n; i++) {
+        if (ids[i] == q->opt.member_id || !progress_is_connected(q, ids[i]))
+            continue;
+        connected++;
+        faster = faster || consensus_match(q, ids[i]) > q->raft.last_stored;
+    }
+    return faster && connected > n / 2;
+}
+
 /* A leader whose disk hangs can commit what the others have stored, but cannot apply it, so another
  * member should lead. If the other disks are as slow, as on overloaded shared storage, a transfer
  * would only add a pause. But a follower may also be slow because it needs old entries from this
- * disk, so the leader does not wait for the others without limit. */
+ * disk, so the leader does not wait for that follower without limit. If the others cannot take
+ * over, it stays, because it still serves reads and could not store its vote in an election. */
 static void leave_lead_if_stuck(struct consensus *q)
 {
     uint64_t timeout_ns = (uint64_t)q->raft.election_timeout * NS_PER_MS;
-    bool hung = consensus_is_leader(q) && wal_writing_ns(q->wal) >= HUNG_TIMEOUTS * timeout_ns;
+    bool hung = consensus_is_leader(q) && wal_writing_ns(q->wal) >= HUNG_TIMEOUTS * timeout_ns &&
+                others_can_take_over(q);
     if (measure_disk_lag(q) < timeout_ns / 2 && !hung)
         return;
     enum rc rc = consensus_transfer(q, 0); /* tried again at the next heartbeat */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #define RETRY_NS ((uint64_t)NS_PER_S) /* between attempts to get space */
+
 enum wal_state {
     WAL_OPEN,
     WAL_TIGHT,   /* there is no spare segment, or a batch waits for one: trimming may help */

@@ -346,6 +346,31 @@ static void a_leader_whose_disk_hangs_does_not_wait_for_a_lagging_follower_forev
     lab_fini(l);
 }
 
+static void a_leader_stays_if_all_disks_hang(void **state)
+{
+    (void)state;
+    struct lab *l = leader_with_a_stuck_write();
+    assert_int_equal(ms_until_transfer(l, 0, 8 * CONSENSUS_ELECTION_MS), 0);
+    assert_true(consensus_is_leader(l->consensus));
+    lab_run(l);
+    lab_fini(l);
+}
+
+static void a_leader_whose_disk_hangs_stays_if_the_others_lack_a_quorum(void **state)
+{
+    (void)state;
+    struct lab *l = leader_with_a_stuck_write();
+    consensus_connected(l->consensus, LAB_MEMBER + 2, false);
+    for (uint64_t ms = 0; ms < 8 * CONSENSUS_ELECTION_MS; ms += CONSENSUS_HEARTBEAT_MS) {
+        lab_confirm(l, 1, wal_next_index(l->wal) - 1);
+        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS);
+        assert_int_equal(consensus_transferee(l->consensus), 0);
+    }
+    assert_true(consensus_is_leader(l->consensus));
+    lab_run(l);
+    lab_fini(l);
+}
+
 static void a_start_finishes_what_takes_long(void **state)
 {
     (void)state;
@@ -440,6 +465,8 @@ int main(void)
         cmocka_unit_test(a_leader_whose_disk_hangs_hands_over),
         cmocka_unit_test(a_leader_stays_while_the_other_disks_are_as_slow),
         cmocka_unit_test(a_leader_whose_disk_hangs_does_not_wait_for_a_lagging_follower_forever),
+        cmocka_unit_test(a_leader_stays_if_all_disks_hang),
+        cmocka_unit_test(a_leader_whose_disk_hangs_stays_if_the_others_lack_a_quorum),
         cmocka_unit_test(a_start_finishes_what_takes_long),
         cmocka_unit_test(who_does_not_lead_drops),
         cmocka_unit_test(a_log_that_fails_applies_nothing_more),
