@@ -177,7 +177,7 @@ struct loader {
     bool ended;
 };
 
-/* Keep the held revision unless a compaction may drop it (index_may_drop). The database may still
+/* Keep the held revision unless a compaction may drop it (index_sweep). The database may still
  * have dropped revisions; the sweep deletes rows that the index does not know. */
 static bool keep_held(struct loader *l, const struct change *next)
 {

@@ -112,13 +112,11 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
         return false;
     memcpy(kv->sweep.cursor, key.p, REVISION_KEY_LEN);
     kv->sweep.cursor[REVISION_KEY_LEN] = 't' + 1; /* behind this revision, tombstone or not */
-    bool drop = index_may_drop(kv->index, pair.key, rev, kv->sweep.target);
+    bool drop = index_sweep(kv->index, pair.key, rev, kv->sweep.target);
     if (kv->sweep.hashed)
         row_hash_add(&kv->sweep.hash, key, encoded, !drop);
-    if (drop) {
-        index_drop(kv->index, pair.key, rev);
+    if (drop)
         note_delete(kv, key);
-    }
     p->visited++;
     p->more = kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX ||
               (p->visited % SWEEP_CLOCK_EVERY == 0 && env_now_ns(kv->env) >= p->until_ns);

@@ -165,27 +165,22 @@ bool index_adopt(struct index *x, struct slice key, struct history *h)
     return true;
 }
 
-bool index_may_drop(const struct index *x, struct slice key, struct revision rev, int64_t c)
+bool index_sweep(struct index *x, struct slice key, struct revision rev, int64_t c)
 {
     struct tree_path p;
     if (!tree_find(&x->tree, key, &p))
         return rev.main <= c;
-    return history_may_drop(&tree_path_entry(&p)->history, rev, c);
-}
-
-void index_drop(struct index *x, struct slice key, struct revision rev)
-{
-    struct tree_path p;
-    if (!tree_find(&x->tree, key, &p))
-        return;
     struct entry *e = tree_path_entry(&p);
+    if (!history_may_drop(&e->history, rev, c))
+        return false;
     struct weight weight = entry_weight(e);
     size_t heap = history_heap(&e->history);
     if (!history_drop(&e->history, rev))
-        return;
+        return true;
     tree_update(&x->tree, &p, weight, heap);
     if (history_empty(&e->history))
         tree_remove(&x->tree, &p);
+    return true;
 }
 
 /* --- Looking --- */

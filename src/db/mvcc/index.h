@@ -179,19 +179,15 @@ bool index_has_pending(const struct index *x, const struct index_range *r);
 /* Like index_count at INDEX_NOW, but include the pending keys. This always takes O(log n). */
 uint64_t index_count_at_most(const struct index *x, const struct index_range *r);
 
-/* Return true if a compaction at revision c may drop revision rev of the key. Every revision at or
- * below c may be dropped, except the newest such revision of its generation, which a read at c
- * needs. If that revision is a tombstone, it may be dropped if it is below c; etcd 3.6 keeps a
- * tombstone at exactly c (etcd#19179). A revision that is not in the index may also be dropped,
- * because no read can find it.
+/* Remove revision rev of the key and return true, if a compaction at revision c may drop it. Every
+ * revision at or below c may be dropped, except the newest such revision of its generation, which a
+ * read at c needs. If that revision is a tombstone, it may be dropped if it is below c; etcd 3.6
+ * keeps a tombstone at exactly c (etcd#19179). A revision that is not in the index may also be
+ * dropped, because no read can find it. The key is removed with its last revision.
  *
- * Ask in revision order, and drop each revision that may be dropped. A revision that remains in the
- * index because its row is damaged keeps the rest of its generation and all later tombstones. */
-bool index_may_drop(const struct index *x, struct slice key, struct revision rev, int64_t c);
-/* Remove one revision, which must be the oldest remaining one of its generation (a compaction sweep
- * works in revision order). The key is removed with its last revision. An unknown revision is
- * ignored. */
-void index_drop(struct index *x, struct slice key, struct revision rev);
+ * Call this in revision order. A revision that remains in the index because its row is damaged
+ * keeps the rest of its generation and all later tombstones. */
+bool index_sweep(struct index *x, struct slice key, struct revision rev, int64_t c);
 
 /* Find the i-th existing key of the range at the current revision, in O(log n). Returns
  * RC_NOT_FOUND if the range has too few keys. */

@@ -174,9 +174,7 @@ static void do_sweep(struct model *m, size_t most)
         bool keep = must_keep(m, m->swept, m->compacted);
         struct slice key = m->key[e->key];
         if (!e->dropped) {
-            assert_int_equal(index_may_drop(m->x, key, e->rev, m->compacted), !keep);
-            if (!keep)
-                index_drop(m->x, key, e->rev);
+            assert_int_equal(index_sweep(m->x, key, e->rev, m->compacted), !keep);
             e->dropped = !keep;
         }
         m->swept++;
@@ -439,8 +437,12 @@ static void test_walk_over_changes(void **state)
             if (rng_below(&m.rng, 2) == 0)
                 do_put(&m, (unsigned)rng_below(&m.rng, m.keys / 2) * 2 + 1,
                        (struct revision){++m.rev, 0});
-            if (rng_below(&m.rng, 3) == 0) /* the key last returned goes */
-                index_drop(m.x, m.key[key], hit.mod);
+            if (rng_below(&m.rng, 3) == 0) { /* the key last returned goes */
+                struct revision deleted = {++m.rev, 0};
+                assert_int_equal(index_tombstone(m.x, m.key[key], deleted), RC_OK);
+                assert_true(index_sweep(m.x, m.key[key], hit.mod, m.rev + 1));
+                assert_true(index_sweep(m.x, m.key[key], deleted, m.rev + 1));
+            }
         }
         assert_false(index_iter_next(&it, &hit));
         index_iter_fini(&it);
@@ -483,7 +485,7 @@ static void test_memory(void **state)
         for (unsigned j = 0; j < 5; j++)
             index_put(x, key, (struct revision){5 * i + j + 2, 0}, 300);
         for (unsigned j = 0; j < 4; j++)
-            index_drop(x, key, (struct revision){5 * i + j + 2, 0});
+            assert_true(index_sweep(x, key, (struct revision){5 * i + j + 2, 0}, 5 * i + 6));
         assert_int_equal(index_get(x, key, INDEX_NOW, &hit), RC_OK);
         assert_int_equal(hit.version, 5);
         assert_int_equal(hit.create.main, 5 * i + 2);
@@ -512,10 +514,8 @@ static void test_hot_key(void **state)
             assert_int_equal(rc, locking && i % 2 == 0 ? RC_NOT_FOUND : RC_OK);
         }
         index_put(x, key, (struct revision){n + 1, 0}, 8);
-        for (int64_t i = 1; i <= n; i++) {
-            assert_true(index_may_drop(x, key, (struct revision){i, 0}, n + 1));
-            index_drop(x, key, (struct revision){i, 0});
-        }
+        for (int64_t i = 1; i <= n; i++)
+            assert_true(index_sweep(x, key, (struct revision){i, 0}, n + 1));
         index_check(x);
         assert_int_equal(index_get(x, key, INDEX_NOW, &hit), RC_OK);
         assert_int_equal(hit.version, locking ? 1 : n + 1);
@@ -589,10 +589,8 @@ static void test_compaction_keeps(void **state)
         }
         for (unsigned i = 0; i < 6; i++) {
             struct revision rev = {main_rev[i], 0};
-            bool drop = index_may_drop(x, key, rev, rows[row].c);
+            bool drop = index_sweep(x, key, rev, rows[row].c);
             assert_int_equal(drop, rows[row].kept[i] == '-');
-            if (drop)
-                index_drop(x, key, rev);
         }
         index_check(x);
         struct index_stats stats;
@@ -616,9 +614,7 @@ static void test_a_damaged_row_keeps_its_generation(void **state)
     }
     for (int64_t main = 2; main <= 7; main++) {
         struct revision rev = {main, main == 2 ? 256 : 0};
-        assert_int_equal(index_may_drop(x, key, rev, 8), main == 5);
-        if (main == 5)
-            index_drop(x, key, rev);
+        assert_int_equal(index_sweep(x, key, rev, 8), main == 5);
     }
     index_check(x);
     index_free(x);
@@ -665,11 +661,10 @@ static void test_absent(void **state)
     struct index_range none = {.from = key}; /* ends before the empty key: has nothing */
     assert_int_equal(index_get(x, key, INDEX_NOW, &hit), RC_NOT_FOUND);
     assert_int_equal(index_tombstone(x, key, (struct revision){2, 0}), RC_NOT_FOUND);
-    index_drop(x, key, (struct revision){2, 0});
-    assert_true(index_may_drop(x, key, (struct revision){2, 0}, 2));
-    assert_false(index_may_drop(x, key, (struct revision){2, 0}, 1));
+    assert_true(index_sweep(x, key, (struct revision){2, 0}, 2));
+    assert_false(index_sweep(x, key, (struct revision){2, 0}, 1));
     index_put(x, key, (struct revision){2, 0}, 1);
-    index_drop(x, key, (struct revision){3, 0});
+    assert_false(index_sweep(x, key, (struct revision){3, 0}, 3));
     assert_int_equal(index_count(x, &none, INDEX_NOW, NULL), 0);
     assert_int_equal(index_count(x, &none, 2, NULL), 0);
     assert_int_equal(index_nth(x, &none, 0, &hit), RC_NOT_FOUND);
