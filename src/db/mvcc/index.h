@@ -186,7 +186,7 @@ uint64_t index_count_at_most(const struct index *x, const struct index_range *r)
  * dropped, because no read can find it. The key is removed with its last revision.
  *
  * Call this in revision order. A revision that remains in the index because its row is damaged
- * keeps the rest of its generation and all later tombstones. */
+ * keeps the rest of its generation, later tombstones, and the unknown revisions that follow it. */
 bool index_sweep(struct index *x, struct slice key, struct revision rev, int64_t c);
 
 /* Find the i-th existing key of the range at the current revision, in O(log n). Returns

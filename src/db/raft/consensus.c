@@ -264,8 +264,8 @@ static uint64_t measure_disk_lag(struct consensus *q)
     return now - q->lagging_since_ns;
 }
 
-/* Return true if the other voters could elect a leader without this member, and one of them has
- * stored an entry that this member has not. */
+/* Return true if the connected voters form a quorum without this member, and one of them has stored
+ * an entry that this member has not. A voter whose disk hangs looks like one that lags. */
 static bool others_can_take_over(const struct consensus *q)
 {
     uint64_t ids[READ_INDEX_VOTERS_MAX];
@@ -289,9 +289,8 @@ static bool others_can_take_over(const struct consensus *q)
 static void leave_lead_if_stuck(struct consensus *q)
 {
     uint64_t timeout_ns = (uint64_t)q->raft.election_timeout * NS_PER_MS;
-    bool hung = consensus_is_leader(q) && wal_writing_ns(q->wal) >= HUNG_TIMEOUTS * timeout_ns &&
-                others_can_take_over(q);
-    if (measure_disk_lag(q) < timeout_ns / 2 && !hung)
+    bool hung = consensus_is_leader(q) && wal_writing_ns(q->wal) >= HUNG_TIMEOUTS * timeout_ns;
+    if ((measure_disk_lag(q) < timeout_ns / 2 && !hung) || !others_can_take_over(q))
         return;
     enum rc rc = consensus_transfer(q, 0); /* tried again at the next heartbeat */
     (void)rc;

@@ -664,7 +664,9 @@ static void test_absent(void **state)
     assert_true(index_sweep(x, key, (struct revision){2, 0}, 2));
     assert_false(index_sweep(x, key, (struct revision){2, 0}, 1));
     index_put(x, key, (struct revision){2, 0}, 1);
+    assert_true(index_sweep(x, key, (struct revision){1, 0}, 3));
     assert_false(index_sweep(x, key, (struct revision){3, 0}, 3));
+    assert_int_equal(index_get(x, key, INDEX_NOW, &hit), RC_OK);
     assert_int_equal(index_count(x, &none, INDEX_NOW, NULL), 0);
     assert_int_equal(index_count(x, &none, 2, NULL), 0);
     assert_int_equal(index_nth(x, &none, 0, &hit), RC_NOT_FOUND);

@@ -356,10 +356,11 @@ static void a_leader_stays_if_all_disks_hang(void **state)
     lab_fini(l);
 }
 
-static void a_leader_whose_disk_hangs_stays_if_the_others_lack_a_quorum(void **state)
+static void stays_after_a_follower_is_lost(bool had_stored)
 {
-    (void)state;
     struct lab *l = leader_with_a_stuck_write();
+    if (had_stored)
+        lab_confirm(l, 2, wal_next_index(l->wal) - 1);
     consensus_connected(l->consensus, LAB_MEMBER + 2, false);
     for (uint64_t ms = 0; ms < 8 * CONSENSUS_ELECTION_MS; ms += CONSENSUS_HEARTBEAT_MS) {
         lab_confirm(l, 1, wal_next_index(l->wal) - 1);
@@ -369,6 +370,13 @@ static void a_leader_whose_disk_hangs_stays_if_the_others_lack_a_quorum(void **s
     assert_true(consensus_is_leader(l->consensus));
     lab_run(l);
     lab_fini(l);
+}
+
+static void a_leader_whose_disk_hangs_stays_if_the_others_lack_a_quorum(void **state)
+{
+    (void)state;
+    stays_after_a_follower_is_lost(false);
+    stays_after_a_follower_is_lost(true);
 }
 
 static void a_start_finishes_what_takes_long(void **state)
