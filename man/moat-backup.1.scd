@@ -143,6 +143,11 @@ The cluster was compacted beyond the writer's last revision
 One revision is too large
 	A revision that compresses to more than 16 MiB, such as a deletion of millions of keys, also begins a new timeline.
 
+The writer's clock was set back
+	After a step of up to a minute, the backup's times are too late by at most that step, for up to 10 minutes. After a larger
+	step, the writer logs *backup.timeline\_ended* and begins a new timeline. The two timelines can then have the same
+	times, so give *--timeline* together with *--time*.
+
 Objects were deleted
 	The writer lists the bucket at least every 10 minutes. If its newest revision can no longer be restored, it logs
 	*backup.objects\_lost* and uploads a base. If only the last copy of users and roles is missing or damaged, the writer logs
@@ -208,7 +213,7 @@ and then exits with 1:
 
 *clock*
 	The backup's newest time is more than 5 minutes in the future, so the age is unknown. Or the last drill's time is that
-	far in the future, so newer drills are hidden.
+	far in the future.
 
 *gap*
 	Some revisions cannot be restored, although older ones can: an object is missing or damaged, or the cluster compacted

@@ -64,7 +64,7 @@ class Reader:
             if kind != "part":
                 seed = hkdf(secret, b"moat backup 1 drill") if kind == "drill" else writer_key
                 self.objects[kind].append(self.verify(name, path.read_bytes(), seed))
-                optional = documented_members(kind) & {"meta"}
+                optional = documented_members(kind) & {"meta", "rank_ms"}
                 same(set(self.objects[kind][-1][0]) | optional, documented_members(kind), name)
 
     def sign(self, line, seed):

@@ -50,6 +50,7 @@ struct backup_evidence {
     struct backup_header newest; /* of all three; name.last is 0 if there is none */
     int64_t active_ms;           /* the latest of their times */
     int64_t complete_ms;         /* the latest of their complete_ms */
+    int64_t rank_ms;             /* the highest of their rank_ms */
 };
 MUST_USE enum rc backup_evidence_find(struct backup_catalog *c, const struct backup_timeline *t,
                                       struct backup_bound bound, struct backup_evidence *out,

@@ -113,6 +113,8 @@ enum rc backup_evidence_find(struct backup_catalog *c, const struct backup_timel
             found.active_ms = h.name.time_ms;
         if (h.complete_ms > found.complete_ms)
             found.complete_ms = h.complete_ms;
+        if (h.rank_ms > found.rank_ms)
+            found.rank_ms = h.rank_ms;
     }
     *out = found;
     return RC_OK;

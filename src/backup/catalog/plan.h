@@ -19,6 +19,7 @@ struct backup_target {
     struct backup_timeline *timeline;
     int64_t revision;
     int64_t time_ms; /* the requested time, or 0 */
+    int64_t rank_ms; /* for the newest revision: the timeline's rank; otherwise 0 */
     /* For a time: the writer is not known to have been following the cluster then, so the cluster
      * may have had later revisions. */
     bool behind;

@@ -39,6 +39,7 @@ static enum rc summarize_once(struct backup_catalog *c, struct backup_timeline *
         .origin = found.base.base.origin,
         .newest = found.newest,
         .active_ms = found.active_ms,
+        .rank_ms = found.rank_ms > found.active_ms ? found.rank_ms : found.active_ms,
         .last_log = found.log,
         .last_base = found.base,
     };
@@ -65,8 +66,8 @@ static int compare_most_active_first(const void *x, const void *y)
 {
     const struct backup_timeline_summary *a = x;
     const struct backup_timeline_summary *b = y;
-    if (a->active_ms != b->active_ms)
-        return a->active_ms < b->active_ms ? 1 : -1;
+    if (a->rank_ms != b->rank_ms)
+        return a->rank_ms < b->rank_ms ? 1 : -1;
     return strcmp(b->timeline->id, a->timeline->id);
 }
 

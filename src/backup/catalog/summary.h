@@ -38,6 +38,7 @@ struct backup_timeline_summary {
     struct backup_header newest;
     bool newest_restorable;
     int64_t active_ms; /* the latest time of a verified log, mark or manifest */
+    int64_t rank_ms;   /* active_ms, or more if an earlier timeline has later times */
     /* The latest time at which the cluster had nothing that this timeline cannot restore, or 0. */
     int64_t complete_ms;
     /* The verified log with the highest revision; name.last is 0 if there is none. A writer can
@@ -48,7 +49,7 @@ struct backup_timeline_summary {
 };
 
 struct backup_summary {
-    /* The timelines that have a verified object, by descending active_ms. The first is the current
+    /* The timelines that have a verified object, by descending rank_ms. The first is the current
      * one: the writer continues it, and restore uses it by default. */
     struct backup_timeline_summary *timelines;
     size_t timelines_n;

@@ -91,7 +91,8 @@ static enum rc find_revision(const struct backup_summary *s, const struct backup
         if (!is_selected(request, t))
             continue;
         if (request->revision == 0) {
-            *out = (struct backup_target){.timeline = t->timeline, .revision = t->newest.name.last};
+            *out = (struct backup_target){
+                .timeline = t->timeline, .revision = t->newest.name.last, .rank_ms = t->rank_ms};
             return RC_OK;
         }
         if (!target.timeline && spans(t, request->revision))

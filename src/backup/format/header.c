@@ -13,7 +13,19 @@
 
 #define OPENING "{\"moat_backup\":"
 
-enum type { NAME, OPTIONAL_NAME, COUNT, UNSIGNED, CLUSTER, DIGEST, FLAG, TIMELINE, CAUSE, MESSAGE };
+enum type {
+    NAME,
+    OPTIONAL_NAME,
+    COUNT,
+    OPTIONAL_COUNT,
+    UNSIGNED,
+    CLUSTER,
+    DIGEST,
+    FLAG,
+    TIMELINE,
+    CAUSE,
+    MESSAGE
+};
 
 #define ALL        (~0u)
 #define POSITIONED (TO(BACKUP_MANIFEST) | TO(BACKUP_LOG) | TO(BACKUP_MARK))
@@ -34,6 +46,7 @@ static const struct member {
     {"digest", POSITIONED, DIGEST, AT(at.digest)},
     {"events_digest", POSITIONED, DIGEST, AT(at.events)},
     {"complete_ms", POSITIONED, COUNT, AT(complete_ms)},
+    {"rank_ms", POSITIONED, OPTIONAL_COUNT, AT(rank_ms)},
     {"digest_before", TO(BACKUP_LOG), DIGEST, AT(log.before)},
     {"first_ms", TO(BACKUP_LOG), COUNT, AT(log.first_ms)},
     {"following_ms", TO(BACKUP_LOG), COUNT, AT(log.following_ms)},
@@ -69,6 +82,7 @@ static const struct {
     [BACKUP_CAUSE_OTHER_CLUSTER] = {"other_cluster", "the cluster ID changed"},
     [BACKUP_CAUSE_DAMAGED] = {"damaged", "objects are missing or damaged"},
     [BACKUP_CAUSE_OVERSIZED] = {"oversized", "a revision was too large for a log object"},
+    [BACKUP_CAUSE_CLOCK] = {"clock", "the writer's clock was set back"},
 };
 
 const char *backup_cause_word(enum backup_cause cause)
@@ -112,6 +126,7 @@ static void write_value(enum type type, const void *field, struct buf *out)
     case OPTIONAL_NAME:
         buf_printf(out, "\"%s\"", backup_name_text(field, name));
         break;
+    case OPTIONAL_COUNT:
     case COUNT: /* etcd reports -1 as the compaction revision of a new cluster */
         json_signed(out, *(const int64_t *)field < 0 ? 0 : *(const int64_t *)field);
         break;
@@ -177,6 +192,7 @@ static bool parse_string(enum type type, struct slice text, void *field)
         text_show(text, field, ERR_TEXT_MAX);
         return true;
     case COUNT:
+    case OPTIONAL_COUNT:
     case UNSIGNED:
     case FLAG:
         break;
@@ -190,8 +206,8 @@ static bool parse_value(struct json_lex *l, enum type type, void *field, struct 
         *(bool *)field = json_take_word(l, "true");
         return *(bool *)field || json_take_word(l, "false");
     }
-    if (type == COUNT || type == UNSIGNED) {
-        uint64_t max = type == COUNT ? INT64_MAX - 1 : UINT64_MAX;
+    if (type == COUNT || type == OPTIONAL_COUNT || type == UNSIGNED) {
+        uint64_t max = type == UNSIGNED ? UINT64_MAX : INT64_MAX - 1;
         return value_digits(json_number(l), 10, max, field) == RC_OK;
     }
     return parse_string(type, json_string(l, scratch), field);
@@ -222,7 +238,7 @@ static bool parse_members(struct json_lex *l, struct backup_header *h)
     }
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         if (members[i].kinds & TO(h->name.kind) && members[i].type != OPTIONAL_NAME &&
-            !(seen & TO(i)))
+            members[i].type != OPTIONAL_COUNT && !(seen & TO(i)))
             return false;
     return json_peek(l) == 0 && l->failed == RC_OK && l->at == l->all.n;
 }

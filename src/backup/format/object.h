@@ -45,6 +45,7 @@ enum backup_cause {
     BACKUP_CAUSE_OTHER_CLUSTER, /* the cluster ID differs */
     BACKUP_CAUSE_DAMAGED,       /* objects of the previous timeline are missing or damaged */
     BACKUP_CAUSE_OVERSIZED,     /* a revision was too large for a log object */
+    BACKUP_CAUSE_CLOCK,         /* the writer's clock was set back */
 };
 
 /* Every manifest of a timeline repeats the origin, because prune deletes the first one. */
@@ -71,6 +72,9 @@ struct backup_header {
     /* The latest time at which the cluster is known to have had no revision after name.last, or 0.
      * The backup's age is measured from here. */
     int64_t complete_ms;
+    /* Higher than the rank of every other timeline that the writer knew, or 0. It orders the
+     * timelines if a clock was set back. */
+    int64_t rank_ms;
 
     struct {
         uint8_t before[BACKUP_DIGEST_LEN]; /* the running digest after revision name.first - 1 */

@@ -95,6 +95,8 @@ enum rc backup_reader_find(struct backup_reader *r, struct backup_request reques
     if (rc != RC_OK)
         return rc;
     int64_t after_ms = active_ms(target.timeline, request.time_ms ? request.time_ms : INT64_MAX);
+    if (target.rank_ms > after_ms)
+        after_ms = target.rank_ms;
     for (size_t i = 0; i < c->timelines_n && request.revision == 0; i++) {
         const struct backup_timeline *t = &c->timelines[i];
         const struct backup_entry *lost =

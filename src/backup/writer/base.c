@@ -57,10 +57,7 @@ struct base_upload {
 
 bool writer_base_due(const struct writer *w)
 {
-    /* The second term catches a base from a clock that was far ahead. */
-    int64_t age_ms = w->now_ms - w->bases.last_ms;
-    return !w->bases.usable || age_ms >= w->config->base_every_ms ||
-           -age_ms >= w->config->base_every_ms;
+    return !w->bases.usable || w->now_ms - w->bases.last_ms >= w->config->base_every_ms;
 }
 
 static void disconnect(struct base_upload *b)

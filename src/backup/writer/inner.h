@@ -3,6 +3,7 @@
  * After each turn of the event loop, writer.c calls every part's step function. A step does what is
  * possible without blocking, and returns.
  *
+ *   clock.c     keeps the times of objects in order if the system clock is set back
  *   members.c   selects a member, preferably a follower, and logs in
  *   session.c   watches that member, and confirms by linearizable reads that nothing is missing
  *   timeline.c  compares the cluster's history with the backup's, and begins new timelines
@@ -58,6 +59,29 @@ uint64_t writer_fail(struct writer *w, enum writer_task task, const struct err *
 void writer_succeed(struct writer *w, enum writer_task task);
 /* Return the message of the most serious current failure among the tasks up to `last`, or NULL. */
 const char *writer_problem_text(const struct writer *w, enum writer_task last);
+
+/* ---- clock.c ---- */
+
+struct writer_clock {
+    int64_t system_ms;
+    int64_t set_ms; /* now_ms was last set to this time, at set_ns */
+    uint64_t set_ns;
+    int64_t rank_ms;    /* higher than the rank of every other known timeline */
+    int64_t earlier_ms; /* no earlier timeline had a later object when the writer took up its own */
+};
+
+/* Set now_ns and now_ms. */
+void writer_clock_read(struct writer *w);
+/* Make now_ms later than the time of an object in the writer's timeline. */
+void writer_clock_pass(struct writer *w, int64_t time_ms);
+/* Make the writer's next objects rank above another timeline. */
+void writer_clock_outrank(struct writer *w, int64_t rank_ms);
+/* Convert a time of the writer to the system clock. 0 stays 0. */
+int64_t writer_clock_to_system(const struct writer *w, int64_t time_ms);
+/* Returns false after ending the timeline, because the system clock is far behind now_ms. */
+MUST_USE bool writer_clock_check(struct writer *w);
+/* Prepare now_ms and the rank for a new timeline. */
+void writer_clock_restart(struct writer *w);
 
 /* ---- members.c ---- */
 
@@ -364,6 +388,7 @@ struct writer {
     uint64_t uploaded_bytes;
 
     struct writer_problem problems[WRITER_TASKS];
+    struct writer_clock clock;
     struct writer_members members;
     struct writer_session session;
     struct writer_timeline timeline;

@@ -36,6 +36,7 @@ struct backup_header writer_logs_header(const struct writer *w, enum backup_kind
         .cluster_id = w->timeline.cluster_id,
         .term = w->timeline.term,
         .at = *at,
+        .rank_ms = w->clock.rank_ms,
         .complete_ms = w->session.caught.time_ms};
     memcpy(h.name.timeline, w->timeline.id, sizeof(h.name.timeline));
     if (strcmp(w->meta.stored.timeline, w->timeline.id) == 0)
@@ -213,7 +214,7 @@ static void add_mark_if_due(struct writer *w)
     bool has_news = news_ms != 0 || h.meta.time_ms > l->named_meta_ms;
     if (!w->bases.usable || w->session.caught.revision == 0 || !has_news)
         return;
-    /* The probes are not exactly periodic. A negative difference means that the clock was set. */
+    /* The probes are not exactly periodic. */
     if (news_ms > 0 && news_ms < every_ms - every_ms / 8 && w->phase != WRITER_FLUSHING)
         return;
     struct upload *u = enqueue(w, &h, (struct buf){0});

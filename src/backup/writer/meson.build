@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'base.c',
   'base_parts.c',
+  'clock.c',
   'lane.c',
   'leases.c',
   'link.c',

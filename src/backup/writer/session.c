@@ -394,6 +394,9 @@ static enum rc advance(struct writer *w, struct err *err)
     if (rc != RC_OK)
         return rc;
     note_progress(w);
+    /* The writer catches up first, so that no revision is lost between the two timelines. */
+    if (s->following_ms != 0 && w->signals == 0 && !writer_clock_check(w))
+        return RC_END;
     return check_silence(w, err);
 }
 

@@ -239,7 +239,7 @@ static void send_report(struct writer *w, bool stopped)
         .oldest_revision = oldest_revision(w),
         .earlier_timelines = earlier_timelines(w),
         .newest_revision = w->confirmed,
-        .confirmed_ms = w->confirmed_ms,
+        .confirmed_ms = writer_clock_to_system(w, w->confirmed_ms),
         .gaps = gaps,
         .gaps_n = f->gaps_n,
         .gaps_total = f->gaps_total,

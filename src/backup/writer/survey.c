@@ -39,8 +39,10 @@ struct bucket_survey {
     struct backup_name meta; /* the last meta object that this run has stored */
     uint32_t run;
     int64_t others_since_ms;
+    int64_t earlier_ms;
     uint64_t begun_ns;
     int64_t begun_ms;
+    int64_t system_ms;
     /* The results. */
     bool marker_rewritten;
     bool meta_lost;
@@ -48,6 +50,7 @@ struct bucket_survey {
     struct backup_catalog *catalog;
     struct backup_summary summary;
     const struct backup_timeline_summary *own; /* the writer's timeline, if it restores anything */
+    int64_t latest_ms;                         /* the latest time of an object in that timeline */
     struct writer_anchors anchors;
     char other_writer[BACKUP_NAME_MAX];
     struct backup_prune_result pruned;
@@ -111,16 +114,46 @@ static enum rc find_anchors(struct bucket_survey *s, struct err *err)
 }
 
 static void find_other_writer(struct bucket_survey *s, const struct backup_entries *objects,
-                              unsigned *tries)
+                              int64_t since_ms, unsigned *tries)
 {
     for (size_t i = objects->n; i-- > 0 && !s->other_writer[0] && *tries < OTHER_WRITER_TRIES;) {
         struct backup_entry *e = &objects->v[i];
         struct backup_header h;
-        if (e->run == s->run || e->time_ms <= s->others_since_ms || e->state == BACKUP_REJECTED)
+        if (e->run == s->run || e->time_ms <= since_ms || e->state == BACKUP_REJECTED)
             continue;
         ++*tries;
         if (e->state != BACKUP_LISTED || read_header(s, e, &h, NULL) == RC_OK)
             backup_catalog_name_text(s->catalog, e, s->other_writer);
+    }
+}
+
+static void find_other_writers(struct bucket_survey *s)
+{
+    unsigned tries = 0;
+    for (size_t i = s->catalog->timelines_n; i-- > 0;) {
+        const struct backup_timeline *t = &s->catalog->timelines[i];
+        /* An earlier timeline has times in the future if the clock was set back. */
+        bool ahead = strcmp(t->id, s->id) != 0 && s->earlier_ms > s->others_since_ms;
+        int64_t since_ms = ahead ? s->earlier_ms : s->others_since_ms;
+        find_other_writer(s, &t->objects[BACKUP_MARK], since_ms, &tries);
+        find_other_writer(s, &t->objects[BACKUP_LOG], since_ms, &tries);
+    }
+}
+
+/* The summary does not cover meta objects. They matter only if the clock is behind them. */
+static void find_latest_time(struct bucket_survey *s)
+{
+    const struct backup_entries *metas = &s->own->timeline->objects[BACKUP_META];
+    unsigned tries = 0;
+    s->latest_ms = s->own->active_ms;
+    for (size_t i = metas->n; i-- > 0 && tries < OTHER_WRITER_TRIES;) {
+        struct backup_entry *e = &metas->v[i];
+        struct backup_header h;
+        if (e->run == s->run || e->time_ms < s->begun_ms || e->time_ms <= s->latest_ms)
+            continue;
+        tries++;
+        if (read_header(s, e, &h, NULL) == RC_OK)
+            s->latest_ms = e->time_ms;
     }
 }
 
@@ -187,6 +220,8 @@ static enum rc survey(void *arg, struct backup_store *store, struct err *err)
         rc = backup_catalog_load(&opt, &s->catalog, err);
     if (rc == RC_OK)
         rc = summarize(s, err);
+    if (rc == RC_OK && s->own)
+        find_latest_time(s);
     if (rc == RC_OK && !s->first)
         rc = verify_meta(s, err);
     if (rc != RC_OK || s->first)
@@ -194,15 +229,12 @@ static enum rc survey(void *arg, struct backup_store *store, struct err *err)
     s->meta_overridden = s->own && strcmp(s->meta.timeline, s->id) == 0 &&
                          (has_newer_of_other_writer(s, BACKUP_MANIFEST) ||
                           has_newer_of_other_writer(s, BACKUP_META));
-    unsigned tries = 0;
-    for (size_t i = s->catalog->timelines_n; i-- > 0;) {
-        find_other_writer(s, &s->catalog->timelines[i].objects[BACKUP_MARK], &tries);
-        find_other_writer(s, &s->catalog->timelines[i].objects[BACKUP_LOG], &tries);
-    }
+    find_other_writers(s);
     s->prunes = s->prunes && newest_restorable(s) >= s->stored;
     if (!s->prunes)
         return RC_OK;
-    const struct backup_prune_options prune = {.now_ms = s->begun_ms, .keep_ms = s->config.keep_ms};
+    const struct backup_prune_options prune = {.now_ms = s->system_ms,
+                                               .keep_ms = s->config.keep_ms};
     rc = backup_prune(s->catalog, &prune, &s->pruned, &s->prune_err);
     if (rc != RC_OK)
         err_set(&s->prune_err, rc, "%s", rc_text(rc));
@@ -233,8 +265,10 @@ static void begin(struct writer *w)
         .meta = w->meta.stored,
         .run = w->run,
         .others_since_ms = since_ms > w->started_ms ? since_ms : w->started_ms,
+        .earlier_ms = w->clock.earlier_ms,
         .begun_ns = w->now_ns,
-        .begun_ms = w->now_ms};
+        .begun_ms = w->now_ms,
+        .system_ms = w->clock.system_ms};
     memcpy(s->id, w->timeline.id, sizeof(s->id));
     w->surveys.bases_seen = w->bases.stored;
     lane_start(&w->surveys.lane, survey, s);
@@ -250,8 +284,20 @@ static void free_job(struct writer *w)
     w->surveys.job = NULL;
 }
 
+static void take_times(struct writer *w, const struct bucket_survey *s)
+{
+    if (s->timeline == w->timeline.number && (s->first || strcmp(s->id, w->timeline.id) == 0))
+        writer_clock_pass(w, s->latest_ms);
+    for (size_t i = 0; i < s->summary.timelines_n; i++)
+        if (strcmp(s->summary.timelines[i].timeline->id, w->timeline.id) != 0)
+            writer_clock_outrank(w, s->summary.timelines[i].rank_ms);
+}
+
 static void resume(struct writer *w, const struct bucket_survey *s)
 {
+    w->clock.earlier_ms = w->clock.rank_ms;
+    if (s->latest_ms > w->started_ms)
+        w->started_ms = s->latest_ms;
     w->surveys.loaded = true;
     writer_timeline_resume(w, s->own, &s->anchors);
     if (!s->own)
@@ -386,6 +432,7 @@ static void take_result(struct writer *w, const struct bucket_survey *s, const s
         return;
     }
     writer_succeed(w, WRITER_BUCKET);
+    take_times(w, s);
     if (s->first)
         resume(w, s);
     check_chain(w, s);

@@ -89,6 +89,7 @@ void writer_timeline_begin(struct writer *w, const struct pb_response_header *h)
     struct writer_timeline *t = &w->timeline;
     uint16_t random;
     os_random(&random, sizeof(random));
+    writer_clock_restart(w);
     backup_timeline_id(w->now_ms, random, t->id);
     t->open = t->learning = true;
     t->had_base = false;

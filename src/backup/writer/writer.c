@@ -21,13 +21,6 @@
 #define RETRY_MS      2000u
 #define PART_RETRY_MS 20000u
 
-static void read_clocks(struct writer *w)
-{
-    struct clock *clock = io_loop_env(w->opt->loop->io)->clock;
-    w->now_ns = blocking_now_ns();
-    w->now_ms = (int64_t)(clock->wall_ns(clock) / NS_PER_MS);
-}
-
 static void notify(const struct writer *w, const char *state)
 {
     enum rc rc = notify_send(state);
@@ -181,7 +174,7 @@ static void run(struct writer *w, int wake_fd)
             w->opt->maintain(w->opt->arg);
             maintain_ns = writer_after(w, WRITER_MAINTAIN_MS);
         }
-        read_clocks(w);
+        writer_clock_read(w);
         step(w);
         /* Wrong settings have failed the start by now. Neither an outage nor a long backlog may
          * make the start time out. */
@@ -244,7 +237,7 @@ enum rc writer_run(const struct writer_options *opt, struct err *err)
                        .members.v = mem_calloc(opt->endpoints_n, sizeof(*w.members.v))};
     list_init(&w.logs.queue);
     os_random(&w.run, sizeof(w.run));
-    read_clocks(&w);
+    writer_clock_read(&w);
     w.started_ms = w.now_ms;
     if (open_lanes(&w, wake_fd, &w.fatal) == RC_OK && writer_status_open(&w, &w.fatal) == RC_OK) {
         log_info(w.log, "backup.started", "target", STR(w.target), "encrypted",

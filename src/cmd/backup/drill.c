@@ -383,12 +383,29 @@ static void run_attempts(struct drill *d)
 
 /* ---- The result ---- */
 
+/* Only the drill with the latest time is shown, so this one must not get an earlier time. */
+static int64_t result_time_ms(struct drill *d)
+{
+    struct backup_catalog *c = d->reading.reader.catalog;
+    AUTO(backup_summary_fini) struct backup_summary summary = {0};
+    char time[BACKUP_TIME_MAX];
+    int64_t now_ms = backup_inventory_now_ms();
+    if (!c || c->drills.n == 0 || c->drills.v[c->drills.n - 1].time_ms < now_ms ||
+        backup_summarize(c, &summary, &(struct err){0}) != RC_OK ||
+        summary.drill.name.time_ms < now_ms)
+        return now_ms;
+    fprintf(stderr,
+            "warning: the previous drill's time, %s, is in the future, so this result is stored "
+            "with that time; check this machine's clock with timedatectl\n",
+            backup_time_text(summary.drill.name.time_ms, time));
+    return summary.drill.name.time_ms + 1;
+}
+
 static enum rc store_result(struct drill *d, struct err *err)
 {
     AUTO(buf_fini) struct buf object = {0};
     char name[BACKUP_NAME_MAX];
-    d->result.name =
-        (struct backup_name){.kind = BACKUP_DRILL, .time_ms = backup_inventory_now_ms()};
+    d->result.name = (struct backup_name){.kind = BACKUP_DRILL, .time_ms = result_time_ms(d)};
     backup_object_sign(&d->result, (struct slice){0}, &d->session.config.keys, &object);
     return backup_store_put(d->session.store, backup_name_text(&d->result.name, name),
                             buf_slice(&object), err);

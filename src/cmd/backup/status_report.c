@@ -155,13 +155,12 @@ static void find_drill(struct findings *f)
     char time[BACKUP_TIME_MAX];
     if (drill->name.time_ms > r->now_ms + BACKUP_STATUS_SKEW_MS) {
         buf_printf(&f->message,
-                   "the last drill's time, %s, is in the future, so it hides the results of newer "
-                   "drills",
+                   "the last drill's time, %s, is in the future, so its age is unknown",
                    backup_time_text(drill->name.time_ms, time));
         buf_printf(
             &f->fix,
-            "Check this machine's clock. If it is correct, delete the object %s, and correct "
-            "the clock of the machine that runs the drills.",
+            "Check this machine's clock. If it is correct, delete the object %s and the other "
+            "drills of that time, and correct the clock of the machine that runs the drills.",
             backup_name_text(&drill->name, name));
         emit(f, "clock");
     }
