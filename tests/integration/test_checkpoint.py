@@ -137,6 +137,17 @@ def revision_out_of_order(scratch):
     check(status != 0, "a snapshot was saved, of", status or os.path.getsize(file), "bytes")
 
 
+@test("an impossible revision number fails a snapshot, and a start without the checkpoint")
+def revision_out_of_range(scratch):
+    server = with_damaged_revision(scratch, 10, 99 + (1 << 63))
+    status = run([MOAT, "ctl", "--endpoints", server.url, "snapshot", "save", scratch.sub("snapshot")])[0]
+    check(status != 0, "a snapshot was saved")
+    server.stop()
+    os.remove(path(server, "index"))
+    status, _, said = run(server.command())
+    same(status, 1, said)
+
+
 @test("a compaction keeps a row with a damaged revision number, and the server keeps running")
 def revision_in_order(scratch):
     server = with_damaged_revision(scratch, 10, 99 + 256)

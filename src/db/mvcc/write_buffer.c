@@ -294,6 +294,8 @@ enum rc revision_key_parse(struct slice key, struct revision *rev, bool *tombsto
     bool dead = key.n == REVISION_TOMBSTONE_LEN && key.p[17] == 't';
     if ((key.n != REVISION_KEY_LEN && !dead) || key.p[8] != '_')
         return RC_CORRUPT;
+    if (load_u64_big(key.p) > INT64_MAX || load_u64_big(key.p + 9) > UINT32_MAX)
+        return RC_CORRUPT;
     rev->main = (int64_t)load_u64_big(key.p);
     rev->sub = (int64_t)load_u64_big(key.p + 9);
     *tombstone = dead;

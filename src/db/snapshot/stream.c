@@ -222,8 +222,10 @@ static bool put_key(void *arg, struct slice key, struct slice stored)
     if (slice_cmp(key, slice_of(s->end, REVISION_KEY_LEN)) >= 0)
         return false;
     struct slice value = value_of(s, stored);
-    if (s->rc == RC_OK && key.n > REVISION_TOMBSTONE_LEN)
-        s->rc = RC_CORRUPT;
+    struct revision rev;
+    bool tombstone;
+    if (s->rc == RC_OK) /* a start from a checkpoint has not checked the old keys */
+        s->rc = revision_key_parse(key, &rev, &tombstone);
     if (s->rc != RC_OK)
         return false;
     put(s, key, value);
