@@ -303,6 +303,25 @@ def only_port_22(scratch):
     same(sessions(site, "etcd-1", "10.0.0.2"), 1)
 
 
+@test("standby: with only port 22 open, a standby joins, serves reads and takes over")
+def standby(scratch):
+    page = "docs/howto/standby.md"
+    site = own_machines(scratch, *MEMBERS, "etcd-4")
+    site.on(site.names, f"nft '{FIREWALL}'")
+    site.shell.sh(f"HOSTS='{' '.join(site.names)}'; NEW=$HOSTS")
+    for block in blocks(PAGE, "Prepare the hosts")[1:]:
+        site.shell.run(block)
+    create(site)
+    invite = site.start("etcd-1", blocks(page, "Add the standby")[0].text)
+    tokens_of(invite, 1)
+    has(site.sh("etcd-4", re.search("moat join moat1.*", invite.log())[0]), "stays a standby")
+    same(invite.ends(), 0, invite.log())
+    site.on(MEMBERS, "systemctl stop moat")
+    for block in (blocks(page, "Read from the standby")[0], *blocks(page, "Take over after a disaster")[:2]):
+        block.check_output(site.sh("etcd-4", "set -e\n" + block.text))
+    has(site.sh("etcd-4", "moat ctl get greeting -w fields"), '"Version" : 2')
+
+
 @test("members-over-ssh: a running cluster switches to SSH")
 def switch(scratch):
     site = own_machines(scratch, *MEMBERS)
