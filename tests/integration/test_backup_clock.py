@@ -1,4 +1,4 @@
-"""`moat backup` when the clock of the writer or of the drill is set back."""
+"""`moat backup` when a clock jumps."""
 
 import json
 import os
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from backup_format import Reader
 from backuplab import Backup, contents, restored
-from harness import MOAT, check, has, run, same, test
+from harness import MOAT, check, has, run, same, test, wait_for
 from mailbox_peer import clock
 
 
@@ -143,3 +143,21 @@ def drills(scratch):
         status, _, said = backup.run("drill", "--key", backup.key, "--scratch-dir", scratch_dir)
         same((status == 0, backup.status()["last_drill"]["passed"]), (passed, passed), said)
         has(said, "check this machine's clock")
+
+
+@test("many leases that expire together in a restored cluster are not mistaken for another restore")
+def mass_expiry(scratch):
+    backup = Clocked(scratch, "+0")
+    for lease in range(1, 301):
+        backup.client.call("/etcdserverpb.Lease/LeaseGrant", id=lease, ttl=3600)
+        backup.client.put(b"k%d" % lease, b"v", lease=lease)
+    backup.once()
+    server = scratch.server(data="new", log="new.log",
+                            environment={**backup.environment, "FAKETIME_DONT_FAKE_MONOTONIC": "0"})
+    backup("restore", "--key", backup.key, "--data-dir", server.data, "--bump-revision", "0")
+    server.start()
+    backup.once("--endpoints", server.url)
+    backup.set_clock("+2h")
+    wait_for(lambda: not contents(server.client()), 60, "the leases to expire")
+    log = backup.once("--endpoints", server.url)
+    check("timeline_ended" not in log, log)

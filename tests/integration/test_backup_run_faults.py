@@ -12,6 +12,7 @@ import buckets
 import etcd
 import watching
 from backuplab import Backup, contents, restored
+from cluster import Cluster
 from harness import Client, check, free_port, has, run, same, test
 
 ALL_AWAY = buckets.error(503, "SlowDown", "Please reduce your request rate.")
@@ -317,6 +318,19 @@ def _(scratch):
     same((backup.manifests(), writer.metric("revision"), writer.health()[0]), ([], 0, False))
     relay.snapshot = iter
     writer.confirms(2)
+
+
+@test("the writer takes its base from another member if the followers' snapshots fail")
+def _(scratch):
+    cluster = Cluster(scratch, 3).start()
+    leader = cluster.leader()
+    leader.client().put(b"key", b"original")
+    altering, failing = (Relay(scratch, m.client()) for m in cluster.members if m is not leader)
+    altering.snapshot = lambda responses: (raw.replace(b"original", b"modified") for raw in responses)
+    failing.snapshot = lambda responses: [b"\xff"]
+    backup = Backup(scratch, f"{altering.url},{leader.url},{failing.url}")
+    has(backup.writer().log(), "SHA-256 checksum", f"endpoint={failing.url}")
+    backup("drill", "--key", backup.key)
 
 
 @contextlib.contextmanager

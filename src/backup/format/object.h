@@ -90,6 +90,7 @@ struct backup_header {
         int64_t size;             /* bytes of all parts */
         int64_t part_size;        /* bytes of each part but the last */
         struct backup_origin origin;
+        struct backup_name previous; /* the base before it, in any timeline; last is 0 if none */
     } base;
 
     struct {

@@ -52,12 +52,13 @@ struct base_upload {
     int64_t covering; /* the revision of the session's first probe after the search, or 0 */
     struct backup_header header;
     struct base_parts parts; /* belongs to the lane while it is busy */
+    bool member_failed;      /* the snapshot has failed, and the bucket is not the cause */
     bool discarded;
 };
 
 bool writer_base_due(const struct writer *w)
 {
-    return !w->bases.usable || w->now_ms - w->bases.last_ms >= w->config->base_every_ms;
+    return !w->bases.usable || w->now_ms - w->bases.last.time_ms >= w->config->base_every_ms;
 }
 
 static void disconnect(struct base_upload *b)
@@ -87,6 +88,7 @@ static enum rc begin(struct writer *w, struct err *err)
                               .progress_ns = writer_after(w, PROGRESS_MS),
                               .header = writer_logs_header(w, BACKUP_MANIFEST)};
     b->header.base.origin = w->timeline.origin;
+    b->header.base.previous = w->bases.last;
     base_parts_init(&b->parts, &b->header, &w->config->keys);
     log_info(w->log, "backup.base_begun", "revision", I64(b->header.name.last), "endpoint",
              STR(w->session.link.endpoint));
@@ -163,6 +165,7 @@ static enum rc stream(struct writer *w, struct base_upload *b, struct err *err)
         b->state = BASE_WAITING;
         return RC_OK;
     }
+    b->member_failed = rc == RC_CORRUPT;
     if (rc != RC_OK && rc != RC_AGAIN)
         return rc;
     if (w->now_ns >= b->progress_ns) {
@@ -171,6 +174,7 @@ static enum rc stream(struct writer *w, struct base_upload *b, struct err *err)
                  U64((b->bytes + b->remaining) >> 20));
     }
     rc = receive(w, b, err);
+    b->member_failed = rc == RC_CLOSED || rc == RC_TIMEOUT || rc == RC_PROTOCOL;
     if (rc != RC_OK && rc != RC_END)
         return rc;
     if (!w->bases.lane.busy)
@@ -232,8 +236,10 @@ static void note_stored(struct writer *w, const struct base_upload *b)
     log_info(w->log, "backup.base_stored", "manifest", STR(backup_name_text(&h->name, name)),
              "revision", I64(h->name.last), "snapshot_bytes", I64(h->base.snapshot_size), "bytes",
              I64(h->base.size), "took", NS((w->now_ns - b->begun_ns) / NS_PER_MS * NS_PER_MS));
+    for (size_t i = 0; i < w->opt->endpoints_n; i++)
+        w->members.v[i].bad_snapshots = 0;
     w->bases.stored++;
-    w->bases.last_ms = h->name.time_ms;
+    w->bases.last = h->name;
     if (b->timeline == w->timeline.number)
         w->bases.usable = w->timeline.had_base = true;
     w->again = true;
@@ -318,6 +324,8 @@ void writer_base_step(struct writer *w)
     if (rc != RC_OK && rc != RC_AGAIN) {
         disconnect(b);
         b->state = BASE_DISCARDING;
+        if (b->member_failed && b->session == w->session.number)
+            writer_members_leave(w);
     }
     if (b->state == BASE_COMMITTING)
         commit(w, b);

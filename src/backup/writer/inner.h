@@ -87,11 +87,12 @@ void writer_clock_restart(struct writer *w);
 
 struct writer_members {
     struct writer_endpoint {
-        uint64_t failed_ns; /* 0 if it has never failed */
-        bool leads;         /* it was skipped in this round because it is the leader */
-    } * v;                  /* one for each of opt->endpoints */
-    size_t at;              /* the endpoint in use */
-    unsigned failures;      /* since the writer last caught up */
+        uint64_t failed_ns;     /* 0 if it has never failed */
+        unsigned bad_snapshots; /* failed snapshots since the last base was stored */
+        bool leads;             /* it was skipped in this round because it is the leader */
+    } * v;                      /* one for each of opt->endpoints */
+    size_t at;                  /* the endpoint in use */
+    unsigned failures;          /* since the writer last caught up */
     uint64_t deadline_ns;
     bool logged_in;
     /* The server may omit deletions from the revision at which it was compacted. */
@@ -106,6 +107,8 @@ MUST_USE enum rc writer_members_connect(struct writer *w, struct err *err);
 /* Note that the endpoint in use has failed. Returns false if another one should be tried before the
  * failure counts as a failure of the cluster. */
 bool writer_members_failed(struct writer *w);
+/* Change to another endpoint, if there is one, because this one has failed to send a snapshot. */
+void writer_members_leave(struct writer *w);
 /* Return how long the endpoint in use may be silent while the writer waits for an answer. */
 uint64_t writer_members_patience_ns(const struct writer *w);
 
@@ -274,7 +277,7 @@ struct writer_bases {
     struct lane lane;
     struct base_upload *upload; /* in progress, or NULL */
     bool usable;                /* a stored base and the logs restore logs.stored */
-    int64_t last_ms;            /* the time of the newest stored base, or 0 */
+    struct backup_name last;    /* the newest stored base; all zero if there is none */
     uint64_t stored;            /* by this run */
     uint64_t retry_ns;
 };

@@ -10,17 +10,29 @@
 #define PATIENCE_MS 2000u
 #define DOUBLINGS   4u
 
+#define ENTRY_REVISIONS 1000 /* the server's LESSOR_EXPIRE_MAX */
+
 static bool is_avoided(const struct writer *w, size_t i)
 {
     uint64_t failed_ns = w->members.v[i].failed_ns;
     return failed_ns != 0 && w->now_ns - failed_ns < AVOID_NS;
 }
 
+/* Return true if a working endpoint has failed to send a snapshot less often than this one. */
+static bool has_worse_snapshots(const struct writer *w, size_t i)
+{
+    for (size_t k = 0; k < w->opt->endpoints_n; k++)
+        if (w->members.v[k].bad_snapshots < w->members.v[i].bad_snapshots && !is_avoided(w, k))
+            return true;
+    return false;
+}
+
 /* Return an endpoint that may be a working follower, or endpoints_n. */
 static size_t find_untried(const struct writer *w, size_t except)
 {
     size_t i = 0;
-    while (i < w->opt->endpoints_n && (i == except || w->members.v[i].leads || is_avoided(w, i)))
+    while (i < w->opt->endpoints_n &&
+           (i == except || w->members.v[i].leads || is_avoided(w, i) || has_worse_snapshots(w, i)))
         i++;
     return i;
 }
@@ -34,7 +46,8 @@ static size_t select_endpoint(const struct writer *w)
         return best;
     best = 0;
     for (size_t i = 1; i < n; i++)
-        if (v[i].failed_ns < v[best].failed_ns)
+        if (has_worse_snapshots(w, best) ||
+            (!has_worse_snapshots(w, i) && v[i].failed_ns < v[best].failed_ns))
             best = i;
     return best;
 }
@@ -49,14 +62,15 @@ static bool may_drop_tombstones(struct slice version)
            major < 3 || (major == 3 && minor < 6);
 }
 
-/* An entry adds at most one revision. The index is doubled, because a busy member does not read
- * both numbers at the same moment. */
+/* An entry adds at most one revision, or in moat one for each lease that it expires. The limit is
+ * doubled, because a busy member does not read the index and the revision at the same moment. */
 static int64_t skipped_to(const struct pb_status_response *s)
 {
+    const int64_t per_entry = 2 * (int64_t)ENTRY_REVISIONS;
     if (!s->header || s->header->revision < 1 || s->raft_index == 0 ||
-        s->raft_index > INT64_MAX / 2)
+        s->raft_index > (uint64_t)(INT64_MAX / per_entry))
         return 0;
-    return s->header->revision - 2 * (int64_t)s->raft_index;
+    return s->header->revision - per_entry * (int64_t)s->raft_index;
 }
 
 /* Returns RC_END if the member is the leader and another endpoint is worth trying. */
@@ -125,6 +139,14 @@ bool writer_members_failed(struct writer *w)
     struct writer_members *m = &w->members;
     m->v[m->at].failed_ns = w->now_ns;
     return ++m->failures >= w->opt->endpoints_n;
+}
+
+void writer_members_leave(struct writer *w)
+{
+    if (w->opt->endpoints_n == 1)
+        return;
+    w->members.v[w->members.at].bad_snapshots++;
+    writer_session_close(w);
 }
 
 uint64_t writer_members_patience_ns(const struct writer *w)

@@ -83,7 +83,7 @@ static const uint8_t *restored_digest(const struct writer *w)
 {
     const struct writer_meta *m = &w->meta;
     int64_t time_ms = m->header.name.time_ms;
-    return m->known && time_ms > m->base_ms && time_ms > w->bases.last_ms ? m->digest : NULL;
+    return m->known && time_ms > m->base_ms && time_ms > w->bases.last.time_ms ? m->digest : NULL;
 }
 
 void writer_meta_step(struct writer *w)

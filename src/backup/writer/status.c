@@ -110,7 +110,7 @@ static void write_metrics(const struct writer *w, struct buf *out)
          "Number of ranges of revisions that cannot be restored, although older ones can."},
         {"moat_backup_every_seconds", w->config->every_ms, "Value of --every."},
         {"moat_backup_base_every_seconds", w->config->base_every_ms, "Value of --base-every."},
-        {"moat_backup_last_base_timestamp_seconds", w->bases.last_ms,
+        {"moat_backup_last_base_timestamp_seconds", w->bases.last.time_ms,
          "Unix time of the newest base, or 0."},
         {"moat_backup_last_drill_timestamp_seconds", f->drill.name.time_ms,
          "Unix time of the last drill, or 0."},
@@ -243,7 +243,7 @@ static void send_report(struct writer *w, bool stopped)
         .gaps = gaps,
         .gaps_n = f->gaps_n,
         .gaps_total = f->gaps_total,
-        .base_ms = w->bases.last_ms,
+        .base_ms = w->bases.last.time_ms,
         .drill_ms = f->drill.name.time_ms,
         .drill_passed = f->drill.drill.passed,
         .drill_error = slice_str(f->drill.drill.passed ? "" : f->drill.drill.message),
@@ -263,7 +263,7 @@ static void report_if_due(struct writer *w)
                                      .timelines = f->earlier_timelines,
                                      .drill_ms = f->drill.name.time_ms,
                                      .untested_ms = f->untested_ms,
-                                     .base_ms = w->has_confirmed ? w->bases.last_ms : 0};
+                                     .base_ms = w->has_confirmed ? w->bases.last.time_ms : 0};
     bool changed = memcmp(&news, &s->reported, sizeof(news)) != 0;
     if (w->now_ns < (changed ? s->news_ns : s->report_ns))
         return;

@@ -303,7 +303,7 @@ static void resume(struct writer *w, const struct bucket_survey *s)
     if (!s->own)
         return;
     w->bases.usable = s->own->newest_restorable;
-    w->bases.last_ms = s->own->last_base.name.time_ms;
+    w->bases.last = s->own->last_base.name;
     w->confirmed = newest_restorable(s);
     w->confirmed_ms = s->own->complete_ms;
 }
@@ -391,8 +391,9 @@ static void take_findings(struct writer *w, const struct bucket_survey *s)
     memcpy(f.other_writer, s->other_writer, sizeof(f.other_writer));
     if (f.other_writer[0] && !w->surveys.found.other_writer[0])
         log_warn(w->log, "backup.other_writer", "object", STR(f.other_writer), "what",
-                 STR("another writer is uploading to the same target; the backup stays valid, but "
-                     "two writers double the load and the storage, so stop one of them"));
+                 STR("another writer is uploading to the same target, so stop one of them; two "
+                     "writers for one cluster double the load and the storage, and each cluster "
+                     "needs its own URL"));
     w->surveys.found = f;
 }
 
