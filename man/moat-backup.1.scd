@@ -90,7 +90,8 @@ A password is stored in a third file, _backup.password_, unless it comes from
 
 *run* is the writer. It uploads a base if the backup needs one, and then watches all keys and uploads every revision. It logs
 to standard error, and notifies systemd when it is ready. With several endpoints, it prefers a follower, and changes to another
-member after 2 seconds without an answer. It cannot follow a learner, and skips an endpoint that is one.
+member after 2 seconds without an answer, or after a failed snapshot. It cannot follow a learner, and skips an endpoint that
+is one.
 
 *--every* _DURATION_
 	Upload new revisions this often (default 10s). If the cluster is lost, the backup lacks at most the writes of this
@@ -122,7 +123,8 @@ status is 1 if it has received revisions that it could not upload.
 
 ## Failures
 
-Wrong settings, keys, credentials or permissions at the start end the writer with status 2. After any other failure, the writer
+Wrong settings, keys, credentials or permissions at the start end the writer with status 2. The right to take snapshots is checked
+by *init*, and then only with each base. After any other failure, the writer
 logs *backup.failed* with the cause, keeps trying, and logs *backup.recovered* when it succeeds.
 
 The bucket is slow, full or unreachable
@@ -151,10 +153,12 @@ The writer's clock was set back
 Objects were deleted
 	The writer lists the bucket at least every 10 minutes. If its newest revision can no longer be restored, it logs
 	*backup.objects\_lost* and uploads a base. If only the last copy of users and roles is missing or damaged, the writer logs
-	the same event and uploads a new copy. Only a drill finds altered bytes in older objects.
+	the same event and uploads a new copy. If the object _moat-backup_ is missing, the writer logs *backup.marker\_lost* and
+	stores it again. Only a drill finds altered bytes in older objects.
 
 A second writer uses the same URL
-	The backup stays valid, and both writers log *backup.other\_writer*.
+	The backup stays valid, and both writers log *backup.other\_writer*. If they follow different clusters, *status* reports
+	*two-clusters*, and *restore* needs *--timeline*.
 
 ## Metrics
 
@@ -173,6 +177,9 @@ cluster or uploading fails, before the first base, and if the age exceeds twice 
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
 	The times of the newest base and of the last drill, or 0, and 1 if that drill passed.
+
+*moat\_backup\_untested\_timeline\_timestamp\_seconds*
+	The time at which the current timeline began if the last drill tested an earlier one, or 0.
 
 *moat\_backup\_every\_seconds*, *moat\_backup\_base\_every\_seconds*
 	The values of *--every* and *--base-every*, for alert rules.
@@ -219,12 +226,18 @@ and then exits with 1:
 	Some revisions cannot be restored, although older ones can: an object is missing or damaged, or the cluster compacted
 	them before the writer had read them. A gap is reported until the revisions before it are pruned.
 
+	The oldest revisions are also a gap if something other than *prune* has deleted their base, such as a lifecycle rule. More
+	revisions may be lost than the gap names. This gap ends when *prune* would have deleted that base.
+
 *damaged*
 	An object is truncated, altered or forged. This is reported even if other objects cover its revisions. A deleted copy
 	of users, roles and leases is reported too, if a restore needs it and one of the verified objects names it.
 
 *drill-failed*
 	The last drill failed.
+
+*two-clusters*
+	The writers of two clusters use this URL. The problem is reported until 5 minutes after one of them has stopped.
 
 *--max-age* _DURATION_
 	The default is the setting *every* plus 5 minutes. *0* accepts any age. If a timer starts *run --once*, give a value
@@ -325,6 +338,8 @@ revision. Without *--revision*, it also fails if a damaged or forged object may 
 	Keep the decrypted base and log in _DIR_, in files without a name. The default is the output's directory, or else *$TMPDIR* or
 	_/var/tmp_. Allow the size of the base and the log.
 
+*restore* refuses to write into the directory of an encrypted backup.
+
 Keys are restored exactly, with their versions and leases. Users, roles, leases without keys, limits and the v2 store come from the
 last copy that the writer made before the revision. From moat, that copy is at most about a minute older; from etcd, it is the
 base. The output says which copy was used. A lease that had ended before the writer could ask for its TTL gets a TTL of 60
@@ -420,7 +435,8 @@ only prunes therefore costs at most one day of history. The writer's clock must 
 upload was abandoned. It leaves alone files with other names, and timelines that were signed with another key.
 
 *prune* can be interrupted at any point, and can run while the writer runs. The writer prunes by itself. To keep the right to
-delete away from the writer, start it with *--no-prune*, and run *prune* elsewhere with other credentials.
+delete away from the writer, start it with *--no-prune*, and run *prune* elsewhere with other credentials. These must also
+allow putting objects below _pruned/_, where *prune* records how far it has deleted.
 
 *--keep* _DURATION_
 	Keep every revision of this period restorable. The default is the setting in _backup.yaml_; without that file, the
@@ -455,7 +471,8 @@ members only over TLS with a verified certificate.
 
 A file gets its name only after it has been synced, so a crash leaves no partial object. New files belong to the owner of
 the directory, also when root runs the command. They have mode 0600; if the directory is open to its group and closed to
-others, the group gets the same access to them. Only *init* creates the directory, so a missing disk is an error. Use
+others, the group gets the same access to them. Only *init* creates the directory, so a missing disk is an error. If the
+directory is a mount point and its disk is unmounted, the writer reports a failure until the disk is back. Use
 another disk than the cluster's.
 
 ## S3 bucket
@@ -510,7 +527,7 @@ credentials: *--s3-credential-command 'aws configure export-credentials'*.
 ## Retries and timeouts
 
 A request is retried with growing delays after a network error, a timeout, HTTP 408, 429 or 5xx, or a conflict with another
-request. A command gives up after 5 seconds if the bucket has not responded yet, and otherwise after 20 seconds. The writer
+request. A command starts no new attempt after 5 seconds if the bucket has never responded, and otherwise after 20 seconds. The writer
 keeps trying. *AWS\_MAX\_ATTEMPTS* sets a number of attempts instead.
 
 A request times out if no byte moves for 30 seconds, or if it takes twice that time plus a second for each 8 KiB. An upload gets up to 32
@@ -596,4 +613,5 @@ both units with *systemctl edit*.
 
 # SEE ALSO
 
-*moat*(1), *moat-backup.yaml*(5), *moat-ctl*(1), *moat-doctor*(1), *age*(1), *zstd*(1), docs/howto/backup-and-restore.md
+*moat*(1), *moat-backup.yaml*(5), *moat-ctl*(1), *moat-doctor*(1), *age*(1), *zstd*(1), docs/howto/backup-and-restore.md,
+docs/internals/formats/backup.md

@@ -18,7 +18,7 @@ TIMELINE = r"\d{8}T\d{6}Z-[0-9a-f]{4}"
 STEM = r"\d{19}-\d{13}-[0-9a-f]{8}"
 NAMES = {"marker": "moat-backup", "drill": r"drill/\d{13}", "log": rf"{TIMELINE}/log/\d{{19}}-{STEM}",
          "manifest": rf"{TIMELINE}/base/{STEM}\.manifest", "part": rf"{TIMELINE}/base/{STEM}\.\d{{6}}",
-         "mark": f"{TIMELINE}/mark/{STEM}", "meta": f"{TIMELINE}/meta/{STEM}"}
+         "mark": f"{TIMELINE}/mark/{STEM}", "meta": f"{TIMELINE}/meta/{STEM}", "pruned": r"pruned/\d{13}"}
 
 
 def documented_members(kind):
@@ -57,14 +57,14 @@ class Reader:
         secret = (int("".join(f"{BECH32.index(c):05b}" for c in text.lower()), 2) >> 4).to_bytes(32, "big")
         self.writer_key = writer_key = hkdf(secret, b"moat backup 1 writer")
         self.digest_key = hkdf(writer_key, b"moat backup 1 digest")
-        self.objects = {kind: [] for kind in NAMES if kind != "part"}
+        self.objects = {kind: [] for kind in NAMES if kind not in ("part", "pruned")}
         for path in sorted(p for p in Path(directory).rglob("[!.]*") if p.is_file()):
             name = str(path.relative_to(directory))
             kind, = (kind for kind, pattern in NAMES.items() if re.fullmatch(pattern, name))
-            if kind != "part":
+            if kind in self.objects:
                 seed = hkdf(secret, b"moat backup 1 drill") if kind == "drill" else writer_key
                 self.objects[kind].append(self.verify(name, path.read_bytes(), seed))
-                optional = documented_members(kind) & {"meta", "rank_ms"}
+                optional = documented_members(kind) & {"meta", "rank_ms", "previous_base"}
                 same(set(self.objects[kind][-1][0]) | optional, documented_members(kind), name)
 
     def sign(self, line, seed):

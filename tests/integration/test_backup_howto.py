@@ -34,7 +34,7 @@ def recover_without_moat(site, bucket):
             file.write(body)
     site.shell.sh("cd download/etcd")
     site.shell.follow(PAGE, "Recover without moat")
-    site.shell.sh("moat etcdutl snapshot status backup.db && grep -q /app/config backup.db && cd")
+    site.shell.sh("cd && moat etcdutl snapshot status recovered.db && grep -q /app/config recovered.db")
 
 
 def restore_lost_data(site):

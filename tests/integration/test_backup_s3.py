@@ -106,7 +106,8 @@ def round_trip(scratch, bucket):
         wait_for(has_second_base, 120, "a second base")
         before = bucket.keys()
         backup("prune", "--keep", "0")
-        check(set(bucket.keys()) < set(before), "prune deleted nothing of", before)
+        record, = (key for key in bucket.keys() if "/pruned/" in key)
+        check(set(bucket.keys()) - {record} < set(before), "prune deleted nothing of", before)
         backup("status", "--verify")
 
     said = fails(scratch, bucket.endpoint, AWS_SECRET_ACCESS_KEY="hunter2")

@@ -2,7 +2,10 @@
 
 The first timeline has bases at revisions 3 and 6, and logs up to revision 6. The cluster then
 compacted revisions 7 and 8 while the writer was stopped, so a second timeline has revisions 9
-and 10."""
+and 10.
+
+objects-pruned has the same key, and the optional parts of the format. It was pruned up to revision 3.
+The writer's clock was then set back by two hours, so revision 4 is in the timeline with the older times."""
 
 import json
 import shutil
@@ -26,14 +29,14 @@ EMPTY = (0, "", "0" * 64)
 ALWAYS_EMPTY = {"marker": {"plaintext"}, "mark": {"body_size"}, "drill": {"body_size"}}
 
 
-def backup(scratch, command, *words, status=0):
+def backup(scratch, command, *words, status=0, objects="objects"):
     """Run a subcommand on a copy of the sample; return its output."""
     home = Path(scratch.sub("sample"))
     if not home.exists():
         shutil.copytree(SAMPLE, home)
         for name in ("backup.yaml", "restore.key"):
             (home / name).chmod(0o600)
-    found, out, err = run([MOAT, "backup", command, home / "objects", *words], cwd=home,
+    found, out, err = run([MOAT, "backup", command, home / objects, *words], cwd=home,
                           env={**plain_environment(), **clock_at(NOW), "TMPDIR": scratch.path})
     same(found, status, out.decode() + err.decode())
     return out.decode()
@@ -63,10 +66,21 @@ def restored(scratch):
         server.stop()
 
 
+@test("a stored backup has no gap after a prune, and its timelines keep their order despite the clock")
+def optional_parts(scratch):
+    words = ["--key=restore.key", "-w", "json"]
+    found = json.loads(backup(scratch, "status", "--verify", "--max-age=0", *words, objects="objects-pruned"))
+    same((found["first_revision"], found["gaps"]), (3, []))
+    found = json.loads(backup(scratch, "restore", "--out=at.db", *words, objects="objects-pruned"))
+    same(found["revision"], 4)
+
+
 @test("the page of the first format of backups describes the sample")
 def described(scratch):
     reader = Reader(scratch, SAMPLE / "objects", SAMPLE / "restore.key")
+    pruned = Reader(scratch, SAMPLE / "objects-pruned", SAMPLE / "restore.key")
     for kind, objects in reader.objects.items():
+        objects = objects + pruned.objects[kind]
         used = {member for header, _ in objects for member, value in header.items() if value not in EMPTY}
         same(documented_members(kind) - used - ALWAYS_EMPTY.get(kind, set()), set(), f"unused in {kind}")
     same(reader.history(), ({4: [(b"/leased", b"3")], 5: [(b"/a", b"\0\xff"), (b"/c", b"")],

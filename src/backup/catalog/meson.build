@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'catalog.c',
+  'cutoff.c',
   'newest.c',
   'plan.c',
   'pruned.c',

@@ -31,6 +31,7 @@ struct backup_target {
     /* For a request without a timeline: what backup_earlier_cluster finds, or NULL and zeros. */
     const struct backup_timeline *earlier;
     uint64_t earlier_cluster_id;
+    bool concurrent;     /* `earlier` is what backup_concurrent_cluster finds instead */
     uint64_t cluster_id; /* of `timeline` */
 };
 

@@ -1,6 +1,7 @@
 /* summary - combines the timelines' ranges and newest objects into the state of the backup. */
 #include "backup/catalog/summary.h"
 
+#include "backup/catalog/cutoff.h"
 #include "backup/catalog/inner.h"
 #include "core/base/mem.h"
 
@@ -42,12 +43,17 @@ static enum rc summarize_once(struct backup_catalog *c, struct backup_timeline *
         .rank_ms = found.rank_ms > found.active_ms ? found.rank_ms : found.active_ms,
         .last_log = found.log,
         .last_base = found.base,
+        .first_base = found.base,
     };
     s->ranges = backup_ranges_compute(t, &s->ranges_n);
     s->newest_restorable = backup_ranges_contain(s->ranges, s->ranges_n, s->newest.name.last);
+    struct backup_bound oldest = {0};
     for (size_t i = 0; i < bases->n; i++)
-        s->bases_n += bases->v[i].state != BACKUP_REJECTED;
-    return verify_range_ends(c, &found, s, err);
+        if (bases->v[i].state != BACKUP_REJECTED && s->bases_n++ == 0)
+            oldest = (struct backup_bound){bases->v[i].last, bases->v[i].time_ms};
+    if (s->bases_n > 1)
+        rc = backup_newest_of(c, bases, oldest, &s->first_base, err);
+    return rc == RC_OK ? verify_range_ends(c, &found, s, err) : rc;
 }
 
 /* Each object that is rejected on the way can change the ranges. */
@@ -71,12 +77,12 @@ static int compare_most_active_first(const void *x, const void *y)
     return strcmp(b->timeline->id, a->timeline->id);
 }
 
-static void add_gap(struct backup_summary *s, const struct backup_timeline *t,
+static void add_gap(struct backup_summary *s, const char timeline[BACKUP_TIMELINE_MAX],
                     struct backup_gap gap)
 {
     if (gap.last < gap.first)
         return;
-    memcpy(gap.timeline, t->id, sizeof(gap.timeline));
+    memcpy(gap.timeline, timeline, sizeof(gap.timeline));
     s->gaps = mem_realloc(s->gaps, (s->gaps_n + 1) * sizeof(*s->gaps));
     s->gaps[s->gaps_n++] = gap;
 }
@@ -98,6 +104,42 @@ static const struct backup_timeline_summary *predecessor(const struct backup_sum
     return closest;
 }
 
+/* Return the revisions that went with the base before the timeline's oldest one, or an empty gap.
+ * A base that is listed but damaged is reported as damaged instead. */
+static struct backup_gap gap_before(const struct backup_catalog *c,
+                                    const struct backup_timeline_summary *t)
+{
+    const struct backup_name *oldest = &t->first_base.name;
+    const struct backup_name *previous = &t->first_base.base.previous;
+    const struct backup_timeline *home = backup_catalog_timeline(c, previous->timeline);
+    const struct backup_entries *bases = home ? &home->objects[BACKUP_MANIFEST] : NULL;
+    bool own = home == t->timeline;
+    bool listed = bases && bases->n > 0 && (!own || bases->v[0].last <= previous->last);
+    if (t->ranges_n == 0 || previous->last == 0 || listed)
+        return (struct backup_gap){.first = 1};
+    return (struct backup_gap){.first = previous->last,
+                               .last = own ? t->ranges[0].first - 1 : t->origin.revision,
+                               .cause = BACKUP_CAUSE_DAMAGED,
+                               .after_ms = previous->time_ms,
+                               .before_ms = oldest->time_ms,
+                               .unpruned_ms = own ? oldest->time_ms : previous->time_ms};
+}
+
+/* Prune records its cutoff before it deletes, so the cutoff is read after the listing. */
+static enum rc find_lost_bases(struct backup_catalog *c, struct backup_summary *s, struct err *err)
+{
+    int64_t cutoff_ms = 0;
+    enum rc rc = RC_OK;
+    for (size_t i = s->timelines_n; rc == RC_OK && i-- > 0;) {
+        const struct backup_gap gap = gap_before(c, &s->timelines[i]);
+        if (gap.first <= gap.last && gap.unpruned_ms > cutoff_ms)
+            rc = backup_cutoff_read(c->opt.store, &cutoff_ms, err);
+        if (gap.unpruned_ms > cutoff_ms)
+            add_gap(s, s->timelines[i].first_base.base.previous.timeline, gap);
+    }
+    return rc;
+}
+
 static void find_gaps(struct backup_summary *s, size_t i)
 {
     const struct backup_timeline_summary *t = &s->timelines[i];
@@ -107,7 +149,7 @@ static void find_gaps(struct backup_summary *s, size_t i)
     /* Revision numbers of different histories cannot be compared. */
     const struct backup_timeline_summary *before = predecessor(s, i);
     if (before && cause != BACKUP_CAUSE_DIVERGED && cause != BACKUP_CAUSE_OTHER_CLUSTER)
-        add_gap(s, t->timeline,
+        add_gap(s, t->timeline->id,
                 (struct backup_gap){.first = before->newest.name.last + 1,
                                     .last = t->ranges[0].first - 1,
                                     .cause = cause == BACKUP_CAUSE_FIRST ? BACKUP_CAUSE_COMPACTED
@@ -115,7 +157,7 @@ static void find_gaps(struct backup_summary *s, size_t i)
                                     .after_ms = before->complete_ms,
                                     .before_ms = t->ranges[0].first_ms});
     for (size_t k = 0; k < t->ranges_n; k++)
-        add_gap(s, t->timeline,
+        add_gap(s, t->timeline->id,
                 (struct backup_gap){.first = t->ranges[k].last + 1,
                                     .last = k + 1 < t->ranges_n ? t->ranges[k + 1].first - 1
                                                                 : t->newest.name.last,
@@ -136,11 +178,13 @@ enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out, s
     }
     if (rc == RC_OK)
         rc = backup_newest_of(c, &c->drills, BACKUP_UNBOUNDED, &s.drill, err);
+    qsort(s.timelines, s.timelines_n, sizeof(*s.timelines), compare_most_active_first);
+    if (rc == RC_OK)
+        rc = find_lost_bases(c, &s, err);
     if (rc != RC_OK) {
         backup_summary_fini(&s);
         return rc;
     }
-    qsort(s.timelines, s.timelines_n, sizeof(*s.timelines), compare_most_active_first);
     for (size_t i = s.timelines_n; i-- > 0;) {
         const struct backup_timeline_summary *t = &s.timelines[i];
         find_gaps(&s, i);
@@ -176,6 +220,22 @@ backup_earlier_cluster(const struct backup_summary *s, const struct backup_timel
     return NULL;
 }
 
+static bool was_active_after(const struct backup_timeline_summary *t, const struct backup_header *h)
+{
+    return h->name.last != 0 && t->rank_ms > h->name.time_ms && t->rank_ms > h->rank_ms;
+}
+
+const struct backup_timeline_summary *
+backup_concurrent_cluster(const struct backup_summary *s, const struct backup_timeline_summary *t)
+{
+    for (const struct backup_timeline_summary *o = s->timelines; o < s->timelines + s->timelines_n;
+         o++)
+        if (o->newest.cluster_id != t->newest.cluster_id && was_active_after(o, &t->first_base) &&
+            was_active_after(t, &o->first_base))
+            return o;
+    return NULL;
+}
+
 int64_t backup_untested_since_ms(const struct backup_summary *s)
 {
     const char *drilled = s->drill.drill.timeline;
@@ -206,6 +266,8 @@ void backup_revisions_describe(int64_t first, int64_t last, struct buf *out)
 void backup_gap_describe(const struct backup_gap *gap, struct buf *out)
 {
     backup_revisions_describe(gap->first, gap->last, out);
-    buf_printf(out, " cannot be restored, because %s (timeline %s)", backup_cause_text(gap->cause),
+    buf_printf(out, " cannot be restored, because %s (timeline %s)",
+               gap->unpruned_ms ? "the oldest objects were deleted, and not by prune"
+                                : backup_cause_text(gap->cause),
                gap->timeline);
 }

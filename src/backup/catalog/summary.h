@@ -16,16 +16,21 @@ struct backup_range {
     int64_t last_ms;  /* the latest time of an object that shows revision `last` */
 };
 
-/* Consecutive revisions that cannot be restored, although older ones can. */
+/* Consecutive revisions that cannot be restored, although older ones can or nothing has pruned
+ * them. */
 struct backup_gap {
     char timeline[BACKUP_TIMELINE_MAX]; /* the timeline that has the gap, or begins after it */
     int64_t first;
     int64_t last;
     /* BACKUP_CAUSE_DAMAGED within a timeline; otherwise why the timeline began. */
     enum backup_cause cause;
-    /* For a gap between two timelines, the period in which its revisions were made; otherwise 0. */
+    /* For a gap before a timeline's oldest base, the period in which its revisions were made;
+     * otherwise 0. */
     int64_t after_ms;
     int64_t before_ms;
+    /* If the gap's base is gone without a prune: the cutoff that would explain that. Otherwise 0.
+     */
+    int64_t unpruned_ms;
 };
 
 struct backup_timeline_summary {
@@ -44,8 +49,9 @@ struct backup_timeline_summary {
     /* The verified log with the highest revision; name.last is 0 if there is none. A writer can
      * watch from its first revision, and so compare more than one revision. */
     struct backup_header last_log;
-    struct backup_header last_base; /* the newest usable base; name.last is 0 if there is none */
-    size_t bases_n;                 /* usable bases */
+    struct backup_header last_base;  /* the newest usable base; name.last is 0 if there is none */
+    struct backup_header first_base; /* likewise, the oldest one */
+    size_t bases_n;                  /* usable bases */
 };
 
 struct backup_summary {
@@ -77,6 +83,11 @@ void backup_summary_fini(struct backup_summary *s);
  * than t, or NULL. t is one of s->timelines. */
 const struct backup_timeline_summary *
 backup_earlier_cluster(const struct backup_summary *s, const struct backup_timeline_summary *t);
+
+/* Return the most recently active timeline of another cluster that was written at the same time as
+ * t, or NULL. */
+const struct backup_timeline_summary *
+backup_concurrent_cluster(const struct backup_summary *s, const struct backup_timeline_summary *t);
 
 /* If the last drill tested an earlier timeline, it says nothing about what a restore uses by
  * default. Return the time at which the current timeline began in that case, and otherwise 0. */

@@ -36,13 +36,24 @@ static enum rc check_timeline(const struct backup_summary *s, const struct backu
 
 /* ---- By revision ---- */
 
+/* A writer stores marks and meta objects only after a base. */
+static bool has_lost_base(const struct backup_summary *s, const struct backup_timeline *t)
+{
+    for (size_t i = 0; i < s->gaps_n; i++)
+        if (s->gaps[i].unpruned_ms != 0 && strcmp(s->gaps[i].timeline, t->id) == 0)
+            return true;
+    return t->objects[BACKUP_MANIFEST].n == 0 &&
+           t->objects[BACKUP_MARK].n + t->objects[BACKUP_META].n > 0;
+}
+
 /* A damaged part of a timeline counts, because an older timeline can have different contents under
  * the same revision number, and must not silently take its place. */
-static bool spans(const struct backup_timeline_summary *t, int64_t revision)
+static bool spans(const struct backup_summary *s, const struct backup_timeline_summary *t,
+                  int64_t revision)
 {
     const struct backup_entries *bases = &t->timeline->objects[BACKUP_MANIFEST];
     const struct backup_entries *logs = &t->timeline->objects[BACKUP_LOG];
-    bool begun = logs->n > 0 && logs->v[0].first <= revision;
+    bool begun = has_lost_base(s, t->timeline) || (logs->n > 0 && logs->v[0].first <= revision);
     bool reached = revision <= t->newest.name.last;
     for (size_t i = 0; i < bases->n; i++) {
         begun |= bases->v[i].first <= revision || bases->v[i].last <= revision;
@@ -77,6 +88,13 @@ static enum rc no_such_revision(const struct backup_summary *s,
     }
     if (named == 0)
         buf_append_str(&text, "nothing, because it has no usable base");
+    for (size_t i = 0; i < s->gaps_n; i++) {
+        if (s->gaps[i].first <= request->revision && request->revision <= s->gaps[i].last) {
+            buf_append_str(&text, "; ");
+            backup_gap_describe(&s->gaps[i], &text);
+            break;
+        }
+    }
     return err_set(err, RC_NOT_FOUND,
                    "the backup does not have revision %" PRId64 "; it can restore %.*s",
                    request->revision, (int)text.n, text.p);
@@ -95,7 +113,7 @@ static enum rc find_revision(const struct backup_summary *s, const struct backup
                 .timeline = t->timeline, .revision = t->newest.name.last, .rank_ms = t->rank_ms};
             return RC_OK;
         }
-        if (!target.timeline && spans(t, request->revision))
+        if (!target.timeline && spans(s, t, request->revision))
             target.timeline = t->timeline;
         else if (backup_ranges_contain(t->ranges, t->ranges_n, request->revision))
             add_other(&target, t->timeline->id);
@@ -257,7 +275,10 @@ static void find_earlier_cluster(const struct backup_summary *s, struct backup_t
     const struct backup_timeline_summary *t = s->timelines;
     while (t->timeline != target->timeline)
         t++;
-    const struct backup_timeline_summary *earlier = backup_earlier_cluster(s, t);
+    const struct backup_timeline_summary *earlier = backup_concurrent_cluster(s, t);
+    target->concurrent = earlier != NULL;
+    if (!earlier)
+        earlier = backup_earlier_cluster(s, t);
     if (!earlier)
         return;
     target->earlier = earlier->timeline;

@@ -127,6 +127,8 @@ static enum rc unknown_setting(struct slice name, struct err *err)
                 "with --key"},
         {"password", "put the password in a file, and set password-file"},
         {"endpoint", "did you mean endpoints (the cluster) or s3-endpoint (the bucket)?"},
+        {"aws_access_key_id", "set AWS_ACCESS_KEY_ID, or use ~/.aws/credentials"},
+        {"aws_secret_access_key", "set AWS_SECRET_ACCESS_KEY, or use ~/.aws/credentials"},
         {"region", "did you mean s3-region?"},
         {"retention", "did you mean keep?"},
     };

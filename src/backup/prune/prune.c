@@ -6,8 +6,11 @@
  * verified, and no forged or damaged object can cause a deletion. */
 #include "backup/prune/prune.h"
 
+#include "backup/catalog/cutoff.h"
+#include "backup/catalog/plan.h"
 #include "backup/catalog/summary.h"
 #include "backup/catalog/verify.h"
+#include "core/base/mem.h"
 
 /* Manifests go first, so that an interrupted prune leaves no base that lacks parts or logs. Logs go
  * last, so that the next prune still recognizes the rest of a timeline as part of this backup. */
@@ -22,13 +25,35 @@ struct prune {
     struct backup_summary summary;
     int64_t cutoff_ms;
     int64_t horizon_ms; /* the time of the latest verified anchor; older timelines are obsolete */
+    bool recorded;      /* the cutoff has been stored */
 };
+
+static enum rc record_cutoff(struct prune *p, struct err *err)
+{
+    if (p->recorded || p->opt->dry_run)
+        return RC_OK;
+    enum rc rc = backup_cutoff_advance(p->catalog->opt.store, p->cutoff_ms, err);
+    p->recorded = rc == RC_OK;
+    return rc;
+}
+
+/* A base that was lost stops being a gap when this prune would have deleted it. */
+static bool needs_record(const struct prune *p)
+{
+    for (size_t i = 0; i < p->summary.gaps_n; i++)
+        if (p->summary.gaps[i].unpruned_ms != 0 && p->summary.gaps[i].unpruned_ms <= p->cutoff_ms)
+            return true;
+    return p->result->bases > 0;
+}
 
 static enum rc delete_entry(struct prune *p, struct backup_entry *e, struct err *err)
 {
     char name[BACKUP_NAME_MAX];
     backup_catalog_name_text(p->catalog, e, name);
     enum rc rc = p->opt->deleting ? p->opt->deleting(p->opt->arg, name, e->size) : RC_OK;
+    /* A full bucket must still be pruned, so a failure is ignored here and retried at the end. */
+    if (rc == RC_OK && e->kind == BACKUP_MANIFEST && p->result->bases == 0)
+        (void)record_cutoff(p, &(struct err){0});
     if (rc == RC_OK && !p->opt->dry_run)
         rc = backup_store_delete(p->catalog->opt.store, name, err);
     if (rc != RC_OK)
@@ -81,6 +106,23 @@ static bool frees_something(const struct prune *p, const struct backup_timeline 
     return false;
 }
 
+/* A base that was compacted while it was taken restores nothing without the logs up to that
+ * compaction. */
+static enum rc verify_anchor(struct prune *p, const struct backup_timeline *t,
+                             struct backup_entry *anchor, bool *intact, struct err *err)
+{
+    AUTO(mem_free_at) struct backup_entry **logs = NULL;
+    size_t n = 0;
+    *intact = backup_plan_logs(t, anchor->last + 1, anchor->first, &logs, &n) >= anchor->first;
+    enum rc rc = backup_verify_entries(p->catalog, logs, n, err);
+    for (size_t i = 0; i < n; i++)
+        *intact &= logs[i]->state == BACKUP_VERIFIED;
+    if (rc == RC_OK && *intact)
+        rc = backup_verify_entries(p->catalog, &anchor, 1, err);
+    *intact &= anchor->state == BACKUP_VERIFIED;
+    return rc;
+}
+
 static enum rc prune_to_anchor(struct prune *p, struct backup_timeline *t, struct err *err)
 {
     const struct backup_entries *bases = &t->objects[BACKUP_MANIFEST];
@@ -93,8 +135,9 @@ static enum rc prune_to_anchor(struct prune *p, struct backup_timeline *t, struc
             continue;
         if (!frees_something(p, t, anchor))
             break;
-        rc = backup_verify_entries(p->catalog, &anchor, 1, err);
-        if (rc == RC_OK && anchor->state == BACKUP_VERIFIED) {
+        bool intact = false;
+        rc = verify_anchor(p, t, anchor, &intact, err);
+        if (rc == RC_OK && intact) {
             p->horizon_ms = anchor->time_ms > p->horizon_ms ? anchor->time_ms : p->horizon_ms;
             return delete_obsolete(p, t, anchor, err);
         }
@@ -206,6 +249,8 @@ enum rc backup_prune(struct backup_catalog *c, const struct backup_prune_options
         rc = delete_abandoned(&p, &c->timelines[i], err);
     if (rc == RC_OK)
         rc = delete_drills(&p, err);
+    if (rc == RC_OK && needs_record(&p))
+        rc = record_cutoff(&p, err);
     backup_summary_fini(&p.summary);
     return rc;
 }

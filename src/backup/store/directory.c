@@ -64,10 +64,36 @@ static enum rc failed(const struct backup_store *s, const char *verb, const char
     }
 }
 
+static bool is_mount_point(int dir)
+{
+    struct stat own;
+    struct stat parent;
+    return fstat(dir, &own) == 0 && fstatat(dir, "..", &parent, 0) == 0 &&
+           own.st_dev != parent.st_dev;
+}
+
+bool store_is_mount_point(const char *directory)
+{
+    AUTO(close_at) int dir = open(directory, DIRECTORY_FLAGS);
+    return dir >= 0 && is_mount_point(dir);
+}
+
+bool backup_store_contains(const struct backup_store *s, const char *directory)
+{
+    AUTO(mem_free_at) char *top = s->directory ? realpath(s->directory, NULL) : NULL;
+    AUTO(mem_free_at) char *path = realpath(directory, NULL);
+    return top && path && slice_has_prefix(slice_str(path), slice_str(top)) &&
+           (path[strlen(top)] == '\0' || path[strlen(top)] == '/');
+}
+
 /* The top directory is opened for each call, because a disk can be mounted there at any time. */
 static enum rc open_top(const struct backup_store *s, int *out, struct err *err)
 {
     *out = open(s->directory, DIRECTORY_FLAGS);
+    if (*out >= 0 && s->mounted && !is_mount_point(*out))
+        return err_set(err, RC_CLOSED,
+                       "the disk of the backup directory %s was unmounted; mount it again",
+                       s->directory);
     if (*out >= 0)
         return RC_OK;
     if (errno == ENOENT)

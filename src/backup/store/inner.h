@@ -34,6 +34,7 @@ struct backup_store {
     const struct store_ops *ops;
     char *url;
     char *directory; /* NULL for a bucket */
+    bool mounted;    /* the directory was a mount point when the handle was opened */
     struct s3 *s3;   /* NULL for a directory */
     char *prefix;    /* of the keys in a bucket; NULL for a directory */
     atomic_bool canceled;
@@ -44,6 +45,7 @@ extern const struct store_ops store_directory_ops;
 extern const struct store_ops store_bucket_ops;
 
 bool store_is_valid_name(const char *name);
+bool store_is_mount_point(const char *directory);
 
 /* Read an object, with the same checks as backup_store_get. */
 MUST_USE enum rc store_read(struct backup_store *s, const struct store_read *r, struct buf *out,

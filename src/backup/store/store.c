@@ -52,6 +52,7 @@ static enum rc open_directory(struct backup_store *s, const struct backup_locati
                        "cannot %s; choose a directory that this user can write to", why.text);
     s->ops = &store_directory_ops;
     s->directory = mem_strdup(target->directory);
+    s->mounted = store_is_mount_point(s->directory);
     return RC_OK;
 }
 
@@ -97,6 +98,7 @@ enum rc backup_store_clone(const struct backup_store *s, struct backup_store **o
     if (!copy)
         return rc;
     copy->ops = s->ops;
+    copy->mounted = s->mounted;
     copy->directory = s->directory ? mem_strdup(s->directory) : NULL;
     copy->prefix = s->prefix ? mem_strdup(s->prefix) : NULL;
     copy->s3 = s->s3 ? s3_clone(s->s3, copy->cancel_fd) : NULL;

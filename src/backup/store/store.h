@@ -59,6 +59,8 @@ void backup_store_close(struct backup_store *s); /* accepts NULL */
 const char *backup_store_url(const struct backup_store *s);
 /* Return the absolute path of a directory target, or NULL for a bucket. */
 const char *backup_store_directory(const struct backup_store *s);
+/* Return true if an existing directory is the target or is below it. */
+bool backup_store_contains(const struct backup_store *s, const char *directory);
 /* Return the URL of the S3 server, whether a flag, a variable or a profile gave it. Returns NULL
  * for a directory and for AWS's default endpoint. The caller frees the result. */
 char *backup_store_endpoint(const struct backup_store *s);

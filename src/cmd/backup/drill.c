@@ -181,9 +181,9 @@ static bool restore_and_load(struct drill *d)
     go_size(facts->size, &size);
     say(d,
         "Restored revision %" PRId64 " of timeline %s: %.*s, from the base at revision %" PRId64
-        " and %" PRIu64 " later changes.",
+        " and %" PRIu64 " later change%s.",
         d->target.revision, d->target.timeline->id, (int)size.n, (const char *)size.p,
-        facts->base.last, facts->events);
+        facts->base.last, facts->events, facts->events == 1 ? "" : "s");
     if (drill_load(&d->snapshot, d->scratch_dir, &import, &loaded, &err) != RC_OK)
         return fail_with(d, &err);
     if (loaded.revision != d->target.revision)

@@ -523,16 +523,20 @@ static void print_text(const struct init *in)
 
 static void warn_if_key_is_in_backup(const struct init *in)
 {
-    const char *target = backup_store_directory(in->s.store);
-    AUTO(mem_free_at) char *backup = target ? realpath(target, NULL) : NULL;
-    AUTO(mem_free_at) char *dir = realpath(in->dir, NULL);
-    if (!backup || !dir || !in->key_path || !slice_has_prefix(slice_str(dir), slice_str(backup)))
-        return;
-    if (dir[strlen(backup)] == '\0' || dir[strlen(backup)] == '/')
+    if (in->key_path && backup_store_contains(in->s.store, in->dir))
         fprintf(stderr,
                 "warning: %s is inside the backup's directory, so whoever gets the backup also "
                 "gets its key; move the key now\n",
                 in->key_path);
+}
+
+static void warn_if_keep_is_minutes(const struct backup_config *c)
+{
+    const int64_t minute_ms = 60000;
+    if (c->keep_ms > 0 && c->keep_ms < 60 * minute_ms && c->keep_ms % minute_ms == 0)
+        fputs("warning: --keep is less than an hour, because m means minutes; for months, set keep "
+              "in " BACKUP_CONFIG_FILE " to a number of days, such as 180d\n",
+              stderr);
 }
 
 int moat_backup_init(struct cli *cli)
@@ -550,6 +554,7 @@ int moat_backup_init(struct cli *cli)
     if (status == 0) {
         (in.s.json ? print_json : print_text)(&in);
         warn_if_key_is_in_backup(&in);
+        warn_if_keep_is_minutes(&in.s.config);
         backup_service_check_files(&in.service, &in.s.config);
     }
     while (status != 0 && in.written_n > 0)

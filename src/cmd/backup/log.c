@@ -399,6 +399,8 @@ static void explain_no_match(struct listing *l)
         notify(l, "", "No change matches.");
     else
         notify(l, "", "No change since %s matches.", backup_time_text(l->since_ms, since));
+    if (slice_has_suffix(l->prefix, SLICE_LIT("*")))
+        notify(l, "note: ", "* is not a wildcard in --prefix; leave it out");
 }
 
 /* A user who looks for a mistake of a moment ago must learn that the list may lack it. */

@@ -166,6 +166,22 @@ static int check_output(struct restore *r)
     return 0;
 }
 
+static int check_outside_backup(const struct restore *r)
+{
+    const struct backup_store *store = r->session.store;
+    AUTO(mem_free_at)
+    char *parent = r->out && !restore_file_is_stream(r->out) ? os_disk_parent(r->out) : NULL;
+    const char *const dirs[] = {parent, r->dirs.n > 0 ? r->dirs.members[0].existing : NULL,
+                                r->scratch_dir};
+    for (size_t i = 0; i < ARRAY_LEN(dirs) && !r->session.config.keys.plaintext; i++)
+        if (dirs[i] && backup_store_contains(store, dirs[i]))
+            return backup_fail(BACKUP_EXIT_UNKNOWN,
+                               "the restore would write decrypted data inside the backup's "
+                               "directory %s; choose a path outside it",
+                               backup_store_directory(store));
+    return 0;
+}
+
 /* ---- Failures ---- */
 
 static void append_value(struct buf *out, const char *flag, struct slice value)
@@ -277,6 +293,16 @@ static enum rc choose_bump(struct restore *r, struct err *err)
 
 /* ---- The restore ---- */
 
+/* The current timeline is then that of whichever writer happened to upload last. */
+static enum rc refuse_concurrent(const struct backup_target *t, struct err *err)
+{
+    return err_set(
+        err, RC_INVALID,
+        "two clusters were backed up to this URL at the same time; add --timeline %s for "
+        "cluster ID %" PRIx64 ", or --timeline %s for cluster ID %" PRIx64,
+        t->timeline->id, t->cluster_id, t->earlier->id, t->earlier_cluster_id);
+}
+
 static int load(struct restore *r)
 {
     const struct flag_values *f = &r->cli->flags;
@@ -286,6 +312,8 @@ static int load(struct restore *r)
     enum rc rc = backup_reading_open(&r->reading, &r->session, r->scratch_dir, &err);
     if (rc == RC_OK)
         rc = backup_reader_find(reader, r->request, &r->options.target, &err);
+    if (rc == RC_OK && r->options.target.concurrent)
+        rc = refuse_concurrent(&r->options.target, &err);
     if (rc == RC_OK)
         rc = choose_bump(r, &err);
     /* The history of a whole day could exceed the quota before the server has compacted it. */
@@ -332,6 +360,8 @@ int moat_backup_restore(struct cli *cli)
         status = check_output(&r);
     if (status == 0)
         status = backup_open(&r.session, cli, BACKUP_DECRYPTS);
+    if (status == 0)
+        status = check_outside_backup(&r);
     if (status == 0)
         status = load(&r);
     if (status == 0)

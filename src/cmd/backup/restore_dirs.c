@@ -1,6 +1,7 @@
 #include "cmd/backup/restore_dirs.h"
 
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "core/os/disk.h"
 #include "etcd/conf/cluster.h"
 #include "server/datadir/datadir.h"
@@ -109,9 +110,12 @@ enum rc restore_dirs_plan(struct restore_dirs *d, const struct flag_values *flag
     struct conf_member *listed = NULL;
     const struct conf_member *own = NULL;
     size_t n = 0;
-    enum rc rc = cluster ? conf_members_parse(slice_str(cluster), &listed, &n, err) : RC_OK;
+    char quoted[TEXT_QUOTED_MAX];
+    struct err why = {0};
+    enum rc rc = cluster ? conf_members_parse(slice_str(cluster), &listed, &n, &why) : RC_OK;
     if (rc != RC_OK)
-        return rc;
+        return err_set(err, rc, "invalid --initial-cluster %s; expected NAME=URL,NAME=URL: %s",
+                       text_quote(slice_str(cluster), quoted), why.text);
     for (size_t i = 0; i < n; i++)
         if (strcmp(listed[i].name, name ? name : "default") == 0)
             own = &listed[i];

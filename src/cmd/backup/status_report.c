@@ -81,8 +81,11 @@ static void find_missing_base(struct findings *f)
     else
         buf_printf(&f->message,
                    "the current timeline %s has no usable base, so its revisions cannot be "
-                   "restored; the writer may still be uploading the base",
-                   s->timelines[0].timeline->id);
+                   "restored%s",
+                   s->timelines[0].timeline->id,
+                   s->timelines[0].timeline->objects[BACKUP_MANIFEST].n > 0
+                       ? ""
+                       : "; the writer may still be uploading the base");
     suggest_writer(f);
     emit(f, "no-base");
 }
@@ -129,6 +132,10 @@ static void find_damage(struct findings *f)
             buf_append_str(&f->fix,
                            "To prevent such gaps, make the cluster's "
                            "--auto-compaction-retention longer than an outage of the writer.");
+        else if (s->gaps[i].unpruned_ms != 0)
+            buf_append_str(
+                &f->fix,
+                "Check the bucket's lifecycle rules, and which accounts may delete objects.");
         else if (s->gaps[i].first > s->revision)
             suggest_writer(f);
         emit(f, "gap");
@@ -136,8 +143,8 @@ static void find_damage(struct findings *f)
     for (size_t i = 0; i < BACKUP_CATALOG_PROBLEMS_MAX && c->problems[i]; i++) {
         buf_append_str(&f->message, c->problems[i]);
         if (i + 1 == c->problems_n)
-            buf_append_str(&f->fix, "Restore does not use a damaged object. Replace it with a good "
-                                    "copy or delete it, and check who can write to the backup.");
+            buf_append_str(&f->fix, "Put back a good copy of each object, or else delete the "
+                                    "damaged ones. Check who can write to the backup.");
         emit(f, "damaged");
     }
     if (c->problems_n > BACKUP_CATALOG_PROBLEMS_MAX) {
@@ -172,6 +179,24 @@ static void find_drill(struct findings *f)
     }
 }
 
+/* The finding ends some minutes after one of the two writers has stopped. */
+static void find_two_clusters(struct findings *f)
+{
+    const struct backup_summary *s = f->report->summary;
+    const struct backup_timeline_summary *other =
+        s->timelines_n > 0 ? backup_concurrent_cluster(s, s->timelines) : NULL;
+    if (!other || s->timelines[0].active_ms - other->active_ms > BACKUP_STATUS_SKEW_MS)
+        return;
+    buf_printf(&f->message,
+               "two clusters are backed up to this URL: cluster ID %" PRIx64
+               " in timeline %s, and cluster ID %" PRIx64 " in timeline %s",
+               s->timelines[0].newest.cluster_id, s->timelines[0].timeline->id,
+               other->newest.cluster_id, other->timeline->id);
+    buf_append_str(&f->fix,
+                   "Stop one writer, and run `moat backup init` with another URL for its cluster.");
+    emit(f, "two-clusters");
+}
+
 static size_t append_findings(const struct backup_status_report *r, struct buf *out,
                               struct json_writer *json)
 {
@@ -180,6 +205,7 @@ static size_t append_findings(const struct backup_status_report *r, struct buf *
     find_age(&f);
     find_damage(&f);
     find_drill(&f);
+    find_two_clusters(&f);
     buf_fini(&f.message);
     buf_fini(&f.fix);
     return f.n;
@@ -215,7 +241,8 @@ static void append_headline(const struct backup_status_report *r, struct buf *ou
     append_ago(r, s->drill.name.time_ms, out);
     buf_append_str(out, s->drill.drill.passed ? ", passed" : ", failed");
     if (backup_untested_since_ms(s) != 0)
-        buf_printf(out, ", but it tested the earlier timeline %s", s->drill.drill.timeline);
+        buf_printf(out, "%s it tested the earlier timeline %s",
+                   s->drill.drill.passed ? ", but" : ";", s->drill.drill.timeline);
     buf_append_str(out, ".\n");
 }
 
@@ -223,7 +250,7 @@ static void append_cluster_change(const struct backup_summary *s, struct buf *ou
 {
     const struct backup_timeline_summary *earlier =
         s->timelines_n > 0 ? backup_earlier_cluster(s, s->timelines) : NULL;
-    if (earlier)
+    if (earlier && earlier != backup_concurrent_cluster(s, s->timelines))
         buf_printf(out,
                    "Note: the current timeline is from another cluster ID (%" PRIx64
                    ") than timeline %s (%" PRIx64 "). This is expected after a restore; otherwise, "

@@ -81,6 +81,20 @@ static void a_base_that_was_compacted_after_the_cutoff_replaces_nothing(void **s
     assert_int_equal(prune_at(b, 25), 1 + BUCKET_PARTS);
 }
 
+static void a_base_without_the_logs_up_to_its_compaction_replaces_nothing(void **state)
+{
+    struct bucket *b = *state;
+    bucket_base(b, 10, 10);
+    bucket_log(b, 11, 20);
+    bucket_base(b, 20, 25);
+    struct backup_name needed = bucket_log(b, 21, 25);
+    bucket_log(b, 26, 30);
+    bucket_damage(b, needed, BUCKET_ALTER);
+    assert_int_equal(prune_at(b, 100), 0);
+    bucket_damage(b, needed, BUCKET_DELETE);
+    assert_int_equal(prune_at(b, 100), 0);
+}
+
 static void an_ended_timeline_goes_but_that_of_another_key_stays(void **state)
 {
     struct bucket *b = *state;
@@ -361,6 +375,7 @@ int main(void)
         BUCKET_TEST(the_newest_base_before_the_cutoff_and_the_last_drill_stay),
         BUCKET_TEST(a_damaged_or_forged_base_replaces_nothing),
         BUCKET_TEST(a_base_that_was_compacted_after_the_cutoff_replaces_nothing),
+        BUCKET_TEST(a_base_without_the_logs_up_to_its_compaction_replaces_nothing),
         BUCKET_TEST(an_ended_timeline_goes_but_that_of_another_key_stays),
         BUCKET_TEST(parts_without_a_manifest_go_when_their_upload_is_over),
         BUCKET_TEST(a_clock_that_is_far_ahead_shortens_the_period_by_a_day_at_most),

@@ -1,0 +1,163 @@
+"""Losses and mistakes that could pass for a healthy backup."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import buckets
+from backuplab import Backup, contents, restored
+from harness import check, has, run, same, test
+from test_backup_run_faults import in_mock, put_all, replace, started
+
+
+def findings(backup):
+    return {f["id"]: f for f in json.loads(backup.run("status", "-w", "json")[1])["findings"]}
+
+
+def refused(backup, *flags):
+    status, _, said = backup.run("restore", "--key", backup.key, *flags)
+    check(status != 0, "the restore succeeded:", said)
+    return said
+
+
+def add_compacted_base(backup, client):
+    """Add three revisions and a base that has only the last of them."""
+    last = put_all(client, [b"a", b"b", b"c"])
+    backup.once()
+    client.compact(last, physical=True)
+    writer = backup.writer("--base-every", "1s")
+    writer.until(lambda: f"/{last:019}-" in backup.manifests()[-1], "a base")
+    writer.stop()
+
+
+@test("old objects that a lifecycle rule deletes are a gap, until prune accepts the loss")
+def oldest_base(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    backup.once()
+    oldest = backup.objects("base") + backup.objects("meta") + backup.objects("mark")
+    add_compacted_base(backup, client)
+    for name in oldest + backup.objects("log"):
+        os.remove(backup.path(name))
+    backup("prune")
+    gap = findings(backup)["gap"]
+    has(gap["message"], "revisions 1 to 3", "not by prune")
+    has(gap["fix"], "lifecycle")
+    has(refused(backup, "--revision", "2", "--out", "/dev/null"), "is missing")
+    same(backup.run("drill", "--key", backup.key)[0], 1)
+    writer = backup.writer()
+    same(writer.metric("gaps"), 1)
+    writer.stop()
+    backup("prune", "--keep", "0", "--dry-run")
+    check("gap" in findings(backup), "a dry run has accepted the loss")
+    for _ in range(2):
+        backup("prune", "--keep", "0")
+        backup("drill", "--key", backup.key)
+        same(findings(backup), {})
+        add_compacted_base(backup, client)
+    same(len(os.listdir(backup.path("pruned"))), 1)
+
+
+@test("a whole timeline that is deleted is a gap")
+def earlier_timeline(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    put_all(client, [b"old"])
+    backup.once()
+    old, = backup.timelines()
+    replace(server, [b"new"])
+    backup.once()
+    shutil.rmtree(backup.path(old))
+    has(findings(backup)["gap"]["message"], "revision 2 cannot", old)
+
+
+@test("prune frees a bucket that is too full for its record, and then stores the record")
+def full_bucket(scratch):
+    server, client = started(scratch)
+    mock, backup = in_mock(scratch, server)
+    backup.once()
+    client.compact(put_all(client, [b"a", b"b", b"c"]), physical=True)
+    backup.once()
+    limit = len(mock.objects)
+    full = buckets.error(400, "QuotaExceeded", "The bucket is full.")
+    mock.fault = lambda request: full if request.command == "PUT" and len(mock.objects) >= limit else None
+    has(backup("prune", "--keep", "0"), "including 1 base")
+    same(findings(backup), {})
+
+
+@test("without its manifest, a revision is not taken from an earlier timeline with other data")
+def other_history(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    revision = put_all(client, [b"old"])
+    backup.once()
+    old, = backup.manifests()
+    replace(server, [b"new"])
+    backup.once()
+    os.remove(backup.path(*set(backup.manifests()) - {old}))
+    has(refused(backup, "--revision", str(revision), "--out", "/dev/null"), "manifest", "is missing")
+
+
+@test("the writer does not continue below the mount point when the backup's disk is unmounted")
+def unmounted(scratch):
+    server, client = started(scratch)
+    disk, target = scratch.tmpfs("disk", "size=8m"), scratch.tmpfs("target", "size=4k")
+    for command in (["umount", target], ["mount", "--bind", disk, target]):
+        same(run(command)[0], 0)
+    backup = Backup(scratch, server.url, target=target)
+    writer = backup.writer()
+    same(run(["umount", "--lazy", target])[0], 0)
+    last = put_all(client, [b"a"])
+    writer.until(lambda: "was unmounted" in writer.health()[1], "the failure")
+    same(os.listdir(target), [])
+    same(run(["mount", "--bind", disk, target])[0], 0)
+    writer.confirms(last)
+    writer.stop()
+    same(findings(backup), {})
+    same(contents(restored(backup, last).client()), contents(client))
+
+
+@test("if the writers of two clusters share a URL, status reports it, and restore needs --timeline")
+def two_clusters(scratch):
+    server, _ = started(scratch)
+    other = scratch.server("--initial-cluster-token=other", data="other", log="other.log")
+    other.start()
+    backup = Backup(scratch, server.url)
+    writers = [backup.writer(), backup.writer("--endpoints", other.url)]
+    writers[0].until(lambda: "two-clusters" in findings(backup), "the finding")
+    for writer in writers:
+        writer.logs("each cluster needs its own URL")
+    for writer in writers:
+        writer.stop()
+    has(refused(backup, "--out", "/dev/null"), "--timeline", *backup.timelines())
+    for timeline in backup.timelines():
+        has(backup("restore", "--key", backup.key, "--out", "/dev/null", "--timeline", timeline), timeline)
+
+
+@test("a restore writes no decrypted data into the backup's directory")
+def plaintext(scratch):
+    server, _ = started(scratch)
+    backup = Backup(scratch, server.url)
+    backup.once()
+    before = backup.objects()
+    Path(backup.home, "link").symlink_to(backup.dir)
+    for flags in (["--out", backup.path("at.db")], ["--out", "link/at.db"], ["--data-dir", "link/new/data"],
+                  ["--out", "at.db", "--scratch-dir", "link"]):
+        has(refused(backup, *flags), "inside the backup's directory")
+    same(backup.objects(), before)
+    backup("restore", "--key", backup.key, "--data-dir", backup.dir + "-restored")
+
+
+@test("--keep 6m, a wildcard in --prefix and a revision in a gap are explained")
+def hints(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    has(backup.run("init", scratch.sub("other"), "--config", scratch.sub("other.yaml"), "--keep", "6m")[2],
+        "m means minutes")
+    backup.once()
+    client.compact(put_all(client, [b"a", b"b", b"c"]), physical=True)
+    backup.once()
+    has(backup.run("log", "--key", backup.key, "--prefix", "k*")[2], "not a wildcard")
+    has(refused(backup, "--revision", "2", "--out", "/dev/null"), "because the cluster compacted")
+    has(refused(backup, "--data-dir", "d", "--initial-cluster", "a"), "--initial-cluster", "NAME=URL")
