@@ -123,8 +123,8 @@ status is 1 if it has received revisions that it could not upload.
 
 ## Failures
 
-Wrong settings, keys, credentials or permissions at the start end the writer with status 2. The right to take snapshots is checked
-by *init*, and then only with each base. After any other failure, the writer
+Wrong settings, keys, credentials or permissions at the start end the writer with status 2. The writer notices a missing snapshot
+right only when it takes a base. After any other failure, the writer
 logs *backup.failed* with the cause, keeps trying, and logs *backup.recovered* when it succeeds.
 
 The bucket is slow, full or unreachable
@@ -157,8 +157,9 @@ Objects were deleted
 	stores it again. Only a drill finds altered bytes in older objects.
 
 A second writer uses the same URL
-	The backup stays valid, and both writers log *backup.other\_writer*. If they follow different clusters, *status* reports
-	*two-clusters*, and *restore* needs *--timeline*.
+	The backup stays valid, and both writers log *backup.other\_writer*. If they follow different clusters at the same time,
+	*status* reports *two-clusters*, and *restore* needs *--timeline* until that period has been pruned. If the two writers
+	take turns with *--once*, each run begins a timeline, and *status* and *restore* only print a note.
 
 ## Metrics
 
@@ -223,7 +224,7 @@ and then exits with 1:
 	far in the future.
 
 *gap*
-	Some revisions cannot be restored, although older ones can: an object is missing or damaged, or the cluster compacted
+	Some revisions cannot be restored, and have not been pruned: an object is missing or damaged, or the cluster compacted
 	them before the writer had read them. A gap is reported until the revisions before it are pruned.
 
 	The oldest revisions are also a gap if something other than *prune* has deleted their base, such as a lifecycle rule. More
@@ -429,7 +430,9 @@ base is damaged, *prune* keeps the previous one too, prints a warning, and exits
 
 The period of *--keep* ends now, or one day after the backup's last upload if that is earlier. A wrong clock on a machine that
 only prunes therefore costs at most one day of history. The writer's clock must be correct: if it is ahead by more than
-*--keep*, only the base that was the newest before and what follows it are kept.
+*--keep*, only the base that was the newest before and what follows it are kept. Objects that were stored with a wrong
+time are pruned by that time: too early if the clock was behind, and too late if it was ahead. After a prune with a clock that
+was ahead, the loss of the oldest bases goes unnoticed until that time has come.
 
 *prune* also deletes timelines that ended before that base, old drill results except the last, and the parts of bases whose
 upload was abandoned. It leaves alone files with other names, and timelines that were signed with another key.

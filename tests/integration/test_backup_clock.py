@@ -8,6 +8,7 @@ from backup_format import Reader
 from backuplab import Backup, contents, restored
 from harness import MOAT, check, has, run, same, test, wait_for
 from mailbox_peer import clock
+from test_backup_losses import add_compacted_base
 
 
 class Clocked(Backup):
@@ -84,6 +85,20 @@ def large_step(scratch):
     same(backup.restore()["revision"], last)
 
 
+@test("a timeline with times in the future is named for --time, and leaves no gap when the next is pruned")
+def future_timeline(scratch):
+    backup = Clocked(scratch, "+0")
+    for offset in ("+0", "+5d", "+1d"):
+        backup.set_clock(offset)
+        backup.put()
+        backup.once()
+    has(backup.run("restore", "--key", backup.key, "--out", "/dev/null", "--time", "0s")[2],
+        "also has that time")
+    add_compacted_base(backup, backup.client)
+    backup("prune", "--keep", "0")
+    same((len(backup.timelines()), backup.status()["findings"]), (2, []))
+
+
 @test("the timeline of a restored cluster is the current one, although the clock was set back")
 def restored_cluster(scratch):
     backup = Clocked(scratch, "+3h")
@@ -99,7 +114,7 @@ def restored_cluster(scratch):
     same((len(backup.timelines()), backup.status()["findings"]), (3, []))
 
 
-@test("a clock that was years behind for a while does not make prune delete recent revisions")
+@test("a clock that was years behind for a while does not make prune delete the revisions before it")
 def pruning(scratch):
     backup = Clocked(scratch, "+0")
     backup.once()

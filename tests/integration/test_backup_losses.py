@@ -8,6 +8,7 @@ from pathlib import Path
 import buckets
 from backuplab import Backup, contents, restored
 from harness import check, has, run, same, test
+from mailbox_peer import clock
 from test_backup_run_faults import in_mock, put_all, replace, started
 
 
@@ -72,7 +73,7 @@ def earlier_timeline(scratch):
     has(findings(backup)["gap"]["message"], "revision 2 cannot", old)
 
 
-@test("prune frees a bucket that is too full for its record, and then stores the record")
+@test("prune deletes nothing if it may not store its record, but frees a bucket that is too full for it")
 def full_bucket(scratch):
     server, client = started(scratch)
     mock, backup = in_mock(scratch, server)
@@ -80,6 +81,9 @@ def full_bucket(scratch):
     client.compact(put_all(client, [b"a", b"b", b"c"]), physical=True)
     backup.once()
     limit = len(mock.objects)
+    denied = buckets.error(403, "AccessDenied", "Access Denied")
+    mock.fault = lambda request: denied if request.command == "PUT" else None
+    has(backup.run("prune", "--keep", "0")[2], "pruned/", "after deleting 0 objects")
     full = buckets.error(400, "QuotaExceeded", "The bucket is full.")
     mock.fault = lambda request: full if request.command == "PUT" and len(mock.objects) >= limit else None
     has(backup("prune", "--keep", "0"), "including 1 base")
@@ -133,6 +137,8 @@ def two_clusters(scratch):
     has(refused(backup, "--out", "/dev/null"), "--timeline", *backup.timelines())
     for timeline in backup.timelines():
         has(backup("restore", "--key", backup.key, "--out", "/dev/null", "--timeline", timeline), timeline)
+    backup.environment.update(clock("+6m"))
+    has(backup("status", "--max-age", "0"), "a restore needs --timeline")
 
 
 @test("a restore writes no decrypted data into the backup's directory")

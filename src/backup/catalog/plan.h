@@ -24,8 +24,8 @@ struct backup_target {
      * may have had later revisions. */
     bool behind;
     int64_t arrival_ms; /* for a time: a time, not after time_ms, by which `revision` had arrived */
-    /* For a revision without a timeline: how many other timelines have it, and their IDs, separated
-     * by ", " and truncated to fit. */
+    /* For a revision or time without a timeline: how many other timelines have it, and their IDs,
+     * separated by ", " and truncated to fit. */
     size_t others_n;
     char others[8 * BACKUP_TIMELINE_MAX];
     /* For a request without a timeline: what backup_earlier_cluster finds, or NULL and zeros. */

@@ -146,8 +146,10 @@ static void find_gaps(struct backup_summary *s, size_t i)
     enum backup_cause cause = t->origin.cause;
     if (t->ranges_n == 0)
         return;
+    /* A timeline with times in the future outlives the first bases of the next one. */
+    bool shortened = strcmp(t->first_base.base.previous.timeline, t->timeline->id) == 0;
+    const struct backup_timeline_summary *before = shortened ? NULL : predecessor(s, i);
     /* Revision numbers of different histories cannot be compared. */
-    const struct backup_timeline_summary *before = predecessor(s, i);
     if (before && cause != BACKUP_CAUSE_DIVERGED && cause != BACKUP_CAUSE_OTHER_CLUSTER)
         add_gap(s, t->timeline->id,
                 (struct backup_gap){.first = before->newest.name.last + 1,

@@ -16,8 +16,7 @@ struct backup_range {
     int64_t last_ms;  /* the latest time of an object that shows revision `last` */
 };
 
-/* Consecutive revisions that cannot be restored, although older ones can or nothing has pruned
- * them. */
+/* Consecutive revisions that cannot be restored, although they have not been pruned. */
 struct backup_gap {
     char timeline[BACKUP_TIMELINE_MAX]; /* the timeline that has the gap, or begins after it */
     int64_t first;

@@ -236,6 +236,15 @@ static enum rc lost_next(struct backup_catalog *c, const struct backup_target *t
                    backup_time_text(target->time_ms, asked), (int)text.n, text.p);
 }
 
+static void add_others_at_time(const struct backup_summary *s, struct backup_target *target)
+{
+    for (const struct backup_timeline_summary *t = s->timelines; t < s->timelines + s->timelines_n;
+         t++)
+        if (t->timeline != target->timeline && t->ranges_n > 0 &&
+            t->ranges[0].first_ms <= target->time_ms && target->time_ms <= t->active_ms)
+            add_other(target, t->timeline->id);
+}
+
 static enum rc find_time(struct backup_catalog *c, const struct backup_summary *s,
                          const struct backup_request *request, struct backup_target *out,
                          struct err *err)
@@ -258,6 +267,8 @@ static enum rc find_time(struct backup_catalog *c, const struct backup_summary *
     }
     if (best.target.revision == 0)
         return too_early(s, request, err);
+    if (!request->timeline)
+        add_others_at_time(s, &best.target);
     struct backup_bound bound = {best.target.revision, INT64_MAX};
     enum rc rc = backup_evidence_find(c, best.target.timeline, bound, &at, err);
     if (rc != RC_OK)

@@ -51,9 +51,11 @@ static enum rc delete_entry(struct prune *p, struct backup_entry *e, struct err 
     char name[BACKUP_NAME_MAX];
     backup_catalog_name_text(p->catalog, e, name);
     enum rc rc = p->opt->deleting ? p->opt->deleting(p->opt->arg, name, e->size) : RC_OK;
-    /* A full bucket must still be pruned, so a failure is ignored here and retried at the end. */
-    if (rc == RC_OK && e->kind == BACKUP_MANIFEST && p->result->bases == 0)
-        (void)record_cutoff(p, &(struct err){0});
+    struct err why = {0};
+    /* A full bucket must still be pruned, so the record is retried at the end if that can help. */
+    if (rc == RC_OK && e->kind == BACKUP_MANIFEST && p->result->bases == 0 &&
+        record_cutoff(p, &why) == RC_PERMISSION)
+        return err_set(err, RC_PERMISSION, "%s", why.text);
     if (rc == RC_OK && !p->opt->dry_run)
         rc = backup_store_delete(p->catalog->opt.store, name, err);
     if (rc != RC_OK)

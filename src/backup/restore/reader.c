@@ -95,12 +95,13 @@ enum rc backup_reader_find(struct backup_reader *r, struct backup_request reques
     if (rc != RC_OK)
         return rc;
     int64_t after_ms = active_ms(target.timeline, request.time_ms ? request.time_ms : INT64_MAX);
-    if (target.rank_ms > after_ms)
-        after_ms = target.rank_ms;
     for (size_t i = 0; i < c->timelines_n && request.revision == 0; i++) {
         const struct backup_timeline *t = &c->timelines[i];
+        /* A timeline with an intact object is known to rank lower, even if its times are later. */
+        bool outranked = target.rank_ms > after_ms && active_ms(t, INT64_MAX) != 0;
+        int64_t since_ms = outranked ? target.rank_ms : after_ms;
         const struct backup_entry *lost =
-            request.timeline && t != target.timeline ? NULL : lost_newer(t, &target, after_ms);
+            request.timeline && t != target.timeline ? NULL : lost_newer(t, &target, since_ms);
         if (lost)
             return refuse(r, &target, lost, err);
     }

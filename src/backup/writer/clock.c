@@ -57,7 +57,7 @@ bool writer_clock_check(struct writer *w)
     time_span_append(lead_ms(w), &span);
     writer_timeline_end(w, BACKUP_CAUSE_CLOCK,
                         "the clock is %.*s behind the backup's newest time; check this machine's "
-                        "clock with timedatectl",
+                        "clock with timedatectl, and that of any other writer",
                         (int)span.n, (const char *)span.p);
     return false;
 }

@@ -10,7 +10,8 @@
 #define PATIENCE_MS 2000u
 #define DOUBLINGS   4u
 
-#define ENTRY_REVISIONS 1000 /* the server's LESSOR_EXPIRE_MAX */
+#define ENTRY_REVISIONS 1000     /* the server's LESSOR_EXPIRE_MAX */
+#define RESTORED_LEASES 10000000 /* more than a snapshot has; other leases need an entry each */
 
 static bool is_avoided(const struct writer *w, size_t i)
 {
@@ -66,11 +67,13 @@ static bool may_drop_tombstones(struct slice version)
  * doubled, because a busy member does not read the index and the revision at the same moment. */
 static int64_t skipped_to(const struct pb_status_response *s)
 {
-    const int64_t per_entry = 2 * (int64_t)ENTRY_REVISIONS;
     if (!s->header || s->header->revision < 1 || s->raft_index == 0 ||
-        s->raft_index > (uint64_t)(INT64_MAX / per_entry))
+        s->raft_index > INT64_MAX / 4)
         return 0;
-    return s->header->revision - per_entry * (int64_t)s->raft_index;
+    int64_t entries = 2 * (int64_t)s->raft_index;
+    int64_t expiries =
+        writer_clamp(entries, 0, RESTORED_LEASES / ENTRY_REVISIONS) * ENTRY_REVISIONS;
+    return s->header->revision - entries - expiries;
 }
 
 /* Returns RC_END if the member is the leader and another endpoint is worth trying. */

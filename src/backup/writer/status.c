@@ -107,7 +107,7 @@ static void write_metrics(const struct writer *w, struct buf *out)
         {"moat_backup_cluster_revision", w->session.cluster_revision,
          "Revision of the cluster at the writer's last linearizable read."},
         {"moat_backup_gaps", (int64_t)f->gaps_total,
-         "Number of ranges of revisions that cannot be restored, although older ones can."},
+         "Number of ranges of revisions that cannot be restored, and have not been pruned."},
         {"moat_backup_every_seconds", w->config->every_ms, "Value of --every."},
         {"moat_backup_base_every_seconds", w->config->base_every_ms, "Value of --base-every."},
         {"moat_backup_last_base_timestamp_seconds", w->bases.last.time_ms,

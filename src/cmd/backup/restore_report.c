@@ -19,7 +19,12 @@ void restore_report_target(const struct backup_target *target)
                 " had arrived by %s.\n",
                 backup_time_text(target->time_ms, wanted), target->revision,
                 backup_time_text(target->arrival_ms, arrived));
-    if (target->others_n > 0)
+    if (target->others_n > 0 && target->time_ms != 0)
+        fprintf(stderr,
+                "note: timeline %s is used, but %s also has that time; select a timeline with "
+                "--timeline.\n",
+                target->timeline->id, target->others);
+    else if (target->others_n > 0)
         fprintf(stderr,
                 "note: revision %" PRId64 " is taken from timeline %s. It is also in %s, where it "
                 "may hold other data; select a timeline with --timeline.\n",

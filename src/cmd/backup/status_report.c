@@ -5,6 +5,7 @@
 #include "core/text/time_span.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <time.h>
 
 /* ---- Times ---- */
@@ -185,7 +186,7 @@ static void find_two_clusters(struct findings *f)
     const struct backup_summary *s = f->report->summary;
     const struct backup_timeline_summary *other =
         s->timelines_n > 0 ? backup_concurrent_cluster(s, s->timelines) : NULL;
-    if (!other || s->timelines[0].active_ms - other->active_ms > BACKUP_STATUS_SKEW_MS)
+    if (!other || llabs(f->report->now_ms - other->active_ms) > BACKUP_STATUS_SKEW_MS)
         return;
     buf_printf(&f->message,
                "two clusters are backed up to this URL: cluster ID %" PRIx64
@@ -250,7 +251,11 @@ static void append_cluster_change(const struct backup_summary *s, struct buf *ou
 {
     const struct backup_timeline_summary *earlier =
         s->timelines_n > 0 ? backup_earlier_cluster(s, s->timelines) : NULL;
-    if (earlier && earlier != backup_concurrent_cluster(s, s->timelines))
+    if (earlier && backup_concurrent_cluster(s, s->timelines))
+        buf_append_str(
+            out,
+            "Note: two clusters were backed up at the same time, so a restore needs --timeline.\n");
+    else if (earlier)
         buf_printf(out,
                    "Note: the current timeline is from another cluster ID (%" PRIx64
                    ") than timeline %s (%" PRIx64 "). This is expected after a restore; otherwise, "
