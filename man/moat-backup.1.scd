@@ -123,9 +123,9 @@ status is 1 if it has received revisions that it could not upload.
 
 ## Failures
 
-Wrong settings, keys, credentials or permissions at the start end the writer with status 2. The writer notices a missing snapshot
-right only when it takes a base. After any other failure, the writer
-logs *backup.failed* with the cause, keeps trying, and logs *backup.recovered* when it succeeds.
+Wrong settings, keys, credentials or permissions at the start end the writer with status 2. After any other failure, the writer
+logs *backup.failed* with the cause, keeps trying, and logs *backup.recovered* when it succeeds. If the backup already has a
+base, a missing right to take snapshots is such a failure; with etcd, it appears only when the next base is due.
 
 The bucket is slow, full or unreachable
 	The writer holds up to 8 MiB of compressed revisions, and then stops reading. It catches up when the bucket works again.
@@ -146,7 +146,7 @@ One revision is too large
 	A revision that compresses to more than 16 MiB, such as a deletion of millions of keys, also begins a new timeline.
 
 The writer's clock was set back
-	After a step of up to a minute, the backup's times are too late by at most that step, for up to 10 minutes. After a larger
+	After a step of up to a minute, the writer's time returns to the clock gradually, within 10 minutes. After a larger
 	step, the writer logs *backup.timeline\_ended* and begins a new timeline. The two timelines can then have the same
 	times, so give *--timeline* together with *--time*.
 
@@ -432,7 +432,7 @@ The period of *--keep* ends now, or one day after the backup's last upload if th
 only prunes therefore costs at most one day of history. The writer's clock must be correct: if it is ahead by more than
 *--keep*, only the base that was the newest before and what follows it are kept. Objects that were stored with a wrong
 time are pruned by that time: too early if the clock was behind, and too late if it was ahead. After a prune with a clock that
-was ahead, the loss of the oldest bases goes unnoticed until that time has come.
+was ahead, the loss of the oldest bases goes unnoticed until the correct time has reached the time of that prune.
 
 *prune* also deletes timelines that ended before that base, old drill results except the last, and the parts of bases whose
 upload was abandoned. It leaves alone files with other names, and timelines that were signed with another key.

@@ -106,7 +106,8 @@ def other_history(scratch):
 @test("the writer does not continue below the mount point when the backup's disk is unmounted")
 def unmounted(scratch):
     server, client = started(scratch)
-    disk, target = scratch.tmpfs("disk", "size=8m"), scratch.tmpfs("target", "size=4k")
+    disk, target = scratch.sub("disk"), scratch.tmpfs("target", "size=4k")
+    os.mkdir(disk)
     for command in (["umount", target], ["mount", "--bind", disk, target]):
         same(run(command)[0], 0)
     backup = Backup(scratch, server.url, target=target)

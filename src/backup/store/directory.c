@@ -66,10 +66,8 @@ static enum rc failed(const struct backup_store *s, const char *verb, const char
 
 static bool is_mount_point(int dir)
 {
-    struct stat own;
-    struct stat parent;
-    return fstat(dir, &own) == 0 && fstatat(dir, "..", &parent, 0) == 0 &&
-           own.st_dev != parent.st_dev;
+    struct statx st;
+    return statx(dir, "", AT_EMPTY_PATH, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
 bool store_is_mount_point(const char *directory)

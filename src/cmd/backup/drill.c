@@ -396,7 +396,8 @@ static int64_t result_time_ms(struct drill *d)
         return now_ms;
     fprintf(stderr,
             "warning: the previous drill's time, %s, is in the future, so this result is stored "
-            "with that time; check this machine's clock with timedatectl\n",
+            "with that time; check this machine's clock with timedatectl, and then run "
+            "`moat backup status`\n",
             backup_time_text(summary.drill.name.time_ms, time));
     return summary.drill.name.time_ms + 1;
 }
