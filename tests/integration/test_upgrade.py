@@ -170,12 +170,16 @@ def mixed_founders(scratch):
 def mixed_logins(scratch):
     cluster = Cluster(scratch, 2, CHEAP, kind=Installed)
     cluster.members[0].program = MOAT
-    sessions = [Session(member.address) for member in cluster.start().members]
-    move_in(sessions[0])
-    for here, there in (sessions, sessions[::-1]):
-        wait_for(lambda s=here: s.login("root", "root-pw") == ("OK", None), 30, "the user to arrive")
-        there.tokens = here.tokens
-        there.good("root", KV + "Put", key=b"k")
+    new, old = (Session(member.address) for member in cluster.start().members)
+    old.tokens = new.tokens
+    move_in(new)
+    same(new.login("root", "root-pw"), ("OK", None))
+    # 0.2 refuses a token until it has applied the login's log entry, whereas later releases wait for
+    # the entry. When 0.2 answers a later login, it has applied the earlier one.
+    wait_for(lambda: old.login("alice", "alice-pw") == ("OK", None), 30, "the user to arrive")
+    old.good("root", KV + "Put", key=b"k")
+    same(old.login("root", "root-pw"), ("OK", None))
+    new.good("root", KV + "Put", key=b"k")
 
 
 @test("a member of the release before stays apart from a cluster that two emptied members found again")
