@@ -238,7 +238,8 @@ and then exits with 1:
 	The last drill failed.
 
 *two-clusters*
-	The writers of two clusters use this URL. The problem is reported until 5 minutes after one of them has stopped.
+	The writers of two clusters use this URL. After one of them has stopped, the problem is still reported for
+	*--max-age*, and for at least 5 minutes.
 
 *--max-age* _DURATION_
 	The default is the setting *every* plus 5 minutes. *0* accepts any age. If a timer starts *run --once*, give a value

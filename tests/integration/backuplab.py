@@ -56,9 +56,9 @@ class Backup:
         same(status, 0, f"moat backup run --once:\n{err}")
         return err
 
-    def writer(self, *flags, wait=True):
+    def writer(self, *flags, wait=True, wrapper=()):
         """Start a writer, by default with --every 100ms. If wait is set, wait until it is healthy."""
-        writer = Writer(self, *flags)
+        writer = Writer(self, *flags, wrapper=wrapper)
         self.scratch.servers.append(writer)
         return writer.start() if wait else writer.spawn()
 
@@ -81,15 +81,16 @@ class Backup:
 class Writer:
     """One run of `moat backup run`, or several with the same flags and log."""
 
-    def __init__(self, backup, *flags):
+    def __init__(self, backup, *flags, wrapper=()):
         self.backup = backup
+        self.program = [*wrapper, MOAT]
         self.port = free_port()
         self.flags = [*flags] if "--every" in flags else ["--every", "100ms", *flags]
         self.log_path = os.path.join(backup.home, f"writer-{self.port}.log")
         self.process = None
 
     def spawn(self):
-        command = [MOAT, "backup", "run", "--listen-metrics-urls", f"http://127.0.0.1:{self.port}"]
+        command = [*self.program, "backup", "run", "--listen-metrics-urls", f"http://127.0.0.1:{self.port}"]
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(command + self.flags, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, cwd=self.backup.home, env=self.backup.environment)

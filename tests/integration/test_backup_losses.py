@@ -28,7 +28,7 @@ def add_compacted_base(backup, client):
     backup.once()
     client.compact(last, physical=True)
     writer = backup.writer("--base-every", "1s")
-    writer.until(lambda: f"/{last:019}-" in backup.manifests()[-1], "a base")
+    writer.until(lambda: any(f"/{last:019}-" in name for name in backup.manifests()), "a base")
     writer.stop()
 
 
@@ -58,6 +58,21 @@ def oldest_base(scratch):
         same(findings(backup), {})
         add_compacted_base(backup, client)
     same(len(os.listdir(backup.path("pruned"))), 1)
+
+
+@test("the gap between two timelines is still reported when the later one loses its first base")
+def gap_and_lost_base(scratch):
+    server, client = started(scratch)
+    backup = Backup(scratch, server.url)
+    backup.once()
+    earlier = set(backup.manifests())
+    client.compact(put_all(client, [b"a", b"b", b"c"]), physical=True)
+    backup.once()
+    first, = set(backup.manifests()) - earlier
+    add_compacted_base(backup, client)
+    for lose in (lambda path: os.truncate(path, 10), os.remove):
+        lose(backup.path(first))
+        has(backup.run("status")[1], "revisions 2 to 3 cannot")
 
 
 @test("a whole timeline that is deleted is a gap")
@@ -123,6 +138,18 @@ def unmounted(scratch):
     same(contents(restored(backup, last).client()), contents(client))
 
 
+@test("an unmounted disk is also noticed on a kernel whose statx does not report mount points")
+def unmounted_on_old_kernel(scratch):
+    server, client = started(scratch)
+    target = scratch.tmpfs("target", "size=8m")
+    backup = Backup(scratch, server.url, target=target)
+    writer = backup.writer(wrapper=["strace", "-Dfqq", "-o", "/dev/null", "-e", "inject=statx:error=ENOSYS"])
+    same(run(["umount", "--lazy", target])[0], 0)
+    put_all(client, [b"a"])
+    writer.until(lambda: "was unmounted" in writer.health()[1], "the failure")
+    same(os.listdir(target), [])
+
+
 @test("if the writers of two clusters share a URL, status reports it, and restore needs --timeline")
 def two_clusters(scratch):
     server, _ = started(scratch)
@@ -140,6 +167,7 @@ def two_clusters(scratch):
         has(backup("restore", "--key", backup.key, "--out", "/dev/null", "--timeline", timeline), timeline)
     backup.environment.update(clock("+6m"))
     has(backup("status", "--max-age", "0"), "a restore needs --timeline")
+    has(backup.run("status", "--max-age", "20m")[1], "two clusters are backed up to this URL")
 
 
 @test("a restore writes no decrypted data into the backup's directory")

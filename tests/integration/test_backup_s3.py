@@ -153,6 +153,7 @@ def _(scratch):
         (error(403, "RequestTimeTooSkewed"), 1, "clocks", "timedatectl"),
         (error(403, "InvalidObjectState"), 1, "archive storage class"),
         (error(403, "QuotaExceeded"), 1, "the bucket is full"),
+        (error(403, "AccessDenied", "storage cap exceeded"), 1, "the bucket is full"),
         (error(507, "XMinioStorageFull"), 1, "the bucket is full"),
         (error(301, "PermanentRedirect"), 1, "region us-east-1", "--s3-region"),
         (error(503, "SlowDown"), 2, "limits the request rate", "2 attempts"),

@@ -140,24 +140,38 @@ static enum rc find_lost_bases(struct backup_catalog *c, struct backup_summary *
     return rc;
 }
 
+/* Return the revisions between a timeline and its predecessor, or an empty gap. */
+static struct backup_gap gap_between(const struct backup_timeline_summary *before,
+                                     const struct backup_timeline_summary *t)
+{
+    const struct backup_gap none = {.first = 1};
+    const struct backup_name *previous = &t->first_base.base.previous;
+    enum backup_cause cause = t->origin.cause;
+    int64_t begin = t->ranges[0].first;
+    /* Revision numbers of different histories cannot be compared. */
+    if (!before || cause == BACKUP_CAUSE_DIVERGED || cause == BACKUP_CAUSE_OTHER_CLUSTER)
+        return none;
+    if (strcmp(previous->timeline, t->timeline->id) == 0) {
+        /* The first base is gone. Prune keeps a predecessor with times in the future for longer. */
+        if (cause == BACKUP_CAUSE_CLOCK || before->active_ms >= t->first_base.name.time_ms)
+            return none;
+        /* The loss of the base's own revisions is reported separately. */
+        begin = previous->last < begin ? previous->last : begin;
+    }
+    return (struct backup_gap){.first = before->newest.name.last + 1,
+                               .last = begin - 1,
+                               .cause =
+                                   cause == BACKUP_CAUSE_FIRST ? BACKUP_CAUSE_COMPACTED : cause,
+                               .after_ms = before->complete_ms,
+                               .before_ms = t->ranges[0].first_ms};
+}
+
 static void find_gaps(struct backup_summary *s, size_t i)
 {
     const struct backup_timeline_summary *t = &s->timelines[i];
-    enum backup_cause cause = t->origin.cause;
     if (t->ranges_n == 0)
         return;
-    /* A timeline with times in the future outlives the first bases of the next one. */
-    bool shortened = strcmp(t->first_base.base.previous.timeline, t->timeline->id) == 0;
-    const struct backup_timeline_summary *before = shortened ? NULL : predecessor(s, i);
-    /* Revision numbers of different histories cannot be compared. */
-    if (before && cause != BACKUP_CAUSE_DIVERGED && cause != BACKUP_CAUSE_OTHER_CLUSTER)
-        add_gap(s, t->timeline->id,
-                (struct backup_gap){.first = before->newest.name.last + 1,
-                                    .last = t->ranges[0].first - 1,
-                                    .cause = cause == BACKUP_CAUSE_FIRST ? BACKUP_CAUSE_COMPACTED
-                                                                         : cause,
-                                    .after_ms = before->complete_ms,
-                                    .before_ms = t->ranges[0].first_ms});
+    add_gap(s, t->timeline->id, gap_between(predecessor(s, i), t));
     for (size_t k = 0; k < t->ranges_n; k++)
         add_gap(s, t->timeline->id,
                 (struct backup_gap){.first = t->ranges[k].last + 1,

@@ -102,8 +102,10 @@ enum s3_failure s3_failure_of(const struct s3_response *r)
 {
     if (r->rc != RC_OK)
         return failure_of_transfer(r);
-    /* MinIO reports an internal error if its disk fills up during the upload. */
-    if (strcasestr(r->error.message, "no space left"))
+    /* MinIO reports an internal error if its disk fills up during the upload, and Backblaze B2
+     * answers 403 when an account has reached its cap. */
+    if (strcasestr(r->error.message, "no space left") ||
+        strcasestr(r->error.message, "storage cap exceeded"))
         return S3_FAILURE_FULL;
     for (size_t i = 0; i < ARRAY_LEN(codes); i++)
         if (strcmp(r->error.code, codes[i].code) == 0)

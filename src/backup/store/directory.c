@@ -67,7 +67,14 @@ static enum rc failed(const struct backup_store *s, const char *verb, const char
 static bool is_mount_point(int dir)
 {
     struct statx st;
-    return statx(dir, "", AT_EMPTY_PATH, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+    if (statx(dir, "", AT_EMPTY_PATH, 0, &st) == 0 &&
+        st.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT)
+        return st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+    /* Before Linux 5.8, only the mount of another file system can be recognized. */
+    struct stat own;
+    struct stat parent;
+    return fstat(dir, &own) == 0 && fstatat(dir, "..", &parent, 0) == 0 &&
+           own.st_dev != parent.st_dev;
 }
 
 bool store_is_mount_point(const char *directory)

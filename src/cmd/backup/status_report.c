@@ -180,13 +180,16 @@ static void find_drill(struct findings *f)
     }
 }
 
-/* The finding ends some minutes after one of the two writers has stopped. */
+/* The finding ends when one of the two writers has been silent for longer than a running one is. */
 static void find_two_clusters(struct findings *f)
 {
     const struct backup_summary *s = f->report->summary;
     const struct backup_timeline_summary *other =
         s->timelines_n > 0 ? backup_concurrent_cluster(s, s->timelines) : NULL;
-    if (!other || llabs(f->report->now_ms - other->active_ms) > BACKUP_STATUS_SKEW_MS)
+    if (!other)
+        return;
+    int64_t silence_ms = llabs(f->report->now_ms - other->active_ms);
+    if (silence_ms > BACKUP_STATUS_SKEW_MS && silence_ms > f->report->max_age_ms)
         return;
     buf_printf(&f->message,
                "two clusters are backed up to this URL: cluster ID %" PRIx64
