@@ -44,7 +44,12 @@ def await_backup(shell):
     return revision
 
 
-def restore_snapshot(shell, third="etcd-3"):
+def restore_snapshot(shell, third="etcd-3", third_is_late=False):
+    """A late member starts only after the page's commands have shown that they are waiting for it."""
     stop, _, start, *_ = blocks(PAGE, "Restore")
+    if third_is_late:
+        late = (f"(until grep -qs 'unstarted.*//etcd-3:' {shell.prefix}.out; do sleep 0.1; done\n"
+                " ssh root@etcd-3 systemctl start moat) &\n")
+        start = start._replace(text=late + start.text.replace("$HOSTS", "etcd-1 etcd-2"))
     steps = [stop, blocks(PAGE, "Plain snapshots")[1], start]
     return follow(shell, steps, {"/app/": "greeting", "etcd-3": third})

@@ -139,9 +139,9 @@ def replace(scratch):
     site.on(["etcd-1", "etcd-2", "etcd-4"],
             "openssl crl -in /etc/moat/pki/members-crl.pem -text | grep 'Serial Number'")
 
-    # The configuration files are now out of date, which must not disturb a restore.
+    # The configuration files and the endpoints are now out of date, which must not disturb a restore.
     save_snapshot(reader)
-    restore_snapshot(reader, third="etcd-4")
+    restore_snapshot(reader, third="etcd-4", third_is_late=True)
     same(voters(site), ["etcd-1", "etcd-2", "etcd-4"])
 
     site.on(["etcd-2", "etcd-4"], "systemctl stop moat")

@@ -18,7 +18,7 @@ static bool awaits_level(const struct member *m)
     return env_now_ns(m->env) < m->serving.founding_until_ns && level_awaits_first_raise(m);
 }
 
-/* A name is not proof of a publication, because a restore writes the names of all members. */
+/* Test the client URLs, because a restore writes the members without them. */
 static bool has_ever_published(const struct member *m)
 {
     const struct pb_member *self = members_find(state_members(m->state), m->id.member);
