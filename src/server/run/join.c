@@ -82,6 +82,33 @@ static enum rc take_identity(const struct conf *conf, const struct remote_member
     return RC_OK;
 }
 
+struct search {
+    const struct starter *starter;
+    uint64_t cluster;
+};
+
+static bool lists_starter(void *arg, const struct remote_members *r)
+{
+    const struct search *s = arg;
+    return r->cluster == s->cluster && find_self(s->starter, r);
+}
+
+/* A follower may not have applied `member add` yet, but the member that answered the command has.
+ * Replace r with an answer from the same cluster that lists this member, if there is one. */
+static void ask_other_members(const struct starter *s, struct tls *tls, struct remote_members *r)
+{
+    struct search search = {s, r->cluster};
+    const struct remote_members_query query = {s->conf, tls, ASK_MS, lists_starter, &search};
+    struct remote_members other = {0};
+    struct err unused = {0};
+    if (remote_members_fetch(&query, &other, &unused) == RC_OK) {
+        remote_members_fini(r);
+        *r = other;
+    } else {
+        remote_members_fini(&other);
+    }
+}
+
 enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, struct err *err)
 {
     AUTO(remote_members_fini) struct remote_members r = {0};
@@ -96,7 +123,10 @@ enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, 
             "set, and %s has no data. If it had data, check that its volume is mounted. To start a "
             "new cluster, set --initial-cluster-state=new)",
             why.text, conf->data_dir);
-    const struct pb_member *self = find_self(&(struct starter){conf, id}, &r);
+    const struct starter s = {conf, id};
+    if (!find_self(&s, &r))
+        ask_other_members(&s, tls, &r);
+    const struct pb_member *self = find_self(&s, &r);
     return has_run(self) ? refuse_lost(conf, &r, self, id, err) : take_identity(conf, &r, id, err);
 }
 

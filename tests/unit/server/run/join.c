@@ -164,6 +164,45 @@ static void the_flags_must_name_the_members_that_there_are(void **state)
     close_web(&w);
 }
 
+static void list_two(struct web *w, const struct web *other, const char *more)
+{
+    snprintf(w->members, sizeof(w->members),
+             "[{\"id\":%u,\"peerURLs\":[\"http://127.0.0.1:%u\"]},"
+             "{\"id\":%u,\"peerURLs\":[\"http://127.0.0.1:%u\"]}%s]",
+             w->port, w->port, other->port, other->port, more);
+}
+
+static void a_lagging_follower_does_not_prevent_the_join(void **state)
+{
+    (void)state;
+    struct web w[2];
+    open_web(&w[0]);
+    open_web(&w[1]);
+    AUTO(mem_free_at) char *second = mem_printf("c=http://127.0.0.1:%u,", w[1].port);
+    for (size_t i = 0; i < 2; i++) { /* either member may be asked first */
+        struct web *lagging = &w[i];
+        struct web *current = &w[1 - i];
+        list_two(lagging, current, "");
+        list_two(current, lagging, ",{\"id\":7,\"peerURLs\":[\"http://127.0.0.1:1\"]}");
+        struct joined j = join_with(&w[0], second);
+        if (j.rc != RC_OK)
+            fail_msg("%s", j.err.text);
+        assert_true(j.member == 7);
+
+        list_two(current, lagging,
+                 ",{\"id\":7,\"peerURLs\":[\"http://127.0.0.1:1\"],"
+                 "\"clientURLs\":[\"http://127.0.0.1:2\"]}");
+        j = join_with(&w[0], second);
+        expect_refused(&j, RC_FOREIGN, "member 7 has already been bootstrapped");
+
+        list_two(current, lagging, "");
+        j = join_with(&w[0], second);
+        expect_refused(&j, RC_INVALID, "member count is unequal");
+    }
+    close_web(&w[0]);
+    close_web(&w[1]);
+}
+
 static void an_etcd_is_not_joined(void **state)
 {
     (void)state;
@@ -238,6 +277,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_gets_the_id_that_it_was_added_with),
         cmocka_unit_test(the_flags_must_name_the_members_that_there_are),
+        cmocka_unit_test(a_lagging_follower_does_not_prevent_the_join),
         cmocka_unit_test(an_etcd_is_not_joined),
         cmocka_unit_test(what_makes_no_sense_is_refused),
         cmocka_unit_test(without_an_answer_there_is_no_cluster_to_join),
