@@ -13,7 +13,7 @@ import threading
 import time
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "integration"))
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "integration/lib"))
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 # pylint: disable=wrong-import-position

@@ -1,6 +1,6 @@
 /* What a stopped member reports of itself, what is refused, and what is left of a cluster when it
  * goes on alone. That it may be cut off at any place is shown with the whole program
- * (tests/integration/test_recover.py). */
+ * (tests/integration/server/test_recover.py). */
 #include "server/datadir/recover.h"
 
 #include "core/base/mem.h"

@@ -1,5 +1,5 @@
 /* A file is looked at before anything is made of it. The whole way is tested with the real etcds
- * (tests/integration/test_snapshot.py). */
+ * (tests/integration/db/test_snapshot.py). */
 #include "server/datadir/restore.h"
 
 #include "../../db/bbolt/file.h"

@@ -1,5 +1,5 @@
 /* A line counts only when it is whole, and a change touches nothing but its own. What lines mean is
- * compared with ssh in tests/integration/test_ssh_trust.py. */
+ * compared with ssh in tests/integration/ssh/test_ssh_trust.py. */
 #include "ssh/config/known_hosts.h"
 
 #include "core/os/atomic_file.h"

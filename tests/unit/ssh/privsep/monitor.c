@@ -1,5 +1,5 @@
 /* The keeper and the signer do what a hub needs, and refuse the rest; so do the sandboxes. All of
- * it as one user: tests/integration/test_hub_keeper.py has several. */
+ * it as one user: tests/integration/ssh/test_hub_keeper.py has several. */
 #include "ssh/privsep/monitor.h"
 
 #include "core/base/fd.h"

@@ -1,5 +1,5 @@
 /* A private key comes back as it was written, or not at all; bcrypt-pbkdf is OpenBSD's. The files
- * of ssh-keygen are read in tests/integration/test_ssh_keys.py. */
+ * of ssh-keygen are read in tests/integration/ssh/test_ssh_keys.py. */
 #include "ssh/proto/private.h"
 
 #include "core/base/base64.h"

@@ -1,0 +1,58 @@
+"""Killing several processes, and waiting until they are really gone.
+
+kill() returns before its target has ended. A child of the process that a test has started may still
+hold its ports and locks when the test starts the next one."""
+
+import contextlib
+import os
+import select
+import signal
+import subprocess
+from pathlib import Path
+
+from harness import STOP_S_MAX, check
+
+
+def kill_all(pids: list[int]) -> None:
+    """Kill these processes, and return when each has closed its files."""
+    with contextlib.ExitStack() as stack:
+        handles = []
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                handles.append(os.pidfd_open(pid))
+                stack.callback(os.close, handles[-1])
+                signal.pidfd_send_signal(handles[-1], signal.SIGKILL)
+        for handle in handles:
+            ended = select.poll()
+            ended.register(handle, select.POLLIN)
+            check(ended.poll(STOP_S_MAX * 1000), "a killed process does not end, one of", pids)
+
+
+def kill_group(leader: subprocess.Popen) -> None:
+    """Kill a running process that leads its own group, and the rest of that group."""
+    os.killpg(leader.pid, signal.SIGKILL)
+    members = []
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        with contextlib.suppress(ProcessLookupError):
+            if os.getpgid(pid) == leader.pid:
+                members.append(pid)
+    kill_all(members)
+    leader.wait()
+
+
+def family(pid):
+    """A process and all below it: sshd's sessions leave its process group."""
+    parents = {}
+    for path in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            parents[int(path.parent.name)] = int(path.read_bytes().rsplit(b")", 1)[1].split()[1])
+    found = [pid]
+    for member in found:
+        found.extend(child for child, parent in parents.items() if parent == member)
+    return found
+
+
+def crash(sshd):
+    """With its sessions."""
+    kill_all(family(sshd.process.pid))
+    sshd.ends()

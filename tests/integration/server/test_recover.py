@@ -1,0 +1,134 @@
+"""`moat recover`: a cluster that has lost its majority goes on with what is left of it."""
+
+import json
+import shutil
+
+from cluster import Cluster
+from harness import MOAT, LeftOut, check, has, run, same, test, wait_for
+from snapshots import recover
+
+KEYS = 20
+
+
+def report(scratch, member):
+    """A member's report, as a file and as what is in it."""
+    path = scratch.sub(member.name + ".json")
+    said = recover("report", "--data-dir", member.data, "-w", "json")
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(said)
+    return path, json.loads(said)
+
+
+def newer_of_five(scratch, found):
+    """The report as it would be with two more voters, and one more entry."""
+    path = scratch.sub("newer.json")
+    found["last_index"] = str(int(found["last_index"]) + 1)
+    found["voters"] += ["1", "2"]
+    with open(path, "w", encoding="utf-8") as f:
+        json.dump(found, f)
+    return path
+
+
+def fill(cluster):
+    for n in range(KEYS):
+        cluster.client(cluster.members[n % 3]).put(b"k%d" % n, b"%d" % n)
+
+
+def values(cluster, member):
+    found = cluster.client(member).range(b"k", range_end=b"l").kvs
+    return {kv.key: kv.value for kv in found}
+
+
+WANTED = {b"k%d" % n: b"%d" % n for n in range(KEYS)}
+
+
+def grow(cluster, member):
+    """Bring it back with an empty directory, as recover take has said."""
+    shutil.rmtree(member.data)
+    there = [m for m in cluster.members if m.alive()]
+    cluster.ctl(*there)("member", "add", member.name, "--peer-urls", member.peer_url)
+    cluster.introduce(member, [*there, member], "existing")
+    cluster.start_member(member)
+
+
+@test("of three members two are lost: the third goes on, nothing is lost, and they become three again")
+def two_are_lost(scratch):
+    cluster = Cluster(scratch).start()
+    left, *lost = cluster.members
+    fill(cluster)
+    cluster.same_data()
+    has(recover("report", "--data-dir", left.data, status=1), "in use by another process")
+    cluster.kill()
+
+    path, before = report(scratch, left)
+    same(len(before["voters"]), 3, "voters")
+    found = json.loads(recover("compare", path, "-w", "json"))
+    check("majority" not in found and found["newest"] == before["member_id"], found)
+    same(found["agreed_at"], before["applied_at"], "since when a majority is missing")
+    has(recover("compare", path), "1 of 3 voting members reported", "or have lost data: m",
+        before["applied_at"])
+    paths = [path, *(report(scratch, member)[0] for member in lost)]
+    has(recover("compare", *paths), "3 of 3 voting members reported", "start these members")
+    refused = recover("take", "--data-dir", left.data, *paths, status=1)
+    has(refused, "nothing was changed: 3 of 3 voting members survive")
+    newer = newer_of_five(scratch, report(scratch, lost[0])[1])
+    has(recover("take", "--data-dir", left.data, newer, status=1), "is more up to date, so run this command")
+    has(recover("take", "--data-dir", left.data, status=1, input=b"no\n"), "nothing was changed")
+    same(report(scratch, left)[1]["cluster_id"], before["cluster_id"], "cluster after a no")
+
+    said = recover("take", "--data-dir", left.data, input=b"yes\n")
+    has(said, *(f"moat ctl member add {m.name} --peer-urls={m.peer_url}" for m in lost))
+    after = report(scratch, left)[1]
+    check(after["cluster_id"] != before["cluster_id"], "the cluster's ID is another")
+    same(after["voters"], [before["member_id"]], "voters")
+    cluster.start_member(left)
+    same(values(cluster, left), WANTED, "what it has")
+
+    # The old ones are a majority of the old cluster.
+    for member in lost:
+        member.spawn()
+    for member in lost:
+        same(member.process.wait(30), 0, "status of an old member")
+        has(member.log(), "permanently removed from the cluster", "was recovered without that member")
+    for member in lost:
+        grow(cluster, member)
+    cluster.client(lost[0]).put(b"k0", b"new")
+    wait_for(lambda: values(cluster, lost[1])[b"k0"] == b"new", 10, "a write at the others")
+    cluster.same_data()
+    return f"{KEYS} keys"
+
+
+@test("a take that is cut off anywhere lets no server start, or changes nothing; the next one ends it")
+def cut_off(scratch):
+    if not shutil.which("strace"):
+        raise LeftOut("there is no strace")
+    cluster = Cluster(scratch).start()
+    left = cluster.members[0]
+    fill(cluster)
+    cluster.same_data()
+    cluster.kill()
+    kept = scratch.sub("kept")
+    old = report(scratch, left)[1]["cluster_id"]
+    shutil.copytree(left.data, kept)
+    calls = "fdatasync,fsync,rename,unlink"
+    halves = 0
+    for n in range(1, 100):
+        shutil.rmtree(left.data)
+        shutil.copytree(kept, left.data)
+        kill = ["strace", "-fqqo/dev/null", f"-e{calls}", f"-einject={calls}:signal=KILL:when={n}"]
+        words = ["take", "--data-dir", left.data, "--yes"]
+        status, *_ = run([*kill, MOAT, "recover", *words])
+        found = report(scratch, left)[1]
+        if status == 0:
+            break
+        if "left_cluster_id" in found:
+            halves += 1
+            same(found["left_cluster_id"], old, "the cluster that it leaves")
+            has(left.sentence(), "run it again")
+        if found["cluster_id"] == old or "left_cluster_id" in found:
+            recover(*words)
+        cluster.start_member(left)
+        same(values(cluster, left), WANTED, f"what it has after call {n}")
+        left.kill()
+    check(halves > 0, "none was cut off in the middle")
+    return f"{n - 1} times, {halves} of them in the middle"
