@@ -6,10 +6,10 @@ from pathlib import Path
 from harness import LeftOut, check, has, same, test, wait_for
 from howto import Shell
 from key_options import LOCKED, NOWHERE, REMOTE_ONLY, RESTRICTED
+from previous_release import PREVIOUS, require
 from probed_ssh import Report
 from sshlab import HOST_KEY, WAIT_S, Lab, ask
 
-PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
 SFTP = "Subsystem sftp internal-sftp"
 LOGIN = "ssh://tun@server -i .ssh/id_ed25519"
 SESSION = "exec", "shell", "sftp", "pty", "agent"
@@ -320,8 +320,7 @@ def dropbear(scratch):
 
 @test("probe requests no named listener from a hub of the previous release")
 def previous_hub(scratch):
-    if not os.path.exists(PREVIOUS):
-        raise LeftOut("there is no previous release: see tools/previous-release")
+    require(PREVIOUS)
     program = Path(PREVIOUS).read_bytes()
     lab = Site(scratch, TUNNEL % "8001")
     Path("/run/lab/bin/previous").write_bytes(program)

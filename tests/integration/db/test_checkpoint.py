@@ -5,9 +5,9 @@ import shutil
 import struct
 
 from harness import MOAT, LeftOut, Server, check, has, run, same, test, wait_for
+from previous_release import PREVIOUS, require
 from watching import Stream
 
-PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
 SAVED, LOADED, IGNORED = (f"index.checkpoint_{what}" for what in ("saved", "loaded", "ignored"))
 VALUE = b"v" * 4000  # one page, which a full scan must read
 TXNS = 170  # of 100 values: just over the 64 MiB from which a checkpoint is written
@@ -170,8 +170,7 @@ def verifying(scratch):
 
 @test("the previous release ignores the checkpoint, and its writes and compactions are not lost")
 def previous_release(scratch):
-    if not os.access(PREVIOUS, os.X_OK):
-        raise LeftOut("the previous release is not built: see tools/previous-release")
+    require(PREVIOUS)
     old = PreviousServer(scratch, log="old-log")
     scratch.servers.append(old)
     old.start()

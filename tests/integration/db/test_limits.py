@@ -7,10 +7,10 @@ from cluster import Cluster
 from etcd import ENVIRONMENT, Ctl, Etcd
 from harness import MOAT, check, has, peer, run, same, test, wait_for
 from limits import set_limits
+from previous_release import PREVIOUS
 from tenancy import DENIED, FLAGS, KV, LEASE, NO_SPACE, User, set_up
 
 ANN = {"key": b"/ann/", "range_end": b"/ann0"}
-PREVIOUS = os.path.join(os.path.dirname(__file__), "../../../build/previous/moat")
 LOGIN = ("root", "root")
 
 

@@ -15,8 +15,7 @@ from cluster import Cluster, Etcd
 from diagnosis import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
 from harness import MOAT, LeftOut, Server, check, free_port, has, peer, run, same, test, wait_for
 from network import Switch
-
-PREVIOUS = os.path.join(os.path.dirname(__file__), "../../../build/previous/moat")
+from previous_release import PREVIOUS, require
 
 
 def single(scratch, kind, *flags, **options):
@@ -217,8 +216,7 @@ def different_data(scratch):
 
 @test("a member of the previous release is found, and then the feature level that was not raised")
 def upgrade(scratch):
-    if not os.path.exists(PREVIOUS):
-        raise LeftOut("the previous release is not built; tools/previous-release needs the git history")
+    require(PREVIOUS)
 
     class Upgradable(Server):
         """Runs the previous release until it is upgraded."""

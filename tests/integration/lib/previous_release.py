@@ -5,8 +5,16 @@ import os
 
 from harness import MOAT, LeftOut, Server, run, same, wait_for
 
-BUILT = os.path.join(os.path.dirname(__file__), "../../../build/previous/moat")
-PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", BUILT))
+BUILT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../build/previous"))
+LATEST = f"{BUILT}/890d0f97/moat"  # 0.3.0
+PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", f"{BUILT}/50ff2a3d/moat"))  # 0.2.0, at level 3
+
+
+def require(program):
+    """Skip the test unless this release's program has been built."""
+    if not os.access(program, os.X_OK):
+        raise LeftOut(f"{os.path.relpath(program)} is missing: run tools/previous-release, "
+                      "which needs git and a clone with the whole history")
 
 
 class Installed(Server):
@@ -15,8 +23,7 @@ class Installed(Server):
     program = PREVIOUS
 
     def __init__(self, *args, **options):
-        if not os.path.exists(PREVIOUS):
-            raise LeftOut("the previous release is not built; tools/previous-release needs the git history")
+        require(PREVIOUS)
         super().__init__(*args, **options)
 
     def command(self):

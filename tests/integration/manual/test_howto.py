@@ -1,15 +1,14 @@
 """The pages of docs/howto/, run as written from an admin host, and the outcome that each page promises."""
 
 import json
-import os
 
 from backup_howto import restore_snapshot
-from harness import LeftOut, check, has, peer, same, test, wait_for
+from harness import check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import Shell, blocks
+from previous_release import PREVIOUS, require
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
-PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
 MANUAL, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MIGRATE = (
     f"docs/howto/{name}.md" for name in ("manual-cluster", "users-and-roles", "manual-certificates",
     "backup-and-restore", "replace-a-member", "upgrade", "migrate-from-etcd"))
@@ -158,8 +157,7 @@ def replace(scratch):
 
 @test("upgrade: the previous release is upgraded, rolled back, upgraded again and raised")
 def upgrade(scratch):
-    if not os.access(PREVIOUS, os.X_OK):
-        raise LeftOut("there is no previous release: see tools/previous-release")
+    require(PREVIOUS)
     site = secure_cluster(scratch, program=PREVIOUS)
     variables, save, install, verify = blocks(UPGRADE, "Upgrade the members")
     reader = Shell(site.lab)

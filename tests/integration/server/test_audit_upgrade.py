@@ -1,14 +1,13 @@
 """Entries that name their caller for the audit log, in a cluster with the previous release."""
 
-import os
 import shutil
 
 from audited import changes, logged, v2
 from auth_session import AUTH, CHEAP, Session
 from cluster import Cluster
-from harness import MOAT, LeftOut, Server, same, test, wait_for
+from harness import MOAT, Server, same, test, wait_for
+from previous_release import PREVIOUS, require
 
-PREVIOUS = os.path.join(os.path.dirname(__file__), "../../../build/previous/moat")
 MEMBER = "/etcdserverpb.Cluster/Member"
 MAINTENANCE = "/etcdserverpb.Maintenance/"
 LOGIN = ("root", "root-secret")
@@ -48,8 +47,7 @@ def view(member):
 
 @test("the previous release applies and replays member changes and v2 writes that name their caller")
 def mixed(scratch):
-    if not os.path.exists(PREVIOUS):
-        raise LeftOut("the previous release is not built; tools/previous-release needs the git history")
+    require(PREVIOUS)
     cluster = Cluster(scratch, 3, CHEAP, "--enable-v2", kind=Upgradable).start()
     new, old, _ = cluster.members
     path = scratch.sub("audit.log")

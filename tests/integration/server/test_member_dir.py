@@ -4,10 +4,9 @@ import os
 
 from cluster import Cluster
 from etcd import Etcd, ctl_versions
-from harness import MOAT, LeftOut, check, has, plain_environment, run, same, test
+from harness import MOAT, check, has, plain_environment, run, same, test
 from member_dir import NamedEtcd, contents, etcd, fill, has_layout, named, shell, snapshot, stored, succeeds
-
-PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", "build/previous/moat"))
+from previous_release import PREVIOUS, require
 
 
 @test("under the name etcd the paths that scripts test exist, and removing them empties the member")
@@ -197,8 +196,7 @@ def copied_in(scratch):
 
 @test("the previous release does not start empty on member, and opens it with --data-dir DATA/member")
 def previous(scratch):
-    if not os.access(PREVIOUS, os.X_OK):
-        raise LeftOut("there is no previous release: see tools/previous-release")
+    require(PREVIOUS)
     old = scratch.server()
     command = old.command
     old.command = lambda: [PREVIOUS, *command()[1:]]

@@ -1,4 +1,4 @@
-"""From the previous release to this one and back, as in docs/howto/upgrade.md.
+"""From release 0.2.0 to this one and back, as in docs/howto/upgrade.md.
 
 tools/previous-release builds that release's program; MOAT_PREVIOUS names another one."""
 
