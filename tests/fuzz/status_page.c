@@ -1,11 +1,11 @@
-/* fuzz: cmd/status */
+/* fuzz: doctor/status */
 /* Any bytes as every text of the status page, and as its numbers: the escaped text is inert, and
  * the page is valid UTF-8, small, and has the same elements as with a harmless text. */
-#include "../unit/cmd/status/full_view.h"
-#include "cmd/status/html.h"
-#include "cmd/status/page.h"
+#include "../unit/doctor/status/full_view.h"
 #include "core/base/must.h"
 #include "core/text/utf8.h"
+#include "doctor/status/html.h"
+#include "doctor/status/page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,12 +2,12 @@
 #include "access/ssh/rights.h"
 #include "cmd/ctl/print.h"
 #include "cmd/ctl/survey_options.h"
-#include "cmd/status/page.h"
-#include "cmd/status/sampler.h"
-#include "cmd/status/site.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "doctor/backup/bucket.h"
+#include "doctor/status/page.h"
+#include "doctor/status/sampler.h"
+#include "doctor/status/site.h"
 
 #include <signal.h>
 #include <stdio.h>

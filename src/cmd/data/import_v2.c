@@ -1,12 +1,12 @@
 #include "cmd/data/import_v2.h"
 
 #include "cmd/data/import.h"
-#include "cmd/data/temp_server.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "etcd/client/client.h"
 #include "etcd/client/v2_keys.h"
 #include "etcd/conf/cluster.h"
+#include "server/run/temp_server.h"
 #include "ssh/client/bastion.h"
 
 #include <inttypes.h>

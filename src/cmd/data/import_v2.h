@@ -3,7 +3,7 @@
  *
  * The whole store is read in one request, so the copy is consistent. It is written through the v2
  * API, either to a running server (--to) or to a temporary server on the data directory
- * (cmd/data/temp_server.h). Any data already in the destination must also be in the source. An
+ * (server/run/temp_server.h). Any data already in the destination must also be in the source. An
  * interrupted import can therefore be repeated, and nothing is overwritten. */
 #ifndef MOAT_CMD_DATA_IMPORT_V2_H
 #define MOAT_CMD_DATA_IMPORT_V2_H

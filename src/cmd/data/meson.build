@@ -6,6 +6,5 @@ lib = static_library(folder.underscorify(), files(
   'import_v2.c',
   'recover.c',
   'remote.c',
-  'temp_server.c',
   'verify.c',
 ), kwargs: folder_options)

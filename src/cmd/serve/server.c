@@ -1,12 +1,12 @@
 #include "cmd/common/cmd.h"
 
-#include "cmd/setup/siblings.h"
 #include "etcd/conf/options.h"
 #include "etcd/conf/source.h"
 #include "proxy/v2/run.h"
 #include "server/datadir/convert.h"
 #include "server/run/pki_dir.h"
 #include "server/run/server.h"
+#include "setup/node/siblings.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -46,3 +46,19 @@ const struct flag setup_join_flags[] = {
     {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
     {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},
 };
+
+struct setup_options setup_options_of(const struct flag_values *flags)
+{
+    return (struct setup_options){.name = flag_given(flags, "name"),
+                                  .address = flag_given(flags, "address"),
+                                  .dir = flag_string(flags, "dir"),
+                                  .ssh_url = flag_string(flags, "ssh-url"),
+                                  .ssh_id = flag_string(flags, "ssh-id"),
+                                  .client_port = flag_uint(flags, "client-port"),
+                                  .peer_port = flag_uint(flags, "peer-port"),
+                                  .behind_nat = flag_bool(flags, "behind-nat"),
+                                  .has_ssh_url = flag_changed(flags, "ssh-url"),
+                                  .has_client_port = flag_changed(flags, "client-port"),
+                                  .has_peer_port = flag_changed(flags, "peer-port"),
+                                  .has_behind_nat = flag_changed(flags, "behind-nat")};
+}

@@ -1,19 +1,19 @@
 /* init - `moat init`: creates a cluster's CA and first member, and invites the other members. */
 #include "cmd/pki/pki.h"
-#include "cmd/setup/child.h"
 #include "cmd/setup/commands.h"
-#include "cmd/setup/config.h"
-#include "cmd/setup/first_store.h"
-#include "cmd/setup/host.h"
-#include "cmd/setup/preflight.h"
-#include "cmd/setup/service.h"
-#include "cmd/setup/siblings.h"
-#include "cmd/setup/store.h"
-#include "cmd/setup/systemd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/random.h"
 #include "setup/invite/authority.h"
+#include "setup/node/child.h"
+#include "setup/node/config.h"
+#include "setup/node/first_store.h"
+#include "setup/node/host.h"
+#include "setup/node/preflight.h"
+#include "setup/node/service.h"
+#include "setup/node/siblings.h"
+#include "setup/node/store.h"
+#include "setup/node/systemd.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -63,7 +63,7 @@ static enum rc open_node(struct init *c)
     siblings_open(&all, &c->s);
     siblings_close(&all);
     const struct sibling *first = siblings_find(&all, "");
-    bool resumes = first && !flag_given(&c->s.cli->flags, "name");
+    bool resumes = first && !c->s.options.name;
     return node_open(&c->n, &c->s, resumes ? first->dir_name : name);
 }
 
@@ -467,7 +467,7 @@ int moat_init(struct cli *cli)
         return cli_usage_error(cli, "--members must be between 1 and %d", INIT_MEMBERS_MAX);
     if (valid_s < 1 || valid_s > INVITATION_VALID_S_MAX)
         return cli_usage_error(cli, "--valid must be between 1s and 30d");
-    struct init c = {.s.cli = cli};
+    struct init c = {.s = {.options = setup_options_of(&cli->flags), .cli = cli}};
     child_catch_signals();
     enum rc rc = run(&c);
     attendant_free(c.attendant);

@@ -1,10 +1,10 @@
 /* join - `moat join`: reads the token, and checks that the flags fit its kind. */
-#include "cmd/setup/child.h"
 #include "cmd/setup/commands.h"
-#include "cmd/setup/joining.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/input.h"
+#include "setup/node/child.h"
+#include "setup/node/joining.h"
 #include "setup/profile/renew.h"
 
 #include <signal.h>
@@ -128,7 +128,10 @@ int moat_join(struct cli *cli)
     child_catch_signals();
     if (cli->args.n == 0)
         return join_again(cli);
-    struct joining j = {.s = {.cli = cli, .token = &j.token, .has_remote_members = true}};
+    struct joining j = {.s = {.options = setup_options_of(&cli->flags),
+                              .cli = cli,
+                              .token = &j.token,
+                              .has_remote_members = true}};
     enum rc rc = read_token(&j);
     if (rc == RC_OK)
         rc = check_flags(&j);

@@ -1,19 +1,19 @@
 /* join_again - `moat join` without a token: starts the member that has joined on this machine. */
-#include "cmd/setup/joining.h"
-#include "cmd/setup/preflight.h"
-#include "cmd/setup/service.h"
-#include "cmd/setup/siblings.h"
-#include "cmd/setup/store.h"
+#include "cmd/setup/commands.h"
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "setup/node/preflight.h"
+#include "setup/node/service.h"
+#include "setup/node/siblings.h"
+#include "setup/node/store.h"
 
 #include <unistd.h>
 
 /* List the members that the flags can mean. */
 static enum rc list_members(struct setup *s, struct siblings *all)
 {
-    const char *dir = flag_string(&s->cli->flags, "dir");
-    const char *name = flag_given(&s->cli->flags, "name");
+    const char *dir = s->options.dir;
+    const char *name = s->options.name;
     size_t kept = 0;
     siblings_open(all, s);
     siblings_close(all);
@@ -78,7 +78,8 @@ static enum rc start(struct node *n)
 
 int join_again(struct cli *cli)
 {
-    struct setup s = {.cli = cli, .has_remote_members = true};
+    struct setup s = {
+        .options = setup_options_of(&cli->flags), .cli = cli, .has_remote_members = true};
     struct node n = {0};
     struct siblings all = {0};
     enum rc rc = flag_changed(&cli->flags, "owner") ? RC_OK : list_members(&s, &all);

@@ -2,8 +2,7 @@
  *
  * The new key waits in the file .invitation-ID until its certificate has come. Afterwards that file
  * only records that the token was used here, so that a repeated command succeeds. */
-#include "cmd/setup/joining.h"
-#include "cmd/setup/systemd.h"
+#include "cmd/setup/commands.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
@@ -11,6 +10,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
 #include "core/text/url_split.h"
+#include "setup/node/systemd.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
@@ -63,7 +63,7 @@ static enum rc find_owner(struct user_join *c)
 static enum rc choose_dir(struct user_join *c)
 {
     struct setup *s = c->s;
-    const char *given = flag_string(&s->cli->flags, "dir");
+    const char *given = s->options.dir;
     AUTO(mem_free_at) char *own = places_client_dir();
     AUTO(mem_free_at) char *state = places_state_dir();
     const char *usual = c->owner.name ? setup_text(s, "%s/.config/moat", c->owner.home) : own;
@@ -82,12 +82,12 @@ static enum rc choose_dir(struct user_join *c)
     /* Root keeps nothing in a directory of another account. */
     c->pending_dir = c->owner.name ? setup_text(s, "%s", state ? state : "/root") : c->dir;
     c->pending = setup_text(s, "%s/.invitation-%s", c->pending_dir, c->j->token.id);
-    const char *ssh_id = flag_string(&s->cli->flags, "ssh-id");
+    const char *ssh_id = s->options.ssh_id;
     AUTO(mem_free_at) char *key = *ssh_id ? places_absolute(ssh_id) : NULL;
     c->contents =
         (struct profile_contents){.settings = {.cluster = c->j->token.cluster,
                                                .user = c->j->token.name,
-                                               .ssh_url = flag_string(&s->cli->flags, "ssh-url"),
+                                               .ssh_url = s->options.ssh_url,
                                                .ssh_id = key ? setup_text(s, "%s", key) : ""},
                                   .owned = c->owner.name,
                                   .uid = c->owner.uid,
@@ -193,9 +193,8 @@ static enum rc store_answer(struct user_join *c, const struct message_answer *a)
 static enum rc enrol(struct user_join *c)
 {
     struct joining *j = c->j;
-    const struct flag_values *flags = &c->s->cli->flags;
     struct message_answer a;
-    enum rc rc = joining_connect(j, flag_string(flags, "ssh-url"), flag_string(flags, "ssh-id"));
+    enum rc rc = joining_connect(j, c->s->options.ssh_url, c->s->options.ssh_id);
     if (rc == RC_OK)
         rc = check_dir(c);
     if (rc == RC_OK)

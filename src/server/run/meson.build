@@ -16,4 +16,5 @@ lib = static_library(folder.underscorify(), files(
   'server.c',
   'services.c',
   'standalone.c',
+  'temp_server.c',
 ), kwargs: folder_options)

@@ -1,0 +1,127 @@
+#include "doctor/status/rights_reader.h"
+
+#include "core/base/mem.h"
+#include "doctor/status/inspector.h"
+
+#include <stdlib.h>
+
+static void disconnect(struct rights_reader *r)
+{
+    client_free(r->calls.client);
+    calls_fini(&r->calls);
+    r->calls = (struct calls){0};
+    free(r->url);
+    r->url = NULL;
+}
+
+/* Only a given endpoint may get the password. A learner does not answer requests about users. */
+static const struct survey_server *choose_server(const struct rights_reader *r,
+                                                 const struct survey_result *result)
+{
+    const struct survey_server *best = NULL;
+    for (size_t i = 0; i < result->servers_n; i++) {
+        const struct survey_server *s = &result->servers[i];
+        if (s->given && s->reach == SURVEY_ANSWERED && s->has_leader && !s->status.is_learner &&
+            (!best || (r->url && strcmp(s->url, r->url) == 0)))
+            best = s;
+    }
+    return best;
+}
+
+static enum rc log_in(struct rights_reader *r, const char *url)
+{
+    const struct survey_options *o = r->options;
+    const struct slice endpoint = slice_str(url);
+    if (r->url && strcmp(r->url, url) == 0)
+        return RC_OK;
+    disconnect(r);
+    r->calls.timeout_ms = o->timeout_ms ? o->timeout_ms : RIGHTS_CALL_MS;
+    struct client_options opt = {&endpoint,
+                                 1,
+                                 o->user,
+                                 o->password,
+                                 o->token,
+                                 .secure = o->secure,
+                                 .dial_timeout_ms = r->calls.timeout_ms};
+    if (client_needs_tls(&opt)) {
+        opt.tls = client_tls_new(&o->tls, &(struct err){0});
+        if (!opt.tls)
+            return RC_INVALID;
+    }
+    r->calls.client = client_new(r->loop, &opt);
+    r->url = mem_strdup(url);
+    return client_login(r->calls.client, &r->calls.status);
+}
+
+/* The page may be served during a request, so the view changes only here. */
+static void show(struct rights_reader *r, const struct access_cluster *cluster,
+                 struct view_rights *v)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct access_model model = {0};
+    if (cluster)
+        model = access_cluster_model(cluster, &arena);
+    access_graph_fini(&r->graph);
+    r->graph = access_graph_of(&model, r->ssh, cluster && !cluster->auth_enabled);
+    v->graph = &r->graph;
+}
+
+static enum rc refresh(struct rights_reader *r, const char *url, struct view_rights *v)
+{
+    AUTO(access_cluster_fini) struct access_cluster cluster = {0};
+    enum rc rc = log_in(r, url);
+    if (rc != RC_OK)
+        return rc;
+    if (v->access == VIEW_AVAILABLE && r->auth_revision > 0) {
+        rc = access_cluster_read_auth(&r->calls, &cluster.auth_enabled, &cluster.auth_revision,
+                                      NULL);
+        if (rc != RC_OK ||
+            (cluster.auth_revision == r->auth_revision && cluster.auth_enabled != r->graph.is_open))
+            return rc;
+    }
+    rc = access_cluster_read_rights(&r->calls, &cluster, NULL);
+    if (rc != RC_OK)
+        return rc;
+    r->auth_revision = cluster.auth_revision;
+    show(r, &cluster, v);
+    v->access = VIEW_AVAILABLE;
+    return RC_OK;
+}
+
+void rights_reader_update(struct rights_reader *r, const struct survey_result *result,
+                          struct view_rights *v)
+{
+    const struct survey_server *server = choose_server(r, result);
+    v->has_ssh = r->ssh != NULL;
+    if (!v->graph)
+        show(r, NULL, v);
+    if (blocking_now_ns() < r->due_ns)
+        return;
+    bool was_connected = r->url != NULL;
+    enum rc rc = server ? refresh(r, server->url, v) : RC_CLOSED;
+    if (rc == RC_PERMISSION && was_connected) { /* authentication may be new since the login */
+        disconnect(r);
+        rc = refresh(r, server->url, v);
+    }
+    bool denied = rc == RC_PERMISSION || calls_failed_with(&r->calls, ETCD_AUTH_FAILED) ||
+                  calls_failed_with(&r->calls, ETCD_NO_PASSWORD_USER);
+    arena_fini(&r->calls.arena);
+    v->is_old = rc != RC_OK;
+    if (rc == RC_OK) {
+        r->due_ns = blocking_deadline(r->auth_revision > 0 ? RIGHTS_POLL_MS : RIGHTS_READ_MS);
+        return;
+    }
+    disconnect(r);
+    if (denied) {
+        show(r, NULL, v);
+        v->access = VIEW_DENIED;
+    }
+    if (server)
+        r->due_ns = blocking_deadline(denied ? INSPECTOR_REFUSED_MS : RIGHTS_POLL_MS);
+}
+
+void rights_reader_fini(struct rights_reader *r)
+{
+    disconnect(r);
+    access_graph_fini(&r->graph);
+}

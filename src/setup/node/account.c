@@ -1,0 +1,70 @@
+#include "setup/node/account.h"
+
+#include "core/base/must.h"
+#include "core/os/atomic_file.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ENTRY_BYTES_MAX 4096 /* for the strings of one entry in the password database */
+
+bool account_look_up(struct setup *s, const char *name, struct account *out)
+{
+    char strings[ENTRY_BYTES_MAX];
+    struct passwd entry;
+    struct passwd *found = NULL;
+    size_t digits = strspn(name, "0123456789");
+    (void)getpwnam_r(name, &entry, strings, sizeof(strings), &found);
+    if (!found && digits > 0 && digits < 10 && !name[digits])
+        (void)getpwuid_r((uid_t)strtoul(name, NULL, 10), &entry, strings, sizeof(strings), &found);
+    if (found)
+        *out = (struct account){found->pw_uid, found->pw_gid, setup_text(s, "%s", found->pw_name),
+                                setup_text(s, "%s", found->pw_dir)};
+    return found;
+}
+
+/* Root of a user namespace, or without CAP_SETUID, cannot. */
+static bool can_enter(const struct account *a)
+{
+    if (geteuid() != 0 || setegid(a->gid) != 0)
+        return false;
+    bool can = seteuid(a->uid) == 0;
+    must(seteuid(0) == 0 && setegid(getgid()) == 0);
+    return can;
+}
+
+struct account account_for_service(struct setup *s, const char *name)
+{
+    struct account a;
+    return account_look_up(s, name, &a) && can_enter(&a) ? a : (struct account){0};
+}
+
+struct account account_owning(const char *path)
+{
+    struct stat st = {0};
+    bool exists = lstat(path, &st) == 0;
+    struct account a = {.uid = st.st_uid, .gid = st.st_gid};
+    return exists && can_enter(&a) ? a : (struct account){0};
+}
+
+void account_enter(const struct account *a)
+{
+    must(a->uid == 0 || (setegid(a->gid) == 0 && seteuid(a->uid) == 0));
+}
+
+void account_leave(const struct account *a)
+{
+    must(a->uid == 0 || (seteuid(0) == 0 && setegid(getgid()) == 0));
+}
+
+enum rc account_make_dir(const struct account *a, const char *path, struct err *err)
+{
+    enum rc rc = atomic_file_make_dir(path, err);
+    if (rc != RC_OK || a->uid == 0 || chown(path, a->uid, a->gid) == 0)
+        return rc;
+    rc = rc_of_errno(errno);
+    return err_set(err, rc, "cannot give %s to the account %s: %s", path, a->name, rc_text(rc));
+}

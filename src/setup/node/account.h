@@ -1,0 +1,33 @@
+/* account - lets root access files as the account that owns them.
+ *
+ * A service's account can put symbolic links into its own directories. Root therefore works in
+ * those directories only with that account's rights. */
+#ifndef MOAT_SETUP_NODE_ACCOUNT_H
+#define MOAT_SETUP_NODE_ACCOUNT_H
+
+#include "setup/node/setup.h"
+
+#include <sys/types.h>
+
+struct account { /* {0} is the caller's own account, for which nothing is switched */
+    uid_t uid;
+    gid_t gid;
+    const char *name;
+    const char *home;
+};
+
+/* Look up an account by its name or number. */
+bool account_look_up(struct setup *s, const char *name, struct account *out);
+/* Return a service's account if the caller is root and can switch to it, and otherwise {0}. */
+struct account account_for_service(struct setup *s, const char *name);
+/* Return the owner of a path if the caller is root, and otherwise {0}. */
+struct account account_owning(const char *path);
+
+/* Make the account the effective user, until account_leave. */
+void account_enter(const struct account *a);
+void account_leave(const struct account *a);
+
+/* Create a directory with mode 0700 if it is missing, and give it to the account. */
+MUST_USE enum rc account_make_dir(const struct account *a, const char *path, struct err *err);
+
+#endif

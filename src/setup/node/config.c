@@ -1,0 +1,184 @@
+#include "setup/node/config.h"
+
+#include "core/base/ip.h"
+#include "core/os/atomic_file.h"
+#include "core/text/json_write.h"
+#include "core/text/yaml.h"
+#include "setup/node/host.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LEARNERS_MAX 9
+#define MEMBERS_KEY  "\ninitial-cluster: " /* the last line of the file */
+
+/* ---- The package's file ---- */
+
+static bool is_packaged_setting(const struct yml_node *key, const struct yml_node *value)
+{
+    static const char *const settings[][2] = {
+        {"name", "default"},
+        {"data-dir", PLACES_SYSTEM_DATA},
+        {"listen-client-urls", "http://localhost:2379"},
+        {"advertise-client-urls", "http://localhost:2379"},
+        {"listen-peer-urls", "http://localhost:2380"},
+        {"initial-advertise-peer-urls", "http://localhost:2380"}};
+    for (size_t i = 0; i < ARRAY_LEN(settings); i++)
+        if (slice_is(key->text, settings[i][0]))
+            return slice_is(value->text, settings[i][1]);
+    return false;
+}
+
+bool config_is_packaged(const char *path)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    const struct yml_node *root = NULL;
+    struct yml_reader r;
+    if (atomic_file_read(path, &text, NULL) != RC_OK || text.n == 0)
+        return false;
+    yml_init(&r, buf_slice(&text));
+    bool same = yml_read(&r, &root) && root && root->kind == YML_MAPPING && root->n == 6;
+    for (size_t i = 0; same && i < root->n; i++)
+        same = is_packaged_setting(root->keys[i], root->values[i]);
+    yml_fini(&r);
+    return same;
+}
+
+/* ---- The new file ---- */
+
+/* YAML reads words such as "no", "null" or "1e3" as other types, so only paths, URLs and longer
+ * words go without quotation marks. */
+static bool is_plain(const char *value)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ/";
+    size_t n = strlen(value);
+    for (size_t i = 0; i < n; i++)
+        if (!strchr(letters, value[i]) && (i == 0 || !strchr("0123456789.-_:,=[]@", value[i])))
+            return false;
+    return (n > strlen("false") || strchr(value, '-')) &&
+           !slice_has_suffix(slice_str(value), SLICE_LIT(":"));
+}
+
+static void put(struct buf *out, const char *key, const char *value)
+{
+    buf_printf(out, "%s: ", key);
+    if (is_plain(value))
+        buf_append_str(out, value);
+    else
+        json_quote(out, JSON_GO, slice_str(value));
+    buf_append_u8(out, '\n');
+}
+
+static const char *listen_urls(const struct node *n, int64_t port)
+{
+    const char *hosts[2];
+    const char *urls = "";
+    for (size_t i = 0, count = plan_listen_hosts(&n->plan, hosts); i < count; i++)
+        urls = setup_text(n->s, "%s%shttps://%s", urls, i > 0 ? "," : "",
+                          host_and_port(n->s, hosts[i], (unsigned)port));
+    return urls;
+}
+
+static void put_network(const struct node *n, struct buf *out)
+{
+    const struct plan *p = &n->plan;
+    buf_append_str(out, "\n# Clients connect here.\n");
+    put(out, "listen-client-urls", listen_urls(n, p->client_port));
+    put(out, "advertise-client-urls", plan_url(n->s, p, p->client_port));
+    buf_append_str(out, "\n# The other members connect here.\n");
+    put(out, "listen-peer-urls", listen_urls(n, p->peer_port));
+    put(out, "initial-advertise-peer-urls", plan_url(n->s, p, p->peer_port));
+    if (*p->ssh_url) {
+        buf_append_str(out, "# Connect to the other members through SSH.\n");
+        put(out, "ssh-url", p->ssh_url);
+        if (*p->ssh_id)
+            put(out, "ssh-id", p->ssh_id);
+    } else if (ip_is_address(p->address) && !host_is_loopback(p->address) && !p->behind_nat) {
+        buf_append_str(out, "# Connect to them from this address, which they compare with the "
+                            "certificate.\nfeature-gates: SetMemberLocalAddr=true\n");
+    }
+}
+
+static void put_log(const struct node *n, struct buf *out)
+{
+    if (n->managed) {
+        buf_append_str(out, "\n# The log goes to the journal: journalctl -u moat\n");
+    } else if (n->log) {
+        buf_append_str(out, "\n# Keep at most 40 MB of log files.\n");
+        put(out, "log-outputs", n->log);
+        buf_append_str(out, "enable-log-rotation: true\n"
+                            "log-rotation-config-json: '{\"maxsize\": 10, \"maxbackups\": 3}'\n");
+    } else {
+        buf_append_str(out, "\n# The log goes to standard error. \"info\" also logs elections and "
+                            "membership changes.\n");
+    }
+    buf_printf(out, "log-level: %s\n", n->managed || n->log ? "info" : "warn");
+}
+
+static void format(const struct node *n, const char *initial_cluster, struct buf *out)
+{
+    const struct plan *p = &n->plan;
+    buf_printf(out,
+               "# Written by \"moat %s\". moat-server(8) describes each setting.\n"
+               "# After a change, %s\n\n",
+               initial_cluster ? "join" : "init",
+               n->managed ? "run: systemctl restart moat" : "restart the server.");
+    put(out, "name", p->name);
+    put(out, "data-dir", n->places.data);
+    buf_append_str(out, "\n# Mutual TLS. This directory holds the trusted CAs, their revocation "
+                        "lists, and the issuer\n# with which the member renews its own "
+                        "certificates.\n");
+    put(out, "pki", n->places.pki);
+    buf_append_str(out, "# A certificate also identifies its user on the JSON gateway, which "
+                        "Patroni uses.\ngrpc-gateway-cert-auth: true\n"
+                        "# The v2 API would bypass the users and roles.\nenable-v2: false\n");
+    put_network(n, out);
+    buf_append_str(out, "\n# Keep the last hour of key history.\nauto-compaction-retention: 1h\n"
+                        "# Reject writes when the database reaches this many bytes. The default is "
+                        "2 GiB.\n#quota-backend-bytes: 8589934592\n");
+    buf_printf(out, "# New members and standbys are learners.\nmax-learners: %d\n", LEARNERS_MAX);
+    put_log(n, out);
+    buf_append_str(out, "\n# These settings matter only if the member has no data. \"existing\" "
+                        "keeps it from starting\n# a new, empty cluster without authentication.\n"
+                        "initial-cluster-state: existing\n");
+    put(out, "initial-cluster",
+        initial_cluster ? initial_cluster
+                        : setup_text(n->s, "%s=%s", p->name, plan_url(n->s, p, p->peer_port)));
+}
+
+static struct slice without_members(const struct buf *text)
+{
+    const uint8_t *at = text->n ? memmem(text->p, text->n, MEMBERS_KEY, strlen(MEMBERS_KEY)) : NULL;
+    size_t n = at ? (size_t)(at - text->p) : text->n;
+    bool last = at && memchr(at + 1, '\n', text->n - n - 1) == text->p + text->n - 1;
+    return slice_of(text->p, last ? n : text->n);
+}
+
+static enum rc keep_old(struct node *n, const struct buf *now)
+{
+    AUTO(buf_fini) struct buf old = {0};
+    const char *path = n->places.config;
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        return RC_OK;
+    enum rc rc = atomic_file_read(path, &old, &n->s->err);
+    if (rc != RC_OK || slice_eq(without_members(&old), without_members(now)))
+        return rc;
+    const char *kept = setup_free_path(n->s, path);
+    rc = atomic_file_write(kept, buf_slice(&old), ATOMIC_FILE_SECRET, &n->s->err);
+    if (rc == RC_OK && !config_is_packaged(path))
+        setup_say("The previous configuration is kept as %s.", kept);
+    return rc;
+}
+
+enum rc config_write(struct node *n, const char *initial_cluster)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    format(n, initial_cluster, &text);
+    enum rc rc = keep_old(n, &text);
+    if (rc == RC_OK)
+        rc = atomic_file_write(n->places.config, buf_slice(&text), ATOMIC_FILE_PUBLIC, &n->s->err);
+    if (rc == RC_OK && n->account.uid != 0) /* whatever the umask, the service must read it */
+        (void)chmod(n->places.config, 0644);
+    return rc;
+}

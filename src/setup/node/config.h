@@ -1,0 +1,14 @@
+/* config - writes a new member's moat.yaml. */
+#ifndef MOAT_SETUP_NODE_CONFIG_H
+#define MOAT_SETUP_NODE_CONFIG_H
+
+#include "setup/node/node.h"
+
+/* Return true if the file has exactly the settings that the Debian package installs. */
+bool config_is_packaged(const char *path);
+
+/* Write moat.yaml. initial_cluster is NULL for the first member. An existing file that differs in
+ * more than its list of members is kept under another name. */
+MUST_USE enum rc config_write(struct node *n, const char *initial_cluster);
+
+#endif

@@ -1,0 +1,213 @@
+#include "setup/node/first_store.h"
+
+#include "setup/invite/accounts.h"
+#include "setup/node/preflight.h"
+#include "setup/node/store.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#define CALL_MS  10000u
+#define START_MS 10u /* between two looks for the server's socket */
+
+struct session {
+    struct node *n;
+    struct blocking_loop loop;
+    struct client *client;
+    struct client_status status;
+};
+
+static const char *staging_dir(struct node *n)
+{
+    return setup_text(n->s, "%s/prepared-by-setup", n->places.data);
+}
+
+static enum rc fork_server(struct first_store *f, struct node *n)
+{
+    struct setup *s = n->s;
+    const struct plan *p = &n->plan;
+    const char *peer_url = plan_url(s, p, p->peer_port);
+    char *const argv[] = {
+        setup_text(s, "--name=%s", p->name),
+        setup_text(s, "--data-dir=%s", p->adopt ? n->places.data : staging_dir(n)),
+        setup_text(s, "--advertise-client-urls=%s", plan_url(s, p, p->client_port)),
+        setup_text(s, "--initial-advertise-peer-urls=%s", peer_url),
+        setup_text(s, "--initial-cluster=%s=%s", p->name, peer_url),
+        setup_text(s, "--initial-cluster-token=%s", p->cluster_token)};
+    enum conf_action action;
+    *f = (struct first_store){0};
+    store_await_unlocked(n);
+    enum rc rc = store_delete(n, staging_dir(n));
+    if (rc == RC_OK)
+        rc = conf_load(ARRAY_LEN(argv), argv, (char *const[]){NULL}, &f->conf, &action, &s->err);
+    if (rc != RC_OK)
+        return rc;
+    account_enter(&n->account);
+    rc = temp_server_open(&f->server, &f->conf, &s->err);
+    account_leave(&n->account);
+    return rc;
+}
+
+/* ---- Requests to the temporary server ---- */
+
+static enum rc session_open(struct session *c, struct first_store *f, struct node *n)
+{
+    const struct slice url = slice_str(f->server.url);
+    *c = (struct session){.n = n};
+    enum rc rc = blocking_loop_init(&c->loop, &n->s->err);
+    if (rc == RC_OK)
+        c->client =
+            client_new(&c->loop, &(struct client_options){.endpoints = &url, .endpoints_n = 1});
+    return rc;
+}
+
+static void session_close(struct session *c)
+{
+    client_free(c->client);
+    client_status_fini(&c->status);
+    if (c->client)
+        blocking_loop_fini(&c->loop);
+}
+
+static enum rc call(struct session *c, enum wire_method_id m, const void *request, void *response,
+                    struct err *err)
+{
+    struct setup *s = c->n->s;
+    AUTO(buf_fini) struct buf text = {0};
+    const struct client_request r = {m, request, blocking_deadline(CALL_MS)};
+    if (client_unary(c->client, &r, &s->arena, response, &c->status) == RC_OK)
+        return RC_OK;
+    client_status_print(&c->status, &text);
+    return err_set(err, RC_IO, "cannot prepare the data in %s: %s", c->n->places.data,
+                   arena_string(&s->arena, buf_slice(&text)));
+}
+
+static bool needs_login(const struct session *c)
+{
+    return client_status_is(&c->status, ETCD_USER_EMPTY);
+}
+
+static enum rc check_adoptable(struct session *c)
+{
+    struct setup *s = c->n->s;
+    const char *data = c->n->places.data;
+    struct pb_member_list_response list;
+    struct pb_range_response keys;
+    struct err why = {0};
+    enum rc rc = call(c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &list, &why);
+    if (rc == RC_OK && list.members_n != 1)
+        return err_set(&s->err, RC_UNSUPPORTED,
+                       "cannot adopt %s: it belongs to a cluster of %zu members, and --adopt "
+                       "accepts only a single server's data",
+                       data, list.members_n);
+    if (rc == RC_OK)
+        rc = call(c, METHOD_RANGE, &(struct pb_range_request){.key = SLICE_LIT("a")}, &keys, &why);
+    if (rc == RC_OK || !needs_login(c))
+        return rc == RC_OK ? RC_OK : err_set(&s->err, rc, "%s", why.text);
+    setup_advise(s, "Start the server as before, run this, and repeat the command. The users and "
+                    "roles are kept.");
+    setup_advise(s, "  moat ctl --user root auth disable");
+    return err_set(&s->err, RC_UNSUPPORTED, "cannot adopt %s while its authentication is enabled",
+                   data);
+}
+
+/* A server that root has run leaves files that the service's account cannot open. */
+static enum rc check_owner(struct node *n)
+{
+    struct setup *s = n->s;
+    const char *home = store_home(n);
+    const char *const paths[] = {n->places.data, home, setup_text(s, "%s/db", home),
+                                 setup_text(s, "%s/wal", home)};
+    const char *denied = NULL;
+    account_enter(&n->account);
+    for (size_t i = 0; i < ARRAY_LEN(paths) && !denied; i++)
+        if (faccessat(AT_FDCWD, paths[i], R_OK | W_OK, AT_EACCESS) != 0 && errno == EACCES)
+            denied = paths[i];
+    account_leave(&n->account);
+    if (!denied)
+        return RC_OK;
+    setup_advise(s, "Give the data to that account, and repeat the command:");
+    setup_advise(s, "  chown -R %s: %s", n->account.name, setup_word(s, n->places.data));
+    return err_set(&s->err, RC_PERMISSION, "the server's account %s cannot write to %s",
+                   n->account.name, denied);
+}
+
+enum rc first_store_open(struct first_store *f, struct node *n)
+{
+    enum rc rc = n->plan.adopt && n->account.name ? check_owner(n) : RC_OK;
+    if (rc == RC_OK)
+        rc = fork_server(f, n);
+    if (rc != RC_OK)
+        return rc;
+    const char *socket_path = f->server.url + strlen("unix://");
+    temp_server_start(&f->server);
+    while (access(socket_path, F_OK) != 0) {
+        if (!temp_server_is_alive(&f->server))
+            return err_set(&n->s->err, RC_IO,
+                           "cannot prepare the data in %s; fix the cause that is printed above, "
+                           "and repeat this command",
+                           n->places.data);
+        setup_sleep_ms(START_MS);
+    }
+    if (!n->plan.adopt || n->plan.step == PLAN_ADOPTING)
+        return RC_OK;
+    AUTO(session_close) struct session c = {0};
+    rc = session_open(&c, f, n);
+    return rc == RC_OK ? check_adoptable(&c) : rc;
+}
+
+void first_store_close(struct first_store *f)
+{
+    (void)!temp_server_close(&f->server, NULL);
+    conf_fini(&f->conf);
+    *f = (struct first_store){0};
+}
+
+/* Authentication is enabled last, so if it is on, an interrupted command has done everything. */
+static enum rc adopt(struct session *c)
+{
+    struct setup *s = c->n->s;
+    struct slice url = slice_str(plan_url(s, &c->n->plan, c->n->plan.peer_port));
+    struct pb_member_list_response list;
+    struct pb_member_update_response updated;
+    struct err why = {0};
+    enum rc rc = call(c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &list, &why);
+    if (rc == RC_OK && list.members_n == 1)
+        rc = call(c, METHOD_MEMBER_UPDATE,
+                  &(struct pb_member_update_request){
+                      .id = list.members[0].id, .peer_urls = &url, .peer_urls_n = 1},
+                  &updated, &why);
+    if (rc == RC_OK)
+        return accounts_enable_auth(c->client, &s->err);
+    return needs_login(c) ? RC_OK : err_set(&s->err, rc, "%s", why.text);
+}
+
+static enum rc secure(struct first_store *f, struct node *n)
+{
+    AUTO(session_close) struct session c = {0};
+    enum rc rc = session_open(&c, f, n);
+    if (rc != RC_OK)
+        return rc;
+    return n->plan.adopt ? adopt(&c) : accounts_enable_auth(c.client, &n->s->err);
+}
+
+enum rc first_store_prepare(struct first_store *f, struct node *n)
+{
+    enum rc rc = n->plan.adopt ? node_save(n, PLAN_ADOPTING) : RC_OK;
+    if (rc == RC_OK)
+        rc = secure(f, n);
+    if (rc == RC_OK)
+        rc = temp_server_close(&f->server, &n->s->err);
+    return rc == RC_OK ? node_save(n, PLAN_STAGED) : rc;
+}
+
+enum rc first_store_install(struct node *n)
+{
+    const char *prepared = setup_text(n->s, "%s/moat", staging_dir(n));
+    bool pending = access(prepared, F_OK) == 0;
+    enum rc rc = pending ? preflight_clear_data(n) : RC_OK;
+    if (rc == RC_OK && pending)
+        rc = store_rename(n, prepared, store_home(n));
+    return rc == RC_OK ? store_delete(n, staging_dir(n)) : rc;
+}

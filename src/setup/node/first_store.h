@@ -1,0 +1,27 @@
+/* first_store - prepares the first member's data, with authentication on, before any port opens.
+ *
+ * A temporary server that listens only on private Unix sockets does the work. New data is built
+ * under another name and then renamed, so that a server never finds it half prepared. */
+#ifndef MOAT_SETUP_NODE_FIRST_STORE_H
+#define MOAT_SETUP_NODE_FIRST_STORE_H
+
+#include "server/run/temp_server.h"
+#include "setup/node/node.h"
+
+struct first_store {
+    struct conf conf;
+    struct temp_server server;
+};
+
+/* Start the temporary server. For data that is to be adopted, check that it can be. Call this
+ * before the CA's key is in memory, and call first_store_close afterwards, even on failure. */
+MUST_USE enum rc first_store_open(struct first_store *f, struct node *n);
+void first_store_close(struct first_store *f);
+
+/* Enable authentication, stop the server, and store the plan as PLAN_STAGED. */
+MUST_USE enum rc first_store_prepare(struct first_store *f, struct node *n);
+
+/* Move the prepared data to its place, unless it is there. */
+MUST_USE enum rc first_store_install(struct node *n);
+
+#endif

@@ -1,0 +1,33 @@
+/* host - chooses the name and the address of a new member. */
+#ifndef MOAT_SETUP_NODE_HOST_H
+#define MOAT_SETUP_NODE_HOST_H
+
+#include "setup/node/setup.h"
+
+#define HOST_NAME_BYTES_MAX 48 /* leaves room for a suffix within a certificate's common name */
+
+/* Derive a valid member name from a host name. */
+const char *host_member_name(struct setup *s, const char *host_name);
+/* Return the value of --name, or else a name derived from this machine's host name. */
+MUST_USE enum rc host_choose_name(struct setup *s, const char **out);
+
+/* Validate the value of --address and return it in canonical form, without brackets. Unless
+ * `forwarded` is set, it must belong to this machine. */
+MUST_USE enum rc host_check_address(struct setup *s, const char *given, bool forwarded,
+                                    const char **out);
+/* Fail for a loopback address if the cluster has members on other machines. */
+MUST_USE enum rc host_check_reachable(struct setup *s, const char *address);
+/* Return the only address by which other machines can reach this one, or 127.0.0.1 if there is
+ * none. If there are several, fail with one ready command for each. */
+MUST_USE enum rc host_choose_address(struct setup *s, const char **out);
+/* Return the address from which this machine connects to a host, or NULL if there is no route. If
+ * the host is this machine, return the host itself. */
+const char *host_address_towards(struct setup *s, const char *host);
+
+/* Return true if an IP address or a host name leads to this machine. */
+bool host_is_own(const char *host);
+bool host_is_loopback(const char *address);
+/* Return "HOST:PORT", with brackets around an IPv6 address. */
+const char *host_and_port(struct setup *s, const char *host, unsigned port);
+
+#endif

@@ -1,0 +1,296 @@
+/* join_member - `moat join` with a member's token: requests the certificates, starts the server,
+ * and waits until the member has caught up. */
+#include "setup/node/child.h"
+#include "setup/node/config.h"
+#include "setup/node/joining.h"
+#include "setup/node/placement.h"
+#include "setup/node/preflight.h"
+#include "setup/node/service.h"
+#include "setup/node/store.h"
+#include "setup/profile/renew.h"
+
+#include <inttypes.h>
+
+#define REQUESTS_MAX 20 /* with other names or ports, because other newcomers took them */
+#define STARTS_MAX   10 /* with a newer list of members, because other newcomers were added */
+
+struct member_join {
+    struct joining *j;
+    struct setup *s;
+    struct node n;
+    const char *replaced; /* as for node_share_client_dir */
+    bool started;         /* the server was started with the current answer */
+};
+
+static enum rc connect_to_cluster(struct member_join *c)
+{
+    bool stored =
+        c->n.s && strcmp(c->n.plan.invitation, c->j->token.id) == 0 && !c->s->options.has_ssh_url;
+    return stored ? joining_connect(c->j, c->n.plan.ssh_url, c->n.plan.ssh_id)
+                  : joining_connect(c->j, c->s->options.ssh_url, c->s->options.ssh_id);
+}
+
+static enum rc send_request(struct member_join *c)
+{
+    struct node *n = &c->n;
+    enum rc rc = node_make_keys(n);
+    const struct newcomer_request request = {
+        .client_key = n->client_key,
+        .issuer_key = n->issuer_key,
+        .name = n->plan.name,
+        .peer_url = plan_url(c->s, &n->plan, n->plan.peer_port),
+        .client_url = plan_url(c->s, &n->plan, n->plan.client_port)};
+    return rc == RC_OK ? newcomer_send_request(c->j->newcomer, &request, &c->s->err) : rc;
+}
+
+/* ---- Starting the server ---- */
+
+/* Return the current members as a value of initial-cluster, or NULL if that is not known or lacks
+ * this member. A member that has never started has no name yet. */
+static const char *list_members(struct member_join *c, bool *removed)
+{
+    struct pb_member_list_response list;
+    AUTO(buf_fini) struct buf text = {0};
+    *removed = false;
+    if (newcomer_list_members(c->j->newcomer, &c->s->arena, &list, &(struct err){0}) != RC_OK)
+        return NULL;
+    *removed = true;
+    for (size_t i = 0; i < list.members_n; i++) {
+        const struct pb_member *m = &list.members[i];
+        const char *name = m->name.n > 0 ? arena_string(&c->s->arena, m->name)
+                                         : setup_text(c->s, "member-%" PRIx64, m->id);
+        if (m->id == c->n.plan.member_id) {
+            name = c->n.plan.name;
+            *removed = false;
+        }
+        for (size_t k = 0; k < m->peer_urls_n; k++)
+            buf_printf(&text, "%s%s=%.*s", text.n > 0 ? "," : "", name, (int)m->peer_urls[k].n,
+                       (const char *)m->peer_urls[k].p);
+    }
+    return *removed ? NULL : arena_string(&c->s->arena, buf_slice(&text));
+}
+
+/* At its first start, the server requires that initial-cluster lists exactly the members. */
+static enum rc start_server(struct member_join *c, const char *granted)
+{
+    struct node *n = &c->n;
+    const char *tried = "";
+    bool removed;
+    enum rc rc = RC_AGAIN;
+    for (int i = 0; i < STARTS_MAX && rc != RC_OK; i++) {
+        const char *members = list_members(c, &removed);
+        members = members ? members : setup_text(c->s, "%s", granted);
+        if (i > 0 && strcmp(tried, members) == 0)
+            break;
+        tried = members;
+        setup_forget(c->s);
+        rc = config_write(n, members);
+        if (rc == RC_OK)
+            rc = node_save(n, PLAN_CONFIGURED);
+        if (rc != RC_OK)
+            return rc;
+        rc = service_start(n);
+        if (rc != RC_OK)
+            service_stop(n);
+    }
+    if (rc != RC_OK && !store_exists(n))
+        setup_advise(c->s, "The server must be able to connect to the members' peer ports: %s",
+                     tried);
+    return rc;
+}
+
+static enum rc accept_grant(struct member_join *c, const struct message_answer *a)
+{
+    struct node *n = &c->n;
+    enum rc rc = RC_OK;
+    if (n->plan.step == PLAN_CONFIGURED && n->plan.member_id != a->member_id) {
+        service_stop(n); /* the cluster has removed the member, and added it again */
+        store_await_unlocked(n);
+        rc = store_delete(n, store_home(n));
+    }
+    n->plan.member_id = a->member_id;
+    if (rc == RC_OK)
+        rc = node_install(n, a, c->j->token.standby);
+    if (rc == RC_OK)
+        rc = store_exists(n) ? service_start(n) : start_server(c, a->initial_cluster);
+    c->started = rc == RC_OK;
+    if (rc == RC_OK && a->state == ANSWER_GRANTED)
+        setup_say("%s has started at %s, and is catching up.", n->plan.name,
+                  plan_url(c->s, &n->plan, n->plan.client_port));
+    return rc;
+}
+
+/* ---- Following the answers ---- */
+
+static void give_up(struct member_join *c)
+{
+    struct node *n = &c->n;
+    service_stop(n);
+    store_await_unlocked(n);
+    if (node_save(n, PLAN_FAILED) != RC_OK || store_delete(n, store_home(n)) != RC_OK)
+        return;
+    n->plan.member_id = 0; /* any data that appears from now on is not the removed learner's */
+    (void)!node_save(n, PLAN_FAILED);
+}
+
+/* Data is deleted only if the cluster confirms that it no longer has this member. */
+static enum rc handle_refusal(struct member_join *c, enum rc rc)
+{
+    bool removed = false;
+    if (c->n.plan.step == PLAN_CONFIGURED)
+        (void)list_members(c, &removed);
+    if (removed && c->started && c->n.managed)
+        (void)!service_check(&c->n); /* adds the log of a server that has failed */
+    if (removed)
+        give_up(c);
+    return rc;
+}
+
+/* Returns RC_OK with the final answer. */
+static enum rc follow_answers(struct member_join *c, struct message_answer *a)
+{
+    for (bool exited = false;;) {
+        enum rc rc = joining_await(c->j, a);
+        if (rc == RC_OK && (!c->started || a->member_id != c->n.plan.member_id))
+            rc = accept_grant(c, a);
+        if (rc == RC_OK && a->state != ANSWER_GRANTED)
+            return RC_OK;
+        if (rc != RC_OK && rc != RC_AGAIN)
+            return rc;
+        /* A server exits when it is removed. One more wait gets the answer that explains why. */
+        if (exited)
+            return service_check(&c->n);
+        exited = c->started && !c->n.managed && !child_is_running();
+    }
+}
+
+static enum rc request_membership(struct member_join *c, struct message_answer *a)
+{
+    enum rc rc = RC_INVALID;
+    for (int i = 0; i < REQUESTS_MAX; i++) {
+        rc = send_request(c);
+        if (rc != RC_OK)
+            return rc;
+        rc = follow_answers(c, a);
+        if (rc != RC_INVALID || c->n.plan.step != PLAN_BEGUN ||
+            !placement_choose_again(c->j, &c->n, a->name_taken))
+            break;
+    }
+    return rc == RC_INVALID || rc == RC_PERMISSION ? handle_refusal(c, rc) : rc;
+}
+
+static enum rc complete(struct member_join *c)
+{
+    struct node *n = &c->n;
+    struct message_answer a;
+    enum rc rc = request_membership(c, &a);
+    if (rc == RC_OK)
+        rc = node_save(n, PLAN_JOINED);
+    if (rc != RC_OK)
+        return rc;
+    node_share_client_dir(n, c->replaced);
+    /* Without the receipt, the token is withdrawn when it expires. */
+    if (newcomer_send_receipt(c->j->newcomer, &(struct err){0}) == RC_OK)
+        rc = node_save(n, PLAN_DONE);
+    if (a.state == ANSWER_VOTER)
+        setup_say("%s is a voter. Next: moat ctl endpoint health --cluster", n->plan.name);
+    else if (c->j->token.standby)
+        setup_say("%s has caught up, and stays a standby (a learner).", n->plan.name);
+    else
+        setup_say("%s has caught up. It stays a learner until the next member has joined, because "
+                  "two voters could not survive a failure.",
+                  n->plan.name);
+    return rc;
+}
+
+/* ---- Continuing an earlier command ---- */
+
+/* The member's own certificate shows whether the cluster has kept it, because a removal revokes the
+ * certificate. */
+static enum rc settle_without_token(struct member_join *c)
+{
+    struct node *n = &c->n;
+    struct renew_result result;
+    enum rc rc = renew_dir(n->client_dir, RENEW_TIMEOUT_MS, &result, &(struct err){0});
+    if (rc == RC_PERMISSION)
+        service_stop(n);
+    if (rc != RC_OK)
+        return RC_PERMISSION;
+    setup_forget(c->s);
+    return node_save(n, PLAN_JOINED);
+}
+
+/* The server starts first, because the cluster may need this member for its quorum. */
+static enum rc resume_joining(struct member_join *c)
+{
+    struct node *n = &c->n;
+    bool running = service_start(n) == RC_OK;
+    enum rc rc;
+    for (bool reported = false;; reported = true) {
+        setup_forget(c->s);
+        rc = connect_to_cluster(c);
+        if (rc != RC_TIMEOUT || !running || (!n->managed && !child_is_running()))
+            break;
+        if (!reported)
+            setup_say("Waiting: %s", c->s->err.text);
+        setup_sleep_ms(SERVICE_POLL_MS);
+    }
+    return rc == RC_PERMISSION ? settle_without_token(c) : rc;
+}
+
+static void repeat_receipt(struct member_join *c)
+{
+    struct message_answer a;
+    enum rc rc = connect_to_cluster(c);
+    if (rc == RC_OK)
+        rc = send_request(c);
+    if (rc == RC_OK)
+        rc = joining_await(c->j, &a);
+    if (rc == RC_OK || rc == RC_AGAIN)
+        rc = newcomer_send_receipt(c->j->newcomer, &c->s->err);
+    if (rc == RC_OK || rc == RC_PERMISSION)
+        (void)!node_save(&c->n, PLAN_DONE);
+    setup_forget(c->s);
+}
+
+static enum rc restart(struct member_join *c)
+{
+    struct node *n = &c->n;
+    enum rc rc = preflight_require_data(n);
+    if (rc == RC_OK)
+        rc = service_restart(n);
+    if (rc != RC_OK)
+        return rc;
+    node_share_client_dir(n, n->plan.step == PLAN_JOINED ? c->replaced : NULL);
+    if (n->plan.step == PLAN_JOINED)
+        repeat_receipt(c);
+    setup_say("%s has already joined, and is serving %s.", n->plan.name,
+              plan_url(c->s, &n->plan, n->plan.client_port));
+    return RC_OK;
+}
+
+static enum rc run(struct member_join *c)
+{
+    struct node *n = &c->n;
+    enum rc rc = placement_find(c->j, n);
+    if (rc != RC_OK)
+        return rc;
+    bool resumes = n->s && strcmp(n->plan.invitation, c->j->token.id) == 0 &&
+                   (n->plan.step == PLAN_JOINED || n->plan.step == PLAN_DONE ||
+                    (n->plan.step == PLAN_CONFIGURED && store_exists(n)));
+    rc = resumes ? plan_check_flags(c->s, n->places.config, &n->plan) : connect_to_cluster(c);
+    if (rc == RC_OK && !resumes)
+        rc = placement_choose(c->j, n, &c->replaced);
+    else if (rc == RC_OK && n->plan.step == PLAN_CONFIGURED)
+        rc = resume_joining(c);
+    if (rc == RC_OK)
+        rc = n->plan.step >= PLAN_JOINED ? restart(c) : complete(c);
+    joining_disconnect(c->j);
+    return rc == RC_OK ? service_stay(n, NULL) : rc;
+}
+
+int join_member(struct joining *j)
+{
+    struct member_join c = {.j = j, .s = &j->s, .replaced = j->token.name};
+    return service_end(&c.n, c.s, run(&c));
+}

@@ -1,0 +1,52 @@
+#include "setup/node/joining.h"
+
+#include "ssh/client/bastion.h"
+
+#define QUIET_MS 3000u /* a wait that is shorter than this is not explained */
+
+enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id)
+{
+    struct err *err = &j->s.err;
+    const struct bastion_options ssh = {.url = {ssh_url, NULL, *ssh_id ? ssh_id : NULL},
+                                        .try_names = true};
+    if (j->newcomer)
+        return RC_OK;
+    enum rc rc = blocking_loop_init(&j->loop, err);
+    if (rc == RC_OK && *ssh_url)
+        rc = bastion_open(j->loop.io, &ssh, err);
+    if (rc == RC_OK)
+        rc = newcomer_connect(&j->loop, &j->token, &j->newcomer, err);
+    if (rc != RC_OK)
+        joining_disconnect(j);
+    return rc;
+}
+
+void joining_disconnect(struct joining *j)
+{
+    newcomer_free(j->newcomer);
+    j->newcomer = NULL;
+    if (j->loop.io)
+        blocking_loop_fini(&j->loop);
+    j->loop = (struct blocking_loop){0};
+}
+
+enum rc joining_await(struct joining *j, struct message_answer *out)
+{
+    struct err why = {0};
+    *out = (struct message_answer){0};
+    enum rc rc = newcomer_await_answer(j->newcomer, blocking_deadline(QUIET_MS), out, &why);
+    if (rc == RC_OK) {
+        j->pending = out->state == ANSWER_PENDING ? setup_text(&j->s, "%s", out->note) : NULL;
+        return j->pending ? RC_AGAIN : RC_OK;
+    }
+    if (rc != RC_TIMEOUT)
+        return err_set(&j->s.err, rc, "%s", why.text);
+    if (*why.text && strcmp(why.text, j->waiting.text) != 0) {
+        setup_say("Waiting: %s", why.text);
+        j->waiting = why;
+    } else if (j->pending) {
+        setup_say("%s", j->pending);
+        j->pending = NULL;
+    }
+    return RC_AGAIN;
+}

@@ -1,0 +1,29 @@
+/* joining - a `moat join` with a token, and its connection to the cluster. */
+#ifndef MOAT_SETUP_NODE_JOINING_H
+#define MOAT_SETUP_NODE_JOINING_H
+
+#include "setup/invite/newcomer.h"
+#include "setup/node/setup.h"
+
+struct joining { /* {0} apart from s.options and s.cli is empty */
+    struct setup s;
+    struct token token;
+    struct blocking_loop loop;
+    struct newcomer *newcomer;
+    struct err waiting;  /* the last reason for waiting that was printed */
+    const char *pending; /* the cluster's reason, until it has lasted long enough to print it */
+};
+
+/* Connect with the token, unless that has been done. ssh_url and ssh_id may be "". Fails like
+ * newcomer_connect. */
+MUST_USE enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id);
+void joining_disconnect(struct joining *j);
+
+/* Wait a few seconds for the next answer. Returns RC_AGAIN if none has come; a new reason for that
+ * has then been printed. Otherwise like newcomer_await_answer. */
+MUST_USE enum rc joining_await(struct joining *j, struct message_answer *out);
+
+/* Run `moat join` with a member's token. Frees j->s, and returns the exit status. */
+int join_member(struct joining *j);
+
+#endif

@@ -1,0 +1,313 @@
+#include "setup/node/node.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "core/os/disk.h"
+#include "etcd/conf/value.h"
+#include "setup/invite/token.h"
+#include "setup/node/systemd.h"
+#include "setup/profile/profile.h"
+#include "setup/profile/renew.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The children of a killed command hold its lock for a moment. */
+#define LOCK_TRIES    60
+#define LOCK_PAUSE_MS 50
+
+#define CLIENT_KEY_FILE "client-key.next" /* holds the key until its certificate is issued */
+
+/* ---- The directories ---- */
+
+static enum rc advise_other_dir(struct node *n, enum rc rc)
+{
+    struct setup *s = n->s;
+    AUTO(mem_free_at) char *state = places_state_dir();
+    if (*s->options.dir && geteuid() != 0 && state && setup_can_write(s, state)) {
+        setup_advise(s, "Use the default directory, below %s:", state);
+        setup_advise(s, "  %s", setup_command_without(s, "dir"));
+    } else if (setup_can_write(s, "moat-member")) {
+        setup_advise(s, "Use another directory:");
+        setup_advise(s, "  %s", setup_command(s, "dir", "moat-member"));
+    } else {
+        setup_advise(s,
+                     "Use --dir with a directory that user ID %u can write to, such as a volume.",
+                     (unsigned)geteuid());
+    }
+    return rc;
+}
+
+static enum rc refuse_running(struct node *n)
+{
+    struct setup *s = n->s;
+    struct plan p;
+    bool known = plan_load(s, n->dir, &p, NULL) == RC_OK && p.step != PLAN_NONE;
+    if (known && s->token && strcmp(p.invitation, s->token->id) != 0) {
+        setup_advise(s, "It runs the member %s of %s cluster. The token is still unused.", p.name,
+                     strcmp(p.cluster, s->token->cluster) == 0 ? "this" : "another");
+        setup_advise(s, "To run a second member on this machine, run:");
+        setup_advise(s, "  %s", setup_command(s, "dir", setup_new_dir(s, "second-member")));
+    } else {
+        setup_advise(s, "To restart the member, stop that command first.");
+        if (!s->token) {
+            setup_advise(s, "To add a member to the cluster, run this where the CA is:");
+            setup_advise(s, "  moat invite --member");
+        }
+    }
+    return err_set(&s->err, RC_LOCKED,
+                   "another `moat init` or `moat join` is already running in %s", n->dir);
+}
+
+static enum rc lock_dir(struct node *n)
+{
+    struct err *err = &n->s->err;
+    n->created = access(n->dir, F_OK) != 0;
+    enum rc rc = atomic_file_make_dir(n->dir, err);
+    if (rc != RC_OK)
+        return advise_other_dir(n, rc);
+    if (n->created && n->places.system) /* the service's account reads moat.yaml there */
+        (void)chmod(n->dir, 0755);
+    n->lock = open(n->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (n->lock < 0 || access(n->dir, W_OK | X_OK) != 0) {
+        rc = rc_of_errno(errno);
+        return advise_other_dir(n, err_set(err, rc, "cannot write to %s: %s", n->dir,
+                                           errno == ENOTDIR ? "not a directory" : rc_text(rc)));
+    }
+    for (int i = 0; flock(n->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; i++) {
+        if (i == LOCK_TRIES) {
+            n->created = false;
+            return refuse_running(n);
+        }
+        setup_sleep_ms(LOCK_PAUSE_MS);
+    }
+    return RC_OK;
+}
+
+enum rc node_open(struct node *n, struct setup *s, const char *name)
+{
+    const char *given = s->options.dir;
+    struct err why = {0};
+    *n = (struct node){.s = s, .lock = -1};
+    enum rc rc = places_init(&n->places, given, name, &s->err);
+    if (rc != RC_OK)
+        return rc;
+    if ((*given && conf_path_check(given, &why) != RC_OK) ||
+        conf_value_check(conf_flag_find(SLICE_LIT("data-dir")), n->places.data, &why) != RC_OK)
+        return advise_other_dir(n, err_set(&s->err, RC_INVALID, "a server cannot use \"%s\": %s",
+                                           *given ? given : n->places.dir, why.text));
+    AUTO(mem_free_at) char *dir = os_disk_parent(n->places.config);
+    n->dir = setup_text(s, "%s", dir);
+    n->client_dir = setup_text(s, "%s/client", dir);
+    if (n->places.system) {
+        n->account = account_for_service(s, "moat");
+        n->managed = n->account.uid != 0 && systemd_has_unit(s, "moat.service");
+    } else if (!strchr(dir, ',')) { /* log-outputs is a comma-separated list */
+        n->log = setup_text(s, "%s/moat.log", dir);
+    }
+    rc = lock_dir(n);
+    return rc == RC_OK ? plan_load(s, n->dir, &n->plan, &s->err) : rc;
+}
+
+void node_close(struct node *n)
+{
+    if (!n->s)
+        return;
+    if (n->created)
+        (void)rmdir(n->dir); /* succeeds only if nothing was written */
+    if (n->lock >= 0)
+        close(n->lock);
+    places_fini(&n->places);
+    pki_key_free(n->issuer_key);
+    pki_key_free(n->client_key);
+    *n = (struct node){0};
+}
+
+enum rc node_save(struct node *n, enum plan_step step)
+{
+    return plan_save(n->s, n->dir, &n->plan, step);
+}
+
+/* ---- Keys ---- */
+
+static enum rc load_key(const char *path, struct pki_key **out, struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct err why = {0};
+    enum rc rc = atomic_file_read(path, &pem, err);
+    if (rc == RC_OK && pki_key_read(buf_slice(&pem), NULL, out, &why) != RC_OK)
+        return err_set(err, RC_CORRUPT, "%s: %s", path, why.text);
+    return rc;
+}
+
+static enum rc load_or_make_key(const char *path, struct pki_key **out, struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    if (access(path, F_OK) == 0)
+        return load_key(path, out, err);
+    enum rc rc = pki_key_new(PKI_ECDSA, 256, out, err);
+    if (rc != RC_OK)
+        return rc;
+    pki_key_write(*out, &pem);
+    return atomic_file_write(path, buf_slice(&pem), ATOMIC_FILE_SECRET, err);
+}
+
+enum rc node_make_keys(struct node *n)
+{
+    struct setup *s = n->s;
+    const char *next = setup_text(s, "%s/" CLIENT_KEY_FILE, n->dir);
+    const char *installed = setup_text(s, "%s/" PROFILE_KEY_FILE, n->client_dir);
+    if (n->client_key)
+        return RC_OK;
+    enum rc rc = account_make_dir(&n->account, n->places.pki, &s->err);
+    if (rc != RC_OK)
+        return rc;
+    account_enter(&n->account);
+    rc = load_or_make_key(setup_text(s, "%s/key.pem", n->places.pki), &n->issuer_key, &s->err);
+    account_leave(&n->account);
+    bool moved = access(next, F_OK) != 0 && access(installed, F_OK) == 0;
+    return rc == RC_OK ? load_or_make_key(moved ? installed : next, &n->client_key, &s->err) : rc;
+}
+
+void node_drop_keys(struct node *n)
+{
+    static const char *const files[] = {"pki/key.pem",
+                                        CLIENT_KEY_FILE,
+                                        "client/" PROFILE_KEY_FILE,
+                                        "client/" PROFILE_CERT_FILE,
+                                        "client/" PROFILE_SERVERS_FILE,
+                                        "client/" PROFILE_SETTINGS_FILE};
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        (void)unlink(setup_text(n->s, "%s/%s", n->dir, files[i]));
+    pki_key_free(n->issuer_key);
+    pki_key_free(n->client_key);
+    n->issuer_key = n->client_key = NULL;
+}
+
+/* ---- Certificates ---- */
+
+static enum rc install_issuer(struct node *n, const struct message_answer *a)
+{
+    const char *const files[][2] = {
+        {"cert.pem", a->issuer_cert},        {"ca.pem", a->ca},
+        {"members.pem", a->members},         {"crl.pem", a->crl},
+        {"members-crl.pem", a->members_crl}, {"servers.pem", a->servers}};
+    struct atomic_file_set set = {0};
+    enum rc rc = RC_OK;
+    account_enter(&n->account);
+    for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++)
+        rc = atomic_file_set_add(&set, setup_text(n->s, "%s/%s", n->places.pki, files[i][0]),
+                                 slice_str(files[i][1]), ATOMIC_FILE_PUBLIC, &n->s->err);
+    if (rc == RC_OK)
+        rc = atomic_file_set_commit(&set, &n->s->err);
+    atomic_file_set_fini(&set);
+    account_leave(&n->account);
+    return rc;
+}
+
+enum rc node_install(struct node *n, const struct message_answer *a, bool standby)
+{
+    struct setup *s = n->s;
+    AUTO(secret_buf_fini) struct buf key = {0};
+    struct texts urls = a->endpoints;
+    const char *own = plan_url(s, &n->plan, n->plan.client_port);
+    if (!standby && !texts_contain(urls, own)) /* last, because a learner refuses most requests */
+        texts_add(&urls, &s->arena, own);
+    struct slice *endpoints = arena_alloc(&s->arena, urls.n * sizeof(*endpoints));
+    for (size_t i = 0; i < urls.n; i++)
+        endpoints[i] = slice_str(urls.v[i]);
+    pki_key_write(n->client_key, &key);
+    const struct profile_contents contents = {.settings = {.cluster = n->plan.cluster,
+                                                           .user = a->user,
+                                                           .endpoints = endpoints,
+                                                           .endpoints_n = urls.n,
+                                                           .standby_url = standby ? own : NULL,
+                                                           .ssh_url = n->plan.ssh_url,
+                                                           .ssh_id = n->plan.ssh_id,
+                                                           .ca_dir = n->plan.ca_dir},
+                                              .cert = slice_str(a->client_cert),
+                                              .key = buf_slice(&key),
+                                              .servers = slice_str(a->servers),
+                                              .replace_user = true};
+    enum rc rc = install_issuer(n, a);
+    if (rc == RC_OK)
+        rc = profile_write(n->client_dir, &contents, &s->err);
+    if (rc == RC_OK)
+        (void)unlink(setup_text(s, "%s/" CLIENT_KEY_FILE, n->dir));
+    return rc;
+}
+
+/* ---- The default client directory ---- */
+
+enum rc node_check_client_dir(struct node *n, const char *cluster)
+{
+    struct setup *s = n->s;
+    AUTO(profile_fini) struct profile p = {0};
+    /* With --dir, one account can run several clusters. */
+    if (*s->options.dir || profile_read(&p, NULL, NULL) != RC_OK ||
+        strcmp(p.settings.cluster, cluster) == 0)
+        return RC_OK;
+    setup_advise(s, "If you no longer need that key, move it away and repeat the command:");
+    setup_advise(s, "  mv -T %s %s", setup_word(s, p.dir),
+                 setup_word(s, setup_free_path(s, p.dir)));
+    setup_advise(s, "To keep using both clusters, choose another client directory first:");
+    setup_advise(s, "  export MOAT_CLIENT_DIR=%s", setup_word(s, setup_text(s, "%s-2", p.dir)));
+    return err_set(&s->err, RC_FOREIGN, "%s holds the key of the user %s of another cluster, at %s",
+                   p.dir, p.settings.user, (const char *)p.settings.endpoints[0].p);
+}
+
+static enum rc copy_profile(const struct profile *own, const char *to, struct err *err)
+{
+    AUTO(buf_fini) struct buf cert = {0};
+    AUTO(secret_buf_fini) struct buf key = {0};
+    AUTO(buf_fini) struct buf servers = {0};
+    enum rc rc = atomic_file_read(own->cert, &cert, err);
+    if (rc == RC_OK)
+        rc = atomic_file_read(own->key, &key, err);
+    if (rc == RC_OK)
+        rc = atomic_file_read(own->servers, &servers, err);
+    const struct profile_contents contents = {own->settings, buf_slice(&cert), buf_slice(&key),
+                                              buf_slice(&servers), .replace_user = true};
+    return rc == RC_OK ? profile_write(to, &contents, err) : rc;
+}
+
+/* Has the replacement of a member revoked this user's certificate? */
+static bool is_replaced(const struct profile *p, const char *member)
+{
+    struct slice user = slice_str(p->settings.user);
+    return *member && slice_has_prefix(user, slice_str(member)) &&
+           slice_is(slice_skip(user, strlen(member)), "-admin");
+}
+
+void node_share_client_dir(struct node *n, const char *replaced)
+{
+    struct setup *s = n->s;
+    AUTO(profile_fini) struct profile own = {0};
+    AUTO(profile_fini) struct profile old = {0};
+    AUTO(mem_free_at) char *shared = places_client_dir();
+    struct err why = {0};
+    if (profile_read(&own, n->client_dir, &why) != RC_OK) {
+        setup_say("Warning: %s", why.text);
+        return;
+    }
+    bool exists = shared && profile_read(&old, shared, NULL) == RC_OK;
+    bool same_cluster = exists && strcmp(old.settings.cluster, own.settings.cluster) == 0;
+    bool same_user = same_cluster && strcmp(old.settings.user, own.settings.user) == 0;
+    bool outdated = replaced && same_cluster && (same_user || is_replaced(&old, replaced));
+    bool usable =
+        exists && !outdated ? same_cluster : shared && copy_profile(&own, shared, &why) == RC_OK;
+    if (!usable) {
+        setup_say("%s is %s. To use this cluster with `moat ctl`, run:",
+                  shared ? shared : "The default client directory",
+                  exists ? "in use for another cluster" : "not available");
+        setup_say("  export MOAT_CLIENT_DIR=%s", setup_word(s, n->client_dir));
+    }
+    if (!n->managed)
+        return;
+    (void)!renew_remember(n->client_dir, &why);
+    systemd_keep_renewed(s, NULL, usable ? shared : n->client_dir);
+}

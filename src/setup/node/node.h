@@ -1,0 +1,55 @@
+/* node - the member that `moat init` or `moat join` sets up on this machine: its directories, and
+ * how its server is run. */
+#ifndef MOAT_SETUP_NODE_NODE_H
+#define MOAT_SETUP_NODE_NODE_H
+
+#include "core/x509/key.h"
+#include "setup/invite/message.h"
+#include "setup/node/account.h"
+#include "setup/node/plan.h"
+#include "setup/profile/places.h"
+
+struct node {
+    struct setup *s;
+    struct places places;
+    const char *dir;        /* the directory of moat.yaml */
+    const char *client_dir; /* the member's own client directory, dir/client */
+    const char *log;        /* the server's log file; NULL if it logs to standard error */
+    off_t log_start;        /* its size before the server was last started */
+    struct account account; /* runs the server */
+    bool managed;           /* systemd runs the server */
+    bool created;           /* this command has created dir */
+    bool stopped_package;   /* this command has stopped the server that the package had started */
+    int lock;
+    struct plan plan;
+    struct pki_key *issuer_key;
+    struct pki_key *client_key;
+    struct err renew_problems[2]; /* last reported, for the own and the default client directory */
+};
+
+/* Find the member's directories, lock them against other commands, and load the plan. Without
+ * --dir, an ordinary user's directory is named after `name`. Call node_close afterwards, even on
+ * failure. Returns RC_LOCKED if another command has the lock. */
+MUST_USE enum rc node_open(struct node *n, struct setup *s, const char *name);
+void node_close(struct node *n);
+
+MUST_USE enum rc node_save(struct node *n, enum plan_step step);
+
+/* Load the member's two private keys, or generate and store them. */
+MUST_USE enum rc node_make_keys(struct node *n);
+/* Delete the keys, so that node_make_keys generates new ones. */
+void node_drop_keys(struct node *n);
+
+/* Write the member's issuer and its own client directory. */
+MUST_USE enum rc node_install(struct node *n, const struct message_answer *a, bool standby);
+
+/* Fail if the account's default client directory is needed and belongs to another cluster. */
+MUST_USE enum rc node_check_client_dir(struct node *n, const char *cluster);
+/* Copy the member's client directory to the account's default one, unless that is in use, and have
+ * both renewed. A failure is only reported.
+ *
+ * `replaced` is NULL if the member is only being started again. Otherwise its certificate is new,
+ * and overwrites a copy for the same user, or for the member that `replaced` names. */
+void node_share_client_dir(struct node *n, const char *replaced);
+
+#endif

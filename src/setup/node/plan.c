@@ -1,0 +1,168 @@
+#include "setup/node/plan.h"
+
+#include "core/base/ip.h"
+#include "core/os/atomic_file.h"
+#include "setup/invite/fields.h"
+#include "setup/node/host.h"
+#include "setup/profile/places.h"
+
+#include "core/base/mem.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+static const char *const steps[PLAN_STEPS + 1] = {"none",       "begun",  "adopting", "staged",
+                                                  "configured", "joined", "done",     "failed"};
+
+static const struct field plan_fields[] = {
+    {"step", FIELD_WORD, offsetof(struct plan, step), steps},
+    {"invitation", FIELD_TEXT, offsetof(struct plan, invitation)},
+    {"cluster", FIELD_TEXT, offsetof(struct plan, cluster)},
+    {"name", FIELD_TEXT, offsetof(struct plan, name)},
+    {"address", FIELD_TEXT, offsetof(struct plan, address)},
+    {"client_port", FIELD_NUMBER, offsetof(struct plan, client_port)},
+    {"peer_port", FIELD_NUMBER, offsetof(struct plan, peer_port)},
+    {"behind_nat", FIELD_BOOL, offsetof(struct plan, behind_nat)},
+    {"ssh_url", FIELD_TEXT, offsetof(struct plan, ssh_url)},
+    {"ssh_id", FIELD_TEXT, offsetof(struct plan, ssh_id)},
+    {"member_id", FIELD_ID, offsetof(struct plan, member_id)},
+    {"cluster_token", FIELD_TEXT, offsetof(struct plan, cluster_token)},
+    {"ca_dir", FIELD_TEXT, offsetof(struct plan, ca_dir)},
+    {"members", FIELD_NUMBER, offsetof(struct plan, members)},
+    {"adopt", FIELD_BOOL, offsetof(struct plan, adopt)},
+    {NULL}};
+
+enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    const char *path = setup_text(s, "%s/" PLACES_PLAN_FILE, dir);
+    *out = (struct plan){0};
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        return fields_read(plan_fields, SLICE_LIT("{}"), &s->arena, out);
+    enum rc rc = atomic_file_read(path, &text, err);
+    if (rc != RC_OK)
+        return rc;
+    if (fields_read(plan_fields, buf_slice(&text), &s->arena, out) != RC_OK || !*out->name ||
+        !*out->address)
+        return err_set(err, RC_CORRUPT,
+                       "%s is damaged, so this command cannot continue. A member that is already "
+                       "set up does not need the file: moat server --config-file %s",
+                       path, setup_word(s, setup_text(s, "%s/moat.yaml", dir)));
+    return RC_OK;
+}
+
+enum rc plan_save(struct setup *s, const char *dir, struct plan *p, enum plan_step step)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    p->step = step;
+    fields_write(plan_fields, p, &text);
+    buf_append_u8(&text, '\n');
+    return atomic_file_write(setup_text(s, "%s/" PLACES_PLAN_FILE, dir), buf_slice(&text),
+                             ATOMIC_FILE_PUBLIC, &s->err);
+}
+
+/* ---- Flags ---- */
+
+static enum rc apply_port(struct setup *s, const char *flag, uint64_t given, int64_t *port)
+{
+    if (given < 1 || given > UINT16_MAX)
+        return err_set(&s->err, RC_INVALID, "--%s must be between 1 and 65535", flag);
+    *port = (int64_t)given;
+    return RC_OK;
+}
+
+enum rc plan_apply_flags(struct setup *s, struct plan *p)
+{
+    const struct setup_options *o = &s->options;
+    enum rc rc = RC_OK;
+    if (o->has_behind_nat)
+        p->behind_nat = o->behind_nat;
+    if (o->has_ssh_url)
+        p->ssh_url = o->ssh_url;
+    if (*o->ssh_id) {
+        AUTO(mem_free_at) char *path = places_absolute(o->ssh_id);
+        p->ssh_id = setup_text(s, "%s", path);
+    }
+    if (o->has_client_port)
+        rc = apply_port(s, "client-port", o->client_port, &p->client_port);
+    if (rc == RC_OK && o->has_peer_port)
+        rc = apply_port(s, "peer-port", o->peer_port, &p->peer_port);
+    if (rc == RC_OK && o->name)
+        rc = host_choose_name(s, &p->name);
+    if (rc == RC_OK && o->address)
+        rc = host_check_address(s, o->address, p->behind_nat, &p->address);
+    return rc;
+}
+
+enum rc plan_check_flags(struct setup *s, const char *config, const struct plan *p)
+{
+    struct plan now = *p;
+    enum rc rc = plan_apply_flags(s, &now);
+    const char *const compared[][3] = {{"name", p->name, now.name},
+                                       {"address", p->address, now.address},
+                                       {"client-port",
+                                        setup_text(s, "%u", (unsigned)p->client_port),
+                                        setup_text(s, "%u", (unsigned)now.client_port)},
+                                       {"peer-port", setup_text(s, "%u", (unsigned)p->peer_port),
+                                        setup_text(s, "%u", (unsigned)now.peer_port)},
+                                       {"ssh-url", p->ssh_url, now.ssh_url}};
+    for (size_t i = 0; i < ARRAY_LEN(compared) && rc == RC_OK; i++) {
+        if (strcmp(compared[i][1], compared[i][2]) == 0)
+            continue;
+        rc = err_set(&s->err, RC_EXISTS,
+                     "the member %s is already set up in %s, and --%s cannot change it", p->name,
+                     config, compared[i][0]);
+        if (!plan_has_lost_address(p)) {
+            setup_advise(s, "To continue with that member, run:");
+            setup_advise(s, "  %s", setup_command(s, compared[i][0], compared[i][1]));
+        }
+        if (plan_has_lost_address(p) || strcmp(p->address, now.address) != 0)
+            plan_advise_move(s, p);
+    }
+    return rc;
+}
+
+/* ---- Starting again ---- */
+
+bool plan_is_startable(const struct plan *p)
+{
+    return p->step >= PLAN_CONFIGURED && p->step != PLAN_FAILED;
+}
+
+const char *plan_start_command(struct setup *s, const struct plan *p, const char *dir)
+{
+    return setup_text(s, "moat %s%s%s", *p->invitation ? "join" : "init", dir ? " --dir " : "",
+                      dir ? setup_word(s, dir) : "");
+}
+
+bool plan_has_lost_address(const struct plan *p)
+{
+    return !p->behind_nat && ip_is_address(p->address) && !host_is_own(p->address);
+}
+
+void plan_advise_move(struct setup *s, const struct plan *p)
+{
+    setup_advise(s, "To give the member another address, replace it; the other members must have a "
+                    "quorum.");
+    setup_advise(s, "Run this where the CA is, and then run the command that it prints here:");
+    setup_advise(s, "  moat invite --member --replace %s", setup_word(s, p->name));
+}
+
+/* ---- Addresses ---- */
+
+const char *plan_url(struct setup *s, const struct plan *p, int64_t port)
+{
+    return setup_text(s, "https://%s", host_and_port(s, p->address, (unsigned)port));
+}
+
+size_t plan_listen_hosts(const struct plan *p, const char *out[2])
+{
+    /* A host name can resolve differently here (127.0.1.1) and on the other machines. */
+    if (strcmp(p->address, "localhost") != 0 && (p->behind_nat || !ip_is_address(p->address))) {
+        out[0] = "0.0.0.0";
+        return 1;
+    }
+    out[0] = p->address;
+    out[1] = "127.0.0.1";
+    return host_is_loopback(p->address) ? 1 : 2;
+}

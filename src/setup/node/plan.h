@@ -1,0 +1,68 @@
+/* plan - what `moat init` or `moat join` has decided for a member, and how far it has come.
+ *
+ * The plan is stored as setup.json beside moat.yaml (docs/internals/formats/setup.md), so that the
+ * same command can continue after an interruption. It contains no secret. */
+#ifndef MOAT_SETUP_NODE_PLAN_H
+#define MOAT_SETUP_NODE_PLAN_H
+
+#include "setup/node/setup.h"
+
+#define PLAN_CLIENT_PORT 2379
+#define PLAN_PEER_PORT   2380
+
+enum plan_step {
+    PLAN_NONE,       /* nothing is stored */
+    PLAN_BEGUN,      /* the files in the member's directories belong to this plan */
+    PLAN_ADOPTING,   /* init --adopt is changing the existing data */
+    PLAN_STAGED,     /* init's database is complete, and may not be in its place yet */
+    PLAN_CONFIGURED, /* the server can start */
+    PLAN_JOINED,     /* the member has caught up; the inviter may not know that join has finished */
+    PLAN_DONE,
+    PLAN_FAILED, /* the cluster has removed the newcomer again, so its data is worthless */
+    PLAN_STEPS
+};
+
+struct plan {               /* no string of a loaded plan is NULL */
+    unsigned step;          /* enum plan_step */
+    const char *invitation; /* the token's ID; "" for `moat init` */
+    const char *cluster;    /* as in a token; "" until init has created the CA */
+    const char *name;
+    const char *address;
+    int64_t client_port;
+    int64_t peer_port;
+    bool behind_nat;
+    const char *ssh_url;
+    const char *ssh_id;
+    uint64_t member_id; /* for join: the ID that the data belongs to */
+    /* For init: */
+    const char *cluster_token;
+    const char *ca_dir;
+    int64_t members;
+    bool adopt;
+};
+
+/* Read the plan in a directory. A missing file gives PLAN_NONE. */
+MUST_USE enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err *err);
+/* Set the step, and store the plan durably. */
+MUST_USE enum rc plan_save(struct setup *s, const char *dir, struct plan *p, enum plan_step step);
+
+/* Apply the flags that init and join share. Missing flags leave p unchanged. */
+MUST_USE enum rc plan_apply_flags(struct setup *s, struct plan *p);
+/* Fail if a given flag contradicts a plan that has been carried out. */
+MUST_USE enum rc plan_check_flags(struct setup *s, const char *config, const struct plan *p);
+
+/* Return true if the member's server has been configured, so that it starts without a token. */
+bool plan_is_startable(const struct plan *p);
+/* Return the command that starts the member in dir, which is NULL for root's default location. */
+const char *plan_start_command(struct setup *s, const struct plan *p, const char *dir);
+/* Return true if the member's IP address no longer belongs to this machine. */
+bool plan_has_lost_address(const struct plan *p);
+/* Advise how to give the member another address. */
+void plan_advise_move(struct setup *s, const struct plan *p);
+
+/* Return the member's advertised URL for one of its ports. */
+const char *plan_url(struct setup *s, const struct plan *p, int64_t port);
+/* Return the number of hosts on which the member listens, and store them in out. */
+size_t plan_listen_hosts(const struct plan *p, const char *out[2]);
+
+#endif

@@ -1,0 +1,14 @@
+/* ports - finds out whether a new member can listen on a port, and which process is in its way. */
+#ifndef MOAT_SETUP_NODE_PORTS_H
+#define MOAT_SETUP_NODE_PORTS_H
+
+#include "setup/node/setup.h"
+
+/* Try to listen as the server would, without accepting connections. Returns 0 or an errno value. */
+int ports_try(const char *host, unsigned port);
+
+/* Return the process that listens on a TCP port, such as "etcd (pid 812)", or NULL if that process
+ * is not visible to this user. */
+const char *ports_owner(struct setup *s, unsigned port);
+
+#endif

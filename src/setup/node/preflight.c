@@ -1,0 +1,333 @@
+#include "setup/node/preflight.h"
+
+#include "server/datadir/layout.h"
+#include "server/datadir/volume.h"
+#include "setup/node/config.h"
+#include "setup/node/host.h"
+#include "setup/node/ports.h"
+#include "setup/node/service.h"
+#include "setup/node/store.h"
+#include "setup/node/systemd.h"
+#include "setup/profile/profile.h"
+#include "ssh/client/bastion.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define PORT_STEP 10000 /* between the suggested ports, as in etcd's examples: 22379, 32379 */
+#define ASK_MS    2000u
+
+static bool is_init(const struct node *n)
+{
+    return !*n->plan.invitation;
+}
+
+/* ---- Existing files ---- */
+
+static bool has_entries(const char *path)
+{
+    struct dirent **names;
+    int count = scandir(path, &names, NULL, NULL);
+    for (int i = 0; i < count; i++)
+        free(names[i]);
+    if (count >= 0)
+        free(names);
+    return count > 2;
+}
+
+static void advise_move(struct node *n, const char *what, const char *path)
+{
+    struct setup *s = n->s;
+    setup_advise(s, "To set %s aside, run this and repeat the command:", what);
+    setup_advise(s, "  %smv -T %s %s", n->managed ? "systemctl stop moat && " : "",
+                 setup_word(s, path), setup_word(s, setup_free_path(s, path)));
+}
+
+static enum rc check_files(struct node *n)
+{
+    struct setup *s = n->s;
+    const char *const dirs[] = {n->places.pki, n->client_dir};
+    if (access(setup_text(s, "%s/" PROFILE_SETTINGS_FILE, n->dir), F_OK) == 0) {
+        setup_advise(s, "Give the member its own directory:");
+        setup_advise(s, "  %s", setup_command(s, "dir", setup_text(s, "%s-member", n->dir)));
+        return err_set(&s->err, RC_EXISTS,
+                       "%s is a client directory, but this command sets up a member", n->dir);
+    }
+    if (access(n->places.config, F_OK) == 0 && !config_is_packaged(n->places.config)) {
+        advise_move(n, "the file", n->places.config);
+        return err_set(&s->err, RC_EXISTS, "%s already configures a server, and is not overwritten",
+                       n->places.config);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
+        if (has_entries(dirs[i])) {
+            advise_move(n, "the directory", dirs[i]);
+            return err_set(&s->err, RC_EXISTS, "%s is not empty, and is not overwritten", dirs[i]);
+        }
+    }
+    return RC_OK;
+}
+
+/* ---- Existing data ---- */
+
+/* In etcd's layout, DATA/moat is only a link. */
+static void advise_move_data(struct node *n)
+{
+    const char *member = setup_text(n->s, "%s/member", n->places.data);
+    advise_move(n, "the data", access(member, F_OK) == 0 ? member : store_home(n));
+}
+
+static enum rc refuse_unreadable(struct node *n, enum rc rc)
+{
+    struct setup *s = n->s;
+    const char *data = n->places.data;
+    if (is_init(n) && layout_is_convertible(data)) {
+        setup_advise(s, "To keep the data of a single etcd that has stopped cleanly, run:");
+        setup_advise(s, "  moat import --snapshot %s --skip-hash-check --data-dir %s && %s",
+                     setup_word(s, setup_text(s, "%s/member/snap/db", data)), setup_word(s, data),
+                     setup_command(s, "adopt", NULL));
+    }
+    advise_move_data(n);
+    return rc;
+}
+
+static enum rc refuse_data(struct node *n)
+{
+    struct setup *s = n->s;
+    if (is_init(n)) {
+        setup_advise(s, "To keep the data, and secure the server that holds it, run:");
+        setup_advise(s, "  %s", setup_command(s, "adopt", NULL));
+    } else {
+        setup_advise(s, "A member that joins gets the cluster's data, and cannot add its own.");
+    }
+    advise_move_data(n);
+    return err_set(&s->err, RC_EXISTS, "%s already contains data, which is not overwritten",
+                   n->places.data);
+}
+
+/* The directory is deleted as a whole, but an operator may keep a backup in it. */
+static enum rc check_no_other_file(struct node *n)
+{
+    const char *path = store_find_other_file(n);
+    if (!path)
+        return RC_OK;
+    advise_move(n, "the files", store_home(n));
+    return err_set(&n->s->err, RC_EXISTS,
+                   "%s is in the way of the member's data, and is not deleted", path);
+}
+
+/* Ask the package's server, so that one with keys is not even stopped for a moment. */
+static bool package_has_keys(void)
+{
+    const struct slice url = SLICE_INIT("http://127.0.0.1:2379");
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(client_status_fini) struct client_status status = {0};
+    struct pb_status_response answer;
+    struct blocking_loop loop;
+    if (blocking_loop_init(&loop, NULL) != RC_OK)
+        return false;
+    struct client *c =
+        client_new(&loop, &(struct client_options){.endpoints = &url, .endpoints_n = 1});
+    const struct client_request ask = {METHOD_STATUS, &(struct pb_status_request){0},
+                                       blocking_deadline(ASK_MS)};
+    bool has_keys = client_unary(c, &ask, &arena, &answer, &status) == RC_OK && answer.header &&
+                    answer.header->revision > 1;
+    client_free(c);
+    blocking_loop_fini(&loop);
+    return has_keys;
+}
+
+static enum rc stop_package(struct node *n)
+{
+    bool active = systemd_try(n->s, "is-active moat.service");
+    if (active && !n->plan.adopt && package_has_keys())
+        return refuse_data(n);
+    n->stopped_package = active;
+    return systemd_run(n->s, "stop moat.service");
+}
+
+enum rc preflight_check_existing(struct node *n)
+{
+    struct setup *s = n->s;
+    enum store_state state = STORE_NONE;
+    enum rc rc = check_files(n);
+    if (rc == RC_OK && n->managed)
+        rc = stop_package(n);
+    if (rc != RC_OK)
+        return rc;
+    rc = store_examine(n, &state);
+    if (rc != RC_OK)
+        return refuse_unreadable(n, rc);
+    if (state == STORE_RUNNING) {
+        const char *owner = ports_owner(s, PLAN_CLIENT_PORT);
+        setup_advise(s, "Stop that server%s%s, and repeat this command.",
+                     owner ? ", probably " : "", owner ? owner : "");
+        return err_set(&s->err, RC_LOCKED, "a server is already running on %s", n->places.data);
+    }
+    if (state == STORE_WRITTEN)
+        return n->plan.adopt ? RC_OK : refuse_data(n);
+    n->plan.adopt = false;
+    return check_no_other_file(n);
+}
+
+enum rc preflight_check_unused(struct node *n)
+{
+    enum store_state state = STORE_NONE;
+    enum rc rc = store_examine(n, &state);
+    return rc == RC_OK && state > STORE_UNWRITTEN ? preflight_check_existing(n) : rc;
+}
+
+void preflight_undo(struct node *n)
+{
+    if (n->stopped_package)
+        (void)systemd_try(n->s, "start moat.service");
+    n->stopped_package = false;
+}
+
+/* ---- Ports ---- */
+
+static int try_port(const struct plan *p, int64_t port, const char **host)
+{
+    const char *hosts[2];
+    int error = 0;
+    for (size_t i = 0, n = plan_listen_hosts(p, hosts); i < n && !error; i++) {
+        *host = hosts[i];
+        error = ports_try(*host, (unsigned)port);
+    }
+    return error;
+}
+
+bool preflight_port_is_free(const struct plan *p, int64_t port)
+{
+    const char *host;
+    return try_port(p, port, &host) == 0;
+}
+
+static void advise_ports(struct node *n)
+{
+    struct setup *s = n->s;
+    for (int64_t base = 2L * PORT_STEP; base + PLAN_PEER_PORT <= UINT16_MAX; base += PORT_STEP) {
+        if (!preflight_port_is_free(&n->plan, base + PLAN_CLIENT_PORT) ||
+            !preflight_port_is_free(&n->plan, base + PLAN_PEER_PORT))
+            continue;
+        setup_advise(s, "Free the port and repeat the command, or use other ports:");
+        setup_advise(
+            s, "  %s",
+            setup_command_with(
+                s, (const char *const[]){
+                       "client-port", setup_text(s, "%d", (int)base + PLAN_CLIENT_PORT),
+                       "peer-port", setup_text(s, "%d", (int)base + PLAN_PEER_PORT), NULL}));
+        return;
+    }
+    setup_advise(s, "Choose other ports with --client-port and --peer-port.");
+}
+
+static enum rc check_port(struct node *n, const char *role, int64_t port)
+{
+    struct setup *s = n->s;
+    const char *host = "";
+    char text[128];
+    int error = try_port(&n->plan, port, &host);
+    if (error == 0)
+        return RC_OK;
+    const char *where = host_and_port(s, host, (unsigned)port);
+    if (error != EADDRINUSE && error != EACCES)
+        return err_set(&s->err, RC_IO, "cannot listen on %s: %s; choose another --address", where,
+                       strerror_r(error, text, sizeof(text)));
+    advise_ports(n);
+    if (error == EACCES)
+        return err_set(&s->err, RC_PERMISSION, "this account may not listen on %s", where);
+    const char *owner = ports_owner(s, (unsigned)port);
+    return err_set(&s->err, RC_ADDR_IN_USE, "the %s port %s is already in use by %s", role, where,
+                   owner ? owner : "another account's process");
+}
+
+enum rc preflight_check_ports(struct node *n)
+{
+    const struct plan *p = &n->plan;
+    if (p->client_port == p->peer_port) {
+        advise_ports(n);
+        return err_set(&n->s->err, RC_INVALID, "the client port and the peer port must differ");
+    }
+    enum rc rc = check_port(n, "client", p->client_port);
+    return rc == RC_OK ? check_port(n, "peer", p->peer_port) : rc;
+}
+
+/* ---- Taking the directories over ---- */
+
+/* This reads the settings and the key as the server will, without connecting. */
+static enum rc check_ssh(struct node *n)
+{
+    const struct plan *p = &n->plan;
+    const struct bastion_options ssh = {.url = {p->ssh_url, NULL, *p->ssh_id ? p->ssh_id : NULL},
+                                        .unattended = true};
+    struct blocking_loop loop;
+    if (!*p->ssh_url)
+        return *p->ssh_id ? err_set(&n->s->err, RC_INVALID, "--ssh-id needs --ssh-url") : RC_OK;
+    account_enter(&n->account);
+    bool unreadable = *p->ssh_id && euidaccess(p->ssh_id, R_OK) != 0 && errno == EACCES;
+    account_leave(&n->account);
+    if (unreadable && n->account.name) {
+        setup_advise(n->s, "Copy the key, and repeat the command with --ssh-id /etc/moat/ssh_key:");
+        setup_advise(n->s, "  install -o %s -m 600 %s /etc/moat/ssh_key", n->account.name,
+                     setup_word(n->s, p->ssh_id));
+        return err_set(&n->s->err, RC_PERMISSION, "the server's account %s cannot read %s",
+                       n->account.name, p->ssh_id);
+    }
+    enum rc rc = blocking_loop_init(&loop, &n->s->err);
+    if (rc != RC_OK)
+        return rc;
+    rc = bastion_open(loop.io, &ssh, &n->s->err);
+    blocking_loop_fini(&loop);
+    return rc;
+}
+
+enum rc preflight_clear_data(struct node *n)
+{
+    enum store_state state = STORE_NONE;
+    enum rc rc = store_examine(n, &state);
+    if (rc != RC_OK)
+        return rc;
+    if (state > STORE_UNWRITTEN)
+        return refuse_data(n);
+    rc = check_no_other_file(n);
+    return rc == RC_OK ? store_delete(n, store_home(n)) : rc;
+}
+
+enum rc preflight_require_data(struct node *n)
+{
+    struct setup *s = n->s;
+    if (store_exists(n))
+        return RC_OK;
+    setup_advise(s, "Mount the data's volume, and repeat this command. If the data is lost, run "
+                    "this where the CA is,");
+    setup_advise(s, "and then run the command that it prints on this machine:");
+    setup_advise(s, "  moat invite --member --replace %s", setup_word(s, n->plan.name));
+    return err_set(&s->err, RC_NOT_FOUND, "the member %s was set up in %s, but %s has no data",
+                   n->plan.name, n->dir, n->places.data);
+}
+
+enum rc preflight_commit(struct node *n)
+{
+    struct setup *s = n->s;
+    const char *data = n->places.data;
+    if (check_ssh(n) != RC_OK)
+        return s->err.rc;
+    if (!store_exists(n) && volume_check(data, data, &s->err) != RC_OK) {
+        setup_advise(s, "Free some space and repeat the command, or use --dir on another disk.");
+        return RC_NO_SPACE;
+    }
+    enum rc rc = account_make_dir(&n->account, data, &s->err);
+    if (rc == RC_OK && access(data, W_OK | X_OK) != 0)
+        rc = err_set(&s->err, rc_of_errno(errno), "cannot write to %s: %s; use another --dir", data,
+                     rc_text(rc_of_errno(errno)));
+    if (rc != RC_OK)
+        return rc;
+    /* Until the setup is complete, a reboot must not start a server without authentication. */
+    service_stop(n);
+    n->stopped_package = false;
+    if (!n->plan.adopt)
+        rc = preflight_clear_data(n);
+    return rc == RC_OK ? node_save(n, PLAN_BEGUN) : rc;
+}

@@ -1,0 +1,182 @@
+#include "setup/node/service.h"
+
+#include "core/os/notify.h"
+#include "setup/node/child.h"
+#include "setup/node/ports.h"
+#include "setup/node/removal.h"
+#include "setup/node/store.h"
+#include "setup/node/systemd.h"
+#include "setup/profile/profile.h"
+#include "setup/profile/renew.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LOG_TAIL_BYTES 4096
+#define LOG_TAIL_LINES 5
+#define RENEW_MS       3000u /* the attendant waits meanwhile */
+#define RENEW_FIRST_S  15    /* by then, the other new members have usually joined */
+
+static void advise_log_file(struct node *n)
+{
+    char bytes[LOG_TAIL_BYTES];
+    int fd = open(n->log, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    off_t size = lseek(fd, 0, SEEK_END);
+    off_t start = n->log_start <= size ? n->log_start : 0; /* the file may have been rotated */
+    ssize_t got = pread(fd, bytes, sizeof(bytes),
+                        size - start > LOG_TAIL_BYTES ? size - LOG_TAIL_BYTES : start);
+    close(fd);
+    size_t end = got > 0 ? (size_t)got : 0;
+    size_t from = end;
+    for (int lines = 0; from > 0; from--)
+        if (bytes[from - 1] == '\n' && lines++ == LOG_TAIL_LINES)
+            break;
+    for (struct slice rest = slice_of(bytes + from, end - from); rest.n > 0;)
+        setup_advise(n->s, "  | %s", arena_string(&n->s->arena, slice_take_until(&rest, '\n')));
+    setup_advise(n->s, "The whole log is in %s.", n->log);
+}
+
+static enum rc advise_log(struct node *n, enum rc rc)
+{
+    if (n->managed)
+        systemd_advise_log(n->s, "moat.service");
+    else if (n->log)
+        advise_log_file(n);
+    if (plan_has_lost_address(&n->plan)) {
+        setup_advise(n->s, "%s is no longer an address of this machine.", n->plan.address);
+        plan_advise_move(n->s, &n->plan);
+    } else {
+        setup_advise(n->s, "Fix the cause that the log names, and repeat this command.");
+    }
+    return rc;
+}
+
+static enum rc refuse_second_server(struct node *n)
+{
+    const char *owner = ports_owner(n->s, (unsigned)n->plan.client_port);
+    setup_advise(n->s, "To run it with this command instead, stop %s and repeat the command.",
+                 owner ? owner : "that server");
+    return err_set(&n->s->err, RC_LOCKED, "the server of the member %s is already running on %s",
+                   n->plan.name, n->places.data);
+}
+
+enum rc service_start(struct node *n)
+{
+    enum rc rc = RC_OK;
+    if (n->managed) {
+        rc = systemd_run(n->s, "enable moat.service");
+        if (rc == RC_OK)
+            rc = systemd_run(n->s, "start moat.service");
+    } else if (!child_is_running()) {
+        struct stat log;
+        if (!store_await_unlocked(n))
+            return refuse_second_server(n);
+        n->log_start = n->log && stat(n->log, &log) == 0 ? log.st_size : 0;
+        rc = child_start(n);
+    }
+    return rc == RC_OK ? RC_OK : advise_log(n, rc);
+}
+
+static enum rc stop_if_removed(struct node *n)
+{
+    enum rc rc = removal_check(n);
+    if (rc != RC_OK)
+        service_stop(n);
+    return rc;
+}
+
+enum rc service_restart(struct node *n)
+{
+    enum rc rc = service_start(n);
+    return rc == RC_OK ? stop_if_removed(n) : rc;
+}
+
+void service_stop(struct node *n)
+{
+    if (n->managed)
+        (void)systemd_try(n->s, "disable --now moat.service");
+    child_stop();
+}
+
+enum rc service_check(struct node *n)
+{
+    if (n->managed ? systemd_try(n->s, "is-active moat.service") : child_is_running())
+        return RC_OK;
+    if (n->managed)
+        return advise_log(n, err_set(&n->s->err, RC_IO, "the server has stopped"));
+    if (child_exit_status() == 128 + SIGKILL) {
+        setup_advise(n->s, "If the kernel ran out of memory, `dmesg` shows it. To start the server "
+                           "again, repeat this command.");
+        return err_set(&n->s->err, RC_CLOSED, "the server was killed with SIGKILL");
+    }
+    return advise_log(n, err_set(&n->s->err, RC_CLOSED, "the server has exited with status %d",
+                                 child_exit_status()));
+}
+
+/* ---- Staying in the foreground ---- */
+
+static unsigned renew_one(const char *dir, struct err *reported)
+{
+    struct renew_result result;
+    struct err why = {0};
+    enum rc rc = renew_dir(dir, RENEW_MS, &result, &why);
+    if (rc == RC_OK && result.state == RENEW_RENEWED)
+        setup_say("%s", result.text);
+    if (rc == RC_OK && result.state == RENEW_OVERDUE)
+        err_set(&why, RC_AGAIN, "%s", result.text);
+    /* While the cluster is unavailable, the server's own log says so. */
+    if (why.rc != RC_OK && why.rc != RC_TIMEOUT && why.rc != reported->rc)
+        setup_say("Warning: %s", why.text);
+    *reported = why;
+    return rc != RC_OK || result.due ? RENEW_RETRY_S : RENEW_INTERVAL_S;
+}
+
+unsigned service_renew(struct node *n)
+{
+    AUTO(profile_fini) struct profile shared = {0};
+    unsigned next_s = renew_one(n->client_dir, &n->renew_problems[0]);
+    if (profile_read(&shared, NULL, NULL) != RC_OK || strcmp(shared.dir, n->client_dir) == 0 ||
+        strcmp(shared.settings.cluster, n->plan.cluster) != 0)
+        return next_s;
+    unsigned shared_s = renew_one(shared.dir, &n->renew_problems[1]);
+    return shared_s < next_s ? shared_s : next_s;
+}
+
+enum rc service_stay(struct node *n, struct attendant *attendant)
+{
+    if (n->managed)
+        return RC_OK;
+    setup_say("The server runs until you stop this command. To start it again, run: %s",
+              plan_start_command(n->s, &n->plan, n->places.dir));
+    (void)!notify_send(NOTIFY_READY);
+    for (uint64_t due_ns = blocking_deadline(RENEW_FIRST_S * 1000UL); child_is_running();) {
+        struct err ignored = {0}; /* the attendant reports its own failures */
+        if (blocking_now_ns() >= due_ns) {
+            due_ns = blocking_deadline(service_renew(n) * 1000UL);
+            /* The other members may have been down when the server started. */
+            if (n->renew_problems[0].rc == RC_PERMISSION && stop_if_removed(n) != RC_OK)
+                return n->s->err.rc;
+        }
+        if (!attendant ||
+            attendant_run(attendant, (struct texts){0}, blocking_deadline(4UL * SERVICE_POLL_MS),
+                          &ignored) != RC_TIMEOUT)
+            setup_sleep_ms(SERVICE_POLL_MS);
+    }
+    if (child_exit_status() != 0)
+        return service_check(n);
+    setup_say("The server has stopped.");
+    return RC_OK;
+}
+
+int service_end(struct node *n, struct setup *s, enum rc rc)
+{
+    int server_status = rc == RC_CLOSED ? child_exit_status() : 0;
+    child_stop();
+    node_close(n);
+    int status = setup_end(s, rc);
+    return server_status != 0 ? server_status : status;
+}

@@ -1,0 +1,31 @@
+/* service - runs the member's server, under systemd or else as a child of this command. */
+#ifndef MOAT_SETUP_NODE_SERVICE_H
+#define MOAT_SETUP_NODE_SERVICE_H
+
+#include "setup/invite/attendant.h"
+#include "setup/node/node.h"
+
+#define SERVICE_POLL_MS 250u /* how often a waiting command checks the server */
+
+/* Start the server unless it is running, now and at every boot. If it does not start, the advice
+ * has the last lines of its log. */
+MUST_USE enum rc service_start(struct node *n);
+/* The same for a member that has run before. If the cluster has removed it, stop it and fail. */
+MUST_USE enum rc service_restart(struct node *n);
+/* Stop the server, and do not start it at boot. */
+void service_stop(struct node *n);
+/* Fail, like service_start, if the server is no longer running. */
+MUST_USE enum rc service_check(struct node *n);
+
+/* Fetch the members' URLs, and renewed certificates, into the client directories. Returns the
+ * number of seconds until that is due again. */
+unsigned service_renew(struct node *n);
+
+/* Under systemd, return at once. Otherwise keep the client directories renewed, and attend unless
+ * `attendant` is NULL, until the server exits. */
+MUST_USE enum rc service_stay(struct node *n, struct attendant *attendant);
+
+/* Stop a server that is a child, close the node, and return the command's exit status. */
+int service_end(struct node *n, struct setup *s, enum rc rc);
+
+#endif

@@ -1,0 +1,92 @@
+#include "setup/node/siblings.h"
+
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+#include "setup/profile/places.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+static void list_members(struct siblings *all, struct setup *s, const char *state)
+{
+    struct dirent **names;
+    int count = scandir(state, &names, NULL, alphasort);
+    if (count < 0)
+        return;
+    all->v = arena_zalloc(&s->arena, (size_t)count * sizeof(*all->v));
+    for (int i = 0; i < count; i++) {
+        struct sibling *next = &all->v[all->n];
+        next->dir_name = setup_text(s, "%s", names[i]->d_name);
+        free(names[i]);
+        next->dir = setup_text(s, "%s/%s", state, next->dir_name);
+        if (*next->dir_name != '.' && plan_load(s, next->dir, &next->plan, NULL) == RC_OK &&
+            next->plan.step != PLAN_NONE)
+            all->n++;
+    }
+    free(names);
+}
+
+void siblings_open(struct siblings *all, struct setup *s)
+{
+    *all = (struct siblings){.lock = -1};
+    if (geteuid() == 0 || *s->options.dir)
+        return;
+    AUTO(mem_free_at) char *state = places_state_dir();
+    if (!state || atomic_file_make_dir(state, NULL) != RC_OK) /* node_open reports the cause */
+        return;
+    all->lock = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (all->lock >= 0)
+        (void)flock(all->lock, LOCK_EX);
+    list_members(all, s, state);
+}
+
+void siblings_close(struct siblings *all)
+{
+    if (all->lock >= 0)
+        close(all->lock);
+    all->lock = -1;
+}
+
+const struct sibling *siblings_find(const struct siblings *all, const char *invitation)
+{
+    for (size_t i = 0; i < all->n; i++)
+        if (strcmp(all->v[i].plan.invitation, invitation) == 0)
+            return &all->v[i];
+    return NULL;
+}
+
+bool siblings_is_running(const struct sibling *b)
+{
+    int fd = open(b->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (fd >= 0)
+        close(fd);
+    return locked;
+}
+
+enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err)
+{
+    struct setup s = {0};
+    struct sibling own = {.dir = data_dir};
+    struct siblings all = {&own, 1, -1};
+    enum rc rc = RC_OK;
+    bool in_own = access(setup_text(&s, "%s/data/moat", data_dir), F_OK) == 0 &&
+                  plan_load(&s, data_dir, &own.plan, NULL) == RC_OK;
+    if (!in_own) {
+        all.n = 0;
+        list_members(&all, &s, setup_text(&s, "%s/.local/state/moat", data_dir));
+    }
+    for (size_t i = 0; i < all.n && rc == RC_OK; i++)
+        if (plan_is_startable(&all.v[i].plan))
+            rc = err_set(err, RC_EXISTS,
+                         "%s holds the cluster member %s, so no new server is created there. Give "
+                         "a new server another --data-dir. To start the member, run: %s",
+                         data_dir, all.v[i].plan.name,
+                         plan_start_command(&s, &all.v[i].plan, all.v[i].dir));
+    arena_fini(&s.arena);
+    return rc;
+}

@@ -1,0 +1,34 @@
+/* siblings - the members that an ordinary user has set up on this machine without --dir. */
+#ifndef MOAT_SETUP_NODE_SIBLINGS_H
+#define MOAT_SETUP_NODE_SIBLINGS_H
+
+#include "setup/node/plan.h"
+
+struct sibling {
+    const char *dir_name; /* the name of its directory, for node_open */
+    const char *dir;
+    struct plan plan;
+};
+
+struct siblings {
+    struct sibling *v; /* in the setup's arena */
+    size_t n;
+    int lock;
+};
+
+/* List the account's members; there are none for root and with --dir. Until siblings_close, other
+ * commands of the account wait here, so that no two choose the same name or ports. */
+void siblings_open(struct siblings *all, struct setup *s);
+void siblings_close(struct siblings *all); /* the list stays valid */
+
+/* Return the member that was set up with this invitation, or by `moat init` for "". */
+const struct sibling *siblings_find(const struct siblings *all, const char *invitation);
+
+/* Return true if a `moat init` or `moat join` is running in the member's directory. */
+bool siblings_is_running(const struct sibling *b);
+
+/* Fail if a new server is about to use a directory that holds a member: the member's own directory,
+ * or its account's home directory, which is the volume of the container image. */
+MUST_USE enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err);
+
+#endif

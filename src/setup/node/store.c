@@ -1,0 +1,156 @@
+#include "setup/node/store.h"
+
+#include "core/os/atomic_file.h"
+#include "net/io/loop.h"
+#include "server/datadir/inspect.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define UNLOCK_TRIES    200
+#define UNLOCK_QUIET    10 /* tries before the wait is reported */
+#define UNLOCK_PAUSE_MS 50
+#define WALK_FDS        8
+
+const char *store_home(struct node *n)
+{
+    return setup_text(n->s, "%s/moat", n->places.data);
+}
+
+bool store_exists(struct node *n)
+{
+    struct datadir dir = {0};
+    bool exists = datadir_find(n->places.data, "", &dir, &(struct err){0}) != RC_OK || !dir.fresh;
+    datadir_fini(&dir);
+    return exists;
+}
+
+static bool is_locked(const char *db)
+{
+    int fd = open(db, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (fd >= 0)
+        close(fd);
+    return locked;
+}
+
+static enum rc examine(const struct datadir *dir, struct env *env, enum store_state *out,
+                       struct err *err)
+{
+    AUTO(inspect_close) struct inspection found = {0};
+    if (dir->fresh) {
+        *out = datadir_has_log(dir, env->disk) ? STORE_WRITTEN : STORE_NONE;
+        return RC_OK;
+    }
+    if (is_locked(dir->db)) {
+        *out = STORE_RUNNING;
+        return RC_OK;
+    }
+    enum rc rc = inspect_open(&found, env, dir, dir->db, err);
+    bool unwritten = found.unwritten && found.single && dir->layout == LAYOUT_MOAT;
+    *out = unwritten ? STORE_UNWRITTEN : STORE_WRITTEN;
+    return rc;
+}
+
+enum rc store_examine(struct node *n, enum store_state *out)
+{
+    struct err *err = &n->s->err;
+    struct log quiet = {.level = LOG_FATAL};
+    struct io_loop *loop = NULL;
+    struct datadir dir = {0};
+    const struct account owner = account_owning(store_home(n));
+    enum rc rc = datadir_find(n->places.data, "", &dir, err);
+    if (rc == RC_OK)
+        rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
+    if (rc == RC_OK) {
+        account_enter(&owner);
+        rc = examine(&dir, io_loop_env(loop), out, err);
+        account_leave(&owner);
+        io_loop_free(loop);
+    }
+    datadir_fini(&dir);
+    return rc;
+}
+
+static int is_other_file(const struct dirent *e)
+{
+    static const char *const own[] = {
+        ".", "..", "db", "db-lock", "db.unused", "db.unused-lock", "peer-keys", "wal"};
+    for (size_t i = 0; i < ARRAY_LEN(own); i++)
+        if (strcmp(e->d_name, own[i]) == 0)
+            return false;
+    return true;
+}
+
+const char *store_find_other_file(struct node *n)
+{
+    struct dirent **names;
+    int count = scandir(store_home(n), &names, is_other_file, alphasort);
+    if (count < 0)
+        return errno == ENOTDIR ? store_home(n) : NULL;
+    const char *first =
+        count > 0 ? setup_text(n->s, "%s/%s", store_home(n), names[0]->d_name) : NULL;
+    for (int i = 0; i < count; i++)
+        free(names[i]);
+    free(names);
+    return first;
+}
+
+bool store_await_unlocked(struct node *n)
+{
+    struct datadir dir = {0};
+    bool locked =
+        datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && is_locked(dir.db);
+    for (int i = 0; i < UNLOCK_TRIES && locked; i++) {
+        if (i == UNLOCK_QUIET)
+            setup_say("A server is running on %s. Waiting up to %d s for it to exit.",
+                      n->places.data, UNLOCK_TRIES * UNLOCK_PAUSE_MS / 1000);
+        setup_sleep_ms(UNLOCK_PAUSE_MS);
+        locked = is_locked(dir.db);
+    }
+    datadir_fini(&dir);
+    return !locked;
+}
+
+static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
+{
+    (void)st;
+    (void)kind;
+    (void)at;
+    (void)remove(path);
+    return 0;
+}
+
+static void remove_tree(const char *path)
+{
+    const struct account owner = account_owning(path);
+    account_enter(&owner);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): safe without FTW_CHDIR */
+    (void)nftw(path, remove_entry, WALK_FDS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    account_leave(&owner);
+    (void)rmdir(path);
+}
+
+enum rc store_delete(struct node *n, const char *path)
+{
+    const char *trash = setup_text(n->s, "%s/deleted-by-setup", n->places.data);
+    remove_tree(trash);
+    if (access(path, F_OK) != 0)
+        return RC_OK;
+    enum rc rc = store_rename(n, path, trash);
+    remove_tree(trash);
+    return rc;
+}
+
+enum rc store_rename(struct node *n, const char *from, const char *to)
+{
+    if (atomic_file_commit(AT_FDCWD, from, to))
+        return RC_OK;
+    enum rc rc = rc_of_errno(errno);
+    return err_set(&n->s->err, rc, "cannot rename %s to %s: %s", from, to, rc_text(rc));
+}

@@ -1,0 +1,34 @@
+/* store - examines and moves what a new member finds in its data directory. */
+#ifndef MOAT_SETUP_NODE_STORE_H
+#define MOAT_SETUP_NODE_STORE_H
+
+#include "setup/node/node.h"
+
+enum store_state {
+    STORE_NONE,
+    STORE_UNWRITTEN, /* a single server has run here, and no client has written to it */
+    STORE_WRITTEN,
+    STORE_RUNNING, /* a server is using it */
+};
+
+/* Return DATA/moat, the directory that holds all of the member's data. */
+const char *store_home(struct node *n);
+bool store_exists(struct node *n);
+
+/* Examine the data directory without changing it. Fails for data that cannot be read. */
+MUST_USE enum rc store_examine(struct node *n, enum store_state *out);
+
+/* Return the path of a file in store_home that a server has not created for a new store, or NULL.
+ */
+const char *store_find_other_file(struct node *n);
+
+/* Give the server of a killed command some time to exit. Returns false if it still runs. */
+bool store_await_unlocked(struct node *n);
+
+/* Delete a directory inside the data directory. It disappears at once, even if the command is
+ * interrupted. */
+MUST_USE enum rc store_delete(struct node *n, const char *path);
+/* Rename a directory inside the data directory durably. */
+MUST_USE enum rc store_rename(struct node *n, const char *from, const char *to);
+
+#endif

@@ -1,0 +1,70 @@
+/* A stored plan is read back, and a damaged one is refused. */
+#include "setup/node/plan.h"
+
+#include "core/os/atomic_file.h"
+#include "setup/profile/places.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+static const char sample[] =
+    "{\"step\":\"configured\",\"invitation\":\"0badcafe\",\"cluster\":\"0123456789abcdef\","
+    "\"name\":\"etcd-2\",\"address\":\"fd00::2\",\"client_port\":2379,\"peer_port\":2380,"
+    "\"ssh_url\":\"peer@%h\",\"member_id\":\"8e9e05c52164694d\"}\n";
+
+static enum rc load(struct setup *s, struct slice text, struct plan *out, struct buf *saved)
+{
+    char dir[] = "/tmp/moat-plan-XXXXXX";
+    assert_non_null(mkdtemp(dir));
+    const char *path = setup_text(s, "%s/" PLACES_PLAN_FILE, dir);
+    if (text.p)
+        assert_int_equal(atomic_file_write(path, text, ATOMIC_FILE_PUBLIC, NULL), RC_OK);
+    enum rc rc = plan_load(s, dir, out, &s->err);
+    if (saved) {
+        assert_int_equal(plan_save(s, dir, out, out->step), RC_OK);
+        assert_int_equal(atomic_file_read(path, saved, NULL), RC_OK);
+    }
+    (void)unlink(path);
+    assert_int_equal(rmdir(dir), 0);
+    return rc;
+}
+
+static void the_sample_is_read_and_written_unchanged(void **state)
+{
+    (void)state;
+    struct setup s = {0};
+    struct plan p;
+    AUTO(buf_fini) struct buf saved = {0};
+    assert_int_equal(load(&s, slice_str(sample), &p, &saved), RC_OK);
+    assert_int_equal(p.step, PLAN_CONFIGURED);
+    assert_int_equal(p.member_id, 0x8e9e05c52164694dULL);
+    assert_string_equal(plan_url(&s, &p, p.peer_port), "https://[fd00::2]:2380");
+    assert_true(slice_is(buf_slice(&saved), sample));
+    (void)setup_end(&s, RC_OK);
+}
+
+static void a_missing_file_is_no_plan_and_a_truncated_one_is_damaged(void **state)
+{
+    (void)state;
+    struct setup s = {0};
+    struct plan p;
+    assert_int_equal(load(&s, (struct slice){0}, &p, NULL), RC_OK);
+    assert_int_equal(p.step, PLAN_NONE);
+    assert_string_equal(p.invitation, "");
+    for (size_t n = 0; n < strlen(sample) - 1; n += 7)
+        assert_int_equal(load(&s, slice_of(sample, n), &p, NULL), RC_CORRUPT);
+    (void)setup_end(&s, RC_OK);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_sample_is_read_and_written_unchanged),
+        cmocka_unit_test(a_missing_file_is_no_plan_and_a_truncated_one_is_damaged),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
