@@ -128,14 +128,18 @@ def report(scratch):
     machine = {"cores": "2", "processor": "<cpu>", "etcd 3.4": "3.4.0", "etcd 3.7": "3.7.0"}
     root = Path(scratch.path)
     (root / "results").write_text(json.dumps({"machine": machine, "parts": {
-        name: {"table": table.data} for name, table in parts.items()}}), "utf-8")
+        name: {"table": table.data, "command": f"bench/{name}", "output": "", "status": 0}
+        for name, table in parts.items()}}), "utf-8")
+    (root / "bench").mkdir()
     (root / "docs/reference").mkdir(parents=True)
-    pages = {"headline": root / "README.md", "overview": root / "docs/reference/performance.md"}
+    pages = {"headline": root / "README.md", "overview": root / "docs/reference/performance.md",
+             "run": root / "bench/results.md"}
     for name, page in pages.items():
         page.write_text(f"before\n<!-- bench: {name} -->\nstale\n<!-- bench: end -->\nafter\n", "utf-8")
     same(bench("report", root / "results", f"--root={root}"), (0, "", ""))
-    readme, manual = (re.sub(" +", " ", page.read_text("utf-8")) for page in pages.values())
-    check("stale" not in readme + manual)
+    readme, manual, full = (re.sub(" +", " ", page.read_text("utf-8")) for page in pages.values())
+    check("stale" not in readme + manual + full)
+    has(full, "`bench/run`:", "| put 10x100 |", "FAILED")
     has(readme, "before\n", "| Memory with 7 keys | 2 MB | 30 MB | 10 MB |", "\nafter\n")
     has(manual, "| 2 MB | 30 MB | 10 MB | – | 5.0 |", "| 2 µs | 30 µs | FAILED | – | – |")
     has("".join(ElementTree.parse(root / "docs/reference/performance.svg").getroot().itertext()),
