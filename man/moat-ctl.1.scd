@@ -26,20 +26,8 @@ the system's CAs.
 
 # CLIENT DIRECTORY
 
-*moat-init*(1) and *moat-join*(1) write a client directory with a cluster's endpoints, its CAs, and a user's
-certificate and key. The directory is *$MOAT\_CLIENT\_DIR*, or else *$XDG\_CONFIG\_HOME*/moat, or else
-~/.config/moat. If it exists, it supplies *--endpoints*, *--cacert*, *--cert*, *--key*, *--ssh-url* and *--ssh-id*. An
-option or its variable overrides the directory's value.
-
-The directory is not used in these cases, so its certificate is never presented to another cluster:
-
-- *--endpoints* names a server that is not in the directory's cluster, or an http URL.
-- *--discovery-srv* or *--seeds* is given.
-- The program is named *etcdctl*. Use *moat ctl env* to set its variables.
-
-If *--endpoints* names an https URL that the directory does not list, and there are no TLS options,
-*moat ctl* first asks the cluster for up to a second whether the URL belongs to a new member. The directory
-also lists the learners that were members at its last renewal, so a standby can be read while it is cut off.
+*moat-init*(1) and *moat-join*(1) write a client directory, usually ~/.config/moat, which supplies the endpoints and credentials
+that no option or variable sets. docs/reference/connecting.md says where the directory is, and when each command uses it.
 
 If the certificate is due for renewal and the directory is writable, *moat ctl* tries for up to 1.5 seconds
 to fetch the renewed certificate after a successful command. The output and exit status do not change.
@@ -51,9 +39,8 @@ then http endpoints from \_etcd-client.\_tcp._DOMAIN_. *--discovery-srv-name*=bl
 appends -blue to both SRV service names. Without usable SRV records, the client uses *--endpoints*.
 
 Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
-*--discovery-srv-require-domain=false* with *--cacert* lifts the requirement of a certificate for
-_DOMAIN_, unless *--insecure-discovery=false* is given. *--debug* reports whether DNSSEC validated the SRV
-records; this requires *options trust-ad* in /etc/resolv.conf.
+*--discovery-srv-require-domain=false* with *--cacert* lifts this requirement, unless *--insecure-discovery=false* is given.
+*--debug* reports whether DNSSEC validated the records; this requires *options trust-ad* in /etc/resolv.conf.
 
 # SSH
 
@@ -65,8 +52,7 @@ The expected host key comes from *--ssh-hostkey*, the SSH URL or known\_hosts, i
 host key as base64, a public key line or a SHA256 fingerprint.
 
 OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one
-loopback name, moat uses another and reports the substitution. With *--ssh-try-loopback-names=false*, a
-denied name is an error, and moat reports which loopback name the SSH host allows.
+loopback name, moat uses and reports another. With *--ssh-try-loopback-names=false*, moat fails and reports the allowed name.
 
 ## One SSH host for each endpoint
 
@@ -84,8 +70,8 @@ etcd-2. Each host has one SSH session. TLS still verifies the endpoint's name.
 - The logins count towards *--dial-timeout*. If the key has a passphrase, add the key to ssh-agent, or name
   it with *--ssh-id* to be asked before the first login.
 
-With *--ssh-command*, moat runs the given SSH program with *-W* for each connection. *--ssh-command* may
-include options; that program verifies the host key. *--ssh-command* never substitutes loopback names.
+*--ssh-command* runs an SSH program, which may have options, with *-W* for each connection. That program verifies the host key,
+and loopback names are never substituted.
 
 # STATUS PAGE
 
@@ -121,38 +107,18 @@ whatever the state of the cluster.
 *get* <key> [range\_end]
 	Prints a key or a range of keys.
 
-	- *--consistency*: read consistency: l (linearizable) or s (serializable)
-	- *--order*: sort order: ASCEND or DESCEND
-	- *--sort-by*: sort field: CREATE, KEY, MODIFY, VALUE or VERSION
-	- *--limit*: maximum number of keys to print
-	- *--prefix*: get all keys with the given prefix
-	- *--from-key*: get all keys greater than or equal to the given key
-	- *--rev*: read the keys as they were at this revision
-	- *--keys-only*: print keys without their values
-	- *--count-only*: print only the number of keys
-	- *--print-value-only*: print values without their keys (simple format only)
-	- *--min-create-rev*: get only keys created at or after this revision
-	- *--max-create-rev*: get only keys created at or before this revision
-	- *--min-mod-rev*: get only keys last modified at or after this revision
-	- *--max-mod-rev*: get only keys last modified at or before this revision
-	- *--stream*: stream the result with the RangeStream RPC (needs etcd API 3.7)
+; ctl-options get
 
 *put* <key> <value>
 	Writes a key.
 	The value defaults to standard input.
 
-	- *--lease*: hexadecimal ID of the lease to attach to the key
-	- *--prev-kv*: print the previous key-value pair
-	- *--ignore-value*: keep the key's current value
-	- *--ignore-lease*: keep the key's current lease
+; ctl-options put
 
 *del* <key> [range\_end]
 	Deletes a key, or all keys in the range [key, range\_end).
 
-	- *--prefix*: delete all keys with the given prefix
-	- *--prev-kv*: print the deleted key-value pairs
-	- *--from-key*: delete all keys greater than or equal to the given key
-	- *--range*: delete a key range without the two-second warning delay
+; ctl-options del
 
 *txn*
 	Runs requests as one transaction.
@@ -161,12 +127,12 @@ whatever the state of the cluster.
 	*create*, *version*, *value* or *lease* with =, !=, < or >. A request is a *get*, *put* or *del* command.
 	Quote arguments that contain spaces.
 
-	- *--interactive* (*-i*): prompt for each part of the transaction
+; ctl-options txn
 
 *compaction* <revision>
 	Discards the key history before a revision.
 
-	- *--physical*: wait until the old revisions are removed from the database
+; ctl-options compaction
 
 *watch* [key or prefix] [range\_end] [--] [exec-command arg1 arg2 ...]
 	Prints changes to keys as they happen.
@@ -174,11 +140,7 @@ whatever the state of the cluster.
 	*ETCD\_WATCH\_KEY* and *ETCD\_WATCH\_VALUE*; the last three are quoted as Go strings. Without arguments,
 	*ETCDCTL\_WATCH\_KEY* and *ETCDCTL\_WATCH\_RANGE\_END* select the keys.
 
-	- *--interactive* (*-i*): read watch commands from standard input
-	- *--prefix*: watch all keys with the given prefix
-	- *--rev*: start watching at this revision
-	- *--prev-kv*: print the previous key-value pair with each event
-	- *--progress-notify*: print the current revision periodically while there are no events
+; ctl-options watch
 
 *lease grant* <ttl>
 	Creates a lease with a TTL in seconds.
@@ -189,7 +151,7 @@ whatever the state of the cluster.
 *lease timetolive* <leaseID>
 	Prints the remaining TTL of a lease.
 
-	- *--keys*: list the keys attached to the lease
+; ctl-options lease timetolive
 
 *lease list*
 	Lists all leases.
@@ -197,7 +159,7 @@ whatever the state of the cluster.
 *lease keep-alive* <leaseID>
 	Renews a lease repeatedly until interrupted.
 
-	- *--once*: renew the lease once and exit
+; ctl-options lease keep-alive
 
 ## Cluster maintenance
 
@@ -213,8 +175,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *defrag*
 	Defragments each endpoint's database to free disk space.
 
-	- *--cluster*: defragment all members of the cluster
-	- *--data-dir*: defragment this data directory of a stopped server, offline
+; ctl-options defrag
 
 *endpoint health*
 	Checks the health of each endpoint.
@@ -225,7 +186,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *endpoint hashkv*
 	Prints a hash of each endpoint's key history.
 
-	- *--rev*: hash the key history up to this revision
+; ctl-options endpoint hashkv
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
@@ -233,8 +194,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *member add* <memberName>
 	Adds a member.
 
-	- *--peer-urls*: comma-separated peer URLs of the new member
-	- *--learner*: add the member as a non-voting learner
+; ctl-options member add
 
 *member remove* <memberID | name>
 	Removes a member.
@@ -242,23 +202,22 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *member update* <memberID | name>
 	Changes a member's peer URLs.
 
-	- *--peer-urls*: comma-separated new peer URLs of the member
+; ctl-options member update
 
 *member list*
 	Lists all members.
 
-	- *--consistency*: read consistency: l (linearizable) or s (serializable)
+; ctl-options member list
 
 *member promote* <memberID | name>
 	Promotes a learner to a voting member.
 
 *member top* [--once]
 	Shows the status of all members, refreshed every second.
-	*member top* shows role, lag, request rates, latencies, size and alarms. Without a terminal, or with *-w
-	json*, *member top* prints once. *member top* exits with 1 if there is no leader. *member top* also works
-	with etcd.
+	The columns are role, lag, request rates, latencies, size and alarms, also for etcd. Without a terminal, or with
+	*-w json*, the command prints once. It exits with 1 if there is no leader.
 
-	- *--once*: print the status once and exit, even on a terminal
+; ctl-options member top
 
 *snapshot save* <filename>
 	Saves a snapshot of a member's database to a file.
@@ -270,39 +229,26 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *snapshot restore* <filename>
 	Creates a data directory from a snapshot file.
 
-	- *--name*: name of the restored member
-	- *--data-dir*: data directory to create
-	- *--wal-dir*: write-ahead log (WAL) directory (default: inside --data-dir)
-	- *--initial-cluster*: comma-separated members of the new cluster, each name=peerURL
-	- *--initial-cluster-token*: initial cluster token of the new cluster
-	- *--initial-advertise-peer-urls*: comma-separated peer URLs of the restored member
-	- *--skip-hash-check*: accept a snapshot file that has no trailing SHA-256 checksum
+; ctl-options snapshot restore
 
 *du* [prefix]
 	Prints a moat server's storage use by key prefix.
 	With authentication, *du* requires read permission on the whole prefix.
 
-	- *--delimiter*: single byte that separates the segments of a key
-	- *--limit*: maximum number of prefixes, 0 for all (default: 20 with -w simple or table, else all)
+; ctl-options du
 
 *top* [--watch [seconds]]
 	Prints a moat server's busiest prefixes, slow watchers and largest leases.
-	If authentication is enabled, *top* also lists the busiest users, as *limits* shows them.
-	With authentication, *top* requires the role root or moat:inspect, and shows only keys that the user may read.
+	With authentication, *top* requires the role root or moat:inspect, shows only keys that the user may read, and also lists
+	the busiest users, as *limits* does.
 
-	- *--cluster*: show the status of all members instead, like `member top`
-	- *--limit*: maximum number of lines in each list (at most 100)
-	- *--once*: with --cluster, print the status once, even on a terminal
-	- *--watch*: refresh every 2 seconds, or at the interval given; quit with q or Ctrl-C
+; ctl-options top
 
 *web*
 	Serves a status page of the cluster to a browser.
 	See *STATUS PAGE*.
 
-	- *--access*: access file whose SSH keys the graph also shows
-	- *--backup*: also read the backup that this backup.yaml describes
-	- *--out*: write the page to this file and exit (- for standard output)
-	- *--port*: port on 127.0.0.1 for the page (default: any free port)
+; ctl-options web
 
 *limits* [user]
 	Prints each user's limits and usage.
@@ -316,10 +262,9 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.
-	*level* lists each member's highest supported feature level, and the protections that need a higher
-	cluster feature level. Raising the feature level permanently prevents older releases from running the
-	cluster. *level raise* requires that all members, including learners, are connected and support the new
-	feature level. With authentication, *level raise* requires the root role.
+	*level* lists each member's highest supported level, and the protections that need a higher one. Raising the level permanently
+	excludes older releases. It requires that all members, including learners, are connected and support the new level, and
+	with authentication the root role.
 
 *downgrade validate* <TARGET\_VERSION>
 	Checks whether the cluster can report an older etcd version.
@@ -337,12 +282,12 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	*lock* gives the command the variables *ETCD\_LOCK\_KEY* and *ETCD\_LOCK\_REV*, and returns its exit
 	status.
 
-	- *--ttl*: seconds until the lock is released if its holder disconnects
+; ctl-options lock
 
 *elect* <election-name> [proposal]
 	Joins or observes a leader election among clients.
 
-	- *--listen* (*-l*): print the election's leaders without becoming a candidate
+; ctl-options elect
 
 ## Authentication
 
@@ -358,9 +303,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *user add* <user name or user:password>
 	Adds a user.
 
-	- *--interactive*: prompt for the password; if false, read it from standard input
-	- *--new-user-password*: password of the new user
-	- *--no-password*: create a user without a password, for client certificate login
+; ctl-options user add
 
 *user delete* <user name>
 	Deletes a user.
@@ -368,7 +311,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *user get* <user name>
 	Prints a user's roles.
 
-	- *--detail*: also print the permissions of each of the user's roles
+; ctl-options user get
 
 *user list*
 	Lists all users.
@@ -376,7 +319,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *user passwd* <user name>
 	Changes a user's password.
 
-	- *--interactive*: prompt for the password; if false, read it from standard input
+; ctl-options user passwd
 
 *user grant-role* <user name> <role name>
 	Grants a role to a user.
@@ -399,14 +342,12 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *role grant-permission* <role name> <permission type> <key> [endkey]
 	Grants a role access to a key or a range of keys.
 
-	- *--prefix*: the permission covers all keys with the given prefix
-	- *--from-key*: the permission covers all keys greater than or equal to the given key
+; ctl-options role grant-permission
 
 *role revoke-permission* <role name> <key> [endkey]
 	Revokes a permission from a role.
 
-	- *--prefix*: the permission covers all keys with the given prefix
-	- *--from-key*: the permission covers all keys greater than or equal to the given key
+; ctl-options role revoke-permission
 
 ## Utilities
 
@@ -416,33 +357,17 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *make-mirror* <destination>
 	Continuously replicates keys to another cluster.
 
-	- *--prefix*: mirror only keys with this prefix
-	- *--rev*: mirror changes from this revision on, and skip the initial copy
-	- *--max-txn-ops*: maximum number of operations per transaction at the destination
-	- *--dest-prefix*: prefix that replaces --prefix in the destination's keys
-	- *--no-dest-prefix*: remove --prefix from the keys written to the destination
-	- *--dest-cert*: client certificate file for the destination cluster
-	- *--dest-key*: private key file for --dest-cert
-	- *--dest-cacert*: CA bundle used to verify the destination's certificates
-	- *--dest-insecure-transport*: connect to the destination without TLS
-	- *--dest-user*: log in to the destination as name[:password]
-	- *--dest-password*: password for --dest-user
+; ctl-options make-mirror
 
 *check perf*
 	Measures the cluster's write throughput and latency.
 
-	- *--load*: workload size: s (small), m (medium), l (large) or xl (xLarge)
-	- *--prefix*: key prefix for the test data
-	- *--auto-compact*: compact the key history after the test
-	- *--auto-defrag*: defragment the database after the test
+; ctl-options check perf
 
 *check datascale*
 	Measures a server's memory use under a test workload.
 
-	- *--load*: workload size: s (small), m (medium), l (large) or xl (xLarge)
-	- *--prefix*: key prefix for the test data
-	- *--auto-compact*: compact the key history after the test
-	- *--auto-defrag*: defragment the database after the test
+; ctl-options check datascale
 
 *empty*
 	Tests the connection to a server, and changes nothing.
@@ -463,95 +388,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 
 # GLOBAL OPTIONS
 
-*--auth-jwt-token*=_TEXT_
-	authentication token to send with each request, instead of --user
-
-*--cacert*=_TEXT_
-	CA bundle used to verify server certificates
-
-*--cert*=_TEXT_
-	client certificate file for mutual TLS
-
-*--command-timeout*=_DURATION_
-	timeout for a short-running command (default: 5s)
-
-*--debug*
-	print the effective client settings
-
-*--dial-timeout*=_DURATION_
-	timeout for logging in, and for connecting to one of several endpoints (default: 2s)
-
-*-d*, *--discovery-srv*=_TEXT_
-	domain whose DNS SRV records list the endpoints
-
-*--discovery-srv-name*=_TEXT_
-	suffix of the service name to look up in DNS SRV records
-
-*--discovery-srv-require-domain*
-	require server certificates valid for the SRV domain (false applies only with --cacert) (default: true)
-
-*--endpoints*=_LIST_
-	comma-separated server addresses (default: 127.0.0.1:2379)
-
-*--hex*
-	print keys and values in hexadecimal
-
-*--insecure-discovery*
-	accept SRV records that point to endpoints without TLS (default: true)
-
-*--insecure-skip-tls-verify*
-	do not verify server certificates
-
-*--insecure-transport*
-	connect without TLS (default: true)
-
-*--keepalive-time*=_DURATION_
-	idle time before a keepalive ping is sent (at least 10s is used) (default: 2s)
-
-*--keepalive-timeout*=_DURATION_
-	timeout for the reply to a keepalive ping (default: 6s)
-
-*--key*=_TEXT_
-	private key file for --cert
-
-*--max-recv-bytes*=_N_
-	maximum response size in bytes (0 means 2147483647)
-
-*--max-request-bytes*=_N_
-	maximum request size in bytes (0 means 2097152)
-
-*--no-magic*
-	ignored; accepted for compatibility with the automation tool mgmt
-
-*--no-server*
-	ignored; accepted for compatibility with the automation tool mgmt
-
-*--password*=_TEXT_
-	password for --user
-
-*--seeds*=_LIST_
-	server URLs, an alternative to --endpoints (default port 2379)
-
-*--ssh-command*=_TEXT_
-	use this program (such as ssh), not the built-in client
-
-*--ssh-hostkey*=_TEXT_
-	public key of the SSH host (default: use known\_hosts)
-
-*--ssh-id*=_TEXT_
-	private key file (default: the SSH agent and ~/.ssh)
-
-*--ssh-try-loopback-names*
-	if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1 (default: true)
-
-*--ssh-url*=_TEXT_
-	connect through SSH host [user@]host[:port][?hostkey=KEY]; %h: each endpoint's host
-
-*--user*=_TEXT_
-	log in as name[:password]; prompts if the password is omitted
-
-*-w*, *--write-out*=_TEXT_
-	output format: fields, json, protobuf, simple, table (default: simple)
+; ctl-options
 
 *moat server --no-server* runs *moat ctl*.
 

@@ -1,5 +1,5 @@
 # The documents: what is printed from the code is up to date, and what they say of the code is so.
-pages = executable('pages', files('pages.c'), dependencies: [folders['etcd/conf']])
+pages = executable('pages', files('pages.c'), dependencies: [man_options])
 root = meson.project_source_root()
 generated = [root / 'docs/reference/flags.md', root / 'man/moat-server.8.scd']
 test('docs/pages', pages, args: generated, protocol: 'tap')

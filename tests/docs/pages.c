@@ -1,14 +1,12 @@
 /* pages [--write] REFERENCE MANUAL - what is printed from the table of flags stands in the pages.
  *
- * REFERENCE (docs/reference/flags.md) is conf_reference whole; in MANUAL (man/moat-server.8.scd) it
- * is the section OPTIONS. Without --write the two are compared, with it they are brought up to
- * date. */
+ * REFERENCE (docs/reference/flags.md) must equal conf_reference; --write brings it up to date.
+ * MANUAL (man/moat-server.8.scd) must get the section OPTIONS when the build expands it. */
 #include "etcd/conf/conf.h"
+#include "options.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-#define SECTION "# OPTIONS\n"
 
 static struct buf read_file(const char *path)
 {
@@ -34,25 +32,18 @@ static void write_file(const char *path, const struct buf *text)
     }
 }
 
-/* The page with its section OPTIONS as the table has it; the section ends before the next one. */
-static struct buf renew_manual(const struct buf *page)
+static bool manual_has_options(int number, const char *path)
 {
-    struct buf copy = {0};
-    struct buf out = {0};
-    buf_append_slice(&copy, buf_slice(page));
-    buf_append_u8(&copy, '\0');
-    char *text = (char *)copy.p;
-    char *begin = strstr(text, "\n" SECTION);
-    char *end = begin ? strstr(begin + sizeof(SECTION), "\n# ") : NULL;
-    if (!end) {
-        fprintf(stderr, "pages: the manual has no section OPTIONS with another one behind it\n");
-        exit(2);
-    }
-    buf_append(&out, text, (size_t)(begin - text) + 1);
-    conf_manual(&out);
-    buf_append(&out, end, strlen(end));
-    buf_fini(&copy);
-    return out;
+    struct buf page = {0};
+    struct buf options = {0};
+    conf_manual(&options);
+    bool good = man_read_with_options(path, &page) && memmem(page.p, page.n, options.p, options.n);
+    printf("%s %d - %s\n", good ? "ok" : "not ok", number, path);
+    if (!good)
+        fprintf(stderr, "%s needs the line \"; server-options\"\n", path);
+    buf_fini(&page);
+    buf_fini(&options);
+    return good;
 }
 
 static bool settle(int number, const char *path, const struct buf *is, const struct buf *want,
@@ -80,14 +71,10 @@ int main(int argc, char **argv)
     struct buf reference = {0};
     conf_reference(&reference);
     struct buf reference_is = read_file(reference_path);
-    struct buf manual_is = read_file(manual_path);
-    struct buf manual = renew_manual(&manual_is);
     printf("1..2\n");
     bool good = settle(1, reference_path, &reference_is, &reference, write);
-    good = settle(2, manual_path, &manual_is, &manual, write) && good;
+    good = manual_has_options(2, manual_path) && good;
     buf_fini(&reference);
     buf_fini(&reference_is);
-    buf_fini(&manual);
-    buf_fini(&manual_is);
     return !good;
 }

@@ -30,6 +30,8 @@ def settings(_metrics):
     rows = [[cell.strip(" `") for cell in line.split(" | ")] for line in page.splitlines()]
     rows = {row[0].strip("| `"): row for row in rows if row[0].startswith("| `--")}
     for flag, row in rows.items():
+        row[2] = row[2] or flag.strip("-")  # the page omits a key that is the flag's name
+    for flag, row in rows.items():
         if len(row) > 3:
             yield "\t".join([flag, *row[1:4]])
             continue

@@ -175,18 +175,18 @@ void conf_help_proxy(struct buf *out)
 static void reference_row(struct buf *out, const struct conf_flag *flag)
 {
     static const char *const states[] = {
-        [CONF_WORKS] = "works",
+        [CONF_WORKS] = "",
         [CONF_NO_EFFECT] = "no effect: ",
         [CONF_UNSUPPORTED] = "accepts only the default: ",
-        [CONF_COMMAND] = "works",
+        [CONF_COMMAND] = "",
     };
     char key[CONF_ENV_KEY_MAX];
     conf_env_key(flag->name, key);
     buf_printf(out, "| `--%s` | `%s` | ", flag->name, key);
     if (flag->yaml && !*flag->yaml)
         buf_append_str(out, "–");
-    else
-        buf_printf(out, "`%s`", flag->yaml ? flag->yaml : flag->name);
+    else if (flag->yaml)
+        buf_printf(out, "`%s`", flag->yaml);
     buf_append_str(out, " | ");
     if (flag->unset_differs)
         buf_printf(out, "unset (differs from `%s`)", flag->initial);
@@ -203,14 +203,14 @@ void conf_reference(struct buf *out)
     buf_append_str(
         out,
         "# Flags of moat server\n\n"
-        "You can set each option with a flag, an environment variable, or a key in the YAML file "
-        "of `--config-file`. *Since* is the first etcd version, from 3.4 on, that has the flag.\n\n"
-        "This page is generated from `src/etcd/conf/table.c`.\n");
+        "Set an option with a flag, a variable, or a key in the YAML file of `--config-file`. The "
+        "key is the flag's name, unless the table gives another key or a dash for none. A flag "
+        "without a status is fully supported. *Since* is the first etcd version, from 3.4 on, that "
+        "has the flag.\n\nThis page is generated from `src/etcd/conf/table.c`.\n");
     for (unsigned group = 0; group < CONF_GROUP_COUNT; group++) {
         buf_printf(
             out,
-            "\n"
-            "## %s\n\n"
+            "\n## %s\n\n"
             "| Flag | Variable | YAML key | Default | Description | Since | Status in moat |\n"
             "|-|-|-|-|-|-|-|\n",
             conf_group_title(group));

@@ -70,7 +70,7 @@ def to_url(scratch):
 def listed_choices():
     """(flag, [value ...]) for each working flag whose description ends with a list of choices."""
     with open(FLAGS_MD, encoding="utf-8") as f:
-        rows = re.findall(r"^\| `(--[\w-]+)` .* \(([\w-]+(?:, [\w-]+)+)\) \|[^|]*\| works", f.read(), re.M)
+        rows = re.findall(r"^\| `(--[\w-]+)` .* \(([\w-]+(?:, [\w-]+)+)\) \|[^|]*\|  \|$", f.read(), re.M)
     return [(flag, values.split(", ")) for flag, values in rows]
 
 

@@ -1,9 +1,9 @@
 /* The table is a tree, and the man page names every command and every option of it. */
 #include "../../core/cli/tree.h"
 #include "cmd/ctl/inner.h"
+#include "options.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 static char *page;
 
@@ -62,13 +62,12 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_page_has_every_global_option),
         cmocka_unit_test(the_table_is_a_tree),
     };
-    FILE *file = argc == 2 ? fopen(argv[1], "r") : NULL;
-    size_t size = 1u << 20;
-    page = calloc(1, size + 1);
-    if (!file || !page || fread(page, 1, size, file) == 0)
+    struct buf text = {0};
+    if (argc != 2 || !man_read_with_options(argv[1], &text))
         return 1;
-    fclose(file);
+    buf_append_u8(&text, '\0');
+    page = (char *)text.p;
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    free(page);
+    buf_fini(&text);
     return failed;
 }

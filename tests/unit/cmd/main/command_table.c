@@ -1,7 +1,7 @@
 /* The tables of moat and etcdutl are trees, and moat's manuals name every option of its own. */
 #include "../../core/cli/tree.h"
 #include "cmd/common/cmd.h"
-#include "core/os/atomic_file.h"
+#include "options.h"
 
 #include <stdio.h>
 
@@ -60,7 +60,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(each_name_is_a_command),
     };
     for (int i = 1; i < argc; i++)
-        if (atomic_file_read(argv[i], &pages, NULL) != RC_OK)
+        if (!man_read_with_options(argv[i], &pages))
             return 1;
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     buf_fini(&pages);

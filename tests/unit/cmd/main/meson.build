@@ -9,7 +9,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [all_folders, cmocka]),
+      dependencies: [all_folders, man_options, cmocka]),
     args: name == 'command_table' ? pages : [],
     kwargs: tap)
 endforeach
