@@ -22,21 +22,17 @@ moat-access - test, apply and query one file of users and rights
 
 # DESCRIPTION
 
-An access file (*moat-access.yaml*(5)) lists users with their keys, administrative rights, limits and SSH tunnels,
-and tests of these rights. *moat access* decides the tests, and compares the file with a moat or etcd cluster.
-To measure what a credential can really do at a server, use *moat-probe*(1).
+*moat access* decides the tests of an access file (*moat-access.yaml*(5)), and compares the file with a moat or etcd cluster.
+To measure what a credential can really do, use *moat-probe*(1).
 
-_FILE_ may be *-* for standard input. Warnings about likely mistakes in the file go to standard error, and do not change
-the exit status.
+_FILE_ may be *-* for standard input. Warnings about likely mistakes go to standard error, and do not change the exit status.
 
 In the output, _PREFIX_\* stands for all keys with that prefix, and [_FROM_, _TO_) for the keys from _FROM_ up to, but
 not including, _TO_. A key or name that could be misread is in double quotes, with escapes such as \\n and \\xff.
 
 # OPTIONS
 
-Commands that read a cluster connect like *moat-ctl*(1), as a user with the role root. They use the options, the
-ETCDCTL\_ variables and the client directory of *moat ctl*, including *--endpoints*, *--cacert*, *--cert*, *--key*,
-*--user* and *--ssh-url*.
+Commands that read a cluster connect like *moat-ctl*(1), and require the role root.
 
 *-w*, *--write-out* *json*
 	Print one JSON object. If a key or name is not valid UTF-8, a second member whose name ends with _\_base64_ has its
@@ -59,8 +55,8 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	the counterexample as _key_ or _address_, and _allowed\_by_ (_line_, _rule_).
 
 *access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
-	Show how each user's effective rights would change. Nothing is changed. A line starts with + if somebody can do more
-	afterwards, and otherwise with -. So a higher or removed limit is a gain, and so is turning *tenants* or *audit* off.
+	Preview changes of each user's effective rights, with + for gains and - otherwise. A higher or removed limit is a gain,
+	and so is turning *tenants* or *audit* off.
 
 ```
 + monitor  read   /service/* except /service/pg/*
@@ -68,10 +64,10 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 ```
 
 	*plan* also says if authentication is disabled, and why *apply* would refuse the file. It warns if an *only* test fails for a
-	user that stays without being in the file. On moat, it warns if the limits do not fit the member's quota and retention, or if
-	the member does not compact. With *--strict*, *plan* exits with status 1 if *apply --strict* would refuse the file.
+	remaining unlisted user, or if a moat member does not compact or its quota and retention do not fit the limits.
+	With *--strict*, *plan* exits with 1 if *apply --strict* would refuse.
 
-	*--against* compares _FILE_ with an older file, and contacts no server. It then also compares SSH keys and addresses.
+	*--against* compares _FILE_ offline with an older file, including SSH keys and addresses.
 	Any change of the *hub* section counts as a gain. *--no-gain* makes any gain exit with status 1.
 	Key files are found relative to each access file. To notice a replaced key file, keep _OLD_ with its own key files in another directory.
 
@@ -80,13 +76,13 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	and _ranges_ (etcd's _key_ and _range\_end_, in base64).
 
 *access apply* _FILE_ [*--prune*] [*--raise-level*] [*--strict*]
-	Decide the file's tests, and if they pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
+	If the tests pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
 	*--dry-run* is refused; use *plan* instead.
 
-	*--prune* deletes the users that are not in the file. *--raise-level* allows *apply* to raise the cluster's feature level to 4,
+	*--prune* deletes unlisted users. *--raise-level* allows raising the cluster's feature level to 4,
 	which *limits*, *tenants* and *audit* need; moat 0.2 cannot run the cluster afterwards. etcd cannot enforce these settings
 	or *may*, except *root*. *apply* names such lines and applies the rest, or with *--strict* refuses the file. *--strict* also
-	refuses the file if an *only* test fails for a user that stays without being in the file.
+	refuses if an *only* test fails for a remaining unlisted user.
 
 	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_ and the list of lines _error_.
 
@@ -104,9 +100,8 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	and _rule_).
 
 *access graph* [_FILE_] [*--svg*]
-	Show who can reach what: for each user, the SSH keys with their addresses, and the key patterns that the user's
-	certificate or password leads to. Each right has its line. Without _FILE_, *graph* reads the cluster, names roles
-	instead of lines, and says so if authentication is disabled. A cluster does not know SSH keys.
+	Show each user's SSH keys with their addresses, and key patterns, each with its line. Without _FILE_, *graph* reads the
+	cluster as *who-can* does, and has no SSH keys.
 
 	*--svg* writes a picture with three columns: SSH key or certificate, endpoint, and key prefix. Rights that cover every
 	key are highlighted. Users with equal rights and no SSH keys are drawn together. The picture shortens long names and lists;
@@ -116,9 +111,9 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	(_account_, _fingerprint_, _rights_). A right has _action_, _target_, and _line_ or _role_. A right to keys also has
 	etcd's _key_ and _range\_end_, in base64.
 
-*access ssh* _FILE_ *--for* *hub*|*sshd* *--out* _DIR_
-	Decide the file's tests, and if they pass, write its SSH rights for *moat-hub*(8) or for OpenSSH's *sshd*(8). See SSH FILES.
-	If you will copy the files to the server, give their absolute path there with *--server-dir*.
+*access ssh* _FILE_ *--for* *hub*|*sshd* *--out* _DIR_ [*--server-dir* _DIR_]
+	If the tests pass, write the SSH rights for *moat-hub*(8) or *sshd*(8). See SSH FILES.
+	If you will copy the files to the server, *--server-dir* is their absolute path there.
 
 	The JSON object has _server\_dir_ and the lists _warnings_ and _files_. Each file has a _name_ and an _action_: _created_,
 	_updated_, _unchanged_, _removed_, or _foreign_ for an authorized\_keys file that the command did not write.
@@ -149,9 +144,8 @@ moat-apply- and a number are reserved for temporary roles and users, which the n
 after *moat ctl user passwd*.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), it also keeps moat-ca, _MEMBER_-admin for each
-current member, and the users of open invitations. A user that can read its renewed certificate in the key /\_moat/cert/_NAME_ keeps that
-right, even if the file does not give it. The file's tests count neither this right nor the kept users that the file does not list.
-*plan* and *apply* name each kept user that has the right of an *only* test. List those users in the file to include them in the tests.
+current member, and the users of open invitations. Users keep any right to read their renewed certificate, /\_moat/cert/_NAME_.
+Tests count neither this right nor unlisted kept users, but *plan* and *apply* name each kept user that has the right of an *only* test.
 
 *Disabled authentication.* *apply* enables authentication as its last step if its caller will have the role root. It creates the user
 root if necessary. The caller must be root or a root user of the file, and must use one of these:
@@ -186,9 +180,9 @@ root or your own account, and if an account leaves the file and so regains its o
 On the hub, *GatewayPorts* and *Match* blocks in the rest of the configuration still apply, and the tests do not see them.
 *moat-probe*(1) checks the running server.
 
-Each file is replaced atomically, and no file changes if the disk is full. The files of accounts that have left the access
-file are removed. The first line of each file marks it as generated; *access ssh* never replaces or removes a file without
-that line, and refuses a directory that has the files for the other kind of server. The hub ends the sessions of a removed key, but sshd does not.
+Each file is replaced atomically, and none changes if the disk is full. Files of removed accounts are deleted. *access ssh* touches
+only files whose first line marks them as generated, and refuses a directory written for the other kind of server.
+The hub ends the sessions of a removed key, but sshd does not.
 
 sshd cannot enforce the following. *--for sshd* leaves out each such line and names it in a warning:
 

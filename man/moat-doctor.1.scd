@@ -15,11 +15,9 @@ moat-doctor - find the problems of a machine and a cluster, and suggest fixes
 *moat doctor* examines this machine, and then asks all members of the cluster at once. The servers may be
 moat or etcd 3.4 to 3.7. No quorum is needed, and nothing is changed.
 
-Each finding has a place, a cause, a rule with a stable ID, and a fix. Where a command can fix the problem, the fix is
-that command, ready to paste; text after *#* is a comment. A rule that is a control of the CIS Kubernetes Benchmark
-shows its number. Whatever the user may not read is listed under _Not checked_, and is not a finding.
-If no server shows its member list to the user, a report without findings begins with "The cluster could not be examined"
-instead of "No problems found".
+Each finding has a location, a cause, a stable rule ID, any CIS Kubernetes Benchmark number, and a fix. Where possible, the fix is a
+command to paste; text after *#* is a comment. Whatever the user may not read is listed under _Not checked_, and is not a finding.
+Without any member list, "The cluster could not be examined" replaces "No problems found".
 
 On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, the members in
 ~/.local/state/moat, hubs, tunnels, proxies, the client directory and the CA directory. If there is no such server, it reads
@@ -32,11 +30,8 @@ settings. System services, and the accounts moat and etcd, are trusted.
 
 # OPTIONS
 
-*moat doctor* connects like *moat-ctl*(1), and accepts its connection options, such as *--endpoints*, *--cacert*, *--cert*,
-*--key*, *--user* and *--ssh-url*. The settings come from the options, the ETCDCTL\_ variables, the client directory, and
-lastly the server on this machine. The report says which were used.
-
-A password or token is sent to the endpoints, as by *moat ctl*. Other members receive it only over TLS with a verified certificate.
+*moat doctor* accepts the connection options of *moat-ctl*(1), and reports where its settings came from
+(docs/reference/connecting.md). Members other than the endpoints receive a password or token only over verified TLS.
 Fixes never contain the password.
 
 *--backup* _FILE_
@@ -67,18 +62,18 @@ Fixes never contain the password.
 	With *--endpoint*, also connect to that server and verify its certificate.
 
 	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*.
-	With *--server*, *--cert* and *--key* accept comma-separated lists, and *--cert* may be a member's issuer.
+	*--cert* and *--key* then accept comma-separated lists, and *--cert* may be a member's issuer.
 
 	Without *--server*, ETCDCTL\_ENDPOINTS, ETCDCTL\_CACERT, ETCDCTL\_CERT and ETCDCTL\_KEY replace missing options.
-	Without any option or variable, *doctor tls* checks the client directory and its endpoints.
+	Given files without *--endpoint*, however, *doctor tls* ignores ETCDCTL\_ENDPOINTS, stays offline and says so.
+	Without any option or variable, it checks the client directory and its endpoints.
 
 *doctor ssh* [*--user* _NAME_] [*--hub*] [_FILE_ ...] [-- ssh _ARGUMENT_ ...]
-	Find lines in OpenSSH's files that cannot work, such as misspelled or overridden keywords.
-	*doctor ssh* also checks any given ssh command line against the configuration. Each _FILE_ is recognized
-	by its name, or given with *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
-	*--known-hosts*. By default, *doctor ssh* reads OpenSSH's standard files.
+	Find lines in OpenSSH's files that cannot work, such as misspelled or overridden keywords, and check any given ssh command
+	against them. Each _FILE_ is recognized by its name, or given with *--sshd-config* (*-f*), *--authorized-keys*,
+	*--ssh-config* (*-F*) or *--known-hosts*. The default is OpenSSH's standard files.
 
-	*doctor ssh* reports what else sshd allows a tunnel-only key, such as a shell. *doctor ssh* assumes that
+	The report shows what else sshd allows a tunnel-only key, such as a shell. It assumes that
 	keys log in as *--user*, or as the owner of their authorized\_keys file.
 
 	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Account-specific
@@ -125,7 +120,7 @@ _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
 	A running member cannot be reached at its advertised client URL.
 
 _learner-no-leader_ (error)
-	A learner, such as a standby on this machine, runs but is cut off from the voting members, or the cluster no longer lists it. The finding gives the learner's revision.
+	A running learner, such as a standby, is cut off from the voters, or no longer listed. The finding gives its revision.
 
 _learner-not-promoted_ (warning)
 	A learner is neither a standby nor waiting for *moat init* or *moat invite*. To keep another learner, put the key /\_moat/learner/_ID_ with the value _standby_.
@@ -174,14 +169,12 @@ settings cannot be read, _clients-plaintext_, _peers-plaintext_, _clients-no-cer
 
 ## Backups
 
-*moat doctor* prints a line for each backup of *moat-backup*(1), with its revisions, age, gaps, last drill and ID. The age is the time
-since the backup last held every revision of the cluster. A cluster without a known backup gets a hint under _Not checked_.
-The revisions are those of the current timeline. The line also counts the earlier timelines that can be restored, and
-*moat backup status* lists their revisions.
+Each backup's line has the current timeline's revisions, the number of earlier restorable timelines, and the age, gaps, last
+drill and ID; see *moat-backup*(1). A cluster without a known backup gets a hint under _Not checked_.
 
-The facts come from the last report that the writer has sent to the members, which requires the role root or moat:inspect. With
-*--backup*, they come from the bucket itself, which also works for etcd. If the default file /etc/moat/backup.yaml or its bucket is not
-accessible, that is listed under _Not checked_. That file's credential command is run only if no other user than root can change the file.
+The facts come from the writer's last report, which requires the role root or moat:inspect, or with *--backup* from the bucket,
+which also works for etcd. If the default /etc/moat/backup.yaml or its bucket is inaccessible, that is listed under _Not checked_.
+That file's credential command runs only if root alone can change the file.
 
 _backup-writer-down_ (error)
 	The writer has stopped, or has not reported for 60 s. *moat backup forget* removes the report of a retired backup.
@@ -199,11 +192,9 @@ _backup-gap_ (warning)
 	Some revisions cannot be restored.
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
-	The last drill has failed, or there has been none for 50 hours. If the last drill tested an earlier timeline, the backup's line says
-	so, and the drill is also overdue when the current timeline is 50 hours old.
-
-	The writer learns a drill's result when it next lists the bucket, so its report can show the previous drill for 30 seconds with the
-	default *--every*, and for up to 10 minutes if the backup is large. A check that reads the bucket has no such delay.
+	The last drill has failed, or there has been none for 50 hours. The backup's line notes an untested current timeline,
+	which is also overdue when 50 hours old.
+	The writer's report shows new drills with a delay; see DRILL in *moat-backup*(1).
 
 _backup-unreadable_, _backup-damaged_ (error)
 	The bucket cannot be read, or an object fails verification. Only the manifests and the newest objects are verified.
@@ -236,23 +227,14 @@ _trusted-proxy-ignored_ (warning)
 _discovery-skip-verify_ (warning)
 	Discovery servers are not verified.
 
-_clients-plaintext_ (error, CIS 2.1)
-	Clients are served without TLS beyond loopback.
+_clients-plaintext_ (error, CIS 2.1), _peers-plaintext_ (error, CIS 2.4)
+	A URL beyond loopback has no TLS.
 
-_peers-plaintext_ (error, CIS 2.4)
-	Peers are served without TLS beyond loopback.
+_clients-auto-tls_ (warning, CIS 2.3), _peers-auto-tls_ (warning, CIS 2.6)
+	The certificate is self-signed.
 
-_clients-auto-tls_ (warning, CIS 2.3)
-	Clients get a self-signed certificate.
-
-_peers-auto-tls_ (warning, CIS 2.6)
-	Peers get a self-signed certificate.
-
-_clients-no-certificates_ (warning, CIS 2.2)
-	TLS without client certificates.
-
-_peers-no-certificates_ (error, CIS 2.5)
-	TLS without peer certificates.
+_clients-no-certificates_ (warning, CIS 2.2), _peers-no-certificates_ (error, CIS 2.5)
+	TLS is not mutual.
 
 _pki-cert-auth-off_ (warning, CIS 2.2)
 	*--pki* is used with client-cert-auth off.

@@ -77,23 +77,22 @@ group's only member. In paths, _%h_ is the client account's home, and _~_ is the
 the hub. Link-local addresses include their zone, as in _fe80::1%eth0_. The *Banner* does not reveal
 whether an account exists, unless it depends on *Match Group*.
 
-Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. The hub
-does not start if its configuration has an unknown keyword, an invalid value, NUL bytes (as in UTF-16),
-_PubkeyAuthentication no_, or algorithm lists that prevent every login.
+Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. These prevent startup:
 
-The hub also fails to start with PermitTunnel, or with password, keyboard-interactive, host-based or Kerberos
-authentication. Other rejected settings are ChrootDirectory, AuthorizedKeysCommand,
-AuthorizedPrincipalsCommand, UseDNS, HostKeyAgent, RDomain, UsePAMCheckLocks, SACLSupport, *Match* on
-_RDomain_ or _Version_, and a global AuthenticationMethods that requires several keys.
+- unknown keywords, invalid values and NUL bytes (as in UTF-16)
+- _PubkeyAuthentication no_, or algorithm lists that prevent every login
+- password, keyboard-interactive, host-based or Kerberos authentication
+- PermitTunnel, ChrootDirectory, AuthorizedKeysCommand, AuthorizedPrincipalsCommand, UseDNS, HostKeyAgent, RDomain,
+  UsePAMCheckLocks and SACLSupport
+- *Match* on _RDomain_ or _Version_
+- a global AuthenticationMethods that requires several keys
 
-To share a file with sshd, override the keywords that the hub rejects: _-o PasswordAuthentication=no_.
+To share a file with sshd, override such keywords: _-o PasswordAuthentication=no_.
 
-Access rules that lock everyone out fail *-t* and *hub check*; a running hub enforces them and logs an
-error. Rules that lock everyone out are _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_,
-_AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys*, an unusable *RevokedKeys* file, and an
-*AllowUsers* or *AllowGroups* list that matches no usable account. When checking for a lockout, the hub
-assumes that wildcards in *AllowUsers* and *AllowGroups* match some account, and skips rules that a
-*Match* block overrides.
+Rules that lock everyone out fail *-t* and *hub check*; a running hub enforces them and logs an error. These are
+_DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_, _AuthorizedKeysFile none_ without a readable
+*TrustedUserCAKeys*, an unusable *RevokedKeys* file, and *AllowUsers* or *AllowGroups* without a usable account or a wildcard.
+The check skips rules that a *Match* block overrides.
 
 ## Reloading
 
@@ -137,24 +136,20 @@ skipped. For UTF-16 files, the log suggests a conversion command. Unlisted key o
 
 # ENDPOINTS
 
-A remote forward (*ssh -R*) creates a _tunnel endpoint_: an address within the login account, such as
-_tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The client's key owns the tunnel endpoint. A tunnel
-endpoint's host is always localhost. Socket paths must be absolute and must not contain "..".
+A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): an address within the login account, such as
+_tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The host is always localhost. Socket paths must be absolute, without "..".
 
-A key keeps its tunnel endpoints across disconnections and hub restarts. A tunnel endpoint is freed when
-the client cancels the forward, the key or its CA is removed or revoked, or you run *hub release*. A new
-session of the same key takes over a tunnel endpoint if the old session does not respond within a second
+The client's key owns the endpoint across disconnections and hub restarts, until the client cancels the forward, the key or its CA is
+removed or revoked, or you run *hub release*. A new session of that key takes over if the old one does not respond within a second
 (longer on slow links). *-R 0* reuses the key's earlier port, if free.
 
-By default a tunnel endpoint is _virtual_: it has no real port or file. Tunnel endpoints listed in the
-policy's *publish* section are _published_: local users can reach their real port or socket. Any
+Endpoints are _virtual_, without a real port or file, unless the policy's *publish* section makes them reachable for local users. Any
 *GatewayPorts* line, even "no", publishes all remotely forwarded ports, on the addresses that sshd would
 use. Two accounts cannot publish the same address. Only root's keys can publish ports below 1024, and only
 if the hub's unprivileged user may bind them.
 
-While its owning key is disconnected, a published port or socket stays bound and closes incoming
-connections. A client may publish one port on up to 16 addresses; if the hub reloads or restarts while
-that client is disconnected, only the last address stays bound. Two keys can publish one port on different
+While its owner is disconnected, a published endpoint stays bound and closes incoming connections. A port may be published on
+16 addresses, but a reload or restart during a disconnection keeps only the last. Two keys can publish one port on different
 addresses only with *--strict-openssh*.
 
 A key without *permitlisten* may normally listen anywhere. For a key with *restrict* or *command*,
@@ -173,26 +168,22 @@ With *--strict-openssh*, symbolic links are followed and only *StreamLocalBindUn
 
 # REACH
 
-A local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint only in these cases:
+A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to an endpoint only if:
 
-. The connecting key owns the tunnel endpoint.
-. The policy grants the connecting key access.
-. The connecting key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same
-  account or is a published port.
-. Both keys are in one account, the connecting key has no *restrict*, *no-port-forwarding* or
-  *permitopen*, and the owning key's *permitlisten* names the exact port or path.
-. The client that created the tunnel endpoint shared it using *allow=* (see POLICY).
+. The key owns the endpoint.
+. The policy grants the key access.
+. The key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same account or is a published port.
+. The key is in the owner's account and has no *restrict*, *no-port-forwarding* or *permitopen*, and the owner's
+  *permitlisten* names the exact port or path.
+. The owner shared the endpoint using *allow=* (see POLICY).
 
-A denial does not reveal whether a tunnel endpoint exists, but an authorized client learns when the owning
-key is disconnected. Among tunnel endpoints with the same address, the hub chooses by the order of the
-cases above. When tunnel endpoints share an address, wildcard grants and other accounts' published ports
-outrank only *allow=*.
+Among endpoints with the same address, the hub chooses in this order, except that wildcard grants and other accounts' published ports
+outrank only *allow=*. A denial does not reveal whether an endpoint exists, but an authorized client learns when the owner is disconnected.
 
-Connecting to an ordinary service (not a tunnel endpoint) requires *permitopen*, a policy grant or, for
-keys without *permitopen*, *PermitOpen*. Wildcard permissions for services never match a port or socket
-published by another key. If a service and another key's unpublished tunnel endpoint have the same
-address, the hub connects to the service, unless the owning key's *permitlisten* or a grant names the
-endpoint. List a service's address under *reserve* so that no key takes it while the service is stopped.
+Connecting to an ordinary service requires *permitopen*, a policy grant or, for keys without *permitopen*, *PermitOpen*.
+Wildcard permissions for services never match another key's published endpoint. A service outranks another key's
+virtual endpoint at the same address, unless the owner's *permitlisten* or a grant names the endpoint. List a service's address under
+*reserve* so that no key takes it while the service is stopped.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
 one name. The hub connects to the address that the client requested; for localhost, it uses the loopback
@@ -227,8 +218,8 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches
-only IP addresses. In *grants*, an *endpoint* value without an account name acts like *permitopen*.
-Outside *grants*, an *endpoint* value without an account name matches all accounts. *to* is _account:NAME_
+only IP addresses. An *endpoint* without an account acts like *permitopen* in *grants*, and elsewhere matches all accounts.
+*to* is _account:NAME_
 (including its restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
@@ -252,11 +243,9 @@ Outside *grants*, an *endpoint* value without an account name matches all accoun
 	*channels*, *endpoints* and *sessions*. A key gets each limit from the first matching entry that sets it. A
 	*limits* entry without *to* matches every key.
 
-	*memory* (default: 512M) limits the data buffered for a key's outgoing connections and published ports
-	and sockets. The *memory* limit includes data left by closed sessions, and SSH certificates stored for
-	the key's tunnel endpoints. Twice a second, the hub closes connections with slow readers until the key is
-	within its *memory* limit. A key's sessions may use another *memory* bytes for their copies of its
-	authorized_keys lines.
+	*memory* (default: 512M) limits the data buffered for a key's outgoing connections and published endpoints, including data
+	left by closed sessions and the endpoints' stored certificates. Twice a second, the hub closes connections with slow readers until the key is
+	within the limit. The key's sessions may use as much again for copies of its authorized_keys lines.
 
 # COMMANDS
 
@@ -272,9 +261,8 @@ output omits wildcard permissions for an ordinary service at the same address. A
 be just a port, if unambiguous.
 
 *hub check*
-	Check the configuration, policy and keys. *hub check* exits with 1 for unusable lines, and warns about
-	unsafe or overridden lines and keys that cannot log in. *hub check* also lists the keys that may connect
-	to each *permitlisten* address.
+	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. Unusable lines give
+	status 1. Unsafe or overridden lines, and keys that cannot log in, cause warnings.
 
 *hub explain* _KEY_ _TARGET_ [*--user* _ACCOUNT_]
 	For each of the key's accounts, print whether the connection is allowed, the deciding rule, and
@@ -289,8 +277,8 @@ be just a port, if unambiguous.
 	once.
 
 *hub status* [*-w*, *--write-out* *simple*|*json*]
-	List sessions, tunnel endpoints and their owning keys. Each key is shown with its fingerprint and its
-	comment in authorized\_keys, or its certificate's ID. Whoever can edit authorized\_keys chooses the comment.
+	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID.
+	Whoever can edit authorized\_keys chooses the comment.
 
 	The JSON object has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_.
 	An endpoint's list _sessions_ is empty while its owner is not connected.
@@ -299,18 +287,16 @@ be just a port, if unambiguous.
 	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
 
 *hub keygen* _FILE_
-	Create an Ed25519 key without a passphrase, unless _FILE_ exists. Write the public key to _FILE_.pub, and
-	print it. The key is in OpenSSH's format, and can be a host key or a client's key.
+	Create an unencrypted Ed25519 host or client key in OpenSSH's format, unless _FILE_ exists. Print the public key, and write it to _FILE_.pub.
 
 *hub release* _ENDPOINT_
-	Free a tunnel endpoint for another key. Releasing a tunnel endpoint closes no sessions.
+	Free an endpoint for another key, without closing sessions.
 
 *hub audit* _COMMAND_
 	Read the audit log (_FILE_, by default in the state directory), even without a running hub.
 
 *hub audit verify* [_FILE_]
-	Check the audit log's hash chain and print the last hash; exit with 1 if broken. An incomplete last line
-	in the audit log causes only a warning.
+	Check the hash chain and print the last hash; exit with 1 if broken. An incomplete last line causes only a warning.
 
 *hub audit show* [_FILE_] [*--since* _TIME_] [*--key* _KEY_] [*--follow*]
 	Verify the whole audit log and print its events.
@@ -318,9 +304,8 @@ be just a port, if unambiguous.
 	*--since* selects recent events. _TIME_ is a duration (90m, 2d) or a time (2026-01-05,
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
-	*--key* selects one key's events, by fingerprint, public key file or comment. A comment also finds a key
-	that has been removed, from its first login with that comment. Comments are not unique, and a key's owner
-	can often choose them; only a fingerprint or key file selects exactly one key.
+	*--key* selects events by fingerprint, public key file or comment. A comment also finds a removed key, from its first login
+	with that comment, but is not unique, and the key's owner can often choose it.
 
 	*--follow* then prints each new event, also after the log is rotated.
 
@@ -358,8 +343,7 @@ its own *--state-dir*, so that it finds its state after restarting.
 
 # SERVICE
 
-The Debian package has the disabled unit *moat-hub.service*, which listens on port 2200 and uses none of
-sshd's files. While the service runs, root's *hub* commands need no options. See docs/howto/hub.md.
+*moat-hub.service* (docs/reference/services.md) uses none of sshd's files. While it runs, root's *hub* commands need no options.
 
 /etc/moat/hub.conf, /etc/moat/hub-policy.yaml
 	The configuration and the policy.

@@ -12,9 +12,7 @@ moat-probe - report what your own credential can really do on one server
 
 # DESCRIPTION
 
-*moat probe* logs in to the server at _URL_, tries each operation in a form that changes nothing, and prints what the
-server allowed. With *--access*, it compares the result with an access file (*moat-access.yaml*(5)), and fails if the
-credential can do more than the file says.
+*moat probe* tries each operation in a form that changes nothing, and prints what the server allowed.
 
 _URL_ is *https://*_HOST_*:*_PORT_, *http://*_HOST_*:*_PORT_, *unix://*_PATH_ or *unixs://*_PATH_. The server may be moat or
 etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to this server. It accepts no lists, ranges or wildcards of hosts or ports,
@@ -23,26 +21,16 @@ follows no member list or redirect, and logs in once, with the password that you
 # OPTIONS
 
 *--access* _FILE_
-	Compare with the entry of the credential's user in _FILE_, or in standard input if _FILE_ is *-*. A user without an
-	entry has no rights.
+	Fail if the credential can do more than its user's entry in this *moat-access.yaml*(5) allows; *-* is standard input.
+	A user without an entry has no rights.
 
 *--strict*
 	Also fail on the verdicts _missing_ and _inherent_.
 
-*--cert* _FILE_, *--key* _FILE_
-	The client certificate and its private key. If _URL_ has no TLS and there is no *--user*, the certificate's rights
-	are _unknown_.
-
-*--user* _NAME_[:_PASSWORD_], *--password* _PASSWORD_
-	Log in with a password. A missing password is read from the terminal or from standard input. If you also give a
-	certificate, the report shows the rights of _NAME_; probe the certificate's own user separately.
-
-*--cacert* _FILE_
-	The CAs that verify the server. The default is the first of: ETCDCTL\_CACERT, servers.pem or ca.pem in the directory
-	of the certificate, the CAs of the client directory if it lists _URL_, and the system's CAs.
-
-*--insecure-skip-tls-verify*
-	Do not verify the server's certificate.
+*--cacert*, *--cert*, *--key*, *--user*, *--password*, *--insecure-skip-tls-verify*
+	As in *moat-ctl*(1), with the defaults in docs/reference/connecting.md. The report names the credential's source.
+	A missing password is read from the terminal or standard input. With *--user*, the report shows that user's rights, so
+	probe a certificate's own user separately. Without TLS, a certificate's rights are _unknown_.
 
 *--command-timeout* _TIME_
 	The timeout for each attempt. The default is 30s.
@@ -52,13 +40,11 @@ follows no member list or redirect, and logs in once, with the password that you
 	has _action_ and _verdict_, and where they apply _target_, _line_, _detail_ and _keys_. _keys_ is a list of intervals
 	with the base64 keys _from_ (included) and _to_ (excluded; absent if there is no upper bound).
 
-If no option gives a credential, *moat probe* uses the variables ETCDCTL\_CERT, ETCDCTL\_KEY, ETCDCTL\_USER and
-ETCDCTL\_PASSWORD, or else the client directory if it lists _URL_, or else no credential. The report names the source.
 The server is never taken from a variable or a default.
 
 # VERDICTS
 
-The names are those of the JSON form. The words of the text form follow in parentheses.
+The JSON name comes first, and the text form follows in parentheses.
 
 _allowed_, _denied_
 	The server agrees with the file, or the file says nothing about the operation.
