@@ -5,7 +5,7 @@
 #ifndef MOAT_ACCESS_CLUSTER_PIPELINE_H
 #define MOAT_ACCESS_CLUSTER_PIPELINE_H
 
-#include "setup/invite/calls.h"
+#include "etcd/client/calls.h"
 
 #define ACCESS_PIPELINE_MAX 32u /* requests in flight */
 

@@ -11,18 +11,6 @@ static bool is_unimplemented(const struct calls *c, enum rc rc)
     return rc != RC_OK && c->status.code == GRPC_UNIMPLEMENTED;
 }
 
-/* Make a request whose response must live as long as the state. */
-static enum rc ask(struct calls *c, enum wire_method_id method, const void *request, void *response,
-                   struct access_cluster *out)
-{
-    struct arena own = c->arena;
-    c->arena = out->arena;
-    enum rc rc = calls_run(c, method, request, response);
-    out->arena = c->arena;
-    c->arena = own;
-    return rc;
-}
-
 /* ---- Users and roles ---- */
 
 struct getting {
@@ -71,12 +59,14 @@ static enum rc read_users_and_roles(struct calls *c, struct access_cluster *out,
 {
     struct pb_auth_user_list_response users = {0};
     struct pb_auth_role_list_response roles = {0};
-    enum rc rc = ask(c, METHOD_USER_LIST, &(struct pb_auth_user_list_request){0}, &users, out);
+    enum rc rc = calls_run_in(c, METHOD_USER_LIST, &(struct pb_auth_user_list_request){0},
+                              &out->arena, &users);
     if (rc != RC_OK && (calls_failed_with(c, ETCD_USER_EMPTY) ||
                         calls_failed_with(c, ETCD_USER_NOT_FOUND) || rc == RC_PERMISSION))
         return calls_explain(c, RC_PERMISSION, "read the cluster's users", err);
     if (rc == RC_OK)
-        rc = ask(c, METHOD_ROLE_LIST, &(struct pb_auth_role_list_request){0}, &roles, out);
+        rc = calls_run_in(c, METHOD_ROLE_LIST, &(struct pb_auth_role_list_request){0}, &out->arena,
+                          &roles);
     out->users = arena_zalloc(&out->arena, (users.users_n + 1) * sizeof(*out->users));
     out->roles = arena_zalloc(&out->arena, (roles.roles_n + 1) * sizeof(*out->roles));
     for (out->users_n = 0; out->users_n < users.users_n; out->users_n++)
@@ -146,7 +136,8 @@ static enum rc confirm(struct calls *c, const struct access_cluster *state, stru
 static enum rc read_limits(struct calls *c, struct access_cluster *out, struct err *err)
 {
     struct pb_limits_response limits = {0};
-    enum rc rc = ask(c, METHOD_LIMITS_GET, &(struct pb_limits_get_request){0}, &limits, out);
+    enum rc rc = calls_run_in(c, METHOD_LIMITS_GET, &(struct pb_limits_get_request){0}, &out->arena,
+                              &limits);
     if (is_unimplemented(c, rc)) {
         /* Every release of moat knows this method. Any other error also shows that. */
         rc = calls_run(c, METHOD_USAGE,
@@ -167,7 +158,8 @@ static enum rc read_enrollment(struct calls *c, struct access_cluster *out, stru
     const struct slice prefix = SLICE_LIT(MAILBOX_CERT_PREFIX);
     struct pb_member_list_response list = {0};
     struct pb_range_response published = {0};
-    enum rc rc = ask(c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &list, out);
+    enum rc rc = calls_run_in(c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0},
+                              &out->arena, &list);
     if (rc == RC_OK)
         rc = calls_get_prefix(c, MAILBOX_CERT_PREFIX, true, &published);
     out->members = arena_alloc(&out->arena, (list.members_n + 1) * sizeof(*out->members));

@@ -6,7 +6,7 @@
 #define MOAT_ACCESS_CLUSTER_READ_H
 
 #include "access/cluster/state.h"
-#include "setup/invite/calls.h"
+#include "etcd/client/calls.h"
 
 #define ACCESS_READ_ATTEMPTS_MAX 5u
 

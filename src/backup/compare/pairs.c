@@ -1,7 +1,5 @@
 #include "backup/compare/pairs.h"
 
-#include "setup/invite/calls.h"
-
 #define PAGE_BYTES    (4u << 20)
 #define PAGE_KEYS_MAX 10000u
 #define PAGE_KEYS_NEW 200u /* for a part of the key space in which the backup has no keys */
@@ -44,8 +42,8 @@ static void advance_to(struct walk *w, const struct pb_key_value *cluster)
         w->stopped = !w->opt->pair(w->opt->arg, NULL, cluster);
 }
 
-enum rc pairs_walk(struct caller *c, const struct live_keys *backup,
-                   const struct pairs_options *opt, struct err *err)
+enum rc pairs_walk(struct calls *c, const struct live_keys *backup, const struct pairs_options *opt,
+                   struct err *err)
 {
     struct walk w = {.backup = backup, .opt = opt};
     AUTO(arena_fini) struct arena bounds = {0};
@@ -58,8 +56,8 @@ enum rc pairs_walk(struct caller *c, const struct live_keys *backup,
         struct pb_range_response page;
         ask.key = buf_slice(&from);
         ask.limit = page_limit(&w);
-        if (caller_call(c, METHOD_RANGE, &ask, &arena, &page) != RC_OK)
-            return caller_explain(c, "read the cluster's keys", err);
+        if (calls_run_in(c, METHOD_RANGE, &ask, &arena, &page) != RC_OK)
+            return calls_cannot(c, "read the cluster's keys", err);
         for (size_t i = 0; i < page.kvs_n; i++)
             advance_to(&w, &page.kvs[i]);
         more = page.more && page.kvs_n > 0;

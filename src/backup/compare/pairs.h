@@ -2,8 +2,8 @@
 #ifndef MOAT_BACKUP_COMPARE_PAIRS_H
 #define MOAT_BACKUP_COMPARE_PAIRS_H
 
-#include "backup/compare/caller.h"
 #include "backup/compare/live_keys.h"
+#include "etcd/client/calls.h"
 
 struct pairs_options {
     /* The revision at which the cluster is read. With 0, each page is read at the revision that is
@@ -18,7 +18,7 @@ struct pairs_options {
 };
 
 /* Walk the keys under backup->prefix. If a call fails, c->status has the reason. */
-MUST_USE enum rc pairs_walk(struct caller *c, const struct live_keys *backup,
+MUST_USE enum rc pairs_walk(struct calls *c, const struct live_keys *backup,
                             const struct pairs_options *opt, struct err *err);
 
 #endif

@@ -4,7 +4,9 @@
 #include "db/snapshot/rows.h"
 #include "db/snapshot/status.h"
 
-enum rc drill_reference_get(struct caller *c, int64_t revision, struct drill_reference *out,
+#define HASH_TIMEOUT_MS_MIN 600000u /* HashKV reads the whole database */
+
+enum rc drill_reference_get(struct calls *c, int64_t revision, struct drill_reference *out,
                             struct err *err)
 {
     const struct pb_range_request read = {
@@ -14,24 +16,25 @@ enum rc drill_reference_get(struct caller *c, int64_t revision, struct drill_ref
     struct pb_response_header header;
     struct pb_range_response range;
     struct pb_hash_kv_response hash;
-    enum rc rc = caller_header(c, (struct slice){0}, &header, err);
-    if (rc != RC_OK)
-        return rc;
+    if (calls_get_header(c, (struct slice){0}, &header) != RC_OK)
+        return calls_cannot(c, "read from the cluster", err);
     *out = (struct drill_reference){
         .revision = revision, .cluster_id = header.cluster_id, .cluster_revision = header.revision};
     if (header.revision < revision)
         return RC_OK;
     /* A member remembers the hashes of its last compactions, which says nothing about reads. */
-    if (caller_call(c, METHOD_RANGE, &read, &arena, &range) != RC_OK) {
+    if (calls_run_in(c, METHOD_RANGE, &read, &arena, &range) != RC_OK) {
         out->compacted = client_status_is(&c->status, ETCD_COMPACTED);
-        return out->compacted ? RC_OK : caller_explain(c, "read from the cluster", err);
+        return out->compacted ? RC_OK : calls_cannot(c, "read from the cluster", err);
     }
-    out->has_hash = caller_call(c, METHOD_HASH_KV, &ask, &arena, &hash) == RC_OK;
+    uint64_t timeout_ms = c->timeout_ms > HASH_TIMEOUT_MS_MIN ? c->timeout_ms : HASH_TIMEOUT_MS_MIN;
+    const struct client_request hashing = {METHOD_HASH_KV, &ask, blocking_deadline(timeout_ms)};
+    out->has_hash = calls_run_until(c, &hashing, &arena, &hash) == RC_OK;
     if (out->has_hash) {
         out->hash = hash.hash;
         out->hash_compacted = hash.compact_revision;
     } else {
-        (void)caller_explain(c, "get the cluster's hash", &out->no_hash);
+        (void)calls_cannot(c, "get the cluster's hash", &out->no_hash);
     }
     return RC_OK;
 }
@@ -81,7 +84,7 @@ static void note_progress(void *arg, uint64_t done, uint64_t total)
         k->progress(k->arg, done, total);
 }
 
-static enum rc compare_keys(struct drill_check *k, struct caller *c, const struct live_keys *keys,
+static enum rc compare_keys(struct drill_check *k, struct calls *c, const struct live_keys *keys,
                             int64_t revision, struct err *err)
 {
     struct comparing comparing = {k, revision};
@@ -111,7 +114,7 @@ static enum rc read_keys(const struct bbolt *file, struct live_keys *keys, struc
     return live_keys_finish(keys, err);
 }
 
-enum rc drill_check_run(struct drill_check *k, struct caller *c, const struct bbolt *file,
+enum rc drill_check_run(struct drill_check *k, struct calls *c, const struct bbolt *file,
                         const struct drill_reference *ref, struct err *err)
 {
     AUTO(live_keys_fini) struct live_keys keys = {0};

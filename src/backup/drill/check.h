@@ -6,8 +6,8 @@
 #ifndef MOAT_BACKUP_DRILL_CHECK_H
 #define MOAT_BACKUP_DRILL_CHECK_H
 
-#include "backup/compare/caller.h"
 #include "db/bbolt/reader.h"
+#include "etcd/client/calls.h"
 
 enum drill_method {
     DRILL_NOT_COMPARED,
@@ -30,8 +30,8 @@ struct drill_reference {
     struct err no_hash;     /* why there is no hash */
 };
 
-MUST_USE enum rc drill_reference_get(struct caller *c, int64_t revision,
-                                     struct drill_reference *out, struct err *err);
+MUST_USE enum rc drill_reference_get(struct calls *c, int64_t revision, struct drill_reference *out,
+                                     struct err *err);
 
 struct drill_check { /* {0}, or with the first two fields set */
     void (*progress)(void *arg, uint64_t done, uint64_t total); /* in keys; may be NULL */
@@ -46,7 +46,7 @@ struct drill_check { /* {0}, or with the first two fields set */
 };
 
 /* Compare a snapshot at ref->revision. A difference is not a failure. */
-MUST_USE enum rc drill_check_run(struct drill_check *k, struct caller *c, const struct bbolt *file,
+MUST_USE enum rc drill_check_run(struct drill_check *k, struct calls *c, const struct bbolt *file,
                                  const struct drill_reference *ref, struct err *err);
 void drill_check_fini(struct drill_check *k);
 

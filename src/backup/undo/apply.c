@@ -5,20 +5,20 @@
 
 #include <stdlib.h>
 
-static enum rc grant_again(struct caller *c, struct undo_lease *lease, struct err *err)
+static enum rc grant_again(struct calls *c, struct undo_lease *lease, struct err *err)
 {
     const struct pb_lease_grant_request ask = {.id = lease->id, .ttl = lease->ttl};
     struct pb_lease_grant_response answer;
     AUTO(arena_fini) struct arena arena = {0};
-    if (caller_call(c, METHOD_LEASE_GRANT, &ask, &arena, &answer) != RC_OK &&
+    if (calls_run_in(c, METHOD_LEASE_GRANT, &ask, &arena, &answer) != RC_OK &&
         !client_status_is(&c->status, ETCD_LEASE_EXIST))
-        return caller_explain(c, "grant a lease", err);
+        return calls_cannot(c, "grant a lease", err);
     lease->alive = true;
     return RC_OK;
 }
 
 /* Returns RC_EXISTS if a key has changed. After other failures, c->status has the reason. */
-static enum rc send_txn(struct caller *c, struct undo_change *const *batch, size_t n)
+static enum rc send_txn(struct calls *c, struct undo_change *const *batch, size_t n)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct pb_put_request *puts = arena_zalloc(&arena, n * sizeof(*puts));
@@ -38,7 +38,7 @@ static enum rc send_txn(struct caller *c, struct undo_change *const *batch, size
         puts[i] = (struct pb_put_request){.key = kv->key, .value = kv->value, .lease = kv->lease};
         txn.success[i] = (struct pb_request_op){.request_case = PB_OP_PUT, .request_put = &puts[i]};
     }
-    if (caller_call(c, METHOD_TXN, &txn, &arena, &answer) != RC_OK)
+    if (calls_run_in(c, METHOD_TXN, &txn, &arena, &answer) != RC_OK)
         return RC_PROTOCOL;
     return answer.succeeded ? RC_OK : RC_EXISTS;
 }
@@ -53,7 +53,7 @@ static bool is_too_large(const struct client_status *s)
 }
 
 /* Returns UNDO_PENDING if the failure is not caused by single keys. */
-static enum undo_state outcome_of(const struct caller *c, enum rc rc)
+static enum undo_state outcome_of(const struct calls *c, enum rc rc)
 {
     if (rc == RC_OK || rc == RC_EXISTS)
         return rc == RC_OK ? UNDO_WRITTEN : UNDO_CONFLICT;
@@ -62,18 +62,18 @@ static enum undo_state outcome_of(const struct caller *c, enum rc rc)
     return is_too_large(&c->status) ? UNDO_TOO_LARGE : UNDO_PENDING;
 }
 
-static enum rc explain_batch(const struct caller *c, struct undo_change *const *batch, size_t n,
+static enum rc explain_batch(const struct calls *c, struct undo_change *const *batch, size_t n,
                              struct err *err)
 {
     char key[TEXT_QUOTED_MAX];
     AUTO(mem_free_at)
     char *what = mem_printf("write %s%s", n > 1 ? "the keys from " : "",
                             text_quote(batch[0]->backup.key, key));
-    return caller_explain(c, what, err);
+    return calls_cannot(c, what, err);
 }
 
 /* The recursion halves n, which is at most UNDO_TXN_KEYS. */
-static enum rc write_batch(struct caller *c, struct undo_change *const *batch, size_t n,
+static enum rc write_batch(struct calls *c, struct undo_change *const *batch, size_t n,
                            struct err *err)
 {
     enum undo_state state = outcome_of(c, send_txn(c, batch, n));
@@ -105,7 +105,7 @@ static size_t next_batch(struct undo_plan *p, size_t *at, struct undo_change **b
     return n;
 }
 
-enum rc undo_apply(struct caller *c, struct undo_plan *p, const struct undo_options *opt,
+enum rc undo_apply(struct calls *c, struct undo_plan *p, const struct undo_options *opt,
                    struct err *err)
 {
     struct undo_change *batch[UNDO_TXN_KEYS];

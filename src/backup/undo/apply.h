@@ -14,7 +14,7 @@
 /* Write the pending changes, and set their states. Of opt, only the progress callback is used. On
  * failure, the keys of the last transaction remain UNDO_PENDING, although the cluster may have
  * written them if the call timed out. */
-MUST_USE enum rc undo_apply(struct caller *c, struct undo_plan *p, const struct undo_options *opt,
+MUST_USE enum rc undo_apply(struct calls *c, struct undo_plan *p, const struct undo_options *opt,
                             struct err *err);
 
 #endif

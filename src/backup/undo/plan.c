@@ -94,15 +94,15 @@ static enum rc read_ttls(const struct bbolt *file, struct undo_plan *p, struct e
     return RC_OK;
 }
 
-static enum rc ask_for_lease(struct caller *c, struct undo_lease *lease, struct err *err)
+static enum rc ask_for_lease(struct calls *c, struct undo_lease *lease, struct err *err)
 {
     const struct pb_lease_time_to_live_request ask = {.id = lease->id};
     struct pb_lease_time_to_live_response answer;
     AUTO(arena_fini) struct arena arena = {0};
-    if (caller_call(c, METHOD_LEASE_TIME_TO_LIVE, &ask, &arena, &answer) == RC_OK)
+    if (calls_run_in(c, METHOD_LEASE_TIME_TO_LIVE, &ask, &arena, &answer) == RC_OK)
         lease->alive = answer.ttl >= 0 && answer.granted_ttl > 0;
     else if (!client_status_is(&c->status, ETCD_LEASE_NOT_FOUND))
-        return caller_explain(c, "look up a lease", err);
+        return calls_cannot(c, "look up a lease", err);
     return RC_OK;
 }
 
@@ -125,7 +125,7 @@ static void apply_lease_rules(struct undo_plan *p)
     p->changes_n = kept;
 }
 
-enum rc undo_plan_make(struct caller *c, const struct live_keys *keys,
+enum rc undo_plan_make(struct calls *c, const struct live_keys *keys,
                        const struct undo_options *opt, struct undo_plan *out, struct err *err)
 {
     struct planning planning = {.plan = out, .opt = opt};

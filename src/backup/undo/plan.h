@@ -56,7 +56,7 @@ struct undo_plan {
 
 /* Compare the backup's keys with the cluster, which is only read. Call undo_plan_fini afterwards,
  * even on failure. */
-MUST_USE enum rc undo_plan_make(struct caller *c, const struct live_keys *keys,
+MUST_USE enum rc undo_plan_make(struct calls *c, const struct live_keys *keys,
                                 const struct undo_options *opt, struct undo_plan *out,
                                 struct err *err);
 void undo_plan_fini(struct undo_plan *p);

@@ -50,7 +50,7 @@ static enum rc execute(struct access_proposal *p, struct outcome *o, struct err 
 {
     struct access_connection *c = &p->connection;
     bool shown = p->steps.n > ACCESS_SERIAL_STEPS_MAX && isatty(STDERR_FILENO);
-    struct access_execution e = {.calls = &c->calls,
+    struct access_execution e = {.calls = &c->link.calls,
                                  .cluster = &c->cluster,
                                  .steps = p->steps,
                                  .progress = shown ? show_progress : NULL};
@@ -59,10 +59,10 @@ static enum rc execute(struct access_proposal *p, struct outcome *o, struct err 
         e.password = p->caller.password;
     }
     if (access_needs_level(&c->cluster, &p->target)) {
-        enum rc rc = calls_run(&c->calls, METHOD_LEVEL_RAISE,
+        enum rc rc = calls_run(&c->link.calls, METHOD_LEVEL_RAISE,
                                &(struct pb_level_raise_request){ACCESS_LIMITS_LEVEL}, NULL);
         if (rc != RC_OK)
-            return calls_explain(&c->calls, rc, "raise the cluster's feature level", err);
+            return calls_explain(&c->link.calls, rc, "raise the cluster's feature level", err);
     }
     enum rc rc = access_execute(&e, err);
     if (shown)
@@ -205,7 +205,7 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
     access_proposal_json(p, &w);
     JSON_PUT(&w, "applied", BOOL(o->status == 0), "steps", U64(p->steps.n), "steps_done",
              U64(o->steps_done));
-    if (p->connection.calls.client)
+    if (p->connection.link.calls.client)
         JSON_PUT(&w, "auth_enabled", BOOL(o->auth_enabled));
     access_put_remarks(&w, "error", &o->error);
     json_finish_line(&w);

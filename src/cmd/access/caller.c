@@ -49,7 +49,7 @@ static struct slice name_in_certificate(const char *path, struct arena *a)
     return names == 1 ? name : (struct slice){0};
 }
 
-struct access_caller access_caller_of(const struct survey_options *settings, struct arena *a)
+struct access_caller access_caller_of(const struct connect_settings *settings, struct arena *a)
 {
     if (settings->token.n > 0)
         return (struct access_caller){CALLER_TOKEN, name_in_token(settings->token, a)};

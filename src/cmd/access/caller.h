@@ -2,7 +2,7 @@
 #ifndef MOAT_CMD_ACCESS_CALLER_H
 #define MOAT_CMD_ACCESS_CALLER_H
 
-#include "doctor/cluster/survey.h"
+#include "setup/connect/settings.h"
 
 struct access_caller {
     enum { CALLER_ANONYMOUS, CALLER_PASSWORD, CALLER_TOKEN, CALLER_CERTIFICATE } kind;
@@ -12,6 +12,6 @@ struct access_caller {
 
 /* As in the server, a token or a password takes precedence over a certificate. The result borrows
  * from the settings and the arena. */
-struct access_caller access_caller_of(const struct survey_options *settings, struct arena *a);
+struct access_caller access_caller_of(const struct connect_settings *settings, struct arena *a);
 
 #endif

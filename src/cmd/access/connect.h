@@ -4,43 +4,24 @@
 #define MOAT_CMD_ACCESS_CONNECT_H
 
 #include "access/cluster/read.h"
-#include "cmd/ctl/survey_options.h"
 #include "core/cli/cli.h"
-#include "ssh/client/bastion.h"
+#include "setup/connect/connection.h"
+#include "setup/connect/flags.h"
 
-/* Rows for a command's table of flags. Those without a help text are accepted so that the options
- * of `moat ctl` can be reused. */
+/* Rows for a command's table of flags. */
 /* clang-format off */
 #define ACCESS_CONNECTION_FLAGS                                                                    \
-    {"auth-jwt-token", FLAG_STRING, NULL, "authentication token, instead of --user"},              \
-    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},                 \
-    {"cert", FLAG_STRING, NULL, "client certificate file for mutual TLS"},                         \
-    {"command-timeout", FLAG_DURATION, NULL, "timeout of each request (default 5s)"},              \
-    {"dial-timeout", FLAG_DURATION, NULL, NULL},                                                   \
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints", 'd'},  \
-    {"discovery-srv-name", FLAG_STRING, NULL, "suffix of the service name in the SRV records"},    \
-    {"discovery-srv-require-domain", FLAG_BOOL, "true", NULL},                                     \
-    {"endpoints", FLAG_STRINGS, NULL, "comma-separated server addresses"},                         \
-    {"insecure-discovery", FLAG_BOOL, "true", NULL},                                               \
-    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify server certificates"},            \
-    {"insecure-transport", FLAG_BOOL, "true", NULL},                                               \
-    {"keepalive-time", FLAG_DURATION, NULL, NULL},                                                 \
-    {"keepalive-timeout", FLAG_DURATION, NULL, NULL},                                              \
-    {"key", FLAG_STRING, NULL, "private key file for --cert"},                                     \
-    {"password", FLAG_STRING, NULL, "password for --user"},                                        \
-    {"seeds", FLAG_STRINGS, NULL, NULL},                                                           \
-    BASTION_FLAGS,                                                                                 \
-    {"user", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted"}
+    CONNECT_FLAGS(CONNECT_SHORT_HELP),                                                             \
+    CONNECT_KEY_FLAG("key"),                                                                       \
+    {"command-timeout", FLAG_DURATION, NULL, "timeout of each request (default 5s)"}
 /* clang-format on */
 
 struct access_connection {
-    struct ctl_connection settings;
-    struct calls calls;
+    struct connection link;
     struct access_cluster cluster;
     /* For suggested commands: the connection flags that were given, without secrets. Each has a
      * blank before it. */
     const char *ctl_flags;
-    struct err trouble; /* why no endpoint has answered */
 };
 
 /* Connect, log in, and read c->cluster. Returns false after printing an error; the exit status is

@@ -29,7 +29,8 @@ static enum rc enable(struct calls *c, struct err *err)
 bool access_ignores_certificates(struct access_connection *c)
 {
     const struct slice none = {0};
-    AUTO(calls_fini) struct calls anonymous = {.timeout_ms = ANONYMOUS_TIMEOUT_MS};
+    AUTO(calls_fini)
+    struct calls anonymous = {.timeout_ms = ANONYMOUS_TIMEOUT_MS, .retry = CALLS_RETRY_UNAVAILABLE};
     anonymous.client = access_connect_as(c, none, none, false, NULL);
     bool served = anonymous.client && calls_run(&anonymous, METHOD_STATUS,
                                                 &(struct pb_status_request){0}, NULL) == RC_OK;
@@ -61,7 +62,7 @@ static enum rc derive_rescuer(const struct access_connection *c, struct rescuer 
     AUTO(secret_buf_fini) struct buf secret = {0};
     struct pki_key *key = NULL;
     uint8_t digest[DIGEST_SHA256_LEN];
-    enum rc rc = atomic_file_read(c->settings.survey.tls.key, &pem, err);
+    enum rc rc = atomic_file_read(c->link.settings.tls.key, &pem, err);
     if (rc == RC_OK)
         rc = pki_key_read(buf_slice(&pem), NULL, &key, err);
     if (rc != RC_OK)
@@ -78,7 +79,9 @@ static enum rc derive_rescuer(const struct access_connection *c, struct rescuer 
 
 static bool disable_as(struct access_connection *c, const struct rescuer *r)
 {
-    AUTO(calls_fini) struct calls rescue = {.timeout_ms = c->calls.timeout_ms};
+    AUTO(calls_fini)
+    struct calls rescue = {.timeout_ms = c->link.calls.timeout_ms,
+                           .retry = CALLS_RETRY_UNAVAILABLE};
     rescue.client = access_connect_as(c, buf_slice(&r->name), buf_slice(&r->password), true, NULL);
     enum rc rc = rescue.client ? client_login(rescue.client, &rescue.status) : RC_INVALID;
     if (rc == RC_OK)
@@ -91,9 +94,9 @@ bool access_undo_enable(struct access_connection *c)
 {
     AUTO(rescuer_fini) struct rescuer r = {0};
     AUTO(arena_fini) struct arena a = {0};
-    if (access_caller_of(&c->settings.survey, &a).kind != CALLER_CERTIFICATE ||
-        !calls_failed_with(&c->calls, ETCD_USER_EMPTY) || derive_rescuer(c, &r, NULL) != RC_OK ||
-        !disable_as(c, &r))
+    if (access_caller_of(&c->link.settings, &a).kind != CALLER_CERTIFICATE ||
+        !calls_failed_with(&c->link.calls, ETCD_USER_EMPTY) ||
+        derive_rescuer(c, &r, NULL) != RC_OK || !disable_as(c, &r))
         return false;
     fputs("warning: an interrupted apply had enabled authentication, but the server ignores the "
           "name in your certificate. Authentication is now disabled again.\n",
@@ -107,8 +110,8 @@ static enum rc try_certificate(struct access_connection *c, const struct rescuer
                                struct err *err)
 {
     struct err failure = {0};
-    enum rc rc = enable(&c->calls, &failure);
-    if (list_users(&c->calls) == RC_OK)
+    enum rc rc = enable(&c->link.calls, &failure);
+    if (list_users(&c->link.calls) == RC_OK)
         return rc == RC_OK ? rc : err_set(err, RC_INVALID, "%s", failure.text);
     if (disable_as(c, r))
         return RC_PERMISSION;
@@ -124,18 +127,18 @@ static enum rc enable_for_certificate(struct access_connection *c, struct err *e
     if (rc != RC_OK)
         return rc;
     const struct pb_auth_user_add_request add = {buf_slice(&r.name), buf_slice(&r.password)};
-    rc = calls_run(&c->calls, METHOD_USER_ADD, &add, NULL);
+    rc = calls_run(&c->link.calls, METHOD_USER_ADD, &add, NULL);
     if (rc == RC_OK)
-        rc = calls_run(&c->calls, METHOD_USER_GRANT_ROLE,
+        rc = calls_run(&c->link.calls, METHOD_USER_GRANT_ROLE,
                        &(struct pb_auth_user_grant_role_request){add.name, ACCESS_ROOT}, NULL);
     if (rc != RC_OK)
-        return calls_explain(&c->calls, RC_INVALID, "create a temporary user", err);
+        return calls_explain(&c->link.calls, RC_INVALID, "create a temporary user", err);
     rc = try_certificate(c, &r, err);
     if (rc != RC_OK && rc != RC_PERMISSION)
         return rc;
-    if (calls_run(&c->calls, METHOD_USER_DELETE, &(struct pb_auth_user_delete_request){add.name},
-                  NULL) != RC_OK)
-        return calls_explain(&c->calls, RC_INVALID, "delete a temporary user", err);
+    if (calls_run(&c->link.calls, METHOD_USER_DELETE,
+                  &(struct pb_auth_user_delete_request){add.name}, NULL) != RC_OK)
+        return calls_explain(&c->link.calls, RC_INVALID, "delete a temporary user", err);
     return rc;
 }
 
@@ -145,7 +148,7 @@ enum rc access_enable(struct access_connection *c, const struct access_caller *c
     sigset_t stops;
     sigset_t before;
     if (caller->kind == CALLER_PASSWORD)
-        return enable(&c->calls, err) == RC_OK ? RC_OK : RC_INVALID;
+        return enable(&c->link.calls, err) == RC_OK ? RC_OK : RC_INVALID;
     /* Stopping in between would leave the temporary user until the next run. */
     sigemptyset(&stops);
     sigaddset(&stops, SIGINT);

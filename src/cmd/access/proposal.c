@@ -127,13 +127,15 @@ static enum rc review(struct access_proposal *p, struct err *err)
     access_review_unlisted(&r, p->strict ? &p->refusals : &p->warnings, &p->notes);
     if (access_needs_level(&c->cluster, &p->target)) {
         if (moat)
-            rc = calls_run(&c->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &levels);
+            rc =
+                calls_run(&c->link.calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &levels);
         access_review_level(&r, &levels, p->raise_level, c->ctl_flags, &p->refusals);
     }
     if (rc != RC_OK)
-        return calls_explain(&c->calls, rc, "read the cluster's feature level", err);
+        return calls_explain(&c->link.calls, rc, "read the cluster's feature level", err);
     if (moat && p->target.limits.users_n + p->target.limits.defaults_n > 0 &&
-        calls_run(&c->calls, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &settings) == RC_OK)
+        calls_run(&c->link.calls, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &settings) ==
+            RC_OK)
         access_review_quota(&r, &settings, &p->warnings);
     return RC_OK;
 }
@@ -161,7 +163,7 @@ bool access_proposal_make(struct access_proposal *p, const struct cli *cli)
     struct err err = {0};
     if (!access_connect_or_recover(&p->connection, cli, p->applying ? access_undo_enable : NULL))
         return false;
-    p->caller = access_caller_of(&p->connection.settings.survey, &p->arena);
+    p->caller = access_caller_of(&p->connection.link.settings, &p->arena);
     p->enables_auth = !cluster->auth_enabled && can_enable_auth(p);
     p->target =
         access_target_of(cluster, &p->input.file.model,

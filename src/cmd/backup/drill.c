@@ -45,8 +45,8 @@ static const char *const method_words[] = {
 struct drill {
     struct backup_session session;
     struct backup_reading reading;
-    struct backup_cluster cluster;
-    struct caller caller;  /* caller.client is NULL if the cluster is not compared */
+    struct connection cluster;
+    bool comparing;        /* the cluster is connected, and is compared */
     struct err no_cluster; /* why the cluster cannot be compared, although it should be */
     const char *scratch_dir;
     struct backup_target target;
@@ -63,8 +63,7 @@ static void drill_fini(struct drill *d)
 {
     drill_check_fini(&d->check);
     backup_image_free(d->image);
-    caller_fini(&d->caller);
-    backup_cluster_close(&d->cluster);
+    connect_close(&d->cluster);
     backup_reading_close(&d->reading);
     backup_close(&d->session);
 }
@@ -111,11 +110,11 @@ static int connect_cluster(struct drill *d)
     int status = backup_cluster_open(&d->cluster, &d->session);
     if (status != 0)
         return status;
-    if (backup_cluster_login(&d->cluster, &d->no_cluster) == RC_OK)
-        d->caller = (struct caller){d->cluster.client, d->cluster.timeout_ms};
+    d->comparing = backup_cluster_login(&d->cluster, &d->no_cluster) == RC_OK;
+    d->cluster.calls.retry = CALLS_RETRY_RATE_LIMIT;
     /* After a disaster there is only the key and the URL, and no cluster that could be meant. */
-    else if (d->cluster.settings.guessed && !*d->session.config.path &&
-             d->no_cluster.rc == RC_CLOSED)
+    if (connect_is_guess(&d->cluster.choice) && !*d->session.config.path &&
+        d->no_cluster.rc == RC_CLOSED)
         d->no_cluster = (struct err){0};
     return 0;
 }
@@ -129,9 +128,9 @@ static bool find_newest(struct drill *d)
         backup_reader_find(&d->reading.reader, (struct backup_request){0}, &d->target, &err) !=
             RC_OK)
         return fail_with(d, &err);
-    if (d->caller.client &&
-        drill_reference_get(&d->caller, d->target.revision, &d->reference, &d->no_cluster) != RC_OK)
-        d->caller.client = NULL;
+    if (d->comparing && drill_reference_get(&d->cluster.calls, d->target.revision, &d->reference,
+                                            &d->no_cluster) != RC_OK)
+        d->comparing = false;
     return true;
 }
 
@@ -141,13 +140,13 @@ static bool find_comparable(struct drill *d)
     int64_t wait_ms = d->session.config.every_ms + WAIT_EXTRA_MS;
     uint64_t end_ns = blocking_deadline((uint64_t)(wait_ms < WAIT_MS_MAX ? wait_ms : WAIT_MS_MAX));
     for (bool first = true; find_newest(d); first = false) {
-        if (!d->caller.client || !d->reference.compacted || blocking_now_ns() >= end_ns)
+        if (!d->comparing || !d->reference.compacted || blocking_now_ns() >= end_ns)
             return true;
         if (first)
             say(d, "The cluster has compacted revision %" PRId64 ". Waiting for the next upload.",
                 d->target.revision);
         for (uint64_t step_ns = blocking_deadline(WAIT_STEP_MS); blocking_now_ns() < step_ns;)
-            (void)blocking_loop_wait(d->cluster.settings.loop, step_ns, -1);
+            (void)blocking_loop_wait(&d->cluster.loop, step_ns, -1);
     }
     return false;
 }
@@ -276,10 +275,10 @@ static bool compare(struct drill *d)
 {
     struct err *err = &d->no_cluster;
     d->check = (struct drill_check){.progress = report_comparing, .arg = &d->reading.reader};
-    if (d->caller.client && !check_revision_exists(d))
+    if (d->comparing && !check_revision_exists(d))
         return false;
-    if (d->caller.client &&
-        drill_check_run(&d->check, &d->caller, &d->snapshot, &d->reference, err) == RC_OK)
+    if (d->comparing &&
+        drill_check_run(&d->check, &d->cluster.calls, &d->snapshot, &d->reference, err) == RC_OK)
         return d->check.differs ? report_difference(d) : report_match(d);
     d->check.method = DRILL_NOT_COMPARED;
     if (err->rc == RC_OK)

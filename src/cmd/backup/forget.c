@@ -6,6 +6,7 @@
 #include "cmd/backup/cluster.h"
 #include "cmd/backup/settings.h"
 #include "core/base/text.h"
+#include "doctor/cluster/survey.h"
 #include "wire/backup_report.h"
 
 #include <stdio.h>
@@ -18,7 +19,7 @@ const char backup_forget_about[] =
     "The backup itself is neither read nor changed. Needs the role root or moat:snapshot.";
 
 struct forgetting {
-    struct backup_cluster cluster;
+    struct connection cluster;
     struct survey *survey;
     struct arena arena;
     struct slice given;     /* the argument */
@@ -58,10 +59,10 @@ static bool ask(struct forgetting *f, const struct survey_member *m, const char 
                 struct pb_backup_forget_response *out)
 {
     AUTO(buf_fini) struct buf why = {0};
-    struct client_status *status = &f->cluster.status;
+    struct client_status *status = &f->cluster.calls.status;
     const struct client_request request = {METHOD_BACKUP_FORGET,
                                            &(struct pb_backup_forget_request){slice_str(id)},
-                                           blocking_deadline(f->cluster.timeout_ms)};
+                                           blocking_deadline(f->cluster.settings.timeout_ms)};
     if (survey_call(f->survey, m->server, &request, &f->arena, out, status) == RC_OK)
         return true;
     if (*m->server->login_error) {
@@ -152,9 +153,8 @@ static int conclude(struct forgetting *f)
 
 static int forget_everywhere(struct forgetting *f)
 {
-    struct survey_options options = f->cluster.settings.survey;
-    options.timeout_ms = f->cluster.timeout_ms;
-    f->survey = survey_new(f->cluster.settings.loop, &options);
+    const struct survey_options options = {.connect = f->cluster.settings};
+    f->survey = survey_new(&f->cluster.loop, &options);
     const struct survey_result *r = survey_run(f->survey, SURVEY_STATUS);
     if (!r->reference) {
         const struct survey_server *s = &r->servers[0];
@@ -221,7 +221,7 @@ int moat_backup_forget(struct cli *cli)
     if (status == 0)
         status = forget_everywhere(&f);
     survey_free(f.survey);
-    backup_cluster_close(&f.cluster);
+    connect_close(&f.cluster);
     backup_close(&session);
     arena_fini(&f.arena);
     return status;

@@ -208,20 +208,20 @@ static int keep_password(struct init *in, struct slice password)
 }
 
 /* Only the server knows who may take a snapshot, so begin one and cancel it. */
-static void try_snapshot(struct backup_cluster *cluster)
+static void try_snapshot(struct connection *cluster)
 {
     AUTO(buf_fini) struct buf message = {0};
-    struct err err = {0};
-    uint64_t deadline_ns = blocking_deadline(cluster->timeout_ms);
-    struct client_call *call =
-        client_open(cluster->client, METHOD_SNAPSHOT, deadline_ns, false, &cluster->status);
+    uint64_t deadline_ns = blocking_deadline(cluster->settings.timeout_ms);
+    struct client_call *call = client_open(cluster->calls.client, METHOD_SNAPSHOT, deadline_ns,
+                                           false, &cluster->calls.status);
     if (!call)
         return;
     client_send(call, METHOD_SNAPSHOT, &(struct pb_snapshot_request){0});
     client_call_finish(call);
-    if (client_await(cluster->client, call, deadline_ns, &message) == RC_END) {
-        client_status_copy(&cluster->status, client_call_status(call));
-        if (backup_cluster_failed(cluster, &err) == RC_PERMISSION)
+    if (client_await(cluster->calls.client, call, deadline_ns, &message) == RC_END) {
+        client_status_copy(&cluster->calls.status, client_call_status(call));
+        const struct err err = calls_failure(&cluster->calls);
+        if (err.rc == RC_PERMISSION)
             fprintf(stderr,
                     "warning: the backup's user may not take snapshots: %s\n"
                     "Grant the user the role moat:snapshot, or the role root on a stock etcd.\n",
@@ -231,26 +231,26 @@ static void try_snapshot(struct backup_cluster *cluster)
 }
 
 /* A backup may be prepared before its cluster, so a failure is only a warning. */
-static void try_cluster(struct backup_cluster *cluster)
+static void try_cluster(struct connection *cluster)
 {
-    AUTO(arena_fini) struct arena arena = {0};
     const struct pb_range_request all = {
         .key = SLICE_LIT("\0"), .range_end = SLICE_LIT("\0"), .count_only = true};
-    struct pb_range_response response;
     struct err err = {0};
-    cluster->timeout_ms = CLUSTER_CHECK_MS;
+    cluster->settings.timeout_ms = CLUSTER_CHECK_MS;
     if (backup_cluster_login(cluster, &err) != RC_OK) {
         fprintf(stderr, "warning: %s\n", err.text);
         return;
     }
-    if (backup_cluster_call(cluster, METHOD_RANGE, &all, &arena, &response, &err) == RC_PERMISSION)
+    if (calls_run(&cluster->calls, METHOD_RANGE, &all, NULL) != RC_OK)
+        err = calls_failure(&cluster->calls);
+    if (err.rc == RC_PERMISSION)
         fprintf(stderr, "warning: the backup's user may not read all keys: %s\n", err.text);
     try_snapshot(cluster);
 }
 
 static int check_cluster(struct init *in)
 {
-    struct backup_cluster cluster = {0};
+    struct connection cluster = {0};
     const char **client_dir = &in->s.config.cluster.client_dir;
     AUTO(mem_free_at) char *profile = mem_printf("%s/" PROFILE_SETTINGS_FILE, *client_dir);
     *client_dir = exists(profile) ? *client_dir : "";
@@ -263,10 +263,10 @@ static int check_cluster(struct init *in)
     if (status == 0)
         status = backup_cluster_check(&cluster);
     if (status == 0)
-        status = keep_password(in, cluster.settings.survey.password);
-    if (status == 0 && cluster.settings.failure.rc == RC_OK)
+        status = keep_password(in, cluster.settings.password);
+    if (status == 0 && cluster.calls.lost.rc == RC_OK)
         try_cluster(&cluster);
-    backup_cluster_close(&cluster);
+    connect_close(&cluster);
     return status;
 }
 

@@ -4,6 +4,7 @@
 #include "cmd/backup/cluster.h"
 #include "core/os/process.h"
 #include "daemon/log/logger.h"
+#include "setup/profile/renew.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -32,7 +33,7 @@ const struct flag backup_run_flags[] = {
 /* The loop uses the logger and the counter until the cluster is closed. */
 struct service {
     struct backup_session session;
-    struct backup_cluster cluster;
+    struct connection cluster;
     struct logger logger;
     unsigned signals;
     bool has_terminal;
@@ -67,13 +68,14 @@ static void on_signal(void *arg, int signum)
 static enum rc client_options(void *arg, struct client_options *out, struct err *err)
 {
     const struct service *s = arg;
-    return backup_cluster_options(&s->cluster, out, err);
+    return connect_client_options(&s->cluster.settings, out, err);
 }
 
 static void renew_certificate(void *arg)
 {
     struct service *s = arg;
-    backup_cluster_renew(&s->cluster);
+    if (s->cluster.choice.directory.identity)
+        renew_if_due(&s->cluster.choice.directory.profile, &s->cluster.loop);
 }
 
 static void prepare_process(void)
@@ -89,15 +91,15 @@ static void prepare_process(void)
 
 static int serve(struct service *s, const struct cli *cli)
 {
-    const struct ctl_connection *settings = &s->cluster.settings;
+    const struct connect_settings *settings = &s->cluster.settings;
     const struct writer_options opt = {.config = &s->session.config,
                                        .once = flag_bool(&cli->flags, "once"),
                                        .signals = &s->signals,
-                                       .loop = settings->loop,
-                                       .endpoints = settings->survey.endpoints,
-                                       .endpoints_n = settings->survey.endpoints_n,
-                                       .timeout_ms = s->cluster.timeout_ms,
-                                       .skip_verify = settings->survey.tls.skip_verify,
+                                       .loop = &s->cluster.loop,
+                                       .endpoints = settings->endpoints,
+                                       .endpoints_n = settings->endpoints_n,
+                                       .timeout_ms = s->cluster.settings.timeout_ms,
+                                       .skip_verify = settings->tls.skip_verify,
                                        .client_options = client_options,
                                        .maintain = renew_certificate,
                                        .arg = s,
@@ -127,7 +129,7 @@ int moat_backup_run(struct cli *cli)
         status = backup_cluster_open(&s.cluster, &s.session);
     if (status == 0)
         status = serve(&s, cli);
-    backup_cluster_close(&s.cluster);
+    connect_close(&s.cluster);
     backup_close(&s.session);
     logger_fini(&s.logger);
     return status;

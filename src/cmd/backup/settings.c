@@ -3,15 +3,14 @@
 #include "backup/config/settings.h"
 #include "backup/seal/key_file.h"
 #include "backup/store/location.h"
-#include "cmd/ctl/ctl.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
+#include "setup/connect/resolve.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -215,9 +214,18 @@ static int override_by_flag(struct backup_session *s, const struct flag_value *v
         s->config.keep_ms = 0;
         return 0;
     }
-    AUTO(mem_free_at) char *text = backup_flag_text(v);
+    const char *text = flag_value_text(v, &s->config.arena);
     AUTO(mem_free_at) char *source = mem_printf("--%s", name);
     return set(&s->config, name, text, source);
+}
+
+static void variable_name(const char *name, struct buf *out)
+{
+    if (strcmp(name, "client-dir") == 0)
+        buf_append_str(out, "MOAT_CLIENT_DIR");
+    else
+        environment_name(&connect_program, connect_setting_name(name), out);
+    buf_append_u8(out, '\0');
 }
 
 static int override_by_variable(struct backup_config *c, const char *name)
@@ -226,7 +234,7 @@ static int override_by_variable(struct backup_config *c, const char *name)
     const char *value = backup_variable(name);
     if (!value)
         return 0;
-    backup_variable_name(name, &source);
+    variable_name(name, &source);
     return set(c, name, value, (const char *)source.p);
 }
 
@@ -266,39 +274,10 @@ void backup_append_location(const struct backup_config *c, struct buf *out)
     }
 }
 
-const char *backup_ctl_flag_name(const char *name)
-{
-    return strcmp(name, "cert-key") == 0 ? "key" : name;
-}
-
-void backup_variable_name(const char *name, struct buf *out)
-{
-    if (strcmp(name, "client-dir") == 0)
-        buf_append_str(out, "MOAT_CLIENT_DIR");
-    else
-        environment_name(&ctl_program, backup_ctl_flag_name(name), out);
-    buf_append_u8(out, '\0');
-}
-
 const char *backup_variable(const char *name)
 {
     AUTO(buf_fini) struct buf variable = {0};
-    backup_variable_name(name, &variable);
+    variable_name(name, &variable);
     const char *value = environment_get((const char *)variable.p);
     return value && *value ? value : NULL;
-}
-
-char *backup_flag_text(const struct flag_value *v)
-{
-    struct buf list = {0};
-    if (v->flag->type == FLAG_BOOL)
-        return mem_strdup(v->boolean ? "true" : "false");
-    if (v->flag->type == FLAG_DURATION)
-        return mem_printf("%" PRId64 "ns", v->number);
-    if (v->flag->type == FLAG_STRING)
-        return mem_strdup((const char *)v->text.p);
-    for (size_t i = 0; i < v->list_n; i++)
-        buf_printf(&list, "%s%s", i > 0 ? "," : "", v->list[i]);
-    buf_append_u8(&list, '\0');
-    return (char *)list.p;
 }

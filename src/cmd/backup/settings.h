@@ -26,14 +26,7 @@ MUST_USE int backup_session_override(struct backup_session *s, const char *cert_
 /* Append the backup's URL and the --s3-* flags that reach the bucket, quoted. */
 void backup_append_location(const struct backup_config *c, struct buf *out);
 
-/* Return the name of the flag of `moat ctl` that corresponds to a flag of `moat backup`. */
-const char *backup_ctl_flag_name(const char *name);
-/* Append the name of the ETCDCTL_ variable for a flag of `moat backup`, with a NUL. */
-void backup_variable_name(const char *name, struct buf *out);
-/* Return that variable's value, or NULL if it is not set or empty. */
+/* Return the value of the variable for a flag, or NULL if it is not set or empty. */
 const char *backup_variable(const char *name);
-
-/* Return the value of a flag as text that flag_value_set accepts. The caller frees it. */
-char *backup_flag_text(const struct flag_value *v);
 
 #endif

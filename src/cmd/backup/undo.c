@@ -16,8 +16,7 @@
 
 struct undoing {
     struct backup_session *session;
-    struct backup_cluster cluster;
-    struct caller caller;
+    struct connection cluster;
     struct live_keys keys;
     struct bbolt snapshot; /* mapped only for --grant-leases */
     struct undo_options options;
@@ -31,8 +30,7 @@ static void undoing_fini(struct undoing *u)
 {
     undo_plan_fini(&u->plan);
     live_keys_fini(&u->keys);
-    caller_fini(&u->caller);
-    backup_cluster_close(&u->cluster);
+    connect_close(&u->cluster);
 }
 
 static void show_progress(void *arg, uint64_t done, uint64_t total)
@@ -46,9 +44,9 @@ static enum rc make_plan(struct undoing *u, struct backup_image *image)
 {
     const struct backup_image_facts *facts = backup_image_facts(image);
     struct pb_response_header header;
-    enum rc rc = caller_header(&u->caller, u->keys.prefix, &header, &u->err);
+    enum rc rc = calls_get_header(&u->cluster.calls, u->keys.prefix, &header);
     if (rc != RC_OK)
-        return rc;
+        return calls_cannot(&u->cluster.calls, "read from the cluster", &u->err);
     if (header.cluster_id != facts->cluster_id)
         fprintf(stderr,
                 "warning: the backup is from cluster %" PRIx64
@@ -63,7 +61,7 @@ static enum rc make_plan(struct undoing *u, struct backup_image *image)
     if (rc != RC_OK)
         return rc;
     backup_progress_begin(&u->progress, "Comparing with the cluster", "keys", u->keys.n);
-    rc = undo_plan_make(&u->caller, &u->keys, &u->options, &u->plan, &u->err);
+    rc = undo_plan_make(&u->cluster.calls, &u->keys, &u->options, &u->plan, &u->err);
     backup_progress_end(&u->progress);
     return rc;
 }
@@ -136,7 +134,7 @@ static int write_keys(struct undoing *u, size_t pending)
     for (size_t i = 0; i < u->plan.changes_n; i++)
         planned[i] = (uint8_t)u->plan.changes[i].state;
     backup_progress_begin(&u->progress, "Writing to the cluster", "keys", pending);
-    enum rc rc = undo_apply(&u->caller, &u->plan, &u->options, &why);
+    enum rc rc = undo_apply(&u->cluster.calls, &u->plan, &u->options, &why);
     backup_progress_end(&u->progress);
     if (!u->session->json)
         undo_report_result(&u->report, planned);
@@ -174,10 +172,12 @@ int backup_restore_to_cluster(struct backup_session *s, struct backup_image *ima
 {
     const struct flag_values *flags = &s->cli->flags;
     AUTO(undoing_fini) struct undoing u = {.session = s};
-    int status = backup_cluster_connect(&u.cluster, s);
+    int status = backup_cluster_open(&u.cluster, s);
+    if (status == 0 && backup_cluster_login(&u.cluster, &u.err) != RC_OK)
+        status = backup_fail(BACKUP_EXIT_UNKNOWN, "%s", u.err.text);
     if (status != 0)
         return status;
-    u.caller = (struct caller){u.cluster.client, u.cluster.timeout_ms};
+    u.cluster.calls.retry = CALLS_RETRY_RATE_LIMIT;
     u.keys.prefix = slice_str(flag_string(flags, "prefix"));
     u.options = (struct undo_options){
         .keep_values = flag_bool(flags, "values"), .progress = show_progress, .arg = &u.progress};

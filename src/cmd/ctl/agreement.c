@@ -17,7 +17,7 @@ static bool call_endpoint(struct ctl *ctl, struct client *client, enum wire_meth
                           const void *request, void *response)
 {
     const struct client_request r = {method, request, blocking_deadline(ANSWER_MS)};
-    return client_unary(client, &r, &ctl->arena, response, &ctl->status) == RC_OK;
+    return client_unary(client, &r, &ctl->arena, response, &ctl->calls.status) == RC_OK;
 }
 
 static bool fetch_view(struct ctl *ctl, struct slice endpoint, struct view *v)
@@ -82,7 +82,5 @@ bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
 
 bool agreement_check_given(struct ctl *ctl)
 {
-    size_t n;
-    const struct slice *endpoints = ctl_endpoints(ctl, &n);
-    return agreement_check(ctl, endpoints, n);
+    return agreement_check(ctl, ctl->settings.endpoints, ctl->settings.endpoints_n);
 }

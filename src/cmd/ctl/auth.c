@@ -33,7 +33,7 @@ int cmd_auth_enable(struct ctl *ctl)
     if (code != EXIT_OK)
         return code;
     enum rc rc = ctl_try(ctl, METHOD_AUTH_ENABLE, &request, &response);
-    if (rc != RC_OK && client_status_is(&ctl->status, ETCD_ROOT_ROLE_NOT_EXIST)) {
+    if (rc != RC_OK && client_status_is(&ctl->calls.status, ETCD_ROOT_ROLE_NOT_EXIST)) {
         rc = make_root(ctl);
         if (rc == RC_OK)
             rc = ctl_try(ctl, METHOD_AUTH_ENABLE, &request, &response);

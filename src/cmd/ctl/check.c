@@ -47,7 +47,7 @@ static const struct model *model_of(const struct ctl *ctl)
 static int check_empty(struct ctl *ctl, struct slice prefix, const char *quote)
 {
     const struct pb_range_request request = {
-        .key = prefix, .range_end = ctl_prefix_end(&ctl->arena, prefix), .limit = 1};
+        .key = prefix, .range_end = calls_prefix_end(&ctl->arena, prefix), .limit = 1};
     struct pb_range_response r;
     int code = ctl_call_no_deadline(ctl, METHOD_RANGE, &request, &r);
     if (code != EXIT_OK || r.kvs_n == 0)
@@ -66,10 +66,7 @@ static int compact(struct ctl *ctl, int64_t revision)
     const struct pb_compaction_request request = {.revision = revision, .physical = true};
     struct pb_compaction_response r;
     printf("Compacting with revision %" PRId64 "\n", revision);
-    if (client_unary(
-            ctl->client,
-            &(struct client_request){METHOD_COMPACT, &request, blocking_deadline(CLEANUP_MS)},
-            &ctl->arena, &r, &ctl->status) != RC_OK)
+    if (ctl_try_until(ctl, blocking_deadline(CLEANUP_MS), METHOD_COMPACT, &request, &r) != RC_OK)
         return ctl_call_failed(ctl, EXIT_ERROR, NULL);
     printf("Compacted with revision %" PRId64 "\n", revision);
     return EXIT_OK;
@@ -77,10 +74,9 @@ static int compact(struct ctl *ctl, int64_t revision)
 
 static int defragment(struct ctl *ctl)
 {
-    size_t n;
     int code = EXIT_OK;
-    const struct slice *endpoints = ctl_endpoints(ctl, &n);
-    for (size_t i = 0; i < n && code == EXIT_OK; i++) {
+    const struct slice *endpoints = ctl->settings.endpoints;
+    for (size_t i = 0; i < ctl->settings.endpoints_n && code == EXIT_OK; i++) {
         const struct pb_defragment_request request = {0};
         struct pb_defragment_response r;
         struct buf name = {0};
@@ -90,7 +86,7 @@ static int defragment(struct ctl *ctl)
         if (client && client_unary(client,
                                    &(struct client_request){METHOD_DEFRAGMENT, &request,
                                                             blocking_deadline(CLEANUP_MS)},
-                                   &ctl->arena, &r, &ctl->status) != RC_OK)
+                                   &ctl->arena, &r, &ctl->calls.status) != RC_OK)
             code = ctl_call_failed(ctl, EXIT_ERROR, NULL);
         if (code == EXIT_OK)
             printf("Defragmented %.*s\n", (int)name.n, (const char *)name.p);
@@ -104,15 +100,13 @@ static int defragment(struct ctl *ctl)
 static int clean_up(struct ctl *ctl, struct slice prefix)
 {
     const struct pb_delete_range_request request = {
-        .key = prefix, .range_end = ctl_prefix_end(&ctl->arena, prefix)};
+        .key = prefix, .range_end = calls_prefix_end(&ctl->arena, prefix)};
     struct pb_delete_range_response r;
     int code = EXIT_OK;
-    if (client_unary(
-            ctl->client,
-            &(struct client_request){METHOD_DELETE_RANGE, &request, blocking_deadline(CLEANUP_MS)},
-            &ctl->arena, &r, &ctl->status) != RC_OK) {
+    if (ctl_try_until(ctl, blocking_deadline(CLEANUP_MS), METHOD_DELETE_RANGE, &request, &r) !=
+        RC_OK) {
         struct buf why = {0};
-        client_status_print(&ctl->status, &why);
+        client_status_print(&ctl->calls.status, &why);
         printf("FAIL: Cleanup failed during key deletion: ERROR(%.*s)\n", (int)why.n,
                (const char *)why.p);
         buf_fini(&why);
@@ -191,11 +185,9 @@ int cmd_check_perf(struct ctl *ctl)
 
 static int memory_of(struct ctl *ctl, const char *when, double *bytes)
 {
-    size_t n;
     struct err err = {0};
-    const struct slice *endpoints = ctl_endpoints(ctl, &n);
-    if (metric_fetch(&ctl->loop, endpoints[0], "process_resident_memory_bytes", bytes, &err) ==
-        RC_OK)
+    if (metric_fetch(&ctl->loop, ctl->settings.endpoints[0], "process_resident_memory_bytes", bytes,
+                     &err) == RC_OK)
         return EXIT_OK;
     printf("%s\nFAIL: Could not read process_resident_memory_bytes %s the put operations.\n",
            err.text, when);

@@ -1,7 +1,7 @@
 /* command_table - every command of etcdctl 3.4 to 3.7, with its options. */
 #include "cmd/ctl/inner.h"
 #include "core/cli/completion.h"
-#include "ssh/client/bastion.h"
+#include "setup/connect/flags.h"
 
 enum group { GROUP_KV, GROUP_CLUSTER, GROUP_CONCURRENCY, GROUP_AUTH, GROUP_UTILITY, GROUP_COUNT };
 
@@ -14,39 +14,17 @@ static const char *const groups[GROUP_COUNT] = {
 };
 
 static const struct flag global_flags[] = {
-    {"auth-jwt-token", FLAG_STRING, NULL,
-     "authentication token to send with each request, instead of --user"},
-    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},
-    {"cert", FLAG_STRING, NULL, "client certificate file for mutual TLS"},
+    CONNECT_FLAGS(CONNECT_FULL_HELP),
+    CONNECT_KEY_FLAG("key"),
     {"command-timeout", FLAG_DURATION, "5s", "timeout for a short-running command"},
     {"debug", FLAG_BOOL, NULL, "print the effective client settings"},
-    {"dial-timeout", FLAG_DURATION, "2s",
-     "timeout for logging in, and for connecting to one of several endpoints"},
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints", 'd'},
-    {"discovery-srv-name", FLAG_STRING, NULL,
-     "suffix of the service name to look up in DNS SRV records"},
-    {"discovery-srv-require-domain", FLAG_BOOL, "true",
-     "require server certificates valid for the SRV domain (false applies only with --cacert)"},
-    {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "comma-separated server addresses"},
     {"hex", FLAG_BOOL, NULL, "print keys and values in hexadecimal"},
-    {"insecure-discovery", FLAG_BOOL, "true",
-     "accept SRV records that point to endpoints without TLS"},
-    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify server certificates"},
-    {"insecure-transport", FLAG_BOOL, "true", "connect without TLS"},
-    {"keepalive-time", FLAG_DURATION, "2s",
-     "idle time before a keepalive ping is sent (at least 10s is used)"},
-    {"keepalive-timeout", FLAG_DURATION, "6s", "timeout for the reply to a keepalive ping"},
-    {"key", FLAG_STRING, NULL, "private key file for --cert"},
     {"max-recv-bytes", FLAG_INT, NULL, "maximum response size in bytes (0 means 2147483647)"},
     {"max-request-bytes", FLAG_INT, NULL, "maximum request size in bytes (0 means 2097152)"},
     {"no-magic", FLAG_BOOL, NULL,
      "ignored; accepted for compatibility with the automation tool mgmt"},
     {"no-server", FLAG_BOOL, NULL,
      "ignored; accepted for compatibility with the automation tool mgmt"},
-    {"password", FLAG_STRING, NULL, "password for --user"},
-    {"seeds", FLAG_STRINGS, NULL, "server URLs, an alternative to --endpoints (default port 2379)"},
-    BASTION_FLAGS,
-    {"user", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted"},
     {"write-out", FLAG_STRING, "simple", "output format: fields, json, protobuf, simple, table",
      'w'},
 };

@@ -2,27 +2,15 @@
 
 #include "cmd/ctl/inner.h"
 #include "cmd/ctl/words.h"
-#include "core/base/mem.h"
 #include "core/base/must.h"
-#include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/text/gotext.h"
 #include "setup/profile/renew.h"
-#include "ssh/client/bastion.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-int ctl_fail(const struct ctl *ctl, int code, const char *fmt, ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    cli_print_escaped(ctl->error_prefix ? ctl->error_prefix : "Error: ", fmt, args);
-    va_end(args);
-    return code;
-}
 
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...)
 {
@@ -42,39 +30,37 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
 
 /* Settings */
 
-int ctl_apply_environment(struct ctl *ctl)
+/* Flags such as --write-out have variables too, so ctl checks all variables itself. */
+static int choose_settings(struct ctl *ctl)
 {
+    const struct connect_sources sources = {.flags = ctl->flags};
+    bool no_directory = ctl->offline || cli_is_etcdctl(ctl->caller->name);
     struct buf warnings = {0};
     struct err err = {0};
     enum rc rc = environment_apply(&ctl_program, ctl->flags, environ, &warnings, &err);
     cli_print(&warnings, stderr);
-    return rc == RC_OK ? EXIT_OK : ctl_fail(ctl, EXIT_ERROR, "%s", err.text);
-}
-
-static int apply_directory(struct ctl *ctl)
-{
-    struct err err = {0};
-    if (ctl->offline || cli_is_etcdctl(ctl->caller->name))
-        return EXIT_OK;
-    profile_use_fini(&ctl->directory);
-    if (profile_apply_flags(&ctl->directory, ctl->flags, "ETCDCTL_ENDPOINTS", &err) != RC_OK)
-        return cli_fail(EXIT_ERROR, "%s", err.text);
-    return EXIT_OK;
+    connect_choice_fini(&ctl->choice);
+    if (rc == RC_OK)
+        rc = connect_resolve(&sources, no_directory ? &connect_policy_etcdctl : &connect_policy_ctl,
+                             &ctl->choice, &err);
+    buf_clear(&ctl->choice.warnings); /* they were printed above */
+    return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
 }
 
 /* After a failure to connect, say once whether the client directory was used. */
 static void explain_directory(struct ctl *ctl, const char *failure)
 {
-    const struct profile_use *use = &ctl->directory;
+    const struct connect_directory *use = &ctl->choice.directory;
+    bool endpoints = connect_origin(&ctl->choice, "endpoints") == CONNECT_DIRECTORY;
     struct err why = {0};
     if (ctl->directory_explained)
         return;
     ctl->directory_explained = true;
-    if (use->endpoints || use->identity)
+    if (endpoints || use->identity)
         ctl_explain(ctl, "the %s from the client directory %s",
-                    !use->identity   ? "endpoints come"
-                    : use->endpoints ? "endpoints and the certificate come"
-                                     : "certificate comes",
+                    !use->identity ? "endpoints come"
+                    : endpoints    ? "endpoints and the certificate come"
+                                   : "certificate comes",
                     use->profile.dir);
     else if (use->unused.rc != RC_OK)
         ctl_explain(ctl, "%s", use->unused.text);
@@ -82,10 +68,20 @@ static void explain_directory(struct ctl *ctl, const char *failure)
         ctl_explain(ctl, "%s", why.text);
 }
 
-static void print_settings(const struct ctl *ctl)
+static int by_name(const void *a, const void *b)
 {
+    return strcmp(((const struct flag *)a)->name, ((const struct flag *)b)->name);
+}
+
+static void print_settings(struct ctl *ctl)
+{
+    struct flag sorted[FLAGS_MAX];
+    memcpy(sorted, ctl_program.flags, ctl_program.flags_n * sizeof(*sorted));
+    qsort(sorted, ctl_program.flags_n, sizeof(*sorted), by_name);
     for (size_t i = 0; i < ctl_program.flags_n; i++) {
-        const struct flag_value *v = flag_find(ctl->flags, slice_str(ctl_program.flags[i].name));
+        const struct flag_value *v = flag_find(&ctl->choice.values, slice_str(sorted[i].name));
+        if (!v || !connect_is_set(&ctl->choice, sorted[i].name))
+            v = flag_find(ctl->flags, slice_str(sorted[i].name));
         struct buf line = {0};
         must(v);
         environment_name(&ctl_program, v->flag->name, &line);
@@ -105,87 +101,23 @@ static void print_settings(const struct ctl *ctl)
     }
 }
 
-/* An empty file name is probably a variable that was not set. */
-static int reject_missing(struct ctl *ctl)
-{
-    static const char *const files[] = {"cert", "key", "cacert"};
-    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
-        if (!*flag_string(ctl->flags, files[i]) && flag_changed(ctl->flags, files[i]))
-            return ctl_fail(ctl, EXIT_BAD_ARGS, "empty string is passed to --%s option", files[i]);
-    }
-    return EXIT_OK;
-}
-
-static void take_endpoints(struct ctl *ctl)
-{
-    const struct flag_value *v = flag_strings(ctl->flags, "endpoints");
-    ctl->endpoints.v = arena_alloc(&ctl->arena, v->list_n * sizeof(struct slice));
-    ctl->endpoints.n = v->list_n;
-    for (size_t i = 0; i < v->list_n; i++)
-        ctl->endpoints.v[i] = text_trim(slice_str(v->list[i]));
-}
-
-static int take_seeds(struct ctl *ctl, const struct flag_value *seeds)
-{
-    struct err err = {0};
-    if (flag_changed(ctl->flags, "endpoints"))
-        return ctl_fail(
-            ctl, EXIT_BAD_ARGS,
-            "--seeds and --endpoints cannot be used together: both specify the servers");
-    ctl->endpoints.v = arena_alloc(&ctl->arena, seeds->list_n * sizeof(struct slice));
-    for (size_t i = 0; i < seeds->list_n; i++) {
-        const char *url;
-        if (tunnel_seed_url(seeds->list[i], &ctl->arena, &url, &err) != RC_OK)
-            return ctl_fail(ctl, EXIT_BAD_ARGS, "%s", err.text);
-        ctl->endpoints.v[ctl->endpoints.n++] = slice_str(url);
-    }
-    return EXIT_OK;
-}
-
-void ctl_drop_insecure(struct client_endpoints *all)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < all->n; i++) {
-        if (slice_has_prefix(all->v[i], SLICE_LIT("https://")))
-            all->v[kept++] = all->v[i];
-        else
-            fprintf(stderr, "ignoring discovered insecure endpoint \"%.*s\"\n", (int)all->v[i].n,
-                    (const char *)all->v[i].p);
-    }
-    all->n = kept;
-}
-
-void ctl_print_dnssec_status(const char *domain, const struct client_endpoints *all)
+void ctl_print_dnssec_status(const char *domain, bool validated)
 {
     fprintf(stderr, "moat: the SRV records of %s are %svalidated by DNSSEC\n", domain,
-            all->validated ? "" : "not ");
+            validated ? "" : "not ");
 }
 
-static int resolve_endpoints(struct ctl *ctl)
+static int complete_settings(struct ctl *ctl)
 {
-    const struct client_domain domain = {flag_string(ctl->flags, "discovery-srv"),
-                                         flag_string(ctl->flags, "discovery-srv-name")};
+    const char *domain = flag_string(ctl->flags, "discovery-srv");
     struct err err = {0};
-    const struct flag_value *seeds = flag_strings(ctl->flags, "seeds");
-    if (seeds->list_n > 0 && (seeds->changed || !flag_changed(ctl->flags, "endpoints")))
-        return take_seeds(ctl, seeds);
-    if (*domain.name) {
-        if (client_discover(&ctl->loop, &domain, &ctl->arena, &ctl->endpoints, &err) != RC_OK)
-            return ctl_fail(ctl, EXIT_ERROR, "%s", err.text);
-        if (flag_bool(ctl->flags, "debug"))
-            ctl_print_dnssec_status(domain.name, &ctl->endpoints);
-        if (!flag_bool(ctl->flags, "insecure-discovery"))
-            ctl_drop_insecure(&ctl->endpoints);
-    }
-    if (ctl->endpoints.n == 0)
-        take_endpoints(ctl);
+    enum rc rc = connect_complete(&ctl->choice, &ctl->loop, &ctl->settings, &err);
+    if (rc != RC_OK)
+        return cli_fail(rc == RC_INVALID ? EXIT_BAD_ARGS : EXIT_ERROR, "%s", err.text);
+    if (*domain && flag_bool(ctl->flags, "debug") && !connect_is_set(&ctl->choice, "seeds"))
+        ctl_print_dnssec_status(domain, ctl->choice.dnssec);
+    cli_print(&ctl->choice.warnings, stderr);
     return EXIT_OK;
-}
-
-int ctl_resolve_endpoints(struct ctl *ctl)
-{
-    int code = resolve_endpoints(ctl);
-    return code == EXIT_OK ? reject_missing(ctl) : code;
 }
 
 static int resolve_format(struct ctl *ctl)
@@ -206,9 +138,8 @@ static int resolve_format(struct ctl *ctl)
 
 static int resolve_route(struct ctl *ctl)
 {
-    const struct bastion_options opt = bastion_options_of(ctl->flags);
     struct err err = {0};
-    enum rc rc = bastion_open(ctl->loop.io, &opt, &err);
+    enum rc rc = bastion_open(ctl->loop.io, &ctl->settings.ssh, &err);
     bool rejected = rc == RC_INVALID || rc == RC_PERMISSION || rc == RC_FOREIGN;
     if (rc == RC_OK || (ctl->patient && !rejected)) /* each new connection tries to log in */
         return EXIT_OK;
@@ -219,25 +150,17 @@ static int resolve_route(struct ctl *ctl)
 
 int ctl_setup(struct ctl *ctl)
 {
-    int code = ctl_apply_environment(ctl);
-    if (code == EXIT_OK)
-        code = apply_directory(ctl);
+    int code = choose_settings(ctl);
     if (code == EXIT_OK && flag_bool(ctl->flags, "debug"))
         print_settings(ctl);
     if (code == EXIT_OK)
-        code = ctl_resolve_endpoints(ctl);
+        code = complete_settings(ctl);
     if (code == EXIT_OK)
         code = resolve_format(ctl);
     return code == EXIT_OK ? resolve_route(ctl) : code;
 }
 
 /* Clients */
-
-const struct slice *ctl_endpoints(struct ctl *ctl, size_t *n)
-{
-    *n = ctl->endpoints.n;
-    return ctl->endpoints.v;
-}
 
 static void on_trouble(void *arg, const char *sentence)
 {
@@ -246,112 +169,51 @@ static void on_trouble(void *arg, const char *sentence)
     fprintf(stderr, "warning: trying again\n");
 }
 
-static uint64_t ms(const struct ctl *ctl, const char *name)
+int ctl_split_user(struct ctl *ctl, const char *prompt, struct connect_settings *who)
 {
-    int64_t ns = flag_duration(ctl->flags, name);
-    return ns > 0 ? (uint64_t)ns / 1000000 : 0;
+    return connect_split_user(who) ? EXIT_OK : ctl_ask_password(ctl, prompt, &who->password);
 }
 
-int ctl_split_user(struct ctl *ctl, const char *prompt, struct credentials *who)
+struct client *ctl_client_as(struct ctl *ctl, const struct connect_settings *who, int *code)
 {
-    const uint8_t *colon = who->user.n ? memchr(who->user.p, ':', who->user.n) : NULL;
-    if (who->user.n == 0 || who->token.n > 0 || who->password.n > 0)
-        return EXIT_OK;
-    if (!colon)
-        return ctl_ask_password(ctl, prompt, &who->password);
-    size_t n = (size_t)(colon - who->user.p);
-    who->password = slice_skip(who->user, n + 1);
-    who->user.n = n;
-    return EXIT_OK;
-}
-
-/* As etcdctl: files, or --insecure-transport=false, mean TLS for endpoints without a scheme. */
-static int resolve_tls(const struct credentials *who, struct client_options *opt)
-{
-    const struct tls_options *tls = &who->tls;
+    struct client_options opt = {0};
     struct err err = {0};
-    opt->secure = who->secure || *tls->cacert || *tls->cert || *tls->key;
-    if (!client_needs_tls(opt))
-        return EXIT_OK;
-    opt->tls = client_tls_new(tls, &err);
-    return opt->tls ? EXIT_OK : cli_fail(EXIT_BAD_ARGS, "%s", err.text);
-}
-
-struct client *ctl_client_as(struct ctl *ctl, const struct slice *endpoints, size_t n,
-                             const struct credentials *who, int *code)
-{
-    struct client_options opt = {
-        .endpoints = endpoints,
-        .endpoints_n = n,
-        .user = who->user,
-        .password = who->password,
-        .token = who->token,
-        .dial_timeout_ms = ms(ctl, "dial-timeout"),
-        .keepalive_ms = ms(ctl, "keepalive-time"),
-        .keepalive_timeout_ms = ms(ctl, "keepalive-timeout"),
-        .send_max = (size_t)flag_int(ctl->flags, "max-request-bytes"),
-        .recv_max = (size_t)flag_int(ctl->flags, "max-recv-bytes"),
-        .trouble = on_trouble,
-        .arg = ctl,
-    };
-    *code = n == 0 ? cli_fail(EXIT_BAD_CONNECTION, "etcdclient: no available endpoints")
-                   : resolve_tls(who, &opt);
+    *code = EXIT_OK;
+    if (who->endpoints_n == 0)
+        *code = cli_fail(EXIT_BAD_CONNECTION, "etcdclient: no available endpoints");
+    else if (connect_client_options(who, &opt, &err) != RC_OK)
+        *code = cli_fail(EXIT_BAD_ARGS, "%s", err.text);
     if (*code != EXIT_OK) {
         explain_directory(ctl, "");
         return NULL;
     }
+    opt.dial_timeout_ms = flag_duration_ms(ctl->flags, "dial-timeout");
+    opt.send_max = (size_t)flag_int(ctl->flags, "max-request-bytes");
+    opt.recv_max = (size_t)flag_int(ctl->flags, "max-recv-bytes");
+    opt.trouble = on_trouble;
+    opt.arg = ctl;
     struct client *client = client_new(&ctl->loop, &opt);
-    if (client_login(client, &ctl->status) == RC_OK)
+    if (client_login(client, &ctl->calls.status) == RC_OK)
         return client;
     client_free(client);
     *code = ctl_call_failed(ctl, EXIT_BAD_CONNECTION, NULL);
     return NULL;
 }
 
-/* As etcdctl: --insecure-discovery=false, too, means TLS for endpoints without a scheme. */
-static bool is_secure(const struct ctl *ctl)
-{
-    return !flag_bool(ctl->flags, "insecure-transport") ||
-           (*flag_string(ctl->flags, "discovery-srv") &&
-            !flag_bool(ctl->flags, "insecure-discovery"));
-}
-
-/* As in etcdctl, --insecure-discovery=false requires the domain in any case. */
-static const char *required_domain(const struct ctl *ctl)
-{
-    return client_required_domain(flag_string(ctl->flags, "discovery-srv"),
-                                  flag_string(ctl->flags, "cacert"),
-                                  flag_bool(ctl->flags, "discovery-srv-require-domain") ||
-                                      !flag_bool(ctl->flags, "insecure-discovery"));
-}
-
-struct credentials ctl_credentials(const struct ctl *ctl)
-{
-    return (struct credentials){
-        .user = slice_str(flag_string(ctl->flags, "user")),
-        .password = slice_str(flag_string(ctl->flags, "password")),
-        .token = slice_str(flag_string(ctl->flags, "auth-jwt-token")),
-        .tls = {.cacert = flag_string(ctl->flags, "cacert"),
-                .cert = flag_string(ctl->flags, "cert"),
-                .key = flag_string(ctl->flags, "key"),
-                .skip_verify = flag_bool(ctl->flags, "insecure-skip-tls-verify"),
-                .domain = required_domain(ctl)},
-        .secure = is_secure(ctl),
-    };
-}
-
 struct tls *ctl_page_tls(const struct ctl *ctl, struct err *err)
 {
-    struct credentials who = ctl_credentials(ctl);
-    who.tls.protocols = "http/1.1";
-    return client_tls_new(&who.tls, err);
+    struct tls_options files = ctl->settings.tls;
+    files.protocols = "http/1.1";
+    return client_tls_new(&files, err);
 }
 
 struct client *ctl_client(struct ctl *ctl, const struct slice *endpoints, size_t n, int *code)
 {
-    struct credentials who = ctl_credentials(ctl);
+    struct connect_settings who = ctl->settings;
+    who.endpoints = endpoints;
+    who.endpoints_n = n;
     *code = ctl_split_user(ctl, "Password: ", &who);
-    return *code == EXIT_OK ? ctl_client_as(ctl, endpoints, n, &who, code) : NULL;
+    return *code == EXIT_OK ? ctl_client_as(ctl, &who, code) : NULL;
 }
 
 int ctl_connect(struct ctl *ctl)
@@ -359,9 +221,7 @@ int ctl_connect(struct ctl *ctl)
     int code = ctl_setup(ctl);
     if (code != EXIT_OK)
         return code;
-    size_t n;
-    const struct slice *endpoints = ctl_endpoints(ctl, &n);
-    ctl->client = ctl_client(ctl, endpoints, n, &code);
+    ctl->calls.client = ctl_client(ctl, ctl->settings.endpoints, ctl->settings.endpoints_n, &code);
     return code;
 }
 
@@ -378,19 +238,25 @@ enum rc ctl_number_arg(const char *text, enum value_unit unit, int64_t *out, str
 
 uint64_t ctl_deadline(const struct ctl *ctl)
 {
-    return blocking_deadline(ms(ctl, "command-timeout"));
+    return blocking_deadline(flag_duration_ms(ctl->flags, "command-timeout"));
 }
 
 enum rc ctl_try(struct ctl *ctl, enum wire_method_id m, const void *request, void *response)
 {
-    return client_unary(ctl->client, &(struct client_request){m, request, ctl_deadline(ctl)},
-                        &ctl->arena, response, &ctl->status);
+    return ctl_try_until(ctl, ctl_deadline(ctl), m, request, response);
+}
+
+enum rc ctl_try_until(struct ctl *ctl, uint64_t deadline_ns, enum wire_method_id m,
+                      const void *request, void *response)
+{
+    const struct client_request r = {m, request, deadline_ns};
+    return calls_run_until(&ctl->calls, &r, &ctl->arena, response);
 }
 
 int ctl_call_failed(struct ctl *ctl, int code, const char *around)
 {
     struct buf text = {0};
-    client_status_print(&ctl->status, &text);
+    client_status_print(&ctl->calls.status, &text);
     const char *at = around ? strstr(around, "%s") : NULL;
     if (at)
         cli_fail(code, "%.*s%.*s%s", (int)(at - around), around, (int)text.n, (const char *)text.p,
@@ -398,8 +264,9 @@ int ctl_call_failed(struct ctl *ctl, int code, const char *around)
     else
         cli_fail(code, "%.*s", (int)text.n, (const char *)text.p);
     buf_fini(&text);
-    if (ctl->status.explain.n > 0) /* what a moat server says beside etcd's text */
-        ctl_explain(ctl, "%.*s", (int)ctl->status.explain.n, (const char *)ctl->status.explain.p);
+    if (ctl->calls.status.explain.n > 0) /* what a moat server says beside etcd's text */
+        ctl_explain(ctl, "%.*s", (int)ctl->calls.status.explain.n,
+                    (const char *)ctl->calls.status.explain.p);
     return code;
 }
 
@@ -413,8 +280,7 @@ int ctl_call(struct ctl *ctl, enum wire_method_id m, const void *request, void *
 int ctl_call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
                          void *response)
 {
-    if (client_unary(ctl->client, &(struct client_request){m, request, BLOCKING_FOREVER},
-                     &ctl->arena, response, &ctl->status) == RC_OK)
+    if (ctl_try_until(ctl, BLOCKING_FOREVER, m, request, response) == RC_OK)
         return EXIT_OK;
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
@@ -434,14 +300,14 @@ int ctl_main(int argc, char **argv, const struct ctl_caller *caller)
                                                             : cli_fail(EXIT_ERROR, "%s", err.text);
     }
     code = cli_close(&cli, code);
-    client_free(ctl.client);
-    if (code == EXIT_OK && ctl.directory.identity)
-        renew_if_due(&ctl.directory.profile, &ctl.loop);
-    profile_use_fini(&ctl.directory);
+    client_free(ctl.calls.client);
+    if (code == EXIT_OK && ctl.choice.directory.identity)
+        renew_if_due(&ctl.choice.directory.profile, &ctl.loop);
+    connect_choice_fini(&ctl.choice);
     if (ctl.loop.stop_fd >= 0)
         close(ctl.loop.stop_fd);
     blocking_loop_fini(&ctl.loop);
-    client_status_fini(&ctl.status);
+    calls_fini(&ctl.calls);
     arena_fini(&ctl.arena);
     return code;
 }

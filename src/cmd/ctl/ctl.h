@@ -24,11 +24,7 @@ struct ctl_caller {
 /* Run a command line and return the exit status. argv excludes the program's name. */
 int ctl_main(int argc, char **argv, const struct ctl_caller *caller);
 
-/* Remove the endpoints without TLS from a list discovered through SRV records, and print a warning
- * for each. */
-struct client_endpoints;
-void ctl_drop_insecure(struct client_endpoints *all);
 /* For --debug: print on standard error whether DNSSEC validated the discovered endpoints. */
-void ctl_print_dnssec_status(const char *domain, const struct client_endpoints *all);
+void ctl_print_dnssec_status(const char *domain, bool validated);
 
 #endif

@@ -71,7 +71,7 @@ static enum observed watch_leader_key(struct observer *o, struct slice key, int6
                                       int *code)
 {
     const struct client_watch_options opt = {.key = key, .revision = revision};
-    struct client_watch *w = client_watch_new(o->ctl->client, &opt);
+    struct client_watch *w = client_watch_new(o->ctl->calls.client, &opt);
     enum observed end = OBSERVED_LOST;
     bool deleted = false;
     while (!deleted && *code == EXIT_OK) {
@@ -99,10 +99,10 @@ static enum observed await_leader(struct observer *o, int64_t revision)
 {
     const struct client_watch_options opt = {
         .key = o->prefix,
-        .range_end = ctl_prefix_end(&o->ctl->arena, o->prefix),
+        .range_end = calls_prefix_end(&o->ctl->arena, o->prefix),
         .revision = revision,
     };
-    struct client_watch *w = client_watch_new(o->ctl->client, &opt);
+    struct client_watch *w = client_watch_new(o->ctl->calls.client, &opt);
     enum observed end = OBSERVED_LOST;
     for (;;) {
         struct arena arena = {0};
@@ -137,7 +137,7 @@ static int observe(struct ctl *ctl)
     while (end == OBSERVED_NEXT && code == EXIT_OK) {
         const struct pb_range_request first = {
             .key = o.prefix,
-            .range_end = ctl_prefix_end(&ctl->arena, o.prefix),
+            .range_end = calls_prefix_end(&ctl->arena, o.prefix),
             .limit = 1,
             .sort_order = PB_SORT_ORDER_ASCEND,
             .sort_target = PB_SORT_TARGET_CREATE,

@@ -38,7 +38,7 @@ static struct slice move_to_arena(struct ctl *ctl, struct buf *text)
 static struct slice status_text(struct ctl *ctl)
 {
     struct buf text = {0};
-    client_status_print(&ctl->status, &text);
+    client_status_print(&ctl->calls.status, &text);
     return move_to_arena(ctl, &text);
 }
 
@@ -46,17 +46,16 @@ int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n)
 {
     const struct pb_member_list_request request = {.linearizable = true};
     struct pb_member_list_response r;
-    size_t endpoints_n;
     int code;
-    const struct slice *endpoints = ctl_endpoints(ctl, &endpoints_n);
-    ctl->client = ctl_client(ctl, endpoints, endpoints_n, &code);
-    if (!ctl->client)
+    const struct slice *endpoints = ctl->settings.endpoints;
+    ctl->calls.client = ctl_client(ctl, endpoints, ctl->settings.endpoints_n, &code);
+    if (!ctl->calls.client)
         return code;
     if (ctl_try(ctl, METHOD_MEMBER_LIST, &request, &r) != RC_OK)
         return ctl_call_failed(ctl, EXIT_ERROR,
                                "failed to fetch endpoints from etcd cluster member list: %s");
-    client_free(ctl->client);
-    ctl->client = NULL;
+    client_free(ctl->calls.client);
+    ctl->calls.client = NULL;
     *n = 0;
     for (size_t i = 0; i < r.members_n; i++)
         *n += r.members[i].client_urls_n;
@@ -73,7 +72,8 @@ int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n)
 /* --cluster: those of the member list; else those of --endpoints. */
 static int targets(struct ctl *ctl, struct answers *out)
 {
-    const struct slice *endpoints = ctl_endpoints(ctl, &out->n);
+    const struct slice *endpoints = ctl->settings.endpoints;
+    out->n = ctl->settings.endpoints_n;
     if (flag_bool(ctl->flags, "cluster")) {
         int code = ctl_cluster_endpoints(ctl, &endpoints, &out->n);
         if (code != EXIT_OK)
@@ -91,14 +91,14 @@ static int query_endpoints(struct ctl *ctl, struct answers *all,
 {
     for (size_t i = 0; i < all->n; i++) {
         int code;
-        ctl->client = ctl_client(ctl, &all->v[i].endpoint, 1, &code);
-        if (!ctl->client)
+        ctl->calls.client = ctl_client(ctl, &all->v[i].endpoint, 1, &code);
+        if (!ctl->calls.client)
             return code;
-        buf_clear(&ctl->status.explain);
+        buf_clear(&ctl->calls.status.explain);
         one(ctl, &all->v[i]);
-        all->v[i].explain = arena_copy(&ctl->arena, buf_slice(&ctl->status.explain));
-        client_free(ctl->client);
-        ctl->client = NULL;
+        all->v[i].explain = arena_copy(&ctl->arena, buf_slice(&ctl->calls.status.explain));
+        client_free(ctl->calls.client);
+        ctl->calls.client = NULL;
     }
     return EXIT_OK;
 }
@@ -114,8 +114,8 @@ static void explain_failures(const struct ctl *ctl, const struct answers *all)
 /* With --cluster the member list came from one of the given endpoints, so check those as well. */
 static bool is_one_cluster(struct ctl *ctl, const struct answers *all)
 {
-    size_t given_n;
-    const struct slice *given = ctl_endpoints(ctl, &given_n);
+    const struct slice *given = ctl->settings.endpoints;
+    size_t given_n = ctl->settings.endpoints_n;
     struct slice *endpoints = arena_alloc(&ctl->arena, (all->n + given_n) * sizeof(*endpoints));
     size_t n = 0;
     for (size_t i = 0; i < all->n; i++)
@@ -386,7 +386,7 @@ static void ask_health(struct ctl *ctl, struct answer *a)
     enum rc rc = ctl_try(ctl, METHOD_RANGE, &request, &response);
     go_duration((int64_t)(blocking_now_ns() - start), &took);
     a->took = move_to_arena(ctl, &took);
-    a->healthy = rc == RC_OK || client_status_is(&ctl->status, ETCD_PERMISSION_DENIED);
+    a->healthy = rc == RC_OK || client_status_is(&ctl->calls.status, ETCD_PERMISSION_DENIED);
     a->answered = a->healthy;
     if (!a->healthy) {
         a->error = status_text(ctl);

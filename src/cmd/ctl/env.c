@@ -9,22 +9,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static char *value_of(const struct ctl *ctl, const char *flag)
+static char *value_of(struct ctl *ctl, const char *flag)
 {
-    if (strcmp(flag, "endpoints") != 0) {
-        const char *path = flag_string(ctl->flags, flag);
-        return *path ? places_absolute(path) : mem_strdup("");
-    }
-    const struct flag_value *v = flag_strings(ctl->flags, flag);
-    struct buf list = {0};
-    for (size_t i = 0; i < v->list_n; i++)
-        buf_printf(&list, "%s%s", i ? "," : "", v->list[i]);
-    buf_append_u8(&list, '\0');
-    return (char *)list.p;
+    const char *text =
+        flag_value_text(flag_find(&ctl->choice.values, slice_str(flag)), &ctl->arena);
+    return *text && strcmp(flag, "endpoints") != 0 ? places_absolute(text) : mem_strdup(text);
 }
 
 /* ETCDCTL_API is left out: 3 is the default since etcdctl 3.4, and 3.6 warns about the variable. */
-static void print_variables(const struct ctl *ctl, bool json)
+static void print_variables(struct ctl *ctl, bool json)
 {
     static const char *const flags[] = {"endpoints", "cacert", "cert", "key"};
     struct buf out = {0};
@@ -45,7 +38,7 @@ static void print_variables(const struct ctl *ctl, bool json)
     print_buf(&out);
 }
 
-static int no_directory(const struct profile_use *use)
+static int no_directory(const struct connect_directory *use)
 {
     if (use->unused.rc != RC_OK)
         return cli_fail(EXIT_ERROR, "%s", use->unused.text);
@@ -61,20 +54,21 @@ static int no_directory(const struct profile_use *use)
 int cmd_env(struct ctl *ctl)
 {
     const char *format = flag_string(ctl->flags, "write-out");
+    const struct connect_sources sources = {.flags = ctl->flags};
     struct err err = {0};
     if (ctl->args.n > 0)
         return cli_fail(EXIT_BAD_ARGS, "env command does not accept any arguments");
     if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
         return cli_fail(EXIT_BAD_FEATURE, "unsupported output format");
-    if (profile_apply_flags(&ctl->directory, ctl->flags, NULL, &err) != RC_OK)
+    if (connect_resolve(&sources, &connect_policy_no_variables, &ctl->choice, &err) != RC_OK)
         return cli_fail(EXIT_ERROR, "%s", err.text);
-    if (!ctl->directory.applies)
-        return no_directory(&ctl->directory);
+    if (!ctl->choice.directory.applies)
+        return no_directory(&ctl->choice.directory);
     print_variables(ctl, strcmp(format, "json") == 0);
-    if (*flag_string(ctl->flags, "ssh-url")) {
+    if (*flag_string(&ctl->choice.values, "ssh-url")) {
         ctl_explain(ctl, "these endpoints are reached through SSH, which the real etcdctl cannot "
                          "do; forward their ports with `moat tunnel`");
-        ctl->directory.identity = false; /* no renewal: this command has no SSH session */
+        ctl->choice.directory.identity = false; /* no renewal: this command has no SSH session */
     }
     return EXIT_OK;
 }

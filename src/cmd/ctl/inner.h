@@ -6,9 +6,8 @@
 #include "cmd/ctl/process.h"
 #include "core/base/value.h"
 #include "core/cli/input.h"
-#include "etcd/client/client.h"
-#include "etcd/client/discover.h"
-#include "setup/profile/connect.h"
+#include "etcd/client/calls.h"
+#include "setup/connect/resolve.h"
 
 /* etcdctl's exit codes (pkg/cobrautl/error.go). */
 enum ctl_exit {
@@ -36,31 +35,26 @@ extern const size_t ctl_commands_n;
 
 struct ctl {
     const struct ctl_caller *caller;
-    const char *error_prefix; /* for ctl_fail; NULL means "Error: " */
     struct cli *cli;
     const struct ctl_command *command;
     struct flag_values *flags; /* flags, and the strings in args, are owned by cli */
     struct flag_args args;
-    struct client_endpoints endpoints; /* set by ctl_setup */
-    struct profile_use directory;      /* the client directory; set by ctl_setup */
-    bool directory_explained;          /* the user has been told where the settings came from */
-    bool offline;                      /* the command works on files, and needs no server */
-    bool patient;                      /* the command keeps running while the SSH host is down */
+    struct connect_choice choice;     /* set by ctl_setup */
+    struct connect_settings settings; /* set by ctl_setup */
+    bool directory_explained;         /* the user has been told where the settings came from */
+    bool offline;                     /* the command works on files, and needs no server */
+    bool patient;                     /* the command keeps running while the SSH host is down */
     enum ctl_format format;
     bool hex;
     bool value_only;    /* --print-value-only */
     uint64_t member_id; /* ID of the member that the command changes */
     struct blocking_loop loop;
-    struct client *client;
-    struct client_status status; /* status of the last failed call */
-    struct input input;          /* standard input, for commands that read it line by line */
-    struct arena arena;          /* holds requests and responses until the command ends */
-    void (*tick)(void *arg);     /* called after each wait in ctl_exec; may be NULL */
+    struct calls calls;      /* the client, and the status of the last failed call */
+    struct input input;      /* standard input, for commands that read it line by line */
+    struct arena arena;      /* holds requests and responses until the command ends */
+    void (*tick)(void *arg); /* called after each wait in ctl_exec; may be NULL */
     void *tick_arg;
 };
-
-/* Like cli_fail, for the connection settings, which commands with another error prefix also use. */
-int ctl_fail(const struct ctl *ctl, int code, const char *fmt, ...) PRINTF(3, 4);
 
 /* Print an extra explanation that the original etcdctl would not print. Does nothing if the program
  * was invoked as etcdctl. */
@@ -70,11 +64,8 @@ void ctl_explain(const struct ctl *ctl, const char *fmt, ...) PRINTF(2, 3);
  * settings. Under the name `moat ctl`, the client directory supplies those that are not set.
  * Returns EXIT_OK, or an exit code after printing the error. */
 int ctl_setup(struct ctl *ctl);
-/* Two of the steps of ctl_setup, with the same results. */
-int ctl_apply_environment(struct ctl *ctl);
-int ctl_resolve_endpoints(struct ctl *ctl);
-/* Call ctl_setup, then create an authenticated client in ctl->client. Returns EXIT_OK, or an exit
- * code after printing the error. */
+/* Call ctl_setup, then create an authenticated client in ctl->calls.client. Returns EXIT_OK, or an
+ * exit code after printing the error. */
 int ctl_connect(struct ctl *ctl);
 
 /* Create a client for the given endpoints with the command's settings. On failure, print the error,
@@ -85,44 +76,29 @@ struct client *ctl_client(struct ctl *ctl, const struct slice *endpoints, size_t
  * failure, return NULL with the reason in err. */
 struct tls *ctl_page_tls(const struct ctl *ctl, struct err *err);
 
-struct credentials {
-    struct slice user; /* empty means no login */
-    struct slice password;
-    struct slice token;
-    struct tls_options tls; /* the file names are never NULL */
-    bool secure;            /* use TLS even if an endpoint has no scheme */
-};
-
-struct credentials ctl_credentials(const struct ctl *ctl); /* from the flags */
-/* Like ctl_client, but with the given credentials. */
-struct client *ctl_client_as(struct ctl *ctl, const struct slice *endpoints, size_t n,
-                             const struct credentials *who, int *code);
+/* Like ctl_client, but with the given settings. */
+struct client *ctl_client_as(struct ctl *ctl, const struct connect_settings *who, int *code);
 /* If a user is given without a password or token, split "name:password" into its parts. If there is
  * no colon, prompt for the password. */
-int ctl_split_user(struct ctl *ctl, const char *prompt, struct credentials *who);
-
-/* Return the endpoints to connect to: those found by --discovery-srv, or else --endpoints. */
-const struct slice *ctl_endpoints(struct ctl *ctl, size_t *n);
+int ctl_split_user(struct ctl *ctl, const char *prompt, struct connect_settings *who);
 
 /* Return the deadline for a call that starts now, according to --command-timeout. */
 uint64_t ctl_deadline(const struct ctl *ctl);
 
-/* Make a unary call on ctl->client, limited by --command-timeout. A failure is stored in
- * ctl->status and is not printed. */
+/* Make a unary call on ctl->calls.client, limited by --command-timeout. A failure is stored in
+ * ctl->calls.status and is not printed. */
 MUST_USE enum rc ctl_try(struct ctl *ctl, enum wire_method_id m, const void *request,
                          void *response);
+MUST_USE enum rc ctl_try_until(struct ctl *ctl, uint64_t deadline_ns, enum wire_method_id m,
+                               const void *request, void *response);
 /* Like ctl_try, but print a failure. Returns EXIT_OK or EXIT_ERROR. */
 int ctl_call(struct ctl *ctl, enum wire_method_id m, const void *request, void *response);
 /* Like ctl_call, but without a deadline, because etcdctl has none for some calls. */
 int ctl_call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
                          void *response);
-/* Print the error in ctl->status and return code. If `around` is not NULL, it is a message in which
- * the error replaces one %s. */
+/* Print the error in ctl->calls.status and return code. If `around` is not NULL, it is a message in
+ * which the error replaces one %s. */
 int ctl_call_failed(struct ctl *ctl, int code, const char *around);
-
-/* Return the range end that selects all keys with this prefix, allocated in the arena (clientv3's
- * GetPrefixRangeEnd). */
-struct slice ctl_prefix_end(struct arena *arena, struct slice prefix);
 
 struct slice ctl_arg(const struct ctl *ctl, size_t i);
 int ctl_lease_arg(const char *text, int64_t *id); /* parses a hexadecimal lease ID */

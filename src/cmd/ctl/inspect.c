@@ -20,7 +20,7 @@
 
 static int no_answer(struct ctl *ctl)
 {
-    if (ctl->status.code == GRPC_UNIMPLEMENTED)
+    if (ctl->calls.status.code == GRPC_UNIMPLEMENTED)
         return cli_fail(EXIT_ERROR, "the server does not support %s: it is etcd or an older moat",
                         ctl->command->is.path);
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
@@ -235,7 +235,7 @@ static void append_range(const struct ctl *ctl, const struct pb_slow_watcher *w,
 {
     struct arena arena = {0};
     bool open = slice_eq(w->range_end, SLICE_LIT("\0"));
-    bool prefix = slice_eq(w->range_end, ctl_prefix_end(&arena, w->key)) && !open;
+    bool prefix = slice_eq(w->range_end, calls_prefix_end(&arena, w->key)) && !open;
     arena_fini(&arena);
     if (w->range_end.n > 0 && !prefix)
         buf_append_u8(out, '[');
@@ -310,7 +310,7 @@ static void top_head(const struct ctl *ctl, const struct pb_top_response *r, str
                      struct buf *out)
 {
     uint64_t now = blocking_now_ns();
-    const struct flag_value *endpoints = flag_strings(ctl->flags, "endpoints");
+    const struct flag_value *endpoints = flag_strings(&ctl->choice.values, "endpoints");
     if (!isatty(STDOUT_FILENO) || r->connections == 0) /* an older server does not tell */
         return;
     buf_printf(out, "%s%s, revision %" PRId64 "\nsize ", endpoints->list[0],
@@ -391,9 +391,9 @@ static const struct print_form form_top = {&wire_top_response,  top_simple,     
 static enum rc ask_top(struct ctl *ctl, struct arena *arena, struct pb_top_response *out)
 {
     const struct pb_top_request request = {.limit = flag_int(ctl->flags, "limit")};
-    return client_unary(ctl->client,
+    return client_unary(ctl->calls.client,
                         &(struct client_request){METHOD_TOP, &request, ctl_deadline(ctl)}, arena,
-                        out, &ctl->status);
+                        out, &ctl->calls.status);
 }
 
 static enum rc draw_top(struct ctl *ctl, void *last, struct buf *out)

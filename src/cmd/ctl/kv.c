@@ -14,19 +14,6 @@
 #define STDIN_MAX   (1u << 30)
 #define DEL_PAUSE_S 2
 
-struct slice ctl_prefix_end(struct arena *arena, struct slice prefix)
-{
-    size_t n = prefix.n;
-    while (n > 0 && prefix.p[n - 1] == 0xff)
-        n--;
-    if (n == 0)
-        return FIRST_KEY;
-    uint8_t *end = arena_alloc(arena, n);
-    memcpy(end, prefix.p, n);
-    end[n - 1]++;
-    return slice_of(end, n);
-}
-
 int ctl_consistency(const char *text, bool *serializable)
 {
     *serializable = strcmp(text, "s") == 0;
@@ -49,7 +36,7 @@ static void range_of(struct ctl *ctl, struct slice *key, struct slice *end)
     if (ctl->args.n > 1)
         *end = ctl_arg(ctl, 1);
     if (prefix && key->n > 0)
-        *end = ctl_prefix_end(&ctl->arena, *key);
+        *end = calls_prefix_end(&ctl->arena, *key);
     else if (prefix || from_key)
         *end = FIRST_KEY;
     if ((prefix || from_key) && key->n == 0)
@@ -183,11 +170,11 @@ static int get_stream(struct ctl *ctl, const struct pb_range_request *request,
     struct buf chunk = {0};
     struct buf whole = {0};
     uint64_t deadline = ctl_deadline(ctl);
-    struct client_call *call =
-        client_start(ctl->client, &(struct client_request){METHOD_RANGE_STREAM, request, deadline},
-                     &ctl->status);
+    struct client_call *call = client_start(
+        ctl->calls.client, &(struct client_request){METHOD_RANGE_STREAM, request, deadline},
+        &ctl->calls.status);
     enum rc rc = call ? RC_OK : RC_CLOSED;
-    while (rc == RC_OK && (rc = client_await(ctl->client, call, deadline, &chunk)) == RC_OK) {
+    while (rc == RC_OK && (rc = client_await(ctl->calls.client, call, deadline, &chunk)) == RC_OK) {
         struct arena arena = {0};
         struct pb_range_stream_response r;
         rc = wire_decode(&wire_range_stream_response, buf_slice(&chunk), &arena, &r);
@@ -197,17 +184,17 @@ static int get_stream(struct ctl *ctl, const struct pb_range_request *request,
         arena_fini(&arena);
     }
     if (rc == RC_TIMEOUT)
-        client_status_set(&ctl->status, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+        client_status_set(&ctl->calls.status, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     else if (call)
-        client_status_copy(&ctl->status, client_call_status(call));
-    bool fine = rc == RC_END && ctl->status.code == GRPC_OK &&
+        client_status_copy(&ctl->calls.status, client_call_status(call));
+    bool fine = rc == RC_END && ctl->calls.status.code == GRPC_OK &&
                 wire_decode(&wire_range_response, arena_copy(&ctl->arena, buf_slice(&whole)),
                             &ctl->arena, out) == RC_OK;
     client_call_free(call);
     buf_fini(&chunk);
     buf_fini(&whole);
     /* A learner rejects every RangeStream. A Range is served, or goes on to the next endpoint. */
-    if (client_status_is(&ctl->status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
+    if (client_status_is(&ctl->calls.status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
         return ctl_call(ctl, METHOD_RANGE, request, out);
     return fine ? EXIT_OK : ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
@@ -226,7 +213,7 @@ int cmd_get(struct ctl *ctl)
     else
         code = ctl_call(ctl, METHOD_RANGE, &request, &response);
     if (code != EXIT_OK && !request.serializable &&
-        client_status_is(&ctl->status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
+        client_status_is(&ctl->calls.status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
         ctl_explain(ctl, "a learner serves only serializable reads, which may return stale data; "
                          "to accept that, add --consistency s");
     if (code != EXIT_OK)

@@ -244,9 +244,7 @@ static int keep_alive_once(struct ctl *ctl, int64_t id)
 {
     const struct pb_lease_keep_alive_request request = {.id = id};
     struct pb_lease_keep_alive_response response;
-    if (client_unary(ctl->client,
-                     &(struct client_request){METHOD_LEASE_KEEP_ALIVE, &request, BLOCKING_FOREVER},
-                     &ctl->arena, &response, &ctl->status) != RC_OK)
+    if (ctl_try_until(ctl, BLOCKING_FOREVER, METHOD_LEASE_KEEP_ALIVE, &request, &response) != RC_OK)
         return ctl_call_failed(ctl, EXIT_BAD_CONNECTION, NULL);
     if (response.ttl <= 0)
         return cli_fail(EXIT_BAD_CONNECTION, "%s", etcd_error_text(ETCD_LEASE_NOT_FOUND));
@@ -281,7 +279,7 @@ int cmd_lease_keep_alive(struct ctl *ctl)
     if (flag_bool(ctl->flags, "once"))
         return keep_alive_once(ctl, id);
     struct client_session *s =
-        client_session_new(ctl->client, id, CLIENT_SESSION_FIRST_S, on_keep_alive, &k);
+        client_session_new(ctl->calls.client, id, CLIENT_SESSION_FIRST_S, on_keep_alive, &k);
     while (client_session_alive(s) && k.code == EXIT_OK)
         blocking_loop_wait(&ctl->loop, BLOCKING_FOREVER, -1);
     client_session_free(s);

@@ -57,7 +57,7 @@ static int call_and_print(struct ctl *ctl, enum wire_method_id method, const voi
         return print_unsupported(ctl->format == FORMAT_FIELDS ? "fields" : "table");
     if (ctl_try(ctl, method, request, &reply) == RC_OK)
         return print_reply(ctl, &form, &reply);
-    if (ctl->status.code == GRPC_UNIMPLEMENTED)
+    if (ctl->calls.status.code == GRPC_UNIMPLEMENTED)
         return cli_fail(
             EXIT_ERROR,
             "the endpoint does not report a cluster level (feature level): the server is etcd, or "

@@ -86,12 +86,12 @@ static void start_put(struct load *l, struct worker *w)
                                        .value = slice_of(l->value, opt->value_len)};
     w->start_ns = blocking_now_ns();
     w->call = client_start(w->client, &(struct client_request){METHOD_PUT, &put, BLOCKING_FOREVER},
-                           &l->ctl->status);
+                           &l->ctl->calls.status);
     l->started++;
     if (w->call)
         l->running++;
     else
-        note_error(l, &l->ctl->status);
+        note_error(l, &l->ctl->calls.status);
 }
 
 /* Take the answer, if it is there as a whole. */
@@ -163,11 +163,10 @@ static void drive(struct load *l, struct progress *bar)
 
 static int connect_all(struct load *l)
 {
-    size_t n;
     int code = EXIT_OK;
-    const struct slice *endpoints = ctl_endpoints(l->ctl, &n);
     for (size_t i = 0; i < l->opt->clients && code == EXIT_OK; i++)
-        l->workers[i].client = ctl_client(l->ctl, endpoints, n, &code);
+        l->workers[i].client =
+            ctl_client(l->ctl, l->ctl->settings.endpoints, l->ctl->settings.endpoints_n, &code);
     return code;
 }
 

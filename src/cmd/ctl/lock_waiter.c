@@ -7,13 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static enum rc call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
-                                void *response)
-{
-    return client_unary(ctl->client, &(struct client_request){m, request, BLOCKING_FOREVER},
-                        &ctl->arena, response, &ctl->status);
-}
-
 static struct slice concat(struct arena *arena, struct slice a, const char *b)
 {
     struct buf text = {0};
@@ -36,13 +29,13 @@ int lock_waiter_open(struct lock_waiter *c, struct ctl *ctl, struct slice name, 
     struct pb_lease_grant_response response;
     char id[32];
     *c = (struct lock_waiter){.ctl = ctl};
-    if (call_no_deadline(ctl, METHOD_LEASE_GRANT, &request, &response) != RC_OK)
+    if (ctl_try_until(ctl, BLOCKING_FOREVER, METHOD_LEASE_GRANT, &request, &response) != RC_OK)
         return ctl_call_failed(ctl, EXIT_ERROR, NULL);
     snprintf(id, sizeof(id), "%" PRIx64, (uint64_t)response.id);
     c->prefix = concat(&ctl->arena, name, "/");
     c->key = concat(&ctl->arena, c->prefix, id);
     c->lease = response.id;
-    c->session = client_session_new(ctl->client, response.id, response.ttl, NULL, NULL);
+    c->session = client_session_new(ctl->calls.client, response.id, response.ttl, NULL, NULL);
     (void)ctl_catch_stop(ctl);
     ctl->tick = tick;
     ctl->tick_arg = c;
@@ -57,7 +50,8 @@ static bool drop_key(struct lock_waiter *c, bool stopped)
     c->claims = false;
     if (stopped)
         return ctl_try(c->ctl, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
-    return call_no_deadline(c->ctl, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
+    return ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_DELETE_RANGE, &request, &response) ==
+           RC_OK;
 }
 
 void lock_waiter_close(struct lock_waiter *c)
@@ -81,7 +75,7 @@ static bool put_key(struct lock_waiter *c, struct slice value)
     const struct pb_txn_request txn = {&absent, 1, &success, 1, &failure, 1};
     struct pb_txn_response r;
     c->claims = true;
-    if (call_no_deadline(c->ctl, METHOD_TXN, &txn, &r) != RC_OK)
+    if (ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_TXN, &txn, &r) != RC_OK)
         return false;
     c->revision = c->won_at = r.header ? r.header->revision : 0;
     const struct pb_range_response *there = r.responses_n ? r.responses[0].response_range : NULL;
@@ -95,7 +89,7 @@ static enum rc find_predecessor(struct lock_waiter *c, struct slice *key, int64_
 {
     const struct pb_range_request request = {
         .key = c->prefix,
-        .range_end = ctl_prefix_end(&c->ctl->arena, c->prefix),
+        .range_end = calls_prefix_end(&c->ctl->arena, c->prefix),
         .limit = 1,
         .sort_order = PB_SORT_ORDER_DESCEND,
         .sort_target = PB_SORT_TARGET_CREATE,
@@ -104,7 +98,7 @@ static enum rc find_predecessor(struct lock_waiter *c, struct slice *key, int64_
     struct pb_range_response r;
     if (c->revision <= 1)
         return RC_END;
-    if (call_no_deadline(c->ctl, METHOD_RANGE, &request, &r) != RC_OK)
+    if (ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_RANGE, &request, &r) != RC_OK)
         return RC_CLOSED;
     if (r.kvs_n == 0)
         return RC_END;
@@ -135,7 +129,7 @@ static bool has_delete(const struct pb_watch_response *r)
 static enum lock_end wait_for_delete(struct lock_waiter *c, struct slice key, int64_t revision)
 {
     const struct client_watch_options opt = {.key = key, .revision = revision};
-    struct client_watch *w = client_watch_new(c->ctl->client, &opt);
+    struct client_watch *w = client_watch_new(c->ctl->calls.client, &opt);
     enum lock_end end = LOCK_WON;
     bool gone = false;
     while (end == LOCK_WON && !gone) {
@@ -144,7 +138,7 @@ static enum lock_end wait_for_delete(struct lock_waiter *c, struct slice key, in
         enum rc rc = client_watch_next(w, &arena, &r);
         gone = rc == RC_OK && has_delete(&r);
         if (rc == RC_OK && r.canceled) {
-            client_status_set(&c->ctl->status, GRPC_UNKNOWN, "%.*s", (int)r.cancel_reason.n,
+            client_status_set(&c->ctl->calls.status, GRPC_UNKNOWN, "%.*s", (int)r.cancel_reason.n,
                               (const char *)r.cancel_reason.p);
             end = LOCK_FAILED;
         } else if (rc == RC_AGAIN) {
@@ -161,7 +155,7 @@ static enum lock_end check_key(struct lock_waiter *c)
 {
     const struct pb_range_request request = {.key = c->key};
     struct pb_range_response r;
-    if (call_no_deadline(c->ctl, METHOD_RANGE, &request, &r) != RC_OK)
+    if (ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_RANGE, &request, &r) != RC_OK)
         return LOCK_FAILED;
     c->won_at = r.header ? r.header->revision : 0;
     return r.kvs_n > 0 ? LOCK_WON : LOCK_EXPIRED;

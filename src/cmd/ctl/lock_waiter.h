@@ -13,7 +13,7 @@ enum lock_end {
     LOCK_WON,
     LOCK_STOPPED, /* interrupted by a signal */
     LOCK_EXPIRED, /* the lease expired or was revoked */
-    LOCK_FAILED,  /* ctl->status has the error */
+    LOCK_FAILED,  /* ctl->calls.status has the error */
 };
 
 struct lock_waiter {
@@ -39,7 +39,7 @@ enum lock_end lock_waiter_enter(struct lock_waiter *c, struct slice value);
 /* Hold the lock until a signal arrives or the lease expires. */
 enum lock_end lock_waiter_hold(struct lock_waiter *c);
 
-/* Delete the waiter's key. Returns false on failure, with the error in ctl->status. */
+/* Delete the waiter's key. Returns false on failure, with the error in ctl->calls.status. */
 bool lock_waiter_leave(struct lock_waiter *c);
 
 #endif

@@ -95,13 +95,13 @@ static void defragment(struct ctl *ctl, struct slice endpoint, bool *failed)
                (const char *)endpoint.p, (int)took.n, (const char *)took.p);
         fflush(stdout);
     } else {
-        client_status_print(&ctl->status, &why);
+        client_status_print(&ctl->calls.status, &why);
         fprintf(stderr, "Failed to defragment etcd member[%.*s]. took %.*s. (%.*s)\n",
                 (int)endpoint.n, (const char *)endpoint.p, (int)took.n, (const char *)took.p,
                 (int)why.n, (const char *)why.p);
-        if (ctl->status.explain.n > 0)
-            ctl_explain(ctl, "%.*s", (int)ctl->status.explain.n,
-                        (const char *)ctl->status.explain.p);
+        if (ctl->calls.status.explain.n > 0)
+            ctl_explain(ctl, "%.*s", (int)ctl->calls.status.explain.n,
+                        (const char *)ctl->calls.status.explain.p);
         *failed = true;
     }
     buf_fini(&took);
@@ -110,7 +110,6 @@ static void defragment(struct ctl *ctl, struct slice endpoint, bool *failed)
 
 int cmd_defrag(struct ctl *ctl)
 {
-    size_t n;
     bool failed = false;
     ctl->offline = flag_changed(ctl->flags, "data-dir");
     int code = ctl_setup(ctl);
@@ -118,15 +117,16 @@ int cmd_defrag(struct ctl *ctl)
         return code;
     if (ctl->offline)
         return ctl->caller->offline(ctl->cli);
-    const struct slice *endpoints = ctl_endpoints(ctl, &n);
+    const struct slice *endpoints = ctl->settings.endpoints;
+    size_t n = ctl->settings.endpoints_n;
     if (flag_bool(ctl->flags, "cluster"))
         code = ctl_cluster_endpoints(ctl, &endpoints, &n);
     for (size_t i = 0; code == EXIT_OK && i < n; i++) {
-        ctl->client = ctl_client(ctl, &endpoints[i], 1, &code);
-        if (ctl->client)
+        ctl->calls.client = ctl_client(ctl, &endpoints[i], 1, &code);
+        if (ctl->calls.client)
             defragment(ctl, endpoints[i], &failed);
-        client_free(ctl->client);
-        ctl->client = NULL;
+        client_free(ctl->calls.client);
+        ctl->calls.client = NULL;
     }
     return code == EXIT_OK && failed ? EXIT_ERROR : code;
 }
@@ -146,17 +146,17 @@ static int no_leader(const struct slice *endpoints, size_t n)
     return EXIT_BAD_ARGS;
 }
 
-/* Leave ctl->client connected to the leader. */
+/* Leave ctl->calls.client connected to the leader. */
 static int find_leader(struct ctl *ctl, uint64_t *leader)
 {
-    size_t n;
-    const struct slice *endpoints = ctl_endpoints(ctl, &n);
+    const struct slice *endpoints = ctl->settings.endpoints;
+    size_t n = ctl->settings.endpoints_n;
     for (size_t i = 0; i < n; i++) {
         const struct pb_status_request request = {0};
         struct pb_status_response r = {0};
         int code;
-        ctl->client = ctl_client(ctl, &endpoints[i], 1, &code);
-        if (ctl->client)
+        ctl->calls.client = ctl_client(ctl, &endpoints[i], 1, &code);
+        if (ctl->calls.client)
             code = ctl_call(ctl, METHOD_STATUS, &request, &r);
         if (code != EXIT_OK)
             return code;
@@ -164,8 +164,8 @@ static int find_leader(struct ctl *ctl, uint64_t *leader)
             *leader = r.leader;
             return EXIT_OK;
         }
-        client_free(ctl->client);
-        ctl->client = NULL;
+        client_free(ctl->calls.client);
+        ctl->calls.client = NULL;
     }
     return no_leader(endpoints, n);
 }
@@ -175,7 +175,7 @@ static const struct print_form form_move = {&wire_move_leader_response, NULL};
 static void explain_learner(struct ctl *ctl, uint64_t id)
 {
     struct pb_member_list_response list;
-    if (!client_status_is(&ctl->status, ETCD_BAD_LEADER_TRANSFEREE) ||
+    if (!client_status_is(&ctl->calls.status, ETCD_BAD_LEADER_TRANSFEREE) ||
         ctl_try(ctl, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &list) != RC_OK)
         return;
     for (size_t i = 0; i < list.members_n; i++) {

@@ -63,7 +63,7 @@ static enum rc call_member(struct ctl *ctl, struct client *client, struct arena 
                            enum wire_method_id m, const void *request, void *response)
 {
     return client_unary(client, &(struct client_request){m, request, blocking_deadline(ANSWER_MS)},
-                        arena, response, &ctl->status);
+                        arena, response, &ctl->calls.status);
 }
 
 /* ---- Asking ---- */
@@ -159,14 +159,17 @@ static void note_unlisted(struct ctl *ctl, struct cluster_view *r,
 {
     struct member_view *s = member_view_of(r, given->header->member_id);
     struct pb_member *m = arena_alloc(&r->arena, sizeof(*m));
-    *m = (struct pb_member){.id = s->id, .client_urls = ctl->endpoints.v};
-    m->client_urls_n = ctl->endpoints.n == 1;
+    struct slice *url = arena_alloc(&r->arena, sizeof(*url));
+    *url = ctl->settings.endpoints[0];
+    *m = (struct pb_member){.id = s->id, .client_urls = url};
+    m->client_urls_n = ctl->settings.endpoints_n == 1;
     s->member = m;
     s->answered = true;
     s->status = *given;
     s->fsync_s = s->rtt_s = s->entries.a_second = s->reads.a_second = -1;
-    r->unlisted = ctl->status.explain.n > 0 ? arena_copy(&r->arena, buf_slice(&ctl->status.explain))
-                                            : SLICE_LIT("the member list is not available");
+    r->unlisted = ctl->calls.status.explain.n > 0
+                      ? arena_copy(&r->arena, buf_slice(&ctl->calls.status.explain))
+                      : SLICE_LIT("the member list is not available");
 }
 
 /* The list of alarms is an entry in the log, so it is only asked for when Status tells of trouble.
@@ -195,14 +198,15 @@ static enum rc poll_cluster(struct ctl *ctl, struct cluster_view *r)
     /* With the time that it takes to pass over a silent endpoint. */
     uint64_t deadline = ctl_deadline(ctl);
     enum rc rc =
-        client_unary(ctl->client, &(struct client_request){METHOD_STATUS, &status, deadline},
-                     &r->arena, &given, &ctl->status);
+        client_unary(ctl->calls.client, &(struct client_request){METHOD_STATUS, &status, deadline},
+                     &r->arena, &given, &ctl->calls.status);
     if (rc == RC_TIMEOUT || rc == RC_CANCELED)
         return rc;
     bool leaderless = rc == RC_OK && given.header && given.leader == 0;
     deadline = leaderless ? blocking_deadline(ANSWER_MS) : ctl_deadline(ctl);
-    rc = client_unary(ctl->client, &(struct client_request){METHOD_MEMBER_LIST, &list, deadline},
-                      &r->arena, &members, &ctl->status);
+    rc = client_unary(ctl->calls.client,
+                      &(struct client_request){METHOD_MEMBER_LIST, &list, deadline}, &r->arena,
+                      &members, &ctl->calls.status);
     if (rc == RC_TIMEOUT && leaderless)
         note_unlisted(ctl, r, &given);
     else if (rc != RC_OK)
@@ -213,7 +217,7 @@ static enum rc poll_cluster(struct ctl *ctl, struct cluster_view *r)
     r->cluster_id = header ? header->cluster_id : 0;
     r->leader = find_leader(r, &given);
     if (!is_troubled(r) ||
-        call_member(ctl, ctl->client, &r->arena, METHOD_ALARM, &alarms, &r->alarms) != RC_OK)
+        call_member(ctl, ctl->calls.client, &r->arena, METHOD_ALARM, &alarms, &r->alarms) != RC_OK)
         r->alarms = (struct pb_alarm_response){0};
     return RC_OK;
 }

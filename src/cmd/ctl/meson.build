@@ -29,7 +29,6 @@ lib = static_library(folder.underscorify(), files(
   'progress.c',
   'role.c',
   'snapshot.c',
-  'survey_options.c',
   'txn.c',
   'user.c',
   'user_usage.c',

@@ -47,7 +47,7 @@ static int call_cluster(struct mirror *m, struct client *c, enum wire_method_id 
                         const void *request, struct arena *arena, void *response)
 {
     if (client_unary(c, &(struct client_request){method, request, BLOCKING_FOREVER}, arena,
-                     response, &m->ctl->status) == RC_OK)
+                     response, &m->ctl->calls.status) == RC_OK)
         return EXIT_OK;
     return ctl_call_failed(m->ctl, EXIT_ERROR, NULL);
 }
@@ -58,7 +58,7 @@ static int copy_batch(struct mirror *m, const struct pb_range_request *request, 
 {
     struct arena arena = {0};
     struct pb_range_response r;
-    int code = call_cluster(m, m->ctl->client, METHOD_RANGE, request, &arena, &r);
+    int code = call_cluster(m, m->ctl->calls.client, METHOD_RANGE, request, &arena, &r);
     *more = code == EXIT_OK && r.more && r.kvs_n > 0;
     for (size_t i = 0; code == EXIT_OK && i < r.kvs_n; i++) {
         const struct pb_put_request put = {.key = renamed(m, &arena, r.kvs[i].key),
@@ -92,7 +92,7 @@ static int copy_all(struct mirror *m, int64_t *revision)
     *revision = newest.header ? newest.header->revision : 0;
     request = (struct pb_range_request){
         .key = m->prefix.n ? m->prefix : SLICE_LIT("\0"),
-        .range_end = m->prefix.n ? ctl_prefix_end(&m->ctl->arena, m->prefix) : SLICE_LIT("\0"),
+        .range_end = m->prefix.n ? calls_prefix_end(&m->ctl->arena, m->prefix) : SLICE_LIT("\0"),
         .limit = BATCH_KEYS,
         .revision = *revision,
     };
@@ -166,10 +166,10 @@ static int mirror_changes(struct mirror *m, int64_t revision)
 {
     const struct client_watch_options opt = {
         .key = m->prefix,
-        .range_end = m->prefix.n ? ctl_prefix_end(&m->ctl->arena, m->prefix) : SLICE_LIT("\0"),
+        .range_end = m->prefix.n ? calls_prefix_end(&m->ctl->arena, m->prefix) : SLICE_LIT("\0"),
         .revision = revision,
     };
-    struct client_watch *w = client_watch_new(m->ctl->client, &opt);
+    struct client_watch *w = client_watch_new(m->ctl->calls.client, &opt);
     int code = EXIT_OK;
     while (code == EXIT_OK) {
         struct arena arena = {0};
@@ -193,18 +193,23 @@ static int mirror_changes(struct mirror *m, int64_t revision)
 static int resolve_destination(struct ctl *ctl, struct mirror *m)
 {
     struct slice endpoint = ctl_arg(ctl, 0);
-    struct credentials who = {
+    struct connect_settings who = {
+        .endpoints = &endpoint,
+        .endpoints_n = 1,
         .user = slice_str(flag_string(ctl->flags, "dest-user")),
         .password = slice_str(flag_string(ctl->flags, "dest-password")),
         .tls = {.cacert = flag_string(ctl->flags, "dest-cacert"),
                 .cert = flag_string(ctl->flags, "dest-cert"),
                 .key = flag_string(ctl->flags, "dest-key")},
-        .secure = !flag_bool(ctl->flags, "dest-insecure-transport"),
+        .keepalive_ms = ctl->settings.keepalive_ms,
+        .keepalive_timeout_ms = ctl->settings.keepalive_timeout_ms,
     };
+    who.secure = !flag_bool(ctl->flags, "dest-insecure-transport") || *who.tls.cacert ||
+                 *who.tls.cert || *who.tls.key;
     int code = ctl_split_user(ctl, "Destination Password: ", &who);
     if (code != EXIT_OK)
         return code;
-    m->destination = ctl_client_as(ctl, &endpoint, 1, &who, &code);
+    m->destination = ctl_client_as(ctl, &who, &code);
     return code;
 }
 

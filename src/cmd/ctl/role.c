@@ -82,7 +82,7 @@ static void print_permission(const struct pb_permission *p)
         printf(", ");
         print_slice(open ? SLICE_LIT("<open ended>") : p->range_end);
         printf(open ? "" : ")");
-        if (p->key.n > 0 && slice_eq(ctl_prefix_end(&arena, p->key), p->range_end)) {
+        if (p->key.n > 0 && slice_eq(calls_prefix_end(&arena, p->key), p->range_end)) {
             printf(" (prefix ");
             print_slice(p->key);
             printf(")");
@@ -225,7 +225,7 @@ static int permitted_range(struct ctl *ctl, size_t from, struct slice *key, stru
     if (has_end)
         *end = ctl_arg(ctl, from + 1);
     else if (prefix)
-        *end = ctl_prefix_end(&ctl->arena, *key);
+        *end = calls_prefix_end(&ctl->arena, *key);
     else if (from_key)
         *end = NO_END;
     return EXIT_OK;

@@ -67,19 +67,21 @@ static int receive(struct ctl *ctl, struct saving *s)
     bool limited = flag_changed(ctl->flags, "command-timeout");
     uint64_t deadline = limited ? ctl_deadline(ctl) : BLOCKING_FOREVER;
     struct client_call *call = client_start(
-        ctl->client, &(struct client_request){METHOD_SNAPSHOT, &request, deadline}, &ctl->status);
+        ctl->calls.client, &(struct client_request){METHOD_SNAPSHOT, &request, deadline},
+        &ctl->calls.status);
     if (!call)
         return ctl_call_failed(ctl, EXIT_INTERRUPTED, NULL);
     progress_begin(&bar, "snapshot", 0);
     enum rc rc;
-    while ((rc = client_await(ctl->client, call, deadline, &message)) == RC_OK && code == EXIT_OK)
+    while ((rc = client_await(ctl->calls.client, call, deadline, &message)) == RC_OK &&
+           code == EXIT_OK)
         code = take_chunk(s, buf_slice(&message), &bar);
     progress_end(&bar);
     if (code == EXIT_OK && rc == RC_TIMEOUT) {
         code = cli_fail(EXIT_INTERRUPTED, "could not write snapshot: context deadline exceeded");
     } else if (code == EXIT_OK) {
-        client_status_copy(&ctl->status, client_call_status(call));
-        if (ctl->status.code != GRPC_OK)
+        client_status_copy(&ctl->calls.status, client_call_status(call));
+        if (ctl->calls.status.code != GRPC_OK)
             code = ctl_call_failed(ctl, EXIT_INTERRUPTED, "could not write snapshot: %s");
     }
     if (code == EXIT_OK && s->size % SECTOR != SHA256_SIZE)
@@ -118,14 +120,15 @@ static int save(struct ctl *ctl, const char *path, const char *part, struct savi
 int cmd_snapshot_save(struct ctl *ctl)
 {
     struct saving s = {0};
-    size_t n;
     if (ctl->args.n != 1)
         return cli_fail(EXIT_BAD_ARGS, "snapshot save expects one argument <filename>");
     int code = ctl_setup(ctl);
     if (code != EXIT_OK)
         return code;
-    const struct slice *endpoints = ctl_endpoints(ctl, &n);
-    if (n != 1 && !ctl->directory.endpoints) { /* the directory's: the first that answers */
+    const struct slice *endpoints = ctl->settings.endpoints;
+    size_t n = ctl->settings.endpoints_n;
+    /* Of the client directory's endpoints, the first that answers is used. */
+    if (n != 1 && connect_origin(&ctl->choice, "endpoints") != CONNECT_DIRECTORY) {
         struct buf list = {0};
         for (size_t i = 0; i < n; i++)
             buf_printf(&list, "%s%.*s", i ? " " : "", (int)endpoints[i].n,
@@ -136,8 +139,8 @@ int cmd_snapshot_save(struct ctl *ctl)
         buf_fini(&list);
         return EXIT_INTERRUPTED;
     }
-    ctl->client = ctl_client(ctl, endpoints, n, &code);
-    if (!ctl->client)
+    ctl->calls.client = ctl_client(ctl, endpoints, n, &code);
+    if (!ctl->calls.client)
         return code == EXIT_BAD_CONNECTION ? EXIT_INTERRUPTED : code;
     char *part = mem_printf("%s.part", ctl->args.v[0]);
     code = save(ctl, ctl->args.v[0], part, &s);

@@ -272,7 +272,7 @@ int cmd_limits(struct ctl *ctl)
     if (code != EXIT_OK)
         return code;
     if (ask_pages(ctl, &r, &users) != RC_OK)
-        return ctl->status.code == GRPC_UNIMPLEMENTED
+        return ctl->calls.status.code == GRPC_UNIMPLEMENTED
                    ? cli_fail(EXIT_ERROR, "the server does not support limits: it is etcd, or "
                                           "moat 0.2 or older")
                    : ctl_call_failed(ctl, EXIT_ERROR, NULL);

@@ -193,11 +193,11 @@ static struct client_watch *start_watch(struct ctl *ctl, struct ctl *words, cons
         return NULL;
     }
     if (flag_bool(words->flags, "prefix"))
-        opt.range_end = ctl_prefix_end(&ctl->arena, opt.key);
+        opt.range_end = calls_prefix_end(&ctl->arena, opt.key);
     opt.revision = flag_int(words->flags, "rev");
     opt.prev_kv = flag_bool(words->flags, "prev-kv");
     opt.progress_notify = flag_bool(words->flags, "progress-notify");
-    return client_watch_new(ctl->client, &opt);
+    return client_watch_new(ctl->calls.client, &opt);
 }
 
 /* Interactive */

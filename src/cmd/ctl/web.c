@@ -1,16 +1,17 @@
 /* web - the command `web`, which serves the cluster's status page, or writes the page to a file. */
 #include "access/ssh/rights.h"
 #include "cmd/ctl/print.h"
-#include "cmd/ctl/survey_options.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "doctor/backup/bucket.h"
+#include "doctor/cluster/options.h"
 #include "doctor/status/page.h"
 #include "doctor/status/sampler.h"
 #include "doctor/status/site.h"
 
 #include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 /* The URL is printed when the first sample is complete, but no later than this. */
 #define ANNOUNCE_MS 600u
@@ -87,15 +88,15 @@ static int write_once(struct sampler *sampler, const char *path)
 static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, struct bucket *bucket,
                 const char *out, uint16_t port)
 {
-    struct survey_options options;
     ctl->patient = true;
     int code = ctl_setup(ctl);
+    /* Without a terminal, the prompt would go to standard output and spoil the page. */
     if (code == EXIT_OK)
-        code = ctl_survey_options(ctl, &options);
+        code = ctl_split_user(ctl, isatty(STDIN_FILENO) ? "Password: " : NULL, &ctl->settings);
     if (code != EXIT_OK)
         return code;
-    struct cluster_context context;
-    ctl_cluster_context(ctl, &context);
+    const struct survey_options options = {.connect = ctl->settings};
+    const struct cluster_context context = cluster_context_of(&ctl->choice);
     if (bucket)
         bucket_begin(bucket);
     if (bucket && out)

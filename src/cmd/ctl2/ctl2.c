@@ -91,9 +91,11 @@ static int find_endpoints(struct ctl2 *c, struct client_endpoints *all)
     if (*domain.name && client_discover(&c->loop, &domain, &c->arena, all, &err) != RC_OK)
         return ctl2_print_error(EXIT2_ERROR, "%s", err.text);
     if (*domain.name && flag_bool(c->flags, "debug") && !ctl2_is_etcdctl(c))
-        ctl_print_dnssec_status(domain.name, all);
+        ctl_print_dnssec_status(domain.name, all->validated);
     if (*domain.name && !flag_bool(c->flags, "insecure-discovery")) {
-        ctl_drop_insecure(all);
+        struct buf warnings = {0};
+        client_drop_insecure(all, &warnings);
+        cli_print(&warnings, stderr);
         c->options.server_name = domain.name; /* whoever forges the records has no such name */
     }
     if (all->n > 0)

@@ -1,12 +1,13 @@
 #include "cmd/data/backup.h"
 
+#include "cmd/common/cmd.h"
 #include "cmd/data/import_live.h"
-#include "cmd/data/remote.h"
 #include "core/base/mem.h"
 #include "core/os/disk.h"
 #include "db/wal/wal.h"
 #include "server/datadir/datadir.h"
 #include "server/datadir/recover.h"
+#include "setup/connect/connection.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -99,9 +100,8 @@ static enum rc copy_stopped(const struct copying *c)
  * another one could pass for this. */
 static enum rc check_server(const struct copying *c, const struct import_live_options *live)
 {
-    AUTO(arena_fini) struct arena arena = {0};
     struct pb_status_response status = {0};
-    struct remote remote;
+    AUTO(connect_close) struct connection remote = {.on_lost = cmd_report_lost};
     struct err why = {0};
     uint64_t cluster = 0;
     uint64_t member = 0;
@@ -109,11 +109,11 @@ static enum rc check_server(const struct copying *c, const struct import_live_op
         return err_set(c->err, RC_LOCKED,
                        "a server is running on %s: stop it, or give its URL with --endpoints",
                        c->what->data_dir);
-    enum rc rc = remote_open(&remote, live->from, &live->who, &why);
-    if (rc == RC_OK)
-        rc = remote_call(&remote, METHOD_STATUS, &(struct pb_status_request){0}, &arena, &status,
-                         &why);
-    remote_close(&remote);
+    enum rc rc = connect_open_urls(&remote, live->from, &live->who, &why);
+    if (rc == RC_OK) {
+        rc = calls_run(&remote.calls, METHOD_STATUS, &(struct pb_status_request){0}, &status);
+        rc = connect_explain(&remote, rc, &why);
+    }
     if (rc == RC_OK && (wal_owner(c->env, c->from.wal, &cluster, &member) != RC_OK ||
                         !status.header || status.header->cluster_id != cluster))
         rc = err_set(&why, RC_FOREIGN, "%s belongs to a different cluster", live->from);
@@ -127,7 +127,8 @@ static enum rc check_server(const struct copying *c, const struct import_live_op
 static enum rc copy_running(const struct copying *c)
 {
     const struct import_live_options live = {.from = c->what->endpoints,
-                                             .who = {.user = c->what->user, .tls = c->what->tls},
+                                             .who =
+                                                 connect_settings_of(c->what->user, c->what->tls),
                                              .until_caught_up = true};
     AUTO(mem_free_at) char *data = mem_printf("--data-dir=%s", c->work);
     AUTO(mem_free_at)

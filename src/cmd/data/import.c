@@ -83,15 +83,15 @@ int moat_import(struct cli *cli)
     struct restore_options opt = {.path = flag_given(flags, "snapshot"),
                                   .may_convert = true,
                                   .skip_hash_check = flag_bool(flags, "skip-hash-check")};
-    const struct import_live_options live = {
+    const struct tls_options files = {.cacert = flag_given(flags, "from-cacert"),
+                                      .cert = flag_given(flags, "from-cert"),
+                                      .key = flag_given(flags, "from-key")};
+    struct import_live_options live = {
         .from = flag_given(flags, "from"),
-        .who = {.user = flag_given(flags, "from-user"),
-                .tls = {.cacert = flag_given(flags, "from-cacert"),
-                        .cert = flag_given(flags, "from-cert"),
-                        .key = flag_given(flags, "from-key")},
-                .ssh = bastion_options_of(flags)},
+        .who = connect_settings_of(flag_given(flags, "from-user"), files),
         .until_caught_up = flag_bool(flags, "until-level"),
     };
+    live.who.ssh = bastion_options_of(flags);
     struct import_result r;
     struct err err = {0};
     if (!opt.path == !live.from)

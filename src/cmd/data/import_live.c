@@ -1,12 +1,13 @@
 #include "cmd/data/import_live.h"
 
+#include "cmd/common/cmd.h"
 #include "cmd/data/import.h"
-#include "cmd/data/remote.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "db/snapshot/follow.h"
 #include "etcd/client/watch.h"
 #include "net/io/loop.h"
+#include "setup/connect/connection.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +26,7 @@
 struct live {
     const struct import_live_options *opt;
     struct conf conf;
-    struct remote remote;
+    struct connection remote;
     struct follow *follow;
     struct client_watch *watch;
     struct timer tick;
@@ -59,19 +60,20 @@ static enum rc receive_once(struct live *v, int fd, bool last)
     const struct pb_snapshot_request ask = {0};
     struct buf message = {0};
     struct client_call *call = client_start(
-        v->remote.client, &(struct client_request){METHOD_SNAPSHOT, &ask, BLOCKING_FOREVER},
-        &v->remote.status);
+        v->remote.calls.client, &(struct client_request){METHOD_SNAPSHOT, &ask, BLOCKING_FOREVER},
+        &v->remote.calls.status);
     if (!call)
-        return remote_failed(&v->remote, v->err);
+        return connect_explain(&v->remote, RC_PROTOCOL, v->err);
     enum rc rc = RC_OK;
-    while (rc == RC_OK && client_await(v->remote.client, call, BLOCKING_FOREVER, &message) == RC_OK)
+    while (rc == RC_OK &&
+           client_await(v->remote.calls.client, call, BLOCKING_FOREVER, &message) == RC_OK)
         rc = take_part(v, buf_slice(&message), fd);
-    client_status_copy(&v->remote.status, client_call_status(call));
-    if (!last && client_status_is(&v->remote.status, ETCD_NOT_SUPPORTED_FOR_LEARNER)) {
-        (void)client_call_lost(v->remote.client, call); /* selects the next endpoint */
+    client_status_copy(&v->remote.calls.status, client_call_status(call));
+    if (!last && client_status_is(&v->remote.calls.status, ETCD_NOT_SUPPORTED_FOR_LEARNER)) {
+        (void)client_call_lost(v->remote.calls.client, call); /* selects the next endpoint */
         rc = RC_AGAIN;
-    } else if (rc == RC_OK && v->remote.status.code != GRPC_OK) {
-        rc = remote_failed(&v->remote, v->err);
+    } else if (rc == RC_OK && v->remote.calls.status.code != GRPC_OK) {
+        rc = connect_explain(&v->remote, RC_PROTOCOL, v->err);
     }
     client_call_free(call);
     buf_fini(&message);
@@ -81,7 +83,8 @@ static enum rc receive_once(struct live *v, int fd, bool last)
 static enum rc receive(struct live *v, int fd)
 {
     enum rc rc = RC_AGAIN;
-    for (size_t left = client_endpoint_count(v->remote.client); rc == RC_AGAIN && left > 0; left--)
+    for (size_t left = client_endpoint_count(v->remote.calls.client); rc == RC_AGAIN && left > 0;
+         left--)
         rc = receive_once(v, fd, left == 1);
     return rc;
 }
@@ -112,9 +115,9 @@ static void report(const struct live *v)
 {
     int64_t revision = follow_revision(v->follow);
     int64_t behind = v->source > revision ? v->source - revision : 0;
-    if (v->remote.lost.rc != RC_OK) {
+    if (v->remote.calls.lost.rc != RC_OK) {
         fprintf(stderr, "%srevision %" PRId64 ", source unreachable: %s%s", v->talk ? "\r" : "",
-                revision, v->remote.lost.text, v->talk ? "   " : "\n");
+                revision, v->remote.calls.lost.text, v->talk ? "   " : "\n");
         return;
     }
     fprintf(stderr,
@@ -136,7 +139,7 @@ static void on_tick(struct timer *t)
 
 static enum rc take_events(struct live *v, const struct pb_watch_response *r)
 {
-    v->remote.lost = (struct err){0};
+    v->remote.calls.lost = (struct err){0};
     if (r->header && r->header->revision > v->source)
         v->source = r->header->revision;
     if (r->canceled || r->compact_revision != 0) {
@@ -182,10 +185,10 @@ static enum rc one_lease(struct live *v, int64_t id, struct pb_lease *out)
     const struct pb_lease_time_to_live_request ask = {.id = id};
     struct pb_lease_time_to_live_response r;
     struct arena arena = {0};
-    enum rc rc = remote_call(&v->remote, METHOD_LEASE_TIME_TO_LIVE, &ask, &arena, &r, v->err);
+    enum rc rc = calls_run_in(&v->remote.calls, METHOD_LEASE_TIME_TO_LIVE, &ask, &arena, &r);
     arena_fini(&arena);
     if (rc != RC_OK)
-        return rc;
+        return connect_explain(&v->remote, rc, v->err);
     *out = (struct pb_lease){.id = r.ttl > 0 ? id : 0, .ttl = r.granted_ttl};
     /* Never less than was promised. */
     if (r.ttl < r.granted_ttl)
@@ -201,7 +204,8 @@ static enum rc copy_leases(struct live *v)
     struct arena arena = {0};
     struct pb_lease *leases = NULL;
     size_t n = 0;
-    enum rc rc = remote_call(&v->remote, METHOD_LEASE_LEASES, &ask, &arena, &r, v->err);
+    enum rc rc = calls_run_in(&v->remote.calls, METHOD_LEASE_LEASES, &ask, &arena, &r);
+    rc = connect_explain(&v->remote, rc, v->err);
     if (rc == RC_OK && r.leases_n > LEASES_MAX)
         rc = err_set(v->err, RC_LIMIT, "%s has more than %u leases", v->opt->from, LEASES_MAX);
     if (rc == RC_OK)
@@ -232,18 +236,20 @@ static enum rc replicate_changes(struct live *v)
                                                .range_end = SLICE_LIT("\0"),
                                                .revision = follow_revision(v->follow) + 1,
                                                .progress_notify = true};
-    v->watch = client_watch_new(v->remote.client, &watch);
+    v->watch = client_watch_new(v->remote.calls.client, &watch);
     v->tick.fire = on_tick;
     timer_start(v->remote.loop.timers, &v->tick, blocking_now_ns() + TICK_NS);
     v->remote.loop.stop_fd = v->signals;
     enum rc rc = v->opt->until_caught_up ? RC_OK : follow_until(v, 0);
     take_signal(v);
     /* Told to switch: first copy everything that the other server has by now. */
-    int64_t last = 0;
+    struct pb_response_header last = {0};
+    if (rc == RC_OK) {
+        rc = calls_get_header(&v->remote.calls, (struct slice){0}, &last);
+        rc = connect_explain(&v->remote, rc, v->err);
+    }
     if (rc == RC_OK)
-        rc = remote_revision(&v->remote, &last, v->err);
-    if (rc == RC_OK)
-        rc = follow_until(v, last);
+        rc = follow_until(v, last.revision);
     if (rc == RC_OK)
         rc = follow_flush(v->follow, v->err);
     if (rc == RC_OK)
@@ -300,7 +306,8 @@ enum rc import_live(int argc, char *const *argv, const struct import_live_option
                      "a server flag such as --help or --version cannot be used with moat import");
     if (rc != RC_OK)
         return rc;
-    rc = remote_open(&v.remote, opt->from, &opt->who, err);
+    v.remote.on_lost = cmd_report_lost;
+    rc = connect_open_urls(&v.remote, opt->from, &opt->who, err);
     if (rc == RC_OK)
         rc = copy_snapshot(&v, out);
     if (rc == RC_OK) {
@@ -313,7 +320,7 @@ enum rc import_live(int argc, char *const *argv, const struct import_live_option
         import_print_data_dir(&v.conf);
     if (v.signals >= 0)
         close(v.signals);
-    remote_close(&v.remote);
+    connect_close(&v.remote);
     conf_fini(&v.conf);
     return rc;
 }

@@ -3,12 +3,12 @@
 #ifndef MOAT_CMD_DATA_IMPORT_LIVE_H
 #define MOAT_CMD_DATA_IMPORT_LIVE_H
 
-#include "cmd/data/remote.h"
 #include "server/datadir/restore.h"
+#include "setup/connect/settings.h"
 
 struct import_live_options {
-    const char *from;          /* comma-separated URLs of the source */
-    struct remote_options who; /* the user must be root if the source has authentication enabled */
+    const char *from;            /* comma-separated URLs of the source */
+    struct connect_settings who; /* the user must be root if the source has authentication */
     bool until_caught_up; /* stop once the copy has caught up, instead of at SIGINT or SIGTERM */
 };
 

@@ -5,6 +5,5 @@ lib = static_library(folder.underscorify(), files(
   'import_live.c',
   'import_v2.c',
   'recover.c',
-  'remote.c',
   'verify.c',
 ), kwargs: folder_options)

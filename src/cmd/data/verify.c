@@ -1,8 +1,7 @@
 /* verify - `moat verify`, which checks that two servers have the same keys at a revision. It
  * compares their hashes and, if the hashes differ, reports the first key that differs. */
 #include "cmd/common/cmd.h"
-#include "cmd/data/remote.h"
-#include "setup/profile/connect.h"
+#include "setup/connect/connection.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,7 +13,7 @@
 enum { VERIFY_EQUAL, VERIFY_DIFFERS, VERIFY_FAILED };
 
 struct side {
-    struct remote remote;
+    struct connection remote;
     struct pb_hash_kv_response hash;
     struct arena arena; /* of the page */
     struct pb_range_response page;
@@ -33,10 +32,14 @@ struct verify {
 static enum rc hash_side(struct verify *v, struct side *s)
 {
     const struct pb_hash_kv_request ask = {.revision = v->revision};
-    struct arena arena = {0};
-    enum rc rc = remote_call(&s->remote, METHOD_HASH_KV, &ask, &arena, &s->hash, &v->err);
-    arena_fini(&arena);
-    return rc;
+    enum rc rc = calls_run(&s->remote.calls, METHOD_HASH_KV, &ask, &s->hash);
+    return connect_explain(&s->remote, rc, &v->err);
+}
+
+static enum rc get_header(struct verify *v, struct side *s, struct pb_response_header *out)
+{
+    enum rc rc = calls_get_header(&s->remote.calls, (struct slice){0}, out);
+    return connect_explain(&s->remote, rc, &v->err);
 }
 
 /* ---- Key by key ---- */
@@ -59,9 +62,9 @@ static enum rc peek(struct verify *v, struct side *s, const struct pb_key_value 
         arena_fini(&s->arena);
         s->page = (struct pb_range_response){0};
         s->at = 0;
-        enum rc rc = remote_call(&s->remote, METHOD_RANGE, &ask, &s->arena, &s->page, &v->err);
+        enum rc rc = calls_run_in(&s->remote.calls, METHOD_RANGE, &ask, &s->arena, &s->page);
         if (rc != RC_OK)
-            return rc;
+            return connect_explain(&s->remote, rc, &v->err);
         s->more = s->page.more && s->page.kvs_n > 0;
         if (s->page.kvs_n > 0) {
             buf_clear(&s->next);
@@ -122,7 +125,7 @@ static int compare_next(struct verify *v, bool *done)
     if (order == 0)
         printf(", which %s\n", what);
     else
-        printf(", which only %s has\n", order > 0 ? v->theirs.remote.url : v->ours.remote.url);
+        printf(", which only %s has\n", order > 0 ? v->theirs.remote.urls : v->ours.remote.urls);
     return VERIFY_DIFFERS;
 }
 
@@ -149,13 +152,12 @@ static int compare_keys(struct verify *v)
 
 static int verify(struct verify *v)
 {
-    int64_t ours = 0;
-    int64_t theirs = 0;
+    struct pb_response_header ours;
+    struct pb_response_header theirs;
     if (v->revision == 0) {
-        if (remote_revision(&v->ours.remote, &ours, &v->err) != RC_OK ||
-            remote_revision(&v->theirs.remote, &theirs, &v->err) != RC_OK)
+        if (get_header(v, &v->ours, &ours) != RC_OK || get_header(v, &v->theirs, &theirs) != RC_OK)
             return VERIFY_FAILED;
-        v->revision = ours < theirs ? ours : theirs;
+        v->revision = ours.revision < theirs.revision ? ours.revision : theirs.revision;
     }
     if (hash_side(v, &v->ours) != RC_OK || hash_side(v, &v->theirs) != RC_OK)
         return VERIFY_FAILED;
@@ -169,51 +171,51 @@ static void close_side(struct side *s)
 {
     arena_fini(&s->arena);
     buf_fini(&s->next);
-    if (s->remote.url)
-        remote_close(&s->remote);
+    connect_close(&s->remote);
 }
 
-/* The value of a flag, which may come from the client directory, or NULL. */
-static const char *file_of(const struct flag_values *flags, const char *name)
+static enum rc open_ours(struct connection *c, const struct flag_values *flags, struct err *err)
 {
-    return *flag_string(flags, name) ? flag_string(flags, name) : flag_given(flags, name);
+    const struct connect_sources sources = {.flags = flags};
+    struct connect_choice *choice = &c->choice;
+    enum rc rc = connect_resolve(&sources, &connect_policy_no_variables, choice, err);
+    if (rc != RC_OK)
+        return rc;
+    const struct tls_options files = {.cacert = connect_given(choice, "cacert"),
+                                      .cert = connect_given(choice, "cert"),
+                                      .key = connect_given(choice, "key")};
+    const struct connect_settings with = connect_settings_of(connect_given(choice, "user"), files);
+    const char *urls = flag_value_text(flag_strings(&choice->values, "endpoints"), &choice->arena);
+    return connect_open_urls(c, urls, &with, err);
 }
 
-static int compare_servers(struct cli *cli)
+static enum rc open_theirs(struct connection *c, const struct flag_values *flags, struct err *err)
 {
-    const struct flag_values *flags = &cli->flags;
-    const struct remote_options ours = {.user = flag_given(flags, "user"),
-                                        .tls = {.cacert = file_of(flags, "cacert"),
-                                                .cert = file_of(flags, "cert"),
-                                                .key = file_of(flags, "key")}};
-    const struct remote_options theirs = {.user = flag_given(flags, "against-user"),
-                                          .tls = {.cacert = flag_given(flags, "against-cacert"),
-                                                  .cert = flag_given(flags, "against-cert"),
-                                                  .key = flag_given(flags, "against-key")},
-                                          .ssh = bastion_options_of(flags)};
-    struct verify v = {.revision = flag_int(flags, "rev")};
+    const struct tls_options files = {.cacert = flag_given(flags, "against-cacert"),
+                                      .cert = flag_given(flags, "against-cert"),
+                                      .key = flag_given(flags, "against-key")};
+    struct connect_settings with = connect_settings_of(flag_given(flags, "against-user"), files);
+    with.ssh = bastion_options_of(flags); /* the SSH flags apply only to this side */
+    return connect_open_urls(c, flag_string(flags, "against"), &with, err);
+}
+
+int moat_verify(struct cli *cli)
+{
+    struct verify v = {.ours.remote.on_lost = cmd_report_lost,
+                       .theirs.remote.on_lost = cmd_report_lost,
+                       .revision = flag_int(&cli->flags, "rev")};
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (v.revision < 0)
         return cli_usage_error(cli, "invalid --rev=%" PRId64 ": the revision must not be negative",
                                v.revision);
-    enum rc rc = remote_open(&v.ours.remote, flag_string(flags, "endpoint"), &ours, &v.err);
+    enum rc rc = open_ours(&v.ours.remote, &cli->flags, &v.err);
     if (rc == RC_OK)
-        rc = remote_open(&v.theirs.remote, flag_string(flags, "against"), &theirs, &v.err);
+        rc = open_theirs(&v.theirs.remote, &cli->flags, &v.err);
     int result = rc == RC_OK ? verify(&v) : VERIFY_FAILED;
     if (result == VERIFY_FAILED)
         fprintf(stderr, "moat: %s\n", v.err.text);
     close_side(&v.ours);
     close_side(&v.theirs);
     return result;
-}
-
-int moat_verify(struct cli *cli)
-{
-    AUTO(profile_use_fini) struct profile_use directory = {0};
-    struct err err = {0};
-    if (profile_apply_flags(&directory, &cli->flags, NULL, &err) == RC_OK)
-        return compare_servers(cli);
-    fprintf(stderr, "moat: %s\n", err.text);
-    return VERIFY_FAILED;
 }

@@ -3,14 +3,15 @@
 #include "cmd/doctor/doctor.h"
 
 #include "cmd/common/cmd.h"
-#include "cmd/ctl/survey_options.h"
 #include "core/base/text.h"
 #include "core/os/clock.h"
 #include "doctor/cluster/backups.h"
+#include "doctor/cluster/options.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
+#include "setup/connect/connection.h"
+#include "setup/connect/flags.h"
 #include "setup/invite/invitation.h"
-#include "ssh/client/bastion.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -27,36 +28,23 @@ const char doctor_about[] =
     "directory. Without those, the settings of the server on this machine are used.\n\n"
     "Exit status: 0 no problems, 1 problems found, 2 invalid command line.";
 
-/* The flags without a help text are accepted so that the options of `moat ctl` can be reused. */
 const struct flag doctor_flags[] = {
-    {"auth-jwt-token", FLAG_STRING, NULL, "authentication token, instead of --user"},
+    CONNECT_FLAGS(CONNECT_SHORT_HELP),
+    CONNECT_KEY_FLAG("key"),
     {"backup", FLAG_STRING, NULL, "also read the backup that this backup.yaml describes"},
-    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify server certificates"},
-    {"cert", FLAG_STRING, NULL, "client certificate file for mutual TLS"},
     {"command-timeout", FLAG_DURATION, NULL, "how long to wait for the members (default 1.4s)"},
     {"config-file", FLAG_STRING, NULL, "examine the server that this file configures"},
-    {"dial-timeout", FLAG_DURATION, NULL, NULL},
-    {"discovery-srv", FLAG_STRING, NULL, "domain whose DNS SRV records list the endpoints", 'd'},
-    {"discovery-srv-name", FLAG_STRING, NULL, "suffix of the service name in the SRV records"},
-    {"discovery-srv-require-domain", FLAG_BOOL, "true", NULL},
-    {"endpoints", FLAG_STRINGS, NULL, "comma-separated server addresses"},
-    {"insecure-discovery", FLAG_BOOL, "true", NULL},
-    {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify server certificates"},
-    {"insecure-transport", FLAG_BOOL, "true", NULL},
-    {"keepalive-time", FLAG_DURATION, NULL, NULL},
-    {"keepalive-timeout", FLAG_DURATION, NULL, NULL},
-    {"key", FLAG_STRING, NULL, "private key file for --cert"},
-    {"password", FLAG_STRING, NULL, "password for --user"},
-    {"seeds", FLAG_STRINGS, NULL, NULL},
-    BASTION_FLAGS,
-    {"user", FLAG_STRING, NULL, "log in as name[:password]; prompts if the password is omitted"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
 struct doctor {
     struct rule_report report;
     struct machine machine;
-    struct ctl_connection connection;
+    struct connection connection;
+    struct err failure; /* why the connection settings cannot be used */
+    const char *source; /* where they came from; NULL if they name no endpoint */
+    struct survey_options options;
+    struct cluster_context context;
     struct survey *survey; /* `backups` points into its result */
     struct bucket *bucket; /* may be NULL */
     struct backups backups;
@@ -74,11 +62,41 @@ static const struct machine_server *choose_server(const struct machine *m)
     return chosen;
 }
 
+/* Returns false after printing a mistake in the command line. */
+static bool prepare_connection(struct doctor *d, const struct cli *cli)
+{
+    const struct machine_server *server = choose_server(&d->machine);
+    struct connection *c = &d->connection;
+    struct connect_sources sources = {.flags = &cli->flags};
+    if (server)
+        sources.fallback =
+            (struct connect_fallback){.endpoints = server->client_urls,
+                                      .cacert = server->cacert,
+                                      .cert = server->cert,
+                                      .key = server->key,
+                                      .preferred = flag_changed(&cli->flags, "config-file"),
+                                      .stranger = server->stranger};
+    enum rc rc = connect_prepare(c, &sources, &connect_policy_ctl, &d->failure);
+    cli_print(&c->choice.warnings, stderr);
+    if (rc == RC_INVALID) {
+        cli_fail(2, "%s", d->failure.text);
+        return false;
+    }
+    if (c->settings.endpoints_n > 0) {
+        d->source = connect_describe_sources(&c->choice, server ? server->where : "");
+        d->options.connect = c->settings;
+        d->context = cluster_context_of(&c->choice);
+        survey_add_local_server(&c->choice, server, &d->options, &d->context);
+    }
+    return true;
+}
+
 /* The CA directory is the one that the client directory names, or the one that holds --cacert. */
 static bool open_ca(const struct doctor *d, struct arena *arena, struct ca_dir *ca)
 {
-    const char *dir = d->connection.ca_dir;
-    const char *cacert = d->connection.survey.tls.cacert;
+    const struct connect_directory *directory = &d->connection.choice.directory;
+    const char *dir = directory->applies ? directory->profile.settings.ca_dir : "";
+    const char *cacert = d->options.connect.tls.cacert;
     const char *slash = strrchr(cacert, '/');
     if (!*dir && slash)
         dir = arena_string(arena, slice_of(cacert, (size_t)(slash - cacert)));
@@ -119,14 +137,13 @@ static bool may_pass(const struct survey_result *r, const struct cluster_context
 
 static const struct survey_result *run_survey(struct doctor *d, struct survey *survey)
 {
-    struct ctl_connection *c = &d->connection;
     uint64_t quick_ns = blocking_deadline(QUICK_MS);
     const struct survey_result *r = survey_run(survey, SURVEY_THOROUGH);
-    if (blocking_now_ns() > quick_ns || !may_pass(r, &c->context))
+    if (blocking_now_ns() > quick_ns || !may_pass(r, &d->context))
         return r;
     uint64_t until_ns = blocking_deadline(PAUSE_MS);
     while (blocking_now_ns() < until_ns)
-        (void)blocking_loop_wait(c->loop, until_ns, -1);
+        (void)blocking_loop_wait(&d->connection.loop, until_ns, -1);
     return survey_run(survey, SURVEY_THOROUGH);
 }
 
@@ -152,10 +169,10 @@ static void report_unusable_settings(struct doctor *d)
         "connection-failed",
         .rule =
             "the client directory, SRV records and SSH host that lead to the cluster must work"};
-    const char *why = d->connection.failure.text;
+    const char *why = d->failure.text;
     rule_report_skipped(&d->report, "the cluster", "%s", why);
     /* The examination of this machine has reported a damaged client directory. */
-    if (d->connection.source || d->report.n == 0)
+    if (d->source || d->report.n == 0)
         rule_report_add(&d->report, &rule, "the connection settings", why,
                         "correct the settings; `moat ctl --debug endpoint status` prints them");
 }
@@ -164,33 +181,32 @@ static void report_unusable_settings(struct doctor *d)
 static const struct survey_result *examine_cluster(struct doctor *d)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    struct ctl_connection *c = &d->connection;
     struct ca_dir ca = {.record.fd = -1};
-    c->context.machine = &d->machine;
-    c->context.ca = open_ca(d, &arena, &ca) ? &ca : NULL;
-    c->context.abandoned_size = c->context.ca ? find_abandoned_size(ca.dir, d->now_s) : 0;
-    c->survey.initial_cluster = c->server ? c->server->initial_cluster : NULL;
-    d->survey = survey_new(c->loop, &c->survey);
+    d->context.machine = &d->machine;
+    d->context.ca = open_ca(d, &arena, &ca) ? &ca : NULL;
+    d->context.abandoned_size = d->context.ca ? find_abandoned_size(ca.dir, d->now_s) : 0;
+    d->survey = survey_new(&d->connection.loop, &d->options);
     const struct survey_result *r = run_survey(d, d->survey);
     const struct probe *plain = &r->servers[0].link->tries[PROBE_PLAIN];
     const struct probe *tls = &r->servers[0].link->tries[PROBE_TLS];
-    if (c->guessed && (plain->state == PROBE_UNREACHABLE || tls->state == PROBE_UNREACHABLE)) {
+    if (connect_is_guess(&d->connection.choice) &&
+        (plain->state == PROBE_UNREACHABLE || tls->state == PROBE_UNREACHABLE)) {
         report_no_cluster(d);
-        c->survey.endpoints_n = 0; /* the default is not worth reporting */
+        d->options.connect.endpoints_n = 0; /* the default is not worth reporting */
         r = NULL;
     } else {
-        cluster_examine(r, &c->context, &d->report);
+        cluster_examine(r, &d->context, &d->report);
         d->unexamined = !r->reference;
     }
     ca_close(&ca);
-    c->context.ca = NULL;
+    d->context.ca = NULL;
     return r;
 }
 
 /* The reports in another user's process are not shown, because they end up in fixes. */
 static void examine_backups(struct doctor *d, const struct survey_result *r)
 {
-    const struct cluster_context *context = &d->connection.context;
+    const struct cluster_context *context = &d->context;
     const struct survey_result *trusted = context->stranger ? NULL : r;
     const struct bucket_reading *reading = NULL;
     if (d->bucket)
@@ -204,7 +220,7 @@ static void examine(struct doctor *d)
     const struct survey_result *r = NULL;
     if (d->bucket)
         bucket_begin(d->bucket);
-    if (d->connection.failure.rc != RC_OK)
+    if (d->failure.rc != RC_OK)
         report_unusable_settings(d);
     else
         r = examine_cluster(d);
@@ -213,10 +229,9 @@ static void examine(struct doctor *d)
 
 static void print_report(const struct cli *cli, const struct doctor *d)
 {
-    const struct ctl_connection *c = &d->connection;
-    const struct doctor_connection used = {.source = c->source ? c->source : "",
-                                           .endpoints = c->survey.endpoints,
-                                           .endpoints_n = c->survey.endpoints_n,
+    const struct doctor_connection used = {.source = d->source ? d->source : "",
+                                           .endpoints = d->options.connect.endpoints,
+                                           .endpoints_n = d->options.connect.endpoints_n,
                                            .unexamined = d->unexamined};
     struct buf out = {0};
     if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0) {
@@ -263,15 +278,14 @@ int moat_doctor(struct cli *cli)
     machine_examine(
         &(struct machine_options){.config_file = config, .envp = environ, .now_s = d.now_s},
         &d.machine, &d.report);
-    const struct machine_server *server = choose_server(&d.machine);
-    if (ctl_connection_open(&d.connection, &cli->flags, server, config != NULL)) {
+    if (prepare_connection(&d, cli)) {
         examine(&d);
         print_report(cli, &d);
         status = d.report.n > 0;
     }
     bucket_free(d.bucket);
     survey_free(d.survey);
-    ctl_connection_close(&d.connection);
+    connect_close(&d.connection);
     machine_fini(&d.machine);
     rule_report_fini(&d.report);
     return status;

@@ -4,7 +4,6 @@
 #include "cmd/common/cmd.h"
 #include "core/base/ip.h"
 #include "core/base/mem.h"
-#include "core/base/must.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
@@ -12,7 +11,7 @@
 #include "pki/doctor/dial.h"
 #include "pki/doctor/report.h"
 #include "pki/doctor/tls.h"
-#include "setup/profile/connect.h"
+#include "setup/connect/resolve.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,10 +62,11 @@ static char *next_path(const char **list, bool server)
 }
 
 /* How many there are: at least one, which may be empty. */
-static size_t read_pairs(const struct cli *cli, struct own_pair out[TLS_PAIRS_MAX])
+static size_t read_pairs(const struct cli *cli, const struct connect_choice *files,
+                         struct own_pair out[TLS_PAIRS_MAX])
 {
     static const enum file_role roles[] = {ROLE_CERT, ROLE_KEY};
-    const char *lists[] = {flag_given(&cli->flags, "cert"), flag_given(&cli->flags, "key")};
+    const char *lists[] = {connect_given(files, "cert"), connect_given(files, "key")};
     bool server = flag_bool(&cli->flags, "server");
     size_t n = 0;
     for (; n < TLS_PAIRS_MAX; n++) {
@@ -94,10 +94,8 @@ static void free_pairs(struct own_pair *pairs, size_t n)
     free(pairs);
 }
 
-static const struct pem_file *read_file(const struct cli *cli, const char *flag,
-                                        enum file_role role, struct pem_file *out)
+static const struct pem_file *read_file(const char *path, enum file_role role, struct pem_file *out)
 {
-    const char *path = flag_given(&cli->flags, flag);
     if (path)
         pem_file_read(out, path, role);
     return path ? out : NULL;
@@ -140,18 +138,19 @@ static void check_issuer_host(const struct pem_file *file, const struct pki_list
     rule_report_add(report, &rule, file->path, cause, fix);
 }
 
-static void examine(const struct cli *cli, struct blocking_loop *loop,
-                    const struct fetch_endpoint *to, struct rule_report *report)
+static void examine(const struct cli *cli, const struct connect_choice *files,
+                    struct blocking_loop *loop, const struct fetch_endpoint *to,
+                    struct rule_report *report)
 {
     struct pem_file cacert = {0};
     struct pem_file crl = {0};
     struct pki_list hosts = {0};
     struct own_pair *pairs = mem_calloc(TLS_PAIRS_MAX, sizeof(*pairs));
-    size_t n = read_pairs(cli, pairs);
+    size_t n = read_pairs(cli, files, pairs);
     struct clock *clock = io_loop_env(loop->io)->clock;
     struct doctor_case c = pairs[0].as_case;
-    c.cacert = read_file(cli, "cacert", ROLE_CACERT, &cacert);
-    c.crl = read_file(cli, "crl", ROLE_CRL, &crl);
+    c.cacert = read_file(connect_given(files, "cacert"), ROLE_CACERT, &cacert);
+    c.crl = read_file(flag_given(&cli->flags, "crl"), ROLE_CRL, &crl);
     c.server = flag_bool(&cli->flags, "server");
     c.ca = c.server && read_issuer_hosts(c.cert, &hosts);
     c.host = to->host;
@@ -176,38 +175,18 @@ static void examine(const struct cli *cli, struct blocking_loop *loop,
     free_pairs(pairs, n);
 }
 
-static void set_from_variable(struct flag_values *flags, const char *name, const char *variable)
-{
-    const char *value = environment_get(variable);
-    if (!value || !*value || flag_given(flags, name))
-        return;
-    enum rc rc = flag_value_set(flag_find(flags, slice_str(name)), value, NULL);
-    must(rc == RC_OK); /* strings cannot be invalid */
-}
-
 static bool has_something_to_check(const struct flag_values *flags)
 {
     return flag_given(flags, "endpoint") || flag_given(flags, "cert") || flag_given(flags, "key") ||
            flag_given(flags, "cacert") || flag_given(flags, "crl");
 }
 
-/* Check what `moat ctl` would use: the variables, and without any setting the client directory. */
-static enum rc add_client_settings(struct flag_values *flags, struct err *err)
+static const struct connect_policy *choose_policy(const struct flag_values *flags)
 {
-    static const char *const names[] = {"endpoint", "cacert", "cert", "key"};
-    struct profile_use use = {0};
-    set_from_variable(flags, "endpoint", "ETCDCTL_ENDPOINTS");
-    set_from_variable(flags, "cacert", "ETCDCTL_CACERT");
-    if (!flag_given(flags, "cert") && !flag_given(flags, "key")) {
-        set_from_variable(flags, "cert", "ETCDCTL_CERT");
-        set_from_variable(flags, "key", "ETCDCTL_KEY");
-    }
-    enum rc rc =
-        has_something_to_check(flags) ? RC_OK : profile_apply_flags(&use, flags, NULL, err);
-    for (size_t i = 0; use.applies && i < ARRAY_LEN(names); i++)
-        flag_find(flags, slice_str(names[i]))->changed = true;
-    profile_use_fini(&use);
-    return rc;
+    if (flag_bool(flags, "server"))
+        return &connect_policy_flags_only;
+    return has_something_to_check(flags) ? &connect_policy_tls_with_flags
+                                         : &connect_policy_tls_without_flags;
 }
 
 /* A fault of the client's files would otherwise be reported for each endpoint. */
@@ -227,7 +206,8 @@ static void add_new_findings(const struct rule_report *from, const char *url,
 }
 
 /* urls is a comma-separated list if `several` is set. Returns the exit status. */
-static int examine_all(const struct cli *cli, const char *urls, bool several)
+static int examine_all(const struct cli *cli, const struct connect_choice *files, const char *urls,
+                       bool several)
 {
     struct slice rest = slice_str(urls ? urls : "");
     struct rule_report report = {0};
@@ -245,7 +225,7 @@ static int examine_all(const struct cli *cli, const char *urls, bool several)
             status = cli_usage_error(
                 cli, "--endpoint=%s has no port: use HOST:PORT, such as HOST:2379", to.text);
         else
-            examine(cli, &loop, &to, &found);
+            examine(cli, files, &loop, &to, &found);
         add_new_findings(&found, several ? to.text : NULL, &report);
         rule_report_fini(&found);
         fetch_endpoint_fini(&to);
@@ -260,7 +240,9 @@ int moat_doctor_tls(struct cli *cli)
 {
     struct flag_values *flags = &cli->flags;
     const char *format = flag_string(flags, "write-out");
-    bool one_endpoint = flag_given(flags, "endpoint") != NULL;
+    const char *url = flag_given(flags, "endpoint");
+    const struct connect_sources sources = {.flags = flags};
+    AUTO(connect_choice_fini) struct connect_choice choice = {0};
     struct err err = {0};
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
@@ -268,11 +250,21 @@ int moat_doctor_tls(struct cli *cli)
         return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
     if (flag_bool(flags, "server") && !flag_given(flags, "cert"))
         return cli_usage_error(cli, "--server needs --cert, the server's certificate");
-    if (!flag_bool(flags, "server") && add_client_settings(flags, &err) != RC_OK)
+    if (connect_resolve(&sources, choose_policy(flags), &choice, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
-    if (!has_something_to_check(flags))
+    if (!has_something_to_check(flags) && !connect_uses(&choice, CONNECT_VARIABLE) &&
+        !choice.directory.applies)
         return cli_usage_error(
             cli, "nothing to check: give --endpoint, --cert, --key, --cacert or --crl");
-    const char *urls = flag_given(flags, "endpoint");
-    return examine_all(cli, urls, urls && !one_endpoint);
+    if (!url && connect_is_set(&choice, "endpoints")) {
+        const char *urls =
+            flag_value_text(flag_strings(&choice.values, "endpoints"), &choice.arena);
+        return examine_all(cli, &choice, urls, true);
+    }
+    if (!url && !flag_bool(flags, "server") && environment_value(&connect_program, "endpoints"))
+        fputs(
+            "moat: checking only the files, and ignoring ETCDCTL_ENDPOINTS; add --endpoint URL to "
+            "check a server\n",
+            stderr);
+    return examine_all(cli, &choice, url, false);
 }

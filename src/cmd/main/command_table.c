@@ -30,7 +30,8 @@ static const char about_doctor_tls[] =
     "Diagnoses current and upcoming TLS failures, and prints the cause, rule and fix for each.\n\n"
     "With --endpoint, connects to the server as a client that uses the given files. Without\n"
     "--endpoint, or with --server, checks only the files: that --cert is valid and was issued by\n"
-    "a CA in --cacert. Without --server, the ETCDCTL_ variables replace missing flags.\n\n"
+    "a CA in --cacert. Without --server, the ETCDCTL_ variables replace missing flags;\n"
+    "ETCDCTL_ENDPOINTS is ignored if a flag names a file.\n\n"
     "Exit status: 0 no problems, 1 a current or upcoming problem, 2 invalid command line.";
 
 static const struct flag doctor_tls_flags[] = {

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 const char *environment_get(const char *name)
 {
@@ -23,6 +24,18 @@ static bool is_named(struct slice variable, const char *option)
     while (i < variable.n && (variable.p[i] == '_' ? '-' : tolower(variable.p[i])) == option[i])
         i++;
     return i == variable.n && !option[i];
+}
+
+const char *environment_value(const struct program *p, const char *option)
+{
+    size_t n = strlen(p->variables);
+    for (char *const *envp = environ; *envp; envp++) {
+        const char *equals = strchr(*envp, '=');
+        if (equals && equals[1] && strncmp(*envp, p->variables, n) == 0 &&
+            is_named(slice_of(*envp + n, (size_t)(equals - *envp) - n), option))
+            return equals + 1;
+    }
+    return NULL;
 }
 
 /* The option whose variable this is, or NULL. */

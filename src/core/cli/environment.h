@@ -13,6 +13,8 @@ const char *environment_get(const char *name);
 
 /* Append the name of the environment variable for an option. */
 void environment_name(const struct program *p, const char *option, struct buf *out);
+/* Return the value of that variable, or NULL if it is not set or empty. */
+const char *environment_value(const struct program *p, const char *option);
 
 /* Set the global options of p from envp. A line is appended to warnings for each unrecognized
  * variable. Returns RC_EXISTS if both a variable and its option are set. */

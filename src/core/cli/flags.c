@@ -109,6 +109,20 @@ enum rc flag_value_set(struct flag_value *v, const char *text, struct err *err)
     return RC_OK;
 }
 
+const char *flag_value_text(const struct flag_value *v, struct arena *arena)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    if (v->flag->type == FLAG_BOOL)
+        return v->boolean ? "true" : "false";
+    if (v->flag->type == FLAG_STRING)
+        return (const char *)v->text.p;
+    if (v->flag->type == FLAG_DURATION)
+        buf_printf(&text, "%lldns", (long long)v->number);
+    for (size_t i = 0; i < v->list_n; i++) /* without its comma, an empty last item would be lost */
+        buf_printf(&text, "%s%s", v->list[i], i + 1 < v->list_n || !*v->list[i] ? "," : "");
+    return arena_string(arena, buf_slice(&text));
+}
+
 void flag_values_add(struct flag_values *values, const struct flag *flags, size_t n)
 {
     must(values->n + n <= FLAGS_MAX);
@@ -291,6 +305,12 @@ int64_t flag_int(const struct flag_values *values, const char *name)
 int64_t flag_duration(const struct flag_values *values, const char *name)
 {
     return get(values, name, FLAG_DURATION)->number;
+}
+
+uint64_t flag_duration_ms(const struct flag_values *values, const char *name)
+{
+    int64_t ns = flag_duration(values, name);
+    return ns > 0 ? (uint64_t)ns / 1000000 : 0;
 }
 
 uint64_t flag_uint(const struct flag_values *values, const char *name)

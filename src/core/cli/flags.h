@@ -6,6 +6,7 @@
 #ifndef MOAT_CORE_CLI_FLAGS_H
 #define MOAT_CORE_CLI_FLAGS_H
 
+#include "core/base/arena.h"
 #include "core/base/buf.h"
 #include "core/base/err.h"
 
@@ -61,6 +62,8 @@ void flag_args_fini(struct flag_args *args);
 
 /* Set an option from text, as on the command line. On failure, err gives only the reason. */
 MUST_USE enum rc flag_value_set(struct flag_value *v, const char *text, struct err *err);
+/* Return the value as text that flag_value_set accepts. The option must not be an integer. */
+const char *flag_value_text(const struct flag_value *v, struct arena *arena);
 
 struct flag_value *flag_find(struct flag_values *values, struct slice name); /* or NULL */
 struct flag_value *flag_find_letter(struct flag_values *values, char letter);
@@ -68,7 +71,8 @@ struct flag_value *flag_find_letter(struct flag_values *values, char letter);
 /* Return the value of an option. The command must have an option with this name. */
 bool flag_bool(const struct flag_values *values, const char *name);
 int64_t flag_int(const struct flag_values *values, const char *name);
-int64_t flag_duration(const struct flag_values *values, const char *name); /* in nanoseconds */
+int64_t flag_duration(const struct flag_values *values, const char *name);     /* in nanoseconds */
+uint64_t flag_duration_ms(const struct flag_values *values, const char *name); /* 0 if negative */
 uint64_t flag_uint(const struct flag_values *values, const char *name);
 const char *flag_string(const struct flag_values *values, const char *name);
 const struct flag_value *flag_strings(const struct flag_values *values, const char *name);

@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'flags.c',
   'help.c',
   'input.c',
+  'password.c',
   'prompt.c',
   'screen.c',
   'table.c',

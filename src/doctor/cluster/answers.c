@@ -208,12 +208,13 @@ static void take_login(struct target *t, struct survey_server *out)
     const struct survey_options *opt = t->shared->opt;
     const struct question *login = &t->questions[ASK_LOGIN];
     struct arena *arena = &t->shared->arena;
-    bool has_secret = opt->user.n > 0 || opt->token.n > 0;
+    bool has_secret = opt->connect.user.n > 0 || opt->connect.token.n > 0;
     for (enum question_id id = 0; id < ASK_COUNT; id++) {
         const struct question *q = &t->questions[id];
-        out->ignores_certificate |= !has_secret && t->at.tls && opt->tls.cert && *opt->tls.cert &&
+        out->ignores_certificate |= !has_secret && t->at.tls && opt->connect.tls.cert &&
+                                    *opt->connect.tls.cert &&
                                     client_status_is(&q->status, ETCD_USER_EMPTY);
-        if (opt->token.n > 0 && client_status_is_stale(buf_slice(&q->status.text)))
+        if (opt->connect.token.n > 0 && client_status_is_stale(buf_slice(&q->status.text)))
             out->login_error = join(arena, "", buf_slice(&q->status.text));
     }
     if (has_secret && !target_is_trusted(t))
@@ -223,7 +224,7 @@ static void take_login(struct target *t, struct survey_server *out)
     else if (login->state == QUESTION_OVER && !login->response && !t->auth_is_off)
         out->login_error = explain(arena, &login->status);
     out->login_refused = t->shared->login_refusal.rc != RC_OK ||
-                         (opt->token.n > 0 && target_is_trusted(t) && *out->login_error);
+                         (opt->connect.token.n > 0 && target_is_trusted(t) && *out->login_error);
 }
 
 void answers_describe_server(struct target *t, struct survey_server *out)

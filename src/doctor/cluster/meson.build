@@ -10,6 +10,7 @@ lib = static_library(folder.underscorify(), files(
   'member_rules.c',
   'membership.c',
   'metric.c',
+  'options.c',
   'peer_refusal.c',
   'questions.c',
   'quorum_rules.c',

@@ -143,8 +143,8 @@ void questions_ask_cluster(struct target *t, const char *cert_user)
         target_ask(t, ASK_AUTH_BY_LOGIN, METHOD_AUTHENTICATE, &(struct pb_authenticate_request){0});
     if (questions_auth(t) != SURVEY_UNKNOWN && !question_is_denied(&t->questions[ASK_DIAGNOSIS]))
         target_ask(t, ASK_USERS, METHOD_USER_LIST, &(struct pb_auth_user_list_request){0});
-    if (questions_auth(t) == SURVEY_YES && *cert_user && t->at.tls && opt->user.n == 0 &&
-        opt->token.n == 0)
+    if (questions_auth(t) == SURVEY_YES && *cert_user && t->at.tls && opt->connect.user.n == 0 &&
+        opt->connect.token.n == 0)
         target_ask(t, ASK_OWN_USER, METHOD_USER_GET,
                    &(struct pb_auth_user_get_request){slice_str(cert_user)});
     if (is_over(t, ASK_MEMBERS) && has_learner(t->questions[ASK_MEMBERS].response))

@@ -116,21 +116,22 @@ struct survey *survey_new(struct blocking_loop *loop, const struct survey_option
     struct survey *s = mem_zalloc(sizeof(*s));
     struct arena *a = &s->settings;
     s->loop = loop;
-    s->opt = (struct survey_options){.tls = {.cacert = copy_string(a, opt->tls.cacert),
-                                             .cert = copy_string(a, opt->tls.cert),
-                                             .key = copy_string(a, opt->tls.key),
-                                             .skip_verify = opt->tls.skip_verify,
-                                             .domain = copy_string(a, opt->tls.domain)},
-                                     .secure = opt->secure,
-                                     .local_learner = arena_copy(a, opt->local_learner),
-                                     .user = arena_copy(a, opt->user),
-                                     .password = arena_copy(a, opt->password),
-                                     .token = arena_copy(a, opt->token),
-                                     .timeout_ms = opt->timeout_ms,
-                                     .skip_hash = opt->skip_hash};
+    const struct connect_settings *c = &opt->connect;
+    s->opt.connect = (struct connect_settings){.tls = {.cacert = copy_string(a, c->tls.cacert),
+                                                       .cert = copy_string(a, c->tls.cert),
+                                                       .key = copy_string(a, c->tls.key),
+                                                       .skip_verify = c->tls.skip_verify,
+                                                       .domain = copy_string(a, c->tls.domain)},
+                                               .secure = c->secure,
+                                               .user = arena_copy(a, c->user),
+                                               .password = arena_copy(a, c->password),
+                                               .token = arena_copy(a, c->token),
+                                               .timeout_ms = c->timeout_ms};
+    s->opt.local_learner = arena_copy(a, opt->local_learner);
+    s->opt.skip_hash = opt->skip_hash;
     s->shared = (struct target_shared){.loop = loop->io, .opt = &s->opt};
-    for (size_t i = 0; i < opt->endpoints_n; i++)
-        (void)add_target(s, opt->endpoints[i], true);
+    for (size_t i = 0; i < opt->connect.endpoints_n; i++)
+        (void)add_target(s, opt->connect.endpoints[i], true);
     (void)add_target(s, opt->local_learner, false);
     if (opt->initial_cluster)
         assume_members(s, slice_str(opt->initial_cluster));
@@ -184,14 +185,14 @@ static void read_own_files(struct survey *s)
         if (all[i] && tls_is_stale(all[i]) && tls_reload(all[i], &s->shared.tls_error) != RC_OK)
             break;
     r->depth = s->depth;
-    r->skip_verify = s->opt.tls.skip_verify;
+    r->skip_verify = s->opt.connect.tls.skip_verify;
     r->cert_user = s->cert_user;
     s->cert_user[0] = '\0';
     if (s->depth == SURVEY_STATUS)
         return;
-    r->cacert = read_file(&s->cacert, s->opt.tls.cacert, ROLE_CACERT);
-    r->cert = read_file(&s->cert, s->opt.tls.cert, ROLE_CERT);
-    r->key = read_file(&s->key, s->opt.tls.key, ROLE_KEY);
+    r->cacert = read_file(&s->cacert, s->opt.connect.tls.cacert, ROLE_CACERT);
+    r->cert = read_file(&s->cert, s->opt.connect.tls.cert, ROLE_CERT);
+    r->key = read_file(&s->key, s->opt.connect.tls.key, ROLE_KEY);
     if (r->cert && sk_X509_num(r->cert->certs) > 0)
         X509_NAME_get_text_by_NID(X509_get_subject_name(sk_X509_value(r->cert->certs, 0)),
                                   NID_commonName, s->cert_user, sizeof(s->cert_user));
@@ -281,7 +282,7 @@ static void allow_for_slowness(struct survey *s)
     uint64_t limit_ns = (uint64_t)SURVEY_TIMEOUT_MS * NS_PER_MS;
     uint64_t took_ns = blocking_now_ns() - s->begun_ns;
     uint64_t deadline_ns = s->begun_ns + SLOW_FACTOR * (took_ns < limit_ns ? took_ns : limit_ns);
-    if (s->opt.timeout_ms == 0 && deadline_ns > s->shared.deadline_ns)
+    if (s->opt.connect.timeout_ms == 0 && deadline_ns > s->shared.deadline_ns)
         s->shared.deadline_ns = deadline_ns;
 }
 
@@ -329,8 +330,8 @@ static void begin_run(struct survey *s, enum survey_depth depth)
         target_begin(s->targets[i]);
     add_listed_targets(s, &s->known_list);
     s->begun_ns = blocking_now_ns(); /* after the CAs have been loaded, which can be slow */
-    s->shared.deadline_ns =
-        blocking_deadline(s->opt.timeout_ms ? s->opt.timeout_ms : SURVEY_TIMEOUT_MS);
+    s->shared.deadline_ns = blocking_deadline(s->opt.connect.timeout_ms ? s->opt.connect.timeout_ms
+                                                                        : SURVEY_TIMEOUT_MS);
 }
 
 static void end_run(struct survey *s)

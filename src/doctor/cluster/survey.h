@@ -9,8 +9,8 @@
 #ifndef MOAT_DOCTOR_CLUSTER_SURVEY_H
 #define MOAT_DOCTOR_CLUSTER_SURVEY_H
 
-#include "etcd/client/client.h"
 #include "pki/doctor/tls.h"
+#include "setup/connect/settings.h"
 
 #define SURVEY_SERVERS_MAX 64u   /* URLs that one run contacts */
 #define SURVEY_TIMEOUT_MS  1400u /* default time limit of a run */
@@ -19,23 +19,15 @@
 #define SURVEY_LEARNER_PREFIX "/_moat/learner/"
 
 struct survey_options { /* copied */
-    const struct slice *endpoints;
-    size_t endpoints_n;
+    /* TLS files that change are read again. The timeout limits a whole run; 0 selects
+     * SURVEY_TIMEOUT_MS, which grows if the members that answer are slow. */
+    struct connect_settings connect;
     /* The client URL of a learner on this machine, which is asked even if no member list has it. It
      * is not one of the endpoints. May be empty. */
     struct slice local_learner;
-    /* The file names, skip_verify and domain are used. Files that change are read
-     * again. */
-    struct tls_options tls;
-    bool secure; /* use TLS for endpoints without a scheme */
-    struct slice user;
-    struct slice password;
-    struct slice token;
     /* NAME=PEER_URL,... as in --initial-cluster, or NULL. These members are assumed if no server
      * reports a member list, because etcd does not answer clients before its first quorum. */
     const char *initial_cluster;
-    /* 0 selects SURVEY_TIMEOUT_MS, which grows if the members that answer are slow. */
-    uint64_t timeout_ms;
     bool skip_hash; /* do not compare hashes, for which each member reads its whole database */
 };
 

@@ -20,7 +20,7 @@ struct target *target_new(struct target_shared *shared, struct slice url, bool g
     t->shared = shared;
     t->given = given;
     fetch_endpoint_parse(url, &t->at);
-    t->at.tls = t->at.tls || (t->at.bare && shared->opt->secure);
+    t->at.tls = t->at.tls || (t->at.bare && shared->opt->connect.secure);
     list_init(&t->idle_pages);
     return t;
 }
@@ -64,7 +64,7 @@ void target_free(struct target *t)
 
 static bool load_tls(struct target_shared *shared)
 {
-    struct tls_options opt = shared->opt->tls;
+    struct tls_options opt = shared->opt->connect.tls;
     if (!shared->grpc_tls && shared->tls_error.rc == RC_OK)
         shared->grpc_tls = client_tls_new(&opt, &shared->tls_error);
     opt.protocols = "http/1.1";
@@ -94,7 +94,7 @@ void target_begin(struct target *t)
 
 bool target_is_trusted(const struct target *t)
 {
-    return t->given || (t->at.tls && !t->shared->opt->tls.skip_verify);
+    return t->given || (t->at.tls && !t->shared->opt->connect.tls.skip_verify);
 }
 
 bool question_is_denied(const struct question *q)
@@ -106,7 +106,7 @@ bool question_is_denied(const struct question *q)
 
 static void send_question(struct target *t, struct question *q)
 {
-    struct slice token = t->token.n > 0 ? buf_slice(&t->token) : t->shared->opt->token;
+    struct slice token = t->token.n > 0 ? buf_slice(&t->token) : t->shared->opt->connect.token;
     uint64_t now = blocking_now_ns();
     uint64_t left_ms =
         t->shared->deadline_ns > now ? (t->shared->deadline_ns - now) / NS_PER_MS : 0;
@@ -183,10 +183,11 @@ static void collect(struct target *t, struct question *q)
 static void log_in(struct target *t)
 {
     const struct survey_options *opt = t->shared->opt;
-    if (opt->user.n > 0 && opt->token.n == 0 && target_is_trusted(t) &&
+    if (opt->connect.user.n > 0 && opt->connect.token.n == 0 && target_is_trusted(t) &&
         t->shared->login_refusal.rc == RC_OK)
         target_ask(t, ASK_LOGIN, METHOD_AUTHENTICATE,
-                   &(struct pb_authenticate_request){.name = opt->user, .password = opt->password});
+                   &(struct pb_authenticate_request){.name = opt->connect.user,
+                                                     .password = opt->connect.password});
 }
 
 static void collect_login(struct target *t)
@@ -250,7 +251,7 @@ void target_fetch_metrics(struct target *t)
     /* A cluster with tenants shows its metrics only to users. */
     if (t->page && t->page->rc == RC_OK && t->page->status == 401 && !t->page_with_token &&
         target_is_trusted(t))
-        token = t->token.n > 0 ? buf_slice(&t->token) : t->shared->opt->token;
+        token = t->token.n > 0 ? buf_slice(&t->token) : t->shared->opt->connect.token;
     if ((t->page && token.n == 0) || !t->connected)
         return;
     fetch_request_free(t->page);

@@ -30,25 +30,19 @@ static const struct survey_server *choose_server(const struct rights_reader *r,
 
 static enum rc log_in(struct rights_reader *r, const char *url)
 {
-    const struct survey_options *o = r->options;
+    struct connect_settings to = r->options->connect;
+    struct client_options opt;
     const struct slice endpoint = slice_str(url);
     if (r->url && strcmp(r->url, url) == 0)
         return RC_OK;
     disconnect(r);
-    r->calls.timeout_ms = o->timeout_ms ? o->timeout_ms : RIGHTS_CALL_MS;
-    struct client_options opt = {&endpoint,
-                                 1,
-                                 o->user,
-                                 o->password,
-                                 o->token,
-                                 .secure = o->secure,
-                                 .dial_timeout_ms = r->calls.timeout_ms};
-    if (client_needs_tls(&opt)) {
-        opt.tls = client_tls_new(&o->tls, &(struct err){0});
-        if (!opt.tls)
-            return RC_INVALID;
-    }
-    r->calls.client = client_new(r->loop, &opt);
+    to.endpoints = &endpoint;
+    to.endpoints_n = 1;
+    to.timeout_ms = to.timeout_ms ? to.timeout_ms : RIGHTS_CALL_MS;
+    to.keepalive_ms = 0;
+    if (connect_client_options(&to, &opt, &(struct err){0}) != RC_OK)
+        return RC_INVALID;
+    r->calls = (struct calls){client_new(r->loop, &opt), to.timeout_ms, CALLS_RETRY_UNAVAILABLE};
     r->url = mem_strdup(url);
     return client_login(r->calls.client, &r->calls.status);
 }

@@ -65,6 +65,19 @@ enum rc client_discover(struct blocking_loop *loop, const struct client_domain *
     return gather(kinds, arena, out, err);
 }
 
+void client_drop_insecure(struct client_endpoints *all, struct buf *warnings)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < all->n; i++) {
+        if (slice_has_prefix(all->v[i], SLICE_LIT("https://")))
+            all->v[kept++] = all->v[i];
+        else
+            buf_printf(warnings, "ignoring discovered insecure endpoint \"%.*s\"\n",
+                       (int)all->v[i].n, (const char *)all->v[i].p);
+    }
+    all->n = kept;
+}
+
 const char *client_required_domain(const char *domain, const char *cacert, bool always)
 {
     return always || !cacert || !*cacert ? domain : "";

@@ -7,6 +7,7 @@
 #define MOAT_ETCD_CLIENT_DISCOVER_H
 
 #include "core/base/arena.h"
+#include "core/base/buf.h"
 #include "net/dns/srv.h"
 #include "net/io/blocking.h"
 
@@ -27,6 +28,9 @@ struct client_endpoints {
 MUST_USE enum rc client_discover(struct blocking_loop *loop, const struct client_domain *of,
                                  struct arena *arena, struct client_endpoints *out,
                                  struct err *err);
+
+/* Remove the endpoints without TLS, and append a line to warnings for each. */
+void client_drop_insecure(struct client_endpoints *all, struct buf *warnings);
 
 /* Return the domain that a discovered server's certificate must be valid for (tls_options.domain),
  * or "" if none is required. As in etcd, none is required if the operator gave a CA file, unless

@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'calls.c',
   'client.c',
   'conn.c',
   'connector.c',

@@ -1,8 +1,8 @@
 #include "setup/invite/accounts.h"
 
 #include "core/base/mem.h"
+#include "etcd/client/calls.h"
 #include "setup/invite/authority.h"
-#include "setup/invite/calls.h"
 #include "wire/admin_roles.h"
 #include "wire/mailbox.h"
 
@@ -28,7 +28,7 @@ static enum rc add_user(struct calls *c, const char *user, const char *role)
 
 enum rc accounts_enable_auth(struct client *client, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {.client = client};
+    AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};
     enum rc rc = add_user(&c, ROOT, ROOT);
     if (rc == RC_OK)
         rc = add_user(&c, AUTHORITY_USER, ROOT);
@@ -102,7 +102,7 @@ static enum rc add_with_rights(struct calls *c, const char *user,
 enum rc accounts_add(struct client *client, const char *user, const struct accounts_rights *rights,
                      struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {.client = client};
+    AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};
     AUTO(mem_free_at) char *action = mem_printf("create the user %s", user);
     enum rc rc = rights->root ? add_user(&c, user, ROOT) : add_with_rights(&c, user, rights);
     return calls_explain(&c, rc, action, err);
@@ -110,7 +110,7 @@ enum rc accounts_add(struct client *client, const char *user, const struct accou
 
 enum rc accounts_remove(struct client *client, const char *user, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {.client = client};
+    AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};
     AUTO(mem_free_at) char *action = mem_printf("delete the user %s", user);
     AUTO(mem_free_at) char *role = role_of(user);
     enum rc rc =
@@ -135,14 +135,14 @@ static enum rc has_role(struct calls *c, struct slice user, const char *role, bo
 
 enum rc accounts_is_root(struct client *client, const char *user, bool *out, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {.client = client};
+    AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};
     enum rc rc = has_role(&c, slice_str(user), ROOT, out);
     return calls_explain(&c, rc, "read the cluster's users", err);
 }
 
 enum rc accounts_clear_role(struct client *client, const char *user, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {.client = client};
+    AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};
     AUTO(mem_free_at) char *role = role_of(user);
     struct pb_auth_user_list_response all = {0};
     enum rc rc =
@@ -169,7 +169,7 @@ enum rc accounts_clear_role(struct client *client, const char *user, struct err 
 
 enum rc accounts_find(struct client *client, const char *user, bool *exists, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {.client = client};
+    AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};
     enum rc rc =
         calls_run(&c, METHOD_USER_GET, &(struct pb_auth_user_get_request){slice_str(user)}, NULL);
     *exists = rc == RC_OK;

@@ -1,9 +1,9 @@
 #include "setup/invite/greeting.h"
 
 #include "core/base/mem.h"
+#include "etcd/client/calls.h"
 #include "net/fetch/request.h"
 #include "pki/ca/event.h"
-#include "setup/invite/calls.h"
 #include "setup/invite/newcomer.h"
 
 #include <inttypes.h>

@@ -4,11 +4,11 @@
 #define MOAT_SETUP_INVITE_INNER_H
 
 #include "core/text/address.h"
+#include "etcd/client/calls.h"
 #include "pki/ca/ca.h"
 #include "pki/ca/owner.h"
 #include "setup/invite/attendant.h"
 #include "setup/invite/authority.h"
-#include "setup/invite/calls.h"
 #include "setup/invite/identity.h"
 
 #define MEMBER_PROFILE "member"

@@ -5,8 +5,8 @@
 #include "core/os/random.h"
 #include "core/x509/der.h"
 #include "core/x509/request.h"
+#include "etcd/client/calls.h"
 #include "pki/ca/event.h"
-#include "setup/invite/calls.h"
 #include "setup/invite/greeting.h"
 #include "setup/invite/identity.h"
 #include "wire/mailbox.h"
@@ -154,7 +154,7 @@ static enum rc read_mailbox(struct newcomer *n, struct calls *c, struct contents
 enum rc newcomer_connect(struct blocking_loop *loop, const struct token *token,
                          struct newcomer **out, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {0};
+    AUTO(calls_fini) struct calls c = {.retry = CALLS_RETRY_UNAVAILABLE};
     struct contents box;
     struct newcomer *n = mem_zalloc(sizeof(*n));
     n->loop = loop;
@@ -189,7 +189,7 @@ const char *newcomer_endpoint(const struct newcomer *n)
 enum rc newcomer_list_members(struct newcomer *n, struct arena *arena,
                               struct pb_member_list_response *out, struct err *err)
 {
-    struct calls c = {.client = n->client, .arena = *arena};
+    struct calls c = {.client = n->client, .arena = *arena, .retry = CALLS_RETRY_UNAVAILABLE};
     enum rc rc = calls_run(&c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true}, out);
     if (rc != RC_OK)
         rc = explain(n, &c, rc, err);
@@ -306,7 +306,7 @@ enum rc newcomer_send_request(struct newcomer *n, const struct newcomer_request 
     if (rc != RC_OK)
         return rc;
     for (unsigned i = 0; i < WRITES_MAX; i++) {
-        AUTO(calls_fini) struct calls c = {0};
+        AUTO(calls_fini) struct calls c = {.retry = CALLS_RETRY_UNAVAILABLE};
         struct contents box;
         rc = read_mailbox(n, &c, &box);
         rc = rc == RC_OK ? place_request(n, &c, &box, err) : explain(n, &c, rc, err);
@@ -324,7 +324,7 @@ enum rc newcomer_send_request(struct newcomer *n, const struct newcomer_request 
 /* Returns RC_AGAIN if there is no new answer. */
 static enum rc poll_answer(struct newcomer *n, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {0};
+    AUTO(calls_fini) struct calls c = {.retry = CALLS_RETRY_UNAVAILABLE};
     struct contents box;
     enum rc rc = read_mailbox(n, &c, &box);
     rc = rc == RC_OK ? place_request(n, &c, &box, err) : explain(n, &c, rc, err);
@@ -371,7 +371,8 @@ static void await_deletion(struct newcomer *n)
     uint64_t deadline_ns = blocking_deadline(DELETION_MS);
     enum rc rc = RC_OK;
     while (rc == RC_OK && blocking_now_ns() < deadline_ns) {
-        AUTO(calls_fini) struct calls c = {.timeout_ms = POLL_MS_MAX};
+        AUTO(calls_fini)
+        struct calls c = {.timeout_ms = POLL_MS_MAX, .retry = CALLS_RETRY_UNAVAILABLE};
         struct contents box;
         rc = calls_pause(n->loop, blocking_deadline(POLL_MS_MIN));
         if (rc == RC_OK)
@@ -381,7 +382,7 @@ static void await_deletion(struct newcomer *n)
 
 enum rc newcomer_send_receipt(struct newcomer *n, struct err *err)
 {
-    AUTO(calls_fini) struct calls c = {.client = n->client};
+    AUTO(calls_fini) struct calls c = {.client = n->client, .retry = CALLS_RETRY_UNAVAILABLE};
     AUTO(mem_free_at) char *key = message_key(n->token->id, MESSAGE_RECEIPT);
     AUTO(buf_fini) struct buf text = {0};
     struct err why = {0};

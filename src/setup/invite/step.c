@@ -32,6 +32,7 @@ enum rc step_begin(struct step *s, struct attendant *a, struct err *err)
     *s = (struct step){.a = a,
                        .err = err,
                        .owner = ca_owner_enter(a->opt.dir),
+                       .calls.retry = CALLS_RETRY_UNAVAILABLE,
                        .now_s = calls_now_s(),
                        .lock_fd = -1};
     mask_suspension(SIG_BLOCK);

@@ -1,5 +1,6 @@
 #include "setup/node/first_store.h"
 
+#include "setup/connect/connection.h"
 #include "setup/invite/accounts.h"
 #include "setup/node/preflight.h"
 #include "setup/node/store.h"
@@ -13,9 +14,8 @@
 
 struct session {
     struct node *n;
-    struct blocking_loop loop;
-    struct client *client;
-    struct client_status status;
+    struct slice url;
+    struct connection link;
 };
 
 static const char *staging_dir(struct node *n)
@@ -53,21 +53,15 @@ static enum rc fork_server(struct first_store *f, struct node *n)
 
 static enum rc session_open(struct session *c, struct first_store *f, struct node *n)
 {
-    const struct slice url = slice_str(f->server.url);
-    *c = (struct session){.n = n};
-    enum rc rc = blocking_loop_init(&c->loop, &n->s->err);
-    if (rc == RC_OK)
-        c->client =
-            client_new(&c->loop, &(struct client_options){.endpoints = &url, .endpoints_n = 1});
-    return rc;
+    *c = (struct session){.n = n, .url = slice_str(f->server.url)};
+    const struct connect_settings to = {
+        .endpoints = &c->url, .endpoints_n = 1, .timeout_ms = CALL_MS};
+    return connect_open(&c->link, &to, &n->s->err);
 }
 
 static void session_close(struct session *c)
 {
-    client_free(c->client);
-    client_status_fini(&c->status);
-    if (c->client)
-        blocking_loop_fini(&c->loop);
+    connect_close(&c->link);
 }
 
 static enum rc call(struct session *c, enum wire_method_id m, const void *request, void *response,
@@ -75,17 +69,16 @@ static enum rc call(struct session *c, enum wire_method_id m, const void *reques
 {
     struct setup *s = c->n->s;
     AUTO(buf_fini) struct buf text = {0};
-    const struct client_request r = {m, request, blocking_deadline(CALL_MS)};
-    if (client_unary(c->client, &r, &s->arena, response, &c->status) == RC_OK)
+    if (calls_run_in(&c->link.calls, m, request, &s->arena, response) == RC_OK)
         return RC_OK;
-    client_status_print(&c->status, &text);
+    client_status_print(&c->link.calls.status, &text);
     return err_set(err, RC_IO, "cannot prepare the data in %s: %s", c->n->places.data,
                    arena_string(&s->arena, buf_slice(&text)));
 }
 
 static bool needs_login(const struct session *c)
 {
-    return client_status_is(&c->status, ETCD_USER_EMPTY);
+    return client_status_is(&c->link.calls.status, ETCD_USER_EMPTY);
 }
 
 static enum rc check_adoptable(struct session *c)
@@ -179,7 +172,7 @@ static enum rc adopt(struct session *c)
                       .id = list.members[0].id, .peer_urls = &url, .peer_urls_n = 1},
                   &updated, &why);
     if (rc == RC_OK)
-        return accounts_enable_auth(c->client, &s->err);
+        return accounts_enable_auth(c->link.calls.client, &s->err);
     return needs_login(c) ? RC_OK : err_set(&s->err, rc, "%s", why.text);
 }
 
@@ -189,7 +182,7 @@ static enum rc secure(struct first_store *f, struct node *n)
     enum rc rc = session_open(&c, f, n);
     if (rc != RC_OK)
         return rc;
-    return n->plan.adopt ? adopt(&c) : accounts_enable_auth(c.client, &n->s->err);
+    return n->plan.adopt ? adopt(&c) : accounts_enable_auth(c.link.calls.client, &n->s->err);
 }
 
 enum rc first_store_prepare(struct first_store *f, struct node *n)

@@ -2,6 +2,7 @@
 
 #include "server/datadir/layout.h"
 #include "server/datadir/volume.h"
+#include "setup/connect/connection.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/ports.h"
@@ -121,21 +122,12 @@ static enum rc check_no_other_file(struct node *n)
 static bool package_has_keys(void)
 {
     const struct slice url = SLICE_INIT("http://127.0.0.1:2379");
-    AUTO(arena_fini) struct arena arena = {0};
-    AUTO(client_status_fini) struct client_status status = {0};
+    const struct connect_settings to = {.endpoints = &url, .endpoints_n = 1, .timeout_ms = ASK_MS};
+    AUTO(connect_close) struct connection c = {0};
     struct pb_status_response answer;
-    struct blocking_loop loop;
-    if (blocking_loop_init(&loop, NULL) != RC_OK)
-        return false;
-    struct client *c =
-        client_new(&loop, &(struct client_options){.endpoints = &url, .endpoints_n = 1});
-    const struct client_request ask = {METHOD_STATUS, &(struct pb_status_request){0},
-                                       blocking_deadline(ASK_MS)};
-    bool has_keys = client_unary(c, &ask, &arena, &answer, &status) == RC_OK && answer.header &&
-                    answer.header->revision > 1;
-    client_free(c);
-    blocking_loop_fini(&loop);
-    return has_keys;
+    return connect_open(&c, &to, NULL) == RC_OK &&
+           calls_run(&c.calls, METHOD_STATUS, &(struct pb_status_request){0}, &answer) == RC_OK &&
+           answer.header && answer.header->revision > 1;
 }
 
 static enum rc stop_package(struct node *n)

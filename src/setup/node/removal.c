@@ -1,6 +1,6 @@
 #include "setup/node/removal.h"
 
-#include "etcd/client/client.h"
+#include "setup/connect/connection.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
 
@@ -22,28 +22,22 @@ static bool is_rejected(const struct pb_diagnose_response *seen, struct arena *a
 static bool peers_reject(struct node *n, const struct profile *p)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    AUTO(client_status_fini) struct client_status status = {0};
+    AUTO(connect_close) struct connection c = {0};
     const struct tls_options files = {.cacert = p->servers, .cert = p->cert, .key = p->key};
     const struct slice url = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
     const struct client_request ask = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0},
                                        blocking_deadline(ASK_MS)};
     struct pb_diagnose_response seen;
-    struct blocking_loop loop;
     bool rejected = false;
-    if (blocking_loop_init(&loop, NULL) != RC_OK)
+    const struct connect_settings to = {
+        .endpoints = &url, .endpoints_n = 1, .tls = files, .secure = true};
+    if (connect_open(&c, &to, &(struct err){0}) != RC_OK)
         return false;
-    const struct client_options opt = {.endpoints = &url,
-                                       .endpoints_n = 1,
-                                       .tls = client_tls_new(&files, &(struct err){0}),
-                                       .secure = true};
-    struct client *c = opt.tls ? client_new(&loop, &opt) : NULL;
-    while (c && !rejected && blocking_now_ns() < ask.deadline_ns &&
-           client_unary(c, &ask, &arena, &seen, &status) == RC_OK) {
+    while (!rejected && blocking_now_ns() < ask.deadline_ns &&
+           calls_run_until(&c.calls, &ask, &arena, &seen) == RC_OK) {
         rejected = is_rejected(&seen, &arena);
         setup_sleep_ms(PAUSE_MS);
     }
-    client_free(c);
-    blocking_loop_fini(&loop);
     return rejected;
 }
 

@@ -17,17 +17,6 @@ MUST_USE enum rc profile_read_settings(const char *dir, struct arena *arena,
 MUST_USE enum rc profile_read_file(const char *dir, const char *name, struct buf *out,
                                    struct err *err);
 
-/* Set err to `why` and the way to repair the directory. Returns RC_CORRUPT. */
-enum rc profile_damaged(const struct profile *p, const struct err *why, struct err *err);
-
-struct url_list {
-    struct slice *v;
-    size_t n;
-};
-
-/* Return true if url names one of the https endpoints v. The scheme may be missing in url. */
-bool endpoints_contain(const struct slice *v, size_t n, struct slice url);
-
 /* Return the endpoints that a directory should have, given the member list that the endpoint
  * `answered` has sent: one for each voting member, with the known ones first. If no member
  * advertises any of the directory's endpoints, they lead through a proxy or NAT, and are kept. */
@@ -41,11 +30,6 @@ struct url_list endpoints_of_learners(struct slice answered,
 /* Like profile_set_endpoints, and also replace the learners unless `learners` is NULL. */
 MUST_USE enum rc profile_set_members(const struct profile *p, const struct slice *v, size_t n,
                                      const struct url_list *learners, struct err *err);
-
-/* Return the client URLs of all members, or none if the cluster does not answer in time. Also
- * update the directory's endpoints if it is writable. */
-struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms,
-                                  struct arena *arena);
 
 struct renewal_input { /* the texts are PEM */
     struct slice cert;

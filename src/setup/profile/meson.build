@@ -1,5 +1,4 @@
 lib = static_library(folder.underscorify(), files(
-  'connect.c',
   'endpoints.c',
   'places.c',
   'profile.c',

@@ -59,6 +59,17 @@ bool profile_endpoint_valid(struct slice url);
 /* Return true if url is one of the directory's learners, or its standby. */
 bool profile_knows_learner(const struct profile_settings *s, struct slice url);
 
+/* Set err to `why` and the way to repair the directory. Returns RC_CORRUPT. */
+enum rc profile_damaged(const struct profile *p, const struct err *why, struct err *err);
+
+struct url_list {
+    struct slice *v;
+    size_t n;
+};
+
+/* Return true if url names one of the https endpoints v. The scheme may be missing in url. */
+bool endpoints_contain(const struct slice *v, size_t n, struct slice url);
+
 /* What profile_write stores. */
 struct profile_contents {
     struct profile_settings settings;

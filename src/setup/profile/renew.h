@@ -72,4 +72,9 @@ struct renew_summary renew_all_moved(const char *dir, const struct slice *endpoi
  * problem is printed only when it first appears. This can run on a thread of its own. */
 void renew_follow(const char *dir, int stop_fd);
 
+/* Return the client URLs of all members, or none if the cluster does not answer in time. Also
+ * update the directory's endpoints if it is writable. */
+struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms,
+                                  struct arena *arena);
+
 #endif

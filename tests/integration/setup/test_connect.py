@@ -232,6 +232,13 @@ def backup(scratch):
                              ("ETCDCTL_INSECURE_TRANSPORT=maybe", "", 2, "invalid ETCDCTL_INSECURE")))
 
 
+@test("doctor, access and backup report a list of endpoints that has only empty entries")
+def empty_endpoints(scratch):
+    with Lab(scratch) as lab:
+        for command, status in (("doctor", 1), ("access export", 2), ("backup forget /gone", 2)):
+            lab.prints("moat " + command, (("ETCDCTL_ENDPOINTS=,", "", status, "no endpoints were found"),))
+
+
 @test("probe takes the whole credential from the flags, the variables or the client directory")
 def probe(scratch):
     with Lab(scratch) as lab:
@@ -270,6 +277,17 @@ def doctor_tls(scratch):
             ("ETCDCTL_KEY=missing.key", "--cert flag.pem --cacert ca.pem", 0, "nothing is wrong"),
             ("ETCDCTL_CACERT=missing.pem", "--server --cert server.pem --key server.key", 0, "nothing is"),
         ))
+
+
+@test("doctor tls with files and without --endpoint ignores ETCDCTL_ENDPOINTS, and says so")
+def doctor_tls_offline(scratch):
+    with Lab(scratch) as lab:
+        lab.prints("ETCDCTL_ENDPOINTS={closed} moat doctor tls", (
+            ("", "--cacert ca.pem", 0, "checking only the files, and ignoring ETCDCTL_ENDPOINTS"),
+            ("ETCDCTL_CACERT=ca.pem", "{flags}", 0, "nothing is wrong"),
+            ("ETCDCTL_CERT=missing.pem", "--cacert ca.pem", 1, "missing.pem"),
+        ))
+        same(lab.run("moat doctor tls --cacert ca.pem"), (0, "nothing is wrong\n"))
 
 
 @test("verify and import ignore the variables, and only verify's --endpoint uses the client directory")
@@ -332,7 +350,7 @@ def retries(scratch):
         (undo + " --endpoints", "Status", RATE_LIMIT, (1, False)),
         (undo + " --endpoints", "Txn", UNAVAILABLE, (1, False)),
         (undo + " --endpoints", "Txn", RATE_LIMIT, (2, True)),
-        (apply, "UserAdd", RATE_LIMIT, (1, False)),
-        (apply, "UserAdd", UNAVAILABLE, (2, True)),
+        (apply, "AuthEnable", RATE_LIMIT, (1, False)),
+        (apply, "AuthEnable", UNAVAILABLE, (2, True)),
     ):
         same(attempts(site, line, method, error), expected, f"{line}, after {error[1]}")

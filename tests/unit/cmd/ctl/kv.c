@@ -12,9 +12,9 @@ static void prefix_end_is_the_next_prefix(void **state)
 {
     (void)state;
     struct arena arena = {0};
-    assert_true(slice_eq(ctl_prefix_end(&arena, SLICE_LIT("ab")), SLICE_LIT("ac")));
-    assert_true(slice_eq(ctl_prefix_end(&arena, SLICE_LIT("a\xff\xff")), SLICE_LIT("b")));
-    assert_true(slice_eq(ctl_prefix_end(&arena, SLICE_LIT("\xff")), SLICE_LIT("\0")));
+    assert_true(slice_eq(calls_prefix_end(&arena, SLICE_LIT("ab")), SLICE_LIT("ac")));
+    assert_true(slice_eq(calls_prefix_end(&arena, SLICE_LIT("a\xff\xff")), SLICE_LIT("b")));
+    assert_true(slice_eq(calls_prefix_end(&arena, SLICE_LIT("\xff")), SLICE_LIT("\0")));
     arena_fini(&arena);
 }
 

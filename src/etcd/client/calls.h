@@ -1,32 +1,59 @@
-/* calls - blocking requests to the cluster, for both sides of the mailbox. */
-#ifndef MOAT_SETUP_INVITE_CALLS_H
-#define MOAT_SETUP_INVITE_CALLS_H
+/* calls - blocking requests to a cluster, for commands. */
+#ifndef MOAT_ETCD_CLIENT_CALLS_H
+#define MOAT_ETCD_CLIENT_CALLS_H
 
 #include "etcd/client/client.h"
 
 #define CALLS_TIMEOUT_MS 5000u
 
-/* A series of requests. Initialize `client`, and leave the rest zero. */
+/* Which failed requests are repeated until their timeout, besides those that the client itself
+ * repeats (etcd/client/client.h). */
+enum calls_retry {
+    CALLS_RETRY_NONE,
+    /* After Unavailable, unless the request changes the membership. A write may then be applied
+     * twice, so it must be idempotent. */
+    CALLS_RETRY_UNAVAILABLE,
+    CALLS_RETRY_RATE_LIMIT, /* after `too many requests`; such a request has had no effect */
+};
+
+/* A series of requests. Only `client`, which is not owned, must be set. */
 struct calls {
     struct client *client;
-    uint64_t timeout_ms;         /* of each request; 0 means CALLS_TIMEOUT_MS */
+    uint64_t timeout_ms; /* of each request; 0 means CALLS_TIMEOUT_MS */
+    enum calls_retry retry;
     struct arena arena;          /* holds the responses */
     struct client_status status; /* of the last request */
+    struct err lost;             /* why no endpoint answers; set by the client's owner */
 };
 void calls_fini(struct calls *c);
 
-/* Make a request, whose response may be ignored with NULL. A request that finds the cluster
- * unavailable is repeated, unless it changes the membership. Returns RC_TIMEOUT if the cluster does
+/* Make a request, whose response may be ignored with NULL. Returns RC_TIMEOUT if the cluster does
  * not answer, RC_PERMISSION if it denies access, RC_CANCELED, or RC_INVALID for other errors. */
 MUST_USE enum rc calls_run(struct calls *c, enum wire_method_id method, const void *request,
                            void *response);
+/* Like calls_run, with the response in the caller's arena. */
+MUST_USE enum rc calls_run_in(struct calls *c, enum wire_method_id method, const void *request,
+                              struct arena *arena, void *response);
+/* Like calls_run_in, with the request's own deadline. */
+MUST_USE enum rc calls_run_until(struct calls *c, const struct client_request *r,
+                                 struct arena *arena, void *response);
 /* Like calls_run without a response, but the error `done` means that there was nothing to do. */
 MUST_USE enum rc calls_ensure(struct calls *c, enum wire_method_id method, const void *request,
                               enum etcd_error done);
 bool calls_failed_with(const struct calls *c, enum etcd_error e);
 /* Unless rc is RC_OK, set err to "cannot `action`: " and the last request's error. Returns rc. */
 enum rc calls_explain(const struct calls *c, enum rc rc, const char *action, struct err *err);
+/* Return the last request's error as "ERROR; EXPLANATION". Its code is RC_PERMISSION if the server
+ * refused the caller, RC_NO_SPACE if the cluster's quota is exhausted, and otherwise RC_PROTOCOL.
+ */
+struct err calls_failure(const struct calls *c);
+/* Set err to "cannot `action`: " and that error, and return its code. */
+enum rc calls_cannot(const struct calls *c, const char *action, struct err *err);
 
+/* Get the cluster's ID and current revision with a linearizable read of a key, which may be empty.
+ * The member that answers has then applied that revision. */
+MUST_USE enum rc calls_get_header(struct calls *c, struct slice key,
+                                  struct pb_response_header *out);
 MUST_USE enum rc calls_get_prefix(struct calls *c, const char *prefix, bool keys_only,
                                   struct pb_range_response *out);
 MUST_USE enum rc calls_put(struct calls *c, const char *key, struct slice value);

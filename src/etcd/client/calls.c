@@ -1,8 +1,10 @@
-#include "setup/invite/calls.h"
+#include "etcd/client/calls.h"
 
+#include "core/base/backoff.h"
 #include "core/os/clock.h"
 
-#define RETRY_MS 50u
+#define RETRY_MS                50u
+#define RATE_LIMIT_RETRY_MS_MAX 1000u
 
 void calls_fini(struct calls *c)
 {
@@ -16,23 +18,58 @@ static bool changes_membership(enum wire_method_id method)
            method == METHOD_MEMBER_REMOVE;
 }
 
+static bool is_unavailable(const struct calls *c)
+{
+    return c->status.code == GRPC_UNAVAILABLE && !calls_failed_with(c, ETCD_UNHEALTHY);
+}
+
+static bool is_denied(const struct calls *c)
+{
+    return c->status.code == GRPC_PERMISSION_DENIED || c->status.code == GRPC_UNAUTHENTICATED;
+}
+
+/* Return the time at which to repeat the failed request, or BLOCKING_FOREVER. */
+static uint64_t retry_time_ns(const struct calls *c, enum wire_method_id method,
+                              struct backoff *backoff)
+{
+    if (c->retry == CALLS_RETRY_UNAVAILABLE && is_unavailable(c) && !changes_membership(method))
+        return blocking_deadline(RETRY_MS);
+    if (c->retry == CALLS_RETRY_RATE_LIMIT && calls_failed_with(c, ETCD_REQUEST_TOO_MANY_REQUESTS))
+        return blocking_deadline(backoff_next(backoff, RETRY_MS, RATE_LIMIT_RETRY_MS_MAX));
+    return BLOCKING_FOREVER;
+}
+
 enum rc calls_run(struct calls *c, enum wire_method_id method, const void *request, void *response)
+{
+    return calls_run_in(c, method, request, &c->arena, response);
+}
+
+enum rc calls_run_in(struct calls *c, enum wire_method_id method, const void *request,
+                     struct arena *arena, void *response)
 {
     const struct client_request r = {
         method, request, blocking_deadline(c->timeout_ms ? c->timeout_ms : CALLS_TIMEOUT_MS)};
+    return calls_run_until(c, &r, arena, response);
+}
+
+enum rc calls_run_until(struct calls *c, const struct client_request *r, struct arena *arena,
+                        void *response)
+{
+    struct backoff backoff = {0};
     if (!response)
-        response = arena_alloc(&c->arena, wire_size(wire_methods[method].response));
+        response = arena_alloc(arena, wire_size(wire_methods[r->method].response));
     for (;;) {
-        enum rc rc = client_unary(c->client, &r, &c->arena, response, &c->status);
+        enum rc rc = client_unary(c->client, r, arena, response, &c->status);
+        if (rc == RC_OK)
+            c->lost = (struct err){0};
         if (rc == RC_OK || rc == RC_CANCELED || rc == RC_TIMEOUT)
             return rc;
-        if (c->status.code == GRPC_PERMISSION_DENIED || c->status.code == GRPC_UNAUTHENTICATED)
+        if (is_denied(c))
             return RC_PERMISSION;
-        if (c->status.code != GRPC_UNAVAILABLE || calls_failed_with(c, ETCD_UNHEALTHY))
-            return RC_INVALID;
-        if (changes_membership(method) || blocking_deadline(RETRY_MS) >= r.deadline_ns)
-            return RC_TIMEOUT;
-        if (calls_pause(client_loop_of(c->client), blocking_deadline(RETRY_MS)) != RC_OK)
+        uint64_t retry_ns = retry_time_ns(c, r->method, &backoff);
+        if (retry_ns >= r->deadline_ns)
+            return is_unavailable(c) ? RC_TIMEOUT : RC_INVALID;
+        if (calls_pause(client_loop_of(c->client), retry_ns) != RC_OK)
             return RC_CANCELED;
     }
 }
@@ -61,6 +98,46 @@ enum rc calls_explain(const struct calls *c, enum rc rc, const char *action, str
         buf_printf(&text, " (%.*s)", (int)c->status.explain.n, (const char *)c->status.explain.p);
     buf_append_u8(&text, '\0');
     return err_set(err, rc, "cannot %s: %s", action, (const char *)text.p);
+}
+
+struct err calls_failure(const struct calls *c)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct err err = {0};
+    enum rc rc = calls_failed_with(c, ETCD_NO_SPACE) ? RC_NO_SPACE : RC_PROTOCOL;
+    /* For Snapshot and HashKV, etcd 3.4 sends its internal "auth:" errors with the code Unknown. */
+    if (is_denied(c) || calls_failed_with(c, ETCD_USER_EMPTY) ||
+        calls_failed_with(c, ETCD_AUTH_FAILED) ||
+        slice_has_prefix(buf_slice(&c->status.text), SLICE_LIT("auth: ")))
+        rc = RC_PERMISSION;
+    client_status_print(&c->status, &text);
+    if (c->status.explain.n > 0)
+        buf_printf(&text, "; %.*s", (int)c->status.explain.n, (const char *)c->status.explain.p);
+    buf_append_u8(&text, '\0');
+    err_set(&err, rc, "%s", (const char *)text.p);
+    return err;
+}
+
+enum rc calls_cannot(const struct calls *c, const char *action, struct err *err)
+{
+    const struct err why = calls_failure(c);
+    return err_set(err, why.rc, "cannot %s: %s", action, why.text);
+}
+
+enum rc calls_get_header(struct calls *c, struct slice key, struct pb_response_header *out)
+{
+    const struct pb_range_request r = {.key = key.n > 0 ? key : SLICE_LIT("\0"),
+                                       .count_only = true};
+    struct pb_range_response response;
+    enum rc rc = calls_run(c, METHOD_RANGE, &r, &response);
+    if (rc != RC_OK)
+        return rc;
+    if (!response.header) {
+        client_status_set(&c->status, GRPC_INTERNAL, "the server's response has no header");
+        return RC_INVALID;
+    }
+    *out = *response.header;
+    return RC_OK;
 }
 
 enum rc calls_get_prefix(struct calls *c, const char *prefix, bool keys_only,
