@@ -1,26 +1,38 @@
 """What releases offered, a line each, in offer/KIND.txt. Nothing of it may go.
 
 Of most kinds the program says itself what there is: the functions in SAID return it, and run --record
-adds it to the file. Gateway paths, HTTP routes and exit codes are asked for; their lines are added by
-hand. So are log events whose name reaches the log through a variable.
+adds it to the file. test_outputs.py records outputs.txt. The other files are extended by hand, as are
+log events whose name reaches the log through a variable.
 """
 
 import glob
 import os
 import re
 
-from harness import MOAT, run
+from harness import MOAT, check, plain_environment, run
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "offer")
 PAGE = os.path.join(HERE, "../../../docs/reference/flags.md")  # printed from the program's own table
 SOURCES = os.path.join(HERE, "../../../src")
-PROGRAMS = """ctl etcdutl pki hub recover import verify doctor relay tunnel gateway grpc-proxy proxy
-etcd-ca cfssl cfssljson""".split()
+MAN = os.path.join(HERE, "../../../man")
 
 
 def lines(kind):
     with open(f"{HERE}/{kind}.txt", encoding="utf-8") as f:
         return f.read().splitlines()
+
+
+def add(kind, found):
+    path = f"{HERE}/{kind}.txt"
+    merged = sorted({*(lines(kind) if os.path.exists(path) else []), *found})
+    with open(path, "w", encoding="utf-8") as f:
+        f.writelines(line + "\n" for line in merged)
+
+
+def nothing_gone(kind, found):
+    gone = sorted(set(lines(kind)) - set(found))
+    check(not gone, f"{len(gone)} {kind} are gone:", *("\n  " + line for line in gone[:20]))
+    return f"{len(lines(kind))} {kind}"
 
 
 def settings(_metrics):
@@ -41,24 +53,45 @@ def settings(_metrics):
         yield "\t".join([flag, variable, key, now[3]])
 
 
-def helped(program, path):
+def flags_in(text):
+    """Each long flag, and again with its letter if it has one."""
+    for letter, flag in re.findall(r"^ +(?:(-\w), )?(--?[a-z][a-z0-9-]*)", text, re.M):
+        yield from {flag, f"{flag} {letter}".strip()}
+
+
+def subcommands(text):
+    listed = text.partition(" [command]\n")[2].partition("\nFlags:\n")[0]
+    return re.findall(r"^  ([a-z][a-z0-9-]*) +\w", listed, re.M)
+
+
+def helped(*path):
     """The commands from here on, and their options, as their help has them."""
-    text = run([MOAT, program, *path, "--help"])[1].decode()
-    name = " ".join([program, *path])
+    text = run([MOAT, *path, "--help"])[1].decode()
+    name = " ".join(path)
     yield name
     flags = text.partition("\nFlags:\n")[2].partition("\n\n")[0]
-    yield from (f"{name} {flag}" for flag in re.findall(r"^ +(?:-\w, )?(--?[a-z][a-z0-9-]*)", flags, re.M))
-    if " [command]\n" in text:
-        listed = text.partition(" [command]\n")[2].partition("\nFlags:\n")[0]
-        for word in re.findall(r"^  ([a-z][a-z0-9-]*) +\w", listed, re.M):
-            yield from helped(program, [*path, word])
+    yield from (f"{name} {flag}" for flag in flags_in(flags))
+    for word in subcommands(text):
+        yield from helped(*path, word)
+
+
+def helped_v2(*path):
+    """The same for ETCDCTL_API=2, whose help has another layout."""
+    text = run([MOAT, *path, "--help"], env={**plain_environment(), "ETCDCTL_API": "2"})[1].decode()
+    name = " ".join(["v2", *path])
+    yield name
+    for flag, letter in re.findall(r"^   (--?[a-z-]+)(?: value)?(?:, (-[\w-]+))?", text, re.M):
+        yield from {f"{name} {flag}", f"{name} {flag} {letter}".strip()}
+    for word in re.findall(r"^   ([a-z-]+)  ", text.partition("\nCOMMANDS:\n")[2].partition("\n\n")[0], re.M):
+        yield from helped_v2(*path, word)
 
 
 def commands(_metrics):
-    for program in PROGRAMS:
-        yield from helped(program, [])
-    common = run([MOAT, "ctl", "options"])[1].decode()
-    yield from (f"ctl options {flag}" for flag in re.findall(r"^ +(?:-\w, )?(--[a-z-]+)", common, re.M))
+    for program in subcommands(run([MOAT, "--help"])[1].decode()):
+        # settings has the flags of "server", and "help" lists all commands again.
+        yield from [program] if program in ("server", "help") else helped(program)
+    yield from (f"ctl options {flag}" for flag in flags_in(run([MOAT, "ctl", "options"])[1].decode()))
+    yield from helped_v2("ctl")
 
 
 def metrics(text):
@@ -78,20 +111,25 @@ def methods(text):
 def events(_metrics):
     """The names of log events at level info and above, as the sources have them."""
     call = r'\blog_(?:info|warn|error)\([^,;]+,((?:[^,"]|"[^"]*")*)[,)]'
-    for path in glob.glob(SOURCES + "/*/*.c"):
+    for path in glob.glob(SOURCES + "/**/*.c", recursive=True):
         with open(path, encoding="utf-8") as f:
             for argument in re.findall(call, f.read()):
                 joined = re.sub(r'"\s+"', "", argument)
                 yield from re.findall(r'"([^"]+)"', joined)
 
 
-SAID = {"settings": settings, "commands": commands, "metrics": metrics, "methods": methods, "events": events}
+def rules(_metrics):
+    """The IDs of the findings of `moat doctor`, as its man page lists them."""
+    with open(MAN + "/moat-doctor.1.scd", encoding="utf-8") as f:
+        listed = f.read().partition("\n# RULES\n")[2].partition("\n# ")[0]
+    for line in re.findall(r"^_.*", listed, re.M):
+        yield from re.findall(r"_([a-z0-9-]+)_", line)
+
+
+SAID = {say.__name__: say for say in (settings, commands, metrics, methods, events, rules)}
 
 
 def record(text):
     """Add what the tested program says to what others said before it."""
     for kind, say in SAID.items():
-        path = f"{HERE}/{kind}.txt"
-        known = lines(kind) if os.path.exists(path) else []
-        with open(path, "w", encoding="utf-8") as f:
-            f.writelines(line + "\n" for line in sorted({*known, *say(text)}))
+        add(kind, say(text))

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from backup_format import Reader, documented_members
 from harness import MOAT, has, plain_environment, run, same, test
-from test_pki_directory import clock_at
+from programs import clock_at
 
 SAMPLE = Path(__file__).parent / "backup-1"
 # The commands refuse times in the future, so they get a clock that is later than the sample.

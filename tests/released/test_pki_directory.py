@@ -1,12 +1,12 @@
 """A directory of `moat pki`, as a release left it."""
 
-import glob
 import json
 import time
 from pathlib import Path
 
 import archive
-from harness import MOAT, LeftOut, Scratch, check, run, same, test
+from harness import MOAT, Scratch, check, run, same, test
+from programs import clock_at
 
 SSH_KEY = b"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBIoMSrI/kj8AEcY3U5q4QY9r/RQLLJuhaEp9gjkBDJf\n"
 
@@ -26,15 +26,6 @@ def record(version):
             pki(scratch, line, input=SSH_KEY)
         said = {"time": int(time.time()), "list": json.loads(pki(scratch, "list -w json"))}
         archive.pack(f"{version}-pki", scratch.path, ["pki"], said)
-
-
-def clock_at(moment):
-    """The environment of programs for which it is that time, so that the sample never expires."""
-    libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
-    if not libraries:
-        raise LeftOut("there is no libfaketime")
-    return {"LD_PRELOAD": libraries[0], "FAKETIME": f"{moment - int(time.time()):+d}",
-            "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
 def opens(scratch, version):

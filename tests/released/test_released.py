@@ -4,11 +4,13 @@ import json
 import re
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 import offer
 import sample
 from archive import covers
 from harness import MOAT, Scratch, check, free_port, has, run, same, test, wait_for
+from offer import nothing_gone
 
 
 def opens_whole(scratch, name):
@@ -39,7 +41,7 @@ def keeps_level(_scratch):
             user = ["--user", "root:secret"] if sample.login(server.url) else []
             status, out, err = run([MOAT, "ctl", "--endpoints", server.url, *user, "level", "-w", "json"])
             same(status, 0, err.decode())
-            same(json.loads(out)["level"], 4 if name.startswith("level-4") else 3, name)
+            same(json.loads(out)["level"], 3 if name.startswith(("0.1.0", "0.2.0", "50ff2a3d")) else 4, name)
 
 
 @test("one member with data of a release becomes three, which all answer as it did")
@@ -83,10 +85,10 @@ def metrics_of(scratch):
         return reply.read().decode()
 
 
-def nothing_gone(kind, found):
-    gone = sorted(set(offer.lines(kind)) - set(found))
-    check(not gone, f"{len(gone)} {kind} are gone:", *("\n  " + line for line in gone[:20]))
-    return f"{len(offer.lines(kind))} {kind}"
+def record(version):
+    sample.record(version)
+    with Scratch() as scratch:
+        offer.record(metrics_of(scratch))
 
 
 @test("all metrics and gRPC methods of releases are there")
@@ -101,11 +103,49 @@ def commands(_scratch):
     return nothing_gone("commands", offer.commands(None))
 
 
-@test("the program has the names of all log events of releases")
-def events(_scratch):
+@test("commands accept the released flags that their help does not list")
+def hidden_flags(scratch):
+    for line in offer.lines("hidden-flags"):
+        command, _, names = line.partition(": ")
+        for flag in names.split():
+            # Parsing stops at the first unknown flag, so the command does nothing.
+            _, _, err = run([MOAT, *command.split(), flag, "--the-last-one"], cwd=scratch.path)
+            check("-the-last-one" in err.decode(), command, flag, err.decode())
+
+
+@test("each global flag of ctl has its ETCDCTL_ variable")
+def ctl_variables(_scratch):
+    nobody = f"--endpoints=127.0.0.1:{free_port()}"
+    for line in offer.lines("commands"):
+        if found := re.fullmatch(r"ctl options --(?!help)(\S+)", line):
+            variable = "ETCDCTL_" + found[1].replace("-", "_").upper()
+            _, _, err = run([MOAT, "ctl", f"--{found[1]}=0", nobody, "get", "a"], env={variable: "0"})
+            has(err.decode(), "conflicting environment variable", variable)
+
+
+@test("backup.yaml accepts all released keys")
+def backup_keys(scratch):
+    for line in offer.lines("backup-settings"):
+        with open(scratch.sub("backup.yaml"), "w", encoding="utf-8") as f:
+            f.write(f"{line}\nthe-last-one: 1\n")
+        _, _, err = run([MOAT, "backup", "status", "--config=backup.yaml"], cwd=scratch.path)
+        has(err.decode(), 'unknown setting "the-last-one"')
+
+
+def named_in_program(kind):
     with open(MOAT, "rb") as f:
         program = f.read()
-    return nothing_gone("events", [name for name in offer.lines("events") if name.encode() + b"\0" in program])
+    return nothing_gone(kind, [name for name in offer.lines(kind) if name.encode() + b"\0" in program])
+
+
+@test("the program has the names of all log events of releases")
+def events(_scratch):
+    return named_in_program("events")
+
+
+@test("the program has the names of all released doctor rules, and of the variables that have no flag")
+def other_names(_scratch):
+    return ", ".join(map(named_in_program, ("rules", "variables")))
 
 
 def settings(scratch, server):
@@ -179,8 +219,23 @@ def routes(scratch):
         same(status_of(ports[port] + path), 200, line)
 
 
+def write_inputs(scratch):
+    """The files that the commands in exits.txt name."""
+    log = Path(__file__).with_name("server-audit-1.log").read_bytes()
+    files = {
+        "access.yaml": b"users: {root: {may: [root]}, ann: {read: /a}}",
+        "failing.yaml": b"users: {ann: {}}\ntests: [{user: ann, can: read /a}]",
+        "audit.log": log,
+        "copy.log": log,
+        "changed.log": log.replace(b'"ann"', b'"bob"'),
+    }
+    for name, content in files.items():
+        Path(scratch.sub(name)).write_bytes(content)
+
+
 @test("the same exit codes")
 def exits(scratch):
+    write_inputs(scratch)
     server = scratch.server()
     server.start()
     nobody = f"--endpoints=127.0.0.1:{free_port()} --command-timeout=200ms --dial-timeout=100ms"

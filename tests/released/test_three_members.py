@@ -1,26 +1,11 @@
 """The data directories of a cluster of three, as a release left them."""
 
-import os
-
 import archive
 import sample
-from cluster import Cluster
-from harness import LeftOut, Scratch, check, run, same, test
+from fixed_cluster import three
+from harness import Scratch, check, run, same, test
 
 LOGIN = sample.PASSWORD["name"], sample.PASSWORD["password"]
-
-
-def three(scratch):
-    """Members at the peer URLs that are stored in the samples."""
-    if "MOAT_TESTS_APART" not in os.environ:
-        raise LeftOut("the sample has fixed ports, and this machine allows no network namespace")
-    cluster = Cluster(scratch)
-    for number, member in enumerate(cluster.members, 1):
-        member.peer_url = f"http://127.0.0.1:{number}2380"
-        member.data = scratch.sub(member.name)
-    for member in cluster.members:
-        cluster.introduce(member, cluster.members)
-    return cluster
 
 
 def record(version):
