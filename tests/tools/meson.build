@@ -4,3 +4,6 @@ test('tools/circles', find_program('circles'), args: meson.project_source_root()
 test('tools/layers', find_program('layers'), args: meson.project_source_root() / 'tools/check-layers',
   protocol: 'tap')
 test('tools/runners', find_program('runners'), args: meson.project_source_root(), protocol: 'tap')
+
+test('tools/setup', find_program('./setup'), args: meson.project_source_root(), protocol: 'tap',
+  timeout: 120)
