@@ -5,9 +5,13 @@ Mock servers record which of them a command called, and with which certificate a
 
 import contextlib
 import json
+import select
 import shlex
 import shutil
+import socket
+import socketserver
 import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -17,6 +21,7 @@ import pb
 from backed_up import BackedUp
 from certificates import Certificates
 from harness import MOAT, check, free_port, has, plain_environment, run, same, test
+from invited import tokens_in
 
 AUTHENTICATE = "/etcdserverpb.Auth/Authenticate"
 UNAVAILABLE = (grpc.StatusCode.UNAVAILABLE, "etcdserver: request timed out")
@@ -311,6 +316,13 @@ def data(scratch):
             same(lab.seen, expected, line)
 
 
+def forward(channel, path, request, context):
+    try:
+        return channel.unary_unary(path)(request)
+    except grpc.RpcError as failure:
+        return context.abort(failure.code(), failure.details())  # pylint: disable=no-member
+
+
 def attempts(site, line, method, error):
     """Fail the first call of a method. Return the number of its calls, and whether the command succeeds."""
     paths = []
@@ -320,10 +332,7 @@ def attempts(site, line, method, error):
             paths.append(path)
             if len(paths) == 1:
                 context.abort(*error)
-        try:
-            return site.client.channel.unary_unary(path)(request)
-        except grpc.RpcError as failure:
-            return context.abort(failure.code(), failure.details())  # pylint: disable=no-member
+        return forward(site.client.channel, path, request, context)
 
     with contextlib.closing(Mock(answer)) as relay:
         status, _, said = run([MOAT, *line.split(), relay.url], cwd=site.home, env=site.environment)
@@ -354,3 +363,107 @@ def retries(scratch):
         (apply, "AuthEnable", UNAVAILABLE, (2, True)),
     ):
         same(attempts(site, line, method, error), expected, f"{line}, after {error[1]}")
+
+
+class Splitter(socketserver.ThreadingTCPServer):
+    """Passes join's HTTPS greeting, which a mock cannot answer, to one port, and gRPC to another."""
+
+    daemon_threads = True
+
+    def __init__(self, http_port, grpc_port):
+        super().__init__(("127.0.0.1", free_port()), None)
+        self.http_port, self.grpc_port = http_port, grpc_port
+        self.url = f"https://127.0.0.1:{self.server_address[1]}"
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def finish_request(self, request, client_address):
+        port = self.http_port if b"http/1.1" in request.recv(4096, socket.MSG_PEEK) else self.grpc_port
+        with contextlib.suppress(ConnectionError), socket.create_connection(("127.0.0.1", port)) as server:
+            while True:
+                source = select.select([request, server], [], [])[0][0]
+                if not (chunk := source.recv(65536)):
+                    return
+                (server if source is request else request).sendall(chunk)
+
+
+class RelayedMember(contextlib.ExitStack):
+    """A member from `moat init`. The CA directory "ca" leads to it through a relay that fails calls."""
+
+    def __init__(self, scratch):
+        super().__init__()
+        self.root = Path(scratch.path)
+        self.options = {"cwd": self.root, "env": {**plain_environment(), "HOME": str(self.root)}}
+        self.port = free_port()
+        self.certificates = Certificates(scratch)
+        self.calls = {}
+        self.channel = self.relay = None
+
+    def spawn(self, line, ready):
+        process = self.enter_context(subprocess.Popen([MOAT, *line.split()], stdout=subprocess.PIPE,
+                                                      stderr=subprocess.STDOUT, text=True, **self.options))
+        self.callback(process.terminate)
+        said = ""
+        while ready not in said:
+            text = process.stdout.readline()
+            check(text, line, said)
+            said += text
+
+    def read(self, *names):
+        return [(self.root / name).read_bytes() for name in names]
+
+    def relay_credentials(self):
+        """A token trusts only servers whose certificate comes from a member's issuer."""
+        shutil.copy(self.root / "m/pki/cert.pem", self.root / "issuer.pem")
+        shutil.copy(self.root / "m/pki/key.pem", self.root / "issuer.key")
+        self.certificates.sign("relay", "IP:127.0.0.1", authority="issuer")
+        key, cert, issuer = self.read("relay.key", "relay.pem", "issuer.pem")
+        return grpc.ssl_server_credentials([(key, cert + issuer)])
+
+    def start(self):
+        self.spawn(f"init --members 1 --name m --dir m --address 127.0.0.1 --client-port {self.port} "
+                   f"--peer-port {free_port()}", "The server runs until")
+        (self.root / "m/ca").rename(self.root / "ca")  # init must not use the relay
+        files = self.read(*(f".config/moat/{name}.pem" for name in ("servers", "key", "cert")))
+        self.channel = grpc.secure_channel(f"127.0.0.1:{self.port}", grpc.ssl_channel_credentials(*files))
+        self.callback(self.channel.close)
+        mock = Mock(self.answer, self.relay_credentials())
+        self.callback(mock.close)
+        self.relay = self.enter_context(Splitter(self.port, int(mock.url.rpartition(":")[2])))
+        self.callback(self.relay.shutdown)
+        self.point_ca_at(self.relay.url)
+
+    def point_ca_at(self, url):
+        path = self.root / "ca/cluster"
+        path.write_text(json.dumps({**json.loads(path.read_bytes()), "endpoints": [url]}), "ascii")
+
+    def answer(self, path, request, context):
+        method = path.rpartition("/")[2]
+        if method in self.calls:
+            self.calls[method] += 1
+            if self.calls[method] == 1:
+                context.abort(*UNAVAILABLE)
+        response = forward(self.channel, path, request, context)
+        if method == "MemberList":  # both ports have five digits
+            return response.replace(f"https://127.0.0.1:{self.port}".encode(), self.relay.url.encode())
+        return response
+
+    def run(self, line, *methods):
+        """Run a command that must succeed, although the first call of each method fails."""
+        self.calls = dict.fromkeys(methods, 0)
+        status, out, said = run([MOAT, *line.split()], **self.options)
+        same((status, self.calls), (0, dict.fromkeys(methods, 2)), out + said)
+        return (out + said).decode()
+
+
+@test("invite and join repeat a write after Unavailable")
+def invitation_retries(scratch):
+    invite = "invite --ca-dir ca --no-wait --read /a --user "
+    with RelayedMember(scratch) as member:
+        member.start()
+        member.run(invite + "ann", "RoleAdd", "UserAdd", "UserGrantRole")
+        (invitation,) = json.loads(member.run("invite --ca-dir ca --list -w json"))["invitations"]
+        member.run(f"invite --ca-dir ca --cancel {invitation['id']}", "UserDelete", "DeleteRange")
+        (token,) = tokens_in(member.run(invite + "bob"))
+        member.point_ca_at(f"https://127.0.0.1:{member.port}")
+        member.spawn("pki attend --dir ca", "ca.attending")
+        member.run(f"join --dir bob {token}", "Txn", "Put")
