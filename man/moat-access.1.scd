@@ -101,7 +101,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 *access graph* [_FILE_] [*--svg*]
 	Show each user's SSH keys with their addresses, and key patterns, each with its line. Without _FILE_, *graph* reads the
-	cluster as *who-can* does, and has no SSH keys.
+	cluster as *who-can* does; a cluster does not know SSH keys.
 
 	*--svg* writes a picture with three columns: SSH key or certificate, endpoint, and key prefix. Rights that cover every
 	key are highlighted. Users with equal rights and no SSH keys are drawn together. The picture shortens long names and lists;

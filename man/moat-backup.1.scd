@@ -33,8 +33,9 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 	_/etc/moat/backup.yaml_. A _./backup.yaml_ that names a command or file is used by default only if you or root own it.
 
 *--key* _FILE_
-	The restore key, which *log*, *restore* and *drill* need; *-* is standard input. Given the key and _URL_, only *run* needs
-	_backup.yaml_. The file's comments name the URL. Only the *AGE-SECRET-KEY-1* line matters; it may be wrapped, quoted,
+	The restore key, which *log*, *restore* and *drill* need; *-* is standard input. Every command accepts the backup's _URL_
+	as its argument, and the key file's comments name it. With the key, the URL and the bucket's credentials, only *run* needs
+	_backup.yaml_. In the key file, only the *AGE-SECRET-KEY-1* line matters; it may be wrapped, quoted,
 	grouped or in lower case. If one character is mistyped, the error names its position.
 
 *--scratch-dir* _DIR_
@@ -63,6 +64,7 @@ docs/reference/connecting.md, and:
 _restore.key_, with mode 0600, to the current directory or that of *--config*. It never overwrites a file or a backup.
 
 _restore.key_ decrypts and verifies the backup, and *no restore is possible without it*. Keep a copy away from the cluster and the bucket.
+The writer does not need this key, and nothing in _backup.yaml_ can decrypt the backup.
 
 *init* stores its options, including *--every*, *--base-every*, *--keep*, *--no-prune* and *--listen-metrics-urls*, and any
 *ETCDCTL\_* variables, but never the bucket's credentials. Without *--password-file*, a password goes into _backup.password_.
@@ -87,7 +89,8 @@ to standard error, and notifies systemd when ready. It prefers followers, skips 
 of silence or a failed snapshot.
 
 *--every* _DURATION_
-	Upload a log this often (default 10s), even while uploading a base. A disaster loses at most this interval plus one upload.
+	Upload a log this often (default 10s), even while uploading a base. A disaster loses at most the writes of this
+	interval and of one upload.
 
 *--base-every* _DURATION_
 	Upload a base this often (default 24h). A restore reads one base and the logs after it.
@@ -115,7 +118,7 @@ received revisions remain unsaved.
 Wrong settings, keys, credentials or permissions at startup give status 2. After other failures, the writer logs
 *backup.failed*, and retries until it can log *backup.recovered*. If a base exists, a missing snapshot right is such a failure;
 with etcd, it appears only when the next base is due. While the bucket is slow or unavailable, the writer buffers 8 MiB of
-compressed revisions, then pauses reading.
+compressed revisions, then pauses reading, and catches up later.
 
 The writer begins a new timeline with a base, leaving the old one restorable, if:
 
@@ -236,12 +239,13 @@ timelines. Missing or damaged objects in the selected period give status 1; prun
 
 # RESTORE
 
-*backup restore* restores the newest revision by default, and needs no cluster. It verifies each object, and reports and
-bypasses damage if other objects have the revisions. Otherwise it fails, writes nothing, and prints the command for the last intact
+*backup restore* restores the newest revision by default, and needs no cluster. It verifies each object. A damaged object is
+reported, and is bypassed if other objects have its revisions.
+Otherwise the restore fails, writes nothing, and prints the command for the last intact
 revision. Without *--revision*, it also fails if a damaged or forged object may hold a later revision.
 
 *--revision* _N_
-	Restore revision _N_. The oldest base reaches back to its last compaction.
+	Restore revision _N_. The oldest base also restores earlier revisions, back to the last compaction before that base.
 
 *--time* _TIME_
 	Restore the last revision that had reached the writer by _TIME_. *restore* warns if the writer was not following the cluster
@@ -284,9 +288,10 @@ A restore cannot notice that _all_ objects after some time were deleted. Check t
 
 *restore --to-cluster* needs read and write permission for *--prefix* _PREFIX_. It lists the keys there that were deleted (+) or
 overwritten (~) since *--revision* or *--time*, asks for confirmation, and writes the old values as ordinary puts. It deletes
-nothing. The list includes intended changes, so choose the narrowest prefix.
+nothing. It cannot know which changes were mistakes, so choose the narrowest prefix, and read the list.
 
-A key that has changed since the comparison is skipped (!), which gives status 1. Each transaction writes up to 128 keys, so
+A key that has changed since the comparison is skipped (!); the other keys are written, and the exit status is 1.
+Each transaction writes up to 128 keys, so
 clients can see a partly restored prefix. After an interruption, repeat the command.
 
 Keys keep their leases. A key whose lease has ended is skipped, so that no lock returns without its owner.
@@ -310,7 +315,7 @@ The JSON array *changes* is encoded as by *log*. Each key's *state* is *pending*
 *backup drill* proves that the backup can be restored, and only reads from the cluster:
 
 . It restores the newest revision, and loads it into a database, as a server would.
-. It compares the cluster's hash, which covers all uncompacted revisions. Without permission for the hash (root on etcd), it
+. It compares the result with the cluster's hash, which covers all uncompacted revisions. Without permission for the hash (root on etcd), it
   compares each key. Users, roles and lease TTLs are not compared.
 . It verifies the other objects, newest first, up to 20000 objects or 2 GiB.
 . It stores a signed, unencrypted result, which names no key.
@@ -336,8 +341,9 @@ The JSON object has *passed*, *message*, *timeline*, *revision*, *compared* (*ha
 
 # PRUNE
 
-*backup prune* keeps the newest intact base that is older than *--keep*, and everything after it. It first verifies that base;
-if the base is damaged, *prune* also keeps the previous one, warns, and exits with 1. It deletes older objects and timelines,
+*backup prune* keeps the newest intact base that is older than *--keep*, and everything after it, so the last base
+always stays. It first verifies that base;
+if the base is damaged, *prune* also keeps the previous one, warns, and exits with 1. It deletes older objects, timelines that ended earlier,
 old drill results except the last, and abandoned uploads. It ignores unknown names, and timelines signed with another key.
 
 The period of *--keep* ends now, or one day after the last upload if earlier, so a wrong clock on a machine that only prunes
@@ -345,7 +351,8 @@ costs at most one day of history. If the writer's clock is ahead by more than *-
 remain. Objects are pruned by their stored time, even a wrong one. After a prune with a future time, the loss of the oldest
 bases goes unnoticed until that time.
 
-*prune* may be interrupted, and may run alongside the writer, or elsewhere with other credentials. These must also allow
+*prune* may be interrupted, and may run alongside the writer. To withhold the right to delete from the writer, start it with
+*--no-prune*, and run *prune* elsewhere with other credentials. These must also allow
 putting objects below _pruned/_, where *prune* records its progress.
 
 *--keep* _DURATION_
@@ -450,8 +457,8 @@ _/etc/moat/backup.yaml_
 	cannot read them, or the writer can change them. Credential and SSH commands must also belong to root.
 
 _/etc/moat/backup.env_
-	The bucket's credentials, as optional _NAME_=_VALUE_ lines, with mode 0600. *init* warns about what systemd rejects:
-	*export*, trailing comments, byte-order marks and UTF-16. In a shell, run *set -a; . /etc/moat/backup.env; set +a*.
+	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Create it with mode 0600. *init* warns about what systemd rejects:
+	*export*, trailing comments, byte-order marks and UTF-16. Only systemd reads the file; in a shell, run *set -a; . /etc/moat/backup.env; set +a*.
 	Commands without credentials suggest this, if only you or root can change the file.
 
 _/etc/moat/restore.key_

@@ -17,7 +17,7 @@ moat or etcd 3.4 to 3.7. No quorum is needed, and nothing is changed.
 
 Each finding has a location, a cause, a stable rule ID, any CIS Kubernetes Benchmark number, and a fix. Where possible, the fix is a
 command to paste; text after *#* is a comment. Whatever the user may not read is listed under _Not checked_, and is not a finding.
-Without any member list, "The cluster could not be examined" replaces "No problems found".
+If no server shows its member list to the user, "The cluster could not be examined" replaces "No problems found".
 
 On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, the members in
 ~/.local/state/moat, hubs, tunnels, proxies, the client directory and the CA directory. If there is no such server, it reads
@@ -192,8 +192,8 @@ _backup-gap_ (warning)
 	Some revisions cannot be restored.
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
-	The last drill has failed, or there has been none for 50 hours. The backup's line notes an untested current timeline,
-	which is also overdue when 50 hours old.
+	The last drill has failed, or there has been none for 50 hours. If the last drill tested an earlier timeline, the backup's
+	line says so, and a drill is also overdue when the current timeline is 50 hours old.
 	The writer's report shows new drills with a delay; see DRILL in *moat-backup*(1).
 
 _backup-unreadable_, _backup-damaged_ (error)

@@ -143,13 +143,14 @@ The client's key owns the endpoint across disconnections and hub restarts, until
 removed or revoked, or you run *hub release*. A new session of that key takes over if the old one does not respond within a second
 (longer on slow links). *-R 0* reuses the key's earlier port, if free.
 
-Endpoints are _virtual_, without a real port or file, unless the policy's *publish* section makes them reachable for local users. Any
+Endpoints are _virtual_, without a real port or file, unless the policy's *publish* section lists them. A _published_
+endpoint has a real port or socket, which local users can reach. Any
 *GatewayPorts* line, even "no", publishes all remotely forwarded ports, on the addresses that sshd would
 use. Two accounts cannot publish the same address. Only root's keys can publish ports below 1024, and only
 if the hub's unprivileged user may bind them.
 
 While its owner is disconnected, a published endpoint stays bound and closes incoming connections. A port may be published on
-16 addresses, but a reload or restart during a disconnection keeps only the last. Two keys can publish one port on different
+up to 16 addresses, but a reload or restart during a disconnection keeps only the last. Two keys can publish one port on different
 addresses only with *--strict-openssh*.
 
 A key without *permitlisten* may normally listen anywhere. For a key with *restrict* or *command*,
@@ -305,7 +306,8 @@ be just a port, if unambiguous.
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
 	*--key* selects events by fingerprint, public key file or comment. A comment also finds a removed key, from its first login
-	with that comment, but is not unique, and the key's owner can often choose it.
+	with that comment. Comments are not unique, and a key's owner can often choose them; only a fingerprint or key file selects
+	exactly one key.
 
 	*--follow* then prints each new event, also after the log is rotated.
 

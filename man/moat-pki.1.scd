@@ -131,7 +131,7 @@ the cluster as the user *moat-ca*, opens no port, and does the following:
 - It answers *moat join*, adds and promotes members, and deletes used and expired tokens. See *moat-invite*(1).
 - It renews the certificates that *moat init* and *moat join* gave to clients when they are 90 days old. They have the
   profile *enrolled* and are valid for 825 days, unless policy.yaml defines that profile.
-- It renews its own certificate, even after it has expired, and the CRLs.
+- It renews its own certificate, even after it has expired. It renews the CRLs after 45 of their 90 days.
 - It publishes certificates below /\_moat/cert/ and CRLs below /\_moat/crl/, and restores these keys if they are changed.
 
 *pki attend* runs on any machine that has the CA directory and reaches the members' client URLs. It waits for a cluster

@@ -30,7 +30,7 @@ follows no member list or redirect, and logs in once, with the password that you
 *--cacert*, *--cert*, *--key*, *--user*, *--password*, *--insecure-skip-tls-verify*
 	As in *moat-ctl*(1), with the defaults in docs/reference/connecting.md. The report names the credential's source.
 	A missing password is read from the terminal or standard input. With *--user*, the report shows that user's rights, so
-	probe a certificate's own user separately. Without TLS, a certificate's rights are _unknown_.
+	probe a certificate's own user separately. Without TLS or *--user*, a certificate's rights are _unknown_.
 
 *--command-timeout* _TIME_
 	The timeout for each attempt. The default is 30s.
