@@ -1,5 +1,5 @@
 project('moat', 'c',
-  version: '0.3.0',
+  version: '0.4.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_pie=true',
@@ -18,7 +18,7 @@ add_project_arguments(cc.get_supported_arguments([
   '-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection',
   '-ftrivial-auto-var-init=zero', '-fno-strict-aliasing', '-fno-omit-frame-pointer',
 ]), language: 'c')
-add_project_arguments('-D_GNU_SOURCE', '-DMOAT_VERSION="' + meson.project_version() + '"', language: 'c')
+add_project_arguments('-D_GNU_SOURCE', language: 'c')
 if get_option('buildtype') != 'debug' and get_option('b_sanitize') == 'none'
   add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3', language: 'c')
 endif
@@ -74,6 +74,11 @@ library_of_header = {
 }
 math = cc.find_library('m') # linked only where a function of it is called
 
+# Only the folders that use MOAT_VERSION get it, so that a new version does not recompile every file.
+version_define = declare_dependency(compile_args: '-DMOAT_VERSION="' + meson.project_version() + '"')
+folders_with_version = ['cmd/data', 'cmd/main', 'cmd/ssh', 'etcd/client', 'etcd/conf', 'pki/cfssl',
+                        'proxy/v2', 'server/run', 'server/web', 'ssh/proto']
+
 # Each folder in tools/layers.txt is a static library; folders['db/wal'] is the dependency on one.
 folders = {}
 every_folder = []
@@ -91,6 +96,9 @@ foreach line : fs.read('tools/layers.txt').split('\n')
     needs += library_of_header.get(header, [])
   endforeach
   folder_options = {'include_directories': src, 'implicit_include_directories': false, 'dependencies': needs}
+  if folder in folders_with_version
+    folder_options += {'dependencies': needs + [version_define]}
+  endif
   subdir('src' / folder) # sets lib
   folders += {folder: declare_dependency(link_with: lib, include_directories: src, dependencies: needs)}
   every_folder += folders[folder]

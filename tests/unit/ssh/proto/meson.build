@@ -13,6 +13,6 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [folders['ssh/proto'], openssl, cmocka]),
+      dependencies: [folders['ssh/proto'], openssl, cmocka, version_define]),
     kwargs: tap)
 endforeach
