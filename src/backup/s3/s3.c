@@ -111,8 +111,9 @@ static enum rc advance(struct listing *l, const struct s3_page *page, struct err
             greatest = page->objects[i].key;
     bool stuck = false;
     if (greatest != l->greatest) {
+        char *copy = mem_strdup(greatest);
         free(l->greatest);
-        l->greatest = mem_strdup(greatest);
+        l->greatest = copy;
         l->empty_pages = l->repeated_pages = 0;
     } else {
         stuck = !page->next_token || (l->token && strcmp(l->token, page->next_token) == 0) ||

@@ -58,7 +58,7 @@ static void check_sample(struct slice text)
     check_keys(&f, "monitor", "/service/*, [a, m)", "/drop");
     const struct access_user *monitor = &f.model.users[0];
     assert_int_equal(monitor->grants[1].line, 7);
-    assert_string_equal(monitor->ssh[0].listen[0].text.p, "8001");
+    assert_string_equal((const char *)monitor->ssh[0].listen[0].text.p, "8001");
     struct access_limits l = access_user_limits(&f.model, &f.model.users[1]);
     assert_memory_equal(l.value, ((uint64_t[ACCESS_LIMIT_COUNT]){10 << 20, 1000, 50}),
                         sizeof(l.value));

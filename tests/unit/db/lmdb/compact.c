@@ -2,7 +2,6 @@
  */
 #include "helper.h"
 
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -50,9 +49,7 @@ static uint64_t blocks_of(const char *path)
 static void a_disk_too_full_for_a_copy_is_no_obstacle(void **state)
 {
     struct place *p = *state;
-    if ((unshare(CLONE_NEWNS) && unshare(CLONE_NEWUSER | CLONE_NEWNS)) ||
-        mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
-        mount("moat", p->dir, "tmpfs", 0, "size=20m"))
+    if (!enter_mount_namespace() || mount("moat", p->dir, "tmpfs", 0, "size=20m"))
         skip(); /* needs the right to mount */
     assert_int_equal(place_open(p), RC_OK);
     assert_int_equal(fill(p, 0, 2000, 8000), RC_OK);

@@ -7,7 +7,9 @@
 
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <sched.h>
 #include <stdio.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -142,6 +144,33 @@ enum rc fill(struct place *p, unsigned first, unsigned n, size_t size)
 enum rc unfill(struct place *p, unsigned first, unsigned n)
 {
     return change(p, first, n, (struct storage_op){.table = TABLE_KEY, .change = STORAGE_DELETE});
+}
+
+static bool set_own(const char *path, const char *text)
+{
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool written = write(fd, text, strlen(text)) > 0;
+    close(fd);
+    return written;
+}
+
+/* Without these mappings, the user could not create files on a new mount. */
+static bool enter_user_namespace(void)
+{
+    char users[32];
+    char groups[32];
+    (void)snprintf(users, sizeof(users), "0 %u 1", geteuid());
+    (void)snprintf(groups, sizeof(groups), "0 %u 1", getegid());
+    return unshare(CLONE_NEWUSER | CLONE_NEWNS) == 0 && set_own("/proc/self/uid_map", users) &&
+           set_own("/proc/self/setgroups", "deny") && set_own("/proc/self/gid_map", groups);
+}
+
+bool enter_mount_namespace(void)
+{
+    return (unshare(CLONE_NEWNS) == 0 || enter_user_namespace()) &&
+           mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
 }
 
 void evict(struct place *p)

@@ -49,6 +49,9 @@ enum rc fill(struct place *p, unsigned first, unsigned n, size_t size);
 enum rc unfill(struct place *p, unsigned first, unsigned n);
 struct slice filled_key(unsigned i, uint8_t key[17]);
 
+/* Enter a private mount namespace. Returns false if this user may not. */
+bool enter_mount_namespace(void);
+
 /* Remove the file's pages from the page cache. Skips the test if the file system is in memory. */
 void evict(struct place *p);
 /* Ask the kernel whether all pages of a value are in memory. */

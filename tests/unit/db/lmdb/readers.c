@@ -7,7 +7,6 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mount.h>
@@ -186,8 +185,7 @@ static void a_start_may_end_anywhere(void **state)
 static bool set_mount(const char *dir, const char *options)
 {
     static bool apart; /* in a mount namespace of our own */
-    if (!apart && ((unshare(CLONE_NEWNS) && unshare(CLONE_NEWUSER | CLONE_NEWNS)) ||
-                   mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL)))
+    if (!apart && !enter_mount_namespace())
         return false; /* needs the right to mount */
     apart = true;
     return mount("moat", dir, "tmpfs", 0, options) == 0;

@@ -6,19 +6,14 @@
 #include "db/lmdb/impl.h"
 
 #include <fcntl.h>
-#include <sched.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
 /* A small disk of our own over the test's directory, in a mount namespace of our own. */
 static bool set_disk(struct place *p, const char *options, bool again)
 {
-    if (!again) {
-        if (unshare(CLONE_NEWNS) && unshare(CLONE_NEWUSER | CLONE_NEWNS))
-            return false;
-        if (mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL))
-            return false;
-    }
+    if (!again && !enter_mount_namespace())
+        return false;
     return mount("moat", p->dir, "tmpfs", again ? MS_REMOUNT : 0, options) == 0;
 }
 

@@ -133,7 +133,7 @@ static void close_lab(struct lab *l, const char *first, const char *second)
     for (size_t i = 0; i < 2; i++) {
         buf_append_u8(&l->sites[i].seen, 0);
         if (i ? second : first)
-            assert_string_equal(l->sites[i].seen.p, i ? second : first);
+            assert_string_equal((const char *)l->sites[i].seen.p, i ? second : first);
         buf_fini(&l->sites[i].seen);
     }
     arena_fini(&l->arena);
@@ -242,11 +242,11 @@ static void an_answer_is_whole_or_refused(void **state)
     }
     assert_int_equal(run(&l, CLIENT_V2_GET, "k"), RC_OK);
     assert_int_equal(l.event.node->nodes_n, 1);
-    assert_string_equal(l.event.node->nodes[0].key.p, "/ä");
+    assert_string_equal((const char *)l.event.node->nodes[0].key.p, "/ä");
     assert_int_equal(l.event.node->nodes[0].ttl_s, 5);
     assert_int_equal(run(&l, CLIENT_V2_GET, "k"), RC_INVALID);
     assert_int_equal(l.failure.code, CLIENT_V2_KEY_NOT_FOUND);
-    assert_string_equal(l.failure.text.p, "100: Key not found (/k) [9]");
+    assert_string_equal((const char *)l.failure.text.p, "100: Key not found (/k) [9]");
     assert_string_equal(client_v2_explanation(l.client), "why");
     close_lab(&l, NULL, "");
 }

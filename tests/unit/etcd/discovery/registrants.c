@@ -31,7 +31,7 @@ static void test_the_oldest_entries_are_the_cluster(void **state)
     assert_int_equal(registrants_decide(&r, &ann, &view, NULL), RC_OK);
     assert_int_equal(view.verdict, REGISTRANTS_COMPLETE);
     registrants_write(&r, view.found, &text);
-    assert_string_equal(text.p, "bob=http://b:1,bob=http://b:2,ann=http://a:1");
+    assert_string_equal((const char *)text.p, "bob=http://b:1,bob=http://b:2,ann=http://a:1");
 }
 
 static void test_a_member_enters_once_and_waits(void **state)

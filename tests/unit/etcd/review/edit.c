@@ -35,7 +35,7 @@ static void paste(enum kind kind, const char *before, const struct edit *edits, 
     assert_int_equal(origin_read(path, &text), 0);
     unlink(path);
     buf_append_u8(&text, '\0');
-    assert_string_equal(text.p, after ? after : before);
+    assert_string_equal((const char *)text.p, after ? after : before);
     assert_int_equal(strncmp(command, "sed ", 4) == 0, after != NULL);
 }
 

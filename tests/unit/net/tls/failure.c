@@ -99,7 +99,8 @@ static void versions_and_ciphers_are_named(void **state)
     is_told(TLS_FAULT_VERSION, "tls: client offered only unsupported versions: [303 302 301]");
     meet(&(struct tls_options){.max = TLS_VERSION_12}, TLS1_3_VERSION, TLS1_3_VERSION, "ALL");
     is_told(TLS_FAULT_VERSION, "tls: client offered only unsupported versions: [304]");
-    meet(&few, TLS1_2_VERSION, TLS1_2_VERSION, "ECDHE-ECDSA-AES256-GCM-SHA384");
+    /* Newer versions of OpenSSL offer the signalling suite ff only if they allow TLS 1.0. */
+    meet(&few, TLS1_VERSION, TLS1_2_VERSION, "ECDHE-ECDSA-AES256-GCM-SHA384");
     is_told(TLS_FAULT_CIPHER, "tls: no cipher suite supported by both client and server; client "
                               "offered: [c02c ff]");
     meet(&few, TLS1_2_VERSION, TLS1_2_VERSION, "ALL");

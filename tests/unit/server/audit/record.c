@@ -22,7 +22,7 @@ static void test_a_put_has_the_documented_text(void **state)
         .change = {SLICE_LIT("put"), SLICE_LIT("/a"), .lease = 0xab, .has_size = true}};
     audit_record_encode(&put, &json);
     buf_append_u8(&json, 0);
-    assert_string_equal(json.p,
+    assert_string_equal((const char *)json.p,
                         "{\"time\":\"" TIME "\",\"index\":9,\"revision\":4,\"user\":\"ann\","
                         "\"op\":\"put\",\"key\":\"/a\",\"size\":0,"
                         "\"lease\":\"00000000000000ab\"}");

@@ -199,7 +199,7 @@ static void test_a_walk_tells_which_lines_count(void **state)
     load(h, "Match Group staff\nAuthorizedKeysFile %h/k*");
     permit_keys_walk(h->keys, &h->attempt, mark, &h->lines);
     buf_append_u8(&h->lines, '\0');
-    assert_string_equal(h->lines.p, "1+ 2+ 3+ 4- 5- 6ca ");
+    assert_string_equal((const char *)h->lines.p, "1+ 2+ 3+ 4- 5- 6ca ");
     assert_int_equal(permit_keys_notes(h->keys)->n[SSHCONF_DEAD], 1);
     assert_int_equal(permit_keys_notes(h->keys)->n[SSHCONF_WARNING], 1);
 }

@@ -206,6 +206,7 @@ static int remove_one(const char *path, const struct stat *st, int kind, struct 
 static int tear_down(void **state)
 {
     (void)state;
+    umask(022); /* a test that binds a socket in this process leaves the socket's mask */
     monitor_close(lab.monitor);
     io_loop_free(lab.loop);
     permit_account_fini(&lab.me);
