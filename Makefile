@@ -8,6 +8,8 @@ export CCACHE_NOHASHDIR := 1
 
 program := src/cmd/moat
 packages := run
+last_release := 890d0f97
+TIER := test
 
 # Of what meson says, only what is wrong.
 configure = mkdir -p build; \
@@ -35,16 +37,16 @@ quick: setup ## build, then check the layers and run the unit tests with a few s
 	@$(configure)
 	@$(call ninja,all)
 	@tools/check layers
-	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-5} MOAT_CLUSTER_SEEDS=$${MOAT_CLUSTER_SEEDS:-5} tools/test unit
+	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-5} MOAT_CLUSTER_SEEDS=$${MOAT_CLUSTER_SEEDS:-5} tests/run unit
 
 test: packages := test
-test: setup ## build and run all tests, or those with a word in their name: make test ONLY=lease
+test: setup ## build and run every suite; ONLY=lease selects by word, and TIER=ci adds the slow variants
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
 	@tools/peers
-	@tools/previous-release
-	@tools/test $(ONLY)
+	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
+	@MOAT_TIER=$(TIER) tests/run $(ONLY)
 
 test-clients: packages := test
 test-clients: build ## test with real clients (etcdctl, Patroni, Kubernetes and others), unpacked under build/
@@ -64,32 +66,21 @@ fuzz: setup ## fuzz each target for FUZZ_SECONDS (60)
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-60} tools/fuzz $(ONLY)
 
 soak: packages := check
-soak: setup ## run the long tests: MOAT_SIM_SEEDS (20000), MOAT_CLUSTER_SEEDS (5000, continuing from the last run), all proofs, FUZZ_SECONDS (1800) per target
-	@$(configure)
-	@$(call ninja,all)
-	@ln -sf $(program) build/moat
-	@tools/previous-release
-	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-20000} MOAT_SSH_BITS=all MOAT_TIMEOUT_FACTOR=100 tools/test
+soak: export MOAT_TIER := soak
+soak: setup ## run the long tests: every tier with many seeds, all proofs, sanitizers, FUZZ_SECONDS (1800) per target
+	@MOAT_SSH_BITS=all MOAT_TIMEOUT_FACTOR=100 $(MAKE) --no-print-directory test TIER=soak
 	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
-	@tools/isolated tests/powerloss/run 5000
 	@tools/isolated tests/powerloss/run prove
+	@tools/isolated tests/differential/run --programs 1000 --form json
 	@tests/differential/ssh/run --cases 2000
 	@tests/planted/run
-	@TIDY_NODES=225000 tools/check tidy
-	@MOAT_DISKS=3 MOAT_CERTS=200 tests/integration/run space "field by field"
-	@MOAT_CHURN_ROUNDS=20 tests/integration/run "1,000 tunnels"
-	@MOAT_CLUSTER_SEEDS=10 MOAT_CLUSTER_S=300 tests/integration/run "by seed"
-	@MOAT_ACCESS_FILES=1000 MOAT_ACCESS_FIRST=1 tests/integration/run probe_random:
-	@MOAT_ACCESS_FILES=1000 tests/integration/run probe_ssh_random:
-	@MOAT_BACKUP_KILLS=100 MOAT_RESTORES=1000 tests/integration/run backup_kills:
+	@tools/check deb tidy asan sanitized tsan
 	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
-	@tests/integration/run "kubeadm join"
-	@tools/peers
 	@tools/clients
 	@tests/clients/e2e
 	@tests/clients/e2e --etcdctl moat
-	@tests/integration/run --under-load 10
-	@tests/integration/run --slow-disk
+	@MOAT_TIER=ci tests/integration/run --under-load 10
+	@MOAT_TIER=ci tests/integration/run --slow-disk
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
 
 install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
@@ -109,8 +100,8 @@ test-deb: setup ## test the Debian packages on minimal Debian machines under sys
 	@tests/deb/run
 
 test-bare: packages := test-deb
-test-bare: setup ## run make test on the committed tree in a separate minimal Debian system; requires root
-	@tests/deb/bare
+test-bare: setup ## try make run and make test on a minimal Debian; requires root: make test-bare ARGS='--release trixie --user'
+	@tests/deb/bare $(ARGS)
 
 setup: ## list and install missing packages
 	@tools/setup $(packages)

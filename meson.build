@@ -99,6 +99,10 @@ foreach line : fs.read('tools/layers.txt').split('\n')
   if folder in folders_with_version
     folder_options += {'dependencies': needs + [version_define]}
   endif
+  # Optimizing sanitized code doubles the compile time, which pays off only where tests spend theirs.
+  if get_option('b_sanitize') != 'none' and folder.split('/')[0] in ['core', 'wire', 'db']
+    folder_options += {'override_options': ['optimization=1']}
+  endif
   subdir('src' / folder) # sets lib
   folders += {folder: declare_dependency(link_with: lib, include_directories: src, dependencies: needs)}
   every_folder += folders[folder]

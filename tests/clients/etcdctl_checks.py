@@ -44,7 +44,7 @@ def use(client, etcdctl, etcdutl, restores_for, environment):
     vars(PROGRAM).update(
         etcdctl=etcdctl, etcdutl=etcdutl, restores_for=restores_for, environment=environment
     )
-    harness.TESTS += [(client, sentence, function) for sentence, function in CHECKS]
+    harness.TESTS += [harness.Test(f"{client}: {sentence}", function) for sentence, function in CHECKS]
 
 
 def command(server, *arguments):

@@ -123,7 +123,7 @@ def own_program_checks(client, command, listing, one, flags=lambda kind: []):
         raise harness.Failure(f"{command[0]} lists no checks:\n{done.stdout}{done.stderr}")
     for name in done.stdout.splitlines():
         check = _run_one_check([*command, *one(name)], flags)
-        harness.TESTS.append((client, sentence(name), check))
+        harness.TESTS.append(harness.Test(f"{client}: {sentence(name)}", check))
 
 
 def go_checks(client, **options):

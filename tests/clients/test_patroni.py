@@ -483,10 +483,7 @@ def from_a_bucket(scratch):
     scratch.not_on("etcd-3.7", "is not what the how-to is about")
     can_run()
     site = Site(scratch, *backup_howto.MEMBERS)
-    try:
-        bucket = buckets.MinIO(scratch).start()
-    except harness.LeftOut:
-        bucket = buckets.Mock(scratch)
+    bucket = harness.optional(lambda: buckets.MinIO(scratch).start()) or buckets.Mock(scratch)
     backup_howto.create_cluster(site)
     backup_howto.start_backup(site.shell, bucket)
     token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user patroni --write '/service/*'"))

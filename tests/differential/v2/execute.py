@@ -4,7 +4,6 @@ import collections
 import contextlib
 import dataclasses
 import re
-import ssl
 import urllib.parse
 
 import harness
@@ -36,7 +35,7 @@ class Lab:
         self.tls = {}
         for name in HOLDERS:
             made.sign(name, "DNS:client.example")
-            self.tls[name] = ssl.create_default_context(cafile=made.file("ca.pem"))
+            self.tls[name] = harness.tls_client_context(made.file("ca.pem"))
             self.tls[name].load_cert_chain(made.file(name + ".pem"), made.file(name + ".key"))
         # Both tell of the same addresses, which nobody uses, and so have the same IDs.
         self.peer, client = (f"http://127.0.0.1:{harness.free_port()}" for _ in range(2))

@@ -84,7 +84,8 @@ def rights_after_each_step(store, path, interval):
     return states
 
 
-@test("after each step, apply has given no more and no less than both states, and it finishes if killed")
+@test("after each step, apply has given no more and no less than both states, and it finishes if killed",
+      tier="ci")
 def interrupted(scratch):
     path, new = write(scratch, FILE), wanted_rights()
     for kind in kinds():
@@ -142,7 +143,7 @@ def interference(store, step):
     return interfere
 
 
-@test("apply stops when another client changes a role, but not when it writes keys")
+@test("apply stops when another client changes a role, but not when it writes keys", tier="ci")
 def concurrent(scratch):
     path = write(scratch, FILE)
     for kind in kinds():

@@ -352,7 +352,7 @@ def hub_is_undisturbed(scratch):
     report = lab.probe(access).passes()
     has(report.detail("listen localhost:8004"), "another key owns")
     same(names.read_bytes(), before)
-    same(hub.log().count("is served by"), 3)
+    hub.logs_exactly(3, "is served by")
     check(live.alive())
     same(lab.sh("moat hub connect tun/localhost:8001"), "service")
 

@@ -7,11 +7,11 @@ import random
 import re
 from pathlib import Path
 
-from harness import knob, same, test
+from harness import by_tier, knob, same, test
 from probed_ssh import Report
 from sshlab import Lab
 
-FILES, FIRST = knob("MOAT_ACCESS_FILES", 12), knob("MOAT_ACCESS_FIRST", 1)
+FILES, FIRST = knob("MOAT_ACCESS_FILES", by_tier(12, soak=1000)), knob("MOAT_ACCESS_FIRST", 1)
 BATCH = 20
 ACCOUNTS, KEYS = ("tun", "web"), ("k0", "k1", "k2")
 # All hosts are the lab's own loopback interface.

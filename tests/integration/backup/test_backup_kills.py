@@ -10,9 +10,10 @@ import buckets
 from backup_contents import LEASE, contents, etcd_on, revision_of
 from backuplab import Backup
 from cluster import Cluster
-from harness import LeftOut, has, knob, same, test
+from harness import by_tier, has, knob, optional, same, test
 
-RESTORES = knob("MOAT_RESTORES", 100)
+KILLS = knob("MOAT_BACKUP_KILLS", by_tier(2, ci=4, soak=100))
+RESTORES = knob("MOAT_RESTORES", by_tier(15, ci=40, soak=1000))
 ETCD_EVERY = 25  # etcd 3.7 starts on every 25th restore, and moat on the others
 
 
@@ -128,9 +129,8 @@ class Directory:
 
 
 def make_backup(scratch, cluster):
-    try:
-        bucket = buckets.MinIO(scratch).start()
-    except LeftOut:
+    bucket = optional(lambda: buckets.MinIO(scratch).start())
+    if not bucket:
         backup = Backup(scratch, cluster.endpoints)
         return backup, Directory(backup.dir)
     flags = ["--s3-endpoint", bucket.endpoint]
@@ -139,7 +139,8 @@ def make_backup(scratch, cluster):
                   environment=environment), bucket
 
 
-@test("the writer, the bucket and the leader are killed under load: random revisions restore exactly")
+@test("the writer, the bucket and the leader are killed under load: random revisions restore exactly",
+      scales=True)
 def kills(scratch):
     seed = knob("MOAT_SEED", 1)
     rng = random.Random(seed)
@@ -148,7 +149,7 @@ def kills(scratch):
     writer = backup.writer("--every", "200ms", "--base-every", "2s")
     killed = []
     with Load(cluster, seed) as load:
-        while min(map(killed.count, ("writer", "bucket", "leader"))) < knob("MOAT_BACKUP_KILLS", 4):
+        while min(map(killed.count, ("writer", "bucket", "leader"))) < KILLS:
             killed += kill_at_random(rng, cluster, writer, bucket)
             if rng.random() < 0.5:  # otherwise the next kill comes while the writer catches up
                 revision = revision_of(cluster.client(cluster.leader()))

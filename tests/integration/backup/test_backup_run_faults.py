@@ -29,7 +29,7 @@ def _(scratch):
     client = replace(server, [b"a", b"while running", b"c", b"d"])
     writer.process.send_signal(signal.SIGCONT)
     writer.confirms(5)
-    has(writer.log(), "history up to revision 4 differs")
+    writer.logs("history up to revision 4 differs")
     same(contents(restored(backup, 5).client()), contents(client))
     writer.confirms(put_all(client, [b"e", b"f"]))
     writer.kill()
@@ -71,7 +71,7 @@ def _(scratch):
     last = put_all(client, [b"b"])
     writer.confirms(last)
     writer.stop()
-    has(writer.log(), "backup.timeline_ended")
+    writer.logs("backup.timeline_ended")
     has(backup("status"), "no gaps")
     same(contents(restored(backup, last).client()), contents(client))
 
@@ -105,7 +105,7 @@ def _(scratch):
         writer.confirms(put_all(client, [value]))
     os.remove(backup.path(backup.objects("log")[0]))
     writer.until(lambda: len(backup.manifests()) == 2 and writer.health()[0], "a second base")
-    has(writer.log(), "backup.objects_lost")
+    writer.logs("backup.objects_lost")
     writer.process.send_signal(signal.SIGSTOP)
     for name in backup.objects():
         os.remove(backup.path(name))
@@ -162,7 +162,7 @@ def _(scratch):
     writer.process.send_signal(signal.SIGINT)
     writer.logs("shutting down")
     writer.stop(status=1)  # the second signal ends the waiting
-    has(writer.log(), f"was uploaded from revision {last} to its end")
+    writer.logs(f"was uploaded from revision {last} to its end")
 
 
 @test("two writers warn about each other, and the backup stays exact")
@@ -173,7 +173,7 @@ def _(scratch):
     for writer in writers:
         writer.until(lambda w=writer: client.put(b"k", os.urandom(9)) and w.metric("other_writers") == 1,
                      "the other writer to be noticed")
-        has(writer.log(), "backup.other_writer")
+        writer.logs("backup.other_writer")
     last = put_all(client, [b"a", b"b"])
     for writer in writers:
         writer.stop()
@@ -248,7 +248,7 @@ def _(scratch):
     writer.process.send_signal(signal.SIGINT)
     writer.logs("shutting down")
     writer.stop(status=1)  # the second signal ends the waiting
-    has(writer.log(), f"stopped before revisions {last} to {last} were uploaded")
+    writer.logs(f"stopped before revisions {last} to {last} were uploaded")
 
 
 class Relay:
@@ -364,7 +364,7 @@ def _(scratch):
     backup = Backup(scratch, relay.url)
     writer = backup.writer()
     writer.confirms(put_all(client, [b"hidden", b"shown"]))
-    has(writer.log(), "sent revision 3 after revision 1")
+    writer.logs("sent revision 3 after revision 1")
     same(contents(restored(backup, 3).client()), contents(client))
     writer.stop()
     last = put_all(client, [b"hidden"])
@@ -408,11 +408,12 @@ def _(scratch):
     relay.watch = compact_between_batches
     writer = backup.writer(wait=False)
     writer.confirms(4)
-    has(writer.log(), "backup.timeline_ended", "compacted at revision 3")
+    writer.logs("backup.timeline_ended", "compacted at revision 3")
     same(contents(restored(backup, 4).client()), contents(client))
 
 
-@test("a revision that is too large for a log, or for a watch, begins a new timeline without a gap")
+@test("a revision that is too large for a log, or for a watch, begins a new timeline without a gap",
+      tier="ci")
 def _(scratch):
     server, client = started(scratch)
     relay = Relay(scratch, client)
@@ -422,7 +423,7 @@ def _(scratch):
     backup = Backup(scratch, relay.url)
     writer = backup.writer()
     writer.confirms(put_all(client, [b"refused"]))
-    has(writer.log(), "too large for a watch")
+    writer.logs("too large for a watch")
     writer.stop()
     client.put(b"kept")
     writer = backup.writer("--endpoints", server.url)
@@ -430,6 +431,6 @@ def _(scratch):
         client.put(b"large/" + os.urandom(1 << 20), b"%d" % n)
     last = client.delete(b"large/", range_end=b"large0").header.revision
     writer.confirms(last)
-    has(writer.log(), f"revision {last} is too large for a log object")
+    writer.logs(f"revision {last} is too large for a log object")
     has(backup("status"), "no gaps")
     same(contents(restored(backup, last).client()), contents(client))

@@ -69,7 +69,7 @@ def explained_in_time(scratch):
 @test("top --cluster says that there is no leader and fails, also if there never was a quorum")
 def top_without_leader(scratch):
     first = Cluster(scratch).members[0]
-    first.start()
+    first.start(ready=False)
     for member, count, others in ((first, NO_QUORUM, []),
                                   (without_quorum(scratch)[0], "1 of 3 reachable", ["no answer"] * 2)):
         status, out, said = ctl(member.url, "top", "--cluster")
@@ -170,7 +170,8 @@ def unclear_names(scratch):
     has(said, 'several members have the name "m1"', twin.peer_url)
 
 
-@test("puts of a certificate's user and of a password's user succeed while roles are being changed")
+@test("puts of a certificate's user and of a password's user succeed while roles are being changed",
+      tier="ci")
 def auth_revision(scratch):
     certificates = Certificates(scratch)
     certificates.sign("root", "DNS:root")

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from certificates import Certificates
-from harness import MOAT, LeftOut, check, free_port, has, run, same, test
+from harness import MOAT, LeftOut, check, free_port, has, locking_or_leave_out, optional, run, same, test
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKOUT = os.path.normpath(os.path.join(HERE, "../../.."))
@@ -24,7 +24,7 @@ MAN_PAGES = {
 }
 MAN_LINKS = {f"share/man/man1/moat-{command}.1" for command in ("cfssljson", "help", "version")}
 DOCUMENTS = {
-    *("README.md", "SECURITY.md", "CHANGELOG.md"),
+    *("README.md", "SECURITY.md", "CHANGELOG.md", "CONTRIBUTING.md"),
     *(str(path.relative_to(CHECKOUT)) for path in Path(CHECKOUT, "docs").rglob("[!.]*") if path.is_file()),
 }
 PROGRAM_FILES = {
@@ -157,7 +157,7 @@ def uninstall_elsewhere(scratch):
 @test("what was installed serves when the checkout is gone")
 def without_checkout(scratch):
     if os.environ.get("MOAT_TEST_MOUNTS") != "1":
-        raise LeftOut("this user may not hide a directory in a namespace of its own")
+        raise LeftOut("needs a mount namespace to hide a directory; run: sudo make test")
     place = scratch.sub("place")
     same(install(PREFIX=place)[0], 0)
     url = f"http://127.0.0.1:{free_port()}"
@@ -261,6 +261,8 @@ def settings(scratch):
     keys = re.findall("(?m)^([a-z-]+): ", everything)
     for key in {key for key in keys if keys.count(key) > 1}:
         everything = re.sub(f"(?m)^{key}: .*\n", "", everything, count=1)
+    if not optional(locking_or_leave_out):
+        everything = re.sub("(?m)^memory-mlock: .*\n", "", everything)
     for number, content in enumerate((active, everything)):
         server = scratch.server(log=f"log{number}")
         here = {"2379": server.port, "2380": free_port(), "2381": free_port()}
@@ -272,7 +274,7 @@ def settings(scratch):
         with open(path, "w", encoding="utf-8") as f:
             f.write(content)
         server.flags = ["--config-file", path]
-        server.start()
+        server.start(ready=False)
         with server.client() as client:
             client.put(b"k", b"v")
         server.stop()

@@ -746,7 +746,7 @@ def refuses(scratch):
     )
 
 
-@test("moat ctl check datascale and its cleaning up")
+@test("moat ctl check datascale and its cleaning up", tier="ci")
 def checks_datascale(scratch):
     with Etcd(scratch, "a") as etcd:
         ours = Program(as_etcdctl(scratch), etcd.address)

@@ -228,7 +228,8 @@ def real():
 def outcome(program, server, line):
     """What a line did, without what differs from one server or moment to the next."""
     words, given = words_of(line.replace("{peer}", server.peer_url))
-    done = subprocess.run([program, "--endpoints", server.url, *words], input=given, env=API2,
+    patience = ["--timeout=30s", "--total-timeout=50s"]  # hashing passwords takes long on a busy machine
+    done = subprocess.run([program, "--endpoints", server.url, *patience, *words], input=given, env=API2,
                           capture_output=True, timeout=60, check=False)
     texts = []
     for text in (done.stdout.decode(), done.stderr.decode()):
@@ -253,12 +254,12 @@ def compare(scratch, theirs, ours, script):
     check(not differences, "\n".join(differences))
 
 
-@test("keys, directories and watches: each line prints and exits as etcdctl's")
+@test("keys, directories and watches: each line prints and exits as etcdctl's", tier="ci")
 def _(scratch):
     compare(scratch, start_etcd(scratch, "theirs"), start_etcd(scratch, "ours"), KEYS)
 
 
-@test("members, users, roles and logins: each line prints and exits as etcdctl's")
+@test("members, users, roles and logins: each line prints and exits as etcdctl's", tier="soak")
 def _(scratch):
     servers = [start_etcd(scratch, name) for name in ("theirs", "ours")]
     compare(scratch, *servers, ADMINISTRATION)
@@ -269,7 +270,8 @@ def _(scratch):
     compare(scratch, start_etcd(scratch, "theirs"), start_moat(scratch), KEYS)
 
 
-@test("the lines about members, users and roles do the same against moat as etcdctl's against etcd")
+@test("the lines about members, users and roles do the same against moat as etcdctl's against etcd",
+      tier="ci")
 def _(scratch):
     compare(scratch, start_etcd(scratch, "theirs"), start_moat(scratch), ADMINISTRATION)
 
@@ -306,7 +308,7 @@ def _(scratch):
         "moat: the response is HTML")
 
 
-@test("help, completion and the manual name every command and option that etcdctl's help does")
+@test("help, completion and the manual name every command and option that etcdctl's help does", tier="ci")
 def _(scratch):
     def names(program, path):
         text = run([program, *path, "--help"], env=API2)[1].decode()
@@ -476,7 +478,7 @@ def _(scratch):
     lab = Lab(scratch, "ann", "etcd")
     lab.authorize("etcd", lab.key("ann"), 'permitopen="localhost:2379"')
     lab.sshd()
-    lab.start(f"{peer('etcd-3.4/etcd')} --enable-v2", "etcd").logs("ready to serve client requests")
+    lab.start("/run/lab/peers/etcd-3.4/etcd --enable-v2", "etcd").logs("ready to serve client requests")
     through = "moat ctl --ssh-url=etcd@etcdserver --endpoints http://localhost:2379"
     same(lab.sh(f"{through} set a b", "ann"), "b\n")
     has(lab.sh(f"{through} cluster-health", "ann"), "cluster is healthy")

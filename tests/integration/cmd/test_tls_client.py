@@ -20,7 +20,7 @@ def said(*words, **variables):
     return out.decode()
 
 
-@test("moat ctl speaks TLS: to whom it trusts, for the right host, with a certificate of its own")
+@test("moat ctl speaks TLS: to whom it trusts, for the right host, with a certificate of its own", tier="ci")
 def secured(scratch):
     made = Certificates(scratch)
     trust = ["--cacert", made.file("ca.pem")]

@@ -90,7 +90,7 @@ def spoiled_pairs(made):
         yield rule, made.write(rule, content), key
 
 
-@test("the server, the proxies and ctl refuse a file with the doctor's cause and fix")
+@test("the server, the proxies and ctl refuse a file with the doctor's cause and fix", tier="ci")
 def same_words(scratch):
     """None of them gets as far as a connection."""
     made = Files(scratch)

@@ -21,7 +21,7 @@ EXPOSURE_EXCEPTIONS = {"moat-hub.service": 3.5}  # the hub starts as root
 def units(scratch):
     """The paths of the system units, with the program where it is here. Templates become the instance x."""
     if not shutil.which("systemd-analyze"):
-        raise LeftOut("there is no systemd-analyze here")
+        raise LeftOut("systemd-analyze is missing; install the package systemd")
     paths = []
     for source in [DEBIAN / "moat.service", *sorted((DEBIAN / "system").iterdir())]:
         paths.append(Path(scratch.sub(source.name.replace("@", "@x"))))

@@ -8,7 +8,8 @@ import subprocess
 
 import pb
 from auth_session import AUTH, BOTH, CHEAP, KV, MAINTENANCE, READ, WRITE, Session, move_in, perm
-from harness import Client, check, free_port, has, knob, peer, run, same, test, wait_for
+from harness import (Client, by_tier, check, free_port, has, knob, peer, run, same, test, wait_for,
+                     without_sanitizers)
 from watching import Stream
 
 CLUSTER = "/etcdserverpb.Cluster/"
@@ -323,7 +324,7 @@ def permissions(server, role):
 
 @test("random changes of users and roles, and what they may do then, are as with etcd 3.7")
 def random_programs(scratch):
-    seed, steps = knob("MOAT_SEED", 1), knob("MOAT_AUTH_STEPS", 3000)
+    seed, steps = knob("MOAT_SEED", 1), knob("MOAT_AUTH_STEPS", by_tier(500, ci=1500, soak=30000))
     rng = random.Random(seed)
     theirs = Session(etcd_37(scratch, CHEAP))
     server = scratch.server(CHEAP)
@@ -519,7 +520,7 @@ METHODS = {
 }
 
 
-@test("JSON Web Tokens of moat are good at etcd 3.7 with the same keys, and the other way round")
+@test("JSON Web Tokens of moat are good at etcd 3.7 with the same keys, and the other way round", tier="ci")
 def jwt_interchange(scratch):
     files = keys(scratch)
     for method, family in METHODS.items():
@@ -639,6 +640,7 @@ def restart(scratch):
 def find_in_memory(pid, text):
     """Where a process has these bytes in memory that it may write to."""
     found = []
+    without_sanitizers("search memory")
     with open(f"/proc/{pid}/maps", encoding="ascii") as maps, open(f"/proc/{pid}/mem", "rb") as mem:
         for line in maps:
             span, rights = line.split()[:2]
@@ -680,7 +682,7 @@ def no_secrets_left(scratch):
     check(not left, "a password is still in memory:\n" + "\n".join(left))
     status, out, _ = run(["grep", "-rl", password, server.data, server.log_path])
     same((status, out), (1, b""), "files that have a password")
-    has(server.log(), "auth.login_failed")
+    server.logs("auth.login_failed")
 
 
 @test("a refusal is logged with user, method and keys, and explained in a trailer")

@@ -4,7 +4,7 @@ import os
 import shutil
 import struct
 
-from harness import MOAT, LeftOut, Server, check, has, run, same, test, wait_for
+from harness import MOAT, LeftOut, Server, check, run, same, test, wait_for
 from previous_release import PREVIOUS, require
 from watching import Stream
 
@@ -42,7 +42,7 @@ def start(server, *events):
     with open(server.log_path, "wb"):
         pass
     server.start()
-    has(server.log(), *events)
+    server.logs(*events)
 
 
 def cold_start_bytes(server, *events):
@@ -60,7 +60,7 @@ def cold_start_bytes(server, *events):
         raise LeftOut("this kernel does not count the bytes that a process reads") from None
 
 
-@test("after kill -9, a cold start reads less than a fifth of the database")
+@test("after kill -9, a cold start reads less than a fifth of the database", tier="ci")
 def reads_little(scratch):
     server = scratch.server()
     server.start()
@@ -85,7 +85,8 @@ def reads_little(scratch):
     check(with_checkpoint < size // 5, "read", with_checkpoint, "of", size, "bytes")
 
 
-@test("the checkpoint survives defragmentation, and is ignored if damaged or beside an older database")
+@test("the checkpoint survives defragmentation, and is ignored if damaged or beside an older database",
+      tier="ci")
 def wrong_files(scratch):
     server = scratch.server()
     server.start()
@@ -168,7 +169,7 @@ def verifying(scratch):
     check(LOADED not in server.log(), server.log())
 
 
-@test("the previous release ignores the checkpoint, and its writes and compactions are not lost")
+@test("the previous release ignores the checkpoint, and its writes and compactions are not lost", tier="ci")
 def previous_release(scratch):
     require(PREVIOUS)
     old = PreviousServer(scratch, log="old-log")

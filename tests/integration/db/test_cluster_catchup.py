@@ -160,7 +160,7 @@ def not_adopted(scratch):
     has(get(member, "/health?serializable=true")[1], '"true"')
 
 
-@test("kill -9 before each sync and rename of an install leaves a member that catches up")
+@test("kill -9 before each sync and rename of an install leaves a member that catches up", tier="ci")
 def killed(scratch):
     cluster = Grown(scratch)
     for step in itertools.count(1):

@@ -70,9 +70,9 @@ def initial(scratch):
 
     for member in (first, bad):
         member.flags.append("--initial-corrupt-check")
-    first.start()
+    first.start(ready=False)
     second.start()
     wait_for(lambda: ready(first), 30, "a sound member to be ready")
     bad.spawn()
     wait_for(ended, 30, "it to end")
-    has(bad.log(), "found data inconsistency with peers")
+    bad.logs("found data inconsistency with peers")

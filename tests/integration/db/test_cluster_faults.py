@@ -14,11 +14,11 @@ import history
 import pb
 from cluster import Cluster
 from full_disk import fill_disk
-from harness import Failure, LeftOut, Server, check, has, knob, run, same, test, wait_for
+from harness import Failure, LeftOut, Server, by_tier, check, knob, run, same, test, wait_for
 from network import Switch
 
-SEEDS = 2
-SECONDS = 8
+SEEDS = by_tier(1, ci=2, soak=10)
+SECONDS = by_tier(5, ci=12, soak=300)
 BALLAST_MB = 80  # more than the log and the store keep in hand
 UNSTORED_MB = 48  # WAITING_STORE_LARGE
 
@@ -166,7 +166,8 @@ def run_seed(scratch, seed, seconds):
     return [*(call for caller in callers for call in caller.calls), *last], watchers[0].events, kinds
 
 
-@test("cuts, kills, halts and bad disks by seed: what clients saw is strictly serializable, and watches miss nothing")
+@test("cuts, kills, halts and bad disks by seed: what clients saw is strictly serializable, and watches miss nothing",
+      scales=True)
 def serializable(scratch):
     said = []
     seconds = knob("MOAT_CLUSTER_S", SECONDS)
@@ -310,7 +311,8 @@ def disk_hangs(scratch):
         cluster.same_data()
 
 
-@test("a leader whose database hangs, while its log works, gives up the lead when writes have to wait for it")
+@test("a leader whose database hangs, while its log works, gives up the lead when writes have to wait for it",
+      tier="ci")
 def database_hangs(scratch):
     cluster = Cluster(scratch)
     disk = Disk(scratch, cluster)
@@ -334,7 +336,7 @@ def disk_fails(scratch):
     disk.hangs(member, "fail")
     cluster.client(cluster.leader()).put(b"a", b"1")
     check(member.process.wait(20) != 0, "its exit status")
-    has(member.log(), "server.stopping")
+    member.logs("server.stopping")
     cluster.client(cluster.leader()).put(b"a", b"2")
     disk.works(member)
     cluster.start_member(member)

@@ -26,7 +26,7 @@ def running(scratch):
 
 def ends_as_lost(member, cause):
     same(member.process.wait(WAIT_S), 1, member.log())
-    has(member.log(), LOST, cause, "moat ctl member remove")
+    member.logs(LOST, cause, "moat ctl member remove")
 
 
 def compare_reports(scratch, members):
@@ -75,7 +75,7 @@ def empty_disk(scratch):
     cluster.client(first).put(b"precious", b"x")
     first.kill()
     cluster.lose_data(second)
-    second.start()
+    second.start(ready=False)
     third.spawn()
     ends_as_lost(second, "empty data directory")
     says(third, f"member {lost:x} has lost data")
@@ -205,7 +205,7 @@ def forced(scratch):
     first.start()
     for member in others:
         same(member.process.wait(WAIT_S), 0, member.log())
-        has(member.log(), "permanently removed from the cluster")
+        member.logs("permanently removed from the cluster")
 
 
 def replaced(scratch):
@@ -256,5 +256,5 @@ def restored_alone(scratch):
     cluster.ctl(first)("snapshot", "save", snapshot)
     cluster.kill()
     restore_with_old_flags(first, snapshot)
-    first.start()
+    first.start(ready=False)
     same(served_to_nobody(first, 3), [])  # a member that had served would serve reads after 1 s

@@ -69,7 +69,7 @@ def elections(scratch):
         return cluster.status(cluster.members[0]).raft_term
 
     for cluster in (polite, eager):
-        cluster.members[0].start()
+        cluster.members[0].start(ready=False)
     first = term(polite)
     wait_for(lambda: term(eager) >= first + 3, 30, "elections")
     same(term(polite), first)
@@ -212,7 +212,7 @@ def leaves(scratch):
     leader = cluster.leader()
     cluster.ctl()("member", "remove", number(cluster, leader))
     same(leader.process.wait(20), 0)
-    has(leader.log(), "removed from the cluster", "to rejoin, run `member add`")
+    leader.logs("removed from the cluster", "to rejoin, run `member add`")
     has(leader.refused(0), "removed from the cluster")
     cluster.members.remove(leader)
     cluster.client(cluster.leader()).put(b"a", b"1")

@@ -5,7 +5,7 @@ import pathlib
 
 from auth_session import AUTH, CHEAP, KV, MAINTENANCE, Session, move_in
 from cluster import Cluster
-from harness import check, has, same, test, wait_for
+from harness import check, same, test, wait_for
 
 INVALID = ("UNAUTHENTICATED", "etcdserver: invalid auth token")
 SHORT_LOG = ("--snapshot-count", "10", "--snapshot-catchup-entries", "5")
@@ -31,7 +31,7 @@ class Users:
 
     def start(self, *members):
         for member in members:
-            member.start()
+            member.start(ready=False)
         for member in members:
             wait_for(lambda m=member: self.read(m, "root")[0] != "UNAVAILABLE", 30, "a read")
 
@@ -82,7 +82,7 @@ def installed(scratch):
             users.session.good("root", KV + "Put", key=b"k")
         save(users, scratch.sub("snapshot.db"))
     users.start(behind)
-    has(behind.log(), "server.state_installed")
+    behind.logs("server.state_installed")
     users.only_root_is_valid(behind)
 
 

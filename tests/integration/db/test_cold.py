@@ -151,7 +151,7 @@ def reads(scratch):
         runs_cold(server, step)
 
 
-@test("watches, hashes, writes and compaction of cold keys cause no page faults in the loop")
+@test("watches, hashes, writes and compaction of cold keys cause no page faults in the loop", tier="ci")
 def others(scratch):
     server = filled(scratch)
     for step in (watch_history, hash_kv, watched_updates, writes_with_previous_values, compaction):

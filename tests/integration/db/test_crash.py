@@ -10,10 +10,11 @@ import time
 
 import h2
 import pb
-from harness import check, knob, percentile, same, test
+from harness import by_tier, check, knob, percentile, same, test
 from loader import TXN, Loader
 
 LIVES_LOOKED_AT = 2
+KILLS = knob("MOAT_KILLS", by_tier(10, ci=25, soak=200))
 LIFE_S_MAX = 0.3
 PAGE = 10000
 
@@ -87,18 +88,19 @@ def look(server, loader, newest_before):
     return revision
 
 
-@test("kill -9 under load: all that was acknowledged is there, once, and revisions never go back")
+@test("kill -9 under load: all that was acknowledged is there, once, and revisions never go back",
+      scales=True)
 def kills(scratch):
     rng = random.Random(knob("MOAT_SEED", 1))
     loader = Loader(rng)
     server = scratch.server("--quota-backend-bytes", "-1")
     starts, revision = [], 1
-    for number in range(knob("MOAT_KILLS", 40)):
+    for number in range(KILLS):
         if number % 5 == 4:  # and in the midst of recovery, too
             server.spawn()
             time.sleep(rng.random() * 0.03)
             server.kill()
-        starts.append(server.start())
+        starts.append(server.start(ready=False))
         if loader.lives:
             revision = look(server, loader, revision)
         loader.run_life(server, rng.random() * LIFE_S_MAX)
@@ -146,12 +148,13 @@ def watch_deletion(client, rng, before):
     return False
 
 
-@test("kill -9 while one request deletes very many keys: readers and the next start see all or none")
+@test("kill -9 while one request deletes very many keys: readers and the next start see all or none",
+      tier="ci")
 def deletions(scratch):
     rng = random.Random(knob("MOAT_SEED", 1))
     server = scratch.server("--quota-backend-bytes", "-1")
     told = undone = 0
-    for _ in range(knob("MOAT_KILLS", 40) // 10):
+    for _ in range(KILLS // 10):
         server.start()
         with server.client() as client:
             fill(client)

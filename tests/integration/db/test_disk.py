@@ -90,7 +90,8 @@ def freeing(scratch):
         wait_for(lambda: not c.status().errors, 5, "the status to be clean again")
 
 
-@test("a full disk: deletes are taken without end, in the log's two segments, and none holds up the stop")
+@test("a full disk: deletes are taken without end, in the log's two segments, and none holds up the stop",
+      tier="ci")
 def deletes_without_room(scratch):
     root = scratch.tmpfs("disk", "size=320m")
     server = scratch.server(data=root + "/data")

@@ -280,7 +280,7 @@ def locks(scratch):
         etcd.wait()
 
 
-@test("many leases that end together are gone soon, while puts go on")
+@test("many leases that end together are gone soon, while puts go on", tier="ci")
 def many(scratch):
     number = knob("MOAT_LEASES", 1000)
     server = scratch.server()

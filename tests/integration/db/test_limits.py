@@ -1,13 +1,11 @@
 """The limits document, and the limits on bytes, keys and leases. test_tenants.py has lease owners."""
 
-import os
-
 import limits
 from cluster import Cluster
 from etcd import ENVIRONMENT, Ctl, Etcd
-from harness import MOAT, check, has, peer, run, same, test, wait_for
+from harness import MOAT, check, has, optional, peer, run, same, test, wait_for
 from limits import set_limits
-from previous_release import PREVIOUS
+from previous_release import PREVIOUS, require
 from tenancy import DENIED, FLAGS, KV, LEASE, NO_SPACE, User, set_up
 
 ANN = {"key": b"/ann/", "range_end": b"/ann0"}
@@ -96,7 +94,7 @@ def refusals(scratch):
     ann(LEASE + "LeaseRevoke", id=lease)
     check(ann.grant() and root.grant() and root.grant())
     same(root.alarms(), [])
-    has(server.log(), "limits.exceeded")
+    server.logs("limits.exceeded")
 
 
 @test("with enforce: false a write beyond a limit passes, and is logged once")
@@ -196,7 +194,7 @@ def survival(scratch):
 
     restored = scratch.server(*FLAGS, data="restored", log="restored.log")
     ctl("snapshot", "restore", scratch.sub("saved.db"), "--data-dir", restored.data)
-    if os.path.exists(PREVIOUS):
+    if optional(require, PREVIOUS):
         status, _, said = run([PREVIOUS, *restored.command()[1:]], timeout=20)
         check(status != 0, "the previous release has started")
         has(said.decode(), "format 4")

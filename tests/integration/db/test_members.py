@@ -126,7 +126,7 @@ def compare(scratch, version, script):
     return f"{len(lines)} commands"
 
 
-@test("members change as in etcd 3.4, as etcdctl 3.4 prints it")
+@test("members change as in etcd 3.4, as etcdctl 3.4 prints it", tier="ci")
 def members_34(scratch):
     return compare(scratch, "3.4", SCRIPT)
 
@@ -326,7 +326,7 @@ class Voters(Side):
         """There is none; and to list members would wait as well."""
 
 
-@test("a second voter that does not start costs the majority, and is told of as in etcd 3.4")
+@test("a second voter that does not start costs the majority, and is told of as in etcd 3.4", tier="ci")
 def second_voter(scratch):
     moat, etcd = pair(scratch, "3.4")
     ours, theirs = Voters(moat, "3.4"), Voters(etcd, "3.4")
@@ -381,7 +381,7 @@ def watch_needs_leader(scratch):
         shutil.rmtree(etcd.data)
 
 
-@test("--force-new-cluster is the way back from a lost majority, for moat as for etcd 3.4")
+@test("--force-new-cluster is the way back from a lost majority, for moat as for etcd 3.4", tier="ci")
 def way_back(scratch):
     moat, etcd = pair(scratch, "3.4")
     pending = Voters(moat, "3.4").learner
@@ -390,7 +390,7 @@ def way_back(scratch):
     refused = ctl.refused("member", "add", "three", "--peer-urls", C)
     has(refused, "not enough started members")
     moat.kill()
-    moat.start()  # etcd answers nobody now; reads that need no majority go on here
+    moat.start(ready=False)  # etcd answers nobody now; reads that need no majority go on here
     same(ctl("get", "a", "--consistency=s"), "a\n1\n")
     same(ctl.json("endpoint", "status")[0]["Status"]["errors"], ["etcdserver: no leader"])
     moat.logs("cluster.no_leader", pending)

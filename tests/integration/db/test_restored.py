@@ -47,7 +47,8 @@ def has_all(cluster, member):
     cluster.same_data()
 
 
-@test("a snapshot is restored for one member or three: who joins them has all of it, and what came later")
+@test("a snapshot is restored for one member or three: who joins them has all of it, and what came later",
+      tier="ci")
 def joins(scratch):
     path = snapshot(scratch)
     cases = [(1, FEW, []), (1, [], ["--learner"]), (3, FEW, ["--learner"]), (3, [], [])]

@@ -33,7 +33,7 @@ def revision_of(ctl):
     return ctl.json("get", "nothing")["header"]["revision"]
 
 
-@test("HashKV is etcd's for the same history: now, earlier, after compactions, after a restart")
+@test("HashKV is etcd's for the same history: now, earlier, after compactions, after a restart", tier="ci")
 def hash_kv(scratch):
     seed = knob("MOAT_SEED", 1)
     rng = random.Random(seed)
@@ -154,7 +154,7 @@ def moat_snapshot(scratch, server, name):
     return path
 
 
-@test("etcdutl: moat's prints the same as the real one's, of moat's snapshot and of etcd's")
+@test("etcdutl: moat's prints the same as the real one's, of moat's snapshot and of etcd's", tier="ci")
 def etcdutl(scratch):
     server = scratch.server()
     server.start()
@@ -311,7 +311,7 @@ def read_snapshot(client):
     return method(b"", timeout=120)
 
 
-@test("a snapshot that nobody reads holds up writes, reads and other snapshots in nothing")
+@test("a snapshot that nobody reads holds up writes, reads and other snapshots in nothing", tier="ci")
 def slow_reader(scratch):
     server = scratch.server()
     server.start()
@@ -361,7 +361,8 @@ def with_megabytes(scratch, n):
     return server, value
 
 
-@test("a snapshot costs little memory, however large, says before how large it is, and ends in its hash")
+@test("a snapshot costs little memory, however large, says before how large it is, and ends in its hash",
+      tier="ci")
 def small_memory(scratch):
     server, _ = with_megabytes(scratch, 60)
     with server.client() as c:
@@ -448,7 +449,7 @@ def restored_in_moat(scratch, snapshot, name):
     return server
 
 
-@test("a snapshot is of one revision, while keys change, leases end and history is compacted")
+@test("a snapshot is of one revision, while keys change, leases end and history is compacted", tier="ci")
 def one_moment(scratch):
     server = scratch.server()
     server.start()
@@ -641,7 +642,7 @@ def from_running_37(scratch):
     return f"{follows(scratch, '3.7')} revisions followed"
 
 
-@test("import --from copies a running etcd 3.4, follows it, and is level when told to switch")
+@test("import --from copies a running etcd 3.4, follows it, and is level when told to switch", tier="ci")
 def from_running_34(scratch):
     return f"{follows(scratch, '3.4')} revisions followed"
 

@@ -6,7 +6,7 @@ import re
 import time
 
 from full_disk import NO_SPACE, can_put, fill_disk, must_hold
-from harness import MOAT, check, has, knob, run, same, test, wait_for
+from harness import MOAT, by_tier, check, has, knob, run, same, test, wait_for
 
 FULL_S_MAX = 120
 TXN_BYTES = 1 << 20
@@ -97,7 +97,8 @@ def way_out(scratch, root, value):
 
 
 def _register(kind, megabytes, size):
-    @test(f"{kind} of {megabytes} MB, values of {size} bytes: there is a way out when it is full")
+    @test(f"{kind} of {megabytes} MB, values of {size} bytes: there is a way out when it is full",
+          tier="ci" if kind in ("tmpfs", "ext4") else "soak")
     def _(scratch):
         if kind == "tmpfs":
             root = scratch.tmpfs("disk", f"size={megabytes}m")
@@ -108,11 +109,11 @@ def _register(kind, megabytes, size):
 
 SIZES = ((300, 1 << 20), (400, 4096), (700, 100000))
 for _kind in ("tmpfs", "ext4", "xfs", "btrfs"):
-    for _megabytes, _size in SIZES[: knob("MOAT_DISKS", 1)]:
+    for _megabytes, _size in SIZES[: knob("MOAT_DISKS", by_tier(1, soak=3))]:
         _register(_kind, _megabytes, _size)
 
 
-@test("a full disk: deletes leave room for the compaction that makes them worth it")
+@test("a full disk: deletes leave room for the compaction that makes them worth it", tier="soak")
 def deletes_and_compaction(scratch):
     root = scratch.tmpfs("disk", "size=250m")
     server = scratch.server("--max-txn-ops=5000", data=root + "/data")
@@ -141,7 +142,7 @@ def deletes_and_compaction(scratch):
     return f"{puts} keys, {compactions} compactions between"
 
 
-@test("a log volume that others fill: the log makes do with the segments that it has")
+@test("a log volume that others fill: the log makes do with the segments that it has", tier="ci")
 def log_volume(scratch):
     root = scratch.tmpfs("volume", "size=200m")
     server = scratch.server("--wal-dir", root + "/wal")
@@ -157,7 +158,7 @@ def log_volume(scratch):
         os.remove(filler)
 
 
-@test("defrag gives back what deleted keys took, while clients are served, and the sizes say so")
+@test("defrag gives back what deleted keys took, while clients are served, and the sizes say so", tier="ci")
 def given_back(scratch):
     server = scratch.server()
     server.start()

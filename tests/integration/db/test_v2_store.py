@@ -84,7 +84,7 @@ def learner(scratch):
     member = cluster.make()
     cluster.join(member)
     cluster.catches_up(member)
-    has(member.log(), "server.state_installed")
+    member.logs("server.state_installed")
     same(contents(member), wanted)
     goes_on(cluster.first)
     same(ask(member, "/brief?wait=true&waitIndex=11")["action"], "expire")

@@ -303,7 +303,8 @@ def deadline(scratch):
         same(stream.error.code().name, "DEADLINE_EXCEEDED")
 
 
-@test("a client that never reads its watch costs a bounded amount, and misses nothing once it does")
+@test("a client that never reads its watch costs a bounded amount, and misses nothing once it does",
+      tier="ci")
 def slow_reader(scratch):
     server = serve(scratch)
     value = os.urandom(100_000)
@@ -353,7 +354,7 @@ def slow_and_compacted(scratch):
         same(stream.events(7)[0], "+k@15")
 
 
-@test("ten thousand idle watches on ten streams cost 15 MB at most, and all get their event")
+@test("ten thousand idle watches on ten streams cost 15 MB at most, and all get their event", tier="ci")
 def many_watches(scratch):
     server = serve(scratch)
     with server.client() as c:

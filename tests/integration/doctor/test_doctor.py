@@ -4,14 +4,13 @@ import os
 import shlex
 import socket
 import socketserver
-import ssl
 import threading
 import urllib.parse
 
 import etcd
 import tls_servers
 from certificates import Certificates
-from harness import MOAT, check, free_port, has, run, same, test, wait_for
+from harness import MOAT, check, free_port, has, run, same, test, tls_client_context, wait_for
 from tls_doctor_lab import FOR_CAS, FOR_CLIENTS, FOR_SERVERS, Lab
 
 
@@ -33,7 +32,7 @@ def talker(says):
 def is_refused(words):
     """Does the connection fail for another client, too?"""
     options = dict(zip(words[::2], words[1::2]))
-    trust = ssl.create_default_context(cafile=options.get("--cacert"))
+    trust = tls_client_context(options.get("--cacert"))
     url = urllib.parse.urlparse(options["--endpoint"])
     try:
         if "--cert" in options and "--key" in options:

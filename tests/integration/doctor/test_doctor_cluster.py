@@ -13,7 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, Etcd
 from diagnosis import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
-from harness import MOAT, LeftOut, Server, check, free_port, has, peer, run, same, test, wait_for
+from harness import (MOAT, LeftOut, Server, check, free_port, has, peer, run, same, test, wait_for,
+                     without_sanitizers)
 from network import Switch
 from previous_release import PREVIOUS, require
 
@@ -80,7 +81,7 @@ def members_down(scratch, kind):
 def never_a_quorum(scratch):
     cluster = Cluster(scratch, 3, *FAST)
     first = cluster.members[0]
-    first.start()
+    first.start(ready=False)
     doctor = Doctor(scratch, "--endpoints", first.url)
     has(doctor.finds("no-quorum")["cause"], "2 of 3", cluster.members[2].peer_url)
     cluster.start_member(*cluster.members[1:])
@@ -88,7 +89,7 @@ def never_a_quorum(scratch):
     doctor.finds()
     first.stop()  # after SIGKILL, the other members' names might be only in its log
     cluster.kill()
-    first.start()
+    first.start(ready=False)
     has(doctor.finds("no-quorum")["cause"], "m2", "m3")
 
 
@@ -331,6 +332,7 @@ def wrong_url(scratch):
 
 @test("a wrong clock is blamed on the member, or on this machine if all members agree")
 def clocks(scratch):
+    without_sanitizers("fake the clock")
     libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
     if not libraries:
         raise LeftOut("there is no libfaketime")

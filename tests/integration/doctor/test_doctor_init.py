@@ -11,7 +11,8 @@ PATIENT = "moat doctor --command-timeout 30s"
 READY = "ready to serve client requests"
 
 
-@test("nothing is reported while init waits, right after it, for a limited user, or with a standby")
+@test("nothing is reported while init waits, right after it, for a limited user, or with a standby",
+      tier="ci")
 def healthy(scratch):
     cluster = Local(scratch)
     init = cluster.init()
@@ -123,7 +124,7 @@ ROOT = ("--endpoints https://127.0.0.1:2379 --cacert pki/servers.pem "
 BY_HAND = USUAL | {"ca-key-readable", "ca-unattended"}
 
 
-@test("a revocation that has reached no member, or only one, is found, and the fix publishes it")
+@test("a revocation that has reached no member, or only one, is found, and the fix publishes it", tier="ci")
 def revocation_lists(scratch):
     lab = pki_lab(scratch, 3)
     for member in [pki_member(lab, number, 3) for number in (2, 3, 4)]:

@@ -109,7 +109,7 @@ def metrics_url(scratch):
     machine.sign()
     server = machine.serve("moat server --listen-metrics-urls https://127.0.0.1:2381 --cert-file "
                            "tls/server.pem --key-file tls/server.key --client-crl-file tls/crl.pem")
-    has(server.log(), "anyone can connect to https://127.0.0.1:2381")
+    server.logs("anyone can connect to https://127.0.0.1:2381")
 
 
 @test("a server in another network namespace is not this machine's, also for an ordinary user")

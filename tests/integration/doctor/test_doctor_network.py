@@ -68,7 +68,7 @@ def peers_refuse(scratch, kind):
     files.authority("other-ca")
     for how, cause in (
         ({"authority": "other-ca"}, "not trusted|unknown authority|other-ca"),
-        ({"authority": "peer-ca", "days": "-1"}, "expired"),
+        ({"authority": "peer-ca", "days": "0"}, "expired"),
     ):
         files.sign("peer3", "IP:10.77.0.3", **how)
         machines.start(3)
@@ -77,7 +77,8 @@ def peers_refuse(scratch, kind):
         same(doctor.finds("peer-refused")["where"], "member m3")
 
 
-@test("a member that allows other names, or that has founded its own cluster, is refused by its peers")
+@test("a member that allows other names, or that has founded its own cluster, is refused by its peers",
+      tier="ci")
 def wrong_member(scratch):
     machines = Machines(scratch, Server)
     for number in (1, 2):
@@ -160,7 +161,7 @@ def plaintext(scratch):
     has(doctor.not_checked(), "the settings of member m2: run `moat doctor` on its machine")
 
 
-@test("faults of the served and the client's certificates are found")
+@test("faults of the served and the client's certificates are found", tier="ci")
 def certificates(scratch):
     machines = Machines(scratch, Etcd34)
     files = machines.files
@@ -191,7 +192,7 @@ def no_client_certificates(scratch):
     same(machines.doctor().finds("clients-no-certificates")["cis"], "2.2")
 
 
-@test("an etcd on another machine that has never been compacted is found, and the fix compacts it")
+@test("an etcd on another machine that has never been compacted is found, and the fix compacts it", tier="ci")
 def never_compacted(scratch):
     server = Etcd(scratch, "--unsafe-no-fsync", *FAST)
     scratch.servers.append(server)

@@ -141,7 +141,8 @@ def outages(scratch):
 @test("the page shows certificates, and names the permission that a section needs")
 def permissions(scratch):
     certs = Certificates(scratch)
-    server = started(scratch, *certs.pair(), "--client-cert-auth", "--trusted-ca-file", certs.file("ca.pem"))
+    server = started(scratch, *certs.pair(), "--client-cert-auth", "--trusted-ca-file", certs.file("ca.pem"),
+                     "--bcrypt-cost", "4")
     flags = ["--endpoints", server.url, *certs.own()]
     for line in ("put /secret/a b", "user add root:pw", "user add client --no-password", "auth enable"):
         ctl(*flags, *line.split())
@@ -153,7 +154,8 @@ def permissions(scratch):
 
 @test("with a password for one follower, the page still has the members' names and the sizes")
 def password(scratch):
-    cluster = Cluster(scratch).start()
+    # On a busy machine, a login with the default cost takes longer than the page waits for it.
+    cluster = Cluster(scratch, 3, "--bcrypt-cost", "4").start()
     follower = cluster.follower()
     for line in ("put /a/b c", "user add root:pw", "auth enable"):
         ctl("--endpoints", follower.url, *line.split())

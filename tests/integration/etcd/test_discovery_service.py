@@ -61,7 +61,7 @@ def entries_of_registry(service):
     return json.loads(curl(service.url + "/v2/keys/_etcd/registry"))["node"]["nodes"]
 
 
-@test("/new is closed where v2 is, takes the right to write the registry, and has a limit")
+@test("/new is closed where v2 is, takes the right to write the registry, and has a limit", tier="ci")
 def new_is_guarded(scratch):
     off = scratch.server("--enable-v2=false", data="off", log="off.log")
     off.start()

@@ -96,7 +96,7 @@ def bad_answers(scratch):
     check(not os.path.exists(member.data))
 
 
-@test("a peer that SRV records name must have the domain in its certificate, CA file or not (D5)")
+@test("a peer that SRV records name must have the domain in its certificate, CA file or not (D5)", tier="ci")
 def domain_rule(scratch):
     made = Certificates(scratch)
     cluster = Seekers(scratch, 2, "--discovery-srv", "one.test.", "--peer-trusted-ca-file",
@@ -105,13 +105,13 @@ def domain_rule(scratch):
     for member in cluster.members:
         made.sign(member.name, f"DNS:{member.name}.one.test,IP:127.0.0.1")
         member.flags += [flag.replace("--", "--peer-", 1) for flag in made.pair(member.name)]
-        member.start()
+        member.start(ready=False)
     first = cluster.members[0]
     says(first, "the server's certificate is not valid for one.test")
     first.stop()
     os.truncate(first.log_path, 0)
     says(first.spawn(), "the server's certificate is not valid for one.test")  # also after a restart
-    has(first.log(), "--discovery-srv-require-domain=false")
+    first.logs("--discovery-srv-require-domain=false")
     for member in cluster.members:
         member.stop()
         member.flags.append("--discovery-srv-require-domain=false")

@@ -82,7 +82,7 @@ def cut_off(scratch):
     first, second = cluster.members
     says(second.spawn(), WAITS)
     second.kill()
-    first.start()  # without the other nothing is agreed on, so its data are as they were made
+    first.start(ready=False)  # without the other nothing is agreed on, so its data are as they were made
     first.kill()
     shutil.rmtree(first.data + "/moat/wal")
     own = first.flags
@@ -119,7 +119,7 @@ def refusals(scratch):
     same(list(entries(url).values()), [f"m1={first.peer_url}"])
     curl("-XDELETE", url + "?recursive=true")
     same(first.process.wait(60), 1)
-    has(first.log(), "discovery: size key not found")
+    first.logs("discovery: size key not found")
 
 
 @test("a proxy waits for a token's cluster without taking a place, and one too many becomes one (D6)")
@@ -136,8 +136,8 @@ def proxies(scratch):
         wait_for(proxy.listens, 60, "the proxy")
         wait_for(lambda p=proxy, m=member: p.endpoints() == [m.url], 60, "its endpoint")
     late = Seekers(scratch, 1, *by_url, "--discovery-fallback", "proxy").members[0]
-    late.start()
-    has(late.log(), "discovery cluster is full, falling back to proxy")
+    late.start(ready=False)
+    late.logs("discovery cluster is full, falling back to proxy")
     curl("-XPUT", late.url + "/v2/keys/a", "-d", "value=1")
     has(curl(member.url + "/v2/keys/a"), '"value":"1"')
     same(len(entries(by_url[1])), 1)

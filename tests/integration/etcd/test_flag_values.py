@@ -16,7 +16,7 @@ READY = "ready to serve client requests"
 def with_own_journal(scratch, *flags):
     """A server whose /run/systemd/journal is the directory "journal" of the scratch."""
     if os.environ.get("MOAT_TEST_MOUNTS") != "1":
-        raise LeftOut("this user may not mount a /run in a namespace of its own")
+        raise LeftOut("needs a mount namespace to mount a /run; run: sudo make test")
     os.makedirs(scratch.sub("journal"), exist_ok=True)
     server = etcd(scratch, *flags)
     link = f"ln -s {shlex.quote(scratch.sub('journal'))} /run/systemd/journal"
@@ -89,7 +89,7 @@ def choices(scratch):
     for turn in range(max(map(len, listed.values()))):
         flags = [f"{flag}={values[turn]}" for flag, values in listed.items() if turn < len(values)]
         server = scratch.server(*peers, *flags)
-        server.start()
+        server.start(ready=False)
         with server.client() as client:
             client.put(b"k")
         server.stop()

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import grpc
 import pb
-from harness import (MOAT, PEERS, Client, Server, check, free_port, peer, plain_environment, run, same,
+from harness import (MOAT, Client, Server, check, free_port, optional, peer, plain_environment, run, same,
                      wait_for)
-from previous_release import PREVIOUS
+from previous_release import PREVIOUS, require
 
 AUTH = "/etcdserverpb.Auth/"
 READ, WRITE, READ_WRITE = 0, 1, 2
@@ -27,9 +27,9 @@ CHANGES = tuple(
 
 
 def kinds():
-    """The servers that this machine has. moat and etcd 3.4 are required."""
-    optional = {"etcd-3.7": os.path.join(PEERS, "etcd-3.7/etcd"), "moat-0.2": PREVIOUS}
-    return ["moat", "etcd-3.4", *(kind for kind, path in optional.items() if os.path.exists(path))]
+    """The servers that this machine has. Each missing one counts as a skip."""
+    etcds = [kind for kind in ("etcd-3.4", "etcd-3.7") if optional(peer, kind + "/etcd")]
+    return ["moat", *etcds] + (["moat-0.2"] if optional(require, PREVIOUS) else [])
 
 
 class Store(Server):

@@ -13,7 +13,8 @@ import os
 import signal
 import subprocess
 
-from harness import MOAT, STOP_S_MAX, Failure, free_port, plain_environment, run, same, wait_for
+from harness import (MOAT, STOP_S_MAX, Failure, Logged, free_port, plain_environment, run, same, wait_for,
+                     without_sanitizers)
 
 CONFIRM_S_MAX = 60
 
@@ -78,7 +79,7 @@ class Backup:
         return sorted({name.split("/")[0] for name in self.manifests()})
 
 
-class Writer:
+class Writer(Logged):
     """One run of `moat backup run`, or several with the same flags and log."""
 
     def __init__(self, backup, *flags, wrapper=()):
@@ -148,14 +149,17 @@ class Writer:
             return f.read()
 
     def logs(self, *parts):
-        """Wait until the log has all of these."""
-        self.until(lambda: all(part in self.log() for part in parts), f"{parts} in the writer's log")
+        """Wait until the log has all of these. The writer may have ended."""
+        if self.alive():
+            self.until(lambda: all(part in self.log() for part in parts), f"{parts} in the writer's log")
+        super().logs(*parts)
 
     def alive(self):
         return self.process is not None and self.process.poll() is None
 
     def peak_kb(self):
         """The most memory that the process has had so far."""
+        without_sanitizers("measure memory")
         with open(f"/proc/{self.process.pid}/status", encoding="ascii") as f:
             return next(int(line.split()[1]) for line in f if line.startswith("VmHWM:"))
 

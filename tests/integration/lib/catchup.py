@@ -41,7 +41,8 @@ int flock(int fd, int how)
 int rename(const char *from, const char *to)
 {
     step();
-    while (strcmp(strrchr(to, '/'), "/db") == 0 && begun && getenv("HOLD") && access(getenv("HOLD"), F_OK) == 0)
+    while (strcmp(strrchr(to, '/'), "/db") == 0 && begun && getenv("HOLD") &&
+           access(getenv("HOLD"), F_OK) == 0)
         usleep(10000);
     return renameat(AT_FDCWD, from, AT_FDCWD, to);
 }
@@ -71,7 +72,8 @@ class Grown(Cluster):
 
     def join(self, member, url=None, **steps):
         """Start it as a learner; steps: what becomes of its install."""
-        said = self.ctl(self.first)("member", "add", member.name, "--learner", "--peer-urls", url or member.peer_url)
+        said = self.ctl(self.first)("member", "add", member.name, "--learner",
+                                    "--peer-urls", url or member.peer_url)
         member.environment = dict(re.findall(r'^(ETCD_\w+)="(.*)"$', said, re.M))
         library = self.scratch.sub("steps.so")
         if steps and not os.path.exists(library):

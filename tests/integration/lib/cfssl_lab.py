@@ -53,7 +53,8 @@ class Signer:
         self.url = f"{scheme}://127.0.0.1:{free_port()}"
         own = ["-ca=ca.pem", "-ca-key=ca-key.pem", "-config=server.json", "-port", self.url.split(":")[2]]
         self.process = subprocess.Popen(
-            [program, "serve", *own, *flags], cwd=shop.scratch.path, env={"PATH": shop.path}, stderr=subprocess.PIPE
+            [program, "serve", *own, *flags], cwd=shop.scratch.path, env={"PATH": shop.path},
+            stderr=subprocess.PIPE
         )
         shop.scratch.servers.append(self)  # is ended by it
         self.heard = b""
@@ -86,7 +87,8 @@ class Maker:
     timestamping|ocsp signing|microsoft sgc|netscape sgc"""
     HOSTS = """localhost *.example.com a.example 127.0.0.1 0.0.0.0 ::1 fd00::10 ::ffff:1.2.3.4 ann@example.com
     1.2.3 x_y.example""".split()
-    WORDS = ["US", "San Francisco", "Infra, Inc.", "M\u00fcnchen", "a@b", "x*y", "O'Hara & Co", "\u65e5\u672c", "a=b"]
+    WORDS = ["US", "San Francisco", "Infra, Inc.", "M\u00fcnchen", "a@b", "x*y", "O'Hara & Co",
+             "\u65e5\u672c", "a=b"]
 
     def __init__(self, seed):
         self.random = random.Random(seed)
@@ -97,8 +99,10 @@ class Maker:
     def request(self):
         r = self.random
         key = r.choice([("ecdsa", 256)] * 6 + [("ecdsa", 384), ("ecdsa", 521), ("rsa", 2048)])
-        names = [{k: r.choice(self.WORDS) for k in self.some(["C", "ST", "L", "O", "OU"], 5)} for _ in range(r.randint(0, 2))]
-        made = {"CN": r.choice(["etcd", "a b", "\u00e9tcd", ""]), "names": names, "hosts": self.some(self.HOSTS, 5)}
+        names = [{k: r.choice(self.WORDS) for k in self.some(["C", "ST", "L", "O", "OU"], 5)}
+                 for _ in range(r.randint(0, 2))]
+        made = {"CN": r.choice(["etcd", "a b", "\u00e9tcd", ""]), "names": names,
+                "hosts": self.some(self.HOSTS, 5)}
         made["key"] = {"algo": key[0], "size": key[1]}
         if r.random() < 0.2:
             made["serialnumber"] = "12-34"
@@ -109,7 +113,8 @@ class Maker:
         usages = [u.strip() for u in re.split(r"[|\n]", self.USAGES)]
         made = {"usages": self.some(usages, 4) or ["signing"], "expiry": f"{r.randint(1, 90000)}h"}
         if r.random() < 0.2:
-            made["ca_constraint"] = {"is_ca": True, "max_path_len": r.choice([0, 2]), "max_path_len_zero": r.random() < 0.5}
+            made["ca_constraint"] = {"is_ca": True, "max_path_len": r.choice([0, 2]),
+                                     "max_path_len_zero": r.random() < 0.5}
         if r.random() < 0.2:
             made["backdate"] = "1h30m"
         if r.random() < 0.2:

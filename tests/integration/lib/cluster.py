@@ -73,7 +73,7 @@ class Cluster:
         member = self.make()
         said = ctl("member", "add", member.name, "--peer-urls", member.peer_url, *options)
         member.environment = dict(re.findall(r'^(ETCD_\w+)="(.*)"$', said, re.M))
-        member.start()
+        member.start(ready=False)
         self.caught_up(member)
         return member
 

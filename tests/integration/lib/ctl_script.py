@@ -111,6 +111,8 @@ SCRIPT = [
 
 
 class Ctl:
+    """An etcdctl that runs the script's commands against one server."""
+
     def __init__(self, program, address):
         self.command = [program, "--endpoints", address, "--command-timeout", "10s"]
 

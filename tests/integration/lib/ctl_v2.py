@@ -33,5 +33,4 @@ def start_moat(scratch):
     server = scratch.server()
     server.flags += ["--initial-advertise-peer-urls", server.peer_url]
     server.start()
-    server.logs("ready to serve client requests")
     return server

@@ -4,7 +4,7 @@ import json
 
 import etcd
 from cluster import Cluster
-from harness import Server, free_port, has, peer, run, same, wait_for
+from harness import Server, free_port, peer, run, same, wait_for
 
 
 class Seekers(Cluster):
@@ -34,7 +34,7 @@ class Etcd34(Server):
 def says(member, *parts):
     """Wait for these in its log, while it runs."""
     wait_for(lambda: all(p in member.log() for p in parts) or not member.alive(), 60, parts)
-    has(member.log(), *parts)
+    member.logs(*parts)
 
 
 def curl(*words):

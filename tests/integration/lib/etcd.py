@@ -1,10 +1,9 @@
 """The real etcd and etcdctl, as peers."""
 
 import json
-import os
 import subprocess
 
-from harness import MOAT, PEERS, check, free_port, peer, plain_environment, run, same, wait_for
+from harness import MOAT, check, free_port, optional, peer, plain_environment, run, same, wait_for
 
 ENVIRONMENT = {**plain_environment(), "ETCDCTL_API": "3"}
 
@@ -52,7 +51,7 @@ class Etcd:
 
 def ctl_versions():
     """For a test that each etcdctl should pass: 3.4, and 3.7 on a machine that has it."""
-    return ["3.4", "3.7"] if os.path.exists(os.path.join(PEERS, "etcd-3.7/etcdctl")) else ["3.4"]
+    return ["3.4", "3.7"] if optional(peer, "etcd-3.7/etcdctl") else ["3.4"]
 
 
 class Ctl:

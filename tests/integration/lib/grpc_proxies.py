@@ -7,6 +7,8 @@ from harness import MOAT, Server
 class Proxy(Server):
     """A gRPC proxy before these servers; program: how it is called."""
 
+    ready_line = None
+
     def __init__(self, scratch, servers, *flags, program=MOAT):
         super().__init__(scratch, *flags, log=f"proxy-{len(scratch.servers)}.log")
         self.program = program

@@ -1,21 +1,37 @@
 """What every test here uses: servers on free ports, clients for them, and checks that explain."""
 
+import contextlib
 import os
 import resource
 import shutil
 import signal
 import socket
+import ssl
 import statistics
 import subprocess
+import sys
 import tempfile
 import time
+from typing import Callable, NamedTuple
 
 import pb
 
 MOAT = os.path.abspath(os.environ.get("MOAT", "build/moat"))
-PEERS = os.environ.get("MOAT_PEERS", "build/peers")
+PEERS = os.path.abspath(os.environ.get("MOAT_PEERS", "build/peers"))
 START_S_MAX = 20
 STOP_S_MAX = 20
+WAIT_S = 30  # the deadline for anything that should happen soon; only a failing test waits this long
+READY = "ready to serve client requests"
+SANITIZED = "MOAT_SANITIZED" in os.environ
+TIERS = ("test", "ci", "soak")
+TIER = os.environ.get("MOAT_TIER") or "test"
+if TIER not in TIERS:
+    sys.exit(f'Unknown test tier "{TIER}". Use one of: {", ".join(TIERS)}')
+# In Debian 13's gRPC, this experiment starts a thread that makes fork() wait forever.
+os.environ["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
+_NEEDS_GO = "install Go 1.26 or newer, and make test builds it"
+_PEER_HINTS = {"etcd-3.7": _NEEDS_GO, "cfssl-1.6": _NEEDS_GO, "ssh-go": _NEEDS_GO,
+               "s3": "install micromamba, and make test downloads MinIO and SeaweedFS"}
 
 
 class Failure(Exception):
@@ -26,17 +42,50 @@ class LeftOut(Exception):
     """A test that cannot run here; the text says why."""
 
 
+class Test(NamedTuple):
+    """A registered test. The title is "file: sentence"."""
+
+    title: str
+    function: Callable
+    tier: str = "test"
+    scales: bool = False
+
+
 TESTS = []
+SKIPPED_PARTS = set()  # the reasons why the running test has skipped parts
 
 
-def test(sentence):
-    """Register a test under the sentence that it shows to hold."""
+def test(sentence, tier="test", scales=False):
+    """Register a test under the sentence that it shows to hold.
+
+    tier is the first tier that runs the test. A test that scales does more repetitions in CI
+    (see by_tier), so CI runs it again after `make test`."""
 
     def register(function):
-        TESTS.append((function.__module__.removeprefix("test_"), sentence, function))
+        TESTS.append(Test(f"{function.__module__.removeprefix('test_')}: {sentence}", function, tier, scales))
         return function
 
     return register
+
+
+def by_tier(value, ci=None, soak=None):
+    """The value for the tier that is running. A tier without a value uses that of the tier before."""
+    return [v for v in (value, ci, soak)[: TIERS.index(TIER) + 1] if v is not None][-1]
+
+
+def optional(need, *arguments):
+    """Return need(*arguments). If that would skip the test, count a skipped part and return None."""
+    try:
+        return need(*arguments)
+    except LeftOut as reason:
+        SKIPPED_PARTS.add(str(reason))
+        return None
+
+
+def without_sanitizers(action):
+    """Skip the rest of a test that is about to do something that sanitizers disturb."""
+    if SANITIZED:
+        raise LeftOut(f"cannot {action} under sanitizers; make test runs these tests")
 
 
 def check(condition, *what):
@@ -66,6 +115,7 @@ class Scratch:
         self.path = tempfile.mkdtemp(prefix="moat-test-")
         self.mounts = []
         self.servers = []
+        self.keep = False
 
     def __enter__(self):
         return self
@@ -76,7 +126,8 @@ class Scratch:
         for path in reversed(self.mounts):
             if run(["umount", path])[0] != 0:
                 run(["umount", "-l", path])
-        shutil.rmtree(self.path, ignore_errors=True)
+        if not self.keep:
+            shutil.rmtree(self.path, ignore_errors=True)
 
     def sub(self, name):
         return os.path.join(self.path, name)
@@ -84,7 +135,7 @@ class Scratch:
     def _mount(self, name, kind, options, device):
         """Mount a small file system; only our own mount namespace sees it."""
         if os.environ.get("MOAT_TEST_MOUNTS") != "1":
-            raise LeftOut("this user may not mount a tmpfs in a namespace of its own")
+            raise LeftOut("needs a mount namespace to mount a tmpfs; run: sudo make test")
         path = self.sub(name)
         os.makedirs(path, exist_ok=True)
         status, _, said = run(["mount", "-t", kind, "-o", options, device, path])
@@ -98,8 +149,11 @@ class Scratch:
 
     def image(self, name, kind, megabytes):
         """A new file system in a file. The loop device goes with the mount."""
-        if os.geteuid() != 0 or not shutil.which("mkfs." + kind):
-            raise LeftOut(f"only root can mount images, and mkfs.{kind} must be there")
+        if not is_root():
+            raise LeftOut("needs root to mount a file system image; run: sudo make test")
+        if not shutil.which("mkfs." + kind):
+            package = {"ext4": "e2fsprogs", "xfs": "xfsprogs"}.get(kind, kind + "-progs")
+            raise LeftOut(f"mkfs.{kind} is missing; install the package {package}")
         path = self.sub(name + ".img")
         with open(path, "wb") as f:
             f.truncate(megabytes << 20)
@@ -149,18 +203,41 @@ def plain_environment():
 
 
 def wait_for(condition, seconds, what):
-    end = time.monotonic() + seconds
+    begun = time.monotonic()
     while True:
         found = condition()
         if found:
             return found
-        if time.monotonic() > end:
+        waited = time.monotonic() - begun
+        if waited > seconds:
             raise Failure(f"waited {seconds} s in vain for {what}")
-        time.sleep(0.01)
+        # Many conditions start a program, which takes processor time from the awaited server.
+        time.sleep(min(0.01 + waited / 20, 0.1))
 
 
-class Server:
+class Logged:
+    """A program with a log. A line may appear after the response that it describes, so tests wait for it."""
+
+    def log(self):
+        raise NotImplementedError
+
+    def logs(self, *parts):
+        """Wait until the log has all of these."""
+        with contextlib.suppress(Failure):
+            wait_for(lambda: all(part in self.log() for part in parts), WAIT_S, "")
+        has(self.log(), *parts)
+
+    def logs_exactly(self, count, part):
+        """Wait until the log has this text `count` times, and fail if it has more."""
+        with contextlib.suppress(Failure):
+            wait_for(lambda: self.log().count(part) >= count, WAIT_S, "")
+        same(self.log().count(part), count, f"the number of {part!r} in:\n{self.log()[-4000:]}")
+
+
+class Server(Logged):
     """One run of moat, or several on the same data."""
+
+    ready_line = READY  # None for a program that is ready as soon as it listens
 
     def __init__(self, scratch, *flags, data="data", environment=None, fds=None, log="log"):
         self.scratch = scratch
@@ -205,11 +282,16 @@ class Server:
             )
         return self
 
-    def start(self):
-        """Start, and return the seconds until it takes connections."""
+    def start(self, ready=True):
+        """Start, wait until the server has caught up and serves clients, and return the seconds.
+
+        With ready=False, wait only for the port: for a member without a quorum, a server that logs
+        elsewhere, or a test of what happens before the server is ready."""
         begun = time.monotonic()
+        line = self.ready_line if ready else None
+        earlier = self.log().count(line) if line and os.path.exists(self.log_path) else 0
         self.spawn()
-        while not self.listens():
+        while (line and self.log().count(line) <= earlier) or not self.listens():
             if self.process.poll() is not None:
                 raise Failure(f"ended with {self.process.returncode} at start:\n{self.log()}")
             check(time.monotonic() < begun + START_S_MAX, "does not come up:\n", self.log())
@@ -244,13 +326,6 @@ class Server:
         with open(self.log_path, encoding="utf-8", errors="replace") as f:
             return f.read()
 
-    def logs(self, *parts):
-        """Wait until the log has all of these."""
-        try:
-            wait_for(lambda: all(part in self.log() for part in parts), 10, "")
-        except Failure:
-            has(self.log(), *parts)
-
     def alive(self):
         return self.process is not None and self.process.poll() is None
 
@@ -275,6 +350,7 @@ class Server:
         return time.monotonic() - begun
 
     def _status(self, name):
+        without_sanitizers("measure memory")
         with open(f"/proc/{self.process.pid}/status", encoding="ascii") as f:
             for line in f:
                 if line.startswith(name + ":"):
@@ -388,13 +464,36 @@ def peer(*names):
         path = os.path.join(PEERS, name)
         if os.access(path, os.X_OK):
             return os.path.abspath(path)
-    raise LeftOut(f"$MOAT_PEERS has no {names[0]}: see tools/peers")
+    folder = names[-1].split("/")[0]
+    hint = _PEER_HINTS.get(folder, "run tools/peers on Debian, with access to its package archive")
+    raise LeftOut(f"the peer {folder} is missing; {hint}")
+
+
+def tls_client_context(cafile):
+    """Verify servers as etcd's clients do. Python 3.13 would also require extensions that test CAs omit."""
+    context = ssl.create_default_context(cafile=cafile)
+    context.verify_flags &= ~(ssl.VERIFY_X509_STRICT | ssl.VERIFY_X509_PARTIAL_CHAIN)
+    return context
 
 
 def percentile(values, percent):
     if len(values) < 2:
         return values[0] if values else 0.0
     return statistics.quantiles(values, n=100, method="inclusive")[percent - 1]
+
+
+def locking_or_leave_out():
+    """--memory-mlock needs an unlimited RLIMIT_MEMLOCK, or root outside of a user namespace."""
+    unlimited = resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] == resource.RLIM_INFINITY
+    if not unlimited and not is_root():
+        raise LeftOut("needs root to lock memory; run: sudo make test")
+    without_sanitizers("lock memory")
+    return True
+
+
+def is_root():
+    """The runner maps an ordinary user to ID 0 in a user namespace, so the ID alone does not tell."""
+    return os.geteuid() == 0 and run(["setpriv", "--reuid", "1", "true"])[0] == 0
 
 
 def terminal_or_leave_out():

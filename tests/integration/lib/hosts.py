@@ -14,7 +14,8 @@ import shutil
 from pathlib import Path
 
 from harness import MOAT, same
-from howto import CHECKOUT, Shell
+from howto import Shell
+from sshd import newer_sshd_settings
 from sshlab import HOST_KEY, OPENSSH, Lab
 
 OWN_DIRECTORIES = ("/etc/moat /etc/etcd /etc/prometheus /var/lib/moat /var/lib/moat-ca /var/lib/etcd "
@@ -52,7 +53,7 @@ class Site:
         for directory in [*OWN_DIRECTORIES.split(), "/run/systemd/system"]:
             os.makedirs(directory, exist_ok=True)
         for name in ("systemctl", "journalctl", "dpkg"):
-            os.symlink(CHECKOUT / "tests/integration/lib/fake_systemd.py", "/run/lab/bin/" + name)
+            os.symlink("/run/lab/checkout/tests/integration/lib/fake_systemd.py", "/run/lab/bin/" + name)
         os.symlink("/run/lab/installed", "/run/host/moat")  # for the admin host's services
         self._configure_ssh()
         lab.write("/etc/pam.d/runuser", "auth sufficient pam_rootok.so\nsession required pam_permit.so\n")
@@ -89,9 +90,7 @@ class Site:
         lines = [f"HostKey {HOST_KEY}", "AuthorizedKeysFile /etc/ssh/root_keys",
                  "Subsystem sftp internal-sftp",
                  "SetEnv " + " ".join(f'"{name}={value}"' for name, value in environment.items())]
-        for part in ("session", "auth"):  # from 9.8 on, sshd is several programs
-            if os.path.exists(path := f"{OPENSSH}/usr/lib/openssh/sshd-{part}"):
-                lines.append(f"Sshd{part}Path {path}")
+        lines += newer_sshd_settings(OPENSSH)
         lab.write("/etc/ssh/sshd_config", "\n".join([*lines, ""]))
 
     def _boot(self, name, number):

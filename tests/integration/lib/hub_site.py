@@ -31,7 +31,8 @@ class Site(Lab):
 
     def serve(self, user, forward, rest="-N tun@server"):
         """A reverse tunnel that is up."""
-        return self.start(f"ssh -v -o ExitOnForwardFailure=yes -R {forward} {rest}", user).logs("forward success")
+        ssh = self.start(f"ssh -v -o ExitOnForwardFailure=yes -R {forward} {rest}", user)
+        return ssh.logs("forward success")
 
     def refused(self, user, forward, account="tun"):
         """What a reverse tunnel that fails says."""

@@ -14,6 +14,8 @@ def b64(text):
 
 
 class Answer:
+    """A complete HTTP response."""
+
     def __init__(self, response):
         self.status = response.status
         self.headers = {k.lower(): v for k, v in response.getheaders()}
@@ -86,8 +88,8 @@ class Stream:
         return found if size else None
 
     def message(self):
-        chunk = self.chunk()
-        check(chunk is not None, "the stream has ended")
+        chunk = self.chunk() or b""
+        check(chunk, "the stream has ended")
         check(chunk.endswith(b"\n"), "a message ends in a line's end:", chunk[-100:])
         return json.loads(chunk)
 

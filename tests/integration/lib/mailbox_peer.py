@@ -12,7 +12,7 @@ import json
 import os
 import ssl
 
-from harness import LeftOut, wait_for
+from harness import LeftOut, wait_for, without_sanitizers
 from invited import CA, Local, tokens_in
 from sshlab import WAIT_S
 
@@ -22,6 +22,7 @@ PKCS8_ED25519 = bytes.fromhex("302e020100300506032b657004220420")
 
 def clock(offset):
     """The environment of a command whose clock is off, such as by "+100d"."""
+    without_sanitizers("fake the clock")
     libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
     if not libraries:
         raise LeftOut("there is no libfaketime")

@@ -35,7 +35,7 @@ class Names:
 
     def __init__(self, scratch, records):
         if os.environ.get("MOAT_TEST_MOUNTS") != "1":
-            raise LeftOut("this user may not mount an /etc/resolv.conf in a namespace of its own")
+            raise LeftOut("needs a mount namespace to mount an /etc/resolv.conf; run: sudo make test")
         self.records = records
         self.asked = []
         self.address = f"127.{random.randrange(1, 255)}.{random.randrange(256)}.53"
@@ -45,7 +45,7 @@ class Names:
             self.packets.bind((self.address, 53))
             self.streams.bind((self.address, 53))
         except OSError as error:
-            raise LeftOut(f"no name server of our own on port 53: {error}") from None
+            raise LeftOut(f"cannot run a name server on port 53 ({error}); try: sudo make test") from None
         self.streams.listen()
         for serve in (self.serve_packets, self.serve_streams):
             threading.Thread(target=serve, daemon=True).start()

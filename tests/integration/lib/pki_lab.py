@@ -6,7 +6,7 @@ import os
 import pty
 import termios
 
-from harness import MOAT, plain_environment, run, same, wait_for
+from harness import MOAT, plain_environment, run, same, wait_for, without_sanitizers
 
 
 class Pki:
@@ -86,5 +86,6 @@ def member(scratch, ca, *flags, **options):
 
 def later(days):
     """The environment of programs whose clock is ahead."""
+    without_sanitizers("fake the clock")
     (library,) = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
     return {"LD_PRELOAD": library, "FAKETIME": f"+{days}d", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}

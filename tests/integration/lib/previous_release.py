@@ -11,10 +11,11 @@ PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", f"{BUILT}/50ff2a3d/mo
 
 
 def require(program):
-    """Skip the test unless this release's program has been built."""
+    """Skip the test unless this release's program has been built. Return the program."""
     if not os.access(program, os.X_OK):
         raise LeftOut(f"{os.path.relpath(program)} is missing: run tools/previous-release, "
                       "which needs git and a clone with the whole history")
+    return program
 
 
 class Installed(Server):

@@ -16,7 +16,7 @@ import grpc
 import pb
 from certificates import Certificates
 from etcd import Etcd
-from harness import MOAT, Client, check, free_port, run, same, test, wait_for
+from harness import MOAT, Client, check, free_port, run, same, test, tls_client_context, wait_for
 
 KINDS = ("moat", "3.4", "3.7")
 READ, WRITE, READ_WRITE = 0, 1, 2
@@ -227,7 +227,7 @@ class Front:
         self.context = None
         if certificate:
             ca, cert, key = server.credential(certificate)[1::2]
-            self.context = ssl.create_default_context(cafile=ca)
+            self.context = tls_client_context(ca)
             self.context.load_cert_chain(cert, key)
             self.context.set_alpn_protocols(["h2"])
         self.listener = socket.create_server(("127.0.0.1", free_port()))

@@ -32,6 +32,8 @@ def ask(port, path, method="GET", body=None, headers=None, tls=None):
 class Proxy(Server):
     """A v2 proxy for the cluster that has these peer URLs."""
 
+    ready_line = None
+
     def __init__(self, scratch, peers, *flags, program=(MOAT, "proxy"), data=None):
         place = f"proxy{len(scratch.servers)}"
         super().__init__(scratch, *flags, data=data or place, log=place + ".log")

@@ -1,24 +1,28 @@
 """Runs the registered tests, each with a scratch directory, and prints a line for each."""
 
 import atexit
-import concurrent.futures
+import collections
+import faulthandler
 import os
-import re
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
-import threading
 import time
 import traceback
+from pathlib import Path
 
 import harness
+import results
+import sanitizer
 
-TEST_S_MAX = 240
+TEST_S_MAX = harness.by_tier(240, soak=4 * 3600)
+KEPT_MAX = 2  # failed tests of one file whose directories are kept; each may take hundreds of MB
 ISOLATED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../tools/isolated")
-CLOSING_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")
-_printing = threading.Lock()
+
+
+class OutOfTime(Exception):
+    """Not TimeoutError, which is an OSError and would be caught by tests that expect socket errors."""
 
 
 def hide_client_directory():
@@ -48,7 +52,7 @@ def close(passed, failed, skipped):
 
 
 def _out_of_time(*_):
-    raise TimeoutError(f"the test took longer than {TEST_S_MAX} s")
+    raise OutOfTime(f"the test took longer than {TEST_S_MAX} s")
 
 
 def _explain(error, scratch):
@@ -61,9 +65,10 @@ def _explain(error, scratch):
     return "\n".join([text] + [f"its log:\n{log}" for log in said])
 
 
-def _run_one(function, make_scratch):
+def _run_one(function, make_scratch, keep):
     """Run a test; return ("ok" | "FAILED" | "left out", what there is to say)."""
     signal.alarm(TEST_S_MAX)
+    faulthandler.dump_traceback_later(3 * TEST_S_MAX, exit=True)  # the alarm cannot interrupt C code
     try:
         with make_scratch() as scratch:
             try:
@@ -71,75 +76,56 @@ def _run_one(function, make_scratch):
             except harness.LeftOut as reason:
                 return "left out", str(reason)
             except Exception as error:  # pylint: disable=broad-except
-                return "FAILED", _explain(error, scratch)
+                scratch.keep = keep
+                kept = f"\nThe test's logs and data are in {scratch.path}" if keep else ""
+                return "FAILED", _explain(error, scratch) + kept
     finally:
         signal.alarm(0)
+        faulthandler.cancel_dump_traceback_later()
 
 
-def run_tests(wanted, make_scratch=harness.Scratch):
-    """Run every test for whose "name: sentence" wanted says yes; return the exit status that agrees
-    with the closing line, "N passed, N failed, N skipped"."""
+def _verdicts(test, make_scratch, keep):
+    """Run a test. Return its (verdict, note), and one more for each part that it skipped."""
+    harness.SKIPPED_PARTS.clear()
+    verdict, note = _run_one(test.function, make_scratch, keep)
+    if harness.SANITIZED and (reports := sanitizer.take_reports()):
+        verdict, note = "FAILED", reports + (note if verdict == "FAILED" else "")
+    parts = sorted(harness.SKIPPED_PARTS) if verdict == "ok" else []
+    return [(verdict, note), *(("left out", reason) for reason in parts)]
+
+
+def _print_result(title, seconds, verdict, note):
+    first, *rest = str(note or "").splitlines() or [""]
+    ending = f"; {first})" if first and verdict != "FAILED" else ")"
+    print(f"{verdict:8} {title} ({seconds:.1f} s{ending}")
+    if verdict == "FAILED":
+        print("\n".join("    " + text for text in [first, *rest]))
+    sys.stdout.flush()
+
+
+def earlier_results():
+    """The results in the log that $MOAT_AFTER names."""
+    path = os.environ.get("MOAT_AFTER")
+    return results.parse(Path(path).read_text("utf-8")) if path else []
+
+
+def run_tests(wanted, make_scratch=harness.Scratch, tier=harness.TIER):
+    """Run every test up to this tier for whose "name: sentence" wanted says yes; return the exit status
+    that agrees with the closing line, "N passed, N failed, N skipped"."""
     signal.signal(signal.SIGALRM, _out_of_time)
     # A shell that runs us in the background ignores it, and what we start would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    passed = failed = skipped = 0
-    for name, sentence, function in harness.TESTS:
-        if not wanted(f"{name}: {sentence}"):
+    done = results.complete(earlier_results())
+    counts = collections.Counter()
+    for test in harness.TESTS:
+        if not wanted(test.title) or (test.title in done and not test.scales):
             continue
         begun = time.monotonic()
-        verdict, note = _run_one(function, make_scratch)
-        took = time.monotonic() - begun
-        passed += verdict == "ok"
-        failed += verdict == "FAILED"
-        skipped += verdict == "left out"
-        line = f"{verdict:8} {name}: {sentence} ({took:.1f} s"
-        first, *rest = str(note or "").splitlines() or [""]
-        print(line + (f"; {first})" if first and verdict != "FAILED" else ")"))
-        if verdict == "FAILED":
-            print("\n".join("    " + text for text in [first, *rest]))
-        sys.stdout.flush()
-    return close(passed, failed, skipped)
-
-
-def _show(text):
-    with _printing:
-        print(text, end="", flush=True)
-
-
-def _run_in_process(command):
-    """Run a program that calls run_tests, and show each result as it comes. Return the numbers of
-    its closing line; None if it has none."""
-    options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "errors": "replace"}
-    closing = None
-    failure = ""  # is shown in one piece, so that no line of another process lands inside it
-    with subprocess.Popen([sys.executable, *command], text=True, **options) as process:
-        for line in process.stdout:
-            if failure and line.startswith("    "):
-                failure += line
-                continue
-            _show(failure)
-            failure = line if line.startswith("FAILED") else ""
-            closing = CLOSING_LINE.fullmatch(line)
-            if not failure and not closing:
-                _show(line)
-    _show(failure)
-    return [int(number) for number in closing.groups()] if closing else None
-
-
-def run_side_by_side(commands, jobs, judge=True):
-    """Run some of these at a time, by their names, the first ones first, and print what each says.
-    judge: each must have a closing line. Return the sums, [passed, failed, skipped]."""
-    sums = [0, 0, 0]
-    pool = concurrent.futures.ThreadPoolExecutor(jobs)
-    try:
-        tasks = {pool.submit(_run_in_process, c): name for name, c in commands.items()}
-        for done, task in enumerate(concurrent.futures.as_completed(tasks), 1):
-            if not judge:
-                continue
-            if not task.result():
-                _show(f"FAILED   {tasks[task]} broke off\n")
-            sums = [a + b for a, b in zip(sums, task.result() or [0, 1, 0])]
-            _show(f"-- {done} of {len(tasks)} files done; failed tests so far: {sums[1]}\n")
-    finally:
-        pool.shutdown(cancel_futures=True)  # after Ctrl-C, start no more files
-    return sums
+        if harness.TIERS.index(test.tier) > harness.TIERS.index(tier):
+            verdicts = [("later", f"slow variants of a later tier; run: make test TIER={test.tier}")]
+        else:
+            verdicts = _verdicts(test, make_scratch, keep=counts["FAILED"] < KEPT_MAX)
+        for verdict, note in verdicts:
+            counts[verdict] += 1
+            _print_result(test.title, time.monotonic() - begun, verdict, note)
+    return close(counts["ok"], counts["FAILED"], counts["left out"] + counts["later"])

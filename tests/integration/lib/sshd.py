@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from harness import PEERS, LeftOut, free_port, peer, plain_environment, run, wait_for
+from harness import PEERS, LeftOut, Logged, free_port, is_root, peer, plain_environment, run, wait_for
 
 DAEMON = 1  # an account that every system has, and that is not root
 
@@ -24,15 +24,24 @@ def keygen(*words, status=0):
     return out.decode()
 
 
-class Sshd:
+def newer_sshd_settings(root):
+    """The settings for an sshd of version 9.8 or later that is unpacked below root; none for an older one.
+
+    Such an sshd consists of several programs, and would block the tests' address after failed logins."""
+    paths = {part: f"{root}/usr/lib/openssh/sshd-{part}" for part in ("session", "auth")}
+    settings = [f"Sshd{part}Path={path}" for part, path in paths.items() if os.path.exists(path)]
+    return [*settings, "PerSourcePenalties=no"] if settings else []
+
+
+class Sshd(Logged):
     """Runs as the user daemon, who alone can log in then: sshd run by root wants an account more, and
     a directory outside of ours."""
 
     user = "daemon"
 
     def __init__(self, scratch, *lines):
-        if os.geteuid() != 0 or run(["setpriv", "--reuid", str(DAEMON), "true"])[0] != 0:
-            raise LeftOut("only root can run sshd as another user")
+        if not is_root():
+            raise LeftOut("needs root to act as several users; run: sudo make test")
         peer("openssh/usr/sbin/sshd")
         self.scratch = scratch
         self.dir = scratch.sub("sshd")
@@ -46,13 +55,9 @@ class Sshd:
         place = os.path.abspath(os.path.join(PEERS, "openssh"))
         shutil.copytree(place + "/usr", self.dir + "/usr", symlinks=True,
                         ignore=shutil.ignore_patterns("share", "systemd"))
-        for path in glob.glob(place + "/**/libwrap.so.0*", recursive=True):
+        for path in glob.glob(place + "/**/lib*.so.*", recursive=True):
             shutil.copy(path, self.dir)
-        # Versions from 9.8 on are several programs.
-        for setting, name in (("SshdSessionPath", "sshd-session"), ("SshdAuthPath", "sshd-auth")):
-            path = f"{self.dir}/usr/lib/openssh/{name}"
-            if os.path.exists(path):
-                self.lines.append(f"{setting} {path}")
+        self.lines += newer_sshd_settings(self.dir)
         keygen("-q", "-t", "ed25519", "-N", "", "-f", self.file("host_key"))
 
     def file(self, name):

@@ -17,6 +17,7 @@ import contextlib
 import ctypes
 import glob
 import os
+import re
 import shutil
 import signal
 import socket
@@ -24,13 +25,14 @@ import subprocess
 import threading
 from pathlib import Path
 
-from harness import MOAT, PEERS, LeftOut, check, peer, run, same, wait_for
+from harness import (MOAT, PEERS, WAIT_S, LeftOut, Logged, check, is_root, peer, run, same, wait_for,
+                     without_sanitizers)
 from processes import kill_group
+from sshd import newer_sshd_settings
 
 HOSTS = "localhost server hub etcdserver proxy.example.com"  # all this machine, and known by its key
 HOST_KEY = "/etc/ssh/ssh_host_ed25519_key"
 OPENSSH, OTHERS = "/run/lab/peers/openssh", "/run/lab/peers/ssh-others"
-WAIT_S = 30
 
 _LIBC = ctypes.CDLL(None, use_errno=True)
 _CLONE_FS, _CLONE_NEWNS, _CLONE_NEWNET = 0x200, 0x20000, 0x40000000
@@ -42,6 +44,12 @@ def _mount(source, target, kind="", flags=_MS_BIND | _MS_REC):
         os.makedirs(target)
     failed = _LIBC.mount(source.encode(), target.encode(), kind.encode(), flags, b"mode=755")
     check(not failed, "mount", target, os.strerror(ctypes.get_errno()))
+
+
+def _require_peers(line):
+    """Skip the test if this command line runs an etcd program that the machine lacks."""
+    for name in re.findall(r"/run/lab/peers/(etcd-[\w.]+/[\w.]+)", line):
+        peer(name)
 
 
 def _socket_for(place):
@@ -119,7 +127,7 @@ class Service:
             self.socket.shutdown(socket.SHUT_RDWR)
 
 
-class Program:
+class Program(Logged):
     """One that runs beside the test. Its standard input stays open; all that it says is its log."""
 
     def __init__(self, line, log_path, options):
@@ -152,6 +160,7 @@ class Program:
 
     def rss_kb(self):
         """Its memory."""
+        without_sanitizers("measure memory")
         return int(Path(f"/proc/{self.process.pid}/statm").read_text("ascii").split()[1]) * 4
 
     def fds(self):
@@ -173,8 +182,8 @@ class Lab:
 
     def __init__(self, scratch, *users):
         peer("openssh/usr/sbin/sshd")
-        if os.geteuid() != 0 or run(["setpriv", "--reuid", "1", "true"])[0] != 0:
-            raise LeftOut("only root can be several users")
+        if not is_root():
+            raise LeftOut("needs root to act as several users; run: sudo make test")
         self.scratch = scratch
         self.uids = {"root": 0, "sshd": 100, "nobody": 65534}
         self.uids.update({name: 2000 + i for i, name in enumerate(users)})
@@ -192,8 +201,7 @@ class Lab:
         folders = [f"{root}/usr/{kind}" for root in (OPENSSH, OTHERS, "") for kind in ("bin", "sbin")]
         self.environment = {"PATH": ":".join(["/run/lab/bin", *folders]),
                             "LD_LIBRARY_PATH": ":".join(libraries),
-                            "PYTHONPATH": OTHERS + "/usr/lib/python3/dist-packages",
-                            **{k: v for k, v in os.environ.items() if k.endswith("SAN_OPTIONS")}}
+                            "PYTHONPATH": OTHERS + "/usr/lib/python3/dist-packages"}
         self.sh(f"ip link set lo up && ssh-keygen -q -t ed25519 -N '' -f {HOST_KEY}")
         self.host_key = Path(HOST_KEY + ".pub").read_text("ascii").strip()
         self.write("/etc/ssh/ssh_known_hosts", f"{HOSTS.replace(' ', ',')},127.0.0.1,::1 {self.host_key}\n")
@@ -254,6 +262,7 @@ class Lab:
 
     def run(self, line, user="root", said="", **environment):
         """To its end: (status, standard output, standard error), as texts."""
+        _require_peers(line)
         return run(["sh", "-c", line], input=said, errors="replace", **self._options(user, environment))
 
     def sh(self, line, user="root", said="", **environment):
@@ -264,6 +273,7 @@ class Lab:
 
     def start(self, line, user="root", **environment):
         """Beside the test."""
+        _require_peers(line)
         log = self.scratch.sub(f"{len(self.scratch.servers)}.log")
         self.scratch.servers.append(Program(line, log, self._options(user, environment)))
         return self.scratch.servers[-1]
@@ -271,6 +281,8 @@ class Lab:
     def needs(self, *programs):
         """Leave the test out where one of them is missing."""
         for name in programs:
+            if name in ("faketime", "strace"):
+                without_sanitizers("run " + name)
             if not shutil.which(name, path=self.environment["PATH"]):
                 raise LeftOut(f"there is no {name}: see tools/peers")
 
@@ -305,9 +317,7 @@ class Lab:
     def sshd_command(self, *lines, port=22):
         """The command that runs OpenSSH's server with these settings."""
         options = "-o PasswordAuthentication=no -o KbdInteractiveAuthentication=no"
-        for part in ("session", "auth"):  # from 9.8 on it is several programs
-            if os.path.exists(path := f"{OPENSSH}/usr/lib/openssh/sshd-{part}"):
-                options += f" -o Sshd{part}Path={path}"
+        options += "".join(" -o " + setting for setting in newer_sshd_settings(OPENSSH))
         return f"{OPENSSH}/usr/sbin/sshd -D -e -f {self.config(lines, port)} {options}"
 
     def sshd(self, *lines, port=22):

@@ -4,7 +4,7 @@ import os
 import re
 
 import etcd
-from harness import check, free_port, run
+from harness import check, free_port, run, without_sanitizers
 
 
 class Rival(etcd.Etcd):
@@ -49,6 +49,7 @@ def lock(scratch, server, own, *headers):
 def places(process, secret):
     """The flags of each mapping of the process that has these bytes."""
     found = []
+    without_sanitizers("search memory")
     with open(f"/proc/{process.pid}/smaps", encoding="ascii") as f:
         text = f.read()
     with open(f"/proc/{process.pid}/mem", "rb", 0) as memory:

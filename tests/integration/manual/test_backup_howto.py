@@ -84,7 +84,8 @@ def restore_lost_machines(site, bucket):
     wait_for(lambda: "revoked" in site.lab.run(asks)[2], 60, "the revocation")
 
 
-@test("backup-and-restore: enrolment, a drill, an undo, new endpoints, lost data and machines, and age")
+@test("backup-and-restore: enrolment, a drill, an undo, new endpoints, lost data and machines, and age",
+      tier="ci")
 def page(scratch):
     site = Site(scratch, *MEMBERS, "etcd-4")
     bucket = buckets.Mock(scratch)

@@ -34,7 +34,8 @@ def moat_with(scratch, flag):
     return path
 
 
-@test("every round of the lease rows succeeds, and the echo server is measured in the same rounds")
+@test("every round of the lease rows succeeds, and the echo server is measured in the same rounds",
+      tier="soak")
 def leases(scratch):
     saved = Path(scratch.sub("table.json"))
     status, out, err = bench("run", *ALONE, "--rows=lease 10x10,lease grant,each", "--skip=reading",
@@ -106,7 +107,8 @@ def verdicts(_):
     same(verdict("cpu_us", [110] * 11 + [99]), ["worse"])
 
 
-@test("bench/all records a failed part, repeats it by name, and refuses the results of another program")
+@test("bench/all records a failed part, repeats it by name, and refuses the results of another program",
+      tier="ci")
 def all_parts(scratch):
     out = Path(scratch.sub("results.json"))
     small = ["v2", f"--out={out}", "--set=v2 --no-34 --rounds=1 --seconds=0.05 --rows=quorum"]

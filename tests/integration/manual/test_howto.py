@@ -51,7 +51,7 @@ def requires_certificates(site):
             site.shell.fails(f"curl -sf --cacert pki/servers.pem {url}/version")
 
 
-@test("manual-cluster: the data of a single server becomes the data of the cluster")
+@test("manual-cluster: the data of a single server becomes the data of the cluster", tier="ci")
 def from_single_servers(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS, "systemctl start moat && moat ctl --command-timeout 30s put owner $(hostname)")
@@ -60,7 +60,7 @@ def from_single_servers(scratch):
     same(voters(site), list(MEMBERS))
 
 
-@test("manual-cluster, users-and-roles: each client has only the access that it needs")
+@test("manual-cluster, users-and-roles: each client has only the access that it needs", tier="ci")
 def users(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS, "systemctl start moat")
@@ -74,7 +74,8 @@ def users(scratch):
     has(reader.fails("ETCDCTL_USER=ann:$PASSWORD as_app put /app/color red"), "permission denied")
 
 
-@test("manual-certificates: renewal, revocation and the rotation of both CAs keep the cluster usable")
+@test("manual-certificates: renewal, revocation and the rotation of both CAs keep the cluster usable",
+      tier="ci")
 def certificates(scratch):
     site = secure_cluster(scratch)
     site.shell.sh("cp pki/policy.yaml policy; sed -i '/ client:/s/365d/40d/' pki/policy.yaml\n"
@@ -126,7 +127,7 @@ def backup(scratch):
     check(json.loads(site.shell.sh("moat ctl put later yes -w json"))["header"]["revision"] > 10**9)
 
 
-@test("replace-a-member: a failed member is replaced, and a cluster without a quorum is rebuilt")
+@test("replace-a-member: a failed member is replaced, and a cluster without a quorum is rebuilt", tier="ci")
 def replace(scratch):
     site = secure_cluster(scratch, "etcd-4")
     site.on(["etcd-4"], "systemctl start moat")
@@ -155,7 +156,7 @@ def replace(scratch):
     same((voters(site), value(site, "etcd-2", "greeting")), (["etcd-1", "etcd-2"], "hello"))
 
 
-@test("upgrade: the previous release is upgraded, rolled back, upgraded again and raised")
+@test("upgrade: the previous release is upgraded, rolled back, upgraded again and raised", tier="ci")
 def upgrade(scratch):
     require(PREVIOUS)
     site = secure_cluster(scratch, program=PREVIOUS)

@@ -77,7 +77,7 @@ def commands(scratch):
     permit(lab, key, "localhost:2000")
     ssh = "--ssh-url ssh://peer@%h:2222"
     has(lab.sh(f"{CTL} {ssh} --endpoints two:2000 endpoint status --cluster", "ann"), "http://two:2000")
-    same(sshd.log().count("Accepted publickey"), 1)
+    sshd.logs_exactly(1, "Accepted publickey")
     same(lab.sh(f"{CTL} {ssh} --ssh-command ssh --endpoints two:2000 put a 1", "ann"), "OK\n")
     lab.sh(f"moat verify {ssh} --against two:2000 --endpoint 127.0.0.1:2000", "ann")
     lab.start(f"moat tunnel {ssh} --seeds two:2000 --listen 81", "ann")
@@ -129,7 +129,7 @@ def logins(scratch):
     permit(lab, key, "localhost:2010", "localhost:2020")
     wait_for(lambda: lab.run("moat ctl --endpoints 127.0.0.1:2009 put a 1")[0] == 0, 2 * WAIT_S, "a quorum")
     same([member.log().count("ssh.notice") for member in members.values()], [1, 1])
-    same(sshd.log().count("Accepted publickey"), 2)
+    sshd.logs_exactly(2, "Accepted publickey")
 
     lab.sh("ip netns add far && ip link add near type veth peer name eth netns far && "
            "ip address add 10.9.0.1/24 dev near && ip link set near up && "
@@ -243,7 +243,8 @@ def create(site):
     use.check_output(site.sh("etcd-3", "set -e\n" + use.text))
 
 
-@test("members-over-ssh: with only port 22 open, a cluster forms, survives failures, grows and shrinks")
+@test("members-over-ssh: with only port 22 open, a cluster forms, survives failures, grows and shrinks",
+      tier="ci")
 def only_port_22(scratch):
     site = own_machines(scratch, *MEMBERS, "etcd-4")
     site.on(site.names, f"nft '{FIREWALL}'")
@@ -303,7 +304,7 @@ def only_port_22(scratch):
     same(sessions(site, "etcd-1", "10.0.0.2"), 1)
 
 
-@test("standby: with only port 22 open, a standby joins, serves reads and takes over")
+@test("standby: with only port 22 open, a standby joins, serves reads and takes over", tier="ci")
 def standby(scratch):
     page = "docs/howto/standby.md"
     site = own_machines(scratch, *MEMBERS, "etcd-4")
@@ -376,7 +377,7 @@ def through_hub(scratch, start_hub):
         member.run(start)
     for member in members:
         member.run(write)
-    has(hub.log(), "203.0.113.1", "203.0.113.2", "203.0.113.3")
+    hub.logs("203.0.113.1", "203.0.113.2", "203.0.113.3")
     check("192.168.0.2" not in hub.log(), "the hub sees the members' own address")
     has(members[0].sh("moat ctl get greeting -w fields"), '"Version" : 3')
 

@@ -198,7 +198,7 @@ def alone(scratch):
             shutil.rmtree(scratch.sub("nodes"))
 
 
-@test("it does with etcd 3.4 as the proxy, and as the members")
+@test("it does with etcd 3.4 as the proxy, and as the members", tier="ci")
 def mixed(scratch):
     follow_with(scratch, RSA, {"real_proxy": True}, {"real_members": True})
 

@@ -185,7 +185,7 @@ def lose_first_site(site):
     site.on(MEMBERS, "systemctl stop moat-ca && kill -KILL $(cat /run/host/moat.pid) || true")
 
 
-@test("standby: the cluster moves to the second site")
+@test("standby: the cluster moves to the second site", tier="soak")
 def planned_move(scratch):
     site, reader = two_sites(scratch)
     start_backup(site)
@@ -226,7 +226,7 @@ def restored(scratch):
     site.sh("etcd-4", "moat doctor >&2")
 
 
-@test("standby: the second site takes over after a disaster, and adds a member")
+@test("standby: the second site takes over after a disaster, and adds a member", tier="ci")
 def disaster(scratch):
     site, reader = two_sites(scratch)
     reader.follow(blocks(SECURE, "Keep a copy of the CA"))

@@ -459,7 +459,7 @@ def idle(scratch):
     return withstand(server, attack, 64)
 
 
-@test("what 3,000 connections took is given back when they have left")
+@test("what 3,000 connections took is given back when they have left", tier="ci")
 def memory_comes_back(scratch):
     server = serve(scratch)
     before = server.rss_kb()

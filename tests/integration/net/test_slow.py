@@ -42,7 +42,8 @@ def slow_range(scratch):
     server.stop()
 
 
-@test("a snapshot that nobody reads gives way to a compaction near the quota; curl ends with an error")
+@test("a snapshot that nobody reads gives way to a compaction near the quota; curl ends with an error",
+      tier="ci")
 def torn_snapshot(scratch):
     server, values = filled(scratch, 14, "--quota-backend-bytes", str(90 * MIB))
     command = ["curl", "-sN", "-d", "{}", server.url + "/v3/maintenance/snapshot"]
@@ -77,7 +78,7 @@ def crowd_of_large_puts(scratch):
     server.stop()
 
 
-@test("so are 300 at once in JSON, on a connection each")
+@test("so are 300 at once in JSON, on a connection each", tier="soak")
 def crowd_in_json(scratch):
     server = scratch.server()
     server.start()

@@ -12,7 +12,8 @@ import time
 
 import etcd
 from certificates import Certificates
-from harness import MOAT, check, free_port, has, percentile, raise_fd_limit, run, same, test, wait_for
+from harness import (MOAT, check, free_port, has, percentile, raise_fd_limit, run, same, test,
+                     tls_client_context, wait_for)
 from tls_servers import curl, lock, places, served_by
 
 
@@ -47,8 +48,8 @@ def refusals(scratch):
         curl(server.url.replace("https", "http") + "/health")
         wait_for(lambda s=server: "first record does not look like a TLS" in s.log(), 10, "HTTP")
     # Ours says whose it was, which rule that is, and what to do.
-    has(servers[0].log(), 'subject="CN=foreign"', "rule=--trusted-ca-file", "help=")
-    has(servers[0].log(), "rule=--client-cert-auth", "rule=--tls-min-version")
+    servers[0].logs('subject="CN=foreign"', "rule=--trusted-ca-file", "help=")
+    servers[0].logs("rule=--client-cert-auth", "rule=--tls-min-version")
 
 
 @test("revoked certificates, and those that are not allowed, are refused")
@@ -101,7 +102,7 @@ def serial_at(server):
 
 def connected(server, made, name="client"):
     """A connection that shows this certificate, once it is through."""
-    context = ssl.create_default_context(cafile=made.file("ca.pem"))
+    context = tls_client_context(made.file("ca.pem"))
     context.load_cert_chain(made.file(name + ".pem"), made.file(name + ".key"))
     plain = socket.create_connection(("127.0.0.1", server.port), 20)
     secure = context.wrap_socket(plain, server_hostname="127.0.0.1")
@@ -196,10 +197,10 @@ def shown(port, version, host, signatures):
     """The subject of the certificate that a client gets who names this host."""
     words = ["-" + version, "-servername", host, "-sigalgs", signatures]
     _, out, _ = run(["openssl", "s_client", "-connect", f"127.0.0.1:{port}", *words])
-    return re.search(r"^subject=(?:CN = )?(.*)$", out.decode(), re.M)[1]
+    return re.search(r"^subject=(?:CN ?= ?)?(.*)$", out.decode(), re.M)[1]
 
 
-@test("who names a host gets the certificate for it, of a kind of key that it takes")
+@test("who names a host gets the certificate for it, of a kind of key that it takes", tier="ci")
 def by_name(scratch):
     made = Certificates(scratch)
     made.sign("b", "DNS:*.b.example")
@@ -271,7 +272,7 @@ def resumed(scratch):
         wait_for(lambda: serial_at(server) and server.log().count("tls.reloaded") > count, 20, "the list")
 
     for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
-        context = ssl.create_default_context(cafile=made.file("ca.pem"))
+        context = tls_client_context(made.file("ca.pem"))
         context.load_cert_chain(made.file("client.pem"), made.file("client.key"))
         context.maximum_version = version
         revoke()
@@ -371,7 +372,7 @@ def side_by_side(scratch):
     same(curl("-k", "-H", "Host: elsewhere.example", server.url + "/health")[0], 0)
 
 
-@test("ten thousand who stall in a handshake hold up nobody")
+@test("ten thousand who stall in a handshake hold up nobody", tier="ci")
 def stalled(scratch):
     made = Certificates(scratch)
     server = scratch.server(*made.pair())
@@ -426,12 +427,12 @@ def loose(scratch):
     own = server.command()[2:]
     server.command = lambda: [link, *own]
     server.start()
-    same(server.log().count("tls.loose_key"), 2)
+    server.logs_exactly(2, "tls.loose_key")
 
 
 def client_hello(made):
     """What a client says first."""
-    context = ssl.create_default_context(cafile=made.file("ca.pem"))
+    context = tls_client_context(made.file("ca.pem"))
     said = ssl.MemoryBIO()
     beginner = context.wrap_bio(ssl.MemoryBIO(), said, server_hostname="127.0.0.1")
     try:
@@ -467,7 +468,7 @@ def beside_handshakes(server, made, count):
     return times
 
 
-@test("a thousand handshakes at once are all answered, and another client in between")
+@test("a thousand handshakes at once are all answered, and another client in between", tier="ci")
 def thousand(scratch):
     raise_fd_limit()
     made = Certificates(scratch)
@@ -479,7 +480,7 @@ def thousand(scratch):
     return f"{len(times)} answers, p99 {percentile(times, 99) * 1e3:.1f} ms"
 
 
-@test("a hundred handshakes with the costliest key let others have their answers in between")
+@test("a hundred handshakes with the costliest key let others have their answers in between", tier="ci")
 def storm(scratch):
     made = Certificates(scratch)
     made.sign("large", "IP:127.0.0.1", kind="rsa:4096")

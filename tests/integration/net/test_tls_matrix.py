@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 import etcd
-from harness import MOAT, Failure, check, free_port, peer, run, test, wait_for
+from harness import MOAT, Failure, check, free_port, peer, run, test, tls_client_context, wait_for
 from tls_doctor_lab import FOR_CAS, Lab
 from tls_servers import Rival
 
@@ -124,7 +124,7 @@ def s_client(visit):
 
 
 def python(visit):
-    context = ssl.create_default_context(cafile=visit.trusts)
+    context = tls_client_context(visit.trusts)
     if visit.pair:
         context.load_cert_chain(*visit.pair)
     if visit.odd == "suites" and visit.version == "1.3":

@@ -13,7 +13,7 @@ import grpc_proxies
 import names
 from certificates import Certificates
 from cluster import Cluster
-from harness import MOAT, LeftOut, check, has, run, same, test, wait_for
+from harness import MOAT, LeftOut, check, has, run, same, test, tls_client_context, wait_for
 from howto import blocks
 from pki_lab import later
 from proxies import Proxy
@@ -63,7 +63,7 @@ class Visitor:
     """A client that resumes its last session."""
 
     def __init__(self, lab, version, chain="chain"):
-        self.context = ssl.create_default_context(cafile=lab.file("ca"))
+        self.context = tls_client_context(lab.file("ca"))
         self.context.load_cert_chain(lab.file(chain), lab.file("key"))
         self.context.maximum_version = version
         self.session = None
@@ -309,7 +309,7 @@ def aliases(scratch):
         "ascii",
     )
     if run(["mount", "--bind", str(hosts), "/etc/hosts"])[0] != 0:
-        raise LeftOut("this user may not mount an /etc/hosts in a namespace of its own")
+        raise LeftOut("needs a mount namespace to mount an /etc/hosts; run: sudo make test")
     scratch.mounts.append("/etc/hosts")
     member = Cluster(scratch, 1, *peer_flags(made, "server"), scheme="https").start().members[0]
     words = [*made.own(name="wild"), member.peer_url + "/version"]

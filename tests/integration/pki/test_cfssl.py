@@ -13,11 +13,12 @@ import ssl
 import subprocess
 
 from cfssl_lab import Maker, Shop, Signer
-from harness import check, has, knob, peer, raise_fd_limit, run, same, terminal_or_leave_out, test, wait_for
+from harness import (by_tier, check, has, knob, peer, raise_fd_limit, run, same, terminal_or_leave_out, test,
+                     tls_client_context, wait_for)
 from tls_servers import places, served_by
 
 SEED = 2
-CERTS = 20
+CERTS = by_tier(5, ci=10, soak=200)
 
 # What guides to a secured cluster tell their readers to type.
 GUIDE = """
@@ -144,7 +145,8 @@ def commands(scratch):
     same(status, 0, said)
     for name in "b", "c":
         shop.openssl("verify", "-CAfile", "renewed.pem", name + ".pem")
-        same(read_text(shop.openssl("x509", "-in", name + ".pem", "-noout", "-text"))["Subject"], ["CN = b"])
+        text = shop.openssl("x509", "-in", name + ".pem", "-noout", "-text", "-nameopt", "oneline")
+        same(read_text(text)["Subject"], ["CN = b"])
     shop.openssl("verify", "-CAfile", "self.pem", "-verify_hostname", "self.example", "self.pem")
     status, _, said = shop.shell("openssl verify -crl_check -CAfile ca.pem -CRLfile crl.pem b.pem")
     has(said, "certificate revoked")
@@ -201,7 +203,7 @@ def removed_ca(scratch):
     same(shop.shell("cp ca.pem clients.pem")[0], 0)
     secure = ["-tls-cert=tls.pem", "-tls-key=tls-key.pem", "-mutual-tls-ca=clients.pem"]
     port = int(Signer(shop, "cfssl", *secure, scheme="https").url.split(":")[2])
-    trust = ssl.create_default_context(cafile=scratch.sub("ca.pem"))
+    trust = tls_client_context(scratch.sub("ca.pem"))
     trust.load_cert_chain(scratch.sub("tls.pem"), scratch.sub("tls-key.pem"))
     with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", port, timeout=20, context=trust)) as client:
 
@@ -279,7 +281,7 @@ def without_key(certificate):
     return fields, certificate[1]
 
 
-@test("generated requests and profiles: the same certificates as cfssl's, field by field")
+@test("generated requests and profiles: the same certificates as cfssl's, field by field", scales=True)
 def beside_cfssl(scratch):
     """Each program also signs the request that the other has made: then even the key is the same."""
     shop = Shop(scratch)

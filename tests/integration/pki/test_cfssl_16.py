@@ -11,10 +11,10 @@ import signal
 import ssl
 
 from cfssl_lab import Maker, Shop, Signer
-from harness import MOAT, check, free_port, has, knob, peer, same, test
+from harness import MOAT, by_tier, check, free_port, has, knob, peer, same, test, tls_client_context
 
 SEED = 16
-CERTS = 30
+CERTS = by_tier(5, ci=20, soak=200)
 KEY_ID, USAGES, HOSTS = "551d0e", "551d25", "551d11"  # OIDs of extensions, as DER in hexadecimal
 CA = ["-ca=ca.pem", "-ca-key=ca-key.pem"]
 CUSTOM = {"id": [1, 3, 6, 1, 4, 1, 9999, 1], "critical": False, "value": "DAJoaQ=="}
@@ -495,7 +495,7 @@ def client_names(scratch):
     signer = Signer(shop, "cfssl", *flags, "-min-tls-version=1.3", scheme="https")
 
     def is_served(name, version):
-        context = ssl.create_default_context(cafile=scratch.sub("ca.pem"))
+        context = tls_client_context(scratch.sub("ca.pem"))
         context.load_cert_chain(scratch.sub(name + ".pem"), scratch.sub(name + "-key.pem"))
         context.maximum_version = version
         try:

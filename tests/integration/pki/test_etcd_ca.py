@@ -64,7 +64,8 @@ def guide(scratch):
     has(ca("status"), "node: OK (")
     ca.verify("node")
     said = ca.openssl("x509", "-in", ca.file("node.host.crt"), "-noout", "-text")
-    has(said, "Subject: C = USA, O = etcd-ca, OU = node, CN = localhost\n", "DNS:localhost, IP Address:127.0.0.1\n")
+    has(said.replace(" = ", "="), "Subject: C=USA, O=etcd-ca, OU=node, CN=localhost\n",
+        "DNS:localhost, IP Address:127.0.0.1\n")
     has(said, "TLS Web Server Authentication, TLS Web Client Authentication\n", "CA:FALSE\n")
     modes = {"ca.key": 0o400, "node.host.key": 0o440, "ca.crt": 0o444, "node.host.crt": 0o444, "node.host.csr": 0o444}
     same({name: stat.S_IMODE(os.stat(ca.file(name)).st_mode) for name in ca.files()}, modes)
@@ -82,7 +83,7 @@ def guide(scratch):
         has(out.decode(), "etcdserver")
 
 
-@test("a passphrase seals keys, and is taken from a flag or from standard input")
+@test("a passphrase seals keys, and is taken from a flag or from standard input", tier="ci")
 def passphrases(scratch):
     ca = EtcdCa(scratch)
     same(ca.refused("init", *SMALL, input=b"one\ntwo\n").splitlines()[-1],

@@ -43,7 +43,7 @@ def founded(scratch):
     check(run(["openssl", *key, "pass:other"])[0] != 0)
 
 
-@test("who sits at a terminal is asked for the passphrase of the CA's key")
+@test("who sits at a terminal is asked for the passphrase of the CA's key", tier="ci")
 def asked(scratch):
     terminal_or_leave_out()
     ca = Pki(scratch)
@@ -137,7 +137,7 @@ def rotated(scratch):
     ca("verify")
 
 
-@test("a CA is replaced under load, and no request fails")
+@test("a CA is replaced under load, and no request fails", tier="ci")
 def rotated_busy(scratch):
     ca = Pki(scratch)
     ca("init")
@@ -206,7 +206,8 @@ def is_new(server, issued):
     wait_for(lambda: server.log().count("tls.issued") >= issued, 20, "new certificates")
 
 
-@test("another CA for members takes the place of the old one, once all members trust it, and nobody is refused")
+@test("another CA for members takes the place of the old one, once all members trust it, and nobody is refused",
+      tier="ci")
 def members_rotated(scratch):
     ca = Pki(scratch)
     ca("init")
@@ -305,7 +306,7 @@ def alone_rotated(scratch):
     same(curl(*ca.own("root"), server.url + "/health")[0], 0)
 
 
-@test("a member's issuer is renewed under load, and no request fails")
+@test("a member's issuer is renewed under load, and no request fails", tier="ci")
 def reissued(scratch):
     ca = Pki(scratch)
     ca("init")
@@ -313,11 +314,11 @@ def reissued(scratch):
     ca("issue", "root", "--profile", "client")
     server = member(scratch, ca)
     server.start()
-    same(server.log().count("tls.issued"), 1)
+    server.logs_exactly(1, "tls.issued")
     ca("renew", "etcd-1", "--new-key")
     while "tls.reloaded" not in server.log():
         same(curl(*ca.own("root"), server.url + "/health")[0], 0)
-    same(server.log().count("tls.issued"), 2)
+    server.logs_exactly(2, "tls.issued")
     same(curl(*ca.own("root"), server.url + "/health")[0], 0)
     # One that is broken changes nothing, and is told of.
     with open(ca.file("issued/etcd-1/key.pem"), "wb") as f:
@@ -462,7 +463,7 @@ def revoked(scratch):
     has(openssl("crl", "-in", ca.file("crl.pem"), "-noout", "-text"), serial)
 
 
-@test("several commands at once lose nothing, and one that is killed is completed by the next")
+@test("several commands at once lose nothing, and one that is killed is completed by the next", tier="ci")
 def killed(scratch):
     ca = Pki(scratch)
     ca("init")

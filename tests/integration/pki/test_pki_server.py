@@ -63,7 +63,7 @@ def default_address(scratch):
     namespace, words, server = try_defaults(scratch, ["10.77.0.1", "10.77.0.9"],
                                             "https://10.77.0.1:2379")
     same(ctl_in(namespace, *words), (0, "OK\n", ""))
-    has(server.log(), "ClientURLs:[https://10.77.0.1:2379 https://10.77.0.9:2379]")
+    server.logs("ClientURLs:[https://10.77.0.1:2379 https://10.77.0.9:2379]")
 
 
 @test("with --pki the default client URL stays on loopback if the certificate covers it")
@@ -79,7 +79,7 @@ def default_loopback(scratch):
 def default_name(scratch):
     """The server does not look the name up, so it listens on all addresses."""
     _, _, server = try_defaults(scratch, ["etcd-1.test"], "https://etcd-1.test:2379")
-    has(server.log(), "clients  https://0.0.0.0:2379", "ClientURLs:[https://etcd-1.test:2379]")
+    server.logs("clients  https://0.0.0.0:2379", "ClientURLs:[https://etcd-1.test:2379]")
 
 
 @test("--pki on a directory of another profile names the cause and both ways out")

@@ -14,7 +14,8 @@ def new_key(scratch, name, kind="ed25519"):
     return path
 
 
-@test("sshd lets in who has a certificate of moat's, ssh trusts hosts that have one, until it is revoked")
+@test("sshd lets in who has a certificate of moat's, ssh trusts hosts that have one, until it is revoked",
+      tier="ci")
 def trusted(scratch):
     ca = Pki(scratch)
     ca("init")
@@ -37,7 +38,7 @@ def trusted(scratch):
     status, out, err = reach()
     same(status, 0, err)
     has(out, "SSH-2.0-OpenSSH")
-    has(server.log(), "ID ann (serial " + ca.json("inspect", "ann")["serial"])
+    server.logs("ID ann (serial " + ca.json("inspect", "ann")["serial"])
     # Neither for other hosts, nor for other accounts; and a host's is no user's.
     has(reach(host="db2.example")[2], "Certificate invalid: name is not a listed principal")
     ca("ssh", "user", "bob", "--principal", "root", "--key", own + ".pub")
@@ -54,7 +55,7 @@ def trusted(scratch):
     same(ca.json("ssh", "revoke", "ann"), {"revoked": 4})
     shutil.copyfile(ca.file("ssh/revoked_keys"), server.file("revoked_keys"))
     has(reach()[2], "Permission denied")
-    has(server.log(), "revoked by file")
+    server.logs("revoked by file")
     ca("ssh", "revoke", "db1")
     has(reach("RevokedHostKeys=" + ca.file("ssh/revoked_keys"))[2], "revoked by file")
 
@@ -88,7 +89,7 @@ def read(scratch):
     has(out.decode(), "ssh/user_ca.pub: the file differs from the CA's record")
 
 
-@test("moat pki ssh works in a pipe, with a CA whose keys are sealed")
+@test("moat pki ssh works in a pipe, with a CA whose keys are sealed", tier="ci")
 def sealed(scratch):
     word = ["--passphrase-file", scratch.sub("word")]
     with open(word[1], "w", encoding="ascii") as f:

@@ -69,7 +69,7 @@ def transcript(proxy):
     return found
 
 
-@test("etcdctl prints the same through it as through etcd's, before moat and before etcd")
+@test("etcdctl prints the same through it as through etcd's, before moat and before etcd", tier="ci")
 def compared(scratch):
     named = scratch.sub("etcd")
     os.symlink(os.path.abspath(MOAT), named)
@@ -123,7 +123,7 @@ def loops(scratch):
     has(proxy.log() + other.log(), "points back to this proxy")
 
 
-@test("equal watches cost the cluster one, and whoever joins amid writes gets each event once")
+@test("equal watches cost the cluster one, and whoever joins amid writes gets each event once", tier="ci")
 def coalesced(scratch):
     for server in (scratch.server(), Etcd(scratch, "3.4"), Etcd(scratch, "3.7")):
         proxy = started(Proxy(scratch, [started(server)]))
@@ -194,7 +194,7 @@ def watch_rules(scratch):
     proxy.stop()
 
 
-@test("a client that does not read holds up no other, costs little, and then gets everything")
+@test("a client that does not read holds up no other, costs little, and then gets everything", tier="ci")
 def slow_reader(scratch):
     server = started(scratch.server())
     proxy = started(Proxy(scratch, [server]))

@@ -6,13 +6,12 @@ import json
 import os
 import pathlib
 import socket
-import ssl
 import threading
 import time
 
 from certificates import Certificates
 from cluster import Cluster
-from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
+from harness import MOAT, Server, check, free_port, has, peer, run, same, test, tls_client_context, wait_for
 from names import Names
 from proxies import Mock, OldEtcd, Proxy, ask, mocks, running_cluster
 from sshlab import Lab
@@ -379,7 +378,7 @@ def full_disk(scratch):
 
 
 def context(made, name=None):
-    tls = ssl.create_default_context(cafile=made.file("ca.pem"))
+    tls = tls_client_context(made.file("ca.pem"))
     if name:
         tls.load_cert_chain(made.file(name + ".pem"), made.file(name + ".key"))
     return tls

@@ -21,6 +21,8 @@ HERE = {"A": ["127.0.0.1"]}
 class Gateway(Server):
     """It is ready when it says so: a look at its port would be a client."""
 
+    ready_line = None
+
     def __init__(self, scratch, *flags, program=MOAT, fds=None):
         super().__init__(scratch, *flags, fds=fds, log=f"gateway{len(scratch.servers)}.log")
         self.program = program

@@ -63,7 +63,7 @@ def leased_keys(scratch):
     _, out, _ = run(["curl", "-si", "-H", "Authorization: " + session.tokens["ann"],
                      "-d", json.dumps({"ID": str(lease)}), server.url + "/v3/lease/revoke"])
     check(DENIED.encode() in out and b"hidden" not in out, out)
-    has(server.log(), "/bob/hidden")
+    server.logs("/bob/hidden")
 
 
 @test("top, du, the metrics and a full quota show only keys that the reader may read")

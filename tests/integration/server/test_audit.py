@@ -91,7 +91,7 @@ def key_changes(scratch):
     has(audit("show", path, "--since", "09:30")[2], "note: --since means ", " 09:30:00 UTC")
     server.start()
     server.logs("ready to serve")
-    same(server.log().count("audit.nobody_audited"), 1)
+    server.logs_exactly(1, "audit.nobody_audited")
 
 
 @test("changes of users, roles, members, alarms and v2 keys name their user, and no password or token")
@@ -363,7 +363,7 @@ def full_disk(scratch):
     except client.grpc.RpcError:
         pass
     same(server.process.wait(20), 1)
-    has(server.log(), f"cannot write to the audit log {path}: No space left on device")
+    server.logs(f"cannot write to the audit log {path}: No space left on device")
     has(server.sentence(), "audit log", "free some space")
     os.unlink(disk + "/ballast")
     server.start()

@@ -11,21 +11,22 @@ from pathlib import Path
 import pb
 from audited import audit, changes, everybody, forge, gaps, keys_of, logged, records, succeeds
 from cluster import Cluster
-from harness import check, has, knob, same, test, wait_for
+from harness import by_tier, check, has, knob, same, test, wait_for
 from limits import GET, set_limits
 from loader import Loader
 
 LIFE_S_MAX = 0.2
 
 
-@test("kill -9 under load and during rotation: each acknowledged audited change has exactly one line")
+@test("kill -9 under load and during rotation: each acknowledged audited change has exactly one line",
+      scales=True)
 def kills(scratch):
     rng = random.Random(knob("MOAT_SEED", 1))
     loader = Loader(rng)
     server, _, path = everybody(scratch, "--quota-backend-bytes", "-1")
     server.kill()
     rotated = []
-    for number in range(knob("MOAT_KILLS", 25)):
+    for number in range(knob("MOAT_KILLS", by_tier(10, ci=25, soak=200))):
         if number % 5 == 4:  # during recovery
             server.spawn()
             time.sleep(rng.random() * 0.03)

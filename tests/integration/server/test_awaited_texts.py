@@ -45,7 +45,7 @@ def ready_lines(scratch):
 def not_ready(scratch):
     cluster = Cluster(scratch, kind=NamedEtcd)
     first, second, _ = cluster.members
-    first.start()
+    first.start(ready=False)
     first.logs("peer.unreachable")
     for text in ("enabled capabilities", "published", "ready to serve", "established TCP streaming"):
         check(text not in first.log(), text)
@@ -99,8 +99,8 @@ def refused_peer(scratch):
     guest = pairs.certificates.file
     client = ["--peer-client-cert-file", guest("guest.pem"), "--peer-client-key-file", guest("guest.key")]
     pairs.give(third, "m3", *client)
-    first.start()
-    third.start()
+    first.start(ready=False)
+    third.start(ready=False)
     # tests/e2e/etcd_config_test.go (3.4 and 3.7)
     third.logs("remote error: tls: bad certificate")
     first.logs("client certificate authentication failed", "rejected connection on peer endpoint")
@@ -112,7 +112,7 @@ def other_cluster(scratch):
     alone, foreign = cluster.members
     cluster.introduce(alone, [alone])
     alone.start()
-    foreign.start()
+    foreign.start(ready=False)
     line = events(foreign, "request sent was ignored by remote peer due to cluster ID mismatch")[0]
     same((line["level"], line["error"]), ("warn", "cluster ID mismatch"))
     line = events(alone, "request cluster ID mismatch")[0]

@@ -157,7 +157,8 @@ STRANGERS = [
 ]
 
 
-@test("a member with a wrong certificate, name, address or token stays out, and both sides say why")
+@test("a member with a wrong certificate, name, address or token stays out, and both sides say why",
+      tier="ci")
 def strangers(scratch):
     pairs = Pairs(scratch)
     *others, third = pairs.cluster.members
@@ -174,7 +175,7 @@ def strangers(scratch):
         said = [(member, len(member.log()), theirs) for member in others]
         said.append((third, len(third.log()) if third.process else 0, its))
         pairs.give(third, name, *more)
-        third.start()
+        third.start(ready=False)
         for member, at, text in said:
             wait_for(lambda m=member, a=at, t=text: t in m.log()[a:], 20, f"{name}: {text}")
         pairs.cluster.lose_data(third)
@@ -183,7 +184,8 @@ def strangers(scratch):
     return f"{len(STRANGERS)} of them"
 
 
-@test("with --peer-identity a member cannot come with another's certificate, and both sides say why")
+@test("with --peer-identity a member cannot come with another's certificate, and both sides say why",
+      tier="ci")
 def bound(scratch):
     pairs = Pairs(scratch)
     cluster = pairs.cluster
@@ -196,7 +198,7 @@ def bound(scratch):
     wait_for(lambda: keys.exists() and keys.read_text("ascii").count("\n") == 2, 20, "the others' keys")
     third.stop()
     pairs.give(third, "moved")
-    third.start()
+    third.start(ready=False)
     reasons = ("the peer's key differs from", "the peer's certificate is not valid for any host")
     for member, why in zip(cluster.members, reasons):
         member.logs("peer.refused", why)

@@ -110,7 +110,7 @@ def imported_differently(scratch):
     for member in cluster.members:
         restore(member, snapshot(scratch))  # each has one more revision
     for member in cluster.members:
-        member.start()
+        member.start(ready=False)
     for member in cluster.members:
         member.logs("cluster.history_conflict", "not restored from the same file")
         same(health(member)["health"], "false")
@@ -160,7 +160,7 @@ def follow(block, member, endpoints):
             if member.alive():
                 member.stop()
             if line == "systemctl restart moat":
-                member.start()
+                member.start(ready=False)
             continue
         line = re.sub(r"^moat ", MOAT + " ", line).replace("/var/lib/moat", member.data)
         line = line.replace("/var/backups", member.scratch.sub("")).replace(" moat: ", f" {os.getuid()} ")
@@ -266,7 +266,7 @@ def all_alone(scratch):
                 cluster.start_member(member)
             member.stop()
         for member in cluster.members:
-            member.start()
+            member.start(ready=False)
         for member in cluster.members:
             member.logs(CONFLICT, "separate from the cluster that is running at")
             wait_for(lambda m=member: "NOT IN ITS CONFIGURED" in health(m)["reason"], 30, "its /health")
@@ -282,7 +282,7 @@ def called_early(scratch):
     first, later = cluster.members[0], cluster.make()
     first.kill()
     cluster.introduce(later, cluster.members)
-    later.start()
+    later.start(ready=False)
     cluster.introduce(first, cluster.members)
     first.flags += ["--initial-cluster-token", "other"]
     first.start()
@@ -375,7 +375,7 @@ def added_unseen(scratch):
     first, member = cluster.members[0], add_learner(cluster)
     first.stop()
     cluster.introduce(member, cluster.members, "new")
-    member.start()
+    member.start(ready=False)
     member.stop()
     cluster.start_member(first)
     cluster.introduce(member, cluster.members, "existing")
@@ -388,7 +388,7 @@ def wrong_token_once(scratch):
     member = cluster.follower()
     cluster.lose_data(member)
     member.flags += ["--initial-cluster-token", "mistyped"]
-    member.start()
+    member.start(ready=False)
     member.logs("cluster ID mismatch")
     member.stop()
     for state in ("new", "existing"):
@@ -444,11 +444,11 @@ def joined_nothing(scratch):
     first, member = cluster.members[0], add_learner(cluster)
     cluster.introduce(member, cluster.members, "new")
     member.flags += ["--listen-peer-urls", f"http://127.0.0.1:{free_port()}"]  # the leader cannot reach it
-    member.start()
+    member.start(ready=False)
     cluster.kill()
     cluster.introduce(member, cluster.members, "new")
     os.remove(member.log_path)
-    member.start()
+    member.start(ready=False)
     member.logs("this member has joined the cluster")
     member.kill()
     cluster.start_member(first)
@@ -464,7 +464,7 @@ def rebuilt(scratch):
     for member in cluster.members:
         member.flags += ["--initial-cluster-token", "new"]
     cluster.lose_data(first)
-    first.start()
+    first.start(ready=False)
     second.stop()
     cluster.start_member(second)  # the new cluster has no quorum yet, so the old one goes on
     same(get(second, "old"), "1")

@@ -77,11 +77,11 @@ def late_founder(scratch):
     enable_auth(cluster, first)
     first.stop()
     second.stop()
-    late.start()
+    late.start(ready=False)
     same(served_to_nobody(late, 1), [], "served without a quorum")
     late.kill()
     for member in (first, second):
-        member.start()
+        member.start(ready=False)
     stays_closed(cluster, late)
 
 
@@ -96,11 +96,11 @@ def interrupted(scratch):
     member.flags += QUICK
     # The learner gets every committed entry, but the leader cannot confirm that there are no more.
     second.kill()
-    member.start()
+    member.start(ready=False)
     wait_for(lambda: applied(member) == applied(first), LEAD_S_MAX, "the entries")
     member.stop()
     first.kill()
-    member.start()
+    member.start(ready=False)
     member.logs("cluster.no_leader")
     same(served_to_nobody(member, 1), [], "served by a member that has not joined")
     same(http(member.url + "/livez"), (200, "ok\n"))
@@ -119,14 +119,14 @@ def restarted(scratch):
     enable_auth(cluster, first)
     for member in (first, second):
         member.stop()
-    third.start()
+    third.start(ready=False)
     with third.client() as client:
         same(client.range(SECRET, serializable=True).kvs[0].value, b"x")
     wanted = ["JSON range", "range", "snapshot", "v2 members"]
     wait_for(lambda: served_to_nobody(third, 1) == wanted, LEAD_S_MAX, f"only {wanted}")
     third.stop()
     for member in (first, second):
-        member.start()
+        member.start(ready=False)
     third.flags += PATIENT
     stays_closed(cluster, third)
 
@@ -139,12 +139,12 @@ def lines(scratch):
         systemd.bind(scratch.sub("notify"))
         systemd.settimeout(20)
         first.environment = {"NOTIFY_SOCKET": scratch.sub("notify")}
-        first.start()
+        first.start(ready=False)
         same(systemd.recv(100), b"READY=1")
     first.logs("cluster.no_leader")
     same(cluster.status(first).errors, ["etcdserver: no leader"])
     check(PUBLISHED not in first.log() and READY not in first.log(), first.log())
-    second.start()
+    second.start(ready=False)
     first.logs(PUBLISHED, READY)
     listed = cluster.client(second).call(MEMBER_LIST, linearizable=True).members
     check(any(m.client_urls == [first.url] for m in listed), listed)
@@ -156,7 +156,7 @@ def join_as_kubeadm(cluster):
     client has the new member among its endpoints, and promotes only what is listed as a learner."""
     first = cluster.members[0]
     member = add_learner(cluster, first)
-    member.start()
+    member.start(ready=False)
     with member.client() as client:
         check(client.status().is_learner, "the first Status of a learner says that it votes")
         for call in (lambda: client.call(MEMBER_LIST, linearizable=True), lambda: client.put(b"k")):

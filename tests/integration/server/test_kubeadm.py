@@ -160,7 +160,7 @@ def join(node, first):
     node.announce_etcd(first)
 
 
-@test("the etcd phase of kubeadm join ends with three voters")
+@test("the etcd phase of kubeadm join ends with three voters", tier="soak")
 def three_voters(scratch):
     for name in ("kubeadm", "kube-apiserver", "kubectl"):
         program(name)

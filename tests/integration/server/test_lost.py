@@ -85,7 +85,7 @@ def db_lost(scratch):
     os.remove(server.data + "/moat/db")
     restart(server, ["--name", "m1"])
     same(everything(server), before)
-    has(server.log(), "server.state_missing", server.data + "/moat/db")
+    server.logs("server.state_missing", server.data + "/moat/db")
     check(IGNORED not in server.log(), server.log())
 
 

@@ -7,7 +7,7 @@ import shutil
 import time
 
 from ctl_script import start_etcd
-from harness import LeftOut, check, free_port, has, peer, run, same, test, wait_for
+from harness import PEERS, LeftOut, check, free_port, has, peer, run, same, test, wait_for
 from json_gateway import Stream, ask, b64, post
 from metrics_page import scrape
 
@@ -171,9 +171,10 @@ def more_counters(scratch):
 
 @test("promtool has nothing to complain about")
 def promtool(scratch):
-    program = os.environ.get("PROMTOOL") or shutil.which("promtool")
+    unpacked = os.path.join(PEERS, "../clients/debian/usr/bin/promtool")
+    program = os.environ.get("PROMTOOL") or shutil.which("promtool") or shutil.which(unpacked)
     if not program:
-        raise LeftOut("promtool (package prometheus) is not installed")
+        raise LeftOut("promtool is missing; run tools/clients, which unpacks it")
     server = serve(scratch, "--metrics", "extensive")
     post(server.address, "/v3/kv/put", {"key": b64("a")})
     for path in ("/livez", "/readyz", "/health"):

@@ -200,13 +200,13 @@ def relay_and_reset(listener, port):
 def state_in_transit(seen, scratch):
     """The leader sends its state so slowly that it never arrives."""
     _, leader, learner = with_learner(seen, scratch, "--snapshot-send-rate=1000")
-    learner.start()
+    learner.start(ready=False)
     seen.until(learner, APPLYING)
     seen.moved.add(APPLYING)  # it was 0 on the learner that has its state
     learner.kill()
     port = free_port()
     learner.flags += ["--listen-peer-urls", f"http://127.0.0.1:{port}"]
-    learner.start()
+    learner.start(ready=False)
     with socket.create_server(("127.0.0.1", int(learner.peer_url.rsplit(":", 1)[1]))) as listener:
         listener.settimeout(60)
         name = "etcd_network_peer_received_failures_total"
@@ -254,7 +254,7 @@ def lose_quorum(seen, cluster):
     return left, calls
 
 
-@test("every series of the server changes")
+@test("every series of the server changes", tier="ci")
 def of_server(scratch):
     seen = Exported()
     left, calls = lose_quorum(seen, promotion(seen, scratch))
@@ -341,7 +341,7 @@ def of_proxy(scratch):
     seen.all_moved(proxy)
 
 
-@test("every series of the gRPC proxy changes")
+@test("every series of the gRPC proxy changes", tier="ci")
 def of_grpc_proxy(scratch):
     seen = Exported("/proxy/metrics")
     server = grpc_proxies.started(scratch.server())

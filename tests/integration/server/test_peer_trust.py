@@ -10,7 +10,7 @@ import threading
 from certificates import Certificates
 from cluster import Cluster
 from discovery_lab import Seekers, curl, v2_service, v2_token
-from harness import MOAT, check, has, run, same, test, wait_for
+from harness import MOAT, check, has, run, same, test, tls_client_context, wait_for
 from network import Inside, Namespace
 from peer_certificates import Pairs
 from pki_lab import Pki, later
@@ -104,7 +104,7 @@ def true_removal(scratch):
     wait_for(lambda: ctl.run("member", "remove", its)[0] == 0, 30, "its removal")
     gone.spawn()
     same(gone.process.wait(30), 0)
-    has(gone.log(), "permanently removed from the cluster")
+    gone.logs("permanently removed from the cluster")
 
 
 @test("with --peer-identity a server with another key at a member's URL is sent nothing")
@@ -127,7 +127,7 @@ def outgoing_identity(scratch):
 
 def connect_as_stranger(certificates, name, member, status, url):
     """Send a hello to the peer port as an unknown ID, with that certificate; return the connection."""
-    context = ssl.create_default_context(cafile=certificates.file("ca.pem"))
+    context = tls_client_context(certificates.file("ca.pem"))
     context.load_cert_chain(certificates.file(name + ".pem"), certificates.file(name + ".key"))
     ids = [number & (1 << 64) - 1 for number in (status.header.cluster_id, 0x99, status.header.member_id)]
     plain = socket.create_connection(("127.0.0.1", port_of(member)), 30)

@@ -132,7 +132,7 @@ def garbage(scratch):
     same(site.number(site.first), number)
     site.put(CLIENTS, genuine.replace(b"\n", b"\r\n"))
     site.rejects_soon("ann")
-    same(site.first.log().count("tls.crl_ignored"), len(values), site.first.log())
+    site.first.logs_exactly(len(values), "tls.crl_ignored")
 
 
 @test("a list or request that claims to be encrypted makes no command ask for a password")

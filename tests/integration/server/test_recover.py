@@ -89,7 +89,7 @@ def two_are_lost(scratch):
         member.spawn()
     for member in lost:
         same(member.process.wait(30), 0, "status of an old member")
-        has(member.log(), "permanently removed from the cluster", "was recovered without that member")
+        member.logs("permanently removed from the cluster", "was recovered without that member")
     for member in lost:
         grow(cluster, member)
     cluster.client(lost[0]).put(b"k0", b"new")
@@ -98,7 +98,8 @@ def two_are_lost(scratch):
     return f"{KEYS} keys"
 
 
-@test("a take that is cut off anywhere lets no server start, or changes nothing; the next one ends it")
+@test("a take that is cut off anywhere lets no server start, or changes nothing; the next one ends it",
+      tier="ci")
 def cut_off(scratch):
     if not shutil.which("strace"):
         raise LeftOut("there is no strace")

@@ -40,7 +40,7 @@ def fill(server, count, size=100):
     return revision
 
 
-@test("a start on an empty directory, and one on 20,000 keys")
+@test("a start on an empty directory, and one on 20,000 keys", tier="ci")
 def start_time(scratch):
     server = scratch.server()
     empty = server.start()
@@ -175,7 +175,7 @@ def named_signals(scratch):
             return f.read()
 
     for name in ("SIGTERM", "SIGINT", "SIGQUIT"):
-        server.start()
+        server.start(ready=False)
         os.rename(log, aside)  # as logrotate does
         server.process.send_signal(signal.SIGHUP)
         wait_for(lambda: os.path.exists(log) and "server.log_reopened" in said(log), 20, "a new log")
@@ -215,7 +215,7 @@ def hangup(scratch):
             os.close(master)  # the terminal is gone
             if stops:
                 same(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0)
-                has(server.log(), "signal=SIGHUP", "server.stopped")
+                server.logs("signal=SIGHUP", "server.stopped")
             else:
                 with server.client() as c:
                     c.put(b"k", b"v")

@@ -12,7 +12,8 @@ import struct
 import time
 
 import h2
-from harness import MOAT, LeftOut, check, free_port, has, run, same, test, wait_for
+from harness import (MOAT, WAIT_S, LeftOut, check, free_port, has, locking_or_leave_out, run, same, test,
+                     wait_for)
 
 OPERATOR = (
     "stop that",
@@ -279,8 +280,7 @@ def address_in_use(scratch):
     first = scratch.server("--listen-client-urls", "unix://" + scratch.sub("s"), data="one")
     first.flags += ["--advertise-client-urls", "http://localhost:1"]
     first.spawn()
-    while not os.path.exists(scratch.sub("s")):
-        time.sleep(0.01)
+    wait_for(lambda: os.path.exists(scratch.sub("s")), WAIT_S, "the socket")
     second = scratch.server(*first.flags, data="two", log="second.log")
     explains(second.sentence(), scratch.sub("s"), "is listening")
 
@@ -404,7 +404,7 @@ def closed_streams(scratch):
     server = scratch.server("--log-outputs", log)
     command = ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh", *server.command()]
     server.command = lambda: command
-    server.start()
+    server.start(ready=False)
     with server.client() as c:
         c.put(b"k", b"v")
     server.stop()
@@ -488,6 +488,7 @@ def notifies(scratch):
 
 @test("--memory-mlock: what is in memory stays there")
 def mlock(scratch):
+    locking_or_leave_out()
     server = scratch.server("--memory-mlock")
     server.start()
     with server.client() as c:
@@ -506,7 +507,7 @@ def rotation(scratch):
     server = scratch.server(
         "--log-outputs", log, "--enable-log-rotation", "--log-rotation-config-json", config
     )
-    server.start()
+    server.start(ready=False)
     with server.client() as client:
         client.range(b"a")  # is answered once the server is ready
     server.stop()
@@ -528,7 +529,7 @@ def rotation_compressed(scratch):
     server = scratch.server(
         "--log-outputs", log, "--enable-log-rotation", "--log-rotation-config-json", config
     )
-    server.start()
+    server.start(ready=False)
 
     def all_compressed():
         done = len(glob.glob(scratch.sub("moat-*.log.gz"))) == 2

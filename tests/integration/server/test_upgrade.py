@@ -154,7 +154,7 @@ def founded_again(scratch):
     cluster.start_member(*emptied)
     for _ in range(20):  # their log gets longer than the old one, usually in the same term
         cluster.client(emptied[0]).put(b"new", b"x")
-    old.start()
+    old.start(ready=False)
     for member in cluster.members:
         says(member, DIFFERENT)
     is_unhealthy(old)

@@ -2,7 +2,7 @@
 
 from cluster import Cluster
 from cluster_restore import DIFFERENT, WAIT_S, is_unhealthy, restore_with_old_flags, seen_by_all, value
-from harness import MOAT, has, same, test, wait_for
+from harness import MOAT, same, test, wait_for
 from previous_release import Installed
 
 
@@ -27,7 +27,7 @@ def restored_after_upgrade(scratch):
     third.spawn()
     for member in (first, second):
         wait_for(lambda m=member: "moat ctl member remove" in m.log(), WAIT_S, "a verdict")
-        has(member.log(), DIFFERENT, "this member was restored from a snapshot")
+        member.logs(DIFFERENT, "this member was restored from a snapshot")
     is_unhealthy(third)
     cluster.client(first).put(b"new", b"x")
     same((value(cluster, second, b"old"), value(cluster, second, b"new")), ([b"1"], [b"x"]))

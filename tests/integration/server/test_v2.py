@@ -321,7 +321,7 @@ def slow_reader(scratch):
     same((status, error["errorCode"]), (400, 401))
 
 
-@test("a long listing waits for its reader, and shows one moment whatever is written meanwhile")
+@test("a long listing waits for its reader, and shows one moment whatever is written meanwhile", tier="ci")
 def long_listing(scratch):
     server = serve(scratch)
     keys = Keys(server)
@@ -362,7 +362,7 @@ def large_directory(scratch):
     same([node["key"] for node in Keys(server).ask("GET", "/d")[1]["node"]["nodes"]], ["/d/new"])
 
 
-@test("many large answers that fall due at once, and are not read, take no more than the budget")
+@test("many large answers that fall due at once, and are not read, take no more than the budget", tier="ci")
 def due_at_once(scratch):
     cluster = Cluster(scratch).start()
     server = cluster.leader()

@@ -192,7 +192,7 @@ def accounts(scratch):
     ])
 
 
-@test("roles, the guest and passwords decide as in etcd")
+@test("roles, the guest and passwords decide as in etcd", tier="ci")
 def rights(scratch):
     servers = both(scratch)
     compare(servers, [
@@ -257,7 +257,7 @@ def limits(scratch):
     has(ask(server, *user("a", password="a\0b"))[1], "NUL byte")
 
 
-@test("a certificate is a v2 user, as in etcd, and behind a trusted proxy")
+@test("a certificate is a v2 user, as in etcd, and behind a trusted proxy", tier="ci")
 def certificate_users(scratch):
     made = Certificates(scratch)
     made.sign("proxy", "DNS:proxy.example")
@@ -431,7 +431,7 @@ def lagging(scratch):
     must(others[0], "PUT", "/v2/auth/enable", who=V3_ROOT)
     for member in others:
         member.process.send_signal(signal.SIGSTOP)
-    late.start()
+    late.start(ready=False)
     basic = {"authorization": "Basic " + base64.b64encode(V3_ROOT.encode()).decode()}
     asked = []
     for method, path, headers, wanted in (

@@ -7,7 +7,7 @@ import re
 import socket
 from pathlib import Path
 
-from harness import check, has, same, test, wait_for
+from harness import check, has, same, test, wait_for, without_sanitizers
 from hosts import Site
 from howto import Shell, blocks
 from invited import CA, STATE, Local, form, tokens_in, tokens_of
@@ -54,7 +54,8 @@ def service(scratch):
     cluster.stop(attendant)
 
 
-@test("after years, it renews its own certificate and the lists; after 90 days, each key of a user")
+@test("after years, it renews its own certificate and the lists; after 90 days, each key of a user",
+      tier="ci")
 def renewal(scratch):
     cluster = Unattended(scratch)
     attendant = cluster.attend()
@@ -74,10 +75,10 @@ def renewal(scratch):
                 cluster.sh(f"moat join --renew --dir {directory}", **later)
                 cluster.sh(f"openssl x509 -checkend {900 * 86400} -in {directory}/cert.pem")
         cluster.stop(attendant, server)
-    has(attendant.log(), "Renewed the attendant's own certificate")
+    attendant.logs("Renewed the attendant's own certificate")
 
 
-@test("a revocation reaches every member without an attendant, also from an old copy of the CA")
+@test("a revocation reaches every member without an attendant, also from an old copy of the CA", tier="ci")
 def revocation(scratch):
     cluster = Local(scratch)
     init = cluster.init(3)
@@ -107,6 +108,7 @@ def secret_of(path):
 
 
 def memory_of(pid):
+    without_sanitizers("search memory")
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
         for line in Path(f"/proc/{pid}/maps").read_text("utf-8").splitlines():
             start, end = (int(at, 16) for at in line.split()[0].split("-"))
@@ -115,7 +117,7 @@ def memory_of(pid):
                 yield memory.read(end - start)
 
 
-@test("the CA's keys are in no server, log or snapshot, and no lasting private key travels")
+@test("the CA's keys are in no server, log or snapshot, and no lasting private key travels", tier="ci")
 def keys_stay(scratch):
     cluster = Local(scratch).form()
     cluster.enrol("--user app --root", "--dir app")
@@ -160,7 +162,7 @@ def as_owner(scratch):
     same(Path("/etc/precious").read_text("ascii"), "root's")
 
 
-@test("a CA with a passphrase serves invitations while invite waits")
+@test("a CA with a passphrase serves invitations while invite waits", tier="ci")
 def passphrase(scratch):
     cluster = Local(scratch)
     cluster.lab.write("phrase", "correct horse\n", "ann")
@@ -175,7 +177,7 @@ def passphrase(scratch):
     has(cluster.sh("moat pki revoke app --dir ca --passphrase-file - < phrase"), "published in the cluster")
 
 
-@test("certificates: withdrawing a token, revoking a user and rotating both CAs work as written")
+@test("certificates: withdrawing a token, revoking a user and rotating both CAs work as written", tier="ci")
 def how_to(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, "etcd-1", "etcd-2", "etcd-3")

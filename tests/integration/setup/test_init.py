@@ -6,7 +6,7 @@ import re
 import socket
 from pathlib import Path
 
-from harness import check, has, same, test, wait_for
+from harness import check, has, same, test, wait_for, without_sanitizers
 from invited import CA, STATE, Local, suggested, tokens_of
 
 RUNNING = "The server runs until"
@@ -81,7 +81,8 @@ def no_open_port(scratch):
     has(cluster.sh("MOAT_CLIENT_DIR=d/client moat ctl auth status"), "Status: true")
 
 
-@test("the CA's keys are in no member's files, memory or snapshot, and no key is readable by others")
+@test("the CA's keys are in no member's files, memory or snapshot, and no key is readable by others",
+      tier="ci")
 def keys_stay(scratch):
     cluster = Local(scratch).form()
     cluster.sh("moat ctl --endpoints https://127.0.0.1:2379 snapshot save snapshot.db")
@@ -109,6 +110,7 @@ def keys_stay(scratch):
 def memory_of(pid):
     data = b""
     maps = Path(f"/proc/{pid}/maps").read_text("utf-8")
+    without_sanitizers("search memory")
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
         for start, end in re.findall(r"^(\w+)-(\w+) rw-p", maps, re.M):
             if int(end, 16) - int(start, 16) <= 64 << 20:
@@ -117,7 +119,7 @@ def memory_of(pid):
     return data
 
 
-@test("joins at the same moment with --dir and no other flag get their own names and ports")
+@test("joins at the same moment with --dir and no other flag get their own names and ports", tier="ci")
 def own_directories(scratch):
     cluster = Local(scratch)
     init = cluster.init(options="--dir 'one: [1]'")
@@ -269,7 +271,7 @@ def etcd_data(scratch):
     same(cluster.sh("moat ctl --endpoints https://127.0.0.1:22379 get a"), "a\n1\n")
 
 
-@test("a member that has lost its data does not start empty, and is replaced in its own directory")
+@test("a member that has lost its data does not start empty, and is replaced in its own directory", tier="ci")
 def lost_data(scratch):
     cluster = Local(scratch).form()
     cluster.sh("moat ctl put a 1")
@@ -316,7 +318,7 @@ def server_fails(scratch):
     init = cluster.init(1, "--dir d").logs(RUNNING)
     os.kill(int(Path(f"/proc/{init.process.pid}/task/{init.process.pid}/children").read_text("ascii")), 9)
     same(init.ends(), 137)
-    has(init.log(), "killed with SIGKILL")
+    init.logs("killed with SIGKILL")
     with socket.create_server(("127.0.0.1", 2379)):
         has(cluster.fails(init.line), "did not start", "the port is in use", "/home/ann/d/moat.log")
     again = cluster.start(init.line).logs(RUNNING)
@@ -340,7 +342,7 @@ def full_disk(scratch):
     cluster.start(f"moat join {cluster.tokens[0]}").logs("is a voter")
 
 
-@test("with a passphrase the CA's keys are encrypted, and a finished member starts without it")
+@test("with a passphrase the CA's keys are encrypted, and a finished member starts without it", tier="ci")
 def passphrase(scratch):
     cluster = Local(scratch)
     cluster.sh("echo 'correct horse' >phrase")
@@ -352,7 +354,7 @@ def passphrase(scratch):
     cluster.sh("moat ctl --command-timeout 30s get a")
 
 
-@test("a cluster that was switched off for 400 days comes back by itself")
+@test("a cluster that was switched off for 400 days comes back by itself", tier="ci")
 def long_downtime(scratch):
     cluster = Local(scratch).form()
     cluster.lab.needs("faketime")

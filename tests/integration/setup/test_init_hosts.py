@@ -54,7 +54,8 @@ def pages(scratch):
     same(members(site, "etcd-4"), voters(*site.names))
 
 
-@test("secure-cluster, replace-a-member: a single server's data is adopted, restored and recovered")
+@test("secure-cluster, replace-a-member: a single server's data is adopted, restored and recovered",
+      tier="ci")
 def adopted(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS[:2], "systemctl start moat && moat ctl --command-timeout 30s put owner $(hostname)")
@@ -85,7 +86,8 @@ def adopted(scratch):
     site.sh("etcd-3", "test -d /var/lib/moat/moat.old && moat ctl get greeting | grep -x hello")
 
 
-@test("an unreachable newcomer is removed, both screens name its port, and its join can be repeated")
+@test("an unreachable newcomer is removed, both screens name its port, and its join can be repeated",
+      tier="ci")
 def unreachable(scratch):
     site = Site(scratch, *MEMBERS)
     site.lab.needs("nft")
@@ -95,7 +97,7 @@ def unreachable(scratch):
                       "add rule inet f in tcp dport 2380 drop'")
     join = site.start("etcd-2", f"moat join {tokens[0]}")
     same(join.process.wait(90), 1, join.log())
-    has(join.log(), "10.0.0.2:2380")
+    join.logs("10.0.0.2:2380")
     init.logs("could not reach the new member at 10.0.0.2:2380")
     same(members(site), voters("etcd-1"))
     site.sh("etcd-2", "! systemctl is-enabled moat && ! systemctl is-active moat")
@@ -145,7 +147,8 @@ def addresses(scratch):
     same(sorted(m["peerURLs"][0] for m in listed), [f"https://[fd00::{n}]:2380" for n in (1, 2, 3)])
 
 
-@test("a host name that is 127.0.1.1 on its own machine, and a second address, are reached by the others")
+@test("a host name that is 127.0.1.1 on its own machine, and a second address, are reached by the others",
+      tier="ci")
 def host_names(scratch):
     site = Site(scratch, *MEMBERS)
     site.sh("etcd-1", "sed s/10.0.0.1\\ /127.0.1.1\\ / /etc/hosts >/run/host/hosts && "

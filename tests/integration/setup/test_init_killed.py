@@ -56,7 +56,8 @@ def is_complete(cluster, count):
     same(len(cluster.sh(f"ls -d {STATE}/*/").split()), count + 1)
 
 
-@test("an init that is killed anywhere, also while it admits a member, continues when it is repeated")
+@test("an init that is killed anywhere, also while it admits a member, continues when it is repeated",
+      tier="ci")
 def init_killed(scratch):
     cluster = Local(scratch)
     line = "moat init --members 2"
@@ -76,7 +77,7 @@ def init_killed(scratch):
         reset(cluster)
 
 
-@test("a member's join that is killed anywhere continues when it is repeated")
+@test("a member's join that is killed anywhere continues when it is repeated", tier="ci")
 def join_killed(scratch):
     cluster = Local(scratch)
     for prefix in trials(cluster):
@@ -100,7 +101,7 @@ def client_killed(scratch):
     is_complete(cluster, 1)
 
 
-@test("an init --adopt that is killed anywhere loses no data, and continues when it is repeated")
+@test("an init --adopt that is killed anywhere loses no data, and continues when it is repeated", tier="ci")
 def adopt_killed(scratch):
     cluster = Local(scratch)
     line = "moat init --members 1 --adopt --name one"

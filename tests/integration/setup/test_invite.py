@@ -39,7 +39,7 @@ def user(scratch):
         has(cluster.fails(f"{holder.ctl} {words}"), "permission denied")
     cluster.sh(f"moat join --dir app {token}")
     same(invite.ends(), 0, invite.log())
-    has(invite.log(), "The user app has joined from ann@")
+    invite.logs("The user app has joined from ann@")
     same(leftovers(cluster), [])
 
     app = "MOAT_CLIENT_DIR=app moat ctl"
@@ -101,7 +101,7 @@ def bad_tokens(scratch):
 
     waiting = cluster.start("moat invite --ca-dir ca --user brief --root --valid 1s")
     same(waiting.ends(), 1)
-    has(waiting.log(), "expired before it was used", "moat invite --user brief")
+    waiting.logs("expired before it was used", "moat invite --user brief")
     has(cluster.fails(f"moat join --dir app {tokens_of(waiting, 1)[0]}"), "token expired at")
 
     has(cluster.sh(f"moat invite --ca-dir ca --cancel {token}"), "is cancelled")
@@ -136,7 +136,8 @@ def requests(scratch):
 
     granted = newcomer.request("b").answer("granted")
     same(granted["user"], "b-admin")
-    has(cluster.sh("openssl x509 -noout -subject", said=granted["client_cert"]), "CN = b-admin")
+    has(cluster.sh("openssl x509 -noout -subject -nameopt oneline", said=granted["client_cert"]),
+        "CN = b-admin")
     key = f"/_moat/invite/{newcomer.id}/request"
     accepted = value_of(cluster, key)
     other = Newcomer(cluster, token, "other")
@@ -172,7 +173,7 @@ def unreachable(scratch):
 
     cluster.start(f"moat join --name b {token}")
     same(invite.ends(), 0, invite.log())
-    has(invite.log(), "standby", "1 voter and 1 learner")
+    invite.logs("standby", "1 voter and 1 learner")
     same(cluster.roles()["b"], "learner")
     has(cluster.sh("moat ctl get /_moat/learner/ --prefix"), "standby")
 
@@ -211,7 +212,7 @@ def replace(scratch):
     same(states(cluster, CA)["b"], "good")
 
 
-@test("attendants that are killed at any write are continued by the next, with one certificate")
+@test("attendants that are killed at any write are continued by the next, with one certificate", tier="ci")
 def killed(scratch):
     cluster = Unattended(scratch)
     cluster.lab.needs("strace")

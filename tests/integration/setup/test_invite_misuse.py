@@ -96,7 +96,7 @@ def other_files(scratch):
     cluster.stop(old)
     init = cluster.start("moat init --members 1 --dir a")
     wait_for(lambda: not init.alive() or "is serving" in init.log(), WAIT_S, "init")
-    has(init.log(), "a/data/moat/backup.db is in the way")
+    init.logs("a/data/moat/backup.db is in the way")
     cluster.sh(suggested(init.log(), "mv ")[0])
     same(cluster.sh("cat a/data/moat.old/backup.db"), "mine\n")
 
@@ -109,5 +109,5 @@ def other_files(scratch):
         for line in f"moat join {token}", "moat init --members 1 --client-port 7000 --peer-port 7001":
             refused = cluster.start(f"{line} --dir b")
             same(refused.ends(), 1, refused.log())
-            has(refused.log(), "is not overwritten")
+            refused.logs("is not overwritten")
             cluster.sh("test -e b/data/moat/db && grep mine b/pki/key.pem")

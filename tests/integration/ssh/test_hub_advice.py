@@ -157,7 +157,8 @@ def prepare_logins(lab, rows):
     return lines
 
 
-@test("a login, its log line, check, explain and doctor ssh --hub agree on each key and certificate")
+@test("a login, its log line, check, explain and doctor ssh --hub agree on each key and certificate",
+      tier="ci")
 def one_decision(scratch):
     rows = LOGINS + CERTIFICATES
     lab = Lab(scratch, *(f"u{i}" for i in range(len(rows))))

@@ -53,7 +53,8 @@ def keeper_of(hub):
     return int(Path(f"/proc/{pid}/task/{pid}/children").read_text("ascii").split()[0])
 
 
-@test("100,000 keys are read and parsed on threads, by the keeper and by the hub; a removed key goes")
+@test("100,000 keys are read and parsed on threads, by the keeper and by the hub; a removed key goes",
+      tier="ci")
 def large_file(scratch):
     lab = Pair(scratch)
     hub = lab.hub()
@@ -82,7 +83,7 @@ def repeated_key(scratch):
     session.logs("it was removed")
 
 
-@test("certificates and unknown keys in RevokedKeys are read once, not for each offered key")
+@test("certificates and unknown keys in RevokedKeys are read once, not for each offered key", tier="ci")
 def revoked_certificates(scratch):
     lab = Pair(scratch)
     lab.certify()

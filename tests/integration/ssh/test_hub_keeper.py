@@ -9,7 +9,7 @@ import signal
 import stat
 from pathlib import Path
 
-from harness import MOAT, check, has, run, same, test, wait_for
+from harness import MOAT, check, has, run, same, test, wait_for, without_sanitizers
 from sshlab import HOST_KEY, WAIT_S, Lab, ask
 
 FORMAT = Path(__file__).resolve().parents[3] / "docs/internals/formats/audit.md"
@@ -50,6 +50,7 @@ def processes(hub):
 
 def remembers(pid, *secrets):
     """Is one of them in the memory of this process?"""
+    without_sanitizers("search memory")
     with open(f"/proc/{pid}/mem", "rb", 0) as memory:
         for ends in re.findall(r"(?m)^(\w+)-(\w+) rw", Path(f"/proc/{pid}/maps").read_text("utf-8")):
             start, end = (int(number, 16) for number in ends)

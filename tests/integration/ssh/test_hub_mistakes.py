@@ -61,13 +61,13 @@ def lockouts(scratch):
 @test("a start and a reload log such a lock-out, and obey the file")
 def logged_lockouts(scratch):
     lab, hub = serving(scratch, "RevokedKeys /nonexistent")
-    has(hub.log(), "error: nobody can log in: RevokedKeys")
+    hub.logs("error: nobody can log in: RevokedKeys")
     lab.config(["PerSourcePenalties no", "AllowUsers bob"])
     hub.logs("sshd_config:4: error: nobody can log in: AllowUsers names bob", "Configuration reloaded")
     has(asks(lab)[1], "Permission denied")
     lab.config(["PerSourcePenalties no", "AllowUsers tun"])
     wait_for(lambda: asks(lab)[0] == "hello", WAIT_S, "a login")
-    same(hub.log().count("nobody can log in"), 2)
+    hub.logs_exactly(2, "nobody can log in")
 
 
 @test("-t and check report each bad line of the configuration in one run")

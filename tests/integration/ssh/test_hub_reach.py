@@ -109,7 +109,8 @@ def opening(scratch):
                     "refused local port forward: originator 127.0.0.1 port 65535, target localhost port 80")
 
 
-@test("with --strict-openssh the hub binds what sshd binds, and without only what a line publishes")
+@test("with --strict-openssh the hub binds what sshd binds, and without only what a line publishes",
+      tier="ci")
 def listening(scratch):
     lab, servers = three_servers(scratch, LISTENS)
     for port, server in servers.items():
@@ -121,9 +122,9 @@ def listening(scratch):
             found = ("file" if os.path.exists(path) else bound) if ssh.alive() else None
             same(found, row[4 if port == 24 else 3], f"port {port}: {row}")
             if found is None:
-                has(ssh.log(), "remote port forwarding failed for listen ")
+                ssh.logs("remote port forwarding failed for listen ")
             if "DisableForwarding" in row[0]:
-                has(ssh.log(), "Server has disabled port forwarding.")
+                ssh.logs("Server has disabled port forwarding.")
             ssh.kill()
         server.logs(f"to remote forward to host localhost port {port}51, but the request was denied.")
 
@@ -196,7 +197,7 @@ def beside(scratch):
     for host in ("[::1]", "127.0.0.2"):
         ssh = listens(lab, other, f"'{host}:2379:localhost:80'")
         same(opens(lab, client, "127.0.0.1:2379")[0], "real", host)
-        has(ssh.log(), "Address already in use")
+        ssh.logs("Address already in use")
 
 
 @test("a pattern for sockets holds against slashes, .. and symbolic links")

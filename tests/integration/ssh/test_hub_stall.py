@@ -151,7 +151,8 @@ def search_with_krl(scratch):
     session.logs("it was removed")
 
 
-@test("a revocation does not wait for the login attempts that strangers have queued for the account")
+@test("a revocation does not wait for the login attempts that strangers have queued for the account",
+      tier="ci")
 def queued_attempts(scratch):
     lab, keys = two_accounts(scratch)
     lab.write("/etc/revoked", "")

@@ -126,6 +126,6 @@ def followed(scratch):
         rotate()
         lab.visit("ann", port)
         wait_for(lambda n=port - 80: follower.log().count(" logout ") == n, WAIT_S, "the new events")
-    same(follower.log().count(" login "), 4)
+    follower.logs_exactly(4, " login ")
     check("localhost:90" not in follower.log() and "broken" not in follower.log(), follower.log())
     has(lab.sh("moat hub audit show --follow | head -n 1"), " login ")

@@ -111,7 +111,7 @@ def late_records(scratch):
     check(accounts("close", "logout").index("ann") < STREAMS // 2, "ann's logout came late")
 
 
-@test("a logout overtakes another account's 80 logouts")
+@test("a logout overtakes another account's 80 logouts", tier="ci")
 def sessions(scratch):
     lab, hub = start(scratch)
     clients = [lab.start("ssh -v -N hub", "ann").logs("Entering")]

@@ -101,7 +101,7 @@ def _(scratch):
     watch.logs("trying again")
     lab.start("moat relay -l 2222 -c 22")
     same(watch.logs("second").log().count("first"), 1)
-    same(sshd.log().count("Accepted publickey"), 2)
+    sshd.logs_exactly(2, "Accepted publickey")
 
 
 @test("a server joins by a seed and talks to the others through an SSH host, also after a drop")
@@ -191,8 +191,8 @@ def _(scratch):
     for way in ("-N -J etcd@hub:23", "-p 23 -W server:22"):
         client = lab.start(f"moat tunnel {way} etcd@server", "ann")
         same(client.ends(), 255, way)
-        has(client.log(), "open failed: administratively prohibited: open failed", REFUSAL)
-        same(client.log().count('permitopen="server:22"'), 1, client.log())
+        client.logs("open failed: administratively prohibited: open failed", REFUSAL)
+        client.logs_exactly(1, 'permitopen="server:22"')
 
 
 @test("a server that hangs up after too many keys is not asked again, and the keys are named")
@@ -202,7 +202,7 @@ def _(scratch):
     lab.key("ann", "other")
     client = lab.start("moat tunnel -N -p 23 -i .ssh/other -i .ssh/id_ed25519 etcd@server", "ann")
     same(client.ends(), 255)
-    has(client.log(), "Too many authentication failures", "not tried: .ssh/id_ed25519")
+    client.logs("Too many authentication failures", "not tried: .ssh/id_ed25519")
 
 
 @test("beside a key that is named, --ssh-url looks for no others, and a server asks no agent")

@@ -11,7 +11,7 @@ from harness import MOAT, check, has, run, same, test, wait_for
 from sshlab import WAIT_S, Lab, Service, ask, connect
 
 
-@test("K12: through ssh, 1,000 requests in a row and 100 at once, beside one that does not read")
+@test("K12: through ssh, 1,000 requests in a row and 100 at once, beside one that does not read", tier="ci")
 def _(scratch):
     lab = Lab(scratch, "ann", "tun")
     path = "/home/tun/test.sock"

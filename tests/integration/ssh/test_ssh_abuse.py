@@ -7,7 +7,7 @@ import struct
 import threading
 import time
 
-from harness import check, has, knob, percentile, same, test, wait_for
+from harness import by_tier, check, has, knob, percentile, same, test, wait_for
 from sshlab import WAIT_S, Lab, ask, connect
 
 
@@ -119,7 +119,7 @@ def memory(scratch):
     return said
 
 
-@test("a flood of channels, allowed or not, meets a limit and leaves nothing behind")
+@test("a flood of channels, allowed or not, meets a limit and leaves nothing behind", tier="ci")
 def channels(scratch):
     lab = Crowded(scratch)
     fds = lab.server.fds()
@@ -200,7 +200,8 @@ def churn_round(network, rng, outcomes):
         user.join()
 
 
-@test("1,000 tunnels through drops, rekeys and half-closes: no byte is wrong, all come back, nothing piles up")
+@test("1,000 tunnels through drops, rekeys and half-closes: no byte is wrong, all come back, nothing piles up",
+      tier="ci")
 def churn(scratch):
     lab = Lab(scratch, "tun", "ann")
     rng = random.Random(knob("MOAT_CHURN_SEED", 1))
@@ -216,7 +217,7 @@ def churn(scratch):
         lab.start(own + "-p 2222 " + " ".join(f"-R {p}:127.0.0.1:7" for p in ports[n::TENANTS]), "ann")
         lab.start(own + " ".join(f"-L {p}:localhost:{p}" for p in ports[n::TENANTS]), "ann")
     outcomes, held = [], []
-    for number in range(1 + knob("MOAT_CHURN_ROUNDS", 2)):
+    for number in range(1 + knob("MOAT_CHURN_ROUNDS", by_tier(2, soak=20))):
         if number > 0:
             churn_round(network, rng, outcomes)
         for port in ports:

@@ -184,7 +184,7 @@ def route_and_lifetime(scratch):
     lab.sh("ip address add 10.0.0.7/32 dev lo && ip address del 127.0.0.1/8 dev lo && "
            "ip address add 127.0.0.1/8 dev lo label lo:1")
     lab.arrives("-B lo server")
-    has(server.log(), "from 10.0.0.7")
+    server.logs("from 10.0.0.7")
     lab.refuses("-B eth9 -W localhost:80 server", "BindInterface eth9 has no suitable address")
 
 

@@ -19,7 +19,8 @@ def save(lab, content):
     os.chmod(lab.write("key", content, "ann"), 0o600)
 
 
-@test("private keys are read in each form and cipher of ssh-keygen's, however an editor has saved them")
+@test("private keys are read in each form and cipher of ssh-keygen's, however an editor has saved them",
+      tier="ci")
 def formats(scratch):
     lab = Visit(scratch)
     lab.sshd()

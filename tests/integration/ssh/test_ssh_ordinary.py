@@ -13,8 +13,8 @@ OPEN = "PermitOpen any"
 UNKNOWN = """
 import paramiko, sys
 answers = []
-paramiko.Transport._handler_table[3] = lambda _, m: answers.append(m.get_int())
 t = paramiko.Transport(("hub", 22))
+t._handler_table[3] = lambda *given: answers.append(given[-1].get_int())
 t.start_client()
 def unknown(*types):
     for one in types:

@@ -29,7 +29,7 @@ class Pair(Lab):
         program = self.start(line.replace("ssh ", "ssh -v -o ExitOnForwardFailure=yes ", 1), user)
         wait_for(lambda: "remote forward success" in program.log() or not program.alive(), WAIT_S, line)
         if not program.alive():
-            has(program.log(), "remote port forwarding failed")
+            program.logs("remote port forwarding failed")
         return program if program.alive() else None
 
     def through(self, forward, destination, user):

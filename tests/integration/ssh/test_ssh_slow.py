@@ -11,7 +11,7 @@ import socket
 import threading
 from pathlib import Path
 
-from harness import LeftOut, check, has, same, test, wait_for
+from harness import LeftOut, check, same, test, wait_for
 from sshlab import WAIT_S, Lab, connect
 
 FULL = os.environ.get("MOAT_SLOW_LINK") == "full"
@@ -139,10 +139,11 @@ def busy_holder(scratch):
     wait_for(lambda: not rival.alive() or "replaces this session" in hub.log(), WAIT_S,
              "an answer to the rival")
     check("replaces this session" not in hub.log() and holder.alive(), hub.log())
-    has(rival.log(), "forwarding failed")
+    rival.logs("forwarding failed")
 
 
-@test("with default settings a passphrase, a ProxyCommand's sign-on and sshd's name server may take 16 s")
+@test("with default settings a passphrase, a ProxyCommand's sign-on and sshd's name server may take 16 s",
+      tier="ci")
 def waits(scratch):
     lab = Countryside(scratch)
     lab.service(80, b"hello")

@@ -114,7 +114,7 @@ def types(scratch):
     for pin, words in ((lab.other, "host key mismatch"), (ecdsa, "revoked"), ("SHA256:abc", "43 characters"),
                        ("AAAAC3N!aC1l", "illegal base64 data at input byte 7"), ("AAAAC3Nz", "malformed")):
         has(lab.run(pinned(pin), "ann")[2], words)
-    same(server.log().count("Accepted"), logins)
+    server.logs_exactly(logins, "Accepted")
 
 
 @test("a host's certificate counts for its names and its time, until a list of ssh-keygen's revokes it")

@@ -2,7 +2,6 @@
 
 import pb
 from certificates import Certificates
-from etcd import ctl_versions
 from harness import Server, check, peer, run, same, test, wait_for
 
 LIMIT = 20000
@@ -33,7 +32,7 @@ REQUESTS = {
 def servers(scratch, *flags):
     """moat first, then the real ones, all with the same member ID."""
     found = {}
-    for version in ["moat", *ctl_versions()]:
+    for version in ["moat", "3.4", "3.7"]:
         server = scratch.server(*QUICK, *flags, data=f"{len(scratch.servers)}", log=version + ".log")
         if version != "moat":
             program = peer(f"etcd-{version}/etcd")

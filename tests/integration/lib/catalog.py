@@ -1,0 +1,36 @@
+"""The files of the integration tests. A file's name, without "test_", is unique across the folders."""
+
+import importlib.util
+from pathlib import Path
+
+import pool
+
+TOP = Path(__file__).resolve().parents[1]
+_PATHS = sorted(TOP.glob("*/test_*.py"))
+FILES = {path.stem.removeprefix("test_"): path for path in _PATHS}
+assert len(FILES) == len(_PATHS), f"two test files have one name: {set(_PATHS) - set(FILES.values())}"
+# These files load the machine so heavily that they run after the others.
+ALONE = ["attack"]
+# CI runs these files under sanitizers. They test most of the code that has no unit test.
+SANITIZED = """
+hub doctor_cluster tunnel init grpc_proxy invite backup_run hub_login moatctl2 doctor_machine proxy
+backup_init pki probe_ssh access_apply audit v2_admin access_ssh cfssl probe connect
+""".split()
+
+
+def load(name):
+    """Register a file's tests. Only lib/ is on the module path, so a test file cannot import another."""
+    spec = importlib.util.spec_from_file_location("test_" + name, FILES[name])
+    spec.loader.exec_module(importlib.util.module_from_spec(spec))
+
+
+def commands(names):
+    """The commands that run each of these files in its own process, network and mounts."""
+    return {name: [TOP / "run", "--only", name] for name in names}
+
+
+def run(jobs):
+    """Run these commands, given by name, in the pool. Return their outcomes."""
+    together = {name: command for name, command in jobs.items() if name not in ALONE}
+    alone = {name: command for name, command in jobs.items() if name in ALONE}
+    return pool.run(pool.longest_first(together)) + pool.run(alone, 1)
