@@ -76,7 +76,7 @@ def large(_):
 
 @test("the graph of a cluster names roles, says if authentication is disabled, and needs root")
 def of_cluster(scratch):
-    server = scratch.server()
+    server = scratch.server("--bcrypt-cost=4")
     server.start()
     graph = ["access", "graph", "--endpoints", server.url]
     add_users(server.url)
@@ -92,7 +92,7 @@ def of_cluster(scratch):
 
 @test("the status page follows users and roles, adds the SSH keys of a file, and hides both from others")
 def page(scratch):
-    server = scratch.server()
+    server = scratch.server("--bcrypt-cost=4")
     server.start()
     path = Path(scratch.sub("access.yaml"))
     path.write_text(FILE, "utf-8")
@@ -124,7 +124,7 @@ def many(scratch):
 
 @test("the status page draws the users of etcd 3.4")
 def etcd(scratch):
-    url = Cluster(scratch, kind=Etcd34).start().leader().url
+    url = Cluster(scratch, 3, "--bcrypt-cost=4", kind=Etcd34).start().leader().url
     add_users(url)
     moat("ctl", "--endpoints", url, "auth", "enable")
     flags = ["--endpoints", url, "--command-timeout=60s"]

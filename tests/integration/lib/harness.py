@@ -496,6 +496,12 @@ def is_root():
     return os.geteuid() == 0 and run(["setpriv", "--reuid", "1", "true"])[0] == 0
 
 
+def root_or_leave_out():
+    if not is_root():
+        raise LeftOut("needs root to act as several users; run: sudo make test")
+    return True
+
+
 def terminal_or_leave_out():
     """A chroot without /dev/pts has no terminals."""
     if not os.path.exists("/dev/ptmx") or not os.listdir("/dev/pts"):

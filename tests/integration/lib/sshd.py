@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from harness import PEERS, LeftOut, Logged, free_port, is_root, peer, plain_environment, run, wait_for
+from harness import PEERS, Logged, free_port, peer, plain_environment, root_or_leave_out, run, wait_for
 
 DAEMON = 1  # an account that every system has, and that is not root
 
@@ -40,8 +40,7 @@ class Sshd(Logged):
     user = "daemon"
 
     def __init__(self, scratch, *lines):
-        if not is_root():
-            raise LeftOut("needs root to act as several users; run: sudo make test")
+        root_or_leave_out()
         peer("openssh/usr/sbin/sshd")
         self.scratch = scratch
         self.dir = scratch.sub("sshd")

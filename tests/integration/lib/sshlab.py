@@ -25,8 +25,8 @@ import subprocess
 import threading
 from pathlib import Path
 
-from harness import (MOAT, PEERS, WAIT_S, LeftOut, Logged, check, is_root, peer, run, same, wait_for,
-                     without_sanitizers)
+from harness import (MOAT, PEERS, WAIT_S, LeftOut, Logged, check, peer, root_or_leave_out, run, same,
+                     wait_for, without_sanitizers)
 from processes import kill_group
 from sshd import newer_sshd_settings
 
@@ -182,8 +182,7 @@ class Lab:
 
     def __init__(self, scratch, *users):
         peer("openssh/usr/sbin/sshd")
-        if not is_root():
-            raise LeftOut("needs root to act as several users; run: sudo make test")
+        root_or_leave_out()
         self.scratch = scratch
         self.uids = {"root": 0, "sshd": 100, "nobody": 65534}
         self.uids.update({name: 2000 + i for i, name in enumerate(users)})

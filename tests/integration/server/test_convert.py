@@ -4,7 +4,8 @@ import os
 import re
 
 from etcd import ENVIRONMENT, Ctl, Etcd, ctl_versions
-from harness import MOAT, check, free_port, has, is_root, peer, plain_environment, run, same, test
+from harness import (MOAT, check, free_port, has, optional, peer, plain_environment, root_or_leave_out, run,
+                     same, test)
 from member_dir import contents, etcd, fill, has_layout, shell, snapshot, stored, succeeds
 
 
@@ -31,7 +32,7 @@ def restore(scratch, version, data):
 def restored(scratch):
     for version in ctl_versions():
         server = restore(scratch, version, f"it's $HOME {version}")
-        if is_root():
+        if optional(root_or_leave_out):
             shell(server, "chown -R 1234:1234 .")
         original = contents(server.data)
         has(paste(server), "etcd-backup")

@@ -167,6 +167,7 @@ def port_in_use(scratch):
 
 @test("tokens that are truncated, used or of the wrong kind are refused with the cause, and write nothing")
 def bad_tokens(scratch):
+    without_sanitizers("fake the clock")
     cluster = Local(scratch)
     cluster.init(2)
     member, user = cluster.tokens[0], cluster.invite("--user app --write '/app/*'")
