@@ -358,6 +358,9 @@ def with_megabytes(scratch, n):
     with server.client() as c:
         for i in range(n):
             c.put(b"k%03d" % i, value)
+    # Otherwise the last puts are committed to the database later, while a test measures memory.
+    server.stop()
+    server.start()
     return server, value
 
 

@@ -18,7 +18,7 @@ from certificates import Certificates
 from cluster import Cluster
 from etcd import Ctl
 from grpc_proxies import Proxy, started, stream_of
-from harness import MOAT, check, free_port, has, peer, run, same, test, wait_for
+from harness import MOAT, SANITIZED, check, free_port, has, peer, run, same, test, wait_for
 from names import Names
 from watching import RESPONSE, Etcd, Stream
 
@@ -212,7 +212,7 @@ def slow_reader(scratch):
         snapshot = other.channel.unary_stream("/etcdserverpb.Maintenance/Snapshot")(b"")
         size = len(next(snapshot))
         fast.quiet(0.5)
-        check("ASAN_OPTIONS" in os.environ or proxy.anon_kb() < 50 << 10, proxy.anon_kb())
+        check(SANITIZED or proxy.anon_kb() < 50 << 10, proxy.anon_kb())
         check(size + sum(map(len, snapshot)) > count << 20)
         found = []
         while len(found) < count:
