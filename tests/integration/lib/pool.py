@@ -14,8 +14,8 @@ from harness import knob
 
 DURATIONS = Path(__file__).resolve().parents[2] / "durations.txt"
 CLOSING_LINE = re.compile(r"(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\n")
-# A test file waits for about three quarters of its time. With more jobs, the disk becomes the limit.
-JOBS = knob("MOAT_JOBS", min(3 * len(os.sched_getaffinity(0)) + 1, 12))
+# A test file waits for more than half of its time. More jobs only slow each test down.
+JOBS = knob("MOAT_JOBS", min(2 * len(os.sched_getaffinity(0)) + 1, 12))
 _printing = threading.Lock()
 
 
