@@ -471,7 +471,8 @@ def memory_comes_back(scratch):
     for wire in wires:
         wire.close()
     check(most > 20000, "they took", most, "kB")
-    wait_for(lambda: server.rss_kb() - before < most / 5, 20, f"most of {most} kB")
+    # The server's pause between two trims is a multiple of the first one's duration (TRIM_PAUSE_FACTOR).
+    wait_for(lambda: server.rss_kb() - before < most / 5, 200, f"most of {most} kB")
     return f"{most >> 10} MB, then {(server.rss_kb() - before) >> 10}"
 
 
