@@ -145,12 +145,12 @@ static bool identify(struct trial *t)
     if (ssh_is_cert(t->blob)) {
         if (ssh_cert_parse(t->blob, &t->cert, &why) != RC_OK ||
             ssh_key_parse(t->cert.signer, &ca, &why) != RC_OK)
-            return refuse(t, l->at, "Certificate invalid: %s", why.text);
+            return refuse(t, t->line_at, "Certificate invalid: %s", why.text);
         t->kind = CERTIFICATE;
         t->key = t->cert.key;
         l->comment = keep_shown(t, t->cert.id);
     } else if (ssh_key_parse(t->blob, &t->key, &why) != RC_OK) {
-        return refuse(t, l->at, "%s", why.text);
+        return refuse(t, t->line_at, "%s", why.text);
     }
     buf_printf(&text, "%s%s %s", ssh_key_label(&t->key), ca.type ? "-CERT" : "",
                ssh_key_fingerprint(&t->key, l->fingerprint));
@@ -382,6 +382,7 @@ static bool line_admits(struct trial *t, const struct permit_file *f,
     if (t->kind == CERTIFICATE && !is_genuine(t))
         return false;
     enum rc rc = permit_line_parse(t->keys, f, line, &l->arena, &parsed, &why);
+    t->line_at = at;
     l->at = parsed.at;
     l->is_generated = is_generated(f);
     l->options = parsed.options;
@@ -482,7 +483,7 @@ static bool key_is_usable(struct trial *t)
     struct err why = {0};
     enum rc rc = ssh_key_load(&t->key, &loaded, &why);
     pki_key_free(loaded);
-    return rc == RC_OK || refuse(t, t->login.at, "%s", why.text);
+    return rc == RC_OK || refuse(t, t->line_at, "%s", why.text);
 }
 
 static size_t pattern_bytes(const struct sshconf_permits *list)
@@ -501,7 +502,7 @@ static bool patterns_are_short(struct trial *t)
     const struct sshconf_key_options *o = &t->login.options;
     size_t n = pattern_bytes(&o->open) + pattern_bytes(&o->listen);
     return n <= PERMIT_PATTERN_BYTES_MAX ||
-           refuse(t, t->login.at,
+           refuse(t, t->line_at,
                   "the wildcard patterns in permitopen and permitlisten are too long: the text "
                   "after their * wildcards totals %zu bytes, and the limit is %u; use fewer or "
                   "shorter patterns",

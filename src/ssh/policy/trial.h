@@ -21,6 +21,7 @@ struct trial {
     /* Optional filter: trial_of_line fails if it returns false. */
     bool (*wanted)(const struct permit_login *login);
     struct permit_login login;
+    struct sshconf_at line_at;     /* like login.at, but valid after a denied login is released */
     struct permit_refusal refusal; /* the first denial */
 };
 

@@ -163,6 +163,24 @@ static void test_a_login_knows_its_last_second_and_outlives_its_files(void **sta
     assert_string_equal(h->login.options.open.entries[0].name, "::1");
 }
 
+/* AddressSanitizer fails this test if the file name belongs to the login, which has been released.
+ */
+static void test_a_refusal_after_a_matching_line_names_that_line(void **state)
+{
+    struct home *h = *state;
+    AUTO(buf_fini) struct buf options = {0};
+    for (unsigned bytes = 0; bytes <= PERMIT_PATTERN_BYTES_MAX; bytes += 50)
+        buf_printf(&options, "permitopen=\"unix:/*%050u\",", bytes);
+    buf_printf(&options, "no-pty%c", 0);
+    authorize(h, "", 2);
+    authorize(h, (const char *)options.p, 1);
+    load(h, "");
+    assert_int_equal(judge(h, 1), RC_PERMISSION);
+    assert_non_null(strstr(h->refusal.why.text, "are too long"));
+    assert_string_equal(strrchr(h->refusal.at.file, '/'), "/keys");
+    assert_int_equal(h->refusal.at.line, 2);
+}
+
 static void test_each_of_thousands_of_keys_finds_its_line(void **state)
 {
     struct home *h = *state;
@@ -287,6 +305,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         AT_HOME(test_a_token_is_touched_and_verified_as_line_and_settings_say),
         AT_HOME(test_a_login_knows_its_last_second_and_outlives_its_files),
+        AT_HOME(test_a_refusal_after_a_matching_line_names_that_line),
         AT_HOME(test_each_of_thousands_of_keys_finds_its_line),
         AT_HOME(test_a_walk_tells_which_lines_count),
         AT_HOME(test_a_search_skips_shadowed_lines_and_can_be_canceled),
