@@ -3,6 +3,12 @@
 tap = {'protocol': 'tap', 'env': ['CMOCKA_MESSAGE_OUTPUT=TAP']}
 man_dir = meson.project_source_root() / 'man'
 
+# There are hundreds of these programs. Less optimization and a faster linker halve their build time.
+quick = get_option('optimization') == '2' and cc.get_id() == 'gcc'
+cmocka = declare_dependency(dependencies: cmocka, include_directories: '..',
+  compile_args: quick ? ['-Og'] : [],
+  link_args: quick ? cc.get_supported_link_arguments('-fuse-ld=gold') : [])
+
 # Fixtures: the set-up code that several test programs share.
 fixtures = {}
 

@@ -1,8 +1,12 @@
 sim_include = include_directories('../..') # its headers are included as "sim/lib/NAME.h"
 
+# Sanitizer builds are otherwise unoptimized, but tests spend much of their time here.
+sim_options = get_option('b_sanitize') == 'none' ? [] : ['optimization=1']
+
 # The simulated disk and threads are a library of their own, so that the tests of low folders can use them.
 needs = [folders['core/env'], declare_dependency(include_directories: sim_include)]
-lib = static_library('sim_disk', 'disk.c', 'image.c', 'workers.c', dependencies: needs)
+lib = static_library('sim_disk', 'disk.c', 'image.c', 'workers.c', dependencies: needs,
+  override_options: sim_options)
 sim_disk = declare_dependency(link_with: lib, dependencies: needs)
 
 needs = [sim_disk, folders['db/member']]
@@ -42,5 +46,5 @@ lib = static_library('sim', files(
   'world.c',
   'world_clients.c',
   'world_flights.c',
-), dependencies: needs)
+), dependencies: needs, override_options: sim_options)
 sim = declare_dependency(link_with: lib, dependencies: needs)

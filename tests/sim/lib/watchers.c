@@ -99,8 +99,9 @@ static size_t count_due(const struct sim_watcher *s, int64_t last)
     size_t n = 0;
     for (size_t i = 0; i < s->all->model->n; i++) {
         const struct model_key *k = &s->all->model->keys[i];
-        for (size_t j = 0; j < k->n; j++)
-            n += is_due(s, k, &k->v[j], last);
+        /* Versions are in ascending order, and the watcher has already received most of them. */
+        for (size_t j = k->n; j > 0 && k->v[j - 1].main >= s->next; j--)
+            n += is_due(s, k, &k->v[j - 1], last);
     }
     return n;
 }

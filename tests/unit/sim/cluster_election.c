@@ -1,13 +1,14 @@
 /* A cluster elects a leader as soon as it needs one, and only then. All times are simulated. */
 #include "db/raft/driver.h"
 #include "sim/lib/cluster_inner.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 
 #include <cmocka.h>
 
-#define SEEDS 4u
+#define SEEDS seed_count(4)
 
 struct stage {
     struct cluster_result result;

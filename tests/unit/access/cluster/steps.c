@@ -4,13 +4,14 @@
 
 #include "access/cluster/replay.h"
 #include "core/base/rng.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 
 #include <cmocka.h>
 
-#define SEEDS 1500
+#define SEEDS seed_count(1500)
 
 /* Each of these lists is sorted. */
 static const char *const user_names[] = {"ann", "bob", "cy", "dan"};
@@ -215,7 +216,7 @@ static void test_every_interruption_is_safe_and_a_second_run_finishes(void **sta
         }
         finish(&w, &c);
     }
-    assert_true(bridges > 20); /* the hardest case was reached */
+    assert_true(bridges > SEEDS / 75); /* the hardest case was reached */
 }
 
 static void test_runs_of_one_step_each_finish_too(void **state)

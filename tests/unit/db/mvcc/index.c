@@ -4,6 +4,7 @@
 #include "db/mvcc/index.h"
 #include "core/base/mem.h"
 #include "core/base/rng.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -357,7 +358,7 @@ static void check_restored(struct model *m)
 static void test_few_keys(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 60; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(60); seed++) {
         struct model m;
         model_init(&m, seed, (unsigned)(1 + seed % 9));
         for (unsigned i = 0; i < 300; i++) {
@@ -383,7 +384,7 @@ static void test_many_keys(void **state)
 {
     (void)state;
     static const unsigned delete_percent[] = {5, 50, 95, 20, 100};
-    for (uint64_t seed = 1; seed <= 3; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(3); seed++) {
         struct model m;
         model_init(&m, seed, 9000);
         for (unsigned phase = 0; phase < 5; phase++) {
@@ -422,7 +423,7 @@ static void test_many_keys(void **state)
 static void test_walk_over_changes(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 20; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(20); seed++) {
         struct model m;
         model_init(&m, seed, 2000);
         for (unsigned key = 0; key < m.keys; key += 2)

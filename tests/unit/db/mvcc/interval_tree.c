@@ -1,5 +1,6 @@
 /* The ranges found for a key are exactly those that have it, whatever came and went before. */
 #include "db/mvcc/interval_tree.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -92,7 +93,7 @@ static void found_are_those_that_have_the_key(void **state)
 {
     (void)state;
     enum { MAX = 300 };
-    for (uint64_t seed = 1; seed <= 30; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(30); seed++) {
         struct interval *held[MAX] = {0};
         struct interval_tree s;
         struct rng rng;

@@ -3,6 +3,7 @@
 #include "rig.h"
 
 #include "core/base/mem.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,8 +16,8 @@
 #define OPS_MAX    600
 #define STEPS      60 /* of one life */
 #define LIVES      4
-#define SEEDS      400
-#define SEEDS_EACH 2 /* seeds that are tried at each effect */
+#define SEEDS      seed_count(400)
+#define SEEDS_EACH seed_count(2) /* seeds that are tried at each effect */
 
 /* What a log holds. */
 struct state {

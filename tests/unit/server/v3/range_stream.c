@@ -17,7 +17,7 @@ static void fill(struct lab *l, unsigned n, size_t value_n)
     memset(value, 'v', value_n);
     value[value_n] = '\0';
     for (unsigned i = 0; i < n; i++) {
-        char key[8];
+        char key[16];
         snprintf(key, sizeof(key), "k%03u", i);
         lab_put(l, key, value);
     }
