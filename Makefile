@@ -5,6 +5,8 @@ export PKG_CONFIG_PATH := $(CURDIR)/build/raft/lib/pkgconfig:$(PKG_CONFIG_PATH)
 
 # Where ccache is there: what was compiled in another clone is good here, too.
 export CCACHE_NOHASHDIR := 1
+# A cache miss then costs no extra run of the preprocessor.
+export CCACHE_DEPEND := 1
 
 program := src/cmd/moat
 packages := run
@@ -44,7 +46,7 @@ test: setup ## build and run every suite; ONLY=lease selects by word, and TIER=c
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
-	@tools/peers
+	@tools/peers $(if $(filter test,$(TIER)),--debian)
 	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
 	@MOAT_TIER=$(TIER) tests/run $(ONLY)
 
@@ -77,6 +79,7 @@ soak: setup ## run the long tests: every tier with many seeds, all proofs, sanit
 	@tools/check deb tidy asan sanitized tsan
 	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
 	@tools/clients
+	@tests/clients/run
 	@tests/clients/e2e
 	@tests/clients/e2e --etcdctl moat
 	@MOAT_TIER=ci tests/integration/run --under-load 10

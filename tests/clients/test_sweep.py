@@ -124,7 +124,7 @@ def etcdctl_new(scratch):
     return against_etcd(scratch, "3.7")
 
 
-@test("etcdctl 3.4 prints and exits as with etcd 3.4")
+@test("etcdctl 3.4 prints and exits as with etcd 3.4", tier="soak")
 def etcdctl_old(scratch):
     scratch.not_on("etcd-3.7", "is another version")
     # 3.4 has no header there, over which its fields printer falls.

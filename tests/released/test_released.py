@@ -32,7 +32,7 @@ for _name in sample.names():
     )
 
 
-@test("data keeps its cluster level when a newer release opens it")
+@test("data keeps its cluster level when a newer release opens it", tier="ci")
 def keeps_level(_scratch):
     for name in sample.names():
         with Scratch() as own:

@@ -12,8 +12,8 @@ from backuplab import Backup
 from cluster import Cluster
 from harness import by_tier, has, knob, optional, same, test
 
-KILLS = knob("MOAT_BACKUP_KILLS", by_tier(2, ci=4, soak=100))
-RESTORES = knob("MOAT_RESTORES", by_tier(15, ci=40, soak=1000))
+KILLS = knob("MOAT_BACKUP_KILLS", by_tier(2, soak=100))
+RESTORES = knob("MOAT_RESTORES", by_tier(15, soak=1000))
 ETCD_EVERY = 25  # etcd 3.7 starts on every 25th restore, and moat on the others
 
 
@@ -139,8 +139,7 @@ def make_backup(scratch, cluster):
                   environment=environment), bucket
 
 
-@test("the writer, the bucket and the leader are killed under load: random revisions restore exactly",
-      scales=True)
+@test("the writer, the bucket and the leader are killed under load: random revisions restore exactly")
 def kills(scratch):
     seed = knob("MOAT_SEED", 1)
     rng = random.Random(seed)

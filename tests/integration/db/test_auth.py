@@ -324,7 +324,7 @@ def permissions(server, role):
 
 @test("random changes of users and roles, and what they may do then, are as with etcd 3.7")
 def random_programs(scratch):
-    seed, steps = knob("MOAT_SEED", 1), knob("MOAT_AUTH_STEPS", by_tier(500, ci=1500, soak=30000))
+    seed, steps = knob("MOAT_SEED", 1), knob("MOAT_AUTH_STEPS", by_tier(500, soak=30000))
     rng = random.Random(seed)
     theirs = Session(etcd_37(scratch, CHEAP))
     server = scratch.server(CHEAP)

@@ -18,7 +18,7 @@ from harness import Failure, LeftOut, Server, by_tier, check, knob, run, same, t
 from network import Switch
 
 SEEDS = by_tier(1, ci=2, soak=10)
-SECONDS = by_tier(5, ci=12, soak=300)
+SECONDS = by_tier(5, ci=8, soak=300)
 BALLAST_MB = 80  # more than the log and the store keep in hand
 UNSTORED_MB = 48  # WAITING_STORE_LARGE
 

@@ -27,7 +27,7 @@ class Etcd:
                 [self.program, "--data-dir", self.data, "--listen-client-urls", self.url]
                 + ["--advertise-client-urls", self.url, "--listen-peer-urls", self.peer_url]
                 + ["--initial-advertise-peer-urls", self.peer_url]
-                + ["--initial-cluster", f"default={self.peer_url}", *self.flags],
+                + ["--initial-cluster", f"default={self.peer_url}", "--bcrypt-cost=4", *self.flags],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

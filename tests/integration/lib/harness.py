@@ -29,9 +29,10 @@ if TIER not in TIERS:
     sys.exit(f'Unknown test tier "{TIER}". Use one of: {", ".join(TIERS)}')
 # In Debian 13's gRPC, this experiment starts a thread that makes fork() wait forever.
 os.environ["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
-_NEEDS_GO = "install Go 1.26 or newer, and make test builds it"
+_NEEDS_GO = "install Go 1.26 or newer, and run: make test TIER=ci"
+# The peers that Debian does not package.
 _PEER_HINTS = {"etcd-3.7": _NEEDS_GO, "cfssl-1.6": _NEEDS_GO, "ssh-go": _NEEDS_GO,
-               "s3": "install micromamba, and make test downloads MinIO and SeaweedFS"}
+               "s3": "install micromamba, and run: make test TIER=ci"}
 
 
 class Failure(Exception):
@@ -460,13 +461,14 @@ def run(command, **options):
 
 def peer(*names):
     """The first of these programs below $MOAT_PEERS."""
+    deferred = _PEER_HINTS if "MOAT_DEBIAN_PEERS_ONLY" in os.environ else ()
     for name in names:
         path = os.path.join(PEERS, name)
-        if os.access(path, os.X_OK):
+        if name.split("/")[0] not in deferred and os.access(path, os.X_OK):
             return os.path.abspath(path)
     folder = names[-1].split("/")[0]
     hint = _PEER_HINTS.get(folder, "run tools/peers on Debian, with access to its package archive")
-    raise LeftOut(f"the peer {folder} is missing; {hint}")
+    raise LeftOut(f"needs the peer {folder}; {hint}")
 
 
 def tls_client_context(cafile):

@@ -16,7 +16,7 @@ import tenancy
 from certificates import Certificates
 from cluster import Cluster, Etcd
 from exported import Exported
-from harness import MOAT, check, free_port, run, same, test, wait_for
+from harness import MOAT, check, free_port, run, same, test, wait_for, without_sanitizers
 from hub_site import Site
 from limits import set_limits
 from metrics_page import scrape
@@ -55,6 +55,7 @@ def connections(port, count=50):
 
 
 def use_memory(seen, program, port=None):
+    without_sanitizers("measure memory")
     with connections(port or program.port):
         for name in ("process_open_fds", "process_resident_memory_bytes", "process_virtual_memory_bytes"):
             seen.until(program, name, lambda _, n=name: n in seen.moved, port=port)
