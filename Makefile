@@ -12,6 +12,7 @@ program := src/cmd/moat
 packages := run
 last_release := 890d0f97
 TIER := test
+$(if $(filter test ci soak,$(TIER)),,$(error Unknown TIER "$(TIER)"; use test, ci or soak))
 
 # Of what meson says, only what is wrong.
 configure = mkdir -p build; \
@@ -42,7 +43,7 @@ quick: setup ## build, then check the layers and run the unit tests with a few s
 	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-5} MOAT_CLUSTER_SEEDS=$${MOAT_CLUSTER_SEEDS:-5} tests/run unit
 
 test: packages := test
-test: setup ## build and run every suite; ONLY=lease selects by word, and TIER=ci adds the slow variants
+test: setup ## build and run every suite; ONLY=lease selects by word or suite; TIER=ci or soak adds slow tests and etcd 3.7
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
@@ -54,7 +55,7 @@ test-clients: packages := test
 test-clients: build ## test with real clients (etcdctl, Patroni, Kubernetes and others), unpacked under build/
 	@tools/peers
 	@tools/clients
-	@tests/clients/run
+	@MOAT_TIER=$(TIER) tests/clients/run
 
 bench: build ## run the benchmarks (bench/run)
 	@if test -x bench/run; then exec bench/run; else echo "bench/run does not exist."; fi
@@ -94,7 +95,7 @@ uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
 	@tools/install --remove
 
 deb: packages := deb
-deb: setup ## build Debian packages: moat (program and services) and moat-etcd (etcd's command names)
+deb: setup ## build Debian packages: moat (program and services), moat-etcd and moat-cfssl (command names)
 	@tools/deb
 
 test-deb: packages := test-deb

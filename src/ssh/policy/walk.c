@@ -52,7 +52,7 @@ static bool is_shadowed(struct walk *w, struct trial *t)
     if (!first->at.file || sshconf_at_eq(first->at, t->login.at))
         return false;
     char here[SSHCONF_WHERE_MAX];
-    t->refusal.at = t->login.at;
+    t->refusal.at = t->line_at;
     (void)err_set(&t->refusal.why, RC_PERMISSION, "%s: %s has the same key and comes first",
                   sshconf_where(t->login.at, here), sshconf_where(first->at, where));
     return true;

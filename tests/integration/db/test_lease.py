@@ -7,7 +7,7 @@ import time
 
 import pb
 from ctl_script import Ctl, start_etcd
-from harness import Failure, LeftOut, check, knob, peer, percentile, same, test, wait_for
+from harness import Failure, LeftOut, check, knob, optional, peer, percentile, same, test, wait_for
 
 HEADER_ONLY = pb.Message(header=(1, pb.HEADER))
 LEADER_KEY = pb.Message(name=(1, bytes), key=(2, bytes), rev=(3, int), lease=(4, int))
@@ -265,7 +265,7 @@ def lock_story(client):
 
 @test("locks and elections answer as etcd's, to the letter")
 def locks(scratch):
-    program = peer("etcd-3.7/etcd", "etcd-3.4/etcd")
+    program = optional(peer, "etcd-3.7/etcd") or peer("etcd-3.4/etcd")
     etcd, address, _ = start_etcd(scratch, program)
     try:
         server = scratch.server()

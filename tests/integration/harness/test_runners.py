@@ -37,7 +37,7 @@ def in_pool(script, **environment):
 def skips(_):
     status, closing, out = in_pool(SAMPLE)
     same((status, closing), (0, "3 passed, 0 failed, 3 skipped"))
-    has(out.split("how to run them:")[1], "make test TIER=ci", "install Go", "run tools/peers")
+    has(out.split("how to run them:")[1], "make test TIER=ci", "with Go", "run tools/peers")
 
 
 @test("a skip fails in CI unless it is listed for that system")

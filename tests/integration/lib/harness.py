@@ -29,10 +29,10 @@ if TIER not in TIERS:
     sys.exit(f'Unknown test tier "{TIER}". Use one of: {", ".join(TIERS)}')
 # In Debian 13's gRPC, this experiment starts a thread that makes fork() wait forever.
 os.environ["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
-_NEEDS_GO = "install Go 1.26 or newer, and run: make test TIER=ci"
+_NEEDS_GO = "with Go 1.26 or newer (from go.dev), run: make test TIER=ci"
 # The peers that Debian does not package.
 _PEER_HINTS = {"etcd-3.7": _NEEDS_GO, "cfssl-1.6": _NEEDS_GO, "ssh-go": _NEEDS_GO,
-               "s3": "install micromamba, and run: make test TIER=ci"}
+               "s3": "with micromamba installed, run: make test TIER=ci"}
 
 
 class Failure(Exception):
@@ -468,7 +468,7 @@ def peer(*names):
             return os.path.abspath(path)
     folder = names[-1].split("/")[0]
     hint = _PEER_HINTS.get(folder, "run tools/peers on Debian, with access to its package archive")
-    raise LeftOut(f"needs the peer {folder}; {hint}")
+    raise LeftOut(f"needs the program {folder}; {hint}")
 
 
 def tls_client_context(cafile):

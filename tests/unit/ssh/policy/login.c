@@ -163,8 +163,7 @@ static void test_a_login_knows_its_last_second_and_outlives_its_files(void **sta
     assert_string_equal(h->login.options.open.entries[0].name, "::1");
 }
 
-/* AddressSanitizer fails this test if the file name belongs to the login, which has been released.
- */
+/* AddressSanitizer fails this test if the file name belongs to the released login. */
 static void test_a_refusal_after_a_matching_line_names_that_line(void **state)
 {
     struct home *h = *state;
