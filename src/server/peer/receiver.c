@@ -19,6 +19,7 @@ struct receiver {
     uint64_t from;    /* 0: no hello has been accepted */
     bool postponed;   /* the deadline is that of the checks */
     bool for_state;   /* as its hello says */
+    bool has_message; /* a message has arrived after the hello */
     bool feeding;
     bool over;             /* refused, or replaced: nothing of it counts any more */
     struct timer deadline; /* for its hello */
@@ -270,6 +271,11 @@ static enum rc take(struct receiver *i, struct slice message)
     struct err err = {0};
     if (i->from == 0) /* a member says nothing more until its hello is answered */
         return i->postponed ? RC_MALFORMED : take_hello(i, message, true);
+    /* The peer drops its responses until it has read the answer to its hello. Its first message
+     * proves that it has, so the member must repeat its outstanding requests once more. */
+    if (!i->has_message && !i->for_state)
+        member_accepted(i->peers->opt.member, i->from);
+    i->has_message = true;
     if (message.n > 0 && message.p[0] == PEER_PING)
         return answer_ping(i, message);
     if (identity_is_stranger(i->peers, i->from)) {

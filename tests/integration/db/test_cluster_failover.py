@@ -2,6 +2,8 @@
 
 import contextlib
 import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster
 from harness import same, test, wait_for
@@ -10,6 +12,7 @@ from tcp_relay import Relay
 # A new member waits for half of the election timeout, so no timeout expires within WAIT_S.
 LONG_TIMEOUT = ["--election-timeout", "50000"]
 WAIT_S = 20
+CONNECTED = "established TCP streaming connection"
 
 
 class Firewall(Relay):
@@ -62,8 +65,7 @@ def start(cluster):
 
 
 def is_connected(cluster):
-    line = "established TCP streaming connection"
-    return all(member.log().count(line) >= len(cluster.members) - 1 for member in cluster.members)
+    return all(member.log().count(CONNECTED) >= len(cluster.members) - 1 for member in cluster.members)
 
 
 def replace_killed_leader(cluster):
@@ -107,3 +109,44 @@ def reset_follower(scratch):
         firewall.blocked = None
     cluster.caught_up(follower)
     same([cluster.status(member).raft_term for member in cluster.members], [term] * 3, "the terms")
+
+
+class LateWelcome(Firewall):
+    """A relay that can hold back the member's reply to the handshake of a new connection."""
+
+    def __init__(self, scratch, member):
+        self.released = threading.Event()
+        self.released.set()
+        self.held = 0
+        super().__init__(scratch, member)
+
+    def _copy(self, source, sink):
+        with contextlib.suppress(OSError):
+            if not self.released.is_set() and source.getpeername()[1] == self.port:
+                source.recv(1, socket.MSG_PEEK)
+                self.held += 1
+                self.released.wait(WAIT_S)
+        super()._copy(source, sink)
+
+
+@test("a follower resends a lost write although the leader's handshake completes late")
+def late_welcome(scratch):
+    cluster = Cluster(scratch, 3, *LONG_TIMEOUT)
+    relays = {member: LateWelcome(scratch, member) for member in cluster.members}
+    start(cluster)
+    leader, follower = cluster.leader(), cluster.follower()
+    connections = follower.log().count(CONNECTED)
+
+    relays[follower].released.clear()
+    same(relays[follower].reset(cluster.member_id(leader)), 1, "the leader's connection to the follower")
+    wait_for(lambda: relays[follower].held, WAIT_S, "the follower to accept a new connection")
+    relays[leader].key = b"lost write"
+    with ThreadPoolExecutor() as pool:
+        put = pool.submit(cluster.client(follower).put, b"lost write")
+        wait_for(lambda: follower.log().count(CONNECTED) > connections, WAIT_S, "the follower to reconnect")
+        # Meanwhile, the follower asks whether its write was lost, and the leader cannot send the response.
+        for _ in range(10):
+            cluster.client(leader).range(b"key")
+        relays[follower].released.set()
+        put.result()
+    same(cluster.client(leader).range(b"lost write").kvs[0].version, 1)
