@@ -200,7 +200,7 @@ def enable_by_password(scratch):
         store.kill()
 
 
-@test("apply enables authentication for a certificate only if the server accepts its name")
+@test("apply enables authentication for a certificate only if the server accepts its name", tier="ci")
 def enable_by_certificate(scratch):
     certificates = Certificates(scratch)
     own = certificates.own()
@@ -228,7 +228,7 @@ def is_enable(path):
     return path == AUTH + "AuthEnable"
 
 
-@test("apply that was killed after it locked out its certificate recovers when it runs again")
+@test("apply that was killed after it locked out its certificate recovers when it runs again", tier="ci")
 def killed_while_enabling(scratch):
     certificates = Certificates(scratch)
     own = certificates.own()
@@ -379,7 +379,8 @@ ODD_KEYS = [key + tail for role in ODD_ROLES.values() for p in role for key in p
             for tail in (b"", b"\0", b"\xff")]
 
 
-@test("export turns odd users and ranges into a file that plans as no change and rebuilds the rights")
+@test("export turns odd users and ranges into a file that plans as no change and rebuilds the rights",
+      tier="ci")
 def exports(scratch):
     names = list(ODD_ROLES)
     users = {name: [names[i % 4], names[i // 4]] for i, name in enumerate(ODD_NAMES)} | {"nothing": []}

@@ -206,7 +206,7 @@ def unknown_quota(scratch):
     has(probe_as_old_etcd(server, None, *access), "etcd 3.4.19", "write /app/* allowed")
 
 
-@test("a rate limit and a limit of one connection slow a probe down, but deny nothing")
+@test("a rate limit and a limit of one connection slow a probe down, but deny nothing", tier="ci")
 def rate_limits(scratch):
     server = Probed(scratch, "moat")
     limited = FILE + "    limits: {reads: 5/s, writes: 5/s, connections: 1}\ntenants: true\n"

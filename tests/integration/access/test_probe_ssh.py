@@ -153,7 +153,7 @@ def hanging_program(scratch):
     same(Path("/home/tun/runs").read_text("ascii"), "\n")
 
 
-@test("probe finds the shell of a forced command that never exits")
+@test("probe finds the shell of a forced command that never exits", tier="ci")
 def hanging_shell(scratch):
     lab = Site(scratch, 'restrict,command="sh; exec sleep 600"')
     lab.sshd()

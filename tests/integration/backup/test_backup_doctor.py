@@ -181,7 +181,7 @@ def same_url(scratch):
     same([found["source"] for found in doctor.report["backups"]], ["bucket"])
 
 
-@test("a drill of an earlier timeline is shown as such everywhere, and is no fault at first")
+@test("a drill of an earlier timeline is shown as such everywhere, and is no fault at first", tier="ci")
 def earlier_timeline(scratch):
     backup = Backup(scratch, single(scratch, Server).url)
     backup.once()

@@ -60,7 +60,7 @@ def imported(source, *words, status=0):
     return out.decode() + err.decode()
 
 
-@test("--to a running server: all arrives, what cannot is said, and nothing is overwritten")
+@test("--to a running server: all arrives, what cannot is said, and nothing is overwritten", tier="ci")
 def _(scratch):
     source = source_of(scratch)
     target = start_etcd(scratch, "target")

@@ -240,7 +240,7 @@ def watches(scratch):
         same(out.count(b"\033[?1049"), 2, "changes of the screen")
 
 
-@test("moat ctl lock and elect, and import, end at a signal though nobody answers any more")
+@test("moat ctl lock and elect, and import, end at a signal though nobody answers any more", tier="ci")
 def stops(scratch):
     server = scratch.server()
     server.start()

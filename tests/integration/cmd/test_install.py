@@ -71,7 +71,8 @@ def same_after(places, place):
     return folders_below(place)
 
 
-@test("make install and make uninstall: the same files, in any place, and no directory is left that was moat's")
+@test("make install and make uninstall: the same files, in any place, and no directory is left that was moat's",
+      tier="ci")
 def install_and_uninstall(scratch):
     prefix = scratch.sub("a prefix")
     same(same_after({"PREFIX": prefix}, prefix), {"bin"})

@@ -51,7 +51,7 @@ def secured(scratch):
     same((status, err.decode()), (128, missing))
 
 
-@test("moat ctl takes a server's certificate for what it may be used for, as etcdctl does")
+@test("moat ctl takes a server's certificate for what it may be used for, as etcdctl does", tier="ci")
 def usages(scratch):
     made = Certificates(scratch)
     for name, usage, good in (
@@ -94,7 +94,7 @@ def renewed(scratch):
             watch.kill()
 
 
-@test("make-mirror, import and verify take TLS, each side its own")
+@test("make-mirror, import and verify take TLS, each side its own", tier="ci")
 def secured_tools(scratch):
     made = Certificates(scratch)
     trust = ["--cacert", made.file("ca.pem")]

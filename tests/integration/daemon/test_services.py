@@ -71,7 +71,8 @@ def hub_and_tunnel(scratch):
     has((CHECKOUT / "docs/alerts.yml").read_text("utf-8"), f'job="{name}"')
 
 
-@test("monitoring.md: Prometheus's files scrape every member of a cluster that init made, and read no key")
+@test("monitoring.md: Prometheus's files scrape every member of a cluster that init made, and read no key",
+      tier="ci")
 def monitoring(scratch):
     members = ("etcd-1", "etcd-2", "etcd-3")
     site = Site(scratch, *members, "monitor")

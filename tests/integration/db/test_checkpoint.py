@@ -138,7 +138,7 @@ def revision_out_of_order(scratch):
     check(status != 0, "a snapshot was saved, of", status or os.path.getsize(file), "bytes")
 
 
-@test("an impossible revision number fails a snapshot, and a start without the checkpoint")
+@test("an impossible revision number fails a snapshot, and a start without the checkpoint", tier="ci")
 def revision_out_of_range(scratch):
     server = with_damaged_revision(scratch, 10, 99 + (1 << 63))
     status = run([MOAT, "ctl", "--endpoints", server.url, "snapshot", "save", scratch.sub("snapshot")])[0]

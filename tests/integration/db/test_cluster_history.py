@@ -37,7 +37,7 @@ def compare_reports(scratch, members):
     return status, (out + err).decode()
 
 
-@test("a cluster that two empty members found again does not serve beside the third, old member")
+@test("a cluster that two empty members found again does not serve beside the third, old member", tier="ci")
 def founded_again(scratch):
     cluster = running(scratch)
     first, second, third = cluster.members[0], cluster.members[1], cluster.members[2]

@@ -153,7 +153,8 @@ def learner_id(scratch):
     has(ctl.refused("member", "add", "x", "--learner", "--peer-urls", D), "too many learner")
 
 
-@test("a cluster has 64 members, and is told so who adds another; it lives on, and a place can be had again")
+@test("a cluster has 64 members, and is told so who adds another; it lives on, and a place can be had again",
+      tier="ci")
 def full(scratch):
     server = scratch.server("--max-learners", "100")
     server.start()
@@ -352,7 +353,7 @@ def voter_answer(side, line):
     return (status, "given up") if "--command-timeout" in line and status else (status, text)
 
 
-@test("etcdctl's watch, which asks for a leader, ends without one as from etcd 3.4 and 3.7")
+@test("etcdctl's watch, which asks for a leader, ends without one as from etcd 3.4 and 3.7", tier="ci")
 def watch_needs_leader(scratch):
     def watched(server, version):
         """How its watch ends, that was there when the leader went."""

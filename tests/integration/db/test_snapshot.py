@@ -671,7 +671,7 @@ def from_moat(scratch):
     same(run([MOAT, "verify", "--against", "http://127.0.0.1:1"])[0], 2)
 
 
-@test("import --from a server that does not answer ends, says so, and leaves nothing behind")
+@test("import --from a server that does not answer ends, says so, and leaves nothing behind", tier="ci")
 def from_nobody(scratch):
     path = scratch.sub("new")
     nobody = f"http://127.0.0.1:{free_port()}"

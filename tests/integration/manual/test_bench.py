@@ -46,7 +46,8 @@ def leases(scratch):
          [[("echo", 3), ("moat", 3)], [("moat", 3)], [("moat", 3)]])
 
 
-@test("refused requests fail the row of bench/run, bench/cluster and bench/large, and the exit status")
+@test("refused requests fail the row of bench/run, bench/cluster and bench/large, and the exit status",
+      tier="ci")
 def refused(scratch):
     moat = moat_with(scratch, "--quota-backend-bytes=100000")
     for script, *words in (("run", "--rows=put 10x100"), ("cluster", "--rows=put c100"),

@@ -106,7 +106,8 @@ def configured(scratch):
     fails(lab, "moat ctl --ssh-url %h --endpoints one:2000 endpoint health", "ssh_config is still being read")
 
 
-@test("a member logs why its logins fail, recovers without a restart, and still checks direct peers")
+@test("a member logs why its logins fail, recovers without a restart, and still checks direct peers",
+      tier="ci")
 def logins(scratch):
     lab, key = machine(scratch)
     sshd = lab.sshd()
@@ -323,7 +324,7 @@ def standby(scratch):
     has(site.sh("etcd-4", "moat ctl get greeting -w fields"), '"Version" : 2')
 
 
-@test("members-over-ssh: a running cluster switches to SSH")
+@test("members-over-ssh: a running cluster switches to SSH", tier="ci")
 def switch(scratch):
     site = own_machines(scratch, *MEMBERS)
     form(site, *MEMBERS)

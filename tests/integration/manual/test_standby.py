@@ -204,7 +204,7 @@ def planned_move(scratch):
     check_backup(site)
 
 
-@test("standby: after a restore, doctor reports the old standby, and the page replaces it")
+@test("standby: after a restore, doctor reports the old standby, and the page replaces it", tier="ci")
 def restored(scratch):
     site = Site(scratch, "etcd-1", "etcd-4")
     form(site, "etcd-1")

@@ -295,7 +295,7 @@ class Host:
         return found
 
 
-@test("each client is let in or refused, and told why, with every version and key, as by etcd")
+@test("each client is let in or refused, and told why, with every version and key, as by etcd", tier="ci")
 def matrix(scratch):
     lab = Lab(scratch)
     make_certificates(lab)

@@ -134,7 +134,8 @@ def removed(scratch):
     same([is_served(one) for one in opened + staying], [False] * 6 + [True] * 3)
 
 
-@test("when an intermediate CA expires, no session is resumed and open connections end by themselves")
+@test("when an intermediate CA expires, no session is resumed and open connections end by themselves",
+      tier="ci")
 def expired(scratch):
     lab = with_intermediate(scratch, days=(-1, 1 / 24))
     server = serve(lab, environment=movable_clock(lab))

@@ -15,7 +15,7 @@ from pki_lab import Pki, at_terminal, later, member, openssl
 from tls_servers import Rival, curl, served_by
 
 
-@test("a CA is made once, its key for its owner alone, sealed if he wants")
+@test("a CA is made once, its key for its owner alone, sealed if he wants", tier="ci")
 def founded(scratch):
     kinds = (("ecdsa-256", "256 bit"), ("rsa-3072", "3072 bit"), ("ed25519", "ED25519"))
     for kind, shown in kinds:
@@ -288,7 +288,7 @@ def members_heard(scratch):
     has(ca("rotate-ca", *everybody), "tls-2 is the only trusted CA")
 
 
-@test("the CA of a member that has no TLS among members is replaced, too")
+@test("the CA of a member that has no TLS among members is replaced, too", tier="ci")
 def alone_rotated(scratch):
     ca = Pki(scratch)
     ca("init")
@@ -330,7 +330,7 @@ def reissued(scratch):
     same(curl(*ca.own("root"), server.url + "/health")[0], 0)
 
 
-@test("what a member's issuer signs for another host is refused, by OpenSSL and by Go")
+@test("what a member's issuer signs for another host is refused, by OpenSSL and by Go", tier="ci")
 def confined(scratch):
     ca = Pki(scratch)
     ca("init")

@@ -558,7 +558,7 @@ def cancels(scratch):
     proxy.stop()
 
 
-@test("streams beyond a member's --max-concurrent-streams get connections, and starve no write")
+@test("streams beyond a member's --max-concurrent-streams get connections, and starve no write", tier="ci")
 def few_streams(scratch):
     server = started(scratch.server("--max-concurrent-streams", "2"))
     proxy = started(Proxy(scratch, [server], "--namespace", "n/"))

@@ -250,7 +250,8 @@ def left_out_later(scratch):
     same([get(member, "old") for member in cluster.members], ["1"] * 3)
 
 
-@test("single servers with data and the configuration of one cluster are unhealthy until one is left")
+@test("single servers with data and the configuration of one cluster are unhealthy until one is left",
+      tier="ci")
 def all_alone(scratch):
     path = snapshot(scratch)
     for state in ("new", "existing"):

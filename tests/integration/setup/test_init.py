@@ -212,7 +212,8 @@ def bad_tokens(scratch):
     same(len(listed(cluster)), 2)
 
 
-@test("a token that has expired or is from another cluster is refused, and init then offers new ones")
+@test("a token that has expired or is from another cluster is refused, and init then offers new ones",
+      tier="ci")
 def stale_tokens(scratch):
     cluster = Local(scratch)
     init = cluster.init(2, "--valid 2s").logs("expired before it was used", RUNNING)
@@ -313,7 +314,7 @@ def other_flags(scratch):
     same(files(CA, "/home/ann/.config"), before)
 
 
-@test("a server that cannot start shows its log, and a server's exit status becomes the command's")
+@test("a server that cannot start shows its log, and a server's exit status becomes the command's", tier="ci")
 def server_fails(scratch):
     cluster = Local(scratch)
     init = cluster.init(1, "--dir d").logs(RUNNING)

@@ -130,7 +130,7 @@ def behind_nat(scratch):
     site.sh("etcd-1", "moat ctl endpoint health --cluster")
 
 
-@test("cloned machines with several addresses, IPv6 and host names form one cluster")
+@test("cloned machines with several addresses, IPv6 and host names form one cluster", tier="ci")
 def addresses(scratch):
     site = Site(scratch, *MEMBERS)
     for number, host in enumerate(MEMBERS, 1):
@@ -170,7 +170,8 @@ def host_names(scratch):
         same(suggested(site.run("etcd-3", line)[2]), ["moat invite --member --replace etcd-3"])
 
 
-@test("root enrols a client for an account, waits for an attendant, and with --dir leaves systemd alone")
+@test("root enrols a client for an account, waits for an attendant, and with --dir leaves systemd alone",
+      tier="ci")
 def clients(scratch):
     site = Site(scratch, "etcd-1", "db")
     form(site, "etcd-1")
