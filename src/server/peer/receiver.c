@@ -272,7 +272,8 @@ static enum rc take(struct receiver *i, struct slice message)
     if (i->from == 0) /* a member says nothing more until its hello is answered */
         return i->postponed ? RC_MALFORMED : take_hello(i, message, true);
     /* The peer drops its responses until it has read the answer to its hello. Its first message
-     * proves that it has, so the member must repeat its outstanding requests once more. */
+     * proves that it has, so the member must repeat its outstanding requests once more. This
+     * must precede member_receive, because it also clears the lineage that the peer reported. */
     if (!i->has_message && !i->for_state)
         member_accepted(i->peers->opt.member, i->from);
     i->has_message = true;
