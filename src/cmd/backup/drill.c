@@ -6,10 +6,10 @@
 #include "backup/restore/image.h"
 #include "cmd/backup/bytes.h"
 #include "cmd/backup/cluster.h"
-#include "cmd/backup/inventory.h"
 #include "cmd/backup/reading.h"
 #include "core/text/gotext.h"
 
+#include "core/os/clock.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -388,7 +388,7 @@ static int64_t result_time_ms(struct drill *d)
     struct backup_catalog *c = d->reading.reader.catalog;
     AUTO(backup_summary_fini) struct backup_summary summary = {0};
     char time[BACKUP_TIME_MAX];
-    int64_t now_ms = backup_inventory_now_ms();
+    int64_t now_ms = os_clock_wall_ms();
     if (!c || c->drills.n == 0 || c->drills.v[c->drills.n - 1].time_ms < now_ms ||
         backup_summarize(c, &summary, &(struct err){0}) != RC_OK ||
         summary.drill.name.time_ms < now_ms)

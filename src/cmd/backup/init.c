@@ -451,9 +451,7 @@ static int write_marker(struct init *in)
 {
     AUTO(buf_fini) struct buf marker = {0};
     struct err err = {0};
-    struct clock clock;
-    os_clock_init(&clock);
-    backup_marker_sign(&in->s.config.keys, (int64_t)(clock.wall_ns(&clock) / NS_PER_MS), &marker);
+    backup_marker_sign(&in->s.config.keys, os_clock_wall_ms(), &marker);
     enum rc rc = backup_store_put(in->s.store, BACKUP_MARKER_NAME, buf_slice(&marker), &err);
     if (rc == RC_OK)
         return 0;

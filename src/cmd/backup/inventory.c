@@ -1,7 +1,5 @@
 #include "cmd/backup/inventory.h"
 
-#include "core/os/clock.h"
-
 static void on_progress(void *arg, uint64_t listed, uint64_t read, uint64_t read_bytes)
 {
     struct backup_inventory *i = arg;
@@ -30,11 +28,4 @@ void backup_inventory_close(struct backup_inventory *i)
     backup_catalog_free(i->catalog);
     i->catalog = NULL;
     backup_close(&i->session);
-}
-
-int64_t backup_inventory_now_ms(void)
-{
-    struct clock clock;
-    os_clock_init(&clock);
-    return (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
 }

@@ -18,6 +18,4 @@ struct backup_inventory { /* {0} is valid for backup_inventory_close; must not b
 MUST_USE enum rc backup_inventory_list(struct backup_inventory *i, struct err *err);
 void backup_inventory_close(struct backup_inventory *i);
 
-int64_t backup_inventory_now_ms(void); /* milliseconds since 1970 */
-
 #endif

@@ -6,6 +6,7 @@
 #include "core/text/gotext.h"
 #include "core/text/json_write.h"
 
+#include "core/os/clock.h"
 #include <inttypes.h>
 
 const char backup_prune_about[] =
@@ -149,7 +150,7 @@ int moat_backup_prune(struct cli *cli)
                            "without " BACKUP_CONFIG_FILE ", prune does not know how long to keep "
                            "revisions; add --keep, such as --keep 14d");
     p.opt = (struct backup_prune_options){
-        .now_ms = backup_inventory_now_ms(),
+        .now_ms = os_clock_wall_ms(),
         .keep_ms = config->keep_ms,
         .dry_run = flag_bool(&cli->flags, "dry-run"),
         .deleting = on_deleting,

@@ -4,6 +4,7 @@
 #include "cmd/backup/inventory.h"
 #include "cmd/backup/status_report.h"
 #include "core/env/env.h"
+#include "core/os/clock.h"
 
 /* Without --verify, status stays cheap enough for a monitoring system to run it often. */
 #define STATUS_OBJECTS_MAX 1000u
@@ -99,7 +100,7 @@ int moat_backup_status(struct cli *cli)
     if (status != 0)
         return status;
     /* The age is measured to the start of the listing, because --verify can take hours. */
-    report.now_ms = backup_inventory_now_ms();
+    report.now_ms = os_clock_wall_ms();
     if (inspect(&i, flag_bool(&cli->flags, "verify"), &summary, &report.unread, &err) != RC_OK)
         return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
     report.catalog = i.catalog;

@@ -261,9 +261,7 @@ int moat_doctor(struct cli *cli)
     const char *format = flag_string(&cli->flags, "write-out");
     const char *config = flag_given(&cli->flags, "config-file");
     const char *backup = flag_given(&cli->flags, "backup");
-    struct clock clock;
-    os_clock_init(&clock);
-    struct doctor d = {.now_s = (int64_t)(clock.wall_ns(&clock) / NS_PER_S)};
+    struct doctor d = {.now_s = os_clock_wall_ms() / 1000};
     int status = 2;
     if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
         return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);

@@ -49,11 +49,9 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
     const char *format = flag_string(&cli->flags, "write-out");
     const char *dir = flag_given(&cli->flags, "dir");
     dir = dir ? dir : flag_given(&cli->flags, "ca-dir");
-    struct clock clock;
-    os_clock_init(&clock);
     *p = (struct pki){.cli = cli,
                       .dir = dir ? dir : "pki",
-                      .now_s = (int64_t)(clock.wall_ns(&clock) / NS_PER_S),
+                      .now_s = os_clock_wall_ms() / 1000,
                       .json = strcmp(format, "json") == 0,
                       .a.record.fd = -1};
     if (cli->args.n < args_min || cli->args.n > args_max)

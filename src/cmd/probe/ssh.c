@@ -57,17 +57,6 @@ static enum rc add_extras(const struct flag_values *flags, bool listens, struct 
     return RC_OK;
 }
 
-/* The rights depend on the key, so no other key may log in when one is named. */
-static void use_only(struct sshconf_host *host, const char *path, struct arena *arena)
-{
-    bool at_home = slice_has_prefix(slice_str(path), SLICE_LIT("~/"));
-    AUTO(mem_free_at) char *whole = mem_printf("%s%s", at_home ? host->home : "", path + at_home);
-    host->identity_files = (struct sshconf_texts){0};
-    sshconf_texts_add(&host->identity_files, arena, whole);
-    host->default_identities = false;
-    host->identities_only = true;
-}
-
 /* Returns NULL on failure. */
 static struct sshconf_host *resolve(const struct probe_command *c, struct arena *arena,
                                     struct err *err)
@@ -100,8 +89,9 @@ static struct sshconf_host *resolve(const struct probe_command *c, struct arena 
         sshconf_host_resolve(&query, arena, &host, err) != RC_OK)
         return NULL;
     host->pinned_host_key = pin;
+    /* The rights depend on the key, so no other key may log in when one is named. */
     if (flag_changed(flags, "ssh-id"))
-        use_only(host, flag_string(flags, "ssh-id"), arena);
+        tunnel_use_identity(host, flag_string(flags, "ssh-id"), arena);
     return host;
 }
 

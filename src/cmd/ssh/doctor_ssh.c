@@ -124,12 +124,10 @@ static void try_logins(struct examination *e, struct sshconf_lines lines)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     struct permit_keys *keys = permit_keys_new(e->server, &e->account, &files);
-    struct clock clock;
-    os_clock_init(&clock);
     bool in_place = keys_are_in_place(e);
     const struct permit_attempt attempt = {
         .local_port = e->server->n_listens > 0 ? e->server->listens[0].port : 0,
-        .now_s = clock.wall_ns(&clock) / 1000000000,
+        .now_s = (uint64_t)os_clock_wall_ms() / 1000,
         .any_account = !e->account_is_given && !in_place};
     if (!in_place)
         report_file(e, keys);

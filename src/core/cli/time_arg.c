@@ -119,13 +119,6 @@ enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct
     return RC_OK;
 }
 
-static int64_t wall_ms(void)
-{
-    struct clock clock;
-    os_clock_init(&clock);
-    return (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
-}
-
 static const char *utc_text(int64_t time_ms, char out[UTC_TEXT_MAX])
 {
     time_t seconds = (time_t)(time_ms / 1000);
@@ -151,7 +144,7 @@ static void print_meaning(const char *flag, int64_t time_ms, int64_t now_ms)
 enum rc time_arg_flag(const char *flag, const char *text, enum time_arg_echo echo, int64_t *out_ms,
                       struct err *err)
 {
-    int64_t now_ms = wall_ms();
+    int64_t now_ms = os_clock_wall_ms();
     bool time_of_day = parse_recent_time_of_day(text_trim(slice_str(text)), now_ms, out_ms);
     enum rc rc = time_of_day ? RC_OK : time_arg_parse(text, now_ms, out_ms, err);
     if (rc == RC_OK && (time_of_day || echo == TIME_ARG_ECHO_ALWAYS))
@@ -161,7 +154,7 @@ enum rc time_arg_flag(const char *flag, const char *text, enum time_arg_echo ech
 
 enum rc time_arg_past_flag(const char *flag, const char *text, int64_t *out_ms, struct err *err)
 {
-    int64_t now_ms = wall_ms();
+    int64_t now_ms = os_clock_wall_ms();
     char given[UTC_TEXT_MAX];
     char now[UTC_TEXT_MAX];
     enum rc rc = time_arg_parse(text, now_ms, out_ms, err);

@@ -16,6 +16,11 @@ uint64_t os_clock_now_ns(void)
     return read_ns(CLOCK_MONOTONIC);
 }
 
+int64_t os_clock_wall_ms(void)
+{
+    return (int64_t)(read_ns(CLOCK_REALTIME) / NS_PER_MS);
+}
+
 static uint64_t mono_ns(struct clock *c)
 {
     (void)c;

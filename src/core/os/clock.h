@@ -6,5 +6,6 @@
 
 void os_clock_init(struct clock *c);
 uint64_t os_clock_now_ns(void); /* monotonic time, for callers without a struct clock */
+int64_t os_clock_wall_ms(void); /* milliseconds since 1970 */
 
 #endif

@@ -67,9 +67,7 @@ static void *read_bucket(void *arg)
     const struct backup_catalog_options opt = {.store = b->store, .keys = &b->config.keys};
     struct backup_catalog *catalog = NULL;
     struct backup_summary summary = {0};
-    struct clock clock;
-    os_clock_init(&clock);
-    out->report.sent_ms = out->report.received_ms = (int64_t)(clock.wall_ns(&clock) / NS_PER_MS);
+    out->report.sent_ms = out->report.received_ms = os_clock_wall_ms();
     enum rc rc = backup_target_check(&b->config, b->store, &out->failure);
     if (rc == RC_OK)
         rc = backup_catalog_load(&opt, &catalog, &out->failure);

@@ -8,6 +8,7 @@
 #include "net/http/http.h"
 #include "net/io/listener.h"
 
+#include "net/http/fixed_page.h"
 #include <stdlib.h>
 
 struct site {
@@ -91,25 +92,6 @@ static void *on_request(struct http_handler *h, struct http_stream *stream,
     return stream;
 }
 
-static void on_data(struct http_handler *h, void *stream, struct slice piece)
-{
-    (void)h;
-    http_stream_consumed(stream, piece.n);
-}
-
-static void on_end(struct http_handler *h, void *stream)
-{
-    (void)h;
-    (void)stream;
-}
-
-static void on_close(struct http_handler *h, void *stream, enum rc why)
-{
-    (void)h;
-    (void)stream;
-    (void)why;
-}
-
 static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice peer)
 {
     struct site *s = arg;
@@ -124,7 +106,8 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice pee
 enum rc site_open(struct io_loop *loop, uint16_t port, const struct view *view, struct site **out,
                   struct err *err)
 {
-    static const struct http_handler_ops ops = {on_request, on_data, on_end, on_close, NULL};
+    static const struct http_handler_ops ops = {on_request, fixed_page_on_data, fixed_page_on_end,
+                                                fixed_page_on_close, NULL};
     uint8_t secret[SITE_SECRET_BYTES];
     struct site *s = mem_alloc(sizeof(*s));
     *s = (struct site){.handler = {&ops}, .loop = loop, .view = view};

@@ -211,7 +211,5 @@ enum rc calls_pause(struct blocking_loop *loop, uint64_t until_ns)
 
 int64_t calls_now_s(void)
 {
-    struct clock clock;
-    os_clock_init(&clock);
-    return (int64_t)(clock.wall_ns(&clock) / NS_PER_S);
+    return os_clock_wall_ms() / 1000;
 }

@@ -11,19 +11,19 @@ static void *on_request(struct http_handler *h, struct http_stream *s, const str
     return s;
 }
 
-static void on_data(struct http_handler *h, void *stream, struct slice piece)
+void fixed_page_on_data(struct http_handler *h, void *stream, struct slice piece)
 {
     (void)h;
     http_stream_consumed(stream, piece.n);
 }
 
-static void on_end(struct http_handler *h, void *stream)
+void fixed_page_on_end(struct http_handler *h, void *stream)
 {
     (void)h;
     (void)stream;
 }
 
-static void on_close(struct http_handler *h, void *stream, enum rc why)
+void fixed_page_on_close(struct http_handler *h, void *stream, enum rc why)
 {
     (void)h;
     (void)stream;
@@ -33,6 +33,7 @@ static void on_close(struct http_handler *h, void *stream, enum rc why)
 void fixed_page_init(struct fixed_page *page, const char *content_type, fixed_page_fn *write,
                      void *arg)
 {
-    static const struct http_handler_ops ops = {on_request, on_data, on_end, on_close, NULL};
+    static const struct http_handler_ops ops = {on_request, fixed_page_on_data, fixed_page_on_end,
+                                                fixed_page_on_close, NULL};
     *page = (struct fixed_page){{&ops}, content_type, write, arg};
 }

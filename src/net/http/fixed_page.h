@@ -15,6 +15,11 @@ struct fixed_page {
     void *arg;
 };
 
+/* For any handler that responds in on_request and returns the stream: these ignore the rest. */
+void fixed_page_on_data(struct http_handler *h, void *stream, struct slice piece);
+void fixed_page_on_end(struct http_handler *h, void *stream);
+void fixed_page_on_close(struct http_handler *h, void *stream, enum rc why);
+
 /* The page must not move while a connection uses page->handler. */
 void fixed_page_init(struct fixed_page *page, const char *content_type, fixed_page_fn *write,
                      void *arg);

@@ -159,9 +159,7 @@ const char *setup_program(struct setup *s)
 
 const char *setup_time_until(struct setup *s, int64_t at_s)
 {
-    struct clock clock;
-    os_clock_init(&clock);
-    long long left_s = at_s - (int64_t)(clock.wall_ns(&clock) / NS_PER_S);
+    long long left_s = at_s - os_clock_wall_ms() / 1000;
     long long minutes = (left_s + 30) / 60;
     if (minutes < 2)
         return setup_text(s, "%lld seconds", left_s > 0 ? left_s : 0);

@@ -448,12 +448,10 @@ static bool explain_offered(const struct keyring_offer *o, const struct identity
 {
     AUTO(mem_free_at) char *described = describe(id);
     struct ssh_cert cert;
-    struct clock clock;
     struct err err = {0};
-    os_clock_init(&clock);
     buf_printf(out, "  %s: %s", accepted ? "accepted" : "refused", described);
     if (!accepted && ssh_cert_read(id->blob, &cert, NULL) == RC_OK &&
-        ssh_cert_check(&cert, SSH_CERT_USER, o->host->user, clock.wall_ns(&clock) / 1000000000u,
+        ssh_cert_check(&cert, SSH_CERT_USER, o->host->user, (uint64_t)os_clock_wall_ms() / 1000,
                        &err) != RC_OK)
         buf_printf(out, " (%s)", err.text);
     buf_append_u8(out, '\n');

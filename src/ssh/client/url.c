@@ -90,7 +90,7 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
 }
 
 /* A path as it is, but for ~/: a shell leaves that alone behind "--ssh-id=". */
-static void take_identity(struct sshconf_host *host, struct arena *arena, const char *path)
+void tunnel_use_identity(struct sshconf_host *host, const char *path, struct arena *arena)
 {
     bool at_home = slice_has_prefix(slice_str(path), SLICE_LIT("~/"));
     AUTO(mem_free_at) char *whole = mem_printf("%s%s", at_home ? host->home : "", path + at_home);
@@ -106,7 +106,7 @@ static void take_keys(struct sshconf_host *host, struct arena *arena, const char
     host->pinned_host_key = hostkey;
     host->scan_identities = !is_given(id) && host->default_identities;
     if (is_given(id))
-        take_identity(host, arena, id);
+        tunnel_use_identity(host, id, arena);
 }
 
 enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_query *more,

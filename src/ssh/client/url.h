@@ -48,4 +48,7 @@ MUST_USE enum rc tunnel_seed_parse(const char *text, struct tunnel_seed *out, st
 MUST_USE enum rc tunnel_seed_url(const char *text, struct arena *arena, const char **out,
                                  struct err *err);
 
+/* Make the file at path the only identity that is offered to the host. */
+void tunnel_use_identity(struct sshconf_host *host, const char *path, struct arena *arena);
+
 #endif

@@ -22,10 +22,8 @@ void hub_review_add_accounts(struct permit_survey *survey, const struct sshconf_
                              const char *only, struct permit_attempt attempt)
 {
     AUTO(buf_fini) struct buf names = {0};
-    struct clock clock;
-    os_clock_init(&clock);
     attempt.local_port = server->n_listens > 0 ? server->listens[0].port : 0;
-    attempt.now_s = clock.wall_ns(&clock) / 1000000000;
+    attempt.now_s = (uint64_t)os_clock_wall_ms() / 1000;
     if (!only && geteuid() == 0)
         permit_account_names(&names);
     else
