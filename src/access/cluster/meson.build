@@ -1,6 +1,8 @@
 lib = static_library(folder.underscorify(), files(
+  'caller.c',
   'diff.c',
   'diff_ssh.c',
+  'enable.c',
   'execute.c',
   'export.c',
   'guard.c',

@@ -3,6 +3,9 @@
 #include "backup/format/manifest.h"
 #include "backup/format/marker.h"
 #include "core/base/crc32c.h"
+#include "core/base/mem.h"
+#include "core/os/random.h"
+#include <inttypes.h>
 
 #define LISTED_MAX  10000 /* names that backup_target_recognize looks at */
 #define SAMPLES_MAX 8     /* objects that backup_target_recognize tries to verify */
@@ -207,4 +210,42 @@ enum rc backup_target_recognize(struct backup_config *c, struct backup_store *st
     }
     return err_set(err, RC_FOREIGN, "%s holds objects of a backup that was made with another key",
                    url);
+}
+
+/* ---- The test object ---- */
+
+static enum rc count_entry(void *arg, const struct backup_store_entry *entry)
+{
+    (void)entry;
+    ++*(size_t *)arg;
+    return RC_OK;
+}
+
+static enum rc read_back(struct backup_store *store, const char *name, struct slice bytes,
+                         struct err *err)
+{
+    AUTO(buf_fini) struct buf read = {0};
+    size_t listed = 0;
+    enum rc rc = backup_store_list(store, name, NULL, count_entry, &listed, err);
+    if (rc == RC_OK)
+        rc = backup_store_get(store, name, BACKUP_MARKER_MAX, &read, err);
+    if (rc == RC_OK && (listed == 0 || !slice_eq(buf_slice(&read), bytes)))
+        return err_set(err, RC_CORRUPT, "%s cannot hold a backup: a test object %s",
+                       backup_store_url(store),
+                       listed == 0 ? "is missing from the listing" : "came back changed");
+    return rc;
+}
+
+enum rc backup_target_probe(struct backup_store *store, struct err *undeleted, struct err *err)
+{
+    const struct slice bytes = SLICE_LIT("`moat backup init` wrote this object as a test.\n");
+    uint64_t id;
+    os_random(&id, sizeof(id));
+    AUTO(mem_free_at) char *name = mem_printf("probe-%016" PRIx64, id);
+    enum rc rc = backup_store_put(store, name, bytes, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = read_back(store, name, bytes, err);
+    undeleted->rc = backup_store_delete(store, name, undeleted);
+    return rc;
 }

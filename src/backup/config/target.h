@@ -27,4 +27,8 @@ MUST_USE enum rc backup_target_check(struct backup_config *c, struct backup_stor
 MUST_USE enum rc backup_target_recognize(struct backup_config *c, struct backup_store *store,
                                          struct err *err);
 
+/* Put, list, read and delete a test object. A failed deletion only sets *undeleted. */
+MUST_USE enum rc backup_target_probe(struct backup_store *store, struct err *undeleted,
+                                     struct err *err);
+
 #endif

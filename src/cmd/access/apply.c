@@ -1,8 +1,8 @@
 /* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
+#include "access/cluster/enable.h"
 #include "access/cluster/execute.h"
 #include "access/cluster/limits.h"
 #include "cmd/access/access.h"
-#include "cmd/access/enable.h"
 #include "cmd/access/proposal.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
@@ -129,7 +129,7 @@ static void run(struct access_proposal *p, const struct cli *cli, struct outcome
     struct err err = {0};
     enum rc rc = execute(p, o, &err);
     if (rc == RC_OK && p->enables_auth) {
-        rc = access_enable(&p->connection, &p->caller, &err);
+        rc = access_enable(&p->connection.link, &p->caller, &err);
         o->auth_enabled = rc == RC_OK;
         rc = rc == RC_PERMISSION ? RC_OK : rc;
     }

@@ -2,6 +2,7 @@
 
 #include "core/diag/rule.h"
 
+#include "access/cluster/enable.h"
 #include <stdio.h>
 
 static const char *repeat_flags(struct connect_choice *choice, const struct connect_settings *s)
@@ -36,16 +37,19 @@ static enum rc read_cluster(struct access_connection *c, const struct cli *cli, 
 
 bool access_connect(struct access_connection *c, const struct cli *cli)
 {
-    return access_connect_or_recover(c, cli, NULL);
+    return access_connect_or_recover(c, cli, false);
 }
 
-bool access_connect_or_recover(struct access_connection *c, const struct cli *cli,
-                               bool (*recover)(struct access_connection *c))
+bool access_connect_or_recover(struct access_connection *c, const struct cli *cli, bool recover)
 {
     struct err err = {0};
     *c = (struct access_connection){.link.calls.retry = CALLS_RETRY_UNAVAILABLE};
     enum rc rc = read_cluster(c, cli, &err);
-    if (rc == RC_PERMISSION && recover && recover(c)) {
+    if (rc == RC_PERMISSION && recover && access_undo_enable(&c->link)) {
+        fputs(
+            "warning: an interrupted apply had enabled authentication, but the server ignores the "
+            "name in your certificate. Authentication is now disabled again.\n",
+            stderr);
         err = (struct err){0};
         access_cluster_fini(&c->cluster);
         rc = access_cluster_read(&c->link.calls, &c->cluster, &err);
@@ -70,17 +74,4 @@ void access_disconnect(struct access_connection *c)
     access_cluster_fini(&c->cluster);
     connect_close(&c->link);
     *c = (struct access_connection){0};
-}
-
-struct client *access_connect_as(struct access_connection *c, struct slice user,
-                                 struct slice password, bool certificate, struct err *err)
-{
-    struct connect_settings s = c->link.settings;
-    struct client_options opt;
-    s.user = user;
-    s.password = password;
-    s.token = (struct slice){0};
-    if (!certificate)
-        s.tls.cert = s.tls.key = "";
-    return connect_client_options(&s, &opt, err) == RC_OK ? client_new(&c->link.loop, &opt) : NULL;
 }

@@ -27,15 +27,10 @@ struct access_connection {
 /* Connect, log in, and read c->cluster. Returns false after printing an error; the exit status is
  * then 2. Call access_disconnect in either case. {0} is valid for access_disconnect. */
 MUST_USE bool access_connect(struct access_connection *c, const struct cli *cli);
-/* Like access_connect, but if the server refuses the caller, call `recover`, which may be NULL. If
- * it returns true, read the cluster again. */
+/* Like access_connect, but if `recover` is set and the server refuses the caller, try
+ * access_undo_enable and read the cluster again. */
 MUST_USE bool access_connect_or_recover(struct access_connection *c, const struct cli *cli,
-                                        bool (*recover)(struct access_connection *c));
+                                        bool recover);
 void access_disconnect(struct access_connection *c);
-
-/* Create another client for the same endpoints, which has no certificate unless `certificate` is
- * set. It logs in with client_login if user is not empty. Returns NULL and sets err on failure. */
-struct client *access_connect_as(struct access_connection *c, struct slice user,
-                                 struct slice password, bool certificate, struct err *err);
 
 #endif

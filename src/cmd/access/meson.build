@@ -1,8 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'apply.c',
-  'caller.c',
   'connect.c',
-  'enable.c',
   'export.c',
   'graph.c',
   'input.c',

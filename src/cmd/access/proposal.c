@@ -1,7 +1,7 @@
 #include "cmd/access/proposal.h"
 
+#include "access/cluster/enable.h"
 #include "access/rights/key_text.h"
-#include "cmd/access/enable.h"
 
 #define BCRYPT_BYTES_MAX 72u /* servers refuse to set a longer password */
 
@@ -39,8 +39,8 @@ static bool can_enable_auth(struct access_proposal *p)
         return false;
     if (!has_root(file, caller->name) && !slice_eq(caller->name, ACCESS_ROOT))
         return false;
-    return caller->kind == CALLER_PASSWORD ||
-           (caller->kind == CALLER_CERTIFICATE && !access_ignores_certificates(&p->connection));
+    return caller->kind == CALLER_PASSWORD || (caller->kind == CALLER_CERTIFICATE &&
+                                               !access_ignores_certificates(&p->connection.link));
 }
 
 static void describe_auth(struct access_proposal *p)
@@ -161,7 +161,7 @@ bool access_proposal_make(struct access_proposal *p, const struct cli *cli)
     const struct access_cluster *cluster = &p->connection.cluster;
     struct err refused = {0};
     struct err err = {0};
-    if (!access_connect_or_recover(&p->connection, cli, p->applying ? access_undo_enable : NULL))
+    if (!access_connect_or_recover(&p->connection, cli, p->applying))
         return false;
     p->caller = access_caller_of(&p->connection.link.settings, &p->arena);
     p->enables_auth = !cluster->auth_enabled && can_enable_auth(p);

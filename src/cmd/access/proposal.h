@@ -4,10 +4,10 @@
 #ifndef MOAT_CMD_ACCESS_PROPOSAL_H
 #define MOAT_CMD_ACCESS_PROPOSAL_H
 
+#include "access/cluster/caller.h"
 #include "access/cluster/diff.h"
 #include "access/cluster/review.h"
 #include "access/cluster/steps.h"
-#include "cmd/access/caller.h"
 #include "cmd/access/connect.h"
 #include "cmd/access/input.h"
 

@@ -4,11 +4,11 @@
  * and no object is ever replaced. */
 #include "cmd/backup/init.h"
 
+#include "backup/config/service.h"
 #include "backup/config/settings.h"
 #include "backup/format/marker.h"
 #include "backup/seal/key_file.h"
 #include "cmd/backup/cluster.h"
-#include "cmd/backup/service.h"
 #include "cmd/backup/settings.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
@@ -17,14 +17,12 @@
 #include "core/cli/environment.h"
 #include "core/os/clock.h"
 #include "core/os/disk.h"
-#include "core/os/random.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/profile.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -332,41 +330,12 @@ static int choose_keys(struct init *in)
     return 0;
 }
 
-static enum rc count_entry(void *arg, const struct backup_store_entry *entry)
-{
-    (void)entry;
-    ++*(size_t *)arg;
-    return RC_OK;
-}
-
-static enum rc read_back(struct backup_store *store, const char *name, struct slice bytes,
-                         struct err *err)
-{
-    AUTO(buf_fini) struct buf read = {0};
-    size_t listed = 0;
-    enum rc rc = backup_store_list(store, name, NULL, count_entry, &listed, err);
-    if (rc == RC_OK)
-        rc = backup_store_get(store, name, BACKUP_MARKER_MAX, &read, err);
-    if (rc == RC_OK && (listed == 0 || !slice_eq(buf_slice(&read), bytes)))
-        return err_set(err, RC_CORRUPT, "%s cannot hold a backup: a test object %s",
-                       backup_store_url(store),
-                       listed == 0 ? "is missing from the listing" : "came back changed");
-    return rc;
-}
-
 static int probe_target(struct backup_store *store)
 {
-    const struct slice bytes = SLICE_LIT("`moat backup init` wrote this object as a test.\n");
     struct err err = {0};
     struct err undeleted = {0};
-    uint64_t id;
-    os_random(&id, sizeof(id));
-    AUTO(mem_free_at) char *name = mem_printf("probe-%016" PRIx64, id);
-    enum rc rc = backup_store_put(store, name, bytes, &err);
-    if (rc != RC_OK)
-        return store_failed(rc, &err);
-    rc = read_back(store, name, bytes, &err);
-    if (backup_store_delete(store, name, &undeleted) != RC_OK && rc == RC_OK)
+    enum rc rc = backup_target_probe(store, &undeleted, &err);
+    if (rc == RC_OK && undeleted.rc != RC_OK)
         fprintf(stderr,
                 "warning: %s\nThe writer cannot prune with these credentials. Set no-prune: true "
                 "in backup.yaml, and run `moat backup prune` with other credentials.\n",

@@ -1,7 +1,7 @@
 #include "cmd/backup/restore.h"
 
+#include "backup/output/restore_file.h"
 #include "cmd/backup/reading.h"
-#include "cmd/backup/restore_file.h"
 #include "cmd/backup/restore_report.h"
 #include "cmd/backup/undo.h"
 #include "core/base/mem.h"
@@ -149,12 +149,19 @@ static int check_output(struct restore *r)
 {
     const struct flag_values *f = &r->cli->flags;
     const char *scratch_dir = flag_given(f, "scratch-dir");
+    const struct restore_dirs_options dirs = {
+        .name = flag_given(f, "name"),
+        .data_dir = flag_given(f, "data-dir"),
+        .wal_dir = flag_given(f, "wal-dir"),
+        .initial_advertise_peer_urls = flag_given(f, "initial-advertise-peer-urls"),
+        .initial_cluster = flag_given(f, "initial-cluster"),
+        .initial_cluster_token = flag_given(f, "initial-cluster-token")};
     struct err err = {0};
     enum rc rc = RC_OK;
     r->out = flag_given(f, "out");
     r->to_cluster = flag_bool(f, "to-cluster");
     if (!r->to_cluster)
-        rc = r->out ? restore_file_check(r->out, &err) : restore_dirs_plan(&r->dirs, f, &err);
+        rc = r->out ? restore_file_check(r->out, &err) : restore_dirs_plan(&r->dirs, &dirs, &err);
     if (rc != RC_OK)
         return backup_fail(rc == RC_INVALID || rc == RC_MALFORMED ? BACKUP_EXIT_UNKNOWN
                                                                   : BACKUP_EXIT_FAILED,

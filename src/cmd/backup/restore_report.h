@@ -2,7 +2,7 @@
 #ifndef MOAT_CMD_BACKUP_RESTORE_REPORT_H
 #define MOAT_CMD_BACKUP_RESTORE_REPORT_H
 
-#include "cmd/backup/restore_dirs.h"
+#include "backup/output/restore_dirs.h"
 
 struct restore_report {
     const struct backup_target *target;

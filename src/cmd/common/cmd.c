@@ -18,8 +18,3 @@ int cmd_main(const struct program *program, const char *name, int argc, char **a
         status = cmd_run(cli.command, &cli);
     return cli_close(&cli, status);
 }
-
-void cmd_report_lost(const char *why)
-{
-    fprintf(stderr, "moat: %s; trying again every second\n", why);
-}

@@ -24,9 +24,6 @@ extern const size_t moat_names_n;
  * which the program was invoked. */
 int cmd_main(const struct program *program, const char *name, int argc, char **argv);
 
-/* For connection.on_lost (setup/connect/connection.h): print why no server answers. */
-void cmd_report_lost(const char *why);
-
 /* Run a command from the table of moat or etcdutl, and return the exit status. */
 int cmd_run(const struct command *c, struct cli *cli);
 

@@ -14,6 +14,7 @@
 #include "etcd/client/discover.h"
 #include "ssh/client/bastion.h"
 
+#include "setup/import/backup.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -276,17 +277,18 @@ int ctl2_connect(struct ctl2 *c, bool sync)
 int ctl2_backup(struct ctl2 *c)
 {
     const char *user = flag_string(c->flags, "username");
-    const struct ctl2_backup what = {.data_dir = flag_string(c->flags, "data-dir"),
-                                     .wal_dir = flag_string(c->flags, "wal-dir"),
-                                     .backup_dir = flag_string(c->flags, "backup-dir"),
-                                     .backup_wal_dir = flag_string(c->flags, "backup-wal-dir"),
-                                     .endpoints = endpoints_text(c),
-                                     .user = *user ? user : NULL,
-                                     .tls = tls_files(c)};
+    const struct backup_make_options what = {.data_dir = flag_string(c->flags, "data-dir"),
+                                             .wal_dir = flag_string(c->flags, "wal-dir"),
+                                             .backup_dir = flag_string(c->flags, "backup-dir"),
+                                             .backup_wal_dir =
+                                                 flag_string(c->flags, "backup-wal-dir"),
+                                             .endpoints = endpoints_text(c),
+                                             .user = *user ? user : NULL,
+                                             .tls = tls_files(c)};
     struct err err = {0};
     if (!*what.data_dir || !*what.backup_dir)
         return ctl2_print_error(EXIT2_ERROR, "Error:  backup needs --data-dir and --backup-dir");
-    enum rc rc = c->caller->backup(&what, &err);
+    enum rc rc = backup_make(&what, &err);
     if (rc == RC_OK)
         return EXIT2_OK;
     return ctl2_print_error(EXIT2_ERROR, "Error:  %s", err.text[0] ? err.text : rc_text(rc));
@@ -310,7 +312,7 @@ static int run(struct ctl2 *c)
     struct err err = {0};
     if (c->line.wrong.rc != RC_OK) {
         printf("Incorrect Usage%c %s\n\n", whole ? ':' : '.', c->line.wrong.text);
-        ctl2_help(c->caller->name, about);
+        ctl2_help(c->name, about);
         return ctl2_print_error(EXIT2_ERROR, "%s", c->line.wrong.text);
     }
     if (flag_bool(c->flags, "version") && !command) {
@@ -320,7 +322,7 @@ static int run(struct ctl2 *c)
     if (c->line.unknown)
         return refuse_unknown(c, about);
     if (!whole || flag_bool(c->flags, "help")) {
-        ctl2_help(c->caller->name, about);
+        ctl2_help(c->name, about);
         return EXIT2_OK;
     }
     if (blocking_loop_init(&c->loop, &err) != RC_OK)
@@ -329,9 +331,9 @@ static int run(struct ctl2 *c)
     return command->run(c);
 }
 
-int ctl2_main(int argc, char **argv, const struct ctl2_caller *caller)
+int ctl2_main(int argc, char **argv, const char *name)
 {
-    struct ctl2 c = {.caller = caller, .loop.stop_fd = -1};
+    struct ctl2 c = {.name = name, .loop.stop_fd = -1};
     ctl2_line_read(argc, argv, &c.line);
     c.flags = &c.line.flags;
     c.args = c.line.args.v;

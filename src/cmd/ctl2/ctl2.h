@@ -6,7 +6,6 @@
 #define MOAT_CMD_CTL2_CTL2_H
 
 #include "core/cli/command.h"
-#include "net/tls/tls.h"
 
 extern const struct program ctl2_program;
 
@@ -15,26 +14,7 @@ extern const struct program ctl2_program;
  * option that v3 does not have. */
 bool ctl2_is_selected(int argc, char **argv);
 
-/* The options of `etcdctl backup`. The two WAL directories may be "". */
-struct ctl2_backup {
-    const char *data_dir;
-    const char *wal_dir;
-    const char *backup_dir;
-    const char *backup_wal_dir;
-    /* How to connect to the server if it is running. */
-    const char *endpoints; /* NULL if not given */
-    const char *user;      /* NAME:PASSWORD, or NULL */
-    struct tls_options tls;
-};
-
-/* What the caller of ctl2_main supplies: the program's name, and the backup function, which this
- * directory cannot call directly. */
-struct ctl2_caller {
-    const char *name; /* the name by which the program was invoked: "moat ctl" or "etcdctl" */
-    enum rc (*backup)(const struct ctl2_backup *what, struct err *err);
-};
-
-/* Run the command line. Returns the exit status. */
-int ctl2_main(int argc, char **argv, const struct ctl2_caller *caller);
+/* Run the command line under the name "moat ctl" or "etcdctl". Returns the exit status. */
+int ctl2_main(int argc, char **argv, const char *name);
 
 #endif

@@ -46,7 +46,7 @@ void ctl2_line_read(int argc, char **argv, struct ctl2_line *out);
 void ctl2_line_fini(struct ctl2_line *line);
 
 struct ctl2 {
-    const struct ctl2_caller *caller;
+    const char *name;
     struct ctl2_line line;
     struct flag_values *flags; /* points to line.flags */
     char *const *args;

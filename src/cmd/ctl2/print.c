@@ -17,7 +17,7 @@ int ctl2_print_error(int code, const char *fmt, ...)
 
 bool ctl2_is_etcdctl(const struct ctl2 *c)
 {
-    return strcmp(c->caller->name, "etcdctl") == 0;
+    return strcmp(c->name, "etcdctl") == 0;
 }
 
 static void explain(const struct ctl2 *c)

@@ -1,15 +1,12 @@
 #include "cmd/data/import.h"
 
 #include "cmd/common/cmd.h"
-#include "cmd/data/import_live.h"
-#include "cmd/data/import_v2.h"
-#include "core/base/mem.h"
 #include "server/datadir/convert.h"
+#include "setup/import/import_live.h"
+#include "setup/import/import_v2.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 static void show_progress(void *arg, uint64_t done, uint64_t bytes)
@@ -34,22 +31,22 @@ enum rc import_bump(const struct flag_values *flags, struct restore_options *opt
     return RC_OK;
 }
 
-void import_print_data_dir(const struct conf *conf)
+static enum rc load_conf(int argc, char *const *argv, struct conf *conf, struct err *err)
 {
-    AUTO(mem_free_at) char *path = realpath(conf->data_dir, NULL);
-    fprintf(stderr, "data directory: %s\n", path ? path : conf->data_dir);
+    enum conf_action action = CONF_RUN;
+    enum rc rc = conf_load(argc, argv, environ, conf, &action, err);
+    if (rc == RC_OK && action != CONF_RUN)
+        rc = err_set(err, RC_MALFORMED,
+                     "a server flag such as --help or --version cannot be used with moat import");
+    return rc;
 }
 
 enum rc import_with_flags(int argc, char *const *argv, struct restore_options *opt,
                           struct import_result *out, struct err *err)
 {
     struct conf conf = {0};
-    enum conf_action action = CONF_RUN;
     bool talk = isatty(STDERR_FILENO);
-    enum rc rc = conf_load(argc, argv, environ, &conf, &action, err);
-    if (rc == RC_OK && action != CONF_RUN)
-        rc = err_set(err, RC_MALFORMED,
-                     "a server flag such as --help or --version cannot be used with moat import");
+    enum rc rc = load_conf(argc, argv, &conf, err);
     if (talk)
         opt->import.progress = show_progress;
     bool converts = rc == RC_OK && opt->may_convert && convert_applies(conf.data_dir, opt->path);
@@ -71,6 +68,38 @@ static const char *first_given(const struct flag_values *flags, const char *cons
     while (*names && !flag_changed(flags, *names))
         names++;
     return *names;
+}
+
+static int run_v2(const struct cli *cli, struct tls_options from_files)
+{
+    const struct flag_values *flags = &cli->flags;
+    const struct flag_value *hidden = flag_strings(flags, "v2-hidden");
+    const char *to = flag_given(flags, "to");
+    const struct tls_options to_files = {.cacert = flag_given(flags, "to-cacert"),
+                                         .cert = flag_given(flags, "to-cert"),
+                                         .key = flag_given(flags, "to-key")};
+    const struct import_v2_options opt = {
+        .from = {flag_given(flags, "from"), flag_given(flags, "from-user"), from_files},
+        .to = {to, flag_given(flags, "to-user"), to_files},
+        .ssh = bastion_options_of(flags),
+        .hidden = hidden->list,
+        .hidden_n = hidden->list_n};
+    AUTO(conf_fini) struct conf conf = {0};
+    struct err err = {0};
+    if (to && cli->args.n > 0)
+        return cli_usage_error(cli,
+                               "%s applies to a data directory and cannot be used with --to, which "
+                               "imports into a running server",
+                               cli->args.v[0]);
+    enum rc rc = to ? RC_OK : load_conf((int)cli->args.n, cli->args.v, &conf, &err);
+    int failure = rc == RC_MALFORMED ? 2 : 1;
+    if (rc == RC_OK)
+        rc = import_v2(&conf, &opt, &err);
+    if (rc != RC_OK)
+        fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
+    else if (!to)
+        import_print_data_dir(&conf);
+    return rc == RC_OK ? 0 : failure;
 }
 
 int moat_import(struct cli *cli)
@@ -102,11 +131,14 @@ int moat_import(struct cli *cli)
         return cli_usage_error(cli, "--%s %s --v2", stray,
                                v2 ? "cannot be used with" : "can only be used with");
     if (v2)
-        return import_v2(cli);
+        return run_v2(cli, files);
+    AUTO(conf_fini) struct conf conf = {0};
     enum rc rc = import_bump(flags, &opt, &err);
+    if (rc == RC_OK && live.from)
+        rc = load_conf((int)cli->args.n, cli->args.v, &conf, &err);
     if (rc == RC_OK)
         rc = opt.path ? import_with_flags((int)cli->args.n, cli->args.v, &opt, &r, &err)
-                      : import_live((int)cli->args.n, cli->args.v, &live, &r, &err);
+                      : import_live(&conf, &live, &r, &err);
     if (rc != RC_OK) {
         fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
         return rc == RC_MALFORMED ? 2 : 1;

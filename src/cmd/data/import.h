@@ -10,9 +10,6 @@
 MUST_USE enum rc import_with_flags(int argc, char *const *argv, struct restore_options *opt,
                                    struct import_result *out, struct err *err);
 
-/* Print the absolute path of the data directory that now holds the imported data. */
-void import_print_data_dir(const struct conf *conf);
-
 /* Read --bump-revision and --mark-compacted into opt. As in etcdutl, both or neither must be
  * given. */
 MUST_USE enum rc import_bump(const struct flag_values *flags, struct restore_options *opt,

@@ -3,6 +3,7 @@
 #include "cmd/common/cmd.h"
 #include "setup/connect/connection.h"
 
+#include "setup/import/import_live.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -201,8 +202,8 @@ static enum rc open_theirs(struct connection *c, const struct flag_values *flags
 
 int moat_verify(struct cli *cli)
 {
-    struct verify v = {.ours.remote.on_lost = cmd_report_lost,
-                       .theirs.remote.on_lost = cmd_report_lost,
+    struct verify v = {.ours.remote.on_lost = import_report_lost,
+                       .theirs.remote.on_lost = import_report_lost,
                        .revision = flag_int(&cli->flags, "rev")};
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);

@@ -4,7 +4,6 @@
 #include "cmd/common/complete.h"
 #include "cmd/ctl/ctl.h"
 #include "cmd/ctl2/ctl2.h"
-#include "cmd/data/backup.h"
 #include "pki/cfssl/cfssl.h"
 #include "pki/etcdca/etcdca.h"
 
@@ -14,7 +13,7 @@ int moat_ctl(struct cli *cli)
 {
     const char *name = cli->program ? "moat ctl" : cli->name;
     if (ctl2_is_selected((int)cli->args.n, cli->args.v))
-        return ctl2_main((int)cli->args.n, cli->args.v, &(struct ctl2_caller){name, backup_make});
+        return ctl2_main((int)cli->args.n, cli->args.v, name);
     return ctl_main((int)cli->args.n, cli->args.v,
                     &(struct ctl_caller){name, etcdutl_offline, complete_script});
 }

@@ -1,11 +1,11 @@
 /* doctor_ssh - `moat doctor ssh`. It parses OpenSSH's files in the same way as the hub and the
  * tunnel client, and reports the parsers' warnings and errors. */
 #include "cmd/common/cmd.h"
-#include "cmd/ssh/sshd_lint.h"
 #include "core/base/mem.h"
 #include "core/os/clock.h"
 #include "ssh/config/client_review.h"
 #include "ssh/config/findings.h"
+#include "ssh/config/sshd_lint.h"
 #include "ssh/config/words.h"
 #include "ssh/policy/login.h"
 

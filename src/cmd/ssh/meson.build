@@ -5,6 +5,5 @@ lib = static_library(folder.underscorify(), files(
   'hub_keygen.c',
   'hub_query.c',
   'relay.c',
-  'sshd_lint.c',
   'tunnel.c',
 ), kwargs: folder_options)

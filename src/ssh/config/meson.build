@@ -19,6 +19,7 @@ lib = static_library(folder.underscorify(), files(
   'server.c',
   'shell.c',
   'sshd_keywords.c',
+  'sshd_lint.c',
   'sshd_match.c',
   'sshd_read.c',
   'sshd_review.c',

@@ -1,4 +1,4 @@
-#include "cmd/access/caller.h"
+#include "access/cluster/caller.h"
 
 #include "core/base/base64.h"
 #include "core/os/atomic_file.h"

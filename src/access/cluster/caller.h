@@ -1,6 +1,6 @@
 /* caller - finds out which user the connection settings log in as. etcd has no request for that. */
-#ifndef MOAT_CMD_ACCESS_CALLER_H
-#define MOAT_CMD_ACCESS_CALLER_H
+#ifndef MOAT_ACCESS_CLUSTER_CALLER_H
+#define MOAT_ACCESS_CLUSTER_CALLER_H
 
 #include "setup/connect/settings.h"
 

@@ -1,7 +1,7 @@
 /* restore_file - the file of `moat backup restore --out`, which gets its name only when it is
  * complete. */
-#ifndef MOAT_CMD_BACKUP_RESTORE_FILE_H
-#define MOAT_CMD_BACKUP_RESTORE_FILE_H
+#ifndef MOAT_BACKUP_OUTPUT_RESTORE_FILE_H
+#define MOAT_BACKUP_OUTPUT_RESTORE_FILE_H
 
 #include "backup/restore/image.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/backup/service.h"
+#include "backup/config/service.h"
 
 #include "backup/config/settings.h"
 #include "backup/store/location.h"

@@ -1,7 +1,5 @@
-#include "cmd/data/import_live.h"
+#include "setup/import/import_live.h"
 
-#include "cmd/common/cmd.h"
-#include "cmd/data/import.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "db/snapshot/follow.h"
@@ -15,7 +13,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -25,7 +22,7 @@
 
 struct live {
     const struct import_live_options *opt;
-    struct conf conf;
+    const struct conf *conf;
     struct connection remote;
     struct follow *follow;
     struct client_watch *watch;
@@ -93,7 +90,7 @@ static enum rc receive(struct live *v, int fd)
  * remains of it in any case. */
 static enum rc copy_snapshot(struct live *v, struct import_result *out)
 {
-    AUTO(mem_free_at) char *path = mem_printf("%s.snapshot.part", v->conf.data_dir);
+    AUTO(mem_free_at) char *path = mem_printf("%s.snapshot.part", v->conf->data_dir);
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set(v->err, rc_of_errno(errno), "cannot write %s: %s", path,
@@ -102,7 +99,7 @@ static enum rc copy_snapshot(struct live *v, struct import_result *out)
     AUTO(mem_free_at) char *nameless = mem_printf("/proc/self/fd/%d", fd);
     enum rc rc = receive(v, fd);
     if (rc == RC_OK)
-        rc = restore_snapshot(&v->conf, &(struct restore_options){.path = nameless}, out, v->err);
+        rc = restore_snapshot(v->conf, &(struct restore_options){.path = nameless}, out, v->err);
     close(fd);
     if (rc == RC_OK && v->talk)
         fprintf(stderr, "\r%40s\r", "");
@@ -268,7 +265,7 @@ static enum rc follow_stored(struct live *v, struct import_result *out)
     struct storage *storage = NULL;
     enum rc rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, v->err);
     if (rc == RC_OK)
-        rc = restore_storage(&v->conf, io_loop_env(loop), &storage, v->err);
+        rc = restore_storage(v->conf, io_loop_env(loop), &storage, v->err);
     if (rc == RC_OK)
         rc = follow_open(io_loop_env(loop), storage, &v->follow, v->err);
     if (rc == RC_OK)
@@ -295,19 +292,13 @@ static int catch_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-enum rc import_live(int argc, char *const *argv, const struct import_live_options *opt,
+enum rc import_live(const struct conf *conf, const struct import_live_options *opt,
                     struct import_result *out, struct err *err)
 {
-    struct live v = {.opt = opt, .talk = isatty(STDERR_FILENO), .signals = -1, .err = err};
-    enum conf_action action = CONF_RUN;
-    enum rc rc = conf_load(argc, argv, environ, &v.conf, &action, err);
-    if (rc == RC_OK && action != CONF_RUN)
-        rc = err_set(err, RC_MALFORMED,
-                     "a server flag such as --help or --version cannot be used with moat import");
-    if (rc != RC_OK)
-        return rc;
-    v.remote.on_lost = cmd_report_lost;
-    rc = connect_open_urls(&v.remote, opt->from, &opt->who, err);
+    struct live v = {
+        .opt = opt, .conf = conf, .talk = isatty(STDERR_FILENO), .signals = -1, .err = err};
+    v.remote.on_lost = import_report_lost;
+    enum rc rc = connect_open_urls(&v.remote, opt->from, &opt->who, err);
     if (rc == RC_OK)
         rc = copy_snapshot(&v, out);
     if (rc == RC_OK) {
@@ -317,10 +308,20 @@ enum rc import_live(int argc, char *const *argv, const struct import_live_option
                  : err_set(err, RC_NO_FDS, "cannot set up signal handling: signalfd failed");
     }
     if (rc == RC_OK)
-        import_print_data_dir(&v.conf);
+        import_print_data_dir(conf);
     if (v.signals >= 0)
         close(v.signals);
     connect_close(&v.remote);
-    conf_fini(&v.conf);
     return rc;
+}
+
+void import_report_lost(const char *why)
+{
+    fprintf(stderr, "moat: %s; trying again every second\n", why);
+}
+
+void import_print_data_dir(const struct conf *conf)
+{
+    AUTO(mem_free_at) char *path = realpath(conf->data_dir, NULL);
+    fprintf(stderr, "data directory: %s\n", path ? path : conf->data_dir);
 }

@@ -1,7 +1,7 @@
 /* sshd_lint - finds what OpenSSH's sshd would still allow for a key that is meant to be restricted
  * to one tunnel. */
-#ifndef MOAT_CMD_SSH_SSHD_LINT_H
-#define MOAT_CMD_SSH_SSHD_LINT_H
+#ifndef MOAT_SSH_CONFIG_SSHD_LINT_H
+#define MOAT_SSH_CONFIG_SSHD_LINT_H
 
 #include "core/diag/rule.h"
 #include "ssh/config/authorized_keys.h"

@@ -1,4 +1,4 @@
-#include "cmd/access/enable.h"
+#include "access/cluster/enable.h"
 
 #include "access/cluster/target.h"
 #include "core/base/base64.h"
@@ -10,10 +10,24 @@
 
 #include <inttypes.h>
 #include <signal.h>
-#include <stdio.h>
 
 /* The client retries a refused handshake until the deadline, so the attempt is kept short. */
 #define ANONYMOUS_TIMEOUT_MS 1000u
+
+/* Create another client for the same endpoints, which has no certificate unless `certificate` is
+ * set. It logs in with client_login if user is not empty. Returns NULL on failure. */
+static struct client *connect_as(struct connection *c, struct slice user, struct slice password,
+                                 bool certificate)
+{
+    struct connect_settings s = c->settings;
+    struct client_options opt;
+    s.user = user;
+    s.password = password;
+    s.token = (struct slice){0};
+    if (!certificate)
+        s.tls.cert = s.tls.key = "";
+    return connect_client_options(&s, &opt, NULL) == RC_OK ? client_new(&c->loop, &opt) : NULL;
+}
 
 static enum rc list_users(struct calls *c)
 {
@@ -26,12 +40,12 @@ static enum rc enable(struct calls *c, struct err *err)
     return calls_explain(c, rc, "enable authentication", err);
 }
 
-bool access_ignores_certificates(struct access_connection *c)
+bool access_ignores_certificates(struct connection *c)
 {
     const struct slice none = {0};
     AUTO(calls_fini)
     struct calls anonymous = {.timeout_ms = ANONYMOUS_TIMEOUT_MS, .retry = CALLS_RETRY_UNAVAILABLE};
-    anonymous.client = access_connect_as(c, none, none, false, NULL);
+    anonymous.client = connect_as(c, none, none, false);
     bool served = anonymous.client && calls_run(&anonymous, METHOD_STATUS,
                                                 &(struct pb_status_request){0}, NULL) == RC_OK;
     client_free(anonymous.client);
@@ -55,14 +69,13 @@ static void rescuer_fini(struct rescuer *r)
     secret_buf_fini(&r->password);
 }
 
-static enum rc derive_rescuer(const struct access_connection *c, struct rescuer *out,
-                              struct err *err)
+static enum rc derive_rescuer(const struct connection *c, struct rescuer *out, struct err *err)
 {
     AUTO(secret_buf_fini) struct buf pem = {0};
     AUTO(secret_buf_fini) struct buf secret = {0};
     struct pki_key *key = NULL;
     uint8_t digest[DIGEST_SHA256_LEN];
-    enum rc rc = atomic_file_read(c->link.settings.tls.key, &pem, err);
+    enum rc rc = atomic_file_read(c->settings.tls.key, &pem, err);
     if (rc == RC_OK)
         rc = pki_key_read(buf_slice(&pem), NULL, &key, err);
     if (rc != RC_OK)
@@ -77,12 +90,11 @@ static enum rc derive_rescuer(const struct access_connection *c, struct rescuer 
     return RC_OK;
 }
 
-static bool disable_as(struct access_connection *c, const struct rescuer *r)
+static bool disable_as(struct connection *c, const struct rescuer *r)
 {
     AUTO(calls_fini)
-    struct calls rescue = {.timeout_ms = c->link.calls.timeout_ms,
-                           .retry = CALLS_RETRY_UNAVAILABLE};
-    rescue.client = access_connect_as(c, buf_slice(&r->name), buf_slice(&r->password), true, NULL);
+    struct calls rescue = {.timeout_ms = c->calls.timeout_ms, .retry = CALLS_RETRY_UNAVAILABLE};
+    rescue.client = connect_as(c, buf_slice(&r->name), buf_slice(&r->password), true);
     enum rc rc = rescue.client ? client_login(rescue.client, &rescue.status) : RC_INVALID;
     if (rc == RC_OK)
         rc = calls_run(&rescue, METHOD_AUTH_DISABLE, &(struct pb_auth_disable_request){0}, NULL);
@@ -90,28 +102,22 @@ static bool disable_as(struct access_connection *c, const struct rescuer *r)
     return rc == RC_OK;
 }
 
-bool access_undo_enable(struct access_connection *c)
+bool access_undo_enable(struct connection *c)
 {
     AUTO(rescuer_fini) struct rescuer r = {0};
     AUTO(arena_fini) struct arena a = {0};
-    if (access_caller_of(&c->link.settings, &a).kind != CALLER_CERTIFICATE ||
-        !calls_failed_with(&c->link.calls, ETCD_USER_EMPTY) ||
-        derive_rescuer(c, &r, NULL) != RC_OK || !disable_as(c, &r))
-        return false;
-    fputs("warning: an interrupted apply had enabled authentication, but the server ignores the "
-          "name in your certificate. Authentication is now disabled again.\n",
-          stderr);
-    return true;
+    return access_caller_of(&c->settings, &a).kind == CALLER_CERTIFICATE &&
+           calls_failed_with(&c->calls, ETCD_USER_EMPTY) && derive_rescuer(c, &r, NULL) == RC_OK &&
+           disable_as(c, &r);
 }
 
 /* ---- Enabling ---- */
 
-static enum rc try_certificate(struct access_connection *c, const struct rescuer *r,
-                               struct err *err)
+static enum rc try_certificate(struct connection *c, const struct rescuer *r, struct err *err)
 {
     struct err failure = {0};
-    enum rc rc = enable(&c->link.calls, &failure);
-    if (list_users(&c->link.calls) == RC_OK)
+    enum rc rc = enable(&c->calls, &failure);
+    if (list_users(&c->calls) == RC_OK)
         return rc == RC_OK ? rc : err_set(err, RC_INVALID, "%s", failure.text);
     if (disable_as(c, r))
         return RC_PERMISSION;
@@ -120,35 +126,34 @@ static enum rc try_certificate(struct access_connection *c, const struct rescuer
                    "Use the same --cert and --key for the next run of apply, which undoes that.");
 }
 
-static enum rc enable_for_certificate(struct access_connection *c, struct err *err)
+static enum rc enable_for_certificate(struct connection *c, struct err *err)
 {
     AUTO(rescuer_fini) struct rescuer r = {0};
     enum rc rc = derive_rescuer(c, &r, err);
     if (rc != RC_OK)
         return rc;
     const struct pb_auth_user_add_request add = {buf_slice(&r.name), buf_slice(&r.password)};
-    rc = calls_run(&c->link.calls, METHOD_USER_ADD, &add, NULL);
+    rc = calls_run(&c->calls, METHOD_USER_ADD, &add, NULL);
     if (rc == RC_OK)
-        rc = calls_run(&c->link.calls, METHOD_USER_GRANT_ROLE,
+        rc = calls_run(&c->calls, METHOD_USER_GRANT_ROLE,
                        &(struct pb_auth_user_grant_role_request){add.name, ACCESS_ROOT}, NULL);
     if (rc != RC_OK)
-        return calls_explain(&c->link.calls, RC_INVALID, "create a temporary user", err);
+        return calls_explain(&c->calls, RC_INVALID, "create a temporary user", err);
     rc = try_certificate(c, &r, err);
     if (rc != RC_OK && rc != RC_PERMISSION)
         return rc;
-    if (calls_run(&c->link.calls, METHOD_USER_DELETE,
-                  &(struct pb_auth_user_delete_request){add.name}, NULL) != RC_OK)
-        return calls_explain(&c->link.calls, RC_INVALID, "delete a temporary user", err);
+    if (calls_run(&c->calls, METHOD_USER_DELETE, &(struct pb_auth_user_delete_request){add.name},
+                  NULL) != RC_OK)
+        return calls_explain(&c->calls, RC_INVALID, "delete a temporary user", err);
     return rc;
 }
 
-enum rc access_enable(struct access_connection *c, const struct access_caller *caller,
-                      struct err *err)
+enum rc access_enable(struct connection *c, const struct access_caller *caller, struct err *err)
 {
     sigset_t stops;
     sigset_t before;
     if (caller->kind == CALLER_PASSWORD)
-        return enable(&c->link.calls, err) == RC_OK ? RC_OK : RC_INVALID;
+        return enable(&c->calls, err) == RC_OK ? RC_OK : RC_INVALID;
     /* Stopping in between would leave the temporary user until the next run. */
     sigemptyset(&stops);
     sigaddset(&stops, SIGINT);

@@ -1,13 +1,11 @@
-#include "cmd/data/import_v2.h"
+#include "setup/import/import_v2.h"
 
-#include "cmd/data/import.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "etcd/client/client.h"
 #include "etcd/client/v2_keys.h"
 #include "etcd/conf/cluster.h"
 #include "server/run/temp_server.h"
-#include "ssh/client/bastion.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,10 +31,10 @@ struct side {
 };
 
 struct copying {
-    const struct flag_values *flags;
+    const struct import_v2_options *opt;
     struct side from;
     struct side to;
-    struct conf conf;
+    struct conf *conf;
     struct temp_server server;
     size_t expired;       /* keys whose time was over before they were written */
     uint64_t progress_ns; /* when it is shown next; BLOCKING_FOREVER: there is no terminal */
@@ -45,20 +43,12 @@ struct copying {
 
 /* ---- Reading ---- */
 
-static const char *side_flag(const struct copying *c, const char *side, const char *what)
+static enum rc open_side(struct copying *c, struct side *s, const struct import_v2_server *who,
+                         const char *urls)
 {
-    AUTO(mem_free_at) char *name = mem_printf("%s-%s", side, what);
-    return flag_given(c->flags, name);
-}
-
-/* name: "from" or "to", as its flags begin. */
-static enum rc open_side(struct copying *c, struct side *s, const char *name, const char *urls)
-{
-    const struct tls_options tls = {.cacert = side_flag(c, name, "cacert"),
-                                    .cert = side_flag(c, name, "cert"),
-                                    .key = side_flag(c, name, "key"),
-                                    .protocols = "http/1.1"};
-    const char *user = side_flag(c, name, "user") ? side_flag(c, name, "user") : "";
+    struct tls_options tls = who->tls;
+    tls.protocols = "http/1.1";
+    const char *user = who->user ? who->user : "";
     size_t colon = strcspn(user, ":");
     bool files = tls.cacert || tls.cert || tls.key;
     AUTO(buf_fini) struct buf all = {0};
@@ -109,7 +99,7 @@ static enum rc describe_failure(struct copying *c, const struct side *s, enum rc
     else if (f->code == CLIENT_V2_UNAUTHORIZED)
         advice =
             s == &c->to ? "; give --to-user root:PASSWORD" : "; give --from-user root:PASSWORD";
-    return err_set(c->err, RC_PROTOCOL, "%s: %s: %s%s", ours ? c->conf.data_dir : s->urls,
+    return err_set(c->err, RC_PROTOCOL, "%s: %s: %s%s", ours ? c->conf->data_dir : s->urls,
                    text_quote(key, quoted), f->tried ? f->last.text : (const char *)f->text.p,
                    advice);
 }
@@ -142,11 +132,10 @@ static int by_key(const void *a, const void *b)
 /* What the root lists, and the hidden nodes that are named. */
 static enum rc read_side(struct copying *c, struct side *s)
 {
-    const struct flag_value *hidden = flag_strings(c->flags, "v2-hidden");
     struct buf all = {0};
     enum rc rc = RC_OK;
-    for (size_t i = 0; rc == RC_OK && i <= hidden->list_n; i++) {
-        const char *key = i ? hidden->list[i - 1] : "/";
+    for (size_t i = 0; rc == RC_OK && i <= c->opt->hidden_n; i++) {
+        const char *key = i ? c->opt->hidden[i - 1] : "/";
         struct client_v2_event e;
         rc = get_key(s, key, true, &e);
         if (rc == RC_OK)
@@ -197,7 +186,7 @@ static enum rc check_destination(struct copying *c)
             return err_set(c->err, RC_EXISTS,
                            "%s already contains %s, which %s %s; nothing was copied: remove that "
                            "key, or import into an empty v2 store",
-                           c->server.url ? c->conf.data_dir : c->to.urls,
+                           c->server.url ? c->conf->data_dir : c->to.urls,
                            text_quote(there->key, quoted), c->from.urls,
                            source ? "has with different content" : "does not have");
     }
@@ -315,20 +304,14 @@ static enum rc write_all(struct copying *c,
 
 /* ---- The data directory ---- */
 
-static enum rc prepare_server(struct copying *c, const struct flag_args *args)
+static enum rc prepare_server(struct copying *c)
 {
-    enum conf_action action = CONF_RUN;
-    enum rc rc = conf_load((int)args->n, args->v, environ, &c->conf, &action, c->err);
-    if (rc == RC_OK && action != CONF_RUN)
-        return err_set(c->err, RC_MALFORMED,
-                       "a server flag such as --help or --version cannot be used with moat import");
-    if (rc == RC_OK &&
-        (c->conf.member_count > 1 || c->conf.seeds.n > 0 || conf_discovers(&c->conf) ||
-         c->conf.initial_cluster_state == CONF_CLUSTER_EXISTING))
+    if (c->conf->member_count > 1 || c->conf->seeds.n > 0 || conf_discovers(c->conf) ||
+        c->conf->initial_cluster_state == CONF_CLUSTER_EXISTING)
         return err_set(c->err, RC_INVALID,
                        "cannot import v2 keys into the data directory of one member of a "
                        "multi-member cluster: start the cluster, and use --to URL");
-    return rc == RC_OK ? temp_server_open(&c->server, &c->conf, c->err) : rc;
+    return temp_server_open(&c->server, c->conf, c->err);
 }
 
 /* To read its data may take any time; then it listens. */
@@ -342,14 +325,14 @@ static enum rc await_server(struct copying *c)
             return err_set(c->err, RC_IO,
                            "cannot start a temporary server on %s; if a server is already running "
                            "there, use --to URL",
-                           c->conf.data_dir);
+                           c->conf->data_dir);
         if (c->to.failure.unreachable)
             deadline_ns = blocking_deadline(IMPORT_V2_START_MS);
         if (blocking_now_ns() >= deadline_ns)
             return err_set(c->err, RC_TIMEOUT,
                            "%s belongs to one member of a multi-member cluster: start the cluster, "
                            "and use --to URL",
-                           c->conf.data_dir);
+                           c->conf->data_dir);
         for (uint64_t until = blocking_deadline(POLL_MS); blocking_now_ns() < until;)
             (void)blocking_loop_wait(&c->to.loop, until, -1);
     }
@@ -416,10 +399,9 @@ static void report(const struct copying *c, uint64_t index_now)
 
 static enum rc read_source(struct copying *c)
 {
-    const struct bastion_options ssh = bastion_options_of(c->flags);
-    enum rc rc = open_side(c, &c->from, "from", flag_given(c->flags, "from"));
+    enum rc rc = open_side(c, &c->from, &c->opt->from, c->opt->from.urls);
     if (rc == RC_OK)
-        rc = bastion_open(c->from.loop.io, &ssh, c->err);
+        rc = bastion_open(c->from.loop.io, &c->opt->ssh, c->err);
     if (rc == RC_OK)
         rc = read_index(c, &c->from, &c->from.index);
     return rc == RC_OK ? read_side(c, &c->from) : rc;
@@ -427,7 +409,7 @@ static enum rc read_source(struct copying *c)
 
 static enum rc write_copy(struct copying *c, const char *urls)
 {
-    enum rc rc = open_side(c, &c->to, "to", urls);
+    enum rc rc = open_side(c, &c->to, &c->opt->to, urls);
     if (rc == RC_OK && c->server.url)
         rc = await_server(c);
     if (rc == RC_OK)
@@ -450,35 +432,23 @@ static enum rc write_copy(struct copying *c, const char *urls)
     return rc == RC_OK ? read_index(c, &c->to, &c->to.index) : rc;
 }
 
-int import_v2(struct cli *cli)
+enum rc import_v2(struct conf *conf, const struct import_v2_options *opt, struct err *err)
 {
-    const char *to = flag_given(&cli->flags, "to");
-    struct err err = {0};
-    struct copying c = {.flags = &cli->flags, .err = &err};
+    const char *to = opt->to.urls;
+    struct copying c = {.opt = opt, .conf = conf, .err = err};
     uint64_t index_now = 0;
-    if (to && cli->args.n > 0)
-        return cli_usage_error(cli,
-                               "%s applies to a data directory and cannot be used with --to, which "
-                               "imports into a running server",
-                               cli->args.v[0]);
-    enum rc rc = to ? RC_OK : prepare_server(&c, &cli->args);
-    int failure = rc == RC_MALFORMED ? 2 : 1;
+    enum rc rc = to ? RC_OK : prepare_server(&c);
     if (rc == RC_OK)
         rc = read_source(&c);
     if (rc == RC_OK)
         rc = write_copy(&c, to ? to : c.server.url);
     if (rc == RC_OK)
         rc = read_index(&c, &c.from, &index_now);
-    enum rc stopped = temp_server_close(&c.server, &err);
+    enum rc stopped = temp_server_close(&c.server, err);
     rc = rc == RC_OK ? stopped : rc;
     if (rc == RC_OK)
         report(&c, index_now);
-    if (rc == RC_OK && !to)
-        import_print_data_dir(&c.conf);
-    if (rc != RC_OK)
-        fprintf(stderr, "moat: %s\n", err.text[0] ? err.text : rc_text(rc));
     close_side(&c.from);
     close_side(&c.to);
-    conf_fini(&c.conf);
-    return rc == RC_OK ? 0 : failure;
+    return rc;
 }

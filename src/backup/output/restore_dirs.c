@@ -1,4 +1,4 @@
-#include "cmd/backup/restore_dirs.h"
+#include "backup/output/restore_dirs.h"
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
@@ -61,15 +61,16 @@ static enum rc load_member(struct restore_member *m, struct err *err)
 }
 
 /* `listed` is the member's entry in --initial-cluster, or NULL. */
-static enum rc plan_member(struct restore_member *m, const struct flag_values *flags,
+static enum rc plan_member(struct restore_member *m, const struct restore_dirs_options *opt,
                            const struct conf_member *listed, bool below, struct err *err)
 {
     static const char *const dirs[] = {"data-dir", "wal-dir"};
+    const char *const paths[] = {opt->data_dir, opt->wal_dir};
     AUTO(mem_free_at) char *listed_urls = listed ? peer_urls_of(listed) : NULL;
-    const char *urls = flag_given(flags, "initial-advertise-peer-urls");
-    add_word(m, "name", listed ? listed->name : flag_given(flags, "name"));
+    const char *urls = opt->initial_advertise_peer_urls;
+    add_word(m, "name", listed ? listed->name : opt->name);
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
-        const char *dir = flag_given(flags, dirs[i]);
+        const char *dir = paths[i];
         if (!dir || !*dir)
             continue;
         const char *slash = dir[strlen(dir) - 1] == '/' ? "" : "/";
@@ -78,16 +79,16 @@ static enum rc plan_member(struct restore_member *m, const struct flag_values *f
         add_word(m, dirs[i], path);
     }
     add_word(m, "initial-advertise-peer-urls", urls ? urls : listed_urls);
-    add_word(m, "initial-cluster", flag_given(flags, "initial-cluster"));
-    add_word(m, "initial-cluster-token", flag_given(flags, "initial-cluster-token"));
+    add_word(m, "initial-cluster", opt->initial_cluster);
+    add_word(m, "initial-cluster-token", opt->initial_cluster_token);
     return load_member(m, err);
 }
 
-static enum rc plan_all(struct restore_dirs *d, const struct flag_values *flags,
+static enum rc plan_all(struct restore_dirs *d, const struct restore_dirs_options *opt,
                         const struct conf_member *listed, size_t n, struct err *err)
 {
     enum rc rc = RC_OK;
-    if (flag_given(flags, "initial-advertise-peer-urls"))
+    if (opt->initial_advertise_peer_urls)
         return err_set(err, RC_INVALID,
                        "--initial-advertise-peer-urls describes one member: add --name to restore "
                        "that member, or remove the flag to restore all members");
@@ -98,15 +99,16 @@ static enum rc plan_all(struct restore_dirs *d, const struct flag_values *flags,
                            "the member name \"%s\" cannot name a directory; restore each member "
                            "separately with --name",
                            name);
-        rc = plan_member(&d->members[d->n], flags, &listed[d->n], true, err);
+        rc = plan_member(&d->members[d->n], opt, &listed[d->n], true, err);
     }
     return rc;
 }
 
-enum rc restore_dirs_plan(struct restore_dirs *d, const struct flag_values *flags, struct err *err)
+enum rc restore_dirs_plan(struct restore_dirs *d, const struct restore_dirs_options *opt,
+                          struct err *err)
 {
-    const char *cluster = flag_given(flags, "initial-cluster");
-    const char *name = flag_given(flags, "name");
+    const char *cluster = opt->initial_cluster;
+    const char *name = opt->name;
     struct conf_member *listed = NULL;
     const struct conf_member *own = NULL;
     size_t n = 0;
@@ -121,11 +123,11 @@ enum rc restore_dirs_plan(struct restore_dirs *d, const struct flag_values *flag
             own = &listed[i];
     d->members = mem_calloc(n + 1, sizeof(*d->members));
     if (!name && (n > 1 || (n == 1 && !own))) {
-        rc = plan_all(d, flags, listed, n, err);
+        rc = plan_all(d, opt, listed, n, err);
     } else {
         d->n = 1;
         d->partial = n > 1;
-        rc = plan_member(&d->members[0], flags, own, false, err);
+        rc = plan_member(&d->members[0], opt, own, false, err);
     }
     conf_members_free(listed, n);
     return rc;

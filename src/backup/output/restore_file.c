@@ -1,4 +1,4 @@
-#include "cmd/backup/restore_file.h"
+#include "backup/output/restore_file.h"
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"

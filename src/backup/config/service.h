@@ -2,8 +2,8 @@
  * moat-backup-drill.service. Each has its own account, and both have the writer's group.
  *
  * This applies only when root writes /etc/moat/backup.yaml and the account exists. */
-#ifndef MOAT_CMD_BACKUP_SERVICE_H
-#define MOAT_CMD_BACKUP_SERVICE_H
+#ifndef MOAT_BACKUP_CONFIG_SERVICE_H
+#define MOAT_BACKUP_CONFIG_SERVICE_H
 
 #include "backup/config/config.h"
 #include "backup/store/store.h"

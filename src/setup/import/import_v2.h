@@ -5,10 +5,12 @@
  * API, either to a running server (--to) or to a temporary server on the data directory
  * (server/run/temp_server.h). Any data already in the destination must also be in the source. An
  * interrupted import can therefore be repeated, and nothing is overwritten. */
-#ifndef MOAT_CMD_DATA_IMPORT_V2_H
-#define MOAT_CMD_DATA_IMPORT_V2_H
+#ifndef MOAT_SETUP_IMPORT_IMPORT_V2_H
+#define MOAT_SETUP_IMPORT_IMPORT_V2_H
 
-#include "core/cli/cli.h"
+#include "etcd/conf/conf.h"
+#include "net/tls/tls.h"
+#include "ssh/client/bastion.h"
 
 /* Maximum concurrent writes, each on its own persistent connection. */
 #define IMPORT_V2_WRITES_MAX 32u
@@ -17,7 +19,21 @@
 /* How long to wait for a server that is already listening to elect a leader. */
 #define IMPORT_V2_START_MS 30000u
 
-/* Run the import, and return the exit status. */
-int import_v2(struct cli *cli);
+struct import_v2_server {
+    const char *urls; /* comma-separated */
+    const char *user; /* NAME:PASSWORD, or NULL */
+    struct tls_options tls;
+};
+
+struct import_v2_options {
+    struct import_v2_server from;
+    struct import_v2_server to; /* without URLs, the destination is the data directory of conf */
+    struct bastion_options ssh; /* for the source */
+    char *const *hidden;        /* hidden keys to copy too */
+    size_t hidden_n;
+};
+
+/* Run the import, and print its progress and its summary. */
+MUST_USE enum rc import_v2(struct conf *conf, const struct import_v2_options *opt, struct err *err);
 
 #endif

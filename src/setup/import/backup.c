@@ -1,13 +1,12 @@
-#include "cmd/data/backup.h"
+#include "setup/import/backup.h"
 
-#include "cmd/common/cmd.h"
-#include "cmd/data/import_live.h"
 #include "core/base/mem.h"
 #include "core/os/disk.h"
 #include "db/wal/wal.h"
 #include "server/datadir/datadir.h"
 #include "server/datadir/recover.h"
 #include "setup/connect/connection.h"
+#include "setup/import/import_live.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -16,7 +15,7 @@
 #define COPY_STEP (1u << 20)
 
 struct copying {
-    const struct ctl2_backup *what;
+    const struct backup_make_options *what;
     struct env *env;
     struct disk *disk;
     struct datadir from;
@@ -101,7 +100,7 @@ static enum rc copy_stopped(const struct copying *c)
 static enum rc check_server(const struct copying *c, const struct import_live_options *live)
 {
     struct pb_status_response status = {0};
-    AUTO(connect_close) struct connection remote = {.on_lost = cmd_report_lost};
+    AUTO(connect_close) struct connection remote = {.on_lost = import_report_lost};
     struct err why = {0};
     uint64_t cluster = 0;
     uint64_t member = 0;
@@ -134,6 +133,8 @@ static enum rc copy_running(const struct copying *c)
     AUTO(mem_free_at)
     char *token = /* of which the new cluster's ID is made */
         mem_printf("--initial-cluster-token=backup-%" PRIx64, rng_u64(c->env->rng));
+    AUTO(conf_fini) struct conf conf = {0};
+    enum conf_action action;
     struct import_result result;
     char *none[] = {NULL};
     enum rc rc = check_server(c, &live);
@@ -143,7 +144,9 @@ static enum rc copy_running(const struct copying *c)
     char **variables = environ;
     environ = none;
     if (rc == RC_OK)
-        rc = import_live(2, (char *[]){data, token}, &live, &result, c->err);
+        rc = conf_load(2, (char *[]){data, token}, none, &conf, &action, c->err);
+    if (rc == RC_OK)
+        rc = import_live(&conf, &live, &result, c->err);
     environ = variables;
     return rc;
 }
@@ -215,7 +218,7 @@ static enum rc publish(const struct copying *c)
     return layout_complete(c->disk, dir, !c->to.wal_apart, c->err);
 }
 
-enum rc backup_make(const struct ctl2_backup *what, struct err *err)
+enum rc backup_make(const struct backup_make_options *what, struct err *err)
 {
     AUTO(mem_free_at) char *work = mem_printf("%s/backup.part", what->backup_dir);
     struct copying c = {.what = what, .work = work, .err = err};

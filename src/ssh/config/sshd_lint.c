@@ -1,4 +1,4 @@
-#include "cmd/ssh/sshd_lint.h"
+#include "ssh/config/sshd_lint.h"
 
 #include <stdio.h>
 
