@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'changes.c',
   'history.c',
   'image.c',
   'image_write.c',

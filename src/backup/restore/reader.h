@@ -21,6 +21,7 @@ struct backup_reader { /* {0} is valid for backup_reader_close; must not be move
     struct backup_catalog *catalog; /* set by backup_reader_open */
     /* After RC_NOT_FOUND, the revision that the message offers instead; or {0}. */
     struct backup_target offer;
+    uint64_t warned; /* problems of the catalog that the caller has shown, or need not show */
 };
 
 /* List the backup. Call backup_reader_close in either case. */

@@ -39,12 +39,13 @@ static void warn_except(struct backup_reading *r, const char *error)
     backup_progress_end(&r->progress);
     if (!c)
         return;
-    for (; r->warned < c->problems_n && r->warned < BACKUP_CATALOG_PROBLEMS_MAX; r->warned++)
-        if (!strstr(error, c->problems[r->warned]))
-            warn("%s", c->problems[r->warned]);
-    if (r->warned < c->problems_n)
-        warn("%" PRIu64 " more objects are missing or damaged", c->problems_n - r->warned);
-    r->warned = c->problems_n;
+    for (; r->reader.warned < c->problems_n && r->reader.warned < BACKUP_CATALOG_PROBLEMS_MAX;
+         r->reader.warned++)
+        if (!strstr(error, c->problems[r->reader.warned]))
+            warn("%s", c->problems[r->reader.warned]);
+    if (r->reader.warned < c->problems_n)
+        warn("%" PRIu64 " more objects are missing or damaged", c->problems_n - r->reader.warned);
+    r->reader.warned = c->problems_n;
 }
 
 void backup_reading_warn(struct backup_reading *r)

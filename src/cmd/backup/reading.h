@@ -9,7 +9,6 @@
 struct backup_reading { /* {0} is valid for backup_reading_close; must not be moved */
     struct backup_reader reader;
     struct backup_progress progress;
-    uint64_t warned; /* problems of the catalog that have been printed */
 };
 
 /* List the backup. scratch_dir is borrowed, and may be NULL. Nothing but progress is printed. */

@@ -331,7 +331,7 @@ static int load(struct restore *r)
     if (rc != RC_OK)
         return fail_with_loss(r, &err, &loss);
     backup_reading_warn(&r->reading);
-    if (r->reading.warned > 0)
+    if (r->reading.reader.warned > 0)
         fprintf(stderr, "note: revision %" PRId64 " is restored without the damaged objects\n",
                 r->options.target.revision);
     restore_report_target(&r->options.target);

@@ -5,16 +5,14 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
-#include "core/os/clock.h"
 #include "ssh/hub/admin.h"
 #include "ssh/hub/hub.h"
 #include "ssh/hub/review.h"
 #include "ssh/policy/graph.h"
-#include "ssh/policy/lockout.h"
 #include "ssh/proto/cert.h"
 
+#include "ssh/policy/question.h"
 #include <stdio.h>
-#include <unistd.h>
 
 #define NAMES_SHOWN 3 /* of the accounts that share a line of explain */
 
@@ -199,87 +197,6 @@ int moat_hub_check(struct cli *cli)
     return counts[SSHCONF_DEAD] > 0 ? NO : YES;
 }
 
-/* ---- What is asked about ---- */
-
-struct target {
-    char account[ADDRESS_NAME_MAX]; /* "": none was written */
-    struct address asked;
-    struct address name; /* normalized */
-};
-
-/* [ACCOUNT/]PLACE. With an account it is an endpoint, which is assumed if none is known. */
-static enum rc find_target(struct inquiry *q, const char *text, struct target *t)
-{
-    size_t n = strcspn(text, "/:~");
-    if (n > 0 && text[n] == '/') {
-        snprintf(t->account, sizeof(t->account), "%.*s", (int)n, text);
-        text += n + 1;
-    }
-    AUTO(mem_free_at)
-    char *whole = mem_printf("%s%s", text[strspn(text, "0123456789")] ? "" : "localhost:", text);
-    enum rc rc = address_parse(whole, &t->asked, &q->err);
-    if (rc != RC_OK)
-        return rc;
-    struct address endpoint;
-    t->name = t->asked;
-    address_normalize(&t->name);
-    if (permit_name(&t->name, &endpoint) && (endpoint.is_path || address_eq(&endpoint, &t->name)))
-        t->name = endpoint;
-    else if (t->account[0])
-        return err_set(
-            &q->err, RC_INVALID,
-            "invalid tunnel endpoint: expected ACCOUNT/localhost:PORT or ACCOUNT/unix:/PATH");
-    if (t->account[0])
-        permit_survey_target(&q->survey, t->account, &t->name);
-    return RC_OK;
-}
-
-/* The first of the target's endpoints, from this place on. */
-static const struct permit_survey_target *find_endpoint(const struct target *t,
-                                                        const struct permit_survey_target *p)
-{
-    while (p && !(p->is.account && address_eq(&p->is.name, &t->name) &&
-                  (!t->account[0] || strcmp(p->is.account, t->account) == 0)))
-        p = p->next;
-    return p;
-}
-
-static void note_absence(const struct permit_survey *s, const struct permit_endpoint *e,
-                         struct permit_verdict *v)
-{
-    size_t n = strlen(v->text);
-    for (const struct permit_survey_target *p = s->targets; p; p = p->next)
-        if (&p->is == e && !p->held)
-            snprintf(v->text + n, sizeof(v->text) - n,
-                     "; the tunnel endpoint's owner is not connected");
-}
-
-/* Where the name is an endpoint's, the question is about that: the right to a real port of the same
- * number is no yes. */
-static struct permit_verdict authorize_target(const struct permit_survey *s,
-                                              const struct permit_survey_key *key,
-                                              const struct target *t)
-{
-    const struct permit_survey_target *first = s->hub.strict ? NULL : find_endpoint(t, s->targets);
-    struct permit_opening o;
-    struct permit_verdict v;
-    permit_survey_open(s, key, &t->asked, &o);
-    if (s->hub_runs)
-        note_absence(s, o.endpoint, &o.verdict);
-    if (!first || !o.verdict.allowed || (o.endpoint && !t->account[0]))
-        return o.verdict;
-    for (const struct permit_survey_target *p = first; p; p = find_endpoint(t, p->next))
-        if (permit_survey_reaches(s, key, p, &v))
-            return v;
-    o.verdict.allowed = !t->account[0] && o.dials && !o.skips_published;
-    snprintf(o.verdict.text, sizeof(o.verdict.text),
-             "this key %s the tunnel endpoint %s: to allow that, add grants: [{endpoint: '%s', to: "
-             "'key:%s'}] to the policy",
-             o.dials ? "would reach a real service at this address, not" : "may not connect to",
-             first->label, first->label, key->login.fingerprint);
-    return o.verdict;
-}
-
 /* ---- explain ---- */
 
 /* A key's line, or a file with one. For a private key, the .pub beside it is read. */
@@ -391,7 +308,7 @@ int moat_hub_explain(struct cli *cli)
     AUTO(buf_fini) struct buf allowed = {0};
     AUTO(buf_fini) struct buf refused = {0};
     AUTO(buf_fini) struct buf shut_out = {0}; /* of pointers to keys */
-    struct target target = {0};
+    struct permit_question target = {0};
     struct ssh_key key;
     char fingerprint[SSH_FINGERPRINT_MAX];
     if (cli->args.n != 2)
@@ -404,13 +321,13 @@ int moat_hub_explain(struct cli *cli)
         word = ssh_key_fingerprint(&key, fingerprint);
     bool certified = ssh_is_cert(buf_slice(&blob));
     if (load(cli, slice_of(blob.p, certified ? blob.n : 0), &q) != RC_OK ||
-        find_target(&q, cli->args.v[1], &target) != RC_OK)
+        permit_question_parse(&q.survey, cli->args.v[1], &target, &q.err) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);
 
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next) {
         if (!matches_query(cli, k, certified ? NULL : word))
             continue;
-        struct permit_verdict v = authorize_target(&q.survey, k, &target);
+        struct permit_verdict v = permit_question_answer(&q.survey, k, &target);
         if (k->refusal)
             buf_append(&shut_out, &k, sizeof(void *));
         else
@@ -437,14 +354,14 @@ int moat_hub_explain(struct cli *cli)
 
 /* One line, even if the key gets there from several accounts. */
 static void add_line(const struct permit_survey *s, const struct permit_survey_key *key,
-                     const struct target *t, struct buf *out)
+                     const struct permit_question *t, struct buf *out)
 {
-    struct permit_verdict v = authorize_target(s, key, t);
+    struct permit_verdict v = permit_question_answer(s, key, t);
     AUTO(buf_fini) struct buf accounts = {0};
     char where[SSHCONF_WHERE_MAX];
     for (const struct permit_survey_key *k = s->keys; v.allowed && k; k = k->next) {
         if (strcmp(k->login.fingerprint, key->login.fingerprint) != 0 ||
-            !authorize_target(s, k, t).allowed)
+            !permit_question_answer(s, k, t).allowed)
             continue;
         if (accounts.n == 0 && k != key)
             return;
@@ -460,17 +377,18 @@ int moat_hub_who_can(struct cli *cli)
 {
     AUTO(inquiry_fini) struct inquiry q = {0};
     AUTO(buf_fini) struct buf out = {0};
-    struct target target = {0};
+    struct permit_question target = {0};
     if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
         return cli_usage_error(cli, "expected the word `reach` followed by a tunnel endpoint, such "
                                     "as: moat hub who-can reach tun/localhost:8001");
     if (load(cli, (struct slice){0}, &q) != RC_OK ||
-        find_target(&q, cli->args.v[1], &target) != RC_OK)
+        permit_question_parse(&q.survey, cli->args.v[1], &target, &q.err) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
         add_line(&q.survey, k, &target, &out);
     cli_print(&out, stdout);
-    if (!target.account[0] && !q.opt.args.strict && find_endpoint(&target, q.survey.targets))
+    if (!target.account[0] && !q.opt.args.strict &&
+        permit_question_endpoint(&target, q.survey.targets))
         fputs("This address is the name of a tunnel endpoint on the hub. For keys that reach a "
               "real service at the same address through a wildcard or PermitOpen, see \"moat hub "
               "graph\".\n",

@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'discover.c',
   'foreign.c',
   'message.c',
+  'mirror.c',
   'session.c',
   'status.c',
   'v2.c',

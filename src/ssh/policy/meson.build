@@ -12,6 +12,7 @@ lib = static_library(folder.underscorify(), files(
   'open.c',
   'own_rules.c',
   'policy.c',
+  'question.c',
   'reach.c',
   'review.c',
   'socket.c',
