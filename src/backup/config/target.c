@@ -5,6 +5,7 @@
 #include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/os/random.h"
+
 #include <inttypes.h>
 
 #define LISTED_MAX  10000 /* names that backup_target_recognize looks at */

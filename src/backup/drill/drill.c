@@ -3,6 +3,7 @@
 #include "backup/catalog/verify.h"
 #include "backup/drill/load.h"
 #include "core/text/gotext.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>

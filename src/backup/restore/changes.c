@@ -3,6 +3,7 @@
 #include "backup/restore/image.h"
 #include "db/mvcc/write_buffer.h"
 #include "wire/kv_codec.h"
+
 #include <inttypes.h>
 
 #define PRUNED "are not shown, because they were pruned while this command was running"

@@ -4,7 +4,6 @@
  * owner and mode from the top directory, so that a command run by root leaves nothing behind that
  * the writer's account cannot use. */
 #include "backup/store/inner.h"
-
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/os/random.h"
@@ -23,14 +22,6 @@
 #define UPLOAD_PREFIX   ".upload-"
 #define UPLOAD_STALE_S  86400 /* an older temporary file belongs to a process that was killed */
 #define PUT_ATTEMPTS    16    /* a concurrent delete may remove an empty subdirectory */
-
-static void close_at(const int *fd)
-{
-    int saved = errno;
-    if (*fd >= 0)
-        close(*fd);
-    errno = saved;
-}
 
 static enum rc failed(const struct backup_store *s, const char *verb, const char *name, int error,
                       struct err *err)
@@ -79,7 +70,7 @@ static bool is_mount_point(int dir)
 
 bool store_is_mount_point(const char *directory)
 {
-    AUTO(close_at) int dir = open(directory, DIRECTORY_FLAGS);
+    AUTO(fd_close_at) int dir = open(directory, DIRECTORY_FLAGS);
     return dir >= 0 && is_mount_point(dir);
 }
 
@@ -134,12 +125,12 @@ static int read_up_to(int fd, size_t size, struct buf *out)
 static enum rc directory_get(struct backup_store *s, const struct store_read *r, struct buf *out,
                              struct err *err)
 {
-    AUTO(close_at) int top = -1;
+    AUTO(fd_close_at) int top = -1;
     enum rc rc = open_top(s, &top, err);
     if (rc != RC_OK)
         return rc;
     struct stat st;
-    AUTO(close_at) int fd = openat(top, r->name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    AUTO(fd_close_at) int fd = openat(top, r->name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0)
         return failed(s, "read", r->name, errno == ENOTDIR ? ENOENT : errno, err);
     if (!S_ISREG(st.st_mode))
@@ -166,8 +157,8 @@ static void upload_fini(struct upload *u)
 {
     if (u->temporary[0])
         (void)unlinkat(u->top, u->temporary, 0);
-    close_at(&u->fd);
-    close_at(&u->top);
+    fd_close_at(&u->fd);
+    fd_close_at(&u->top);
 }
 
 /* Failures are ignored, because some file systems have no owners or modes. */
@@ -192,7 +183,7 @@ static void remove_stale_uploads(const struct upload *u)
     int fd = fstat(u->fd, &now) == 0 ? openat(u->top, ".", DIRECTORY_FLAGS) : -1;
     DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     if (!dir) {
-        close_at(&fd);
+        fd_close_at(&fd);
         return;
     }
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
@@ -232,7 +223,7 @@ static int sync_directory(int fd)
  * so the directory's owner cannot make root write elsewhere. */
 static int descend(const struct upload *u, int *dir, const char *segment)
 {
-    AUTO(close_at) int parent = *dir;
+    AUTO(fd_close_at) int parent = *dir;
     bool created = mkdirat(parent, segment, 0700) == 0;
     *dir = created || errno == EEXIST ? openat(parent, segment, DIRECTORY_FLAGS | O_NOFOLLOW) : -1;
     if (*dir < 0)
@@ -261,7 +252,7 @@ static int upload_link(const struct upload *u, int dir, const char *leaf)
 static int upload_publish(const struct upload *u, const char *name)
 {
     AUTO(mem_free_at) char *path = mem_strdup(name);
-    AUTO(close_at) int dir = openat(u->top, ".", DIRECTORY_FLAGS);
+    AUTO(fd_close_at) int dir = openat(u->top, ".", DIRECTORY_FLAGS);
     int error = dir < 0 ? errno : 0;
     char *leaf = path;
     for (char *slash; !error && (slash = strchr(leaf, '/')); leaf = slash + 1) {
@@ -381,7 +372,7 @@ static enum rc list_below(struct backup_store *s, int top, const char *above,
     if (dir)
         closedir(dir);
     else
-        close_at(&fd);
+        fd_close_at(&fd);
     if (error && error != ENOENT)
         return failed(s, "list", above, error, err);
     if (names.n > 1)
@@ -401,7 +392,7 @@ static enum rc list_below(struct backup_store *s, int top, const char *above,
 static enum rc directory_list(struct backup_store *s, const struct store_listing *l,
                               struct err *err)
 {
-    AUTO(close_at) int top = -1;
+    AUTO(fd_close_at) int top = -1;
     enum rc rc = open_top(s, &top, err);
     return rc == RC_OK ? list_below(s, top, "", l, err) : rc;
 }
@@ -411,7 +402,7 @@ static enum rc directory_list(struct backup_store *s, const struct store_listing
 /* Deletions are not synced: after a power failure, the next prune repeats them. */
 static enum rc directory_remove(struct backup_store *s, const char *name, struct err *err)
 {
-    AUTO(close_at) int top = -1;
+    AUTO(fd_close_at) int top = -1;
     enum rc rc = open_top(s, &top, err);
     if (rc != RC_OK)
         return rc;

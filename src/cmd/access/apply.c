@@ -227,7 +227,7 @@ int moat_access_apply(struct cli *cli)
     if (cli->args.n != 1)
         return cli_usage_error(cli,
                                "expected one access file, as in: moat access apply access.yaml");
-    if (!access_wants_json(cli, &json) || !access_input_open(&p.input, cli->args.v[0]) ||
+    if (!cmd_wants_json(cli, &json) || !access_input_open(&p.input, cli->args.v[0]) ||
         access_input_prove(&p.input) == 2)
         return 2;
     access_proposal_note_failures(&p);

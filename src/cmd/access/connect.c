@@ -1,8 +1,8 @@
 #include "cmd/access/connect.h"
 
+#include "access/cluster/enable.h"
 #include "core/diag/rule.h"
 
-#include "access/cluster/enable.h"
 #include <stdio.h>
 
 static const char *repeat_flags(struct connect_choice *choice, const struct connect_settings *s)

@@ -45,7 +45,7 @@ int moat_access_graph(struct cli *cli)
     if (cli->args.n > 1)
         return cli_usage_error(cli, "expected at most one access file; the graph is written to "
                                     "standard output");
-    if (!access_wants_json(cli, &json))
+    if (!cmd_wants_json(cli, &json))
         return 2;
     if (svg && json)
         return cli_usage_error(cli, "--svg and --write-out=json cannot be used together");

@@ -9,16 +9,6 @@ const char access_about[] =
     "  moat access export > access.yaml\n\n"
     "See moat-access(1) for the commands, and moat-access.yaml(5) for the file.";
 
-bool access_wants_json(const struct cli *cli, bool *json)
-{
-    const char *format = flag_string(&cli->flags, "write-out");
-    *json = strcmp(format, "json") == 0;
-    if (*json || strcmp(format, "simple") == 0)
-        return true;
-    cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
-    return false;
-}
-
 static void print_warnings(const char *const *warnings, size_t n)
 {
     for (size_t i = 0; i < n; i++)

@@ -5,15 +5,12 @@
 #include "access/file/file.h"
 #include "access/rights/proof.h"
 #include "access/ssh/rights.h"
-#include "core/cli/cli.h"
+#include "cmd/common/cmd.h"
 
 /* A row for a command's table of flags. */
 /* clang-format off */
 #define ACCESS_FORMAT_FLAG {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'}
 /* clang-format on */
-
-/* Read --write-out. Returns false after printing a usage error; the exit status is then 2. */
-MUST_USE bool access_wants_json(const struct cli *cli, bool *json);
 
 /* {0} is valid for access_input_close. The struct must not be moved while it is open. */
 struct access_input {

@@ -79,7 +79,7 @@ int moat_access_plan(struct cli *cli)
         return cli_usage_error(cli, "--against is empty: give the older access file");
     if (strcmp(against, "-") == 0 && strcmp(cli->args.v[0], "-") == 0)
         return cli_usage_error(cli, "only one of the two files can come from standard input");
-    if (!access_wants_json(cli, &json) || !access_input_open(&p.input, cli->args.v[0]) ||
+    if (!cmd_wants_json(cli, &json) || !access_input_open(&p.input, cli->args.v[0]) ||
         access_input_prove(&p.input) == 2)
         return 2;
     access_proposal_note_failures(&p);

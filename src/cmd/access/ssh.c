@@ -54,7 +54,7 @@ static bool parse_arguments(struct cli *cli, struct request *q)
         cli_usage_error(cli, "--server-dir must be an absolute path");
     else {
         q->server = strcmp(server, "hub") == 0 ? ACCESS_SSH_HUB : ACCESS_SSH_SSHD;
-        return access_wants_json(cli, &q->json);
+        return cmd_wants_json(cli, &q->json);
     }
     return false;
 }

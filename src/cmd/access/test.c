@@ -68,7 +68,7 @@ int moat_access_test(struct cli *cli)
     if (cli->args.n != 1)
         return cli_usage_error(cli,
                                "expected one access file, as in: moat access test access.yaml");
-    if (!access_wants_json(cli, &json) || !access_input_open(&in, cli->args.v[0]))
+    if (!cmd_wants_json(cli, &json) || !access_input_open(&in, cli->args.v[0]))
         return 2;
     int status = access_input_prove(&in);
     if (status == 2)

@@ -76,7 +76,7 @@ static bool parse_arguments(struct cli *cli, struct search *s)
         cli_usage_error(cli, "both a file and --endpoints are given; remove one of them");
         return false;
     }
-    return access_wants_json(cli, &s->json);
+    return cmd_wants_json(cli, &s->json);
 }
 
 /* ---- the answer ---- */

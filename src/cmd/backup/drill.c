@@ -1,11 +1,11 @@
 #include "cmd/backup/drill.h"
 
+#include "backup/drill/drill.h"
 #include "cmd/backup/bytes.h"
 #include "cmd/backup/cluster.h"
 #include "cmd/backup/reading.h"
-
-#include "backup/drill/drill.h"
 #include "core/os/clock.h"
+
 #include <stdlib.h>
 
 const char backup_drill_about[] =

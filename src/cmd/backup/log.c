@@ -1,12 +1,11 @@
 #include "cmd/backup/log.h"
 
+#include "backup/restore/changes.h"
 #include "cmd/backup/bytes.h"
 #include "cmd/backup/reading.h"
-#include "core/base/text.h"
 #include "core/cli/time_arg.h"
 #include "core/text/gotext.h"
 
-#include "backup/restore/changes.h"
 #include <inttypes.h>
 
 const char backup_log_about[] =

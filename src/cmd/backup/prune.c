@@ -3,10 +3,10 @@
 #include "backup/catalog/summary.h"
 #include "backup/prune/prune.h"
 #include "cmd/backup/inventory.h"
+#include "core/os/clock.h"
 #include "core/text/gotext.h"
 #include "core/text/json_write.h"
 
-#include "core/os/clock.h"
 #include <inttypes.h>
 
 const char backup_prune_about[] =

@@ -18,3 +18,13 @@ int cmd_main(const struct program *program, const char *name, int argc, char **a
         status = cmd_run(cli.command, &cli);
     return cli_close(&cli, status);
 }
+
+bool cmd_wants_json(const struct cli *cli, bool *json)
+{
+    const char *format = flag_string(&cli->flags, "write-out");
+    *json = strcmp(format, "json") == 0;
+    if (*json || strcmp(format, "simple") == 0)
+        return true;
+    cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    return false;
+}

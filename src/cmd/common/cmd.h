@@ -24,6 +24,9 @@ extern const size_t moat_names_n;
  * which the program was invoked. */
 int cmd_main(const struct program *program, const char *name, int argc, char **argv);
 
+/* Read --write-out. Returns false after printing a usage error; the exit status is then 2. */
+MUST_USE bool cmd_wants_json(const struct cli *cli, bool *json);
+
 /* Run a command from the table of moat or etcdutl, and return the exit status. */
 int cmd_run(const struct command *c, struct cli *cli);
 

@@ -1,7 +1,6 @@
 /* check - the etcdctl commands check perf, which tests whether the cluster can handle a load, and
  * check datascale, which measures how much memory the data uses. */
 #include "cmd/ctl/load.h"
-#include "cmd/ctl/print.h"
 #include "core/text/gotext.h"
 #include "doctor/cluster/metric.h"
 

@@ -1,7 +1,6 @@
 #include "cmd/ctl/ctl.h"
 
 #include "cmd/ctl/inner.h"
-#include "cmd/ctl/words.h"
 #include "core/base/must.h"
 #include "core/cli/environment.h"
 #include "core/text/gotext.h"

@@ -6,7 +6,6 @@
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 static char *value_of(struct ctl *ctl, const char *flag)

@@ -2,7 +2,6 @@
 
 #include "core/base/wr.h"
 #include "core/text/json_write.h"
-#include "wire/etcd.h"
 #include "wire/table.h"
 
 static struct slice load_slice(const uint8_t *at)

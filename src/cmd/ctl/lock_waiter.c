@@ -1,11 +1,9 @@
 #include "cmd/ctl/lock_waiter.h"
 
-#include "core/base/mem.h"
 #include "etcd/client/watch.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 static struct slice concat(struct arena *arena, struct slice a, const char *b)
 {

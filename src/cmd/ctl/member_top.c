@@ -13,7 +13,6 @@
 #include "net/fetch/get.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 

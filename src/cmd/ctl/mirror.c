@@ -1,8 +1,8 @@
 /* mirror - the etcdctl command make-mirror, which copies keys to another cluster and then
  * replicates their changes. */
+#include "etcd/client/mirror.h"
 #include "cmd/ctl/print.h"
 
-#include "etcd/client/mirror.h"
 #include <inttypes.h>
 #include <stdio.h>
 

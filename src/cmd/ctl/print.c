@@ -89,13 +89,18 @@ void print_kv(const struct ctl *ctl, const struct pb_key_value *kv)
     print_line(ctl, kv->value);
 }
 
-void print_quoted(const char *name, struct slice text)
+static void print_named(const char *prefix, const char *name, struct slice text)
 {
     struct buf out = {0};
-    buf_printf(&out, "\"%s\" : ", name);
+    buf_printf(&out, "\"%s%s\" : ", prefix, name);
     go_quote(text, &out);
     buf_append_u8(&out, '\n');
     print_buf(&out);
+}
+
+void print_quoted(const char *name, struct slice text)
+{
+    print_named("", name, text);
 }
 
 void print_id(const struct ctl *ctl, const char *name, uint64_t id)
@@ -126,15 +131,6 @@ void print_header(const struct ctl *ctl, const struct pb_response_header *h)
     if (h->revision > 0)
         printf("\"Revision\" : %" PRId64 "\n", h->revision);
     printf("\"RaftTerm\" : %" PRIu64 "\n", h->raft_term);
-}
-
-static void print_named(const char *prefix, const char *name, struct slice text)
-{
-    struct buf out = {0};
-    buf_printf(&out, "\"%s%s\" : ", prefix, name);
-    go_quote(text, &out);
-    buf_append_u8(&out, '\n');
-    print_buf(&out);
 }
 
 void print_kv_fields(const struct ctl *ctl, const char *prefix, const struct pb_key_value *kv)

@@ -2,7 +2,6 @@
 
 #include "cmd/ctl/ctl.h"
 #include "cmd/ctl2/inner.h"
-#include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/cli.h"
@@ -12,9 +11,9 @@
 #include "core/text/gotext.h"
 #include "etcd/client/client.h"
 #include "etcd/client/discover.h"
+#include "setup/import/backup.h"
 #include "ssh/client/bastion.h"
 
-#include "setup/import/backup.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

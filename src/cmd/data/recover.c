@@ -22,17 +22,6 @@ static int fail(const struct err *err, enum rc rc)
     return cli_fail(1, "%s", err->text[0] ? err->text : rc_text(rc));
 }
 
-/* Print a message, and return false, when the option says neither. */
-static bool read_format(const struct cli *cli, bool *json, int *status)
-{
-    const char *format = flag_string(&cli->flags, "write-out");
-    *json = strcmp(format, "json") == 0;
-    if (*json || strcmp(format, "simple") == 0)
-        return true;
-    *status = cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
-    return false;
-}
-
 static struct recover_place location_of(const struct cli *cli)
 {
     return (struct recover_place){.data_dir = flag_string(&cli->flags, "data-dir"),
@@ -126,11 +115,10 @@ int moat_recover_report(struct cli *cli)
     struct buf out = {0};
     struct err err = {0};
     bool json;
-    int status;
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
-    if (!read_format(cli, &json, &status))
-        return status;
+    if (!cmd_wants_json(cli, &json))
+        return 2;
     enum rc rc = recover_report(&at, &arena, &r, &err);
     if (rc == RC_OK && json)
         recover_reports_write(&r, &out);
@@ -260,12 +248,12 @@ int moat_recover_compare(struct cli *cli)
     struct buf out = {0};
     struct err err = {0};
     bool json;
-    int status;
+    int status = 2;
     enum rc rc = RC_OK;
     if (cli->args.n == 0) {
         status = cli_usage_error(
             cli, "specify the report files written by `moat recover report -w json`");
-    } else if (read_format(cli, &json, &status)) {
+    } else if (cmd_wants_json(cli, &json)) {
         rc = compare_reports(cli, r, &err);
         if (rc == RC_OK && json) {
             recover_reports_write_comparison(&r->found, &out);

@@ -2,11 +2,10 @@
  * compares their hashes and, if the hashes differ, reports the first key that differs. */
 #include "cmd/common/cmd.h"
 #include "setup/connect/connection.h"
-
 #include "setup/import/import_live.h"
+
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define PAGE_KEYS 100 /* compared at once */
 #define KEY_SHOWN 80  /* bytes of a key in a sentence */

@@ -13,7 +13,6 @@
 #include "setup/connect/flags.h"
 #include "setup/invite/invitation.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
 /* An election or a change of members passes in a moment. If a survey that took less than QUICK_MS
@@ -258,13 +257,12 @@ static bool has_empty_endpoint(const struct flag_values *flags)
 
 int moat_doctor(struct cli *cli)
 {
-    const char *format = flag_string(&cli->flags, "write-out");
     const char *config = flag_given(&cli->flags, "config-file");
     const char *backup = flag_given(&cli->flags, "backup");
     struct doctor d = {.now_s = os_clock_wall_ms() / 1000};
     int status = 2;
-    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (!cmd_wants_json(cli, &(bool){0}))
+        return 2;
     if (has_empty_endpoint(&cli->flags))
         return cli_usage_error(cli, "--endpoints has an empty entry: use URL[,URL...]");
     d.bucket = backup ? bucket_new(backup, false) : bucket_new_default();

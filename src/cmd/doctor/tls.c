@@ -239,15 +239,14 @@ static int examine_all(const struct cli *cli, const struct connect_choice *files
 int moat_doctor_tls(struct cli *cli)
 {
     struct flag_values *flags = &cli->flags;
-    const char *format = flag_string(flags, "write-out");
     const char *url = flag_given(flags, "endpoint");
     const struct connect_sources sources = {.flags = flags};
     AUTO(connect_choice_fini) struct connect_choice choice = {0};
     struct err err = {0};
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
-    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (!cmd_wants_json(cli, &(bool){0}))
+        return 2;
     if (flag_bool(flags, "server") && !flag_given(flags, "cert"))
         return cli_usage_error(cli, "--server needs --cert, the server's certificate");
     if (connect_resolve(&sources, choose_policy(flags), &choice, &err) != RC_OK)

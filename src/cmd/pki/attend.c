@@ -1,6 +1,7 @@
 /* attend - `moat pki attend`, which runs the CA's attendant (setup/invite/attendant.h) as a
  * service. */
 #include "cmd/pki/pki.h"
+#include "core/os/process.h"
 #include "daemon/life/daemon.h"
 #include "setup/invite/attendant.h"
 
@@ -33,7 +34,7 @@ static enum rc prepare(void *arg, struct err *err)
 {
     struct service *s = arg;
     (void)err;
-    s->stop_fd = pki_catch_signals();
+    s->stop_fd = process_catch_stop();
     (void)prctl(PR_SET_DUMPABLE, 0); /* a core dump could contain the CA's key or its passphrase */
     return RC_OK;
 }

@@ -9,9 +9,7 @@
 #include "setup/profile/profile.h"
 
 #include <pwd.h>
-#include <signal.h>
 #include <stdio.h>
-#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -98,16 +96,4 @@ enum rc pki_ask_passphrase_if_needed(struct pki *p)
     if (!flag_changed(&p->cli->flags, "passphrase-file") && !authority_needs_passphrase(p->dir))
         return RC_OK;
     return pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
-}
-
-int pki_catch_signals(void)
-{
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGINT);
-    sigaddset(&set, SIGTERM);
-    int fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    if (fd >= 0) /* otherwise the signals kill the process, which loses nothing */
-        pthread_sigmask(SIG_BLOCK, &set, NULL);
-    return fd;
 }

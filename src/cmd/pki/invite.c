@@ -2,6 +2,7 @@
 #include "cmd/pki/invitations.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/os/process.h"
 #include "core/text/shell_quote.h"
 #include "setup/invite/attendant.h"
 #include "setup/profile/places.h"
@@ -207,7 +208,7 @@ static void print_members(const struct invite *v)
 static enum rc open_attendant(struct invite *v)
 {
     enum rc rc = pki_ask_passphrase_if_needed(&v->pki);
-    v->stop_fd = pki_catch_signals();
+    v->stop_fd = process_catch_stop();
     const struct attendant_options opt = {.dir = v->pki.dir,
                                           .passphrase = (const char *)v->pki.passphrase.p,
                                           .stop_fd = v->stop_fd,

@@ -46,20 +46,18 @@ static void choose_directory(struct pki *p)
 
 bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max, int *status)
 {
-    const char *format = flag_string(&cli->flags, "write-out");
     const char *dir = flag_given(&cli->flags, "dir");
     dir = dir ? dir : flag_given(&cli->flags, "ca-dir");
     *p = (struct pki){.cli = cli,
                       .dir = dir ? dir : "pki",
                       .now_s = os_clock_wall_ms() / 1000,
-                      .json = strcmp(format, "json") == 0,
                       .a.record.fd = -1};
     if (cli->args.n < args_min || cli->args.n > args_max)
         *status = refuse_arguments(cli, args_max);
     else if (!*p->dir)
         *status = cli_usage_error(cli, "--dir is empty");
-    else if (!p->json && strcmp(format, "simple") != 0)
-        *status = cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    else if (!cmd_wants_json(cli, &p->json))
+        *status = 2;
     else {
         choose_directory(p);
         return true;

@@ -73,8 +73,6 @@ MUST_USE enum rc pki_publish_and_report(struct pki *p);
 
 /* Set p->passphrase if the keys are encrypted, without opening the directory for writing. */
 MUST_USE enum rc pki_ask_passphrase_if_needed(struct pki *p);
-/* Block SIGINT and SIGTERM. Returns a descriptor that becomes readable when one arrives, or -1. */
-int pki_catch_signals(void);
 
 /* ---- Output ---- */
 

@@ -2,7 +2,6 @@
  * servers are ready for that step. */
 #include "pki/ca/rotate.h"
 #include "cmd/pki/pki.h"
-#include "core/base/mem.h"
 #include "core/text/json_write.h"
 #include "pki/ca/revoke.h"
 #include "pki/doctor/dial.h"

@@ -3,6 +3,7 @@
 #include "cmd/probe/probe.h"
 
 #include "access/probe/target.h"
+#include "cmd/common/cmd.h"
 #include "cmd/probe/inner.h"
 #include "core/base/text.h"
 
@@ -42,7 +43,6 @@ const struct flag probe_flags[] = {
 /* Returns 0, or the exit status after a usage error. */
 static int check_command_line(const struct cli *cli)
 {
-    const char *format = flag_string(&cli->flags, "write-out");
     const char *access = flag_given(&cli->flags, "access");
     if (cli->args.n == 0)
         return cli_usage_error(cli, "the server is missing: give its URL, such as "
@@ -50,8 +50,8 @@ static int check_command_line(const struct cli *cli)
     if (cli->args.n > 1)
         return cli_usage_error(cli, "moat probe checks one server, but got %zu arguments",
                                cli->args.n);
-    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (!cmd_wants_json(cli, &(bool){0}))
+        return 2;
     /* An unset shell variable must not turn the comparison off. */
     if (flag_changed(&cli->flags, "access") && (!access || !*access))
         return cli_usage_error(cli, "--access is empty: give the path of an access file");

@@ -6,11 +6,9 @@
 #include "ssh/config/client_review.h"
 #include "ssh/config/findings.h"
 #include "ssh/config/sshd_lint.h"
-#include "ssh/config/words.h"
 #include "ssh/policy/login.h"
 
 #include <pwd.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -269,12 +267,11 @@ static void take_usual_files(struct examination *e, const char *home)
 int moat_doctor_ssh(struct cli *cli)
 {
     AUTO(examination_fini) struct examination e = {.for_hub = flag_bool(&cli->flags, "hub")};
-    const char *format = flag_string(&cli->flags, "write-out");
     const char *user = flag_given(&cli->flags, "user");
     const char *home = user ? NULL : getenv("HOME"); /* NOLINT(concurrency-mt-unsafe) */
     struct err err = {0};
-    if (strcmp(format, "simple") != 0 && strcmp(format, "json") != 0)
-        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (!cmd_wants_json(cli, &(bool){0}))
+        return 2;
     if (take_arguments(&e, cli, &err) != RC_OK)
         return cli_usage_error(cli, "%s", err.text);
     find_account(&e, user);

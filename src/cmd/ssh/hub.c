@@ -1,5 +1,6 @@
 #include "cmd/ssh/hub.h"
 
+#include "cmd/common/cmd.h"
 #include "core/base/mem.h"
 #include "core/cli/help.h"
 #include "ssh/hub/admin.h"
@@ -200,11 +201,10 @@ int moat_hub_release(struct cli *cli)
 
 int moat_hub_status(struct cli *cli)
 {
-    const char *format = flag_string(&cli->flags, "write-out");
-    bool json = strcmp(format, "json") == 0;
+    bool json;
     if (cli->args.n > 0)
         return cli_usage_error(cli, "hub status accepts no arguments");
-    if (!json && strcmp(format, "simple") != 0)
-        return cli_usage_error(cli, "invalid --write-out=%s: expected json or simple", format);
+    if (!cmd_wants_json(cli, &json))
+        return 2;
     return admin_request(cli, json ? "status-json" : "status", "");
 }

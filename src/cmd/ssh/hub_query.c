@@ -9,9 +9,9 @@
 #include "ssh/hub/hub.h"
 #include "ssh/hub/review.h"
 #include "ssh/policy/graph.h"
+#include "ssh/policy/question.h"
 #include "ssh/proto/cert.h"
 
-#include "ssh/policy/question.h"
 #include <stdio.h>
 
 #define NAMES_SHOWN 3 /* of the accounts that share a line of explain */

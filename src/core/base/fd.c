@@ -14,3 +14,11 @@ enum rc fd_write_all(int fd, struct slice s)
     }
     return RC_OK;
 }
+
+void fd_close_at(const int *fd)
+{
+    int saved = errno;
+    if (*fd >= 0)
+        close(*fd);
+    errno = saved;
+}

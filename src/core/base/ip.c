@@ -1,7 +1,6 @@
 #include "core/base/ip.h"
 
 #include <arpa/inet.h>
-#include <stdlib.h>
 
 _Static_assert(IP_TEXT_MAX == INET6_ADDRSTRLEN, "IP_TEXT_MAX is the longest address");
 
@@ -36,4 +35,12 @@ bool ip_write(struct slice bytes, char out[IP_TEXT_MAX])
         return false;
     inet_ntop(bytes.n == 4 ? AF_INET : AF_INET6, bytes.p, out, IP_TEXT_MAX);
     return true;
+}
+
+bool ip_is_same_host(const char *a, const char *b)
+{
+    uint8_t x[16];
+    uint8_t y[16];
+    size_t n = ip_parse(a, x);
+    return n > 0 ? ip_parse(b, y) == n && memcmp(x, y, n) == 0 : strcasecmp(a, b) == 0;
 }

@@ -17,5 +17,7 @@ bool ip_is_address(const char *text);
 const char *ip_without_zone(const char *host, char out[IP_TEXT_MAX]);
 /* Format an address of 4 or 16 bytes. For any other length, sets out to "" and returns false. */
 bool ip_write(struct slice bytes, char out[IP_TEXT_MAX]);
+/* Compare IP addresses by value, and host names without regard to case. */
+bool ip_is_same_host(const char *a, const char *b);
 
 #endif

@@ -311,3 +311,22 @@ enum rc os_disk_make_path(struct disk *disk, const char *path, struct err *err)
     free(parent);
     return rc;
 }
+
+bool os_disk_is_same_file(const char *path, const char *other)
+{
+    struct stat a;
+    struct stat b;
+    return path && other && stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
+           a.st_ino == b.st_ino;
+}
+
+int os_disk_count_entries(int dir, const char *path)
+{
+    struct dirent **names;
+    int n = scandirat(dir, path, &names, NULL, NULL);
+    for (int i = 0; i < n; i++)
+        free(names[i]);
+    if (n >= 0)
+        free(names);
+    return n - 2;
+}

@@ -14,5 +14,9 @@ void os_disk_init(struct disk *d);
 MUST_USE char *os_disk_parent(const char *path);
 /* Create a directory and its missing parents, like mkdir -p, and sync each new entry to disk. */
 MUST_USE enum rc os_disk_make_path(struct disk *disk, const char *path, struct err *err);
+/* Return true if both paths, which may be NULL, lead to one existing file. */
+bool os_disk_is_same_file(const char *path, const char *other);
+/* Count the entries besides . and .. of path, relative to dir. Negative on failure. */
+int os_disk_count_entries(int dir, const char *path);
 
 #endif

@@ -6,10 +6,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 enum rc process_lock_memory(struct err *err)
@@ -143,4 +145,16 @@ void process_write_metrics(struct buf *out)
                 (double)memory[0]);
     write_gauge(out, "process_virtual_memory_max_bytes",
                 "Maximum amount of virtual memory available in bytes.", (double)space.rlim_cur);
+}
+
+int process_catch_stop(void)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGTERM);
+    int fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (fd >= 0)
+        pthread_sigmask(SIG_BLOCK, &set, NULL);
+    return fd;
 }

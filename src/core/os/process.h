@@ -23,4 +23,8 @@ uint64_t process_resident_file_bytes(void);
  * from proc(5) and getrusage(2). */
 void process_write_metrics(struct buf *out);
 
+/* Return a descriptor that becomes readable at SIGINT or SIGTERM, which then have no other effect.
+ * On failure, returns -1, and the signals still end the process. */
+int process_catch_stop(void);
+
 #endif

@@ -1,5 +1,6 @@
 /* Recognizes moat's and etcd's programs, and finds those that are running. */
 #include "core/base/mem.h"
+#include "core/os/disk.h"
 #include "doctor/machine/inner.h"
 
 #include <dirent.h>
@@ -65,14 +66,6 @@ const char *program_config_file(const struct program *p)
     return file ? file : "";
 }
 
-static bool is_same_file(const char *path, const char *other)
-{
-    struct stat a;
-    struct stat b;
-    return path && other && stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
-           a.st_ino == b.st_ino;
-}
-
 static bool has_same_flags(const struct program *a, const struct program *b)
 {
     size_t i = 1;
@@ -95,7 +88,7 @@ static bool is_same_program(const struct program *known, const struct program *p
         return has_same_flags(known, p);
     AUTO(mem_free_at) char *file = origin_path(a, program_config_file(known));
     AUTO(mem_free_at) char *other = origin_path(b, program_config_file(p));
-    return is_same_file(file, other) || (file && other && strcmp(file, other) == 0);
+    return os_disk_is_same_file(file, other) || (file && other && strcmp(file, other) == 0);
 }
 
 void program_add(struct scan *s, struct program *p)
@@ -146,8 +139,9 @@ static bool runs_moat(const struct program *p)
 {
     AUTO(mem_free_at) char *exe = mem_printf("/proc/%d/exe", (int)p->origin.pid);
     char target[PATH_MAX] = "";
-    return is_same_file(exe, "/proc/self/exe") || (readlink(exe, target, sizeof(target) - 1) > 0 &&
-                                                   !strncmp(base_name(target), "moat", 4));
+    return os_disk_is_same_file(exe, "/proc/self/exe") ||
+           (readlink(exe, target, sizeof(target) - 1) > 0 &&
+            !strncmp(base_name(target), "moat", 4));
 }
 
 /* Any user can start such a program under the name etcd, and it then runs as root. */

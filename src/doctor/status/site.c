@@ -5,10 +5,10 @@
 #include "core/os/random.h"
 #include "doctor/status/page.h"
 #include "doctor/status/style.h"
+#include "net/http/fixed_page.h"
 #include "net/http/http.h"
 #include "net/io/listener.h"
 
-#include "net/http/fixed_page.h"
 #include <stdlib.h>
 
 struct site {

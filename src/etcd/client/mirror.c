@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "etcd/client/watch.h"
+
 #include <stdlib.h>
 
 #define BATCH_KEYS 1000 /* of the first copy, in one answer */

@@ -330,14 +330,6 @@ static void examine_urls(const struct files *all, const struct conf_urls *urls)
 
 /* ---- The CA's key ---- */
 
-static bool is_same_file(const char *path, const char *other)
-{
-    struct stat a;
-    struct stat b;
-    return other && stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
-           a.st_ino == b.st_ino;
-}
-
 static void examine_keys_at(const struct files *all, const char *dir, const char *pattern)
 {
     AUTO(buf_fini) struct buf whole = {0};
@@ -353,7 +345,7 @@ static void examine_keys_at(const struct files *all, const char *dir, const char
         bool own = false; /* a self-signed certificate is its own CA */
         s.path = found.gl_pathv[i];
         for (size_t k = 0; k < all->pair_count; k++)
-            own = own || is_same_file(s.path, all->pairs[k].key.path);
+            own = own || os_disk_is_same_file(s.path, all->pairs[k].key.path);
         if (!own)
             (void)rules_apply(&s, ABOUT_CA_KEY);
     }

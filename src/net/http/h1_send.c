@@ -1,25 +1,15 @@
+#include "core/text/json_write.h"
 #include "net/http/h1.h"
 
 #include <stdio.h>
 
 #define H1_CHUNK_HEAD 10u /* bytes of a chunk's size line: up to 8 hex digits, CRLF */
 
-/* Every answer has a few; printf would take as long as all the rest of its head. */
-static void append_number(struct buf *out, uint64_t v)
-{
-    uint8_t digits[20];
-    size_t at = sizeof(digits);
-    do
-        digits[--at] = (uint8_t)('0' + v % 10);
-    while ((v /= 10) > 0);
-    buf_append(out, digits + at, sizeof(digits) - at);
-}
-
 static void append_status(struct buf *out, unsigned minor, unsigned status)
 {
     const char *reason = http_reason(status);
     buf_append_str(out, minor ? "HTTP/1.1 " : "HTTP/1.0 ");
-    append_number(out, status);
+    json_unsigned(out, status); /* printf would take as long as the rest of the head */
     buf_append_u8(out, ' ');
     if (*reason)
         buf_append_str(out, reason);
@@ -74,7 +64,7 @@ static void append_framing(struct h1 *h, struct buf *out)
     h->out_chunked = false;
     if (s->length >= 0 && !empty) {
         buf_append_str(out, "Content-Length: ");
-        append_number(out, (uint64_t)s->length);
+        json_unsigned(out, (uint64_t)s->length);
         buf_append_str(out, "\r\n");
         h->out_left = (uint64_t)s->length;
     } else if (!s->bodiless && h->head.minor == 1) {

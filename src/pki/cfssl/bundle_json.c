@@ -23,12 +23,6 @@ static const char ecdsa_warning[] =
 static const char metadata_warning[] =
     "Unable to measure bundle ubiquity: No platform metadata present.";
 
-static void add_time(struct json_writer *w, const char *name, int64_t at_s)
-{
-    char text[CFSSL_TIME_MAX];
-    JSON_PUT(w, name, STR(cfssl_time(at_s, text)));
-}
-
 /* The items of one kind as an array, or null if there are none. */
 static void add_list(struct json_writer *w, const char *name, const struct pki_list *list,
                      unsigned kind)
@@ -184,12 +178,12 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     add_certs(&w, "bundle", served.v, served.n);
     JSON_PUT(&w, "crl_support", BOOL(pki_list_find(&b->leaf->urls, PKI_URL_CRL)));
     add_certs(&w, "crt", &leaf, 1);
-    add_time(&w, "expires", rank_expiry_s(&served));
+    cfssl_put_time(&w, "expires", rank_expiry_s(&served));
     add_hostnames(&w, b->leaf);
     add_name(&w, "issuer", &issuer);
     AUTO(buf_fini) struct buf rest = {0};
     struct json_writer after_key = {&rest, JSON_GO, .comma = true};
-    add_time(&after_key, "leaf_expires", pki_cert_not_after_s(leaf));
+    cfssl_put_time(&after_key, "leaf_expires", pki_cert_not_after_s(leaf));
     add_list(&after_key, "ocsp", &b->leaf->urls, PKI_URL_OCSP);
     JSON_PUT(&after_key, "ocsp_support", BOOL(ocsp));
     add_certs(&after_key, "root", &b->path.v[b->path.n - 1], b->rooted);

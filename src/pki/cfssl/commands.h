@@ -2,6 +2,7 @@
 #ifndef MOAT_PKI_CFSSL_COMMANDS_H
 #define MOAT_PKI_CFSSL_COMMANDS_H
 
+#include "core/text/json_write.h"
 #include "core/x509/cert.h"
 #include "pki/cfssl/inner.h"
 
@@ -26,6 +27,7 @@ MUST_USE enum rc cfssl_gencrl(struct cfssl *c);
 MUST_USE enum rc cfssl_info(struct cfssl *c);
 /* Format a time according to RFC 3339, and return out. */
 const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX]);
+void cfssl_put_time(struct json_writer *w, const char *name, int64_t at_s);
 /* Return the signature algorithm as a static string, such as "SHA256WithRSA". */
 const char *cfssl_algorithm(const struct pki_cert *cert);
 /* If the unsupported flag -domain was given, tell the user what to do instead. */

@@ -2,7 +2,6 @@
  * profile) and gencrl (generates a revocation list). */
 #include "core/base/base64.h"
 #include "core/base/mem.h"
-#include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
 #include "core/os/atomic_file.h"
@@ -76,7 +75,7 @@ const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX])
     return out;
 }
 
-static void print_time(struct json_writer *w, const char *name, int64_t at_s)
+void cfssl_put_time(struct json_writer *w, const char *name, int64_t at_s)
 {
     char text[CFSSL_TIME_MAX];
     JSON_PUT(w, name, STR(cfssl_time(at_s, text)));
@@ -130,8 +129,8 @@ static enum rc print_cert(struct cfssl *c, const char *path, struct json_writer 
         JSON_PUT(w, "serial_number", BYTES(buf_slice(&text)));
         request_sort_hosts(&t.names);
         list(w, "sans", &t.names, TO(PKI_DNS) | TO(PKI_IP), false);
-        print_time(w, "not_before", t.life.from_s);
-        print_time(w, "not_after", t.life.to_s);
+        cfssl_put_time(w, "not_before", t.life.from_s);
+        cfssl_put_time(w, "not_after", t.life.to_s);
         JSON_PUT(w, "sigalg", STR(cfssl_algorithm(cert)));
         print_key_id(w, "authority_key_id", pki_cert_key_id(cert, true));
         print_key_id(w, "subject_key_id", pki_cert_key_id(cert, false));

@@ -1,4 +1,5 @@
 #include "proxy/grpc/namespace.h"
+#include "etcd/client/calls.h"
 
 struct space {
     struct slice prefix;
@@ -17,24 +18,14 @@ static struct slice join(struct slice prefix, struct arena *arena, struct slice 
     return slice_of(p, prefix.n + key.n);
 }
 
-/* The first key behind all with the prefix. That of "a\xff" is "b": "b\0" would let "b" in. */
-static struct slice edge(struct slice prefix, struct arena *arena)
-{
-    while (prefix.n > 0 && prefix.p[prefix.n - 1] == 0xff)
-        prefix.n--;
-    if (prefix.n == 0)
-        return SLICE_LIT("\0");
-    uint8_t next = (uint8_t)(prefix.p[--prefix.n] + 1);
-    return join(prefix, arena, slice_of(&next, 1));
-}
-
 void namespace_enter(struct slice prefix, struct arena *arena, struct slice *key, struct slice *end)
 {
     if (prefix.n == 0)
         return;
     *key = join(prefix, arena, *key);
     if (end && end->n > 0)
-        *end = slice_eq(*end, SLICE_LIT("\0")) ? edge(prefix, arena) : join(prefix, arena, *end);
+        *end = slice_eq(*end, SLICE_LIT("\0")) ? calls_prefix_end(arena, prefix)
+                                               : join(prefix, arena, *end);
 }
 
 static void strip(struct slice prefix, struct slice *key)

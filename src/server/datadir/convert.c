@@ -60,10 +60,7 @@ void convert_advise(const struct conf *conf, struct buf *out)
 bool convert_applies(const char *data_dir, const char *snapshot)
 {
     AUTO(mem_free_at) char *db = mem_printf("%s/" DB, data_dir);
-    struct stat one;
-    struct stat other;
-    return stat(db, &one) == 0 && stat(snapshot, &other) == 0 && one.st_dev == other.st_dev &&
-           one.st_ino == other.st_ino && layout_is_convertible(data_dir);
+    return os_disk_is_same_file(db, snapshot) && layout_is_convertible(data_dir);
 }
 
 static enum rc fail(struct err *err, const char *action, const char *path)

@@ -1,5 +1,6 @@
 #include "server/v3/user_usage.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "server/v3/access.h"
 #include "server/v3/postpone.h"
@@ -51,11 +52,6 @@ static void add_state(struct api *a, struct arena *arena, struct pb_user_usage *
 
 /* ---- All users ---- */
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 /* Return the sorted names of all users, and of the certificates without a user that are connected.
  * The caller frees the array. */
 static struct slice *list_names(struct api *a, size_t *n)
@@ -66,10 +62,10 @@ static struct slice *list_names(struct api *a, size_t *n)
     for (*n = 0; *n < users; ++*n)
         names[*n] = limits_user_name(a->state, *n);
     for (const struct user_load *u = NULL; (u = user_load_after(loads, u));)
-        if (u->connections > 0 && !bsearch(&u->name, names, users, sizeof(*names), compare_names))
+        if (u->connections > 0 && !bsearch(&u->name, names, users, sizeof(*names), compare_slices))
             names[(*n)++] = u->name;
     if (*n > users)
-        qsort(names, *n, sizeof(*names), compare_names);
+        qsort(names, *n, sizeof(*names), compare_slices);
     return names;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/fd.h"
 #include "core/base/mem.h"
+#include "core/os/process.h"
 #include "db/snapshot/follow.h"
 #include "etcd/client/watch.h"
 #include "net/io/loop.h"
@@ -10,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/signalfd.h>
@@ -282,16 +282,6 @@ static enum rc follow_stored(struct live *v, struct import_result *out)
     return rc;
 }
 
-static int catch_signals(void)
-{
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGINT);
-    sigaddset(&set, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &set, NULL);
-    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-}
-
 enum rc import_live(const struct conf *conf, const struct import_live_options *opt,
                     struct import_result *out, struct err *err)
 {
@@ -302,7 +292,7 @@ enum rc import_live(const struct conf *conf, const struct import_live_options *o
     if (rc == RC_OK)
         rc = copy_snapshot(&v, out);
     if (rc == RC_OK) {
-        v.signals = catch_signals();
+        v.signals = process_catch_stop();
         rc = v.signals >= 0
                  ? follow_stored(&v, out)
                  : err_set(err, RC_NO_FDS, "cannot set up signal handling: signalfd failed");

@@ -1,6 +1,5 @@
 /* grant - issues, describes and revokes the certificates of one newcomer. */
 #include "core/base/ip.h"
-#include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/text/host_url.h"
 #include "pki/ca/issue.h"
@@ -12,18 +11,10 @@ static const char *const loopback_hosts[] = {"localhost", "127.0.0.1", "::1"};
 
 /* ---- Hosts ---- */
 
-static bool is_same_host(const char *a, const char *b)
-{
-    uint8_t x[16];
-    uint8_t y[16];
-    size_t n = ip_parse(a, x);
-    return n ? ip_parse(b, y) == n && memcmp(x, y, n) == 0 : strcasecmp(a, b) == 0;
-}
-
 static bool is_loopback(const char *host)
 {
     for (size_t i = 0; i < ARRAY_LEN(loopback_hosts); i++)
-        if (is_same_host(host, loopback_hosts[i]))
+        if (ip_is_same_host(host, loopback_hosts[i]))
             return true;
     return false;
 }
@@ -31,7 +22,7 @@ static bool is_loopback(const char *host)
 static bool is_one_host(const char *host)
 {
     if (ip_is_address(host))
-        return !is_same_host(host, "0.0.0.0") && !is_same_host(host, "::");
+        return !ip_is_same_host(host, "0.0.0.0") && !ip_is_same_host(host, "::");
     return names_is_domain(host) && *host != '*';
 }
 
@@ -63,12 +54,12 @@ enum rc grant_check_urls(const char *peer_url, const char *client_url, const cha
     enum rc rc = grant_parse_url(peer_url, &peer, err);
     if (rc == RC_OK)
         rc = grant_parse_url(client_url, &client, err);
-    if (rc == RC_OK && *bound_host && !is_same_host(peer.name, bound_host))
+    if (rc == RC_OK && *bound_host && !ip_is_same_host(peer.name, bound_host))
         return err_set(err, RC_INVALID,
                        "this token is only for the host %s, not for %s: run `moat join` on that "
                        "machine, with --address %s",
                        bound_host, peer.name, bound_host);
-    if (rc == RC_OK && !is_same_host(client.name, peer.name) && !is_loopback(client.name))
+    if (rc == RC_OK && !ip_is_same_host(client.name, peer.name) && !is_loopback(client.name))
         return err_set(err, RC_INVALID,
                        "the client URL %s has another host than the peer URL %s: use one --address "
                        "for both",
@@ -88,7 +79,7 @@ static enum rc issue_issuer(struct ca_dir *ca, const struct grant *g, struct err
         return rc;
     pki_list_add(&hosts, 0, slice_str(peer.name));
     for (size_t i = 0; i < ARRAY_LEN(loopback_hosts); i++)
-        if (!is_same_host(peer.name, loopback_hosts[i]))
+        if (!ip_is_same_host(peer.name, loopback_hosts[i]))
             pki_list_add(&hosts, 0, slice_str(loopback_hosts[i]));
     for (size_t i = 0; i < hosts.n; i++)
         names[i] = hosts.v[i].text;

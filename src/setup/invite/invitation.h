@@ -6,8 +6,7 @@
 #include "setup/invite/accounts.h"
 #include "setup/invite/message.h"
 
-#define INVITATION_VALID_S_DEFAULT 3600
-#define INVITATION_VALID_S_MAX     (30 * 86400L)
+#define INVITATION_VALID_S_MAX (30 * 86400L)
 
 struct invitation_terms { /* unused strings are NULL or "" */
     unsigned kind;        /* enum token_kind */

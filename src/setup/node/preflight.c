@@ -1,5 +1,6 @@
 #include "setup/node/preflight.h"
 
+#include "core/os/disk.h"
 #include "server/datadir/layout.h"
 #include "server/datadir/volume.h"
 #include "setup/connect/connection.h"
@@ -12,8 +13,8 @@
 #include "setup/profile/profile.h"
 #include "ssh/client/bastion.h"
 
-#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -26,17 +27,6 @@ static bool is_init(const struct node *n)
 }
 
 /* ---- Existing files ---- */
-
-static bool has_entries(const char *path)
-{
-    struct dirent **names;
-    int count = scandir(path, &names, NULL, NULL);
-    for (int i = 0; i < count; i++)
-        free(names[i]);
-    if (count >= 0)
-        free(names);
-    return count > 2;
-}
 
 static void advise_move(struct node *n, const char *what, const char *path)
 {
@@ -62,7 +52,7 @@ static enum rc check_files(struct node *n)
                        n->places.config);
     }
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
-        if (has_entries(dirs[i])) {
+        if (os_disk_count_entries(AT_FDCWD, dirs[i]) > 0) {
             advise_move(n, "the directory", dirs[i]);
             return err_set(&s->err, RC_EXISTS, "%s is not empty, and is not overwritten", dirs[i]);
         }

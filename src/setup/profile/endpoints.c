@@ -5,14 +5,6 @@
 
 #include <strings.h>
 
-static bool is_same_host(const char *a, const char *b)
-{
-    uint8_t x[16];
-    uint8_t y[16];
-    size_t n = ip_parse(a, x);
-    return n > 0 ? ip_parse(b, y) == n && memcmp(x, y, n) == 0 : strcasecmp(a, b) == 0;
-}
-
 bool endpoints_contain(const struct slice *v, size_t n, struct slice url)
 {
     AUTO(fetch_endpoint_fini) struct fetch_endpoint wanted;
@@ -21,7 +13,7 @@ bool endpoints_contain(const struct slice *v, size_t n, struct slice url)
     for (size_t i = 0; i < n && !found && wanted.host && (wanted.tls || wanted.bare); i++) {
         AUTO(fetch_endpoint_fini) struct fetch_endpoint known;
         fetch_endpoint_parse(v[i], &known);
-        found = known.host && is_same_host(known.host, wanted.host) &&
+        found = known.host && ip_is_same_host(known.host, wanted.host) &&
                 strcmp(known.port, wanted.port) == 0;
     }
     return found;

@@ -6,11 +6,11 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/os/disk.h"
 #include "core/x509/chain.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -201,17 +201,6 @@ enum rc profile_check(const char *dir, const struct profile_contents *c, struct 
 
 /* Creation */
 
-static bool is_empty(int dir)
-{
-    struct dirent **names;
-    int n = scandirat(dir, ".", &names, NULL, NULL);
-    for (int i = 0; i < n; i++)
-        free(names[i]);
-    if (n >= 0)
-        free(names);
-    return n == 2;
-}
-
 /* Open a directory in dir, and follow only root's symbolic links. The link is read through its
  * descriptor, because the account may be able to replace it. Sets errno to ELOOP for other links.
  */
@@ -240,7 +229,8 @@ static int open_below(int dir, const char *name)
 static bool admit_to_parent(int above, int dir, const struct profile_contents *c)
 {
     struct stat st;
-    if (!is_empty(dir)) /* the account has put another directory in its place */
+    if (os_disk_count_entries(dir, ".") !=
+        0) /* the account has put another directory in its place */
         return true;
     return fstat(above, &st) == 0 &&
            (st.st_uid == c->uid ? fchown(dir, c->uid, c->gid) : fchmod(dir, 0755)) == 0;
@@ -282,7 +272,7 @@ static enum rc give_dir(struct locked_dir *d, const struct profile_contents *c, 
 {
     if (d->st.st_uid == c->uid)
         return RC_OK;
-    if (!is_empty(d->fd))
+    if (os_disk_count_entries(d->fd, ".") != 0)
         return err_set(err, RC_EXISTS,
                        "cannot give %s to another account: the directory is not empty; pass a new "
                        "directory to --dir",

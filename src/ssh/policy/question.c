@@ -1,6 +1,7 @@
 #include "ssh/policy/question.h"
 
 #include "core/base/mem.h"
+
 #include <stdio.h>
 
 enum rc permit_question_parse(struct permit_survey *s, const char *text, struct permit_question *t,

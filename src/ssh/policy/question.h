@@ -10,14 +10,13 @@ struct permit_question {
     struct address name; /* normalized */
 };
 
-/* [ACCOUNT/]PLACE. With an account it is an endpoint, which is assumed if none is known. */
+/* Parse [ACCOUNT/]ADDRESS. With an account, it is an endpoint, which is added to s if new. */
 MUST_USE enum rc permit_question_parse(struct permit_survey *s, const char *text,
                                        struct permit_question *t, struct err *err);
-/* The first of the target's endpoints, from this place on. */
+/* Return the first endpoint from p on that the question names, or NULL. */
 const struct permit_survey_target *permit_question_endpoint(const struct permit_question *t,
                                                             const struct permit_survey_target *p);
-/* Where the name is an endpoint's, the question is about that: the right to a real port of the same
- * number is no yes. */
+/* If the address names an endpoint, the right to a real port with that number does not count. */
 struct permit_verdict permit_question_answer(const struct permit_survey *s,
                                              const struct permit_survey_key *key,
                                              const struct permit_question *t);

@@ -2,6 +2,7 @@
  * do: they return -1 or false and set errno. */
 #include "ssh/privsep/sockets.h"
 
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "ssh/privsep/privileges.h"
 
@@ -36,14 +37,6 @@ static int fail(int errnum)
 {
     errno = errnum;
     return -1;
-}
-
-static void close_at(const int *fd)
-{
-    int errnum = errno;
-    if (*fd >= 0)
-        close(*fd);
-    errno = errnum;
 }
 
 static struct inode socket_at(int dir, const char *name)
@@ -110,7 +103,7 @@ static int connect_to(int file, int type)
     int fd = socket(AF_UNIX, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
         return fd;
-    close_at(&fd);
+    fd_close_at(&fd);
     return -1;
 }
 
@@ -124,17 +117,17 @@ static int listen_at(int dir, const char *name, mode_t mask)
     if (fd < 0 ||
         (bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0 && listen(fd, SOMAXCONN) == 0))
         return fd;
-    close_at(&fd);
+    fd_close_at(&fd);
     return -1;
 }
 
 /* A socket of the wrong type finds that out without the listener's noticing. */
 static bool is_stale(int dir, const char *name)
 {
-    AUTO(close_at) int file = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    AUTO(fd_close_at) int file = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (socket_at(file, "").number == 0)
         return false;
-    AUTO(close_at) int probe = connect_to(file, SOCK_DGRAM);
+    AUTO(fd_close_at) int probe = connect_to(file, SOCK_DGRAM);
     return probe < 0 && errno == ECONNREFUSED;
 }
 
@@ -156,7 +149,7 @@ static void remove_bound(struct sockets *s, struct bound *b)
     AUTO(permit_account_fini) struct permit_account a = {0};
     if (permit_account_decode(buf_slice(&b->account), &a) == RC_OK &&
         privileges_borrow(&a, NULL) == RC_OK) {
-        AUTO(close_at) int dir = resolve_parent(s, b->path);
+        AUTO(fd_close_at) int dir = resolve_parent(s, b->path);
         if (same(socket_at(dir, name_of(b->path)), b->inode))
             unlinkat(dir, name_of(b->path), 0);
     }
@@ -185,7 +178,7 @@ static int bind_path(const struct sockets *s, const struct monitor_socket *asked
                      struct inode control, struct inode *made)
 {
     const char *name = name_of(asked->path);
-    AUTO(close_at) int dir = resolve_parent(s, asked->path);
+    AUTO(fd_close_at) int dir = resolve_parent(s, asked->path);
     if (dir < 0)
         return -1;
     struct inode old = socket_at(dir, name);
@@ -237,7 +230,7 @@ static bool leads_to_hub(const struct sockets *s, int fd)
 static int connect_path(const struct sockets *s, const char *path, struct inode control)
 {
     bool isolates = !s->opt->args.strict;
-    AUTO(close_at) int file = resolve(s, path);
+    AUTO(fd_close_at) int file = resolve(s, path);
     if (file < 0) /* a name below a published socket must not show that it is there */
         return fail(isolates && errno == ENOTDIR ? ENOENT : errno);
     struct inode inode = socket_at(file, "");
