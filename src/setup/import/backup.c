@@ -141,13 +141,10 @@ static enum rc copy_running(const struct copying *c)
     if (rc == RC_OK)
         rc = make_work(c);
     /* The server's variables, such as ETCD_WAL_DIR, are not meant for the copy. */
-    char **variables = environ;
-    environ = none;
     if (rc == RC_OK)
         rc = conf_load(2, (char *[]){data, token}, none, &conf, &action, c->err);
     if (rc == RC_OK)
         rc = import_live(&conf, &live, &result, c->err);
-    environ = variables;
     return rc;
 }
 

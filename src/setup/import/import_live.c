@@ -163,8 +163,7 @@ static enum rc follow_until(struct live *v, int64_t revision)
         if (rc == RC_OK)
             rc = take_events(v, &r);
         else if (rc == RC_CANCELED)
-            err_set(v->err, rc,
-                    "%s: the import was stopped at revision %" PRId64 " of %" PRId64 PRId64,
+            err_set(v->err, rc, "%s: the import was stopped at revision %" PRId64 " of %" PRId64,
                     v->opt->from, follow_revision(v->follow), revision);
         else
             err_set(v->err, rc, "%s: the watch on the source server ended unexpectedly",
