@@ -5,9 +5,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
-#include "ssh/hub/admin.h"
-#include "ssh/hub/hub.h"
-#include "ssh/hub/review.h"
+#include "ssh/hub/inquiry.h"
 #include "ssh/policy/graph.h"
 #include "ssh/policy/question.h"
 #include "ssh/proto/cert.h"
@@ -17,26 +15,6 @@
 #define NAMES_SHOWN 3 /* of the accounts that share a line of explain */
 
 enum { YES, NO, TROUBLE }; /* exit statuses, as grep's */
-
-struct inquiry {
-    struct hub_options opt;
-    bool checks; /* the files as they are on disk, not what a running hub has in force */
-    bool hub_runs;
-    bool config_is_bad;
-    struct hub_settings running;
-    struct sshconf_server *server;
-    struct permit_policy policy;
-    struct permit_survey survey;
-    struct err err;
-};
-
-static void inquiry_fini(struct inquiry *q)
-{
-    permit_survey_fini(&q->survey);
-    permit_policy_fini(&q->policy);
-    sshconf_server_free(q->server);
-    hub_options_fini(&q->opt);
-}
 
 /* The table parts values at commas, also in "Ciphers=a,b": what is no setting by itself goes back.
  */
@@ -56,95 +34,15 @@ static void take_settings(const struct flag_value *given, struct hub_options *op
     opt->args.n_options = n;
 }
 
-/* What the command line leaves out is taken from the hub, if it runs. */
-static void ask_hub(struct inquiry *q, bool hub_is_expected)
+static enum rc load(const struct cli *cli, struct slice certificate, struct hub_inquiry *q)
 {
-    struct sshconf_server_args *args = &q->opt.args;
-    struct err err = {0};
-    enum rc rc = hub_admin_settings(q->opt.control, &q->opt.arena, &q->running, &err);
-    q->hub_runs = rc == RC_OK || rc == RC_INVALID; /* an older hub does not know the request */
-    if (rc == RC_INVALID && !q->opt.policy)
-        fputs("The running hub is too old to report its policy. If it uses a policy file, add "
-              "--policy.\n",
-              stderr);
-    else if (!q->hub_runs && (rc != RC_NOT_FOUND || hub_is_expected))
-        fprintf(stderr,
-                "Cannot query the running hub, so only its configuration files are used: %s\n",
-                err.text);
-    else if (!q->hub_runs && !q->opt.policy && !q->checks && !args->strict)
-        fprintf(stderr,
-                "No hub is running at %s, and no policy was given. If the hub uses a policy file, "
-                "add --policy.\n",
-                q->opt.control);
-    if (rc != RC_OK)
-        return;
-    struct sshconf_server_args merged = q->running.args;
-    const char **all =
-        arena_alloc(&q->opt.arena, (args->n_options + merged.n_options + 1) * sizeof(*all));
-    for (size_t i = 0; i < args->n_options + merged.n_options; i++) /* the first value counts */
-        all[i] = i < args->n_options ? args->options[i] : merged.options[i - args->n_options];
-    merged.options = all;
-    merged.n_options += args->n_options;
-    merged.file = args->file ? args->file : merged.file;
-    merged.strict = merged.strict || args->strict;
-    *args = merged;
-}
-
-static enum rc load_policy(struct inquiry *q, struct sshconf_files *files)
-{
-    const struct hub_settings *hub = &q->running;
-    const char *path = q->opt.policy ? q->opt.policy : hub->policy;
-    if (!path)
-        return RC_OK;
-    if (!q->opt.policy && !q->checks)
-        return permit_policy_parse(path, hub->policy_text, &q->policy, &q->err);
-    enum rc rc = permit_policy_read(files, path, &q->policy, &q->err);
-    if (rc == RC_OK && q->hub_runs && !q->checks && !slice_eq(q->policy.text, hub->policy_text))
-        fprintf(stderr,
-                "The result is based on %s, which differs from the running hub's policy. To use "
-                "the running hub's policy, omit --policy.\n",
-                path);
-    return rc;
-}
-
-static void add_held(struct inquiry *q)
-{
-    AUTO(arena_fini) struct arena arena = {0};
-    struct permit_endpoint *all = NULL;
-    struct err err = {0};
-    size_t n = 0;
-    enum rc rc = hub_admin_endpoints(q->opt.control, &arena, &all, &n, &err);
-    if (rc != RC_OK)
-        fprintf(stderr,
-                "Cannot query the running hub, so only its configuration files are used: %s\n",
-                err.text);
-    q->survey.hub_runs = rc == RC_OK;
-    for (size_t i = 0; i < n; i++)
-        permit_survey_add_held(&q->survey, &all[i]);
-}
-
-static enum rc load(const struct cli *cli, struct slice certificate, struct inquiry *q)
-{
-    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     const char *from = flag_given(&cli->flags, "from");
     if (from && !ip_is_address(from))
         return err_set(&q->err, RC_INVALID, "--from must be an IP address, not \"%s\"", from);
     q->opt = hub_options_of(cli);
     take_settings(flag_strings(&cli->flags, "option"), &q->opt);
-    ask_hub(q, flag_changed(&cli->flags, "control") || flag_changed(&cli->flags, "state-dir"));
-    enum rc rc = sshconf_server_read(&q->opt.args, &files, &q->server, &q->err);
-    q->config_is_bad = rc != RC_OK;
-    if (rc == RC_OK)
-        rc = load_policy(q, &files);
-    if (rc != RC_OK)
-        return rc;
-    permit_survey_init(&q->survey, &q->policy, q->opt.args.strict);
-    hub_review_add_accounts(&q->survey, q->server, NULL,
-                            (struct permit_attempt){.key.blob = certificate, .address = from});
-    if (q->hub_runs)
-        add_held(q);
-    permit_survey_predict(&q->survey);
-    return RC_OK;
+    bool expected = flag_changed(&cli->flags, "control") || flag_changed(&cli->flags, "state-dir");
+    return hub_inquiry_load(q, expected, certificate, from);
 }
 
 /* ---- check ---- */
@@ -164,7 +62,7 @@ static void print_count(size_t n, const char *noun, const char *end)
     printf("%zu %s%s%s", n, noun, n == 1 ? "" : "s", end);
 }
 
-static int fail_check(const struct inquiry *q)
+static int fail_check(const struct hub_inquiry *q)
 {
     AUTO(sshconf_notes_fini) struct sshconf_notes faults = {0};
     char where[SSHCONF_WHERE_MAX];
@@ -178,7 +76,7 @@ static int fail_check(const struct inquiry *q)
 
 int moat_hub_check(struct cli *cli)
 {
-    AUTO(inquiry_fini) struct inquiry q = {.checks = true};
+    AUTO(hub_inquiry_fini) struct hub_inquiry q = {.checks = true};
     size_t counts[SSHCONF_SEVERITIES] = {0};
     size_t keys = 0;
     if (cli->args.n > 0)
@@ -199,9 +97,11 @@ int moat_hub_check(struct cli *cli)
 
 /* ---- explain ---- */
 
-/* A key's line, or a file with one. For a private key, the .pub beside it is read. */
-static void read_key(const char *word, struct buf *blob)
+/* Return the fingerprint of the key in `word`, in the file WORD.pub or WORD, or else the word. */
+static const char *read_key(const char *word, struct buf *blob, char out[SSH_FINGERPRINT_MAX])
 {
+    struct ssh_key key;
+    word += strncmp(word, "key:", 4) == 0 ? 4 : 0;
     AUTO(buf_fini) struct buf text = {0};
     AUTO(mem_free_at) char *beside = mem_printf("%s.pub", word);
     if (atomic_file_read(beside, &text, NULL) != RC_OK &&
@@ -209,19 +109,17 @@ static void read_key(const char *word, struct buf *blob)
         buf_append_str(&text, word);
     if (ssh_line_read(buf_slice(&text), blob, NULL) != RC_OK)
         buf_clear(blob);
+    bool is_key = blob->n > 0 && ssh_key_within(buf_slice(blob), &key, NULL) == RC_OK;
+    return is_key ? ssh_key_fingerprint(&key, out) : word;
 }
 
 bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
 {
-    AUTO(inquiry_fini) struct inquiry q = {.opt = hub_options_of(cli)};
+    AUTO(hub_inquiry_fini) struct hub_inquiry q = {.opt = hub_options_of(cli)};
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     AUTO(buf_fini) struct buf blob = {0};
     char fingerprint[SSH_FINGERPRINT_MAX];
-    struct ssh_key key;
-    word += strncmp(word, "key:", 4) == 0 ? 4 : 0;
-    read_key(word, &blob);
-    if (blob.n > 0 && ssh_key_within(buf_slice(&blob), &key, NULL) == RC_OK)
-        word = ssh_key_fingerprint(&key, fingerprint);
+    word = read_key(word, &blob, fingerprint);
     if (strncmp(word, "SHA256:", 7) == 0) {
         buf_append(out, word, strlen(word) + 1);
         return false;
@@ -303,22 +201,17 @@ static void add_shut_out(const struct permit_survey *s, const struct permit_surv
 
 int moat_hub_explain(struct cli *cli)
 {
-    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(hub_inquiry_fini) struct hub_inquiry q = {0};
     AUTO(buf_fini) struct buf blob = {0};
     AUTO(buf_fini) struct buf allowed = {0};
     AUTO(buf_fini) struct buf refused = {0};
     AUTO(buf_fini) struct buf shut_out = {0}; /* of pointers to keys */
     struct permit_question target = {0};
-    struct ssh_key key;
     char fingerprint[SSH_FINGERPRINT_MAX];
     if (cli->args.n != 2)
         return cli_usage_error(
             cli, "expected a key and an address, such as: id_ed25519.pub localhost:8001");
-    const char *word = cli->args.v[0];
-    word += strncmp(word, "key:", 4) == 0 ? 4 : 0;
-    read_key(word, &blob);
-    if (blob.n > 0 && ssh_key_within(buf_slice(&blob), &key, NULL) == RC_OK)
-        word = ssh_key_fingerprint(&key, fingerprint);
+    const char *word = read_key(cli->args.v[0], &blob, fingerprint);
     bool certified = ssh_is_cert(buf_slice(&blob));
     if (load(cli, slice_of(blob.p, certified ? blob.n : 0), &q) != RC_OK ||
         permit_question_parse(&q.survey, cli->args.v[1], &target, &q.err) != RC_OK)
@@ -375,7 +268,7 @@ static void add_line(const struct permit_survey *s, const struct permit_survey_k
 
 int moat_hub_who_can(struct cli *cli)
 {
-    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(hub_inquiry_fini) struct hub_inquiry q = {0};
     AUTO(buf_fini) struct buf out = {0};
     struct permit_question target = {0};
     if (cli->args.n != 2 || strcmp(cli->args.v[0], "reach") != 0)
@@ -398,7 +291,7 @@ int moat_hub_who_can(struct cli *cli)
 
 int moat_hub_graph(struct cli *cli)
 {
-    AUTO(inquiry_fini) struct inquiry q = {0};
+    AUTO(hub_inquiry_fini) struct hub_inquiry q = {0};
     AUTO(buf_fini) struct buf out = {0};
     const char *format = flag_bool(&cli->flags, "svg") ? "svg" : flag_string(&cli->flags, "format");
     if (cli->args.n > 0 || (strcmp(format, "svg") != 0 && strcmp(format, "text") != 0))

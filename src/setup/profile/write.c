@@ -229,8 +229,7 @@ static int open_below(int dir, const char *name)
 static bool admit_to_parent(int above, int dir, const struct profile_contents *c)
 {
     struct stat st;
-    if (os_disk_count_entries(dir, ".") !=
-        0) /* the account has put another directory in its place */
+    if (os_disk_count_entries(dir, ".") != 0) /* the account has replaced the directory */
         return true;
     return fstat(above, &st) == 0 &&
            (st.st_uid == c->uid ? fchown(dir, c->uid, c->gid) : fchmod(dir, 0755)) == 0;

@@ -9,6 +9,7 @@ lib = static_library(folder.underscorify(), files(
   'endpoint.c',
   'forward.c',
   'hub.c',
+  'inquiry.c',
   'listen.c',
   'listeners.c',
   'log.c',
