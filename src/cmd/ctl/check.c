@@ -1,8 +1,10 @@
 /* check - the etcdctl commands check perf, which tests whether the cluster can handle a load, and
  * check datascale, which measures how much memory the data uses. */
-#include "cmd/ctl/load.h"
+#include "cmd/ctl/inner.h"
+#include "cmd/ctl/progress.h"
 #include "core/text/gotext.h"
 #include "doctor/cluster/metric.h"
+#include "etcd/client/load.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -40,6 +42,26 @@ static const struct model *model_of(const struct ctl *ctl)
     }
     cli_fail(EXIT_BAD_FEATURE, "unknown load option %s", name);
     return NULL;
+}
+
+static void show_progress(void *bar, uint64_t done)
+{
+    progress_set(bar, done);
+}
+
+static int run_load(struct ctl *ctl, const struct load_options *opt, struct progress *bar,
+                    struct load_result *out)
+{
+    struct client **clients = arena_zalloc(&ctl->arena, opt->clients * sizeof(void *));
+    int code = EXIT_OK;
+    *out = (struct load_result){0};
+    for (size_t i = 0; i < opt->clients && code == EXIT_OK; i++)
+        clients[i] = ctl_client(ctl, ctl->settings.endpoints, ctl->settings.endpoints_n, &code);
+    if (code == EXIT_OK)
+        load_run(clients, opt, show_progress, bar, out);
+    for (size_t i = 0; i < opt->clients; i++)
+        client_free(clients[i]);
+    return code;
 }
 
 /* Existing keys must not be overwritten, or deleted afterwards. */
@@ -170,7 +192,7 @@ int cmd_check_perf(struct ctl *ctl)
         return code;
     (void)ctl_catch_stop(ctl); /* what was written is removed also then */
     progress_begin(&bar, "check perf", PERF_TIME_S);
-    code = load_run(ctl, &opt, &bar, &r);
+    code = run_load(ctl, &opt, &bar, &r);
     progress_end(&bar);
     if (code == EXIT_OK)
         code = clean_up(ctl, opt.prefix);
@@ -206,7 +228,7 @@ static int measure(struct ctl *ctl, const struct load_options *opt, struct load_
            opt->puts, SCALE_KEY + SCALE_VALUE, opt->clients);
     fflush(stdout);
     progress_begin(&bar, "check datascale", opt->puts);
-    code = load_run(ctl, opt, &bar, r);
+    code = run_load(ctl, opt, &bar, r);
     progress_end(&bar);
     if (code == EXIT_OK)
         code = memory_of(ctl, "after", &after);

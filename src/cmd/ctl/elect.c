@@ -1,5 +1,5 @@
 /* elect - the etcdctl command elect, which campaigns in an election or observes its leader. */
-#include "cmd/ctl/lock_waiter.h"
+#include "cmd/ctl/lock.h"
 #include "cmd/ctl/print.h"
 #include "etcd/client/watch.h"
 
@@ -12,47 +12,6 @@ static int show(const struct ctl *ctl, struct pb_response_header *header, struct
     const struct pb_range_response r = {.header = header, .kvs = kv, .kvs_n = 1};
     int code = print_reply(ctl, &print_range, &r);
     fflush(stdout);
-    return code;
-}
-
-/* campaign */
-
-static int lead(struct lock_waiter *c)
-{
-    const struct pb_range_request request = {.key = c->key};
-    struct pb_range_response r;
-    int code = ctl_call_no_deadline(c->ctl, METHOD_RANGE, &request, &r);
-    if (code == EXIT_OK)
-        code = print_reply(c->ctl, &print_range, &r);
-    fflush(stdout);
-    if (code != EXIT_OK)
-        return code;
-    if (lock_waiter_hold(c) == LOCK_EXPIRED)
-        return cli_fail(EXIT_ERROR, "elect: session expired");
-    return lock_waiter_leave(c) ? EXIT_OK : ctl_call_failed(c->ctl, EXIT_ERROR, NULL);
-}
-
-static int campaign(struct ctl *ctl)
-{
-    struct lock_waiter c;
-    int code = lock_waiter_open(&c, ctl, ctl_arg(ctl, 0), SESSION_TTL_S);
-    if (code != EXIT_OK)
-        return code;
-    switch (lock_waiter_enter(&c, ctl_arg(ctl, 1))) {
-    case LOCK_WON:
-        code = lead(&c);
-        break;
-    case LOCK_STOPPED:
-        code = cli_fail(EXIT_ERROR, "context canceled");
-        break;
-    case LOCK_EXPIRED:
-        code = cli_fail(EXIT_ERROR, "elect: session expired");
-        break;
-    case LOCK_FAILED:
-        code = ctl_call_failed(ctl, EXIT_ERROR, NULL);
-        break;
-    }
-    lock_waiter_close(&c);
     return code;
 }
 
@@ -171,5 +130,5 @@ int cmd_elect(struct ctl *ctl)
     int code = ctl_connect(ctl);
     if (code != EXIT_OK)
         return code;
-    return listen ? observe(ctl) : campaign(ctl);
+    return listen ? observe(ctl) : ctl_campaign(ctl, true, SESSION_TTL_S);
 }

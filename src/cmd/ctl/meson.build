@@ -1,4 +1,3 @@
-# Without errno, sqrt is one instruction; otherwise the server would load libm (330 KB) for it.
 lib = static_library(folder.underscorify(), files(
   'agreement.c',
   'auth.c',
@@ -14,9 +13,7 @@ lib = static_library(folder.underscorify(), files(
   'lease.c',
   'level.c',
   'live_view.c',
-  'load.c',
   'lock.c',
-  'lock_waiter.c',
   'maintenance.c',
   'member.c',
   'member_id.c',
@@ -35,4 +32,4 @@ lib = static_library(folder.underscorify(), files(
   'watch.c',
   'web.c',
   'words.c',
-), c_args: '-fno-math-errno', kwargs: folder_options)
+), kwargs: folder_options)

@@ -2,6 +2,7 @@
 
 #include "cmd/ctl/inner.h"
 #include "core/base/mem.h"
+#include "core/os/process.h"
 #include "core/text/gotext.h"
 
 #include <ctype.h>
@@ -37,11 +38,7 @@ int ctl_catch_stop(struct ctl *ctl)
 
 bool ctl_take_stop(struct ctl *ctl)
 {
-    struct signalfd_siginfo info;
-    bool any = false;
-    while (ctl->loop.stop_fd >= 0 && read(ctl->loop.stop_fd, &info, sizeof(info)) > 0)
-        any = true;
-    return any;
+    return process_take_stop(ctl->loop.stop_fd);
 }
 
 /* Our variables first: where a name comes twice, the first one counts. */

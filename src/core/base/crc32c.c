@@ -1,5 +1,7 @@
 #include "core/base/crc32c.h"
 
+#include "core/base/wr.h"
+
 #include "core/base/cc.h"
 
 #ifdef __x86_64__
@@ -33,13 +35,6 @@ uint32_t crc32c_portable(uint32_t crc, struct slice s)
 
 #    define ON_X86 __attribute__((target("sse4.2,pclmul"))) static inline
 
-ON_X86 uint64_t word_at(const uint8_t *p)
-{
-    uint64_t word;
-    memcpy(&word, p, sizeof(word));
-    return word;
-}
-
 /* The product of two polynomials; the crc instruction then makes its remainder, times x^32. */
 ON_X86 uint64_t product(uint64_t a, uint32_t b)
 {
@@ -57,9 +52,9 @@ ON_X86 uint64_t three_lanes(uint64_t crc, const uint8_t *p, size_t words, uint32
     uint64_t second = 0;
     uint64_t third = 0;
     for (size_t i = 0; i < words; i++, p += WORD) {
-        crc = _mm_crc32_u64(crc, word_at(p));
-        second = _mm_crc32_u64(second, word_at(p + words * WORD));
-        third = _mm_crc32_u64(third, word_at(p + 2 * words * WORD));
+        crc = _mm_crc32_u64(crc, load_u64(p));
+        second = _mm_crc32_u64(second, load_u64(p + words * WORD));
+        third = _mm_crc32_u64(third, load_u64(p + 2 * words * WORD));
     }
     return _mm_crc32_u64(0, product(crc, two) ^ product(second, one)) ^ third;
 }
@@ -72,7 +67,7 @@ ON_X86 uint32_t crc32c_x86(uint32_t crc, struct slice s)
     for (; s.n >= WORD * 3 * SHORT_WORDS; s = slice_skip(s, WORD * 3 * SHORT_WORDS))
         c = three_lanes(c, s.p, SHORT_WORDS, SHORT_ONE, SHORT_TWO);
     for (; s.n >= WORD; s = slice_skip(s, WORD))
-        c = _mm_crc32_u64(c, word_at(s.p));
+        c = _mm_crc32_u64(c, load_u64(s.p));
     uint32_t tail = (uint32_t)c;
     if (s.n & 4) {
         uint32_t half;

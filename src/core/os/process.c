@@ -158,3 +158,12 @@ int process_catch_stop(void)
         pthread_sigmask(SIG_BLOCK, &set, NULL);
     return fd;
 }
+
+bool process_take_stop(int fd)
+{
+    struct signalfd_siginfo info;
+    bool any = false;
+    while (fd >= 0 && read(fd, &info, sizeof(info)) > 0)
+        any = true;
+    return any;
+}

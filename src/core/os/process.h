@@ -26,5 +26,6 @@ void process_write_metrics(struct buf *out);
 /* Return a descriptor that becomes readable at SIGINT or SIGTERM, which then have no other effect.
  * On failure, returns -1, and the signals still end the process. */
 int process_catch_stop(void);
+bool process_take_stop(int fd); /* consumes its signals, and returns true if there were any */
 
 #endif

@@ -94,4 +94,10 @@ void ssh_examine_tunnel(struct scan *s, const struct program *p);
 void hub_examine(struct scan *s, const struct program *p);
 void enrolment_examine(struct scan *s);
 
+static inline char *finish_text(struct buf *text) /* the caller frees the string */
+{
+    buf_append_u8(text, '\0');
+    return (char *)text->p;
+}
+
 #endif

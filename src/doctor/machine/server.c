@@ -10,18 +10,12 @@
 
 /* ---- How to reach it ---- */
 
-static char *finish(struct buf *text)
-{
-    buf_append_u8(text, '\0');
-    return (char *)text->p;
-}
-
 static char *join_urls(const struct conf_urls *urls)
 {
     struct buf out = {0};
     for (size_t i = 0; i < urls->n; i++)
         buf_printf(&out, "%s%s", i ? "," : "", urls->v[i].text);
-    return finish(&out);
+    return finish_text(&out);
 }
 
 static bool is_wildcard(const struct conf_url *url)
@@ -51,7 +45,7 @@ static char *reachable_urls(const struct origin *o, const struct conf *c)
         else if (url->port)
             buf_printf(&out, "%shttp%s://127.0.0.1:%u", comma, s, url->port);
     }
-    return finish(&out);
+    return finish_text(&out);
 }
 
 /* Return the caller's path of DIR/NAME if the caller can read that file, and otherwise NULL. */

@@ -16,12 +16,6 @@ struct subject {
     const char *path;
 };
 
-static char *finish(struct buf *text)
-{
-    buf_append_u8(text, '\0');
-    return (char *)text->p;
-}
-
 static void append_runuser(struct buf *out, uid_t uid)
 {
     char account[256];
@@ -86,7 +80,7 @@ char *service_start_command(const struct program *p)
     /* Without a service, nothing would read the environment file. */
     if (!stranger_runs(p) && (p->origin.unit || !p->origin.env_file))
         append_start(&out, p);
-    return finish(&out);
+    return finish_text(&out);
 }
 
 static bool is_stopped(const void *subject, struct rule_values *w)
@@ -107,7 +101,7 @@ static bool is_stopped(const void *subject, struct rule_values *w)
     } else if (o->manifest) {
         buf_append_str(&fix, "  # then see: crictl ps -a --name etcd");
     }
-    w->fix = finish(&fix);
+    w->fix = finish_text(&fix);
     return true;
 }
 
@@ -124,7 +118,7 @@ static bool has_changed(const void *subject, struct rule_values *w)
         edit_append_systemctl(&fix, o, "restart");
     else
         buf_printf(&fix, "stop process %d, and start it again with the same command", (int)o->pid);
-    w->fix = finish(&fix);
+    w->fix = finish_text(&fix);
     return true;
 }
 

@@ -1,3 +1,4 @@
+# Without errno, sqrt is one instruction; otherwise the server would load libm (330 KB) for it.
 lib = static_library(folder.underscorify(), files(
   'calls.c',
   'client.c',
@@ -5,6 +6,8 @@ lib = static_library(folder.underscorify(), files(
   'connector.c',
   'discover.c',
   'foreign.c',
+  'load.c',
+  'lock_waiter.c',
   'message.c',
   'mirror.c',
   'session.c',
@@ -14,4 +17,4 @@ lib = static_library(folder.underscorify(), files(
   'v2_keys.c',
   'v2_members.c',
   'watch.c',
-), kwargs: folder_options)
+), c_args: '-fno-math-errno', kwargs: folder_options)

@@ -13,7 +13,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/signalfd.h>
 #include <unistd.h>
 
 #define TICK_NS      UINT64_C(1000000000)
@@ -218,14 +217,6 @@ static enum rc copy_leases(struct live *v)
     return rc;
 }
 
-/* What remains to be asked may be asked; a second signal ends that, too. */
-static void take_signal(const struct live *v)
-{
-    struct signalfd_siginfo info;
-    while (read(v->signals, &info, sizeof(info)) > 0)
-        ;
-}
-
 static enum rc replicate_changes(struct live *v)
 {
     const struct client_watch_options watch = {.key = SLICE_LIT("\0"),
@@ -237,7 +228,7 @@ static enum rc replicate_changes(struct live *v)
     timer_start(v->remote.loop.timers, &v->tick, blocking_now_ns() + TICK_NS);
     v->remote.loop.stop_fd = v->signals;
     enum rc rc = v->opt->until_caught_up ? RC_OK : follow_until(v, 0);
-    take_signal(v);
+    (void)process_take_stop(v->signals); /* a second signal cancels the remaining requests */
     /* Told to switch: first copy everything that the other server has by now. */
     struct pb_response_header last = {0};
     if (rc == RC_OK) {

@@ -8,7 +8,6 @@ foreach name : [
   'inspect',
   'kv',
   'lease',
-  'load',
   'lock',
   'maintenance',
   'member',

@@ -4,6 +4,7 @@ foreach name : [
   'connector',
   'discover',
   'foreign',
+  'load',
   'message',
   'secure',
   'session',

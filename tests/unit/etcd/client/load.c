@@ -1,5 +1,5 @@
 /* Rate, slowest and deviation of a run are those of its latencies. */
-#include "cmd/ctl/load.h"
+#include "etcd/client/load.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,23 +3,24 @@
  *
  * Each waiter puts the key PREFIX/LEASE-ID with a lease that it keeps alive, then waits until all
  * older keys are deleted. This is the protocol of etcd's client/v3/concurrency. */
-#ifndef MOAT_CMD_CTL_LOCK_WAITER_H
-#define MOAT_CMD_CTL_LOCK_WAITER_H
+#ifndef MOAT_ETCD_CLIENT_LOCK_WAITER_H
+#define MOAT_ETCD_CLIENT_LOCK_WAITER_H
 
-#include "cmd/ctl/inner.h"
+#include "etcd/client/calls.h"
 #include "etcd/client/session.h"
 
 enum lock_end {
     LOCK_WON,
     LOCK_STOPPED, /* interrupted by a signal */
     LOCK_EXPIRED, /* the lease expired or was revoked */
-    LOCK_FAILED,  /* ctl->calls.status has the error */
+    LOCK_FAILED,  /* calls->status has the error */
 };
 
 struct lock_waiter {
-    struct ctl *ctl;
-    struct slice prefix; /* includes the trailing slash */
-    struct slice key;    /* this waiter's key */
+    struct calls *calls;
+    uint64_t stop_timeout_ms; /* for deleting the key after a signal */
+    struct slice prefix;      /* includes the trailing slash */
+    struct slice key;         /* this waiter's key */
     int64_t lease;
     int64_t revision; /* revision at which this waiter's key was created */
     int64_t won_at;   /* the store's revision when this waiter learned that it had won */
@@ -27,9 +28,8 @@ struct lock_waiter {
     bool claims; /* this waiter's key may exist on the server */
 };
 
-/* Initialize the waiter and obtain its lease. Returns EXIT_OK, or an exit code after printing the
- * error. */
-int lock_waiter_open(struct lock_waiter *c, struct ctl *ctl, struct slice name, int64_t ttl_s);
+/* Obtain the lease. Set the first two fields, and zero the others. Returns false on failure. */
+MUST_USE bool lock_waiter_open(struct lock_waiter *c, struct slice name, int64_t ttl_s);
 void lock_waiter_close(struct lock_waiter *c);
 
 /* Put the waiter's key with the given value, and wait until it is the oldest key under the
@@ -39,7 +39,7 @@ enum lock_end lock_waiter_enter(struct lock_waiter *c, struct slice value);
 /* Hold the lock until a signal arrives or the lease expires. */
 enum lock_end lock_waiter_hold(struct lock_waiter *c);
 
-/* Delete the waiter's key. Returns false on failure, with the error in ctl->calls.status. */
+/* Delete the waiter's key. Returns false on failure, with the error in calls->status. */
 bool lock_waiter_leave(struct lock_waiter *c);
 
 #endif

@@ -1,10 +1,9 @@
 /* load - the load generator of check perf and check datascale. It sends many concurrent puts and
  * measures their latencies. */
-#ifndef MOAT_CMD_CTL_LOAD_H
-#define MOAT_CMD_CTL_LOAD_H
+#ifndef MOAT_ETCD_CLIENT_LOAD_H
+#define MOAT_ETCD_CLIENT_LOAD_H
 
-#include "cmd/ctl/inner.h"
-#include "cmd/ctl/progress.h"
+#include "etcd/client/client.h"
 
 struct load_options {
     size_t clients;  /* number of connections, each with one put in flight */
@@ -25,10 +24,10 @@ struct load_result {
     bool stopped;
 };
 
-/* Run the load test. The progress bar counts puts, or seconds if there is a time limit. Returns
- * EXIT_OK, or an exit code after printing the error. */
-int load_run(struct ctl *ctl, const struct load_options *opt, struct progress *bar,
-             struct load_result *out);
+typedef void load_progress_fn(void *arg, uint64_t done); /* puts, or seconds with a time limit */
+/* Run the load test on opt->clients clients of one loop, until it ends or a signal stops it. */
+void load_run(struct client *const *clients, const struct load_options *opt,
+              load_progress_fn *progress, void *arg, struct load_result *out);
 void load_result_fini(struct load_result *r);
 
 double load_rate(const struct load_result *r); /* puts per second */

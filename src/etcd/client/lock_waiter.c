@@ -1,5 +1,6 @@
-#include "cmd/ctl/lock_waiter.h"
+#include "etcd/client/lock_waiter.h"
 
+#include "core/os/process.h"
 #include "etcd/client/watch.h"
 
 #include <inttypes.h>
@@ -15,29 +16,26 @@ static struct slice concat(struct arena *arena, struct slice a, const char *b)
     return s;
 }
 
-static void tick(void *arg)
+static enum rc call(struct lock_waiter *c, uint64_t timeout_ms, enum wire_method_id method,
+                    const void *request, void *response)
 {
-    struct lock_waiter *c = arg;
-    (void)client_session_alive(c->session); /* who holds asks for the outcome later */
+    const struct client_request r = {method, request, blocking_deadline(timeout_ms)};
+    return calls_run_until(c->calls, &r, &c->calls->arena, response);
 }
 
-int lock_waiter_open(struct lock_waiter *c, struct ctl *ctl, struct slice name, int64_t ttl_s)
+bool lock_waiter_open(struct lock_waiter *c, struct slice name, int64_t ttl_s)
 {
     const struct pb_lease_grant_request request = {.ttl = ttl_s};
     struct pb_lease_grant_response response;
     char id[32];
-    *c = (struct lock_waiter){.ctl = ctl};
-    if (ctl_try_until(ctl, BLOCKING_FOREVER, METHOD_LEASE_GRANT, &request, &response) != RC_OK)
-        return ctl_call_failed(ctl, EXIT_ERROR, NULL);
+    if (call(c, BLOCKING_FOREVER, METHOD_LEASE_GRANT, &request, &response) != RC_OK)
+        return false;
     snprintf(id, sizeof(id), "%" PRIx64, (uint64_t)response.id);
-    c->prefix = concat(&ctl->arena, name, "/");
-    c->key = concat(&ctl->arena, c->prefix, id);
+    c->prefix = concat(&c->calls->arena, name, "/");
+    c->key = concat(&c->calls->arena, c->prefix, id);
     c->lease = response.id;
-    c->session = client_session_new(ctl->calls.client, response.id, response.ttl, NULL, NULL);
-    (void)ctl_catch_stop(ctl);
-    ctl->tick = tick;
-    ctl->tick_arg = c;
-    return EXIT_OK;
+    c->session = client_session_new(c->calls->client, response.id, response.ttl, NULL, NULL);
+    return true;
 }
 
 /* After a signal do not wait for a dead server: the key ends with the lease, too. */
@@ -47,17 +45,16 @@ static bool drop_key(struct lock_waiter *c, bool stopped)
     struct pb_delete_range_response response;
     c->claims = false;
     if (stopped)
-        return ctl_try(c->ctl, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
-    return ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_DELETE_RANGE, &request, &response) ==
-           RC_OK;
+        return call(c, c->stop_timeout_ms, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
+    return call(c, BLOCKING_FOREVER, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
 }
 
 void lock_waiter_close(struct lock_waiter *c)
 {
-    if (c->claims && ctl_take_stop(c->ctl)) /* in the middle of a call */
+    if (c->claims &&
+        process_take_stop(client_loop_of(c->calls->client)->stop_fd)) /* in the middle of a call */
         (void)drop_key(c, true);
     client_session_free(c->session);
-    c->ctl->tick = NULL;
 }
 
 /* Put our key unless it exists, and get its creation revision. */
@@ -73,7 +70,7 @@ static bool put_key(struct lock_waiter *c, struct slice value)
     const struct pb_txn_request txn = {&absent, 1, &success, 1, &failure, 1};
     struct pb_txn_response r;
     c->claims = true;
-    if (ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_TXN, &txn, &r) != RC_OK)
+    if (call(c, BLOCKING_FOREVER, METHOD_TXN, &txn, &r) != RC_OK)
         return false;
     c->revision = c->won_at = r.header ? r.header->revision : 0;
     const struct pb_range_response *there = r.responses_n ? r.responses[0].response_range : NULL;
@@ -87,7 +84,7 @@ static enum rc find_predecessor(struct lock_waiter *c, struct slice *key, int64_
 {
     const struct pb_range_request request = {
         .key = c->prefix,
-        .range_end = calls_prefix_end(&c->ctl->arena, c->prefix),
+        .range_end = calls_prefix_end(&c->calls->arena, c->prefix),
         .limit = 1,
         .sort_order = PB_SORT_ORDER_DESCEND,
         .sort_target = PB_SORT_TARGET_CREATE,
@@ -96,7 +93,7 @@ static enum rc find_predecessor(struct lock_waiter *c, struct slice *key, int64_
     struct pb_range_response r;
     if (c->revision <= 1)
         return RC_END;
-    if (ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_RANGE, &request, &r) != RC_OK)
+    if (call(c, BLOCKING_FOREVER, METHOD_RANGE, &request, &r) != RC_OK)
         return RC_CLOSED;
     if (r.kvs_n == 0)
         return RC_END;
@@ -110,7 +107,7 @@ static enum lock_end wait_once(struct lock_waiter *c)
 {
     if (!client_session_alive(c->session))
         return LOCK_EXPIRED;
-    struct blocking_loop *loop = &c->ctl->loop;
+    struct blocking_loop *loop = client_loop_of(c->calls->client);
     return blocking_loop_wait(loop, BLOCKING_FOREVER, loop->stop_fd) ? LOCK_STOPPED : LOCK_WON;
 }
 
@@ -127,7 +124,7 @@ static bool has_delete(const struct pb_watch_response *r)
 static enum lock_end wait_for_delete(struct lock_waiter *c, struct slice key, int64_t revision)
 {
     const struct client_watch_options opt = {.key = key, .revision = revision};
-    struct client_watch *w = client_watch_new(c->ctl->calls.client, &opt);
+    struct client_watch *w = client_watch_new(c->calls->client, &opt);
     enum lock_end end = LOCK_WON;
     bool gone = false;
     while (end == LOCK_WON && !gone) {
@@ -136,7 +133,7 @@ static enum lock_end wait_for_delete(struct lock_waiter *c, struct slice key, in
         enum rc rc = client_watch_next(w, &arena, &r);
         gone = rc == RC_OK && has_delete(&r);
         if (rc == RC_OK && r.canceled) {
-            client_status_set(&c->ctl->calls.status, GRPC_UNKNOWN, "%.*s", (int)r.cancel_reason.n,
+            client_status_set(&c->calls->status, GRPC_UNKNOWN, "%.*s", (int)r.cancel_reason.n,
                               (const char *)r.cancel_reason.p);
             end = LOCK_FAILED;
         } else if (rc == RC_AGAIN) {
@@ -153,7 +150,7 @@ static enum lock_end check_key(struct lock_waiter *c)
 {
     const struct pb_range_request request = {.key = c->key};
     struct pb_range_response r;
-    if (ctl_try_until(c->ctl, BLOCKING_FOREVER, METHOD_RANGE, &request, &r) != RC_OK)
+    if (call(c, BLOCKING_FOREVER, METHOD_RANGE, &request, &r) != RC_OK)
         return LOCK_FAILED;
     c->won_at = r.header ? r.header->revision : 0;
     return r.kvs_n > 0 ? LOCK_WON : LOCK_EXPIRED;
@@ -191,5 +188,5 @@ enum lock_end lock_waiter_hold(struct lock_waiter *c)
 
 bool lock_waiter_leave(struct lock_waiter *c)
 {
-    return drop_key(c, ctl_take_stop(c->ctl));
+    return drop_key(c, process_take_stop(client_loop_of(c->calls->client)->stop_fd));
 }

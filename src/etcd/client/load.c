@@ -1,8 +1,9 @@
-#include "cmd/ctl/load.h"
+#include "etcd/client/load.h"
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/rng.h"
+#include "core/os/process.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@ struct worker {
 };
 
 struct load {
-    struct ctl *ctl;
+    struct client_status status;
     const struct load_options *opt;
     struct load_result *out;
     struct worker *workers;
@@ -86,12 +87,12 @@ static void start_put(struct load *l, struct worker *w)
                                        .value = slice_of(l->value, opt->value_len)};
     w->start_ns = blocking_now_ns();
     w->call = client_start(w->client, &(struct client_request){METHOD_PUT, &put, BLOCKING_FOREVER},
-                           &l->ctl->calls.status);
+                           &l->status);
     l->started++;
     if (w->call)
         l->running++;
     else
-        note_error(l, &l->ctl->calls.status);
+        note_error(l, &l->status);
 }
 
 /* Take the answer, if it is there as a whole. */
@@ -138,7 +139,7 @@ static bool is_over(const struct load *l, uint64_t now)
     return no_more && l->running == 0;
 }
 
-static void drive(struct load *l, struct progress *bar)
+static void drive(struct load *l, load_progress_fn *progress, void *arg)
 {
     must(l->opt->clients > 0);
     uint64_t now;
@@ -152,45 +153,32 @@ static void drive(struct load *l, struct progress *bar)
                 start_put(l, w);
         }
         l->next = l->started % l->opt->clients; /* each connection has its turn */
-        progress_set(bar, l->opt->time_s ? (now - l->start_ns) / NS_PER_S : l->out->n);
+        progress(arg, l->opt->time_s ? (now - l->start_ns) / NS_PER_S : l->out->n);
         /* With a rate, the next put may be due although nothing arrives. */
         uint64_t until = l->opt->rate ? now + NS_PER_S / 1000 : now + NS_PER_S / 10;
-        struct blocking_loop *loop = &l->ctl->loop;
+        struct blocking_loop *loop = client_loop_of(l->workers[0].client);
         if (blocking_loop_wait(loop, until, loop->stop_fd))
-            l->out->stopped |= ctl_take_stop(l->ctl);
+            l->out->stopped |= process_take_stop(loop->stop_fd);
     }
 }
 
-static int connect_all(struct load *l)
+void load_run(struct client *const *clients, const struct load_options *opt,
+              load_progress_fn *progress, void *arg, struct load_result *out)
 {
-    int code = EXIT_OK;
-    for (size_t i = 0; i < l->opt->clients && code == EXIT_OK; i++)
-        l->workers[i].client =
-            ctl_client(l->ctl, l->ctl->settings.endpoints, l->ctl->settings.endpoints_n, &code);
-    return code;
-}
-
-int load_run(struct ctl *ctl, const struct load_options *opt, struct progress *bar,
-             struct load_result *out)
-{
-    struct load l = {.ctl = ctl, .opt = opt, .out = out};
+    struct load l = {.opt = opt, .out = out};
     *out = (struct load_result){0};
     l.workers = mem_calloc(opt->clients, sizeof(*l.workers));
     l.key = mem_zalloc(opt->prefix.n + opt->key_len);
     l.value = mem_zalloc(opt->value_len);
     memcpy(l.key, opt->prefix.p, opt->prefix.n);
     rng_seed(&l.rng, blocking_now_ns());
-    int code = connect_all(&l);
+    for (size_t i = 0; i < opt->clients; i++)
+        l.workers[i].client = clients[i];
     l.start_ns = blocking_now_ns();
-    if (code == EXIT_OK)
-        drive(&l, bar);
+    drive(&l, progress, arg);
     out->seconds = (double)(blocking_now_ns() - l.start_ns) / (double)NS_PER_S;
-    for (size_t i = 0; i < opt->clients; i++) {
-        client_call_free(l.workers[i].call);
-        client_free(l.workers[i].client);
-    }
+    client_status_fini(&l.status);
     free(l.workers);
     free(l.key);
     free(l.value);
-    return code;
 }
