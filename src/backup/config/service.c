@@ -2,15 +2,18 @@
 
 #include "backup/config/settings.h"
 #include "backup/store/location.h"
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/disk.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -41,9 +44,27 @@ struct backup_service backup_service_find(const char *config_path)
 }
 
 /* The file can name commands that root runs, so it must not belong to the service. */
-bool backup_service_share_file(const struct backup_service *s, int fd)
+static bool share_file(const struct backup_service *s, int fd)
 {
     return !s->applies || (fchown(fd, 0, s->gid) == 0 && fchmod(fd, 0640) == 0);
+}
+
+enum rc backup_service_create_file(const struct backup_service *s, const char *path,
+                                   struct slice bytes, struct err *err)
+{
+    AUTO(mem_free_at) char *dir = os_disk_parent(path);
+    struct disk disk;
+    struct err why = {0};
+    os_disk_init(&disk);
+    AUTO(fd_close_at) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool ready = fd >= 0 && (!s || share_file(s, fd));
+    int error = ready && fd_write_all(fd, bytes) == RC_OK && fsync(fd) == 0 ? 0 : errno;
+    enum rc rc = error ? rc_of_errno(error) : disk_sync_dir(&disk, dir, &why);
+    if (rc == RC_OK)
+        return rc;
+    if (fd >= 0)
+        unlink(path);
+    return err_set(err, rc, "%s", error ? strerrordesc_np(error) : why.text);
 }
 
 void backup_service_make_parents(const struct backup_service *s, const char *url)

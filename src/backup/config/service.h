@@ -18,8 +18,9 @@ struct backup_service {
 
 struct backup_service backup_service_find(const char *config_path);
 
-/* Let the services read, but not change, an open file. Returns false and sets errno on failure. */
-MUST_USE bool backup_service_share_file(const struct backup_service *s, int fd);
+/* Create and sync a new private file, or leave none. Unless s is NULL, the services may read it. */
+MUST_USE enum rc backup_service_create_file(const struct backup_service *s, const char *path,
+                                            struct slice bytes, struct err *err);
 
 /* Create the missing parents of a directory target, so that the services can enter them. */
 void backup_service_make_parents(const struct backup_service *s, const char *url);

@@ -10,7 +10,6 @@
 #include "backup/seal/key_file.h"
 #include "cmd/backup/cluster.h"
 #include "cmd/backup/settings.h"
-#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
@@ -22,7 +21,6 @@
 #include "setup/profile/profile.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -376,20 +374,11 @@ static int open_target(struct init *in)
 
 static int create_file(struct init *in, const char *path, struct slice bytes)
 {
-    struct disk disk;
     struct err err = {0};
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd >= 0)
-        in->written[in->written_n++] = path;
-    bool ready = fd >= 0 && (path == in->key_path || backup_service_share_file(&in->service, fd));
-    int error = ready && fd_write_all(fd, bytes) == RC_OK && fsync(fd) == 0 ? 0 : errno;
-    if (fd >= 0)
-        close(fd);
-    if (error)
-        return backup_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, strerrordesc_np(error));
-    os_disk_init(&disk);
-    if (disk_sync_dir(&disk, in->dir, &err) != RC_OK)
+    const struct backup_service *readers = path == in->key_path ? NULL : &in->service;
+    if (backup_service_create_file(readers, path, bytes, &err) != RC_OK)
         return backup_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, err.text);
+    in->written[in->written_n++] = path;
     return 0;
 }
 

@@ -30,9 +30,8 @@ int ctl_signals_fd(const int *numbers, size_t n)
 
 int ctl_catch_stop(struct ctl *ctl)
 {
-    static const int numbers[] = {SIGINT, SIGTERM};
     if (ctl->loop.stop_fd < 0)
-        ctl->loop.stop_fd = ctl_signals_fd(numbers, ARRAY_LEN(numbers));
+        ctl->loop.stop_fd = process_catch_stop();
     return ctl->loop.stop_fd;
 }
 

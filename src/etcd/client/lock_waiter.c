@@ -44,9 +44,8 @@ static bool drop_key(struct lock_waiter *c, bool stopped)
     const struct pb_delete_range_request request = {.key = c->key};
     struct pb_delete_range_response response;
     c->claims = false;
-    if (stopped)
-        return call(c, c->stop_timeout_ms, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
-    return call(c, BLOCKING_FOREVER, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
+    uint64_t timeout_ms = stopped ? c->stop_timeout_ms : BLOCKING_FOREVER;
+    return call(c, timeout_ms, METHOD_DELETE_RANGE, &request, &response) == RC_OK;
 }
 
 void lock_waiter_close(struct lock_waiter *c)

@@ -9,7 +9,6 @@
 #include "setup/import/import_live.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #define COPY_STEP (1u << 20)
