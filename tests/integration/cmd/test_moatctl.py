@@ -514,7 +514,8 @@ def watches_interactively(scratch):
                 text += read_until(process, "i/2")
             process.stdin.close()
             same(process.wait(20), 3, "exit status at the end of its input")
-            text += process.stdout.read().decode() if process.stdout else ""
+            os.set_blocking(process.stdout.fileno(), True)  # the watch's command may still hold the pipe
+            text += process.stdout.read().decode()
             texts.append(sorted(re.sub(r"notify: \d+", "notify: N", text).split("\n")))
         same(*texts)
 
