@@ -1,5 +1,6 @@
 /* verify - `moat verify`, which checks that two servers have the same keys at a revision. It
  * compares their hashes and, if the hashes differ, reports the first key that differs. */
+#include "backup/compare/servers.h"
 #include "cmd/common/cmd.h"
 #include "setup/connect/connection.h"
 #include "setup/import/import_live.h"
@@ -7,19 +8,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define PAGE_KEYS 100 /* compared at once */
-#define KEY_SHOWN 80  /* bytes of a key in a sentence */
+#define KEY_SHOWN 80 /* bytes of a key in a sentence */
 
 enum { VERIFY_EQUAL, VERIFY_DIFFERS, VERIFY_FAILED };
 
 struct side {
     struct connection remote;
     struct pb_hash_kv_response hash;
-    struct arena arena; /* of the page */
-    struct pb_range_response page;
-    size_t at;       /* in the page */
-    struct buf next; /* where the next page begins */
-    bool more;
 };
 
 struct verify {
@@ -42,41 +37,6 @@ static enum rc get_header(struct verify *v, struct side *s, struct pb_response_h
     return connect_explain(&s->remote, rc, &v->err);
 }
 
-/* ---- Key by key ---- */
-
-static void begin_pages(struct side *s)
-{
-    buf_append_u8(&s->next, 0);
-    s->more = true;
-}
-
-/* The side's next pair; NULL: there is none. */
-static enum rc peek(struct verify *v, struct side *s, const struct pb_key_value **out)
-{
-    *out = NULL;
-    if (s->at == s->page.kvs_n && s->more) {
-        const struct pb_range_request ask = {.key = buf_slice(&s->next),
-                                             .range_end = SLICE_LIT("\0"),
-                                             .limit = PAGE_KEYS,
-                                             .revision = v->revision};
-        arena_fini(&s->arena);
-        s->page = (struct pb_range_response){0};
-        s->at = 0;
-        enum rc rc = calls_run_in(&s->remote.calls, METHOD_RANGE, &ask, &s->arena, &s->page);
-        if (rc != RC_OK)
-            return connect_explain(&s->remote, rc, &v->err);
-        s->more = s->page.more && s->page.kvs_n > 0;
-        if (s->page.kvs_n > 0) {
-            buf_clear(&s->next);
-            buf_append_slice(&s->next, s->page.kvs[s->page.kvs_n - 1].key);
-            buf_append_u8(&s->next, 0);
-        }
-    }
-    if (s->at < s->page.kvs_n)
-        *out = &s->page.kvs[s->at];
-    return RC_OK;
-}
-
 static void print_key(struct slice key)
 {
     putchar('"');
@@ -89,55 +49,25 @@ static void print_key(struct slice key)
     printf(key.n > KEY_SHOWN ? "…\"" : "\"");
 }
 
-static const char *difference(const struct pb_key_value *a, const struct pb_key_value *b)
-{
-    if (!slice_eq(a->value, b->value))
-        return "has a different value";
-    if (a->mod_revision != b->mod_revision)
-        return "has a different mod revision";
-    if (a->create_revision != b->create_revision)
-        return "has a different create revision";
-    if (a->version != b->version)
-        return "has a different version";
-    return a->lease != b->lease ? "has a different lease" : NULL;
-}
-
-/* Compare the next key of both; *done when there is none, or one differs. */
-static int compare_next(struct verify *v, bool *done)
-{
-    const struct pb_key_value *a;
-    const struct pb_key_value *b;
-    if (peek(v, &v->ours, &a) != RC_OK || peek(v, &v->theirs, &b) != RC_OK)
-        return VERIFY_FAILED;
-    *done = true;
-    if (!a && !b)
-        return VERIFY_EQUAL;
-    int order = !a ? 1 : !b ? -1 : slice_cmp(a->key, b->key);
-    const char *what = order == 0 ? difference(a, b) : NULL;
-    if (order == 0 && !what) {
-        v->ours.at++;
-        v->theirs.at++;
-        *done = false;
-        return VERIFY_EQUAL;
-    }
-    printf("different at revision %" PRId64 ": the first differing key is ", v->revision);
-    print_key(order > 0 ? b->key : a->key);
-    if (order == 0)
-        printf(", which %s\n", what);
-    else
-        printf(", which only %s has\n", order > 0 ? v->theirs.remote.urls : v->ours.remote.urls);
-    return VERIFY_DIFFERS;
-}
-
 static int compare_keys(struct verify *v)
 {
-    int result = VERIFY_EQUAL;
-    begin_pages(&v->ours);
-    begin_pages(&v->theirs);
-    for (bool done = false; !done && result == VERIFY_EQUAL;)
-        result = compare_next(v, &done);
-    if (result != VERIFY_EQUAL)
-        return result;
+    struct connection *ours = &v->ours.remote;
+    struct connection *theirs = &v->theirs.remote;
+    struct servers_difference d;
+    enum rc rc = servers_compare(&ours->calls, &theirs->calls, v->revision, &d);
+    const struct connection *named = d.server == &ours->calls ? ours : theirs;
+    if (connect_explain(named, rc, &v->err) != RC_OK)
+        return VERIFY_FAILED;
+    if (d.found) {
+        printf("different at revision %" PRId64 ": the first differing key is ", v->revision);
+        print_key(buf_slice(&d.key));
+        if (d.what)
+            printf(", which %s\n", d.what);
+        else
+            printf(", which only %s has\n", named->urls);
+        buf_fini(&d.key);
+        return VERIFY_DIFFERS;
+    }
     int64_t a = v->ours.hash.compact_revision;
     int64_t b = v->theirs.hash.compact_revision;
     printf("the keys at revision %" PRId64
@@ -165,13 +95,6 @@ static int verify(struct verify *v)
         return compare_keys(v);
     printf("equal at revision %" PRId64 ": hash %" PRIu32 "\n", v->revision, v->ours.hash.hash);
     return VERIFY_EQUAL;
-}
-
-static void close_side(struct side *s)
-{
-    arena_fini(&s->arena);
-    buf_fini(&s->next);
-    connect_close(&s->remote);
 }
 
 static enum rc open_ours(struct connection *c, const struct flag_values *flags, struct err *err)
@@ -215,7 +138,7 @@ int moat_verify(struct cli *cli)
     int result = rc == RC_OK ? verify(&v) : VERIFY_FAILED;
     if (result == VERIFY_FAILED)
         fprintf(stderr, "moat: %s\n", v.err.text);
-    close_side(&v.ours);
-    close_side(&v.theirs);
+    connect_close(&v.ours.remote);
+    connect_close(&v.theirs.remote);
     return result;
 }
