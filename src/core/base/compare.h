@@ -1,4 +1,4 @@
-/* compare - comparison functions for qsort and bsearch. */
+/* compare - comparison functions, for example for qsort and bsearch. */
 #ifndef MOAT_CORE_BASE_COMPARE_H
 #define MOAT_CORE_BASE_COMPARE_H
 
@@ -14,6 +14,11 @@ static inline int compare_u64(const void *a, const void *b)
 static inline int compare_slices(const void *a, const void *b)
 {
     return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+static inline uint64_t min_u64(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
 }
 
 #endif

@@ -1,8 +1,7 @@
 #include "core/base/crc32c.h"
 
-#include "core/base/wr.h"
-
 #include "core/base/cc.h"
+#include "core/base/wr.h"
 
 #ifdef __x86_64__
 #    include <immintrin.h>

@@ -1,3 +1,4 @@
+#include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "db/lmdb/tables.h"
@@ -132,11 +133,6 @@ bool batch_rewrites(const struct storage_op *ops, size_t n)
     return false;
 }
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* An upper bound that assumes that no free page can be reused. Large values get pages of their own.
  * Small pairs share pages that may be half full. Each key that is not appended may copy a leaf and
  * the branch above it, but never more pages than the table has. */
@@ -160,6 +156,6 @@ uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t 
             small += len;
     }
     for (size_t t = 0; t < TABLE_COUNT; t++)
-        pages += least(2 * touched[t], s->pages[t]);
+        pages += min_u64(2 * touched[t], s->pages[t]);
     return (pages + SPLIT_FACTOR * small / page) * page;
 }

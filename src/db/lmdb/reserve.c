@@ -1,5 +1,6 @@
 #include "db/lmdb/reserve.h"
 
+#include "core/base/compare.h"
 #include "core/base/must.h"
 
 #include <errno.h>
@@ -11,11 +12,6 @@
 /* The reserve is allocated in pieces of this size. btrfs frees the blocks of an allocation only
  * when none of them is used. */
 #define PIECE_BYTES (1u << 20)
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static enum rc allocate(const struct reserve *r, uint64_t to)
 {
@@ -31,7 +27,7 @@ static enum rc allocate(const struct reserve *r, uint64_t to)
 static enum rc reserve_grow(struct reserve *r, uint64_t to)
 {
     while (r->end < to) {
-        uint64_t next = least(to, r->end - r->end % PIECE_BYTES + PIECE_BYTES);
+        uint64_t next = min_u64(to, r->end - r->end % PIECE_BYTES + PIECE_BYTES);
         enum rc rc = allocate(r, next);
         r->off = rc == RC_UNSUPPORTED;
         if (rc != RC_OK)
@@ -46,9 +42,9 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     must(r->max > 0 && r->ahead > 0);
     if (r->end < used)
         r->end = used;
-    uint64_t wanted = least(used + need + r->ahead, r->max);
+    uint64_t wanted = min_u64(used + need + r->ahead, r->max);
     /* Allocate a quarter more than needed, so that not every commit has to. */
-    uint64_t to = r->end < wanted ? least(wanted + r->ahead / 4, r->max) : 0;
+    uint64_t to = r->end < wanted ? min_u64(wanted + r->ahead / 4, r->max) : 0;
     enum rc rc = fault_hit(r->faults, "store.room") ? RC_NO_SPACE
                  : r->off                           ? RC_OK
                                                     : reserve_grow(r, to);
@@ -67,11 +63,11 @@ uint64_t reserve_left(const struct reserve *r, uint64_t used)
     uint64_t left = r->max > used ? r->max - used : 0;
     uint64_t hand = r->end > used ? r->end - used : 0;
     if (r->tight)
-        return least(hand, left);
+        return min_u64(hand, left);
     /* Some file systems do not say how much they have. */
     if (fstatvfs(r->fd, &disk) || disk.f_blocks == 0)
         return left;
-    return least(hand + (uint64_t)disk.f_bfree * disk.f_frsize, left);
+    return min_u64(hand + (uint64_t)disk.f_bfree * disk.f_frsize, left);
 }
 
 bool reserve_release(struct reserve *r)

@@ -2,6 +2,7 @@
  * comparisons do not read the keys. Keys that were attached in order are only collected. */
 #include "db/state/lease_order.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
@@ -27,11 +28,6 @@ void lease_order_fini(struct lease_order *o)
     free(o->keys);
     free(o->merged);
     *o = (struct lease_order){0};
-}
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
 }
 
 static size_t common_len(struct slice a, struct slice b, size_t max)
@@ -61,7 +57,7 @@ static void abbreviate(struct lease_order *o)
     struct slice rest = slice_skip(leased_key_bytes(o->keys[o->at].key), o->common);
     uint8_t bytes[sizeof(uint64_t)] = {0};
     if (rest.n > 0)
-        memcpy(bytes, rest.p, smaller(rest.n, sizeof(bytes)));
+        memcpy(bytes, rest.p, min_u64(rest.n, sizeof(bytes)));
     o->keys[o->at].word = load_u64_big(bytes);
 }
 
@@ -76,11 +72,11 @@ static bool is_before(const struct ordered_key *a, const struct ordered_key *b)
 static size_t merge(struct lease_order *o, size_t max)
 {
     size_t begin = o->at & ~(2 * o->run - 1);
-    size_t middle = smaller(begin + o->run, o->n);
-    size_t end = smaller(middle + o->run, o->n);
+    size_t middle = min_u64(begin + o->run, o->n);
+    size_t end = min_u64(middle + o->run, o->n);
     size_t left = o->at == begin ? begin : o->left;
     size_t right = o->at == begin ? middle : o->right;
-    size_t moves = smaller(end - o->at, max);
+    size_t moves = min_u64(end - o->at, max);
     const struct ordered_key *from = o->keys;
     struct ordered_key *to = o->merged + o->at;
     for (size_t i = 0; i < moves; i++) {
@@ -115,7 +111,7 @@ static void next_pass(struct lease_order *o)
 
 bool lease_order_step(struct lease_order *o, size_t keys)
 {
-    size_t moves = smaller(keys, SIZE_MAX / MOVES_PER_KEY) * MOVES_PER_KEY;
+    size_t moves = min_u64(keys, SIZE_MAX / MOVES_PER_KEY) * MOVES_PER_KEY;
     must(o->lease->emptied || o->lease->key_n == o->n);
     while (o->phase != ORDER_SORTED && moves > 0) {
         if (o->at == o->n) {
@@ -125,7 +121,7 @@ bool lease_order_step(struct lease_order *o, size_t keys)
         } else {
             (o->phase == ORDER_COLLECTING ? collect : abbreviate)(o);
             o->at++;
-            moves -= smaller(moves, MOVES_PER_KEY);
+            moves -= min_u64(moves, MOVES_PER_KEY);
         }
     }
     return o->phase == ORDER_SORTED;

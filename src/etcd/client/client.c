@@ -1,5 +1,6 @@
 #include "etcd/client/client.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
@@ -87,11 +88,6 @@ struct blocking_loop *client_loop_of(struct client *c)
 }
 
 /* Connecting */
-
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static uint64_t dial_deadline(const struct client *c)
 {
@@ -238,7 +234,7 @@ struct client_unary {
 static void start_timer(struct client_unary *u, uint64_t delay_ms)
 {
     uint64_t until =
-        u->resting ? earlier(blocking_deadline(delay_ms), u->deadline_ns) : u->deadline_ns;
+        u->resting ? min_u64(blocking_deadline(delay_ms), u->deadline_ns) : u->deadline_ns;
     if (until != BLOCKING_FOREVER)
         timer_start(u->client->loop->timers, &u->timer, until);
 }

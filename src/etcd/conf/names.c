@@ -1,4 +1,5 @@
 /* names - finds a row of the flag table by flag name, alias, environment variable or YAML key. */
+#include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/text/edit_distance.h"
 #include "etcd/conf/table.h"
@@ -163,11 +164,6 @@ bool conf_flag_is_obsolete(struct slice name)
     return false;
 }
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Normalise a name: --Data_Dir, ETCD_DATA_DIR, MOAT_DATA_DIR and data-dir are equal. */
 static struct slice flag_style(struct slice name, char out[NAME_BYTES_MAX])
 {
@@ -211,9 +207,9 @@ const struct conf_flag *conf_flag_near(struct slice name, size_t edits_max)
     name = flag_style(name, text);
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_flag *flag = &conf_flags[i];
-        size_t edits = least(distance(name, flag->name), distance(name, conf_yaml_path(flag)));
+        size_t edits = min_u64(distance(name, flag->name), distance(name, conf_yaml_path(flag)));
         if (is_part(name, flag))
-            edits = least(edits, 1);
+            edits = min_u64(edits, 1);
         if (edits < best) {
             best = edits;
             near = flag;

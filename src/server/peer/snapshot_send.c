@@ -1,5 +1,6 @@
 #include "server/peer/snapshot_send.h"
 
+#include "core/base/compare.h"
 #include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/rd.h"
@@ -147,16 +148,11 @@ static void seek(struct snapshot_send *s)
              U64(s->size), "from", U64(s->next.at));
 }
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static void read_more(struct snapshot_send *s)
 {
     uint64_t rate = s->peers->opt.rate;
-    uint64_t batch = rate > 0 ? least(rate, BATCH_BYTES) : BATCH_BYTES;
-    s->until = least(s->next.at + batch, least(s->durable + TRANSFER_WINDOW_BYTES, s->size));
+    uint64_t batch = rate > 0 ? min_u64(rate, BATCH_BYTES) : BATCH_BYTES;
+    s->until = min_u64(s->next.at + batch, min_u64(s->durable + TRANSFER_WINDOW_BYTES, s->size));
     if (s->next.at < s->until)
         submit(s, read_parts);
 }

@@ -1,5 +1,6 @@
 #include "server/v3/throttle.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "server/v3/access.h"
 
@@ -34,11 +35,6 @@ struct ticket {
 static struct throttle *throttle_of(const struct user_load *u)
 {
     return CONTAINER_OF(u->all, struct throttle, users);
-}
-
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -283,9 +279,9 @@ static uint64_t due_ns_of(const struct ticket *k, enum user_lane lane, uint64_t 
     if (lane == LANE_CONNECTION)
         return expiry_ns;
     if (lane == LANE_RETRY)
-        return earlier(expiry_ns, u->queues.next_retry_ns);
+        return min_u64(expiry_ns, u->queues.next_retry_ns);
     uint64_t wait_ns = rate_wait_ns(u, &k->cost, now, &u->queues.cause[lane]);
-    return earlier(expiry_ns, now + earlier(wait_ns, DELAY_NS));
+    return min_u64(expiry_ns, now + min_u64(wait_ns, DELAY_NS));
 }
 
 static void enqueue(struct ticket *k, enum user_lane lane, uint64_t now)
@@ -326,7 +322,7 @@ static bool may_retry(struct user_load *u, const struct ticket *k, uint64_t now)
         return expires(u, k, now);
     uint64_t ms =
         THROTTLE_RETRY_MS + k->cost.amount[RATE_WRITE_BYTES] / THROTTLE_RETRY_BYTES_PER_MS;
-    q->next_retry_ns = now + earlier(ms, THROTTLE_DELAY_MS) * NS_PER_MS;
+    q->next_retry_ns = now + min_u64(ms, THROTTLE_DELAY_MS) * NS_PER_MS;
     return true;
 }
 
@@ -391,7 +387,7 @@ static bool has_room(const struct user_load *u, size_t bytes, size_t factor)
 static void pause_connection(struct user_load *u, struct http_conn *conn, uint64_t now)
 {
     uint64_t *until = &u->queues.paused_until_ns;
-    *until = earlier(later(*until, now) + NS_PER_MS, now + PAUSE_NS_MAX);
+    *until = min_u64(later(*until, now) + NS_PER_MS, now + PAUSE_NS_MAX);
     uint64_t half_ns = (*until - now) / 2;
     http_conn_pause_for(conn, half_ns + rng_below(u->all->env->rng, half_ns));
 }

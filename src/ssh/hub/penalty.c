@@ -1,5 +1,6 @@
 #include "ssh/hub/penalty.h"
 
+#include "core/base/compare.h"
 #include "core/base/ip.h"
 #include "core/base/list.h"
 #include "core/base/map.h"
@@ -95,11 +96,6 @@ static struct source *find_source(const struct penalties *p, const struct block 
     return NULL;
 }
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 bool penalty_add(struct penalties *p, const struct sshconf_server *conf, const char *address,
                  enum penalty_offence offence, uint64_t now_ns)
 {
@@ -127,14 +123,14 @@ bool penalty_add(struct penalties *p, const struct sshconf_server *conf, const c
 
     uint64_t left_ns = s->until_ns > now_ns ? s->until_ns - now_ns : 0;
     bool was_in_force = s->in_force && left_ns > 0;
-    left_ns = least(left_ns + costs_s[offence] * NS_PER_S, (uint64_t)rules->max_s * NS_PER_S);
+    left_ns = min_u64(left_ns + costs_s[offence] * NS_PER_S, (uint64_t)rules->max_s * NS_PER_S);
     bool begins = !was_in_force && left_ns >= (uint64_t)rules->min_s * NS_PER_S;
     s->until_ns = now_ns + left_ns;
     s->in_force = was_in_force || begins;
     s->last = offence;
 
     uint32_t room = block.is_ipv6 ? rules->max_sources6 : rules->max_sources4;
-    forgive(p, f, (uint32_t)least(room, PENALTY_SOURCES_MAX), now_ns);
+    forgive(p, f, (uint32_t)min_u64(room, PENALTY_SOURCES_MAX), now_ns);
     return begins;
 }
 

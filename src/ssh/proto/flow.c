@@ -2,15 +2,11 @@
  *
  * Invariant: local_window + backlog <= local_window_max. The difference is data that the layer has
  * consumed, but for which no window adjustment has been sent yet. */
+#include "core/base/compare.h"
 #include "core/base/must.h"
 #include "ssh/proto/inner.h"
 
 #define FEED_MAX (64u << 10) /* of the backlog at once: the layer may have had enough then */
-
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* ---- What the layer asks for ---- */
 
@@ -89,12 +85,12 @@ void flow_close(struct ssh_channel *c, enum rc why)
 static uint32_t grow(struct ssh_channel *c, uint32_t passed)
 {
     struct ssh_session *s = c->session;
-    size_t for_way = least(s->rtt_ns / NS_PER_MS * SSH_WINDOW_PER_MS, SSH_WINDOW_MAX);
+    size_t for_way = min_u64(s->rtt_ns / NS_PER_MS * SSH_WINDOW_PER_MS, SSH_WINDOW_MAX);
     size_t share = SSH_WINDOW_MIN +
                    (SSH_WINDOWS_GROWN_MAX - s->grown + c->local_window_max - SSH_WINDOW_MIN) / 2;
-    size_t wanted = least(for_way > SSH_WINDOW_NEAR ? for_way : SSH_WINDOW_NEAR, share);
-    uint32_t more = (uint32_t)least(wanted > c->local_window_max ? wanted - c->local_window_max : 0,
-                                    (size_t)3 * passed);
+    size_t wanted = min_u64(for_way > SSH_WINDOW_NEAR ? for_way : SSH_WINDOW_NEAR, share);
+    uint32_t more = (uint32_t)min_u64(
+        wanted > c->local_window_max ? wanted - c->local_window_max : 0, (size_t)3 * passed);
     c->local_window_max += more;
     s->grown += more;
     must(s->grown <= SSH_WINDOWS_GROWN_MAX);
@@ -161,7 +157,7 @@ bool flow_feed(struct ssh_channel *c, bool all)
 {
     while (!c->finishing && (all || !c->paused) && c->backlog_at < c->backlog.n) {
         struct slice piece = slice_skip(buf_slice(&c->backlog), c->backlog_at);
-        piece.n = least(piece.n, FEED_MAX);
+        piece.n = min_u64(piece.n, FEED_MAX);
         c->backlog_at += piece.n;
         feed(c, piece);
     }
@@ -185,7 +181,7 @@ static size_t pull(struct ssh_channel *c, struct buf *out, size_t room)
 {
     size_t at = out->n;
     if (c->unsent.n > 0) {
-        buf_append(out, c->unsent.p, least(room, c->unsent.n));
+        buf_append(out, c->unsent.p, min_u64(room, c->unsent.n));
         buf_consume(&c->unsent, out->n - at);
     }
     if (c->unsent.n == 0 && !c->emit_failed) {
@@ -210,7 +206,8 @@ static void take_turn(struct ssh_channel *c, struct buf *out)
     struct ssh_session *s = c->session;
     size_t begun = ssh_packet_begin(out);
     ssh_pack(out, "buu", MSG_CHANNEL_DATA, c->peer_number, 0u);
-    size_t n = pull(c, out, least(least(c->remote_window, c->remote_max_packet), alive_room(s)));
+    size_t n =
+        pull(c, out, min_u64(min_u64(c->remote_window, c->remote_max_packet), alive_room(s)));
     if (n > 0) {
         store_u32_big(out->p + out->n - n - 4, (uint32_t)n);
         ssh_packet_seal(&s->out, out, begun);
