@@ -44,7 +44,10 @@ def use(client, etcdctl, etcdutl, restores_for, environment):
     vars(PROGRAM).update(
         etcdctl=etcdctl, etcdutl=etcdutl, restores_for=restores_for, environment=environment
     )
-    harness.TESTS += [harness.Test(f"{client}: {sentence}", function) for sentence, function in CHECKS]
+    for sentence, function in CHECKS:
+        # Each client would put the same load on the server for a minute.
+        tier = "soak" if function is check_perf and client != "moat_ctl" else "test"
+        harness.TESTS.append(harness.Test(f"{client}: {sentence}", function, tier))
 
 
 def command(server, *arguments):

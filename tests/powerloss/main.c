@@ -218,7 +218,7 @@ static void take_out(const struct options *o, const struct loaded *l, struct ver
             continue; /* it is a site of the other layout */
         ro.first = i * PROVE_BATCH;
         ro.step = 1;
-        ro.images = PROVE_BATCH;
+        ro.images = images - v->images < PROVE_BATCH ? images - v->images : PROVE_BATCH;
         ro.stop = true;
         ro.quiet = true;
         run_images(&ro, &result);

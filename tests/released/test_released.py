@@ -9,7 +9,7 @@ from pathlib import Path
 import offer
 import sample
 from archive import covers
-from harness import MOAT, Scratch, check, free_port, has, run, same, test, wait_for
+from harness import MOAT, Scratch, by_tier, check, free_port, has, run, same, test, wait_for
 from offer import nothing_gone
 
 
@@ -34,7 +34,8 @@ for _name in sample.names():
 
 @test("data keeps its cluster level when a newer release opens it", tier="ci")
 def keeps_level(_scratch):
-    for name in sample.names():
+    killed = [name for name in sample.names() if name.endswith("-killed")]  # one of each release
+    for name in by_tier(killed, soak=sample.names()):
         with Scratch() as own:
             server, _ = sample.unpack(own, name)
             server.start()

@@ -469,7 +469,7 @@ def confirmation(scratch):
     store.login()
 
 
-@test("a plan of several hundred steps, which are sent in groups, reaches the file's rights")
+@test("a plan of several hundred steps, which are sent in groups, reaches the file's rights", tier="ci")
 def many(scratch):
     lines = [f"  u{i}: {{write: ['/{i}/*'], read: [/a, /b]}}\n" for i in range(40)]
     path = write(scratch, "users:\n" + "".join(lines))
@@ -484,7 +484,7 @@ def many(scratch):
         store.kill()
 
 
-@test("on a cluster from `moat init`, apply --prune keeps administrators, invitations and renewal")
+@test("on a cluster from `moat init`, apply --prune keeps administrators, invitations and renewal", tier="ci")
 def enrolled(scratch):
     local = Local(scratch).form(2)
     local.enrol("--user app --write '/app/*'", "--dir ~/app")

@@ -35,7 +35,8 @@ def with_ann(scratch, kind, *flags, tls=True):
     return server, ["--access", server.access_file(FILE)]
 
 
-@on_each_server("a probe finds rights beyond the file, names their roles, and changes nothing")
+@on_each_server("a probe finds rights beyond the file, names their roles, and changes nothing",
+                tier_of_34="ci")
 def excess(scratch, kind):
     server, access = with_ann(scratch, kind)
     lease = server.call("Lease/LeaseGrant", ttl=3600).id
@@ -72,7 +73,7 @@ def excess(scratch, kind):
     same(server.state(), before)
 
 
-@on_each_server("a probe reports nested transactions exactly if they reach a denied key")
+@on_each_server("a probe reports nested transactions exactly if they reach a denied key", tier_of_34="test")
 def nested(scratch, kind):
     server, access = with_ann(scratch, kind)
     server.call("KV/Put", key=b"/secret", value=b"hidden value")

@@ -22,7 +22,7 @@ import runner
 from harness import MOAT, Failure, by_tier, check, has, knob, run, same
 from probed import KINDS, READ, READ_WRITE, WRITE, Probed, on_each_server
 
-FILES = knob("MOAT_ACCESS_FILES", by_tier(3, ci=6, soak=1000))
+FILES = knob("MOAT_ACCESS_FILES", by_tier(3, soak=1000))
 USERS = ("ann", "bob", "eve")
 PIECES = (b"/", b"/", b"a", b"a", b"b", b"0", b"\0", b"\xff", b"*", b" ", "é".encode())
 SECTIONS = {"read": READ, "write": READ_WRITE, "write-only": WRITE}

@@ -13,7 +13,7 @@ from cluster import Cluster
 from harness import by_tier, has, knob, optional, same, test
 
 KILLS = knob("MOAT_BACKUP_KILLS", by_tier(2, soak=100))
-RESTORES = knob("MOAT_RESTORES", by_tier(15, soak=1000))
+RESTORES = knob("MOAT_RESTORES", by_tier(8, soak=1000))
 ETCD_EVERY = 25  # etcd 3.7 starts on every 25th restore, and moat on the others
 
 

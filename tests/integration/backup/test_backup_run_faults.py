@@ -224,7 +224,7 @@ def _(scratch):
                  and {key for key in mock.objects.copy() if "/base/" in key} == before, "the part to go")
 
 
-@test("while the bucket is away, the writer reports it and stops reading; it then catches up")
+@test("while the bucket is away, the writer reports it and stops reading; it then catches up", tier="ci")
 def _(scratch):
     server, client = started(scratch)
     mock, backup = in_mock(scratch, server)

@@ -126,7 +126,8 @@ def _(scratch):
     round_trip(scratch, bucket)
 
 
-@test("init, run, status, restore, drill and prune work with SeaweedFS, whose errors are explained")
+@test("init, run, status, restore, drill and prune work with SeaweedFS, whose errors are explained",
+      tier="soak")
 def _(scratch):
     round_trip(scratch, SeaweedFS(scratch).start())
 

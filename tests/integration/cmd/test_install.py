@@ -224,7 +224,7 @@ def same_names(package, wanted):
         same([name.split(".")[0] for name in found], wanted, folder)
 
 
-@test("make install SERVICES=yes adds the units and the samples, and replaces no configuration")
+@test("make install SERVICES=yes adds the units and the samples, and replaces no configuration", tier="ci")
 def with_services(scratch):
     stage = Path(scratch.sub("stage"))
     places = {"PREFIX": "/usr/local", "DESTDIR": str(stage)}

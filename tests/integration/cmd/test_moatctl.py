@@ -397,7 +397,7 @@ def compare(line, ours, theirs):
         same(normal(ours[2]), normal(theirs[2]), f"{shown}: stderr")
 
 
-@test("moat ctl prints and exits with the same as etcdctl 3.7")
+@test("moat ctl prints and exits with the same as etcdctl 3.7", tier="soak")
 def like_etcdctl(scratch):
     program = peer("etcd-3.7/etcdctl")
     with Etcd(scratch, "a") as a, Etcd(scratch, "b") as b:

@@ -265,7 +265,7 @@ def _(scratch):
     compare(scratch, *servers, ADMINISTRATION)
 
 
-@test("the lines about keys do the same against moat as etcdctl's against etcd")
+@test("the lines about keys do the same against moat as etcdctl's against etcd", tier="ci")
 def _(scratch):
     compare(scratch, start_etcd(scratch, "theirs"), start_moat(scratch), KEYS)
 

@@ -125,7 +125,7 @@ def with_damaged_revision(scratch, main, sub):
     return server
 
 
-@test("a damaged revision number fails a snapshot and a watch, instead of ending them early")
+@test("a damaged revision number fails a snapshot and a watch, instead of ending them early", tier="ci")
 def revision_out_of_order(scratch):
     server = with_damaged_revision(scratch, 10 + (1 << 32), 99)
     with server.client() as client, Stream(client) as stream:

@@ -72,7 +72,8 @@ def waiting(scratch):
     wait_for(lambda: all(call.done() for call in calls), LEAD_S_MAX, "the calls to end")
 
 
-@test("a member that was started with --force-new-cluster is not alone again when it installs a state")
+@test("a member that was started with --force-new-cluster is not alone again when it installs a state",
+      tier="ci")
 def forced(scratch):
     cluster = Grown(scratch)
     first = cluster.first

@@ -56,7 +56,7 @@ def compacted(scratch):
     names_the_last(cluster)
 
 
-@test("with --initial-corrupt-check it is never ready, and ends; a sound member becomes ready")
+@test("with --initial-corrupt-check it is never ready, and ends; a sound member becomes ready", tier="ci")
 def initial(scratch):
     cluster = differing(scratch)
     first, second, bad = (cluster.members[n] for n in range(3))

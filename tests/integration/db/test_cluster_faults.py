@@ -17,7 +17,7 @@ from full_disk import fill_disk
 from harness import Failure, LeftOut, Server, by_tier, check, knob, run, same, test, wait_for
 from network import Switch
 
-SEEDS = by_tier(1, ci=2, soak=10)
+SEEDS = by_tier(1, soak=10)
 SECONDS = by_tier(5, ci=8, soak=300)
 BALLAST_MB = 80  # more than the log and the store keep in hand
 UNSTORED_MB = 48  # WAITING_STORE_LARGE
@@ -171,7 +171,7 @@ def run_seed(scratch, seed, seconds):
 def serializable(scratch):
     said = []
     seconds = knob("MOAT_CLUSTER_S", SECONDS)
-    first = knob("MOAT_CLUSTER_FIRST", 1)
+    first = knob("MOAT_CLUSTER_FIRST", by_tier(1, ci=2, soak=1))
     for seed in range(first, first + knob("MOAT_CLUSTER_SEEDS", SEEDS)):
         signal.alarm(seconds + 200)  # instead of the runner's
         calls, events, kinds = run_seed(scratch, seed, seconds)
@@ -344,7 +344,8 @@ def disk_fails(scratch):
     cluster.same_data()
 
 
-@test("a member whose disk is full stays, and has everything once there is room; the others take writes")
+@test("a member whose disk is full stays, and has everything once there is room; the others take writes",
+      tier="ci")
 def disk_full(scratch):
     cluster = Cluster(scratch)
     member = cluster.members[0]

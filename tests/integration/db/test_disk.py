@@ -52,7 +52,7 @@ def full_disk(scratch):
     return f"{len(acknowledged)} puts of {len(value)} bytes"
 
 
-@test("a start on a disk that is full by now: reads go on, room brings puts back")
+@test("a start on a disk that is full by now: reads go on, room brings puts back", tier="ci")
 def start_on_full_disk(scratch):
     root = scratch.tmpfs("disk", "size=320m")
     server = scratch.server(data=root + "/data")

@@ -126,7 +126,7 @@ def compare(scratch, version, script):
     return f"{len(lines)} commands"
 
 
-@test("members change as in etcd 3.4, as etcdctl 3.4 prints it", tier="ci")
+@test("members change as in etcd 3.4, as etcdctl 3.4 prints it", tier="soak")
 def members_34(scratch):
     return compare(scratch, "3.4", SCRIPT)
 

@@ -29,6 +29,16 @@ def history(rng, operations):
             yield ["del", "k1", "k3"]
 
 
+def play(ctl, lines):
+    """Apply a history to the server of this etcdctl, without starting a process for each line."""
+    with Client(ctl.command[-1].removeprefix("http://")) as client:
+        for verb, key, *rest in lines:
+            if verb == "put":
+                client.put(key.encode(), rest[0].encode())
+            else:
+                client.delete(key.encode(), range_end="".join(rest).encode())
+
+
 def revision_of(ctl):
     return ctl.json("get", "nothing")["header"]["revision"]
 
@@ -44,8 +54,9 @@ def hash_kv(scratch):
     ours, theirs = Ctl(server.url), Ctl(etcd.url)
     compared = 0
     for _ in range(5):
-        for line in history(rng, 15):
-            same(ours(*line), theirs(*line), f"seed {seed}: {line}")
+        lines = list(history(rng, 15))
+        play(ours, lines)
+        play(theirs, lines)
         now = revision_of(ours)
         same(now, revision_of(theirs))
         for revision in [0, now, now - 1, now - rng.randrange(10)]:
@@ -74,8 +85,7 @@ def hash_kv(scratch):
 
 
 def fill(ctl, rng):
-    for line in history(rng, 60):
-        ctl(*line)
+    play(ctl, history(rng, 60))
     ctl("lease", "grant", "3600")
     lease = ctl("lease", "grant", "7200").split()[1]
     ctl("put", "leased", "x", "--lease", lease)
@@ -85,8 +95,7 @@ def fill(ctl, rng):
     ctl("role", "grant-permission", "readers", "read", "k", "--prefix=true")
     ctl("user", "grant-role", "alice", "readers")
     ctl("compaction", str(revision_of(ctl) - 20), "--physical")
-    for line in history(rng, 20):
-        ctl(*line)
+    play(ctl, history(rng, 20))
 
 
 def import_into(server, snapshot, *flags):
@@ -159,8 +168,7 @@ def etcdutl(scratch):
     server = scratch.server()
     server.start()
     ctl = Ctl(server.url)
-    for line in history(random.Random(3), 50):
-        ctl(*line)
+    play(ctl, history(random.Random(3), 50))
     for size in (900, 1100, 4000, 5000, 9000, 20000, 70000):
         ctl("put", f"large/{size}", "v" * size)
     ctl("compaction", str(revision_of(ctl) - 10), "--physical")
@@ -283,8 +291,7 @@ def bump(scratch):
     server = scratch.server()
     server.start()
     ctl = Ctl(server.url)
-    for line in history(random.Random(5), 30):
-        ctl(*line)
+    play(ctl, history(random.Random(5), 30))
     ctl("put", "last", "one")
     now = revision_of(ctl)
     snapshot = moat_snapshot(scratch, server, "s.db")
@@ -647,9 +654,24 @@ def from_running_37(scratch):
     return f"{follows(scratch, '3.7')} revisions followed"
 
 
-@test("import --from copies a running etcd 3.4, follows it, and is level when told to switch", tier="ci")
+@test("import --from copies a running etcd 3.4, follows it, and is level when told to switch", tier="soak")
 def from_running_34(scratch):
     return f"{follows(scratch, '3.4')} revisions followed"
+
+
+@test("verify finds the first difference after several pages of equal keys, and names the server")
+def verify_pages(scratch):
+    servers = [scratch.server(data=name, log=name + ".log") for name in "ab"]
+    for server, last in zip(servers, (b"x", b"y")):
+        server.start()
+        with server.client() as client:
+            for page in range(2):
+                client.txn(success=[{"put": {"key": b"k%d-%d" % (page, n)}} for n in range(100)])
+            client.put(last)
+    for ours, theirs in (servers, servers[::-1]):
+        status, out, _ = run([MOAT, "verify", "--endpoint", ours.url, "--against", theirs.url])
+        same(status, 1)
+        has(out.decode(), f'the first differing key is "x", which only {servers[0].url} has')
 
 
 @test("import --from --until-level ends by itself, and takes moat's own servers as well")
@@ -657,8 +679,7 @@ def from_moat(scratch):
     first = scratch.server()
     first.start()
     ctl = Ctl(first.url)
-    for line in history(random.Random(2), 30):
-        ctl(*line)
+    play(ctl, history(random.Random(2), 30))
     second = scratch.server(data="second")
     status, out, err = run(
         [MOAT, "import", "--from", first.url, "--until-level", "--data-dir", second.data]

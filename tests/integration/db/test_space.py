@@ -98,7 +98,7 @@ def way_out(scratch, root, value):
 
 def _register(kind, megabytes, size):
     @test(f"{kind} of {megabytes} MB, values of {size} bytes: there is a way out when it is full",
-          tier="ci" if kind in ("tmpfs", "ext4") else "soak")
+          tier="ci" if kind == "ext4" else "soak")
     def _(scratch):
         if kind == "tmpfs":
             root = scratch.tmpfs("disk", f"size={megabytes}m")

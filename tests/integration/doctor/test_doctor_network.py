@@ -58,7 +58,8 @@ class Machines:
                       inside=self.switch.hosts[host].inside)
 
 
-@for_each_kind("peers that refuse each other are reported with the TLS cause", "moat", "etcd 3.7")
+@for_each_kind("peers that refuse each other are reported with the TLS cause", "moat", "etcd 3.7",
+               slow=True)
 def peers_refuse(scratch, kind):
     machines = Machines(scratch, kind)
     files = machines.files
@@ -110,7 +111,8 @@ def own_cas(scratch, kind):
 
 
 @for_each_kind("dropped packets: a member cut off from its peers, from doctor, and all from each other",
-               "moat")
+               "moat",
+               slow=True)
 def partitions(scratch, kind):
     machines = Machines(scratch, kind)
     switch = machines.switch

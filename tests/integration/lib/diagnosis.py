@@ -24,12 +24,18 @@ class Etcd34(Etcd):
 KINDS = {"moat": Server, "etcd 3.4": Etcd34, "etcd 3.7": Etcd}
 
 
-def for_each_kind(sentence, *names):
-    """Register a test for each of these kinds of server, or for all. The test gets the kind."""
+def for_each_kind(sentence, *names, slow=False):
+    """Register a test for each of these kinds of server, or for all. The test gets the kind.
+
+    CI runs a test of all kinds with only one etcd, and a slow test only with moat."""
 
     def register(function):
         for name in names or KINDS:
-            test(f"{sentence} ({name})")(functools.update_wrapper(
+            if slow:
+                tier = "ci" if name == "moat" else "soak"
+            else:
+                tier = "soak" if name == "etcd 3.4" and not names else "test"
+            test(f"{sentence} ({name})", tier)(functools.update_wrapper(
                 functools.partial(function, kind=KINDS[name]), function))
         return function
 

@@ -1,7 +1,10 @@
 """The real etcd and etcdctl, as peers."""
 
+import contextlib
+import http.client
 import json
 import subprocess
+from urllib.parse import urlsplit
 
 from harness import MOAT, check, free_port, optional, peer, plain_environment, run, same, wait_for
 
@@ -37,7 +40,12 @@ class Etcd:
 
     def up(self):
         check(self.process.poll() is None, "etcd ended:\n" + self.log())
-        return run(["curl", "-sf", self.url + "/health"])[0] == 0
+        try:
+            with contextlib.closing(http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=5)) as link:
+                link.request("GET", "/health")
+                return link.getresponse().status == 200
+        except (OSError, http.client.HTTPException):
+            return False
 
     def log(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as f:

@@ -296,7 +296,7 @@ class Server(Logged):
             if self.process.poll() is not None:
                 raise Failure(f"ended with {self.process.returncode} at start:\n{self.log()}")
             check(time.monotonic() < begun + START_S_MAX, "does not come up:\n", self.log())
-            time.sleep(0.002)
+            time.sleep(min(0.002 + (time.monotonic() - begun) / 20, 0.05))
         return time.monotonic() - begun
 
     def listens(self):

@@ -16,13 +16,16 @@ from pathlib import Path
 from harness import MOAT, same
 from howto import Shell
 from sshd import newer_sshd_settings
-from sshlab import HOST_KEY, OPENSSH, Lab
+from sshlab import DISK, HOST_KEY, OPENSSH, Lab
 
 OWN_DIRECTORIES = ("/etc/moat /etc/etcd /etc/prometheus /var/lib/moat /var/lib/moat-ca /var/lib/etcd "
                    "/var/lib/logrotate /var/backups /var/log/moat /home/root /run/host")
 BOOT = f"""set -e
 hostname $1
-for directory in {OWN_DIRECTORIES}; do mount -t tmpfs -o mode=755 none $directory; done
+for directory in {OWN_DIRECTORIES}; do
+    mkdir -p {DISK}/$2$directory
+    mount --bind {DISK}/$2$directory $directory
+done
 install -d -o moat -g moat -m 700 /var/lib/moat
 cp /run/lab/checkout/debian/moat.yaml /etc/moat/
 ln -s /run/lab/installed /run/host/moat
@@ -89,6 +92,7 @@ class Site:
         environment = {**lab.environment, "PATH": "/run/host:" + lab.environment["PATH"]}
         lines = [f"HostKey {HOST_KEY}", "AuthorizedKeysFile /etc/ssh/root_keys",
                  "Subsystem sftp internal-sftp",
+                 "KexAlgorithms curve25519-sha256",  # the default takes ten times as long
                  "SetEnv " + " ".join(f'"{name}={value}"' for name, value in environment.items())]
         lines += newer_sshd_settings(OPENSSH)
         lab.write("/etc/ssh/sshd_config", "\n".join([*lines, ""]))

@@ -24,13 +24,14 @@ PASSWORD = "correct horse"
 HASH_REPLY = pb.Message(hash=(2, int))
 
 
-def on_each_server(sentence):
+def on_each_server(sentence, tier_of_34="soak"):
     """Register a function of (scratch, kind) as one test for each kind of server."""
 
     def register(function):
         for kind in KINDS:
             name = "moat" if kind == "moat" else "etcd " + kind
-            test(f"{name}: {sentence}")(functools.wraps(function)(functools.partial(function, kind=kind)))
+            variant = functools.wraps(function)(functools.partial(function, kind=kind))
+            test(f"{name}: {sentence}", tier=tier_of_34 if kind == "3.4" else "test")(variant)
 
     return register
 

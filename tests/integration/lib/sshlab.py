@@ -22,15 +22,17 @@ import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 import threading
 from pathlib import Path
 
-from harness import (MOAT, PEERS, WAIT_S, LeftOut, Logged, check, peer, root_or_leave_out, run, same,
+from harness import (MOAT, PEERS, TESTS, WAIT_S, LeftOut, Logged, check, peer, root_or_leave_out, run, same,
                      wait_for, without_sanitizers)
 from processes import kill_group
 from sshd import newer_sshd_settings
 
 HOSTS = "localhost server hub etcdserver proxy.example.com"  # all this machine, and known by its key
+DISK = "/run/lab/disk"  # a part of the scratch directory
 HOST_KEY = "/etc/ssh/ssh_host_ed25519_key"
 OPENSSH, OTHERS = "/run/lab/peers/openssh", "/run/lab/peers/ssh-others"
 
@@ -205,8 +207,7 @@ class Lab:
         self.host_key = Path(HOST_KEY + ".pub").read_text("ascii").strip()
         self.write("/etc/ssh/ssh_known_hosts", f"{HOSTS.replace(' ', ',')},127.0.0.1,::1 {self.host_key}\n")
 
-    @staticmethod
-    def _furnish():
+    def _furnish(self):
         checkout = str(Path(__file__).resolve().parents[3])
         _mount("tmpfs", "/run", "tmpfs", 0)
         for folder in ("/run/lab/bin", "/run/sshd"):
@@ -214,8 +215,14 @@ class Lab:
         Path("/run/lab/bin/moat").touch()
         for source, name in ((MOAT, "bin/moat"), (PEERS, "peers"), ("/etc", "etc"), (checkout, "checkout")):
             _mount(source, "/run/lab/" + name)
-        for folder in ("/etc", "/home", "/var/lib", "/var/log"):
+        for folder in ("/etc", "/var/log"):
             _mount("tmpfs", folder, "tmpfs", 0)
+        # Each server preallocates over 100 MB, which is quick on a disk but not on a tmpfs.
+        _mount(tempfile.mkdtemp(prefix="lab-", dir=self.scratch.path), DISK)
+        for folder in ("/home", "/var/lib"):
+            os.makedirs(DISK + folder)
+            os.chmod(DISK + folder, 0o755)
+            _mount(DISK + folder, folder)
         # A killed faketime leaves a semaphore here, which fails a later faketime with the same pid.
         _mount("tmpfs", "/dev/shm", "tmpfs", 0)
         os.chmod("/dev/shm", 0o1777)
@@ -228,6 +235,8 @@ class Lab:
         users = self.uids.items()
         os.mkdir("/etc/ssh")
         Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").write_text("0", "ascii")  # of this network
+        # The fourth and fifth member on a machine listen in the range of outgoing connections.
+        Path("/proc/sys/net/ipv4/ip_local_reserved_ports").write_text("42379-42381,52379-52381", "ascii")
         self.write("/etc/passwd", "".join(f"{n}:*:{u}:{u}::/home/{n}:/bin/sh\n" for n, u in users))
         self.write("/etc/group", "".join(f"{n}:*:{u}:\n" for n, u in users))
         self.write("/etc/hosts", f"127.0.0.1 {HOSTS}\n::1 localhost\n")
@@ -316,6 +325,9 @@ class Lab:
     def sshd_command(self, *lines, port=22):
         """The command that runs OpenSSH's server with these settings."""
         options = "-o PasswordAuthentication=no -o KbdInteractiveAuthentication=no"
+        # sntrup is slow, and only OpenSSH's own client would choose it. Benchmarks keep the default.
+        if TESTS and not any("kexalgorithms" in line.lower() for line in lines):
+            options += " -o 'KexAlgorithms=-sntrup*'"
         options += "".join(" -o " + setting for setting in newer_sshd_settings(OPENSSH))
         return f"{OPENSSH}/usr/sbin/sshd -D -e -f {self.config(lines, port)} {options}"
 

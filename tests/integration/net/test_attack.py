@@ -131,7 +131,7 @@ def rapid_reset(scratch):
     return withstand(server, attack, 32)
 
 
-@test("MadeYouReset (CVE-2025-8671): the client provokes resets instead of sending them")
+@test("MadeYouReset (CVE-2025-8671): the client provokes resets instead of sending them", tier="ci")
 def made_you_reset(scratch):
     server = serve(scratch)
 
@@ -166,7 +166,7 @@ def continuation_flood(scratch):
     return withstand(server, flood(server, head, more, None), 32)
 
 
-@test("a flood of empty DATA frames (CVE-2019-9518)")
+@test("a flood of empty DATA frames (CVE-2019-9518)", tier="ci")
 def empty_data(scratch):
     server = serve(scratch)
     head = h2.frame(h2.HEADERS, h2.END_HEADERS, 1, h2.grpc_headers(PUT))
@@ -192,7 +192,7 @@ def control_floods(scratch):
     return withstand(server, attack, 32)
 
 
-@test("floods of frames that ask for nothing: PRIORITY, WINDOW_UPDATE, unknown types")
+@test("floods of frames that ask for nothing: PRIORITY, WINDOW_UPDATE, unknown types", tier="ci")
 def idle_frames(scratch):
     server = serve(scratch)
 
@@ -256,7 +256,7 @@ def zero_window(scratch):
     return withstand(server, attack, 48)
 
 
-@test("answers taken one byte at a time")
+@test("answers taken one byte at a time", tier="ci")
 def tiny_window(scratch):
     server = serve(scratch)
     fill(server, 5)
@@ -283,7 +283,7 @@ def tiny_window(scratch):
     return withstand(server, attack, 48)
 
 
-@test("connections that begin to say what they want, and stop, are closed after 5 s")
+@test("connections that begin to say what they want, and stop, are closed after 5 s", tier="ci")
 def stalled(scratch):
     server = serve(scratch)
     openings = [
@@ -439,7 +439,7 @@ def garbage(scratch):
     return withstand(server, attack, 32)
 
 
-@test("2,000 idle connections")
+@test("2,000 idle connections", tier="ci")
 def idle(scratch):
     server = serve(scratch)
 
@@ -479,7 +479,7 @@ def memory_comes_back(scratch):
 FIRST_WINDOW = 64 << 10  # what a stream may send before it is asked for more
 
 
-@test("requests that are sent by half and left so: 400 of 1 MB, beside a large one that is whole")
+@test("requests that are sent by half and left so: 400 of 1 MB, beside a large one that is whole", tier="ci")
 def half_sent(scratch):
     server = serve(scratch)
 
@@ -529,7 +529,7 @@ class Pusher:
             pass
 
 
-@test("puts of 1 MB as fast as they can be sent, whose answers nobody awaits")
+@test("puts of 1 MB as fast as they can be sent, whose answers nobody awaits", tier="ci")
 def proposals(scratch):
     server = serve(scratch)
 

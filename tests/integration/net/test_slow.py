@@ -62,7 +62,7 @@ def torn_snapshot(scratch):
     server.stop()
 
 
-@test("300 puts of 1 MB at once on one connection are all done, and a small one is not held up")
+@test("300 puts of 1 MB at once on one connection are all done, and a small one is not held up", tier="ci")
 def crowd_of_large_puts(scratch):
     server = scratch.server()
     server.start()

@@ -468,7 +468,7 @@ def beside_handshakes(server, made, count):
     return times
 
 
-@test("a thousand handshakes at once are all answered, and another client in between", tier="ci")
+@test("a thousand handshakes at once are all answered, and another client in between", tier="soak")
 def thousand(scratch):
     raise_fd_limit()
     made = Certificates(scratch)

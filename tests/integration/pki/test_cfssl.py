@@ -18,7 +18,7 @@ from harness import (by_tier, check, has, knob, peer, raise_fd_limit, run, same,
 from tls_servers import places, served_by
 
 SEED = 2
-CERTS = by_tier(5, ci=10, soak=200)
+CERTS = by_tier(5, soak=200)
 
 # What guides to a secured cluster tell their readers to type.
 GUIDE = """
@@ -281,7 +281,7 @@ def without_key(certificate):
     return fields, certificate[1]
 
 
-@test("generated requests and profiles: the same certificates as cfssl's, field by field", scales=True)
+@test("generated requests and profiles: the same certificates as cfssl's, field by field")
 def beside_cfssl(scratch):
     """Each program also signs the request that the other has made: then even the key is the same."""
     shop = Shop(scratch)

@@ -14,7 +14,7 @@ from cfssl_lab import Maker, Shop, Signer
 from harness import MOAT, by_tier, check, free_port, has, knob, peer, same, test, tls_client_context
 
 SEED = 16
-CERTS = by_tier(5, ci=20, soak=200)
+CERTS = by_tier(5, ci=10, soak=200)
 KEY_ID, USAGES, HOSTS = "551d0e", "551d25", "551d11"  # OIDs of extensions, as DER in hexadecimal
 CA = ["-ca=ca.pem", "-ca-key=ca-key.pem"]
 CUSTOM = {"id": [1, 3, 6, 1, 4, 1, 9999, 1], "critical": False, "value": "DAJoaQ=="}

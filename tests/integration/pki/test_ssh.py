@@ -60,7 +60,8 @@ def trusted(scratch):
     has(reach("RevokedHostKeys=" + ca.file("ssh/revoked_keys"))[2], "revoked by file")
 
 
-@test("ssh-keygen reads the certificates of each kind of key as they are meant, and the list of revoked ones")
+@test("ssh-keygen reads the certificates of each kind of key as they are meant, and the list of revoked ones",
+      tier="ci")
 def read(scratch):
     ca = Pki(scratch)
     ca("init")

@@ -218,7 +218,7 @@ def bound(scratch):
     wait_for(lambda: keys.read_text("ascii").count("\n") == 3, 20, "its key under the new ID")
 
 
-@test("with --peer-identity a member that was away follows a leader that was added meanwhile")
+@test("with --peer-identity a member that was away follows a leader that was added meanwhile", tier="ci")
 def unknown_leader(scratch):
     pairs = Pairs(scratch)
     cluster = pairs.cluster

@@ -299,7 +299,8 @@ def called_early(scratch):
     same(health(first)["health"], "true")
 
 
-@test("a crash while an unused store is replaced is completed, but never at the cost of a log with data")
+@test("a crash while an unused store is replaced is completed, but never at the cost of a log with data",
+      tier="ci")
 def interrupted(scratch):
     for log in ("kept", "removed", "with data"):
         cluster = Cluster(scratch, 2, *FAST)

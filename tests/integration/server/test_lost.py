@@ -146,7 +146,7 @@ def refused_until_it_is_back(server, *parts):
     server.start()
 
 
-@test("without its database, when the log does not have all of it: refused until that is back")
+@test("without its database, when the log does not have all of it: refused until that is back", tier="ci")
 def both_needed(scratch):
     server = scratch.server()
     command = ["etcdutl", "snapshot", "restore", snapshot_of(scratch), "--data-dir", server.data]

@@ -191,7 +191,8 @@ def alone(scratch):
     same(cluster.client(server).value(b"a"), b"b")
 
 
-@test("with separate certificates for connecting, a member follows a leader that was added while it was down")
+@test("with separate certificates for connecting, a member follows a leader that was added while it was down",
+      tier="ci")
 def lagging(scratch):
     pairs = Pairs(scratch)
     certificates, cluster = pairs.certificates, pairs.cluster

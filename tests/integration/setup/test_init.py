@@ -231,7 +231,7 @@ def stale_tokens(scratch):
     same(sorted(cluster.roles().values()), ["learner", "voter", "voter"])
 
 
-@test("existing files and data are kept and refused, and --adopt keeps a single server's data")
+@test("existing files and data are kept and refused, and --adopt keeps a single server's data", tier="ci")
 def existing(scratch):
     cluster = Local(scratch)
     old = cluster.start("moat server --data-dir d/data").logs("ready to serve")

@@ -110,7 +110,8 @@ def unreachable(scratch):
     same(members(site), voters(*MEMBERS))
 
 
-@test("a newcomer that cannot reach the peer port shows why, and joins behind NAT with other flags")
+@test("a newcomer that cannot reach the peer port shows why, and joins behind NAT with other flags",
+      tier="ci")
 def behind_nat(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
     site.lab.needs("nft")
@@ -191,7 +192,7 @@ def clients(scratch):
     site.sh("db", "systemctl is-active moat && grep -q 'name: default' /etc/moat/moat.yaml")
 
 
-@test("as process 1, with or without the account moat, init and join handle signals and orphans")
+@test("as process 1, with or without the account moat, init and join handle signals and orphans", tier="ci")
 def containers(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
     os.rmdir("/run/systemd/system")

@@ -193,7 +193,7 @@ def founders(scratch):
     same(len(json.loads(Path(CA + "/cluster").read_text("ascii"))["endpoints"]), 3)
 
 
-@test("--replace removes only a lost member, revokes its certificates and passes on its name")
+@test("--replace removes only a lost member, revokes its certificates and passes on its name", tier="ci")
 def replace(scratch):
     cluster = Local(scratch)
     cluster.init(3)

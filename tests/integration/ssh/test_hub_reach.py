@@ -94,7 +94,7 @@ def fingerprint(lab, name):
     return lab.sh(f"ssh-keygen -lf .ssh/{name}.pub").split()[1]
 
 
-@test("with --strict-openssh the hub opens what sshd opens, and without only what a line allows")
+@test("with --strict-openssh the hub opens what sshd opens, and without only what a line allows", tier="ci")
 def opening(scratch):
     lab, servers = three_servers(scratch, OPENS)
     lab.service(80, b"real")

@@ -103,7 +103,8 @@ def slow_reader(scratch):
     return lab.served()
 
 
-@test("a key whose readers stall in many sessions meets one limit of memory, and has it back afterwards")
+@test("a key whose readers stall in many sessions meets one limit of memory, and has it back afterwards",
+      tier="ci")
 def memory(scratch):
     lab = Crowded(scratch, "limits: [{memory: 20M}]")
     lab.start("ssh -N -L 2007:localhost:7 tun@hub", "other")

@@ -69,7 +69,7 @@ def which(scratch):
     lab.works("-i .ssh/id_work")
 
 
-@test("a passphrase is asked for once, and only for a key that the server would take")
+@test("a passphrase is asked for once, and only for a key that the server would take", tier="ci")
 def passphrases(scratch):
     lab = Visit(scratch)
     lab.sshd()
@@ -87,7 +87,8 @@ def passphrases(scratch):
     check("sesame" not in lab.at_terminal((question, "barley"), (question, "sesame")))
 
 
-@test("an agent's keys are used as IdentitiesOnly and IdentityAgent say; AddKeysToAgent gives it ours")
+@test("an agent's keys are used as IdentitiesOnly and IdentityAgent say; AddKeysToAgent gives it ours",
+      tier="ci")
 def agent(scratch):
     lab = Visit(scratch)
     lab.sshd()

@@ -92,7 +92,7 @@ def unsaved_key(scratch):
     lab.fails(ACCEPT + " -o UserKnownHostsFile=none", "no new key is accepted")
 
 
-@test("an @revoked line counts however its key is written, and a damaged one refuses its hosts")
+@test("an @revoked line counts however its key is written, and a damaged one refuses its hosts", tier="ci")
 def revocations(scratch):
     lab = Stranger(scratch)
     _, certificate = certify(lab, "-n server -t ssh-rsa", "rsa -b 2048")

@@ -7,6 +7,7 @@
 #include "db/mvcc/usage.h"
 #include "db/mvcc/watch.h"
 #include "lab.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -182,7 +183,7 @@ static void carry_out(struct both *b)
 static void planned_deletes_are_like_others(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 12; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(12); seed++) {
         struct both b;
         open_both(&b, seed);
         for (unsigned i = 0; i < 150; i++) {
@@ -346,7 +347,7 @@ static void tell_all(struct lab *l, struct told *all, uint64_t seed, bool planne
 static void who_watches_is_told_the_same(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 10; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(10); seed++) {
         struct both b;
         struct told x[TOLD];
         struct told y[TOLD];

@@ -4,6 +4,7 @@
 #include "db/mvcc/map_storage.h"
 #include "core/base/mem.h"
 #include "core/base/rng.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -93,7 +94,7 @@ static void commit_random(struct storage *s, struct rng *rng, struct image *m)
 static void test_power_loss(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 200; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(200); seed++) {
         struct storage *s = map_storage_new();
         struct image seen = {0};
         struct image last = {0};

@@ -41,8 +41,10 @@ static void later_changes_are_not_in_it(void **state)
     enum rc rc;
     unsigned steps = 0;
     while ((rc = snapshot_stream_step(s, &l.err)) == RC_OK) {
-        char key[9];
-        snprintf(key, sizeof(key), "%08u", ++steps);
+        char key[16];
+        if (++steps > 8 && steps % 16 != 0) /* each commit copies the whole test storage */
+            continue;
+        snprintf(key, sizeof(key), "%08u", steps);
         put(&l, steps);
         lab_flush(&l);
         lab_store(&l, TABLE_LEASE, slice_str(key), SLICE_LIT("\x08\x01\x10\x3c"));

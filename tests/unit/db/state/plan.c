@@ -6,6 +6,7 @@
 #include "db/state/check.h"
 #include "db/state/lessor.h"
 #include "lab.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -127,7 +128,7 @@ static void planned_or_not_the_outcome_is_the_same(void **state)
 {
     (void)state;
     unsigned pauses = 0;
-    for (uint64_t seed = 1; seed <= 10; seed++) {
+    for (uint64_t seed = 1; seed <= seed_count(10); seed++) {
         struct twin t;
         open_twin(&t, seed);
         for (unsigned i = 0; i < 2000; i++) {
@@ -151,7 +152,7 @@ static void planned_or_not_the_outcome_is_the_same(void **state)
         assert_true(state_hash(t.sliced.state) == hash);
         close_twin(&t);
     }
-    assert_true(pauses > 1000);
+    assert_true(pauses > 100 * seed_count(10));
 }
 
 /* Return the number of pauses of a transaction that deletes all keys with two overlapping ranges.

@@ -285,7 +285,9 @@ static void reveal(const char *hidden, char *out)
 }
 
 /* How often it stands in what this process can write. Its beginning may have been written over. */
-static unsigned count_in_memory(const char *hidden)
+__attribute__((no_sanitize("address", "thread"))) /* would make the search very slow */
+static unsigned
+count_in_memory(const char *hidden)
 {
     FILE *maps = fopen("/proc/self/maps", "re");
     int memory = open("/proc/self/mem", O_RDONLY | O_CLOEXEC);
