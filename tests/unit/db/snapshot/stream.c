@@ -2,6 +2,7 @@
  * where that cannot be, it says so. */
 #include "db/snapshot/stream.h"
 #include "lab.h"
+#include "unit/seeds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -42,7 +43,7 @@ static void later_changes_are_not_in_it(void **state)
     unsigned steps = 0;
     while ((rc = snapshot_stream_step(s, &l.err)) == RC_OK) {
         char key[16];
-        if (++steps > 8 && steps % 16 != 0) /* each commit copies the whole test storage */
+        if (++steps > 8 && steps % 100 >= seed_count(100)) /* a commit copies the whole storage */
             continue;
         snprintf(key, sizeof(key), "%08u", steps);
         put(&l, steps);
