@@ -50,24 +50,9 @@ static bool is_scalar(const struct wire_field *f)
     return f->kind < WIRE_BYTES;
 }
 
-/* Access pointers to any struct type, and counts. */
-static void *load_pointer(const uint8_t *at)
-{
-    void *p;
-    memcpy(&p, at, sizeof(p));
-    return p;
-}
-
 static void store_pointer(uint8_t *at, void *p)
 {
     memcpy(at, &p, sizeof(p));
-}
-
-static size_t load_size(const uint8_t *at)
-{
-    size_t n;
-    memcpy(&n, at, sizeof(n));
-    return n;
 }
 
 static void store_size(uint8_t *at, size_t n)
@@ -292,13 +277,6 @@ static uint64_t load_scalar(const struct wire_field *f, const uint8_t *at)
     default:
         return load_u64(at);
     }
-}
-
-static struct slice load_bytes(const uint8_t *at)
-{
-    struct slice s;
-    memcpy(&s, at, sizeof(s));
-    return s;
 }
 
 static struct values values_of(const struct wire_field *f, const uint8_t *msg)

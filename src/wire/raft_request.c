@@ -27,8 +27,7 @@ void raft_request_embed(struct buf *out, uint32_t field, struct slice request)
     must(field != RAFT_REQUEST_NONE && field != RAFT_REQUEST_ID && field != RAFT_REQUEST_HEADER);
     buf_reserve(out, (size_t)2 * VARINT_MAX + request.n);
     buf_append_varint(out, TAG_BYTES(field));
-    buf_append_varint(out, request.n);
-    buf_append_slice(out, request);
+    buf_append_sized(out, request);
 }
 
 static enum rc header_parse(struct slice in, struct raft_request *r)

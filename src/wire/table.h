@@ -65,4 +65,26 @@ extern const size_t wire_messages_n;
  * "peerUrls", and "ID" stays "ID". */
 void wire_json_name(const struct wire_field *f, char out[WIRE_NAME_MAX]);
 
+/* Access pointers to any struct type, and counts. */
+static inline void *load_pointer(const uint8_t *at)
+{
+    void *p;
+    memcpy(&p, at, sizeof(p));
+    return p;
+}
+
+static inline size_t load_size(const uint8_t *at)
+{
+    size_t n;
+    memcpy(&n, at, sizeof(n));
+    return n;
+}
+
+static inline struct slice load_bytes(const uint8_t *at)
+{
+    struct slice s;
+    memcpy(&s, at, sizeof(s));
+    return s;
+}
+
 #endif

@@ -24,9 +24,7 @@ void access_remark(struct access_remarks *r, const char *fmt, ...)
     va_start(args, fmt);
     AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     va_end(args);
-    size_t max = strlen(text) * TEXT_SHOWN_MAX + TEXT_SHOWN_MAX;
-    AUTO(mem_free_at) char *shown = mem_alloc(max);
-    text_show(slice_str(text), shown, max);
+    AUTO(mem_free_at) char *shown = text_shown(slice_str(text));
     buf_append(&r->text, shown, strlen(shown) + 1);
     r->n++;
 }

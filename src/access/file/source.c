@@ -55,11 +55,6 @@ static struct slice line_of(struct slice text, unsigned number)
     return line;
 }
 
-static bool contains(struct slice s, const char *part)
-{
-    return s.n > 0 && memmem(s.p, s.n, part, strlen(part));
-}
-
 static bool is_indented_with_tab(struct slice line)
 {
     while (line.n > 0 && (line.p[0] == ' ' || line.p[0] == '-'))
@@ -72,7 +67,7 @@ bool reader_has_curly_quote(struct slice line)
     static const char *const quotes[] = {"\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c",
                                          "\xe2\x80\x9d", "\xe2\x80\x9e"};
     for (size_t i = 0; i < ARRAY_LEN(quotes); i++)
-        if (contains(line, quotes[i]))
+        if (text_contains(line, quotes[i]))
             return true;
     return false;
 }

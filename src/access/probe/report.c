@@ -103,9 +103,7 @@ int probe_report_status(const struct probe_report *r, bool strict)
 /* Append text so that it cannot control the terminal. Returns the number of characters. */
 static size_t append_shown(struct buf *out, const char *text)
 {
-    size_t max = strlen(text) * TEXT_SHOWN_MAX + TEXT_SHOWN_MAX;
-    AUTO(mem_free_at) char *shown = mem_alloc(max);
-    text_show(slice_str(text), shown, max);
+    AUTO(mem_free_at) char *shown = text_shown(slice_str(text));
     buf_append_str(out, shown);
     size_t characters = 0;
     for (const char *c = shown; *c; c++)

@@ -7,21 +7,16 @@
 
 #include <ctype.h>
 
-static bool contains(struct slice text, const char *word)
-{
-    return text.n > 0 && memmem(text.p, text.n, word, strlen(word));
-}
-
 static bool is_private(struct slice text)
 {
-    return contains(text, "PRIVATE KEY") || contains(text, "PuTTY-User-Key-File");
+    return text_contains(text, "PRIVATE KEY") || text_contains(text, "PuTTY-User-Key-File");
 }
 
 /* Each blob starts with a 32-bit length, which is AAAA in base64. */
 bool access_key_is_inline(struct slice value)
 {
-    return is_private(value) || contains(value, " AAAA") || contains(value, "\tAAAA") ||
-           slice_has_byte(value, '\n') || contains(value, "-----BEGIN") ||
+    return is_private(value) || text_contains(value, " AAAA") || text_contains(value, "\tAAAA") ||
+           slice_has_byte(value, '\n') || text_contains(value, "-----BEGIN") ||
            ssh_key_type_find(slice_before(value, ' '), false);
 }
 
@@ -104,7 +99,7 @@ static enum rc parse_words(struct slice rest, bool has_type, struct buf *blob, s
     struct pki_key *loaded = NULL;
     struct ssh_key key = {0};
     struct err why = {0};
-    bool has_blob = contains(rest, "AAAA");
+    bool has_blob = text_contains(rest, "AAAA");
     if (!has_blob && !ssh_key_type_find(type, false))
         return err_set(err, RC_INVALID,
                        "contains no SSH public key; expected a line such as \"ssh-ed25519 "
@@ -141,11 +136,11 @@ enum rc access_key_parse(struct slice text, struct buf *blob, struct err *err)
     if (is_private(text))
         return err_set(err, RC_INVALID,
                        "contains a private key; use the public key, whose file name ends in .pub");
-    if (contains(text, "-----BEGIN"))
+    if (text_contains(text, "-----BEGIN"))
         return err_set(
             err, RC_INVALID,
             "is in PEM format; convert a public key with ssh-keygen -i -m PKCS8 -f FILE");
-    bool is_rfc4716 = contains(text, "---- BEGIN SSH2 PUBLIC KEY");
+    bool is_rfc4716 = text_contains(text, "---- BEGIN SSH2 PUBLIC KEY");
     join_lines(text, is_rfc4716, &words);
     enum rc rc = parse_words(text_trim(buf_slice(&words)), !is_rfc4716, &found, err);
     if (rc == RC_OK)

@@ -64,12 +64,6 @@ static void append_pair(struct backup_log_builder *b, enum type type, int64_t x,
     b->size += b->records.n - start;
 }
 
-static void append_bytes(struct buf *out, struct slice bytes)
-{
-    buf_append_varint(out, bytes.n);
-    buf_append_slice(out, bytes);
-}
-
 void backup_log_begin_revision(struct backup_log_builder *b, int64_t arrival_ms)
 {
     int64_t revision = b->at.revision + 1;
@@ -91,9 +85,9 @@ void backup_log_add_event(struct backup_log_builder *b, const struct backup_even
     size_t start = b->records.n;
     must(b->in_revision);
     buf_append_u8(&b->records, e->deleted ? DELETE : PUT);
-    append_bytes(&b->records, e->key);
+    buf_append_sized(&b->records, e->key);
     if (!e->deleted) {
-        append_bytes(&b->records, e->value);
+        buf_append_sized(&b->records, e->value);
         buf_append_varint(&b->records, (uint64_t)e->create_revision);
         buf_append_varint(&b->records, (uint64_t)e->version);
         buf_append_varint(&b->records, (uint64_t)e->lease);

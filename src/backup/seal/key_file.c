@@ -16,11 +16,6 @@ static const uint8_t *find(struct slice text, struct slice word)
     return text.n > 0 ? memmem(text.p, text.n, word.p, word.n) : NULL;
 }
 
-static bool contains(struct slice text, const char *word)
-{
-    return find(text, slice_str(word));
-}
-
 static void append_upper(struct buf *out, uint8_t c)
 {
     buf_append_u8(out, (uint8_t)toupper(c));
@@ -79,17 +74,18 @@ static const char *other_kind(struct slice text)
 {
     if (text_trim_blanks(text).n == 0)
         return "the file is empty";
-    if (contains(text, "age-encryption.org/v1") || contains(text, "BEGIN AGE ENCRYPTED FILE"))
+    if (text_contains(text, "age-encryption.org/v1") ||
+        text_contains(text, "BEGIN AGE ENCRYPTED FILE"))
         return "the file is itself encrypted with age; use --key <(age -d FILE)";
-    if (contains(text, "moat-verify-key-1"))
+    if (text_contains(text, "moat-verify-key-1"))
         return "this is backup.yaml, which cannot decrypt; use the restore.key that "
                "`moat backup init` wrote with it";
-    if (contains(text, "AGE-PLUGIN-"))
+    if (text_contains(text, "AGE-PLUGIN-"))
         return "the file has the key of an age plugin, which is not supported";
-    if (contains(text, "-----BEGIN "))
+    if (text_contains(text, "-----BEGIN "))
         return "this is a PEM file, such as a TLS or SSH key; expected the restore.key that "
                "`moat backup init` wrote";
-    if (contains(text, "age1"))
+    if (text_contains(text, "age1"))
         return "the file has only a public key; the line that begins with " AGE_IDENTITY_PREFIX
                " is missing";
     return "the file has no line that begins with " AGE_IDENTITY_PREFIX;

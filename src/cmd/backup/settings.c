@@ -64,15 +64,10 @@ int backup_session_begin(struct backup_session *s, const struct cli *cli)
 
 /* ---- --key ---- */
 
-static bool contains(struct slice text, const char *word)
-{
-    return text.n > 0 && memmem(text.p, text.n, word, strlen(word));
-}
-
 /* etcdctl's --key is the key of --cert, and operators paste their usual connection flags. */
 static bool is_tls_key(struct slice text)
 {
-    return contains(text, "PRIVATE KEY-----") && !contains(text, "OPENSSH PRIVATE KEY");
+    return text_contains(text, "PRIVATE KEY-----") && !text_contains(text, "OPENSSH PRIVATE KEY");
 }
 
 static void remember_key_file(struct backup_session *s, const char *path, struct slice text)

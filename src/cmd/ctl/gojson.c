@@ -4,32 +4,11 @@
 #include "core/text/json_write.h"
 #include "wire/table.h"
 
-static struct slice load_slice(const uint8_t *at)
-{
-    struct slice s;
-    memcpy(&s, at, sizeof(s));
-    return s;
-}
-
-static const uint8_t *load_pointer(const uint8_t *at)
-{
-    const uint8_t *p;
-    memcpy(&p, at, sizeof(p));
-    return p;
-}
-
-static size_t load_count(const uint8_t *at)
-{
-    size_t n;
-    memcpy(&n, at, sizeof(n));
-    return n;
-}
-
 static bool is_zero(const struct wire_field *f, const uint8_t *msg)
 {
     const uint8_t *at = msg + f->offset;
     if (f->label == WIRE_REPEATED)
-        return load_count(msg + f->beside) == 0;
+        return load_size(msg + f->beside) == 0;
     if (f->label == WIRE_ONEOF && load_u32(msg + f->beside) != f->number)
         return true;
     switch ((enum wire_kind)f->kind) {
@@ -43,7 +22,7 @@ static bool is_zero(const struct wire_field *f, const uint8_t *msg)
         return load_u64(at) == 0;
     case WIRE_BYTES:
     case WIRE_STRING:
-        return load_slice(at).n == 0;
+        return load_bytes(at).n == 0;
     case WIRE_MESSAGE:
         break;
     }
@@ -79,10 +58,10 @@ static void write_value(const struct wire_field *f, const uint8_t *at, bool hex_
         json_unsigned(out, load_u64(at));
         break;
     case WIRE_BYTES:
-        json_base64(out, load_slice(at));
+        json_base64(out, load_bytes(at));
         break;
     case WIRE_STRING:
-        json_quote(out, JSON_GO, load_slice(at));
+        json_quote(out, JSON_GO, load_bytes(at));
         break;
     case WIRE_MESSAGE:
         gojson_message(f->message, at, hex_ids, out);
@@ -100,8 +79,9 @@ static void put_field(struct json_writer *w, const struct wire_field *f, const u
         return;
     }
     json_begin_array(w, f->name);
-    for (size_t i = 0; i < load_count(msg + f->beside); i++)
-        write_value(f, load_pointer(at) + i * element_size(f), hex_ids, json_next(w, NULL));
+    for (size_t i = 0; i < load_size(msg + f->beside); i++)
+        write_value(f, (const uint8_t *)load_pointer(at) + i * element_size(f), hex_ids,
+                    json_next(w, NULL));
     json_end(w);
 }
 

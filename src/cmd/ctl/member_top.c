@@ -263,15 +263,6 @@ static void append_rate(const struct rate *r, struct buf *out)
         buf_printf(out, "%.0f", r->a_second);
 }
 
-/* A member's own text must not control the terminal. */
-static void append_shown(struct slice text, struct buf *out)
-{
-    size_t max = text.n * TEXT_SHOWN_MAX + 1;
-    AUTO(mem_free_at) char *shown = mem_alloc(max);
-    text_show(text, shown, max);
-    buf_append_str(out, shown);
-}
-
 static void append_heading(const struct cluster_view *r, struct buf *out)
 {
     size_t voters = 0;
@@ -288,9 +279,9 @@ static void append_heading(const struct cluster_view *r, struct buf *out)
     buf_printf(out, "cluster %" PRIx64 ": %s", r->cluster_id, r->leader ? "leader " : "no leader");
     if (r->leader && leader.n == 0)
         buf_printf(out, "%" PRIx64, r->leader);
-    append_shown(leader, out);
+    text_append_shown(leader, out);
     buf_append_u8(out, '\n');
-    append_shown(r->unlisted, out);
+    text_append_shown(r->unlisted, out);
     if (r->unlisted.n == 0)
         buf_printf(out, "voting members: %zu of %zu reachable, %zu needed for a quorum", answering,
                    voters, voters / 2 + 1);
@@ -300,7 +291,7 @@ static void append_heading(const struct cluster_view *r, struct buf *out)
 static void append_row(const struct cluster_view *r, const struct member_view *s,
                        struct text_table *b)
 {
-    append_shown(s->member->name, table_cell(b));
+    text_append_shown(s->member->name, table_cell(b));
     buf_append_str(table_cell(b), role(s));
     buf_printf(table_cell(b), "%" PRIx64, s->id);
     struct buf *term = table_cell(b);
@@ -320,9 +311,9 @@ static void append_row(const struct cluster_view *r, const struct member_view *s
     if (s->answered)
         go_size((uint64_t)s->status.db_size, size);
     append_alarms(r, s, table_cell(b));
-    append_shown(s->member->client_urls_n ? s->member->client_urls[0]
-                                          : slice_str(s->answered ? "" : "not started"),
-                 table_cell(b));
+    text_append_shown(s->member->client_urls_n ? s->member->client_urls[0]
+                                               : slice_str(s->answered ? "" : "not started"),
+                      table_cell(b));
 }
 
 static void append_table(const struct ctl *ctl, const struct cluster_view *r, struct buf *out)

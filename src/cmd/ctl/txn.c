@@ -2,6 +2,7 @@
 #include "cmd/ctl/print.h"
 #include "cmd/ctl/words.h"
 #include "core/base/mem.h"
+#include "core/base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +28,7 @@ static int read_line(struct part *p, struct slice *out)
     struct buf line = {0};
     struct err err = {0};
     enum rc rc = input_line(&p->ctl->input, false, SIZE_MAX, &line, &err);
-    *out = arena_copy(&p->ctl->arena, words_trim(buf_slice(&line)));
+    *out = arena_copy(&p->ctl->arena, text_trim_space(buf_slice(&line)));
     buf_fini(&line);
     if (rc == RC_OK || (rc == RC_END && p->may_end && !isatty(STDIN_FILENO)))
         return EXIT_OK;

@@ -5,20 +5,6 @@
 #include "core/text/gotext.h"
 #include "core/text/utf8.h"
 
-static bool is_space(uint8_t c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-struct slice words_trim(struct slice s)
-{
-    while (s.n > 0 && is_space(s.p[0]))
-        s = slice_skip(s, 1);
-    while (s.n > 0 && is_space(s.p[s.n - 1]))
-        s.n--;
-    return s;
-}
-
 /* Quotes */
 
 /* The number of n digits at the front; false when they are not all there. */
@@ -94,7 +80,7 @@ static size_t quoted_len(struct slice s)
 /* Does the word end where it seems to? */
 static void note_odd(struct slice word, bool quoted, struct slice behind, struct words *out)
 {
-    if (quoted && behind.n > 0 && !is_space(behind.p[0]))
+    if (quoted && behind.n > 0 && !text_is_space(behind.p[0]))
         err_set(&out->odd, RC_INVALID, "unexpected text directly after a closing quotation mark");
     while (!quoted && word.n > 0 && (word.p[word.n - 1] == '"' || word.p[word.n - 1] == '\''))
         word.n--; /* part of a bare word, as in a shell's "a'b'" they are not */
@@ -109,7 +95,7 @@ enum rc words_split(struct slice line, struct arena *arena, struct words *out, s
 {
     out->n = 0;
     out->odd = (struct err){0};
-    while ((line = words_trim(line)).n > 0) {
+    while ((line = text_trim_space(line)).n > 0) {
         struct buf text = {0};
         bool quoted = line.p[0] == '"' || line.p[0] == '\'';
         size_t n = quoted ? quoted_len(line) : 0;
@@ -118,7 +104,7 @@ enum rc words_split(struct slice line, struct arena *arena, struct words *out, s
             line = slice_skip(line, 1);
             continue;
         }
-        while (!quoted && n < line.n && !is_space(line.p[n]))
+        while (!quoted && n < line.n && !text_is_space(line.p[n]))
             n++;
         struct slice inner = quoted ? slice_of(line.p + 1, n - 2) : slice_of(line.p, n);
         bool fine = true;
@@ -154,7 +140,7 @@ struct comparison {
 
 static bool take_quoted(struct slice *s, struct buf *out)
 {
-    while (s->n > 0 && is_space(s->p[0]))
+    while (s->n > 0 && text_is_space(s->p[0]))
         *s = slice_skip(*s, 1);
     size_t n = s->n > 0 && s->p[0] == '"' ? quoted_len(*s) : 0;
     if (n == 0 || !unquote(slice_of(s->p + 1, n - 2), out))
@@ -168,14 +154,14 @@ static bool take_comparison(struct slice s, struct comparison *c)
 {
     if (!take_quoted(&s, &c->key) || s.n == 0 || s.p[0] != ')')
         return false;
-    s = words_trim(slice_skip(s, 1));
+    s = text_trim_space(slice_skip(s, 1));
     size_t n = 0;
-    while (n < s.n && !is_space(s.p[n]))
+    while (n < s.n && !text_is_space(s.p[n]))
         n++;
     c->op = slice_of(s.p, n);
     s = slice_skip(s, n);
     bool whole = n > 0 && take_quoted(&s, &c->value);
-    c->rest = words_trim(s);
+    c->rest = text_trim_space(s);
     return whole;
 }
 

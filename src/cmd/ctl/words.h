@@ -27,7 +27,4 @@ MUST_USE enum rc words_split(struct slice line, struct arena *arena, struct word
 MUST_USE enum rc words_compare(struct slice line, struct arena *arena, struct pb_compare *out,
                                struct err *err);
 
-/* Return s without leading and trailing white space. */
-struct slice words_trim(struct slice s);
-
 #endif

@@ -1,5 +1,7 @@
 #include "core/base/text.h"
 
+#include "core/base/mem.h"
+
 #include <stdio.h>
 
 /* Invisible characters, as ranges of UTF-8 (its bytes sort like its characters). The joiners U+200C
@@ -179,4 +181,37 @@ const char *text_quote(struct slice s, char out[TEXT_QUOTED_MAX])
     }
     sprintf(out + n, s.n > 0 ? "...\"" : "\"");
     return out;
+}
+
+char *text_shown(struct slice s)
+{
+    size_t max = (s.n + 1) * TEXT_SHOWN_MAX;
+    char *shown = mem_alloc(max);
+    text_show(s, shown, max);
+    return shown;
+}
+
+void text_append_shown(struct slice s, struct buf *out)
+{
+    AUTO(mem_free_at) char *shown = text_shown(s);
+    buf_append_str(out, shown);
+}
+
+bool text_contains(struct slice text, const char *part)
+{
+    return text.n > 0 && memmem(text.p, text.n, part, strlen(part));
+}
+
+bool text_is_space(uint8_t c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+struct slice text_trim_space(struct slice s)
+{
+    while (s.n > 0 && text_is_space(s.p[0]))
+        s = slice_skip(s, 1);
+    while (s.n > 0 && text_is_space(s.p[s.n - 1]))
+        s.n--;
+    return s;
 }

@@ -7,8 +7,8 @@
 #ifndef MOAT_CORE_BASE_TEXT_H
 #define MOAT_CORE_BASE_TEXT_H
 
+#include "core/base/buf.h"
 #include "core/base/err.h"
-#include "core/base/slice.h"
 
 #define TEXT_QUOTED_MAX 160 /* buffer size for a quoted text */
 #define TEXT_SHOWN_MAX  8   /* buffer size for one escaped character */
@@ -36,5 +36,13 @@ void text_show(struct slice s, char *out, size_t max);
 
 /* Like text_show, but in double quotes, as Go's %q. Returns out. */
 const char *text_quote(struct slice s, char out[TEXT_QUOTED_MAX]);
+
+/* Like text_show, without a limit on the length. The caller frees the result of text_shown. */
+char *text_shown(struct slice s);
+void text_append_shown(struct slice s, struct buf *out);
+
+bool text_contains(struct slice text, const char *part);
+bool text_is_space(uint8_t c);                /* like isspace in the C locale */
+struct slice text_trim_space(struct slice s); /* removes only those characters */
 
 #endif

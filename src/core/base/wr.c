@@ -31,3 +31,9 @@ void buf_append_varint(struct buf *b, uint64_t v)
     buf_reserve(b, VARINT_MAX);
     b->n = (size_t)(store_varint(b->p + b->n, v) - b->p);
 }
+
+void buf_append_sized(struct buf *b, struct slice s)
+{
+    buf_append_varint(b, s.n);
+    buf_append_slice(b, s);
+}

@@ -73,5 +73,6 @@ void buf_append_u64(struct buf *b, uint64_t v);
 void buf_append_u32_big(struct buf *b, uint32_t v);
 void buf_append_u64_big(struct buf *b, uint64_t v);
 void buf_append_varint(struct buf *b, uint64_t v);
+void buf_append_sized(struct buf *b, struct slice s); /* the length as a varint, then the bytes */
 
 #endif

@@ -13,11 +13,7 @@ static void append_shown(struct buf *out, const char *text)
 {
     while (*text) {
         size_t n = strcspn(text, "\n\t");
-        size_t max = n * TEXT_SHOWN_MAX + 1;
-        char *shown = mem_alloc(max);
-        text_show(slice_of(text, n), shown, max);
-        buf_append_str(out, shown);
-        free(shown);
+        text_append_shown(slice_of(text, n), out);
         text += n;
         if (*text)
             buf_append_u8(out, (uint8_t)*text++);

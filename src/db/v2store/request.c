@@ -31,12 +31,6 @@ size_t v2_request_cost(const struct v2_request *r)
     return nodes * V2_NODE_BYTES + r->path.n + r->value.n;
 }
 
-static void append_bytes(struct buf *out, struct slice s)
-{
-    buf_append_varint(out, s.n);
-    buf_append_slice(out, s);
-}
-
 enum rc v2_request_encode(const struct v2_request *r, struct buf *out)
 {
     AUTO(buf_fini) struct buf scratch = {0};
@@ -55,9 +49,9 @@ enum rc v2_request_encode(const struct v2_request *r, struct buf *out)
     buf_append_varint(out, r->admin_index);
     if (r->v3_rights != 0)
         buf_append_varint(out, r->v3_rights);
-    append_bytes(out, path);
-    append_bytes(out, r->prev_value);
-    append_bytes(out, r->value);
+    buf_append_sized(out, path);
+    buf_append_sized(out, r->prev_value);
+    buf_append_sized(out, r->value);
     return RC_OK;
 }
 

@@ -18,19 +18,13 @@ static struct slice key_of(uint8_t key[KEY_LEN], uint8_t kind, uint64_t number)
 
 /* ---- Saving ---- */
 
-static void append_bytes(struct buf *out, struct slice s)
-{
-    buf_append_varint(out, s.n);
-    buf_append_slice(out, s);
-}
-
 static void append_content(struct buf *out, const struct content *is)
 {
     buf_append_u8(out, is->dir);
     buf_append_varint(out, is->created);
     buf_append_varint(out, is->modified);
     buf_append_varint(out, (uint64_t)is->expiration_ns);
-    append_bytes(out, is->value);
+    buf_append_sized(out, is->value);
 }
 
 static void put(const struct v2_sink *sink, uint8_t kind, uint64_t number, struct buf *row)
@@ -56,7 +50,7 @@ static void save_history(struct v2_store *s, const struct v2_sink *sink, struct 
         buf_append_u8(row, (uint8_t)e->action);
         buf_append_u64(row, (uint64_t)e->now_ns);
         buf_append_u64(row, e->digest);
-        append_bytes(row, e->path);
+        buf_append_sized(row, e->path);
         append_content(row, &e->node);
         append_content(row, &e->prev);
         put(sink, ROW_EVENT, i, row);
@@ -78,7 +72,7 @@ static void save_nodes(struct v2_store *s, const struct v2_sink *sink, struct bu
     list_each (item, &s->unsaved) {
         const struct node *n = CONTAINER_OF(item, struct node, unsaved);
         buf_append_varint(row, n->parent->id);
-        append_bytes(row, node_name(n));
+        buf_append_sized(row, node_name(n));
         append_content(row, &n->is);
         put(sink, ROW_NODE, n->id, row);
     }

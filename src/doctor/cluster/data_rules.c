@@ -11,11 +11,6 @@
 #define UNCOMPACTED_REVISIONS_MAX 10000
 #define CLOCK_SKEW_NS_MAX         ((int64_t)NS_PER_S) /* as in etcd's warning about clock drift */
 
-static const struct exam *exam_of(const void *subject)
-{
-    return ((const struct subject *)subject)->e;
-}
-
 /* ---- Space ---- */
 
 static const struct pb_alarm_member *find_alarm(const struct survey_result *r, int32_t type)

@@ -1,5 +1,6 @@
 /* Facts about members and servers that several rules need. */
 #include "core/base/ip.h"
+#include "core/base/text.h"
 #include "core/text/address.h"
 #include "doctor/cluster/inner.h"
 #include "net/io/address.h"
@@ -121,16 +122,11 @@ bool exam_is_etcd(const struct exam *e)
     return machine && machine->server_count > 0 && machine->servers[0].etcd;
 }
 
-static bool contains(struct slice text, const char *part)
-{
-    return text.n > 0 && memmem(text.p, text.n, part, strlen(part));
-}
-
 struct slice exam_find_error(const struct survey_result *r, const char *part)
 {
     for (size_t i = 0; i < r->servers_n; i++)
         for (size_t k = 0; k < r->servers[i].status.errors_n; k++)
-            if (contains(r->servers[i].status.errors[k], part))
+            if (text_contains(r->servers[i].status.errors[k], part))
                 return r->servers[i].status.errors[k];
     return (struct slice){0};
 }

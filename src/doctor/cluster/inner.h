@@ -36,6 +36,11 @@ struct subject {
     const struct survey_server *server;
 };
 
+static inline const struct exam *exam_of(const void *subject)
+{
+    return ((const struct subject *)subject)->e;
+}
+
 /* ---- The stages of cluster_examine, in order ---- */
 
 void examine_access(struct exam *e);       /* access_rules.c */

@@ -11,11 +11,6 @@
 
 #define CRL_METRIC "moat_tls_crl_number"
 
-static const struct exam *exam_of(const void *subject)
-{
-    return ((const struct subject *)subject)->e;
-}
-
 /* ---- Members whose settings are not known. The identifiers are those of the rules about
  * settings, and the first member that violates a rule stands for all. ---- */
 

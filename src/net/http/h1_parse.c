@@ -2,6 +2,7 @@
 
 #include "core/base/value.h"
 #include "core/text/url_split.h"
+#include "net/http/h2_head.h"
 
 #include <strings.h>
 
@@ -93,15 +94,6 @@ static inline bool cut(struct slice *in, const char *sep, struct slice *out)
     return true;
 }
 
-static struct slice trim(struct slice s)
-{
-    while (s.n && (s.p[0] == ' ' || s.p[0] == '\t'))
-        s = slice_skip(s, 1);
-    while (s.n && (s.p[s.n - 1] == ' ' || s.p[s.n - 1] == '\t'))
-        s.n--;
-    return s;
-}
-
 static bool equal_fold(struct slice s, const char *lit)
 {
     return s.n == strlen(lit) && strncasecmp((const char *)s.p, lit, s.n) == 0;
@@ -189,7 +181,7 @@ static struct h1_refusal parse_field(struct slice line, struct http_stream *s)
     uint8_t *lower = name.n <= sizeof(usual) ? usual : arena_alloc(&s->arena, name.n);
     for (size_t i = 0; i < name.n; i++)
         lower[i] = name.p[i] >= 'A' && name.p[i] <= 'Z' ? name.p[i] | 0x20 : name.p[i];
-    if (!http_stream_add(s, slice_of(lower, name.n), trim(line)))
+    if (!http_stream_add(s, slice_of(lower, name.n), http_trim(line)))
         return (struct h1_refusal){431, "header list too large"};
     return accepted;
 }
@@ -213,8 +205,8 @@ bool h1_has_token(const struct http_request *r, const char *name, const char *to
         if (!slice_is(r->headers[i].name, name))
             continue;
         while (cut(&list, ",", &item))
-            found |= equal_fold(trim(item), token);
-        found |= equal_fold(trim(list), token);
+            found |= equal_fold(http_trim(item), token);
+        found |= equal_fold(http_trim(list), token);
     }
     return found;
 }

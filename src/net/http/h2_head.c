@@ -77,15 +77,6 @@ static bool has_space_around(struct slice s)
     return s.n > 0 && (is_space(s.p[0]) || is_space(s.p[s.n - 1]));
 }
 
-static struct slice trim(struct slice s)
-{
-    while (s.n > 0 && is_space(s.p[0]))
-        s = slice_skip(s, 1);
-    while (s.n > 0 && is_space(s.p[s.n - 1]))
-        s.n--;
-    return s;
-}
-
 static bool set_length(struct h2_head *head, struct slice value)
 {
     if (head->has_length || value.n > H2_LENGTH_DIGITS)
@@ -187,7 +178,7 @@ enum h2_field h2_head_field(struct h2_head *head, struct slice name, struct slic
     head->regular = true;
     /* RFC 9113 8.2.1 forbids spaces around a value. But gRPC's metadata may have them, and Go's
      * servers accept that; so they are removed, as RFC 9110 5.5 does. */
-    *value = trim(*value);
+    *value = http_trim(*value);
     head->why = check_regular(name, *value);
     if (!head->why)
         head->why = check_framing(head, name, *value);
@@ -228,7 +219,7 @@ bool h2_head_body_complete(struct h2_head *head)
 
 bool h2_head_trailer(struct h2_head *head, struct slice name, struct slice value)
 {
-    head->why = http_value_is_valid(value) ? check_regular(name, trim(value))
+    head->why = http_value_is_valid(value) ? check_regular(name, http_trim(value))
                                            : "control character in a trailer";
     return !head->why;
 }

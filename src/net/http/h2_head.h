@@ -46,4 +46,14 @@ MUST_USE bool h2_head_trailers_complete(struct h2_head *head, bool ended);
 /* Return true if a header value has no control characters except tabs (RFC 9110 5.5). */
 bool http_value_is_valid(struct slice s);
 
+/* Remove the spaces and tabs around a header value. */
+static inline struct slice http_trim(struct slice s)
+{
+    while (s.n && (s.p[0] == ' ' || s.p[0] == '\t'))
+        s = slice_skip(s, 1);
+    while (s.n && (s.p[s.n - 1] == ' ' || s.p[s.n - 1] == '\t'))
+        s.n--;
+    return s;
+}
+
 #endif

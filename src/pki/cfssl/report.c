@@ -6,16 +6,12 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
 
 /* What strangers have sent may be in a text: it is no line of ours, and no order to a terminal. */
 static char *escape_text(const char *text)
 {
-    size_t max = strlen(text) * TEXT_SHOWN_MAX + 1;
-    char *shown = mem_alloc(max);
-    text_show(slice_str(text), shown, max);
-    return shown;
+    return text_shown(slice_str(text));
 }
 
 void cfssl_log(const struct cfssl *c, enum cfssl_level level, const char *fmt, ...)

@@ -1,19 +1,7 @@
 #include "pki/doctor/report.h"
 
-#include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/text/json_write.h"
-
-#include <stdlib.h>
-
-static void append_shown(struct buf *out, const char *text)
-{
-    size_t max = strlen(text) * TEXT_SHOWN_MAX + 1;
-    char *shown = mem_alloc(max);
-    text_show(slice_str(text), shown, max);
-    buf_append_str(out, shown);
-    free(shown);
-}
 
 static const char *severity(const struct rule_finding *f)
 {
@@ -23,14 +11,14 @@ static const char *severity(const struct rule_finding *f)
 static void print_finding(const struct rule_finding *f, struct buf *out)
 {
     buf_printf(out, "%s: ", severity(f));
-    append_shown(out, f->where);
+    text_append_shown(slice_str(f->where), out);
     buf_append_str(out, ": ");
-    append_shown(out, f->cause);
+    text_append_shown(slice_str(f->cause), out);
     buf_printf(out, "\n    rule: %s (%s", f->rule->rule, f->rule->id);
     if (f->rule->cis)
         buf_printf(out, ", CIS %s", f->rule->cis);
     buf_append_str(out, ")\n    fix:  ");
-    append_shown(out, f->fix);
+    text_append_shown(slice_str(f->fix), out);
     buf_append_u8(out, '\n');
 }
 
@@ -84,10 +72,10 @@ static void print_scope(const struct rule_report *r, bool checked, struct buf *o
             continue;
         buf_printf(out, "%s  ", heading);
         heading = "";
-        append_shown(out, r->scope[i].what);
+        text_append_shown(slice_str(r->scope[i].what), out);
         if (!checked) {
             buf_append_str(out, ": ");
-            append_shown(out, r->scope[i].why_not);
+            text_append_shown(slice_str(r->scope[i].why_not), out);
         }
         buf_append_u8(out, '\n');
     }
@@ -109,7 +97,7 @@ void doctor_print_summary(const struct rule_report *r, const struct doctor_conne
             buf_append_slice(&line, c->endpoints[i]);
         }
         buf_printf(&line, " (connection settings from %s)%c", c->source, 0);
-        append_shown(out, (const char *)line.p);
+        text_append_shown(slice_str((const char *)line.p), out);
         buf_append_u8(out, '\n');
     }
     buf_append_slice(out, facts);

@@ -234,24 +234,20 @@ bool access_allows_txn(struct api *a, struct rpc_call *call, const struct pb_txn
 
 /* ---- Methods ---- */
 
-static bool is_method(const struct rpc_call *call, enum wire_method_id id)
-{
-    return call->method->spec == &wire_methods[id];
-}
-
 /* With `tenants`, a method that etcd opens to everybody is only for users. The exceptions are the
  * login, the health checks, and the calls that are refused anyway without a permission on a key. A
  * watch with an expired token is refused within its stream, where clients expect that.
  * Patroni lists the members through the JSON gateway before it sends its password. */
 static bool is_for_strangers(const struct rpc_call *call)
 {
-    if (is_method(call, METHOD_MEMBER_LIST))
+    if (call_is_method(call, METHOD_MEMBER_LIST))
         return call->json && !call->token.p && call->name.n == 0;
-    return is_method(call, METHOD_PUT) || is_method(call, METHOD_RANGE) ||
-           is_method(call, METHOD_DELETE_RANGE) || is_method(call, METHOD_RANGE_STREAM) ||
-           (call->token.p && (is_method(call, METHOD_TXN) || is_method(call, METHOD_WATCH))) ||
-           is_method(call, METHOD_AUTHENTICATE) || is_method(call, METHOD_HEALTH_CHECK) ||
-           is_method(call, METHOD_HEALTH_LIST) || is_method(call, METHOD_HEALTH_WATCH);
+    return call_is_method(call, METHOD_PUT) || call_is_method(call, METHOD_RANGE) ||
+           call_is_method(call, METHOD_DELETE_RANGE) || call_is_method(call, METHOD_RANGE_STREAM) ||
+           (call->token.p &&
+            (call_is_method(call, METHOD_TXN) || call_is_method(call, METHOD_WATCH))) ||
+           call_is_method(call, METHOD_AUTHENTICATE) || call_is_method(call, METHOD_HEALTH_CHECK) ||
+           call_is_method(call, METHOD_HEALTH_LIST) || call_is_method(call, METHOD_HEALTH_WATCH);
 }
 
 static enum auth_need need_of(const struct api *a, struct rpc_call *call, struct slice message)

@@ -61,4 +61,9 @@ void access_append_quoted(struct buf *out, struct slice s);
 void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
                  const struct auth_denial *why);
 
+static inline bool call_is_method(const struct rpc_call *call, enum wire_method_id id)
+{
+    return call->method->spec == &wire_methods[id];
+}
+
 #endif

@@ -1,20 +1,7 @@
 #include "server/v3/peer_url.h"
 
+#include "core/base/text.h"
 #include "core/text/url_split.h"
-
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-static struct slice trim(struct slice s)
-{
-    while (s.n > 0 && is_blank(s.p[0]))
-        s = slice_skip(s, 1);
-    while (s.n > 0 && is_blank(s.p[s.n - 1]))
-        s.n--;
-    return s;
-}
 
 static bool all_print(struct slice s)
 {
@@ -62,7 +49,7 @@ static bool is_host_port(struct slice s)
 
 struct slice peer_url_parse(struct slice in, struct arena *arena)
 {
-    struct slice given = trim(in);
+    struct slice given = text_trim_space(in);
     if (given.n == 0 || !all_print(given))
         return (struct slice){0};
     uint8_t *p = memcpy(arena_alloc(arena, given.n), given.p, given.n);

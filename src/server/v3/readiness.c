@@ -24,11 +24,6 @@ bool readiness_is_founding(const struct api *a)
            consensus_configuration_index(q) == 1 && consensus_address(q, a->opt.self.id);
 }
 
-static bool is_method(const struct rpc_call *call, enum wire_method_id id)
-{
-    return call->method->spec == &wire_methods[id];
-}
-
 /* A watch is not a local read. It is authorized once, and would go on to deliver the changes that
  * arrive when the member catches up. */
 static bool is_local_read(const struct rpc_call *call, struct slice message)
@@ -37,21 +32,21 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
     struct pb_range_request range;
     struct pb_txn_request txn;
     struct pb_member_list_request list;
-    if (is_method(call, METHOD_RANGE) || is_method(call, METHOD_RANGE_STREAM))
+    if (call_is_method(call, METHOD_RANGE) || call_is_method(call, METHOD_RANGE_STREAM))
         return wire_decode(&wire_range_request, message, &arena, &range) == RC_OK &&
                range.serializable;
-    if (is_method(call, METHOD_TXN))
+    if (call_is_method(call, METHOD_TXN))
         return wire_decode(&wire_txn_request, message, &arena, &txn) == RC_OK &&
                txn_is_serializable(&txn);
-    if (is_method(call, METHOD_MEMBER_LIST))
+    if (call_is_method(call, METHOD_MEMBER_LIST))
         return wire_decode(&wire_member_list_request, message, &arena, &list) == RC_OK &&
                !list.linearizable;
-    return is_method(call, METHOD_SNAPSHOT) || is_method(call, METHOD_HASH) ||
-           is_method(call, METHOD_HASH_KV) || is_method(call, METHOD_TOP) ||
-           is_method(call, METHOD_USAGE) || is_method(call, METHOD_LIMITS_USAGE) ||
-           is_method(call, METHOD_DIAGNOSE) || is_method(call, METHOD_BACKUP_META) ||
-           is_method(call, METHOD_BACKUP_REPORT) || is_method(call, METHOD_BACKUP_LIST) ||
-           is_method(call, METHOD_BACKUP_FORGET);
+    return call_is_method(call, METHOD_SNAPSHOT) || call_is_method(call, METHOD_HASH) ||
+           call_is_method(call, METHOD_HASH_KV) || call_is_method(call, METHOD_TOP) ||
+           call_is_method(call, METHOD_USAGE) || call_is_method(call, METHOD_LIMITS_USAGE) ||
+           call_is_method(call, METHOD_DIAGNOSE) || call_is_method(call, METHOD_BACKUP_META) ||
+           call_is_method(call, METHOD_BACKUP_REPORT) || call_is_method(call, METHOD_BACKUP_LIST) ||
+           call_is_method(call, METHOD_BACKUP_FORGET);
 }
 
 /* gRPC's health service does not read the state. Status shows operators how far a restarted member
@@ -59,14 +54,14 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
  * the members of a new cluster cannot connect. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
-    if (is_method(call, METHOD_STATUS))
+    if (call_is_method(call, METHOD_STATUS))
         return member_has_joined(a->member) || readiness_is_founding(a) ||
                *member_conflict(a->member);
-    if (is_method(call, METHOD_DIAGNOSE))
+    if (call_is_method(call, METHOD_DIAGNOSE))
         return readiness_is_founding(a) ||
                (member_has_joined(a->member) && *member_conflict(a->member));
-    return is_method(call, METHOD_HEALTH_CHECK) || is_method(call, METHOD_HEALTH_LIST) ||
-           is_method(call, METHOD_HEALTH_WATCH);
+    return call_is_method(call, METHOD_HEALTH_CHECK) || call_is_method(call, METHOD_HEALTH_LIST) ||
+           call_is_method(call, METHOD_HEALTH_WATCH);
 }
 
 static bool allows_call(const struct api *a, const struct rpc_call *call, struct slice message)

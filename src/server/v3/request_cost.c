@@ -1,5 +1,6 @@
 #include "server/v3/request_cost.h"
 
+#include "core/base/compare.h"
 #include "wire/scan.h"
 
 /* Field numbers in etcd's rpc.proto. */
@@ -22,11 +23,6 @@ struct operations {
     bool puts;
     bool nested;
 };
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* A put with ignore_value is tiny, but adds the whole stored value to the history. */
 static uint64_t rewritten_bytes(struct slice put, const struct stored_sizes *stored)
@@ -80,9 +76,9 @@ static void add_txn(struct slice txn, const struct stored_sizes *stored, unsigne
         else if (f.tag == SCAN_TAG(TXN_FAILURE, SCAN_BYTES))
             add_operation(f.bytes, stored, depth, &failure);
     }
-    sum->writes += larger(success.writes, failure.writes);
-    sum->reads += larger(success.reads, failure.reads);
-    sum->rewritten += larger(success.rewritten, failure.rewritten);
+    sum->writes += max_u64(success.writes, failure.writes);
+    sum->reads += max_u64(success.reads, failure.reads);
+    sum->rewritten += max_u64(success.rewritten, failure.rewritten);
     sum->puts = sum->puts || success.puts || failure.puts;
     sum->nested = sum->nested || success.nested || failure.nested;
 }
@@ -93,9 +89,9 @@ static struct request_cost cost_of_txn(struct slice txn, const struct stored_siz
     struct operations ops = {0};
     add_txn(txn, stored, 0, &ops);
     if (ops.writes == 0 && !ops.nested)
-        return (struct request_cost){.amount[RATE_READS] = larger(ops.reads, 1)};
+        return (struct request_cost){.amount[RATE_READS] = max_u64(ops.reads, 1)};
     return (struct request_cost){
-        .amount = {larger(ops.writes, 1), txn.n + ops.rewritten, ops.reads},
+        .amount = {max_u64(ops.writes, 1), txn.n + ops.rewritten, ops.reads},
         .adds = ops.puts ? ADDS_DATA : ADDS_NOTHING,
         .rewritten = ops.rewritten};
 }

@@ -37,16 +37,6 @@ static struct throttle *throttle_of(const struct user_load *u)
     return CONTAINER_OF(u->all, struct throttle, users);
 }
 
-static uint64_t later(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static bool is_method(const struct rpc_call *call, enum wire_method_id id)
-{
-    return call->method->spec == &wire_methods[id];
-}
-
 /* ---- The caller ---- */
 
 static bool is_last_caller(const struct throttle *t, const struct user_conn *c,
@@ -132,7 +122,7 @@ static uint64_t rate_wait_ns(struct user_load *u, const struct request_cost *cos
         uint64_t wait_ns = token_bucket_wait_ns(&u->buckets[r], cost->amount[r]);
         if (wait_ns > longest)
             *cause = (enum pb_limit_kind)(PB_LIMIT_KIND_WRITES + r);
-        longest = later(longest, wait_ns);
+        longest = max_u64(longest, wait_ns);
     }
     return longest;
 }
@@ -165,7 +155,7 @@ static bool join(struct user_load *u, const struct rpc_call *call, bool exempt)
         return true;
     struct user_conn *c = user_conn_of(u->all, call->gated.conn);
     bool counts = c->last == u || user_conn_counts(c, u);
-    c->renews = c->renews || is_method(call, METHOD_LEASE_KEEP_ALIVE);
+    c->renews = c->renews || call_is_method(call, METHOD_LEASE_KEEP_ALIVE);
     if (!counts && u->connections >= u->limits.max[PB_LIMIT_KIND_CONNECTIONS]) {
         u->queues.cause[LANE_CONNECTION] = PB_LIMIT_KIND_CONNECTIONS;
         if (u->limits.enforce)
@@ -175,7 +165,7 @@ static bool join(struct user_load *u, const struct rpc_call *call, bool exempt)
     if (!counts)
         user_conn_add(c, u);
     /* Otherwise the first renewal could arrive while the connection is paused. */
-    c->renews = c->renews || is_method(call, METHOD_LEASE_GRANT);
+    c->renews = c->renews || call_is_method(call, METHOD_LEASE_GRANT);
     return true;
 }
 
@@ -229,7 +219,7 @@ static bool refuse(struct rpc_call *call, enum pb_limit_kind cause)
     char explain[USER_LOAD_TEXT_MAX];
     drop_ticket(call);
     user_load_report(u, cause);
-    if (is_method(call, METHOD_WATCH) && cause != PB_LIMIT_KIND_CONNECTIONS) {
+    if (call_is_method(call, METHOD_WATCH) && cause != PB_LIMIT_KIND_CONNECTIONS) {
         new_ticket(call, TICKET_REFUSED, &(struct request_cost){0})->cause = cause;
         return false;
     }
@@ -275,7 +265,7 @@ static void wake_by(struct user_load *u, uint64_t due_ns)
 static uint64_t due_ns_of(const struct ticket *k, enum user_lane lane, uint64_t now)
 {
     struct user_load *u = k->call->gated.owner;
-    uint64_t expiry_ns = later(k->since_ns + DELAY_NS, u->queues.next_expiry_ns);
+    uint64_t expiry_ns = max_u64(k->since_ns + DELAY_NS, u->queues.next_expiry_ns);
     if (lane == LANE_CONNECTION)
         return expiry_ns;
     if (lane == LANE_RETRY)
@@ -310,7 +300,7 @@ static bool expires(struct user_load *u, const struct ticket *k, uint64_t now)
     if (now - k->since_ns < DELAY_NS || now < q->next_expiry_ns)
         return false;
     /* Timers have a resolution of one millisecond. */
-    q->next_expiry_ns = later(q->next_expiry_ns, now - NS_PER_MS) + EXPIRY_NS;
+    q->next_expiry_ns = max_u64(q->next_expiry_ns, now - NS_PER_MS) + EXPIRY_NS;
     return true;
 }
 
@@ -359,7 +349,7 @@ static void on_wake(struct timer *t)
             k = first_of(u, lane);
         } while (k && serve_first(u, lane, k, now));
         if (k)
-            wake_by(u, later(due_ns_of(k, lane, now), now + NS_PER_MS));
+            wake_by(u, max_u64(due_ns_of(k, lane, now), now + NS_PER_MS));
     }
     u->calls--;
 }
@@ -387,7 +377,7 @@ static bool has_room(const struct user_load *u, size_t bytes, size_t factor)
 static void pause_connection(struct user_load *u, struct http_conn *conn, uint64_t now)
 {
     uint64_t *until = &u->queues.paused_until_ns;
-    *until = min_u64(later(*until, now) + NS_PER_MS, now + PAUSE_NS_MAX);
+    *until = min_u64(max_u64(*until, now) + NS_PER_MS, now + PAUSE_NS_MAX);
     uint64_t half_ns = (*until - now) / 2;
     http_conn_pause_for(conn, half_ns + rng_below(u->all->env->rng, half_ns));
 }
@@ -477,8 +467,8 @@ static bool holds_large(struct rpc_gate *gate, struct rpc_call *call, size_t byt
 
 static void charge_response(struct user_load *u, const struct rpc_call *call)
 {
-    bool reads = is_method(call, METHOD_RANGE) || is_method(call, METHOD_RANGE_STREAM) ||
-                 is_method(call, METHOD_TXN);
+    bool reads = call_is_method(call, METHOD_RANGE) || call_is_method(call, METHOD_RANGE_STREAM) ||
+                 call_is_method(call, METHOD_TXN);
     if (!reads || call->gated.internal || !limits_rate(u, RATE_READS))
         return;
     token_bucket_refill(&u->buckets[RATE_READS], env_now_ns(u->all->env));

@@ -219,12 +219,6 @@ void token_fini(struct token *t)
 
 /* ---- Writing ---- */
 
-static void write_part(struct slice part, struct buf *out)
-{
-    buf_append_varint(out, part.n);
-    buf_append_slice(out, part);
-}
-
 static void write_fields(const struct token *t, struct buf *out)
 {
     buf_append_u8(out, (t->kind == TOKEN_USER ? FLAG_USER : 0) | (t->standby ? FLAG_STANDBY : 0));
@@ -233,17 +227,17 @@ static void write_fields(const struct token *t, struct buf *out)
                                      (hex_digit((uint8_t)t->cluster[i + 1]) & 15)));
     buf_append_varint(out, (uint64_t)t->created_s);
     buf_append_varint(out, (uint64_t)(t->expires_s - t->created_s));
-    write_part(slice_str(t->name), out);
-    write_part(slice_str(t->host), out);
+    buf_append_sized(out, slice_str(t->name));
+    buf_append_sized(out, slice_str(t->host));
     buf_append_u8(out, (uint8_t)t->endpoints_n);
     for (size_t i = 0; i < t->endpoints_n; i++)
-        write_part(slice_skip(slice_str(t->endpoints[i]), strlen(SCHEME)), out);
+        buf_append_sized(out, slice_skip(slice_str(t->endpoints[i]), strlen(SCHEME)));
     buf_append_u8(out, (uint8_t)t->anchors_n);
     for (size_t i = 0; i < t->anchors_n; i++) {
-        write_part(slice_str(t->anchors[i].name), out);
-        write_part(t->anchors[i].key, out);
+        buf_append_sized(out, slice_str(t->anchors[i].name));
+        buf_append_sized(out, t->anchors[i].key);
     }
-    write_part(t->cert, out);
+    buf_append_sized(out, t->cert);
     secret_buf_reserve(out, sizeof(t->seed) + 2 + CRC_BYTES);
     buf_append(out, t->seed, sizeof(t->seed));
 }

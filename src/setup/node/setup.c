@@ -42,10 +42,7 @@ const char *setup_word(struct setup *s, const char *word)
 static PRINTF(1, 0) char *format_escaped(const char *fmt, va_list args)
 {
     AUTO(mem_free_at) char *raw = mem_vprintf(fmt, args);
-    size_t max = (strlen(raw) + 1) * TEXT_SHOWN_MAX;
-    char *shown = mem_alloc(max);
-    text_show(slice_str(raw), shown, max);
-    return shown;
+    return text_shown(slice_str(raw));
 }
 
 void setup_say(const char *fmt, ...)

@@ -1,6 +1,7 @@
 #include "ssh/config/usable.h"
 
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "ssh/config/sshd.h"
 #include "ssh/proto/algorithms.h"
 #include "ssh/proto/key.h"
@@ -51,16 +52,11 @@ static const char *find_obstacle(const struct sshconf_server *s, const struct ob
 
 /* ---- Algorithms and methods ---- */
 
-static bool contains(struct slice name, const char *part)
-{
-    return memmem(name.p, name.n, part, strlen(part)) != NULL;
-}
-
 static bool all_contain(const char *names, const char *part)
 {
     struct slice list = slice_str(names);
     for (struct slice one; ssh_names_next(&list, &one);)
-        if (!contains(one, part))
+        if (!text_contains(one, part))
             return false;
     return true;
 }
