@@ -3,7 +3,7 @@
 #define MOAT_CMD_SETUP_COMMANDS_H
 
 #include "core/cli/cli.h"
-#include "setup/node/joining.h"
+#include "setup/node/setup.h"
 
 extern const char setup_init_about[];
 extern const char setup_join_about[];
@@ -16,7 +16,5 @@ struct setup_options setup_options_of(const struct flag_values *flags);
 /* Each returns the exit status. */
 int moat_init(struct cli *cli);
 int moat_join(struct cli *cli);
-int join_user(struct joining *j); /* with a user's token; frees j->s */
-int join_again(struct cli *cli);  /* without a token; starts the member that has joined here */
 
 #endif

@@ -117,6 +117,17 @@ static enum rc check_flags(struct joining *j)
     return RC_OK;
 }
 
+static int start_again(struct cli *cli)
+{
+    struct setup s = {
+        .options = setup_options_of(&cli->flags), .cli = cli, .has_remote_members = true};
+    int status = flag_changed(&cli->flags, "owner") ? JOIN_NO_MEMBER : join_again(&s);
+    if (status == JOIN_NO_MEMBER)
+        return cli_usage_error(cli, "the token is missing, and no member has joined here; `moat "
+                                    "init` and `moat invite` print a token");
+    return status;
+}
+
 int moat_join(struct cli *cli)
 {
     if (flag_bool(&cli->flags, "renew"))
@@ -127,7 +138,7 @@ int moat_join(struct cli *cli)
         return cli_usage_error(cli, "--endpoints needs --renew: a token has the cluster's URLs");
     child_catch_signals();
     if (cli->args.n == 0)
-        return join_again(cli);
+        return start_again(cli);
     struct joining j = {.s = {.options = setup_options_of(&cli->flags),
                               .cli = cli,
                               .token = &j.token,
@@ -137,7 +148,7 @@ int moat_join(struct cli *cli)
         rc = check_flags(&j);
     int status = rc != RC_OK                    ? setup_end(&j.s, rc)
                  : j.token.kind == TOKEN_MEMBER ? join_member(&j)
-                                                : join_user(&j);
+                                                : join_user(&j, flag_given(&cli->flags, "owner"));
     joining_disconnect(&j);
     token_fini(&j.token);
     return status;

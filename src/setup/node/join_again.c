@@ -1,7 +1,7 @@
 /* join_again - `moat join` without a token: starts the member that has joined on this machine. */
-#include "cmd/setup/commands.h"
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "setup/node/joining.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -76,23 +76,20 @@ static enum rc start(struct node *n)
     return service_stay(n, NULL);
 }
 
-int join_again(struct cli *cli)
+int join_again(struct setup *s)
 {
-    struct setup s = {
-        .options = setup_options_of(&cli->flags), .cli = cli, .has_remote_members = true};
     struct node n = {0};
     struct siblings all = {0};
-    enum rc rc = flag_changed(&cli->flags, "owner") ? RC_OK : list_members(&s, &all);
+    enum rc rc = list_members(s, &all);
     if (rc == RC_OK && all.n == 0) {
-        (void)setup_end(&s, RC_OK);
-        return cli_usage_error(cli, "the token is missing, and no member has joined here; `moat "
-                                    "init` and `moat invite` print a token");
+        (void)setup_end(s, RC_OK);
+        return JOIN_NO_MEMBER;
     }
     if (rc == RC_OK)
-        rc = open_member(&s, &all, &n);
+        rc = open_member(s, &all, &n);
     if (rc == RC_OK && n.plan.step == PLAN_CONFIGURED && !store_exists(&n))
-        rc = err_set(&s.err, RC_INVALID,
+        rc = err_set(&s->err, RC_INVALID,
                      "the join of %s was interrupted: repeat `moat join` with the token",
                      n.plan.name);
-    return service_end(&n, &s, rc == RC_OK ? start(&n) : rc);
+    return service_end(&n, s, rc == RC_OK ? start(&n) : rc);
 }

@@ -2,7 +2,6 @@
  *
  * The new key waits in the file .invitation-ID until its certificate has come. Afterwards that file
  * only records that the token was used here, so that a repeated command succeeds. */
-#include "cmd/setup/commands.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
@@ -10,6 +9,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
 #include "core/text/url_split.h"
+#include "setup/node/joining.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
@@ -38,10 +38,9 @@ struct user_join {
 
 /* ---- The directory ---- */
 
-static enum rc find_owner(struct user_join *c)
+static enum rc find_owner(struct user_join *c, const char *name)
 {
     struct setup *s = c->s;
-    const char *name = flag_given(&s->cli->flags, "owner");
     struct account found;
     if (!name)
         return RC_OK;
@@ -271,10 +270,10 @@ static enum rc print_usage(struct user_join *c)
     return RC_OK;
 }
 
-int join_user(struct joining *j)
+int join_user(struct joining *j, const char *owner)
 {
     struct user_join c = {.j = j, .s = &j->s, .lock = -1};
-    enum rc rc = find_owner(&c);
+    enum rc rc = find_owner(&c, owner);
     if (rc == RC_OK)
         rc = choose_dir(&c);
     if (!c.pending)

@@ -1,0 +1,459 @@
+#include "setup/node/init.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/random.h"
+#include "setup/invite/authority.h"
+#include "setup/node/child.h"
+#include "setup/node/config.h"
+#include "setup/node/first_store.h"
+#include "setup/node/host.h"
+#include "setup/node/preflight.h"
+#include "setup/node/service.h"
+#include "setup/node/siblings.h"
+#include "setup/node/store.h"
+#include "setup/node/systemd.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct init {
+    const struct init_options *opt;
+    struct setup s;
+    struct node n;
+    struct buf passphrase; /* NUL-terminated; empty if there is none */
+    struct first_store store;
+    struct attendant *attendant;
+    bool created; /* this command has completed the member's files */
+};
+
+static const char *passphrase_of(const struct init *c)
+{
+    return c->passphrase.n > 0 ? (const char *)c->passphrase.p : NULL;
+}
+
+static enum rc read_passphrase(struct init *c)
+{
+    const char *dir = c->n.plan.ca_dir;
+    bool given = c->opt->has_passphrase;
+    bool exists = authority_exists(dir);
+    bool needed = exists && authority_needs_passphrase(dir);
+    /* A complete cluster starts without its CA. */
+    if (c->n.plan.step == PLAN_DONE ? !needed || !given || c->n.managed : !needed && !given)
+        return RC_OK;
+    return c->opt->read_passphrase(&c->s, !exists, &c->passphrase);
+}
+
+/* ---- The plan ---- */
+
+static enum rc open_node(struct init *c)
+{
+    struct siblings all;
+    const char *name;
+    enum rc rc = host_choose_name(&c->s, &name);
+    if (rc != RC_OK)
+        return rc;
+    siblings_open(&all, &c->s);
+    siblings_close(&all);
+    const struct sibling *first = siblings_find(&all, "");
+    bool resumes = first && !c->s.options.name;
+    return node_open(&c->n, &c->s, resumes ? first->dir_name : name);
+}
+
+static enum rc refuse_joined(struct init *c)
+{
+    struct setup *s = &c->s;
+    const char *other = setup_new_dir(s, "second-cluster");
+    setup_advise(s, "To start that member, run:");
+    setup_advise(s, "  %s", plan_start_command(s, &c->n.plan, c->n.places.dir));
+    setup_advise(s, "To create a separate cluster on this machine, run:");
+    setup_advise(s, "  %s",
+                 setup_command_with(s, (const char *const[]){"dir", other, "client-port", "12379",
+                                                             "peer-port", "12380", NULL}));
+    return err_set(&s->err, RC_EXISTS, "`moat join` has already set up the member %s in %s",
+                   c->n.plan.name, c->n.dir);
+}
+
+static enum rc make_plan(struct init *c)
+{
+    struct setup *s = &c->s;
+    struct plan *p = &c->n.plan;
+    const char *ca_dir = c->opt->ca_dir;
+    AUTO(mem_free_at) char *ca_path = places_absolute(*ca_dir ? ca_dir : c->n.places.ca);
+    uint64_t token;
+    os_random(&token, sizeof(token));
+    *p = (struct plan){.step = p->step,
+                       .invitation = "",
+                       .cluster = "",
+                       .client_port = PLAN_CLIENT_PORT,
+                       .peer_port = PLAN_PEER_PORT,
+                       .ssh_url = "",
+                       .ssh_id = "",
+                       .cluster_token = setup_text(s, "moat-%016" PRIx64, token),
+                       .ca_dir = setup_text(s, "%s", ca_path),
+                       .members = c->opt->members,
+                       .adopt = c->opt->adopt};
+    enum rc rc = host_choose_name(s, &p->name);
+    if (rc == RC_OK)
+        rc = plan_apply_flags(s, p);
+    return rc == RC_OK && !p->address ? host_choose_address(s, &p->address) : rc;
+}
+
+static enum rc check_ca_is_new(struct init *c)
+{
+    struct setup *s = &c->s;
+    const char *dir = c->n.plan.ca_dir;
+    if (!authority_exists(dir))
+        return RC_OK;
+    setup_advise(s, "To add a member to that cluster, run:");
+    setup_advise(s, "  moat invite --member --ca-dir %s", setup_word(s, dir));
+    setup_advise(s, "If that cluster no longer exists, move its CA away and repeat the command:");
+    setup_advise(s, "  mv -T %s %s", setup_word(s, dir), setup_word(s, setup_free_path(s, dir)));
+    return err_set(&s->err, RC_EXISTS, "%s already holds the CA of a cluster", dir);
+}
+
+static bool has_system_ca(const struct init *c)
+{
+    return c->n.places.system && strcmp(c->n.plan.ca_dir, PLACES_SYSTEM_CA) == 0;
+}
+
+static enum rc make_ca_dir(struct init *c)
+{
+    struct setup *s = &c->s;
+    const char *dir = c->n.plan.ca_dir;
+    bool empty = access(setup_text(s, "%s/record", dir), F_OK) != 0;
+    struct account owner = {0};
+    if (has_system_ca(c) && empty)
+        owner = account_for_service(s, "moat-ca");
+    enum rc rc = account_make_dir(&owner, dir, &s->err);
+    if (rc == RC_OK && access(dir, W_OK | X_OK) != 0)
+        rc = err_set(&s->err, RC_PERMISSION, "cannot write to %s: %s", dir,
+                     rc_text(rc_of_errno(errno)));
+    if (rc == RC_OK && owner.uid != 0) /* it may be a mount point */
+        (void)chmod(dir, 0700);
+    if (rc != RC_OK)
+        setup_advise(s, "Choose a writable directory for the CA with --ca-dir.");
+    return rc;
+}
+
+/* Until the CA exists, a repeated command may have other flags. */
+static enum rc plan_new_cluster(struct init *c)
+{
+    struct node *n = &c->n;
+    bool untouched = n->plan.step == PLAN_NONE;
+    if (n->plan.step == PLAN_FAILED && n->plan.member_id) { /* left by `moat join` */
+        service_stop(n);
+        if (store_delete(n, store_home(n)) != RC_OK)
+            return c->s.err.rc;
+    } else if (*n->plan.invitation && store_exists(n)) {
+        untouched = true; /* the operator has used the directory since that join */
+        n->plan.invitation = "";
+    }
+    if (*n->plan.invitation)
+        node_drop_keys(n);
+    enum rc rc = make_plan(c);
+    if (rc == RC_OK)
+        rc = check_ca_is_new(c);
+    if (rc == RC_OK)
+        rc = node_check_client_dir(n, "no cluster yet");
+    if (rc == RC_OK)
+        rc = read_passphrase(c);
+    if (rc == RC_OK && untouched)
+        rc = preflight_check_existing(n);
+    n->plan.adopt = n->plan.adopt && store_exists(n);
+    if (rc == RC_OK)
+        rc = preflight_check_ports(n);
+    if (rc == RC_OK && n->plan.adopt)
+        rc = first_store_open(&c->store, n);
+    bool had_ca_dir = rc != RC_OK || access(n->plan.ca_dir, F_OK) == 0;
+    if (rc == RC_OK)
+        rc = make_ca_dir(c);
+    if (rc == RC_OK)
+        rc = preflight_commit(n);
+    if (rc != RC_OK && !had_ca_dir)
+        (void)rmdir(n->plan.ca_dir);
+    if (rc != RC_OK) {
+        first_store_close(&c->store);
+        preflight_undo(n);
+    }
+    return rc;
+}
+
+static enum rc check_same_flags(struct init *c)
+{
+    struct setup *s = &c->s;
+    struct plan *p = &c->n.plan;
+    const char *ca_dir = c->opt->ca_dir;
+    enum rc rc = plan_check_flags(s, c->n.places.config, p);
+    if (*ca_dir) { /* the operator may have moved it */
+        AUTO(mem_free_at) char *path = places_absolute(ca_dir);
+        p->ca_dir = authority_exists(path) ? setup_text(s, "%s", path) : p->ca_dir;
+    }
+    if (rc != RC_OK || !c->opt->has_members || c->opt->members == p->members)
+        return rc;
+    setup_advise(s, "To continue with that cluster, run:");
+    setup_advise(s, "  %s", setup_command(s, "members", setup_text(s, "%d", (int)p->members)));
+    setup_advise(s, "To add a member afterwards, run: moat invite --member");
+    return err_set(&s->err, RC_EXISTS, "the cluster in %s was already created with --members %d",
+                   c->n.dir, (int)p->members);
+}
+
+static enum rc settle_plan(struct init *c)
+{
+    const struct plan *p = &c->n.plan;
+    bool unused = p->step == PLAN_NONE || p->step == PLAN_FAILED ||
+                  (p->step == PLAN_BEGUN && (*p->invitation || !authority_exists(p->ca_dir)));
+    if (unused)
+        return plan_new_cluster(c);
+    enum rc rc = *p->invitation ? refuse_joined(c) : check_same_flags(c);
+    return rc == RC_OK ? read_passphrase(c) : rc;
+}
+
+/* ---- The first member ---- */
+
+static enum rc create_certificates(struct init *c)
+{
+    struct setup *s = &c->s;
+    struct node *n = &c->n;
+    AUTO(authority_first_fini) struct authority_first first = {0};
+    enum rc rc = node_make_keys(n);
+    if (rc == RC_OK)
+        rc = authority_create(
+            &(struct authority_options){.dir = n->plan.ca_dir,
+                                        .passphrase = passphrase_of(c),
+                                        .name = n->plan.name,
+                                        .peer_url = plan_url(s, &n->plan, n->plan.peer_port),
+                                        .client_url = plan_url(s, &n->plan, n->plan.client_port),
+                                        .issuer_key = n->issuer_key,
+                                        .client_key = n->client_key},
+            &first, &s->err);
+    if (rc == RC_EXISTS && !authority_exists(n->plan.ca_dir)) {
+        const char *dir = n->plan.ca_dir;
+        setup_forget(s);
+        setup_advise(s, "Give the CA its own directory:");
+        setup_advise(s, "  %s", setup_command(s, "ca-dir", setup_text(s, "%s/moat-ca", dir)));
+        return err_set(&s->err, rc, "cannot create the CA in %s, which contains other files", dir);
+    }
+    if (rc != RC_OK)
+        return rc;
+    n->plan.cluster = setup_text(s, "%s", first.cluster);
+    return node_install(n, &first.answer, false);
+}
+
+static enum rc create_member(struct init *c)
+{
+    struct node *n = &c->n;
+    enum rc rc = RC_OK;
+    if (n->plan.step < PLAN_STAGED) {
+        rc = c->store.server.dir ? RC_OK : first_store_open(&c->store, n);
+        if (rc == RC_OK)
+            rc = create_certificates(c);
+        if (rc == RC_OK)
+            rc = first_store_prepare(&c->store, n);
+    }
+    if (rc == RC_OK)
+        rc = first_store_install(n);
+    /* Without the data, the server would create new data, with authentication off. */
+    if (rc == RC_OK)
+        rc = preflight_require_data(n);
+    if (rc == RC_OK)
+        rc = config_write(n, NULL);
+    c->created = rc == RC_OK;
+    return rc == RC_OK ? node_save(n, PLAN_CONFIGURED) : rc;
+}
+
+static enum rc start_member(struct init *c)
+{
+    struct setup *s = &c->s;
+    struct node *n = &c->n;
+    const struct plan *p = &n->plan;
+    enum rc rc = preflight_require_data(n);
+    if (rc == RC_OK)
+        rc = p->step == PLAN_DONE ? service_restart(n) : service_start(n);
+    if (rc != RC_OK)
+        return rc;
+    setup_say("%s is serving %s. Authentication is on, and you are root.", p->name,
+              plan_url(s, p, p->client_port));
+    node_share_client_dir(n, c->created ? "" : NULL);
+    if (p->step == PLAN_DONE)
+        return RC_OK;
+    if (p->adopt)
+        setup_say("The existing v3 data is kept. Its clients now need certificates: moat invite "
+                  "--user NAME");
+    setup_say("The CA is in %s. Keep a copy elsewhere.", p->ca_dir);
+    bool unattended = n->managed && has_system_ca(c) && !passphrase_of(c) &&
+                      systemd_try(s, "enable --now moat-ca.service");
+    if (n->managed && !unattended)
+        setup_say("Client certificates are renewed only while this runs: moat pki attend --dir %s",
+                  setup_word(s, p->ca_dir));
+    return RC_OK;
+}
+
+/* ---- The other members ---- */
+
+static void report(void *arg, const struct attendant_event *event)
+{
+    (void)arg;
+    if (event->kind != ATTENDANT_PUBLISHED)
+        setup_say("%s%s", event->kind == ATTENDANT_TROUBLE ? "Warning: " : "", event->text);
+}
+
+static enum rc open_attendant(struct init *c, struct err *err)
+{
+    const struct attendant_options opt = {
+        .dir = c->n.plan.ca_dir, .passphrase = passphrase_of(c), .stop_fd = -1, .report = report};
+    return attendant_new(&opt, &c->attendant, err);
+}
+
+/* A server in the foreground must stay up, because the others may need it for their quorum. */
+static enum rc invite_founders(struct init *c, struct invitations *out)
+{
+    for (bool reported = false;; reported = true) {
+        enum rc rc = attendant_invite_founders(c->attendant, (unsigned)c->n.plan.members,
+                                               c->opt->valid_s, out, &c->s.err);
+        if (rc != RC_TIMEOUT || c->n.managed)
+            return rc;
+        if (!reported)
+            setup_say("Waiting for the cluster: %s", c->s.err.text);
+        invitations_fini(out);
+        setup_forget(&c->s);
+        rc = service_check(&c->n);
+        if (rc != RC_OK)
+            return rc;
+        setup_sleep_ms(SERVICE_POLL_MS);
+    }
+}
+
+static void print_tokens(struct init *c, const struct invitations *list)
+{
+    const struct plan *p = &c->n.plan;
+    int64_t expires_s = INT64_MAX;
+    size_t open = 0;
+    for (size_t i = 0; i < list->n; i++) {
+        if (list->v[i].state != INVITATION_OPEN)
+            continue;
+        open++;
+        expires_s = list->v[i].expires_s < expires_s ? list->v[i].expires_s : expires_s;
+    }
+    if (open == 0)
+        return;
+    const char *where = host_is_loopback(p->address) ? "for each other member, on this machine,"
+                                                     : "on each other machine";
+    const char *within = setup_time_until(&c->s, expires_s);
+    if (open == 1)
+        setup_say("Run this for the remaining member within %s:", within);
+    else
+        setup_say("Run one of these %s within %s:", where, within);
+    const char *ssh =
+        *p->ssh_url ? setup_text(&c->s, " --ssh-url %s", setup_word(&c->s, p->ssh_url)) : "";
+    const char *id =
+        *p->ssh_id ? setup_text(&c->s, " --ssh-id %s", setup_word(&c->s, p->ssh_id)) : "";
+    for (size_t i = 0; i < list->n; i++)
+        if (list->v[i].state == INVITATION_OPEN)
+            setup_say("  moat join %s%s%s", list->v[i].token, ssh, id);
+}
+
+static enum rc await_founders(struct init *c, const struct invitations *list)
+{
+    struct texts ids = {0};
+    enum rc rc = RC_TIMEOUT;
+    for (size_t i = 0; i < list->n; i++)
+        texts_add(&ids, &c->s.arena, list->v[i].id);
+    if (c->n.managed) {
+        setup_say("Waiting for them. If you interrupt this, repeat the command to continue.");
+        return attendant_run(c->attendant, ids, BLOCKING_FOREVER, &c->s.err);
+    }
+    setup_say("Waiting for them. Leave this command running: it runs the server.");
+    while (rc == RC_TIMEOUT) {
+        setup_forget(&c->s);
+        rc = service_check(&c->n);
+        if (rc == RC_OK)
+            rc = attendant_run(c->attendant, ids, blocking_deadline(4UL * SERVICE_POLL_MS),
+                               &c->s.err);
+    }
+    return rc;
+}
+
+static void print_result(struct init *c)
+{
+    size_t voters;
+    size_t learners;
+    attendant_count_members(c->attendant, &voters, &learners);
+    voters = voters > 0 ? voters : 1;
+    setup_say("The cluster is ready, with %zu voter%s.", voters, voters == 1 ? "" : "s");
+    if (voters % 2 == 0)
+        setup_say("%zu voters tolerate no more failures than %zu. To add one: moat invite --member",
+                  voters, voters - 1);
+    setup_say("Next: moat ctl endpoint health --cluster");
+    setup_say("To enrol a client: moat invite --user NAME --write '/PREFIX/*'");
+}
+
+static enum rc form_cluster(struct init *c)
+{
+    struct setup *s = &c->s;
+    AUTO(invitations_fini) struct invitations list = {0};
+    enum rc rc = open_attendant(c, &s->err);
+    if (rc == RC_OK)
+        rc = invite_founders(c, &list);
+    if (rc != RC_OK)
+        return rc;
+    print_tokens(c, &list);
+    if (list.n > 0 && c->n.managed && c->opt->no_wait)
+        return RC_OK;
+    rc = list.n > 0 ? await_founders(c, &list) : attendant_step(c->attendant, &s->err);
+    if (rc == RC_END)
+        setup_advise(s, "For new tokens, run: %s", setup_command(s, NULL, NULL));
+    if (rc == RC_OK)
+        rc = node_save(&c->n, PLAN_DONE);
+    if (rc == RC_OK) {
+        (void)service_renew(&c->n);
+        print_result(c);
+    }
+    return rc;
+}
+
+static void resume_attending(struct init *c)
+{
+    struct err why = {0};
+    if (c->n.managed)
+        setup_say("The cluster was already set up. To add a member, run: moat invite --member");
+    else if (open_attendant(c, &why) != RC_OK)
+        setup_say("Invitations and renewals need `moat pki attend`: %s", why.text);
+}
+
+static enum rc run(struct init *c)
+{
+    enum rc rc = open_node(c);
+    if (rc == RC_OK)
+        rc = settle_plan(c);
+    if (rc == RC_OK && c->n.plan.step < PLAN_CONFIGURED)
+        rc = create_member(c);
+    first_store_close(&c->store);
+    if (rc == RC_OK)
+        rc = start_member(c);
+    if (rc != RC_OK)
+        return rc;
+    if (c->n.plan.step == PLAN_DONE)
+        resume_attending(c);
+    else
+        rc = form_cluster(c);
+    /* A server in the foreground stays up, because it may already have clients and peers. */
+    if (rc != RC_OK && !c->n.managed && child_is_running()) {
+        setup_say("Warning: the cluster is not complete: %s", c->s.err.text);
+        setup_forget(&c->s);
+        rc = RC_OK;
+    }
+    return rc == RC_OK ? service_stay(&c->n, c->attendant) : rc;
+}
+
+int init_cluster(const struct setup *s, const struct init_options *opt)
+{
+    struct init c = {.s = *s, .opt = opt};
+    child_catch_signals();
+    enum rc rc = run(&c);
+    attendant_free(c.attendant);
+    secret_buf_fini(&c.passphrase);
+    return service_end(&c.n, &c.s, rc);
+}
