@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'name.c',
   'probe.c',
   'report.c',
+  'rotation.c',
   'tls.c',
   'trust.c',
 ), kwargs: folder_options)
