@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'config.c',
+  'create.c',
   'neighbors.c',
   'parse.c',
   'service.c',

@@ -1,30 +1,21 @@
-/* init - `moat backup init`.
- *
- * The local files are written before the marker, so a backup never exists without its key. No file
- * and no object is ever replaced. */
 #include "cmd/backup/init.h"
 
-#include "backup/config/service.h"
+#include "backup/config/create.h"
 #include "backup/config/settings.h"
-#include "backup/format/marker.h"
-#include "backup/seal/key_file.h"
 #include "cmd/backup/cluster.h"
 #include "cmd/backup/settings.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
-#include "core/os/clock.h"
 #include "core/os/disk.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/profile.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define PASSWORD_FILE    "backup.password"
 #define CLUSTER_CHECK_MS 3000u /* timeout of each request that checks the connection settings */
@@ -53,21 +44,14 @@ struct init {
     struct backup_session s;
     struct backup_keys extra; /* the recipients from --recipient */
     bool plaintext;
-    struct backup_service service;
-    char *dir; /* where the files go */
-    char *config_path;
-    char *key_path;         /* NULL if --key is given */
-    char *password_path;    /* NULL unless a password must be stored */
-    struct buf password;    /* the contents of that file */
-    bool has_marker;        /* the target had a marker before */
-    bool has_objects;       /* the target had a backup before, even if its marker was lost */
-    const char *written[3]; /* the files that have been created */
-    size_t written_n;
+    struct backup_creation files;
+    bool has_objects; /* the target had a backup before, even if its marker was lost */
 };
 
 static char *path_in(const struct init *in, const char *name)
 {
-    return strcmp(in->dir, ".") == 0 ? mem_strdup(name) : mem_printf("%s/%s", in->dir, name);
+    return strcmp(in->files.dir, ".") == 0 ? mem_strdup(name)
+                                           : mem_printf("%s/%s", in->files.dir, name);
 }
 
 static bool exists(const char *path)
@@ -132,9 +116,9 @@ static int choose_paths(struct init *in)
     const char *path = flag_given(&in->s.cli->flags, "config");
     const char *variable = environment_get(BACKUP_CONFIG_VARIABLE);
     path = path ? path : variable && *variable ? variable : BACKUP_CONFIG_FILE;
-    in->config_path = mem_strdup(path);
-    in->dir = os_disk_parent(path);
-    in->service = backup_service_find(path);
+    in->files.config_path = mem_strdup(path);
+    in->files.dir = os_disk_parent(path);
+    in->files.service = backup_service_find(path);
     if (exists(path))
         return backup_fail(BACKUP_EXIT_UNKNOWN,
                            "%s already exists, and is never overwritten; run init in another "
@@ -142,14 +126,14 @@ static int choose_paths(struct init *in)
                            path);
     if (*in->s.key_file)
         return 0;
-    in->key_path = path_in(in, BACKUP_KEY_FILE);
-    AUTO(mem_free_at) char *word = shell_word(in->key_path);
-    if (exists(in->key_path))
+    in->files.key_path = path_in(in, BACKUP_KEY_FILE);
+    AUTO(mem_free_at) char *word = shell_word(in->files.key_path);
+    if (exists(in->files.key_path))
         return backup_fail(
             BACKUP_EXIT_UNKNOWN,
             "%s already exists, and is never overwritten; to use that key, add --key "
             "%s, and for a new key, run init in another directory",
-            in->key_path, word);
+            in->files.key_path, word);
     return 0;
 }
 
@@ -189,41 +173,18 @@ static int keep_password(struct init *in, struct slice password)
     if (password.n == 0 ||
         (*c->cluster.password_file && !names_descriptor(c->cluster.password_file)))
         return 0;
-    in->password_path = path_in(in, PASSWORD_FILE);
-    AUTO(mem_free_at) char *word = shell_word(in->password_path);
-    if (exists(in->password_path))
+    in->files.password_path = path_in(in, PASSWORD_FILE);
+    AUTO(mem_free_at) char *word = shell_word(in->files.password_path);
+    if (exists(in->files.password_path))
         return backup_fail(BACKUP_EXIT_UNKNOWN,
                            "%s already exists, and is never overwritten; to use it, give --user "
                            "without a password, and --password-file %s",
-                           in->password_path, word);
-    secret_buf_reserve(&in->password, password.n + 1);
-    buf_append_slice(&in->password, password);
-    buf_append_u8(&in->password, '\n');
+                           in->files.password_path, word);
+    secret_buf_reserve(&in->files.password, password.n + 1);
+    buf_append_slice(&in->files.password, password);
+    buf_append_u8(&in->files.password, '\n');
     c->cluster.password_file = PASSWORD_FILE;
     return 0;
-}
-
-/* Only the server knows who may take a snapshot, so begin one and cancel it. */
-static void try_snapshot(struct connection *cluster)
-{
-    AUTO(buf_fini) struct buf message = {0};
-    uint64_t deadline_ns = blocking_deadline(cluster->settings.timeout_ms);
-    struct client_call *call = client_open(cluster->calls.client, METHOD_SNAPSHOT, deadline_ns,
-                                           false, &cluster->calls.status);
-    if (!call)
-        return;
-    client_send(call, METHOD_SNAPSHOT, &(struct pb_snapshot_request){0});
-    client_call_finish(call);
-    if (client_await(cluster->calls.client, call, deadline_ns, &message) == RC_END) {
-        client_status_copy(&cluster->calls.status, client_call_status(call));
-        const struct err err = calls_failure(&cluster->calls);
-        if (err.rc == RC_PERMISSION)
-            fprintf(stderr,
-                    "warning: the backup's user may not take snapshots: %s\n"
-                    "Grant the user the role moat:snapshot, or the role root on a stock etcd.\n",
-                    err.text);
-    }
-    client_call_free(call);
 }
 
 /* A backup may be prepared before its cluster, so a failure is only a warning. */
@@ -241,7 +202,12 @@ static void try_cluster(struct connection *cluster)
         err = calls_failure(&cluster->calls);
     if (err.rc == RC_PERMISSION)
         fprintf(stderr, "warning: the backup's user may not read all keys: %s\n", err.text);
-    try_snapshot(cluster);
+    err = calls_try_snapshot(&cluster->calls, blocking_deadline(CLUSTER_CHECK_MS));
+    if (err.rc == RC_PERMISSION)
+        fprintf(stderr,
+                "warning: the backup's user may not take snapshots: %s\n"
+                "Grant the user the role moat:snapshot, or the role root on a stock etcd.\n",
+                err.text);
 }
 
 static int check_cluster(struct init *in)
@@ -283,22 +249,22 @@ static int find_existing(struct init *in)
     struct backup_config *c = &in->s.config;
     struct err err = {0};
     enum rc rc = backup_target_check(c, in->s.store, &err);
-    in->has_marker = rc != RC_NOT_FOUND;
-    if (!in->has_marker) {
+    in->files.has_marker = rc != RC_NOT_FOUND;
+    if (!in->files.has_marker) {
         err = (struct err){0};
         rc = backup_target_recognize(c, in->s.store, &err);
     }
     in->has_objects = rc == RC_OK;
     if (rc == RC_FOREIGN && c->keys.identities_n == 0)
         return refuse_existing(in);
-    if (rc == RC_CORRUPT && in->has_marker)
+    if (rc == RC_CORRUPT && in->files.has_marker)
         return backup_fail(BACKUP_EXIT_FAILED,
                            "%s; delete that object, and run init with --key and the backup's "
                            "restore.key",
                            err.text);
     if (rc != RC_OK && rc != RC_NOT_FOUND) {
         int status = backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
-        backup_suggest_credentials(&in->s, in->config_path, rc);
+        backup_suggest_credentials(&in->s, in->files.config_path, rc);
         return status;
     }
     if (rc == RC_OK && c->keys.plaintext != in->plaintext)
@@ -306,25 +272,6 @@ static int find_existing(struct init *in)
                            backup_store_url(in->s.store),
                            in->plaintext ? "encrypted; remove"
                                          : "not encrypted; to continue it, add");
-    return 0;
-}
-
-/* The restore key's own recipient comes first; backup_target_check relies on that. */
-static int choose_keys(struct init *in)
-{
-    struct backup_keys *k = &in->s.config.keys;
-    if (k->identities_n == 0) {
-        backup_keys_generate(k);
-    } else if (!k->can_verify) {
-        backup_keys_derive(k, &k->identities[0]);
-        k->recipients[k->recipients_n++] = k->identities[0].recipient;
-    }
-    k->plaintext = in->plaintext;
-    k->recipients_n = in->plaintext ? 0 : k->recipients_n;
-    for (size_t i = 0; i < in->extra.recipients_n; i++)
-        if (!backup_keys_add_recipient(k, &in->extra.recipients[i]))
-            return backup_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
-                               AGE_RECIPIENTS_MAX);
     return 0;
 }
 
@@ -354,15 +301,16 @@ static int open_target(struct init *in)
     struct backup_store_options opt = backup_target_options(&in->s.config);
     struct err err = {0};
     opt.create = true;
-    backup_service_check_credentials(&in->service);
-    backup_service_make_parents(&in->service, opt.url);
+    backup_service_check_credentials(&in->files.service);
+    backup_service_make_parents(&in->files.service, opt.url);
     enum rc rc = backup_store_open(&opt, &in->s.store, &err);
     int status = rc == RC_OK ? find_existing(in) : store_failed(rc, &err);
-    if (status == 0)
-        status = choose_keys(in);
     if (status != 0)
         return status;
-    backup_service_give_directory(&in->service, in->s.store);
+    if (!backup_create_keys(&in->s.config.keys, in->plaintext, &in->extra))
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "a backup has at most %d recipients",
+                           AGE_RECIPIENTS_MAX);
+    backup_service_give_directory(&in->files.service, in->s.store);
     remember_endpoint(&in->s);
     status = probe_target(in->s.store);
     if (backup_store_warning(in->s.store))
@@ -370,55 +318,25 @@ static int open_target(struct init *in)
     return status;
 }
 
-/* ---- The files ---- */
-
-static int create_file(struct init *in, const char *path, struct slice bytes)
+static int create(struct init *in)
 {
-    struct err err = {0};
-    const struct backup_service *readers = path == in->key_path ? NULL : &in->service;
-    if (backup_service_create_file(readers, path, bytes, &err) != RC_OK)
-        return backup_fail(BACKUP_EXIT_FAILED, "cannot write %s: %s", path, err.text);
-    in->written[in->written_n++] = path;
-    return 0;
-}
-
-static int write_files(struct init *in)
-{
-    AUTO(secret_buf_fini) struct buf key = {0};
-    AUTO(secret_buf_fini) struct buf config = {0};
     AUTO(buf_fini) struct buf location = {0};
-    const struct backup_config *c = &in->s.config;
-    int status = 0;
-    /* Other accounts must be able to enter a directory such as /etc/moat. */
-    if (mkdir(in->dir, 0755) != 0 && errno != EEXIST)
-        return backup_fail(BACKUP_EXIT_FAILED, "cannot create the directory %s: %s", in->dir,
-                           strerrordesc_np(errno));
-    if (in->key_path) {
-        backup_append_location(c, &location);
-        buf_append_u8(&location, '\0');
-        key_file_format(&c->keys.identities[0], (const char *)location.p, &key);
-        status = create_file(in, in->key_path, buf_slice(&key));
-    }
-    if (status == 0 && in->password_path)
-        status = create_file(in, in->password_path, buf_slice(&in->password));
-    backup_config_format(c, &config);
-    return status == 0 ? create_file(in, in->config_path, buf_slice(&config)) : status;
-}
-
-static int write_marker(struct init *in)
-{
-    AUTO(buf_fini) struct buf marker = {0};
     struct err err = {0};
-    backup_marker_sign(&in->s.config.keys, os_clock_wall_ms(), &marker);
-    enum rc rc = backup_store_put(in->s.store, BACKUP_MARKER_NAME, buf_slice(&marker), &err);
+    backup_append_location(&in->s.config, &location);
+    buf_append_u8(&location, '\0');
+    enum rc rc =
+        backup_create(&in->files, &in->s.config, in->s.store, (const char *)location.p, &err);
     if (rc == RC_OK)
         return 0;
+    if (in->files.failed)
+        return backup_fail(BACKUP_EXIT_FAILED, "cannot %s %s: %s",
+                           in->files.failed == in->files.dir ? "create the directory" : "write",
+                           in->files.failed, err.text);
     if (rc == RC_EXISTS)
         return refuse_existing(in);
     int status = store_failed(rc, &err);
-    if (in->key_path) { /* the marker may have arrived all the same, so its key must stay */
-        AUTO(mem_free_at) char *word = shell_word(in->key_path);
-        in->written[0] = in->written[--in->written_n];
+    if (in->files.key_path) {
+        AUTO(mem_free_at) char *word = shell_word(in->files.key_path);
         fprintf(stderr, "Run the same command again with --key %s\n", word);
     }
     return status;
@@ -432,9 +350,9 @@ static void print_json(const struct init *in)
     char text[AGE_RECIPIENT_TEXT_MAX];
     struct buf out = {0};
     struct json_writer w = json_begin(&out, JSON_GO);
-    JSON_PUT(&w, "target", STR(in->s.config.target), "config", STR(in->config_path), "key",
-             STR(in->key_path ? in->key_path : in->s.key_file), "created", BOOL(!in->has_objects),
-             "encrypted", BOOL(!k->plaintext));
+    JSON_PUT(&w, "target", STR(in->s.config.target), "config", STR(in->files.config_path), "key",
+             STR(in->files.key_path ? in->files.key_path : in->s.key_file), "created",
+             BOOL(!in->has_objects), "encrypted", BOOL(!k->plaintext));
     json_begin_array(&w, "recipients");
     for (size_t i = 0; i < k->recipients_n; i++)
         json_put_value(&w, NULL, STR(age_recipient_text(&k->recipients[i], text)));
@@ -453,24 +371,25 @@ static void print_other_recipients(const struct backup_keys *k)
 
 static void print_text(const struct init *in)
 {
-    AUTO(mem_free_at) char *config = shell_word(in->config_path);
-    bool is_found = strcmp(in->config_path, BACKUP_CONFIG_FILE) == 0;
+    AUTO(mem_free_at) char *config = shell_word(in->files.config_path);
+    bool is_found = strcmp(in->files.config_path, BACKUP_CONFIG_FILE) == 0;
     const char *kind = in->plaintext ? "a backup WITHOUT ENCRYPTION" : "an encrypted backup";
     printf("%s %s in %s. A test object was put, listed and read.\n",
            in->has_objects ? "Found" : "Created", kind, in->s.config.target);
     print_other_recipients(&in->s.config.keys);
-    printf("Wrote %s, the writer's settings.\n", in->config_path);
-    if (in->password_path)
-        printf("Wrote %s, the password with which the writer logs in.\n", in->password_path);
-    if (in->key_path)
+    printf("Wrote %s, the writer's settings.\n", in->files.config_path);
+    if (in->files.password_path)
+        printf("Wrote %s, the password with which the writer logs in.\n", in->files.password_path);
+    if (in->files.key_path)
         printf("Wrote %s, the key that %s the backup.\n\n"
                "Copy %s to a safe place away from the cluster and the bucket, such as a\n"
                "password manager. %s.\n"
                "The writer does not need the key, but `moat backup drill` does.\n",
-               in->key_path, in->plaintext ? "verifies" : "decrypts and verifies", in->key_path,
+               in->files.key_path, in->plaintext ? "verifies" : "decrypts and verifies",
+               in->files.key_path,
                in->plaintext ? "A restore needs either this key or backup.yaml"
                              : "WITHOUT THIS KEY THE BACKUP CANNOT BE RESTORED");
-    if (in->service.applies)
+    if (in->files.service.applies)
         backup_service_print_steps(in->s.store);
     else
         printf("\nNothing is backed up until the writer runs:\n  moat backup run%s%s\n",
@@ -479,11 +398,11 @@ static void print_text(const struct init *in)
 
 static void warn_if_key_is_in_backup(const struct init *in)
 {
-    if (in->key_path && backup_store_contains(in->s.store, in->dir))
+    if (in->files.key_path && backup_store_contains(in->s.store, in->files.dir))
         fprintf(stderr,
                 "warning: %s is inside the backup's directory, so whoever gets the backup also "
                 "gets its key; move the key now\n",
-                in->key_path);
+                in->files.key_path);
 }
 
 static void warn_if_keep_is_minutes(const struct backup_config *c)
@@ -504,22 +423,18 @@ int moat_backup_init(struct cli *cli)
     if (status == 0)
         status = open_target(&in);
     if (status == 0)
-        status = write_files(&in);
-    if (status == 0 && !in.has_marker)
-        status = write_marker(&in);
+        status = create(&in);
     if (status == 0) {
         (in.s.json ? print_json : print_text)(&in);
         warn_if_key_is_in_backup(&in);
         warn_if_keep_is_minutes(&in.s.config);
-        backup_service_check_files(&in.service, &in.s.config);
+        backup_service_check_files(&in.files.service, &in.s.config);
     }
-    while (status != 0 && in.written_n > 0)
-        unlink(in.written[--in.written_n]);
-    secret_buf_fini(&in.password);
-    free(in.password_path);
-    free(in.key_path);
-    free(in.config_path);
-    free(in.dir);
+    secret_buf_fini(&in.files.password);
+    free(in.files.password_path);
+    free(in.files.key_path);
+    free(in.files.config_path);
+    free(in.files.dir);
     backup_close(&in.s);
     return status;
 }

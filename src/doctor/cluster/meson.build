@@ -5,6 +5,7 @@ lib = static_library(folder.underscorify(), files(
   'backups.c',
   'data_rules.c',
   'facts.c',
+  'forget.c',
   'handshake.c',
   'learner_rules.c',
   'member_rules.c',

@@ -181,6 +181,24 @@ enum rc calls_delete(struct calls *c, const char *key, bool prefix)
     return calls_run(c, METHOD_DELETE_RANGE, &r, NULL);
 }
 
+struct err calls_try_snapshot(struct calls *c, uint64_t deadline_ns)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    struct err err = {0};
+    struct client_call *call =
+        client_open(c->client, METHOD_SNAPSHOT, deadline_ns, false, &c->status);
+    if (!call)
+        return err;
+    client_send(call, METHOD_SNAPSHOT, &(struct pb_snapshot_request){0});
+    client_call_finish(call);
+    if (client_await(c->client, call, deadline_ns, &message) == RC_END) {
+        client_status_copy(&c->status, client_call_status(call));
+        err = calls_failure(c);
+    }
+    client_call_free(call);
+    return err;
+}
+
 struct pb_key_value calls_find(const struct pb_range_response *r, const char *key)
 {
     for (size_t i = 0; i < r->kvs_n; i++)

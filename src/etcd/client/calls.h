@@ -61,6 +61,8 @@ MUST_USE enum rc calls_put(struct calls *c, const char *key, struct slice value)
 MUST_USE enum rc calls_put_if(struct calls *c, const char *key, struct slice value,
                               int64_t mod_revision, bool *written);
 MUST_USE enum rc calls_delete(struct calls *c, const char *key, bool prefix);
+/* Begin a snapshot and cancel it. Returns calls_failure if the server ends the call first. */
+struct err calls_try_snapshot(struct calls *c, uint64_t deadline_ns);
 
 /* Return the key's entry in a response. For a missing key, all its fields are zero. */
 struct pb_key_value calls_find(const struct pb_range_response *r, const char *key);
