@@ -115,13 +115,6 @@ bool key_interval_intersect(struct key_interval x, struct key_interval y, struct
     return true;
 }
 
-int key_bound_compare(struct slice x, struct slice y)
-{
-    if (x.n == 0 || y.n == 0)
-        return (x.n == 0) - (y.n == 0);
-    return slice_cmp(x, y);
-}
-
 /* Find a last byte that makes the n bytes of `key` a printable key of the interval. */
 static bool complete_example(struct key_interval i, uint8_t *key, size_t n)
 {

@@ -7,6 +7,7 @@
 #define MOAT_ACCESS_RIGHTS_KEY_SET_H
 
 #include "core/base/arena.h"
+#include "core/base/compare.h"
 
 /* The keys k with from <= k < to. An interval always contains at least one key. */
 struct key_interval {
@@ -41,8 +42,6 @@ bool key_interval_equal(struct key_interval x, struct key_interval y);
 /* Return true if the intervals have a key in common. `both` may be NULL. */
 bool key_interval_intersect(struct key_interval x, struct key_interval y,
                             struct key_interval *both);
-/* Compare two upper bounds like memcmp. An empty bound is the highest. */
-int key_bound_compare(struct slice x, struct slice y);
 /* Return a key of the interval, and a printable one if possible. */
 struct slice key_interval_example(struct arena *a, struct key_interval i);
 

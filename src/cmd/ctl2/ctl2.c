@@ -15,7 +15,6 @@
 #include "ssh/client/bastion.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 /* ---- Settings ---- */

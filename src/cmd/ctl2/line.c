@@ -13,8 +13,6 @@
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
 
-#include <stdlib.h>
-
 struct reader {
     char **argv;
     int argc;

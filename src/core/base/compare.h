@@ -26,4 +26,12 @@ static inline uint64_t max_u64(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+/* Compare the ends of two key ranges. An empty end is unbounded, and so is the greatest. */
+static inline int key_bound_compare(struct slice x, struct slice y)
+{
+    if (x.n == 0 || y.n == 0)
+        return (x.n == 0) - (y.n == 0);
+    return slice_cmp(x, y);
+}
+
 #endif

@@ -45,4 +45,9 @@ bool text_contains(struct slice text, const char *part);
 bool text_is_space(uint8_t c);                /* like isspace in the C locale */
 struct slice text_trim_space(struct slice s); /* removes only those characters */
 
+static inline bool text_is_set(const char *text)
+{
+    return text && *text;
+}
+
 #endif

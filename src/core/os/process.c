@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -166,4 +167,41 @@ bool process_take_stop(int fd)
     while (fd >= 0 && read(fd, &info, sizeof(info)) > 0)
         any = true;
     return any;
+}
+
+void process_mask_signal(int how, int signum)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, signum);
+    pthread_sigmask(how, &set, NULL);
+}
+
+static void redirect(posix_spawn_file_actions_t *files, int fd, int to, int mode)
+{
+    if (fd >= 0)
+        must(posix_spawn_file_actions_adddup2(files, fd, to) == 0);
+    else
+        must(posix_spawn_file_actions_addopen(files, to, "/dev/null", mode, 0) == 0);
+}
+
+int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *pid)
+{
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the cast only drops a const */
+    char *const *words = (char *const *)(uintptr_t)argv;
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attr;
+    sigset_t signals;
+    must(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attr) == 0);
+    redirect(&files, out, STDOUT_FILENO, O_WRONLY);
+    redirect(&files, in, STDIN_FILENO, O_RDONLY);
+    sigemptyset(&signals);
+    posix_spawnattr_setsigmask(&attr, &signals);
+    sigaddset(&signals, SIGPIPE);
+    posix_spawnattr_setsigdefault(&attr, &signals);
+    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    int errnum = (search ? posix_spawnp : posix_spawn)(pid, argv[0], &files, &attr, words, environ);
+    posix_spawnattr_destroy(&attr);
+    posix_spawn_file_actions_destroy(&files);
+    return errnum;
 }

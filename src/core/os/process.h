@@ -1,10 +1,13 @@
-/* process - resource limits, memory locking and metrics of the current process. */
+/* process - resource limits, memory locking, metrics, signals and children of the current process.
+ */
 #ifndef MOAT_CORE_OS_PROCESS_H
 #define MOAT_CORE_OS_PROCESS_H
 
 #include "core/base/buf.h"
 #include "core/base/cc.h"
 #include "core/base/err.h"
+
+#include <sys/types.h>
 
 /* Raise the soft limit on open files to the hard limit. Returns the limit now in effect. */
 uint64_t process_raise_fd_limit(void);
@@ -27,5 +30,10 @@ void process_write_metrics(struct buf *out);
  * On failure, returns -1, and the signals still end the process. */
 int process_catch_stop(void);
 bool process_take_stop(int fd); /* consumes its signals, and returns true if there were any */
+void process_mask_signal(int how, int signum); /* pthread_sigmask for one signal */
+
+/* Start a program, from PATH if `search` is set, with no signal blocked and SIGPIPE not ignored.
+ * `in` and `out` are its standard input and output; -1 means /dev/null. Returns 0 or an errno. */
+int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *pid);
 
 #endif

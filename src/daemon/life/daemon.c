@@ -7,14 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static void mask_hangup(int how)
-{
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGHUP);
-    pthread_sigmask(how, &set, NULL);
-}
-
 static void notify(struct daemon *d, const char *state)
 {
     enum rc rc = d->opt->unmanaged ? RC_OK : notify_send(state);
@@ -54,7 +46,7 @@ enum rc daemon_run(struct daemon *d, const struct daemon_options *opt, struct er
     /* Block SIGHUP before there are threads, so that they inherit the mask. */
     d->has_terminal = !opt->on_signal && process_has_terminal();
     if (!opt->on_signal && !d->has_terminal)
-        mask_hangup(SIG_BLOCK);
+        process_mask_signal(SIG_BLOCK, SIGHUP);
     if (!opt->unmanaged)
         d->fd_limit = process_raise_fd_limit();
     if (opt->lock_memory)
@@ -92,7 +84,7 @@ enum rc daemon_catch_signals(struct daemon *d, struct err *err)
     if (d->opt->on_signal)
         return io_loop_on_signal(d->loop, d->opt->on_signal, d->opt->arg, err);
     enum rc rc = io_loop_on_signal(d->loop, on_signal, d, err);
-    mask_hangup(SIG_UNBLOCK);
+    process_mask_signal(SIG_UNBLOCK, SIGHUP);
     return rc;
 }
 

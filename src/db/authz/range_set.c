@@ -1,5 +1,6 @@
 #include "db/authz/range_set.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 
 #include <stdlib.h>
@@ -14,14 +15,6 @@ void range_set_fini(struct range_set *s)
 static bool is_open_end(struct slice range_end)
 {
     return range_end.n == 1 && range_end.p[0] == 0;
-}
-
-/* Order of exclusive ends: an empty one is beyond all. */
-static int compare_ends(struct slice a, struct slice b)
-{
-    if (a.n == 0 || b.n == 0)
-        return (a.n == 0) - (b.n == 0);
-    return slice_cmp(a, b);
 }
 
 /* The first key after this one: itself and a zero byte. */
@@ -62,7 +55,7 @@ void range_set_merge(struct range_set *s)
         struct key_range *last = kept > 0 ? &s->v[kept - 1] : NULL;
         if (!last || (last->to.n > 0 && slice_cmp(last->to, s->v[i].from) < 0))
             s->v[kept++] = s->v[i];
-        else if (compare_ends(last->to, s->v[i].to) < 0)
+        else if (key_bound_compare(last->to, s->v[i].to) < 0)
             last->to = s->v[i].to;
     }
     s->n = kept;
@@ -86,5 +79,5 @@ bool range_set_covers(const struct range_set *s, struct slice key, struct slice 
         return false;
     if (range_end.n == 0)
         return true;
-    return compare_ends(is_open_end(range_end) ? (struct slice){0} : range_end, to) <= 0;
+    return key_bound_compare(is_open_end(range_end) ? (struct slice){0} : range_end, to) <= 0;
 }

@@ -99,11 +99,6 @@ static bool equal_fold(struct slice s, const char *lit)
     return s.n == strlen(lit) && strncasecmp((const char *)s.p, lit, s.n) == 0;
 }
 
-static bool prefix_fold(struct slice s, const char *lit)
-{
-    return slice_has_prefix_fold(s, slice_str(lit));
-}
-
 /* RFC 9112 3.2: origin-form, absolute-form, or * for OPTIONS. */
 static struct h1_refusal parse_target(struct slice target, struct http_stream *s)
 {
@@ -118,7 +113,9 @@ static struct h1_refusal parse_target(struct slice target, struct http_stream *s
         r->path = SLICE_LIT("*");
         return accepted;
     }
-    size_t scheme = prefix_fold(target, "http://") ? 7 : prefix_fold(target, "https://") ? 8 : 0;
+    size_t scheme = slice_has_prefix_fold(target, SLICE_LIT("http://"))    ? 7
+                    : slice_has_prefix_fold(target, SLICE_LIT("https://")) ? 8
+                                                                           : 0;
     if (scheme == 0)
         return bad("request target is neither a path nor an http URI");
     struct url_parts parts = url_split(slice_skip(target, scheme), "/?");

@@ -1,14 +1,13 @@
 #include "net/io/child.h"
 
 #include "core/base/mem.h"
-#include "core/base/must.h"
+#include "core/os/process.h"
 #include "net/io/conn_private.h"
 #include "net/io/fd_watch.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -67,31 +66,6 @@ static struct child *child_new(struct io_loop *loop, pid_t pid)
     return c;
 }
 
-/* 0, or an errno. The signals that we block, or ignore for our own sake, work for the program. */
-static int spawn(const char *const *argv, int fd, bool has_input, pid_t *pid)
-{
-    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the cast only drops a const */
-    char *const *words = (char *const *)(uintptr_t)argv;
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attr;
-    sigset_t signals;
-    must(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attr) == 0);
-    must(posix_spawn_file_actions_adddup2(&files, fd, STDOUT_FILENO) == 0);
-    if (has_input)
-        must(posix_spawn_file_actions_adddup2(&files, fd, STDIN_FILENO) == 0);
-    else
-        must(posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0) == 0);
-    sigemptyset(&signals);
-    posix_spawnattr_setsigmask(&attr, &signals);
-    sigaddset(&signals, SIGPIPE);
-    posix_spawnattr_setsigdefault(&attr, &signals);
-    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int errnum = posix_spawnp(pid, argv[0], &files, &attr, words, environ);
-    posix_spawnattr_destroy(&attr);
-    posix_spawn_file_actions_destroy(&files);
-    return errnum;
-}
-
 static enum rc cannot_run(const char *program, int errnum, struct err *err)
 {
     char why[128];
@@ -107,7 +81,7 @@ enum rc io_child_start(struct io_loop *loop, const char *const *argv,
     pid_t pid = 0;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return cannot_run(argv[0], errno, err);
-    int errnum = spawn(argv, pair[1], true, &pid);
+    int errnum = process_spawn(argv, true, pair[1], pair[1], &pid);
     close(pair[1]);
     if (errnum) {
         close(pair[0]);
@@ -237,7 +211,7 @@ struct io_capture *io_capture_start(struct io_loop *loop, const struct io_captur
                              .limit.fire = on_limit,
                              .poll_timer.fire = on_exit_poll};
     pid_t pid = 0;
-    int errnum = c->watch ? spawn(opt->argv, ends[1], false, &pid) : EMFILE;
+    int errnum = c->watch ? process_spawn(opt->argv, true, -1, ends[1], &pid) : EMFILE;
     close(ends[1]);
     if (errnum) {
         io_capture_cancel(c);

@@ -1,6 +1,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
+#include "core/base/text.h"
 #include "net/tls/inner.h"
 #include "net/tls/published.h"
 
@@ -18,18 +19,13 @@
 /* A server's for TLS 1.2, unless told others: none that a scanner has a word against. */
 #define SUITES_12 "ECDHE+AESGCM:ECDHE+CHACHA20"
 
-static bool given(const char *word)
-{
-    return word && *word;
-}
-
 static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
 {
-    if (opt->server && !opt->clients.ask && !given(opt->cacert))
+    if (opt->server && !opt->clients.ask && !text_is_set(opt->cacert))
         return RC_OK; /* it trusts nobody, and asks for nothing */
-    if (!given(opt->cacert) && opt->skip_verify)
+    if (!text_is_set(opt->cacert) && opt->skip_verify)
         return RC_OK; /* the system's CAs take long to load, and would not be used */
-    if (!given(opt->cacert)) {
+    if (!text_is_set(opt->cacert)) {
         SSL_CTX_set_default_verify_paths(ctx); /* none there: nobody is trusted, which is told */
         return RC_OK;
     }

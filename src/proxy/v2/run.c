@@ -1,6 +1,7 @@
 #include "proxy/v2/run.h"
 
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/os/process.h"
 #include "daemon/life/daemon.h"
@@ -127,14 +128,9 @@ static bool save(void *arg, const struct url_set *peers)
 
 /* ---- TLS ---- */
 
-static bool given(const char *text)
-{
-    return text && *text;
-}
-
 static bool has_pair(const struct conf_tls *c)
 {
-    return given(c->client_cert) || given(c->cert);
+    return text_is_set(c->client_cert) || text_is_set(c->cert);
 }
 
 /* The answer from a peer URL decides where clients' requests and passwords go, so a proxy that can
@@ -145,7 +141,7 @@ static bool refuses_http_peers(const struct conf *c)
         for (size_t k = 0; k < c->members[i].peer_urls.n; k++)
             if (c->members[i].peer_urls.v[k].scheme == CONF_HTTP)
                 return false;
-    return has_pair(&c->peer_tls) && given(c->peer_tls.ca);
+    return has_pair(&c->peer_tls) && text_is_set(c->peer_tls.ca);
 }
 
 static enum rc drop_http_peers(struct proxy_daemon *d, struct err *err)
@@ -179,8 +175,8 @@ static enum rc open_outgoing(struct proxy_daemon *d, struct outgoing way, struct
     const struct conf *conf = d->conf;
     const struct conf_tls *own = way.own;
     const struct conf_tls *trust = way.trust;
-    const char *certs = given(own->client_cert) ? own->client_cert : own->cert;
-    const char *keys = given(own->client_cert) ? own->client_key : own->key;
+    const char *certs = text_is_set(own->client_cert) ? own->client_cert : own->cert;
+    const char *keys = text_is_set(own->client_cert) ? own->client_key : own->key;
     AUTO(mem_free_at) char *cert = tls_next_file(&certs);
     AUTO(mem_free_at) char *key = tls_next_file(&keys);
     /* --client-cert-allowed-hostname names the proxy's clients, not the members. */
@@ -217,7 +213,7 @@ static enum rc open_tls(struct proxy_daemon *d, struct err *err)
     d->shows_certificate = has_pair(own);
     tls_guard_keys();
     clients.proxy = true;
-    peers.enabled = given(peer->cert); /* a proxy has no peer listener */
+    peers.enabled = text_is_set(peer->cert); /* a proxy has no peer listener */
     enum rc rc = tls_config_open(&d->clients, d->daemon.loop, &clients, err);
     if (rc == RC_OK)
         rc = tls_config_open(&d->peers, d->daemon.loop, &peers, err);

@@ -1,7 +1,6 @@
 #include "setup/connect/connection.h"
 
 #include "core/base/secret.h"
-#include "core/base/text.h"
 #include "core/cli/password.h"
 
 static enum rc ask_password(struct connection *c, struct err *err)

@@ -1,7 +1,5 @@
 #include "setup/connect/settings.h"
 
-#include "core/base/text.h"
-
 struct connect_settings connect_settings_of(const char *user, struct tls_options tls)
 {
     struct connect_settings s = {.tls = tls,

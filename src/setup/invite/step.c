@@ -3,6 +3,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/process.h"
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
 
@@ -18,15 +19,6 @@
 #define LOCK_POLL_MS 10u
 #define HISTORY_MAX  64u /* sentences that an invitation keeps */
 
-/* A process that is suspended with Ctrl-Z while it holds the lock would stop all attendants. */
-static void mask_suspension(int how)
-{
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGTSTP);
-    pthread_sigmask(how, &set, NULL);
-}
-
 enum rc step_begin(struct step *s, struct attendant *a, struct err *err)
 {
     *s = (struct step){.a = a,
@@ -35,7 +27,8 @@ enum rc step_begin(struct step *s, struct attendant *a, struct err *err)
                        .calls.retry = CALLS_RETRY_UNAVAILABLE,
                        .now_s = calls_now_s(),
                        .lock_fd = -1};
-    mask_suspension(SIG_BLOCK);
+    /* A process that Ctrl-Z suspends while it holds the lock would stop all attendants. */
+    process_mask_signal(SIG_BLOCK, SIGTSTP);
     return cluster_file_read(a->opt.dir, &s->calls.arena, &s->cluster, err);
 }
 
@@ -52,7 +45,7 @@ enum rc step_end(struct step *s, enum rc rc)
     arena_wipe(&s->calls.arena);
     calls_fini(&s->calls);
     ca_owner_leave(&s->owner);
-    mask_suspension(SIG_UNBLOCK);
+    process_mask_signal(SIG_UNBLOCK, SIGTSTP);
     return rc;
 }
 

@@ -2,10 +2,10 @@
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "setup/node/store.h"
 #include "setup/profile/places.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -61,11 +61,7 @@ const struct sibling *siblings_find(const struct siblings *all, const char *invi
 
 bool siblings_is_running(const struct sibling *b)
 {
-    int fd = open(b->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    if (fd >= 0)
-        close(fd);
-    return locked;
+    return store_path_is_locked(b->dir);
 }
 
 enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err)

@@ -30,15 +30,6 @@ bool store_exists(struct node *n)
     return exists;
 }
 
-static bool is_locked(const char *db)
-{
-    int fd = open(db, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    if (fd >= 0)
-        close(fd);
-    return locked;
-}
-
 static enum rc examine(const struct datadir *dir, struct env *env, enum store_state *out,
                        struct err *err)
 {
@@ -47,7 +38,7 @@ static enum rc examine(const struct datadir *dir, struct env *env, enum store_st
         *out = datadir_has_log(dir, env->disk) ? STORE_WRITTEN : STORE_NONE;
         return RC_OK;
     }
-    if (is_locked(dir->db)) {
+    if (store_path_is_locked(dir->db)) {
         *out = STORE_RUNNING;
         return RC_OK;
     }
@@ -104,14 +95,14 @@ const char *store_find_other_file(struct node *n)
 bool store_await_unlocked(struct node *n)
 {
     struct datadir dir = {0};
-    bool locked =
-        datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && is_locked(dir.db);
+    bool locked = datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK &&
+                  store_path_is_locked(dir.db);
     for (int i = 0; i < UNLOCK_TRIES && locked; i++) {
         if (i == UNLOCK_QUIET)
             setup_say("A server is running on %s. Waiting up to %d s for it to exit.",
                       n->places.data, UNLOCK_TRIES * UNLOCK_PAUSE_MS / 1000);
         setup_sleep_ms(UNLOCK_PAUSE_MS);
-        locked = is_locked(dir.db);
+        locked = store_path_is_locked(dir.db);
     }
     datadir_fini(&dir);
     return !locked;
@@ -153,4 +144,13 @@ enum rc store_rename(struct node *n, const char *from, const char *to)
         return RC_OK;
     enum rc rc = rc_of_errno(errno);
     return err_set(&n->s->err, rc, "cannot rename %s to %s: %s", from, to, rc_text(rc));
+}
+
+bool store_path_is_locked(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (fd >= 0)
+        close(fd);
+    return locked;
 }

@@ -31,4 +31,6 @@ MUST_USE enum rc store_delete(struct node *n, const char *path);
 /* Rename a directory inside the data directory durably. */
 MUST_USE enum rc store_rename(struct node *n, const char *from, const char *to);
 
+bool store_path_is_locked(const char *path); /* exclusively, with flock */
+
 #endif

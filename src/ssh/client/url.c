@@ -1,6 +1,7 @@
 #include "ssh/client/url.h"
 
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "core/text/host_pattern.h"
 #include "core/text/url_split.h"
 #include "ssh/client/hostkey.h"
@@ -12,11 +13,6 @@
 #define SEED_PORT 2379u
 
 /* ---- The SSH host ---- */
-
-static bool is_given(const char *text)
-{
-    return text && *text;
-}
 
 static enum rc check_parts(const struct host_url *parts, struct err *err)
 {
@@ -80,7 +76,7 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
         check_parts(&parts, &why) != RC_OK || take_tokens(&parts.addr, &why) != RC_OK)
         return err_set(err, RC_INVALID, "--ssh-url: %s; expected [USER@]HOST[:PORT][?hostkey=KEY]",
                        why.text);
-    bool apart = is_given(url->hostkey);
+    bool apart = text_is_set(url->hostkey);
     const char *key = apart ? url->hostkey : parts.query + (*parts.query ? PARAMETER.n : 0);
     if (*key && hostkey_pin_check(key, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s: %s", apart ? "--ssh-hostkey" : "--ssh-url", why.text);
@@ -104,8 +100,8 @@ static void take_keys(struct sshconf_host *host, struct arena *arena, const char
                       const char *id)
 {
     host->pinned_host_key = hostkey;
-    host->scan_identities = !is_given(id) && host->default_identities;
-    if (is_given(id))
+    host->scan_identities = !text_is_set(id) && host->default_identities;
+    if (text_is_set(id))
         tunnel_use_identity(host, id, arena);
 }
 

@@ -1,12 +1,9 @@
 #include "ssh/config/shell.h"
 
-#include "core/base/must.h"
+#include "core/os/process.h"
 #include "ssh/config/files.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -19,33 +16,11 @@ const char *sshconf_shell(void)
     return shell && *shell ? shell : "/bin/sh";
 }
 
-/* Returns an errno. */
-static int spawn(const char *const *argv, pid_t *pid)
-{
-    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the cast only drops a const */
-    char *const *words = (char *const *)(uintptr_t)argv;
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attr;
-    sigset_t signals;
-    must(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attr) == 0);
-    posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    sigemptyset(&signals);
-    posix_spawnattr_setsigmask(&attr, &signals);
-    sigaddset(&signals, SIGPIPE);
-    posix_spawnattr_setsigdefault(&attr, &signals);
-    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int errnum = posix_spawn(pid, argv[0], &files, &attr, words, environ);
-    posix_spawnattr_destroy(&attr);
-    posix_spawn_file_actions_destroy(&files);
-    return errnum;
-}
-
 enum rc sshconf_run(const char *const *argv, int *status, struct err *err)
 {
     int how = -1;
     pid_t pid = 0;
-    int errnum = spawn(argv, &pid);
+    int errnum = process_spawn(argv, false, -1, -1, &pid);
     if (errnum)
         return err_set(err, rc_of_errno(errnum), "cannot run %s: %s", argv[0],
                        strerrordesc_np(errnum));
