@@ -47,7 +47,7 @@ test: setup ## build and run every suite; ONLY=lease selects by word or suite; T
 	@$(configure)
 	@$(call ninja,all)
 	@ln -sf $(program) build/moat
-	@tools/peers $(if $(filter test,$(TIER)),--debian)
+	@MOAT_TIER=$(TIER) tools/peers $(if $(filter test,$(TIER)),--debian)
 	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
 	@MOAT_TIER=$(TIER) tests/run $(ONLY)
 

@@ -100,7 +100,7 @@ foreach line : fs.read('tools/layers.txt').split('\n')
     folder_options += {'dependencies': needs + [version_define]}
   endif
   # Optimizing sanitized code doubles the compile time, which pays off only where tests spend theirs.
-  if get_option('b_sanitize') != 'none' and folder.split('/')[0] in ['core', 'wire', 'db']
+  if get_option('b_sanitize').contains('address') and folder.split('/')[0] in ['core', 'wire', 'db']
     folder_options += {'override_options': ['optimization=1']}
   endif
   subdir('src' / folder) # sets lib
