@@ -5,6 +5,7 @@ import pathlib
 
 from auth_session import AUTH, CHEAP, KV, MAINTENANCE, Session, move_in
 from cluster import Cluster
+from data_files import contents
 from harness import check, same, test, wait_for
 
 INVALID = ("UNAUTHENTICATED", "etcdserver: invalid auth token")
@@ -102,6 +103,6 @@ def not_stored(scratch):
     digests = [hashlib.sha256(one).digest() for one in letters]
     check(not any(secret in snapshot.read_bytes() for secret in letters + digests), "in the snapshot")
     users.leader.stop()
-    files = [path.read_bytes() for path in pathlib.Path(users.leader.data).rglob("*") if path.is_file()]
+    files = [contents(path) for path in pathlib.Path(users.leader.data).rglob("*") if path.is_file()]
     check(all(any(digest in data for data in files) for digest in digests), "a digest is missing")
     check(not any(one in data for one in letters for data in files), "a file contains a token")

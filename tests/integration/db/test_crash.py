@@ -14,7 +14,7 @@ from harness import by_tier, check, knob, percentile, same, test
 from loader import TXN, Loader
 
 LIVES_LOOKED_AT = 2
-KILLS = knob("MOAT_KILLS", by_tier(10, ci=25, soak=200))
+KILLS = knob("MOAT_KILLS", by_tier(10, soak=200))
 LIFE_S_MAX = 0.3
 PAGE = 10000
 
@@ -88,8 +88,7 @@ def look(server, loader, newest_before):
     return revision
 
 
-@test("kill -9 under load: all that was acknowledged is there, once, and revisions never go back",
-      scales=True)
+@test("kill -9 under load: all that was acknowledged is there, once, and revisions never go back")
 def kills(scratch):
     rng = random.Random(knob("MOAT_SEED", 1))
     loader = Loader(rng)

@@ -301,6 +301,8 @@ def many(scratch):
         if client.prefix(b"k", count_only=True).count != number:
             raise LeftOut("this machine is too slow: the first leases end before the last are granted")
         while not gone or time.monotonic() < gone[-1] + 0.5:
+            if time.monotonic() < began + ttl - 1:
+                time.sleep(0.02)  # full load is needed only when the leases end
             before = time.monotonic()
             client.put(b"other", b"v")
             after = time.monotonic()

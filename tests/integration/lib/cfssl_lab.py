@@ -29,7 +29,7 @@ class Shop:
         return self.run("sh", "-c", text)
 
     def openssl(self, *words):
-        status, out, err = self.run("openssl", *words)
+        status, out, err = self.run("env", "SSL_CERT_FILE=/dev/null", "openssl", *words)
         same(status, 0, err)
         return out
 

@@ -43,6 +43,8 @@ def isolate(wrapper=list):
         os.environ["MOAT_TESTS_RESTARTED"] = "1"
         os.execv(ISOLATED, [ISOLATED, *wrapper(), sys.executable, *sys.argv])
     hide_client_directory()
+    # No test server has a public certificate, and OpenSSL needs 0.1 s to load the system's CAs.
+    os.environ["SSL_CERT_FILE"] = os.devnull
 
 
 def close(passed, failed, skipped):

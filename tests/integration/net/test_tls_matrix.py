@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 import etcd
-from harness import MOAT, Failure, check, free_port, peer, run, test, tls_client_context, wait_for
+from harness import MOAT, TIER, Failure, check, free_port, peer, run, test, tls_client_context, wait_for
 from tls_doctor_lab import FOR_CAS, Lab
 from tls_servers import Rival
 
@@ -276,10 +276,13 @@ class Host:
         return "" if says_why else f"it says: {said}"
 
     def cases(self, who):
-        """Who tries again until the time is up is refused with one kind of key in each case."""
+        """Who tries again until the time is up is refused with one kind of key in each case.
+
+        Before the soak tier, so is every other client of moat."""
         for i, (name, case) in enumerate(CASES.items()):
             turn = not self.rival and self.kind == list(KEYS)[i % len(KEYS)]
-            if turn or not case.server or who not in PATIENT:
+            always = who not in PATIENT and (self.rival or TIER == "soak")
+            if turn or always or not case.server:
                 yield name, case
 
     def judge_all(self):

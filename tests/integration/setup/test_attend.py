@@ -7,6 +7,7 @@ import re
 import socket
 from pathlib import Path
 
+from data_files import contents
 from harness import check, has, same, test, wait_for, without_sanitizers
 from hosts import Site
 from howto import Shell, blocks
@@ -122,7 +123,7 @@ def keys_stay(scratch):
     cluster = Local(scratch).form()
     cluster.enrol("--user app --root", "--dir app")
     cluster.sh("moat ctl snapshot save snapshot")
-    files = {path: path.read_bytes() for path in Path("/home/ann").rglob("*") if path.is_file()}
+    files = {path: contents(path) for path in Path("/home/ann").rglob("*") if path.is_file()}
     files["log"] = "".join(program.log() for program in cluster.programs).encode()
     check(b"BEGIN CERTIFICATE REQUEST" in files[Path("/home/ann/snapshot")], "the history of the mailboxes")
     keys = [path for path in files if str(path).endswith("/key.pem") and b"BEGIN EC" in files[path]]

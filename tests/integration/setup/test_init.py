@@ -6,6 +6,7 @@ import re
 import socket
 from pathlib import Path
 
+from data_files import contents
 from harness import check, has, same, test, wait_for, without_sanitizers
 from invited import CA, STATE, Local, suggested, tokens_of
 
@@ -18,7 +19,7 @@ def listed(cluster):
 
 
 def files(*directories):
-    return {str(path): path.read_bytes() for directory in directories
+    return {str(path): contents(path) for directory in directories
             for path in Path(directory).rglob("*") if path.is_file()}
 
 
@@ -108,7 +109,7 @@ def keys_stay(scratch):
 
 
 def memory_of(pid):
-    data = b""
+    data = bytearray()
     maps = Path(f"/proc/{pid}/maps").read_text("utf-8")
     without_sanitizers("search memory")
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
