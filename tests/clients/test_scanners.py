@@ -45,7 +45,7 @@ def sslscan(scratch):
         check("GCM" in suite or "CHACHA20" in suite, suite)
 
 
-@test("testssl.sh: nothing above low", tier="soak")
+@test("testssl.sh: nothing above low")
 def testssl(scratch):
     server = served(scratch, "rsa:2048")
     path = scratch.sub("found.json")

@@ -32,7 +32,7 @@ os.environ["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
 _NEEDS_GO = "with Go 1.26 or newer (from go.dev), run: make test TIER=ci"
 # The peers that Debian does not package.
 _PEER_HINTS = {"etcd-3.7": _NEEDS_GO, "cfssl-1.6": _NEEDS_GO, "ssh-go": _NEEDS_GO,
-               "s3": "with micromamba installed, run: make test TIER=ci"}
+               "s3": "with micromamba installed, run: make test TIER=ci (for weed, TIER=soak)"}
 
 
 class Failure(Exception):

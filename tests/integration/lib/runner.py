@@ -6,6 +6,7 @@ import faulthandler
 import os
 import shutil
 import signal
+import ssl
 import sys
 import tempfile
 import time
@@ -35,6 +36,13 @@ def hide_client_directory():
         atexit.register(shutil.rmtree, os.environ["HOME"], ignore_errors=True)
 
 
+def hide_system_cas():
+    """No test server has a public certificate, and OpenSSL needs 0.1 s to load the system's CAs."""
+    if bundle := ssl.get_default_verify_paths().cafile:
+        os.environ.setdefault("CURL_CA_BUNDLE", bundle)  # with an empty file, curl starts no handshake
+        os.environ["SSL_CERT_FILE"] = os.devnull
+
+
 def isolate(wrapper=list):
     """Start this program again in a network namespace of its own, unless that has been done.
 
@@ -43,8 +51,7 @@ def isolate(wrapper=list):
         os.environ["MOAT_TESTS_RESTARTED"] = "1"
         os.execv(ISOLATED, [ISOLATED, *wrapper(), sys.executable, *sys.argv])
     hide_client_directory()
-    # No test server has a public certificate, and OpenSSL needs 0.1 s to load the system's CAs.
-    os.environ["SSL_CERT_FILE"] = os.devnull
+    hide_system_cas()
 
 
 def close(passed, failed, skipped):

@@ -202,7 +202,6 @@ class Lab:
         folders = [f"{root}/usr/{kind}" for root in (OPENSSH, OTHERS, "") for kind in ("bin", "sbin")]
         self.environment = {"PATH": ":".join(["/run/lab/bin", *folders]),
                             "LD_LIBRARY_PATH": ":".join(libraries),
-                            "SSL_CERT_FILE": os.devnull,  # as in runner.isolate
                             "PYTHONPATH": OTHERS + "/usr/lib/python3/dist-packages"}
         self.sh(f"ip link set lo up && ssh-keygen -q -t ed25519 -N '' -f {HOST_KEY}")
         self.host_key = Path(HOST_KEY + ".pub").read_text("ascii").strip()

@@ -276,12 +276,11 @@ class Host:
         return "" if says_why else f"it says: {said}"
 
     def cases(self, who):
-        """Who tries again until the time is up is refused with one kind of key in each case.
-
-        Before the soak tier, so is every other client of moat."""
+        """Test each refusal with one key type. In soak, clients that do not retry use every key type."""
         for i, (name, case) in enumerate(CASES.items()):
             turn = not self.rival and self.kind == list(KEYS)[i % len(KEYS)]
-            always = who not in PATIENT and (self.rival or TIER == "soak")
+            # The outcome for a suite depends on the key type, so every tier tries all of them.
+            always = who not in PATIENT and (self.rival or TIER == "soak" or case.odd == "suites")
             if turn or always or not case.server:
                 yield name, case
 
