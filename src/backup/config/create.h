@@ -13,7 +13,7 @@ struct backup_creation { /* the caller owns the paths and the password */
     char *password_path; /* NULL unless a password must be stored */
     struct buf password; /* the contents of that file */
     bool has_marker;     /* the target had a marker before */
-    const char *failed;  /* result: the one of these paths that could not be created, or NULL */
+    const char *failed;  /* result: the path that could not be created, or NULL */
 };
 
 /* Complete k, and add the recipients of `extra`. Returns false if there are too many. */

@@ -25,7 +25,7 @@ MUST_USE enum rc joining_await(struct joining *j, struct message_answer *out);
 
 /* Run `moat join` with a member's token. Frees j->s, and returns the exit status. */
 int join_member(struct joining *j);
-/* The same with a user's token. The files belong to the account `owner`, unless it is NULL. */
+/* Like join_member, with a user's token. The files belong to `owner`, unless it is NULL. */
 int join_user(struct joining *j, const char *owner);
 
 /* Start the member that has joined here. Frees s, and returns the exit status or JOIN_NO_MEMBER. */
