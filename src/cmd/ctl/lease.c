@@ -76,14 +76,8 @@ static void revoke_simple(const struct ctl *ctl, const void *reply)
         printf("lease %016" PRIx64 " revoked\n", (uint64_t)id);
 }
 
-static void revoke_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_lease_revoke_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static const struct print_form form_revoke = {&wire_lease_revoke_response, revoke_simple,
-                                              revoke_fields};
+                                              print_header_fields};
 
 int cmd_lease_revoke(struct ctl *ctl)
 {

@@ -133,6 +133,12 @@ void print_header(const struct ctl *ctl, const struct pb_response_header *h)
     printf("\"RaftTerm\" : %" PRIu64 "\n", h->raft_term);
 }
 
+void print_header_fields(const struct ctl *ctl, const void *reply)
+{
+    struct pb_response_header *const *header = reply;
+    print_header(ctl, *header);
+}
+
 void print_kv_fields(const struct ctl *ctl, const char *prefix, const struct pb_key_value *kv)
 {
     print_named(prefix, "Key", kv->key);

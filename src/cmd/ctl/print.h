@@ -35,6 +35,7 @@ void print_kv(const struct ctl *ctl, const struct pb_key_value *kv);
 
 /* Helpers for --write-out=fields. */
 void print_header(const struct ctl *ctl, const struct pb_response_header *h);
+void print_header_fields(const struct ctl *ctl, const void *reply); /* for a header-only response */
 void print_kv_fields(const struct ctl *ctl, const char *prefix, const struct pb_key_value *kv);
 void print_quoted(const char *name, struct slice text); /* prints "Name" : "text" */
 void print_id(const struct ctl *ctl, const char *name, uint64_t id);

@@ -16,13 +16,8 @@ static void add_simple(const struct ctl *ctl, const void *reply)
     printf("Role %s created\n", ctl->args.v[0]);
 }
 
-static void add_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_role_add_response *r = reply;
-    print_header(ctl, r->header);
-}
-
-static const struct print_form form_add = {&wire_auth_role_add_response, add_simple, add_fields};
+static const struct print_form form_add = {&wire_auth_role_add_response, add_simple,
+                                           print_header_fields};
 
 int cmd_role_add(struct ctl *ctl)
 {
@@ -45,14 +40,8 @@ static void delete_simple(const struct ctl *ctl, const void *reply)
     printf("Role %s deleted\n", ctl->args.v[0]);
 }
 
-static void delete_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_role_delete_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static const struct print_form form_delete = {&wire_auth_role_delete_response, delete_simple,
-                                              delete_fields};
+                                              print_header_fields};
 
 int cmd_role_delete(struct ctl *ctl)
 {
@@ -253,14 +242,8 @@ static void grant_simple(const struct ctl *ctl, const void *reply)
     printf("Role %s updated\n", ctl->args.v[0]);
 }
 
-static void grant_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_role_grant_permission_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static const struct print_form form_grant = {&wire_auth_role_grant_permission_response,
-                                             grant_simple, grant_fields};
+                                             grant_simple, print_header_fields};
 
 int cmd_role_grant_permission(struct ctl *ctl)
 {
@@ -281,12 +264,6 @@ int cmd_role_grant_permission(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_grant, &response) : code;
 }
 
-static void revoke_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_role_revoke_permission_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static void print_revoked(const struct ctl *ctl, struct slice end)
 {
     const char *role = ctl->args.v[0];
@@ -301,7 +278,7 @@ static void print_revoked(const struct ctl *ctl, struct slice end)
 }
 
 static const struct print_form form_revoke = {&wire_auth_role_revoke_permission_response, NULL,
-                                              revoke_fields};
+                                              print_header_fields};
 
 int cmd_role_revoke_permission(struct ctl *ctl)
 {

@@ -73,13 +73,8 @@ static void add_simple(const struct ctl *ctl, const void *reply)
     printf("User %.*s created\n", (int)n, ctl->args.v[0]);
 }
 
-static void add_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_user_add_response *r = reply;
-    print_header(ctl, r->header);
-}
-
-static const struct print_form form_add = {&wire_auth_user_add_response, add_simple, add_fields};
+static const struct print_form form_add = {&wire_auth_user_add_response, add_simple,
+                                           print_header_fields};
 
 int cmd_user_add(struct ctl *ctl)
 {
@@ -103,14 +98,8 @@ static void delete_simple(const struct ctl *ctl, const void *reply)
     print_sentence("User ", ctl->args.v[0], " deleted", "");
 }
 
-static void delete_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_user_delete_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static const struct print_form form_delete = {&wire_auth_user_delete_response, delete_simple,
-                                              delete_fields};
+                                              print_header_fields};
 
 int cmd_user_delete(struct ctl *ctl)
 {
@@ -209,14 +198,8 @@ static void passwd_simple(const struct ctl *ctl, const void *reply)
     printf("Password updated\n");
 }
 
-static void passwd_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_user_change_password_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static const struct print_form form_passwd = {&wire_auth_user_change_password_response,
-                                              passwd_simple, passwd_fields};
+                                              passwd_simple, print_header_fields};
 
 int cmd_user_passwd(struct ctl *ctl)
 {
@@ -241,14 +224,8 @@ static void grant_simple(const struct ctl *ctl, const void *reply)
     print_sentence("Role ", ctl->args.v[1], " is granted to user ", ctl->args.v[0]);
 }
 
-static void grant_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_user_grant_role_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static const struct print_form form_grant = {&wire_auth_user_grant_role_response, grant_simple,
-                                             grant_fields};
+                                             print_header_fields};
 
 int cmd_user_grant_role(struct ctl *ctl)
 {
@@ -271,14 +248,8 @@ static void revoke_simple(const struct ctl *ctl, const void *reply)
     print_sentence("Role ", ctl->args.v[1], " is revoked from user ", ctl->args.v[0]);
 }
 
-static void revoke_fields(const struct ctl *ctl, const void *reply)
-{
-    const struct pb_auth_user_revoke_role_response *r = reply;
-    print_header(ctl, r->header);
-}
-
 static const struct print_form form_revoke = {&wire_auth_user_revoke_role_response, revoke_simple,
-                                              revoke_fields};
+                                              print_header_fields};
 
 int cmd_user_revoke_role(struct ctl *ctl)
 {
