@@ -5,29 +5,27 @@
 #include <stdlib.h>
 
 struct deferred {
-    struct layer layer;
-    struct layer *above; /* NULL: it waits */
+    struct deferred_layer held;
     struct list item;
     struct layer *(*make)(void *arg);
     void *arg;
-    struct buf early;
 };
 
 static struct deferred *of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct deferred, layer);
+    return CONTAINER_OF(l, struct deferred, held.layer);
 }
 
 static void make_above(struct deferred *d)
 {
     list_remove(&d->item);
-    d->above = d->make(d->arg);
-    d->above->below = d->layer.below;
+    d->held.above = d->make(d->arg);
+    d->held.above->below = d->held.layer.below;
 }
 
-static enum rc deferred_feed(struct layer *l, struct slice in)
+enum rc deferred_feed(struct layer *l, struct slice in)
 {
-    struct deferred *d = of(l);
+    struct deferred_layer *d = CONTAINER_OF(l, struct deferred_layer, layer);
     if (d->above)
         return d->above->ops->feed(d->above, in);
     buf_append_slice(&d->early, in);
@@ -35,25 +33,25 @@ static enum rc deferred_feed(struct layer *l, struct slice in)
     return RC_OK;
 }
 
-static enum rc deferred_emit(struct layer *l, struct buf *out, size_t max)
+enum rc deferred_emit(struct layer *l, struct buf *out, size_t max)
 {
-    struct deferred *d = of(l);
+    struct deferred_layer *d = CONTAINER_OF(l, struct deferred_layer, layer);
     return d->above ? d->above->ops->emit(d->above, out, max) : RC_OK;
 }
 
-static bool deferred_pending(const struct layer *l)
+bool deferred_pending(const struct layer *l)
 {
-    const struct deferred *d = (const void *)((const char *)l - offsetof(struct deferred, layer));
+    const struct deferred_layer *d = (const void *)l; /* its first member */
     return d->above && d->above->ops->pending(d->above);
 }
 
 static void deferred_close(struct layer *l, enum rc why)
 {
     struct deferred *d = of(l);
-    if (!d->above)
+    if (!d->held.above)
         make_above(d);
-    d->above->ops->close(d->above, why);
-    buf_fini(&d->early);
+    d->held.above->ops->close(d->held.above, why);
+    buf_fini(&d->held.early);
     free(d);
 }
 
@@ -61,9 +59,9 @@ static void deferred_close(struct layer *l, enum rc why)
 static void deferred_ended(struct layer *l)
 {
     struct deferred *d = of(l);
-    if (!d->above)
+    if (!d->held.above)
         make_above(d);
-    d->above->ops->ended(d->above);
+    d->held.above->ops->ended(d->held.above);
 }
 
 struct layer *deferred_new(struct list *queue, struct layer *(*make)(void *arg), void *arg)
@@ -71,23 +69,23 @@ struct layer *deferred_new(struct list *queue, struct layer *(*make)(void *arg),
     static const struct layer_ops ops = {deferred_feed, deferred_emit, deferred_pending,
                                          deferred_close, deferred_ended};
     struct deferred *d = mem_alloc(sizeof(*d));
-    *d = (struct deferred){.layer.ops = &ops, .make = make, .arg = arg};
+    *d = (struct deferred){.held.layer.ops = &ops, .make = make, .arg = arg};
     list_add_tail(queue, &d->item);
-    return &d->layer;
+    return &d->held.layer;
 }
 
 void deferred_release(struct list *queue)
 {
     while (!list_empty(queue)) {
         struct deferred *d = CONTAINER_OF(queue->next, struct deferred, item);
-        struct layer_below *below = d->layer.below;
+        struct layer_below *below = d->held.layer.below;
         make_above(d);
-        if (d->early.n == 0)
+        if (d->held.early.n == 0)
             continue;
         below->pause(below, false);
-        if (d->above->ops->feed(d->above, buf_slice(&d->early)) != RC_OK)
+        if (d->held.above->ops->feed(d->held.above, buf_slice(&d->held.early)) != RC_OK)
             below->finish(below);
-        buf_fini(&d->early);
+        buf_fini(&d->held.early);
         below->wake(below);
     }
 }

@@ -6,6 +6,16 @@
 #include "core/base/list.h"
 #include "core/env/layer.h"
 
+/* A layer that buffers its input until `above` is set, and then passes everything through. */
+struct deferred_layer {
+    struct layer layer;
+    struct layer *above;
+    struct buf early;
+};
+enum rc deferred_feed(struct layer *l, struct slice in);
+enum rc deferred_emit(struct layer *l, struct buf *out, size_t max);
+bool deferred_pending(const struct layer *l);
+
 /* Create a placeholder protocol layer for a connection and add it to queue. `make` creates the real
  * protocol layer, which must implement the operation `ended`. `make` is called exactly once, at the
  * latest when the connection closes. */

@@ -1,6 +1,7 @@
 #include "daemon/listen/peer_san.h"
 
 #include "core/base/mem.h"
+#include "daemon/listen/deferred.h"
 #include "net/dns/verify_host.h"
 #include "net/io/address.h"
 
@@ -9,54 +10,30 @@
 #include <unistd.h>
 
 struct peer_san {
-    struct layer layer;
-    struct layer *above; /* NULL: not decided yet */
+    struct deferred_layer held;
     struct lookup *lookup;
     struct peer_san_options opt;
     struct tls_sans sans;
-    struct buf name;  /* who.name's */
-    struct buf early; /* what came meanwhile */
+    struct buf name; /* who.name's */
 };
 
 static struct peer_san *of(struct layer *l)
 {
-    return CONTAINER_OF(l, struct peer_san, layer);
+    return CONTAINER_OF(l, struct peer_san, held.layer);
 }
 
 /* ---- The layer: once the peer is verified, it passes everything through ---- */
-
-static enum rc san_feed(struct layer *l, struct slice in)
-{
-    struct peer_san *d = of(l);
-    if (d->above)
-        return d->above->ops->feed(d->above, in);
-    buf_append_slice(&d->early, in);
-    l->below->pause(l->below, true);
-    return RC_OK;
-}
-
-static enum rc san_emit(struct layer *l, struct buf *out, size_t max)
-{
-    struct peer_san *d = of(l);
-    return d->above ? d->above->ops->emit(d->above, out, max) : RC_OK;
-}
-
-static bool san_pending(const struct layer *l)
-{
-    const struct peer_san *d = (const void *)((const char *)l - offsetof(struct peer_san, layer));
-    return d->above && d->above->ops->pending(d->above);
-}
 
 static void san_close(struct layer *l, enum rc why)
 {
     struct peer_san *d = of(l);
     if (d->lookup)
         lookup_cancel(d->lookup);
-    if (d->above)
-        d->above->ops->close(d->above, why);
+    if (d->held.above)
+        d->held.above->ops->close(d->held.above, why);
     tls_sans_fini(&d->sans);
     buf_fini(&d->name);
-    buf_fini(&d->early);
+    buf_fini(&d->held.early);
     free(d);
 }
 
@@ -88,15 +65,15 @@ static void refuse_names(struct peer_san *d, const char *address, const char *wh
 
 static void open_door(struct peer_san *d)
 {
-    struct layer_below *below = d->layer.below;
-    AUTO(buf_fini) struct buf early = d->early;
-    d->early = (struct buf){0};
-    d->above = d->opt.serve(d->opt.arg, &d->opt.who);
-    d->above->below = below;
+    struct layer_below *below = d->held.layer.below;
+    AUTO(buf_fini) struct buf early = d->held.early;
+    d->held.early = (struct buf){0};
+    d->held.above = d->opt.serve(d->opt.arg, &d->opt.who);
+    d->held.above->below = below;
     below->pause(below, false);
-    if (early.n > 0 && d->above->ops->feed(d->above, buf_slice(&early)) != RC_OK)
+    if (early.n > 0 && d->held.above->ops->feed(d->held.above, buf_slice(&early)) != RC_OK)
         below->finish(below);
-    if (d->above->ops->pending(d->above))
+    if (d->held.above->ops->pending(d->held.above))
         below->wake(below);
 }
 
@@ -124,7 +101,7 @@ static void on_found(void *arg, bool named, const char *why)
     }
     host_of(d->opt.who.address, host);
     refuse_names(d, host, why);
-    d->layer.below->finish(d->layer.below);
+    d->held.layer.below->finish(d->held.layer.below);
 }
 
 static bool has_address(const struct tls_sans *sans, const char *host)
@@ -138,9 +115,9 @@ static bool has_address(const struct tls_sans *sans, const char *host)
 static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sans *sans,
                                const char *host)
 {
-    static const struct layer_ops ops = {san_feed, san_emit, san_pending, san_close};
+    static const struct layer_ops ops = {deferred_feed, deferred_emit, deferred_pending, san_close};
     struct peer_san *d = mem_zalloc(sizeof(*d));
-    *d = (struct peer_san){.layer.ops = &ops, .opt = *opt, .sans = *sans};
+    *d = (struct peer_san){.held.layer.ops = &ops, .opt = *opt, .sans = *sans};
     buf_append_slice(&d->name, opt->who.name);
     d->opt.who.name = buf_slice(&d->name);
     d->opt.peer = NULL;
@@ -152,7 +129,7 @@ static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sa
                                                  .names_of = verify_host_reverse_lookup,
                                                  .found = on_found,
                                                  .arg = d});
-    return &d->layer;
+    return &d->held.layer;
 }
 
 /* The kernel sends to an address of this machine from that same address. Connecting a UDP socket
