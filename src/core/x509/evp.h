@@ -21,4 +21,7 @@ static inline struct pki_key *pki_key_of(EVP_PKEY *key)
     return (struct pki_key *)(void *)key;
 }
 
+/* selection is EVP_PKEY_PUBLIC_KEY or EVP_PKEY_KEYPAIR. Returns NULL for invalid parameters. */
+EVP_PKEY *pki_evp_build(const char *algorithm, OSSL_PARAM_BLD *of, int selection);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include <openssl/ec.h>
 #include <openssl/err.h>
+#include <openssl/param_build.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 
@@ -181,4 +182,17 @@ const EVP_MD *pki_digest_for(const struct pki_key *key)
         break;
     }
     return NULL;
+}
+
+EVP_PKEY *pki_evp_build(const char *algorithm, OSSL_PARAM_BLD *of, int selection)
+{
+    OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(of);
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, algorithm, NULL);
+    EVP_PKEY *key = NULL;
+    must(params && ctx);
+    if (EVP_PKEY_fromdata_init(ctx) != 1 || EVP_PKEY_fromdata(ctx, &key, selection, params) != 1)
+        key = NULL;
+    EVP_PKEY_CTX_free(ctx);
+    OSSL_PARAM_free(params);
+    return key;
 }

@@ -58,20 +58,6 @@ enum rc ssh_key_parse(struct slice blob, struct ssh_key *out, struct err *err)
 
 /* ---- OpenSSL's form ---- */
 
-static EVP_PKEY *build(const char *algorithm, OSSL_PARAM_BLD *of)
-{
-    OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(of);
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, algorithm, NULL);
-    EVP_PKEY *key = NULL;
-    must(params && ctx);
-    if (EVP_PKEY_fromdata_init(ctx) != 1 ||
-        EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_PUBLIC_KEY, params) != 1)
-        key = NULL;
-    EVP_PKEY_CTX_free(ctx);
-    OSSL_PARAM_free(params);
-    return key;
-}
-
 /* RFC 5656 3.1: the curve's name, and a point on it. */
 static EVP_PKEY *load_ecdsa(const struct ssh_key_type *type, struct rd *r)
 {
@@ -85,7 +71,7 @@ static EVP_PKEY *load_ecdsa(const struct ssh_key_type *type, struct rd *r)
     int ok = OSSL_PARAM_BLD_push_utf8_string(of, OSSL_PKEY_PARAM_GROUP_NAME, theirs, 0) &&
              OSSL_PARAM_BLD_push_octet_string(of, OSSL_PKEY_PARAM_PUB_KEY, point.p, point.n);
     must(ok);
-    EVP_PKEY *key = build("EC", of);
+    EVP_PKEY *key = pki_evp_build("EC", of, EVP_PKEY_PUBLIC_KEY);
     OSSL_PARAM_BLD_free(of);
     return key;
 }
@@ -111,7 +97,7 @@ static EVP_PKEY *load_rsa(struct rd *r)
     int ok = OSSL_PARAM_BLD_push_BN(of, OSSL_PKEY_PARAM_RSA_E, exponent) &&
              OSSL_PARAM_BLD_push_BN(of, OSSL_PKEY_PARAM_RSA_N, modulus);
     must(ok);
-    EVP_PKEY *key = build("RSA", of);
+    EVP_PKEY *key = pki_evp_build("RSA", of, EVP_PKEY_PUBLIC_KEY);
     OSSL_PARAM_BLD_free(of);
     BN_free(exponent);
     BN_free(modulus);

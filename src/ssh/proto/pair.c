@@ -41,19 +41,6 @@ static BIGNUM *read_number(struct rd *r, BN_CTX *pool)
     return number;
 }
 
-static EVP_PKEY *build(const char *algorithm, OSSL_PARAM_BLD *of)
-{
-    OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(of);
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, algorithm, NULL);
-    EVP_PKEY *key = NULL;
-    must(params && ctx);
-    bool ok = EVP_PKEY_fromdata_init(ctx) == 1 &&
-              EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_KEYPAIR, params) == 1;
-    EVP_PKEY_CTX_free(ctx);
-    OSSL_PARAM_free(params);
-    return ok ? key : NULL;
-}
-
 static EVP_PKEY *read_rsa(struct rd *r, BN_CTX *pool, OSSL_PARAM_BLD *of)
 {
     BIGNUM *v[RSA_NUMBERS];
@@ -65,7 +52,7 @@ static EVP_PKEY *read_rsa(struct rd *r, BN_CTX *pool, OSSL_PARAM_BLD *of)
         ok = BN_sub(order, v[P + i], BN_value_one()) && BN_mod(v[DP + i], v[D], order, pool);
     for (size_t i = 0; ok && i < RSA_NUMBERS; i++)
         ok = OSSL_PARAM_BLD_push_BN(of, rsa_names[i], v[i]);
-    return ok ? build("RSA", of) : NULL;
+    return ok ? pki_evp_build("RSA", of, EVP_PKEY_KEYPAIR) : NULL;
 }
 
 static EVP_PKEY *read_ecdsa(struct rd *r, unsigned bits, BN_CTX *pool, OSSL_PARAM_BLD *of)
@@ -78,7 +65,7 @@ static EVP_PKEY *read_ecdsa(struct rd *r, unsigned bits, BN_CTX *pool, OSSL_PARA
               OSSL_PARAM_BLD_push_utf8_string(of, OSSL_PKEY_PARAM_GROUP_NAME, curve, 0) &&
               OSSL_PARAM_BLD_push_octet_string(of, OSSL_PKEY_PARAM_PUB_KEY, point.p, point.n) &&
               OSSL_PARAM_BLD_push_BN(of, OSSL_PKEY_PARAM_PRIV_KEY, scalar);
-    return ok ? build("EC", of) : NULL;
+    return ok ? pki_evp_build("EC", of, EVP_PKEY_KEYPAIR) : NULL;
 }
 
 /* The public half; and then the seed, with the public half again. */
