@@ -263,13 +263,6 @@ void key_text_set(struct buf *out, struct key_set s)
     arena_fini(&p.arena);
 }
 
-const char *key_text_quoted_str(struct arena *a, struct slice bytes)
-{
-    AUTO(buf_fini) struct buf text = {0};
-    key_text_quoted(&text, bytes);
-    return arena_string(a, buf_slice(&text));
-}
-
 const char *key_text_word_str(struct arena *a, struct slice bytes)
 {
     AUTO(buf_fini) struct buf text = {0};

@@ -27,7 +27,6 @@ void key_text_interval(struct buf *out, struct key_interval i);
 void key_text_set(struct buf *out, struct key_set s);
 
 /* The same as strings in an arena, for printf. */
-const char *key_text_quoted_str(struct arena *a, struct slice bytes);
 const char *key_text_word_str(struct arena *a, struct slice bytes);
 const char *key_text_interval_str(struct arena *a, struct key_interval i);
 const char *key_text_set_str(struct arena *a, struct key_set s);

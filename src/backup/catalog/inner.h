@@ -46,7 +46,6 @@ MUST_USE enum rc backup_newest_of(struct backup_catalog *c, const struct backup_
 /* What a timeline's newest manifest, log and mark within a bound show. */
 struct backup_evidence {
     struct backup_header base;
-    struct backup_header log;
     struct backup_header newest; /* of all three; name.last is 0 if there is none */
     int64_t active_ms;           /* the latest of their times */
     int64_t complete_ms;         /* the latest of their complete_ms */

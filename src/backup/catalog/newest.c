@@ -105,8 +105,6 @@ enum rc backup_evidence_find(struct backup_catalog *c, const struct backup_timel
             return rc;
         if (kinds[i] == BACKUP_MANIFEST)
             found.base = h;
-        if (kinds[i] == BACKUP_LOG)
-            found.log = h;
         if (is_newer(&h, &found.newest))
             found.newest = h;
         if (h.name.time_ms > found.active_ms)

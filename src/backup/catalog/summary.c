@@ -41,7 +41,6 @@ static enum rc summarize_once(struct backup_catalog *c, struct backup_timeline *
         .newest = found.newest,
         .active_ms = found.active_ms,
         .rank_ms = found.rank_ms > found.active_ms ? found.rank_ms : found.active_ms,
-        .last_log = found.log,
         .last_base = found.base,
         .first_base = found.base,
     };

@@ -45,9 +45,6 @@ struct backup_timeline_summary {
     int64_t rank_ms;   /* active_ms, or more if an earlier timeline has later times */
     /* The latest time at which the cluster had nothing that this timeline cannot restore, or 0. */
     int64_t complete_ms;
-    /* The verified log with the highest revision; name.last is 0 if there is none. A writer can
-     * watch from its first revision, and so compare more than one revision. */
-    struct backup_header last_log;
     struct backup_header last_base;  /* the newest usable base; name.last is 0 if there is none */
     struct backup_header first_base; /* likewise, the oldest one */
     size_t bases_n;                  /* usable bases */

@@ -180,14 +180,13 @@ void backup_prefetch_set_check(struct backup_prefetch *p, backup_prefetch_check 
     p->check_arg = arg;
 }
 
-static void add(struct backup_prefetch *p, struct store_read read, size_t size)
+void backup_prefetch_add(struct backup_prefetch *p, const char *name, size_t size, size_t size_max)
 {
-    size_t name_size = strlen(read.name) + 1;
+    size_t name_size = strlen(name) + 1;
     struct item *item = mem_zalloc(sizeof(*item) + name_size);
     item->size = size < BACKUP_PREFETCH_BYTES_MAX ? size : BACKUP_PREFETCH_BYTES_MAX;
     item->number = p->added++;
-    item->read = read;
-    item->read.name = memcpy(item->name, read.name, name_size);
+    item->read = (struct store_read){memcpy(item->name, name, name_size), size_max, false};
 
     pthread_mutex_lock(&p->lock);
     *(p->oldest ? &p->newest->next : &p->oldest) = item;
@@ -201,21 +200,6 @@ static void add(struct backup_prefetch *p, struct store_read read, size_t size)
     size_t readers_max = p->store->directory ? DIRECTORY_THREADS : BACKUP_PREFETCH_THREADS;
     if (++p->pending > p->reader_count && p->reader_count < readers_max)
         (void)add_reader(p, NULL); /* fewer readers are only slower */
-}
-
-void backup_prefetch_add(struct backup_prefetch *p, const char *name, size_t size, size_t size_max)
-{
-    add(p, (struct store_read){name, size_max, false}, size);
-}
-
-void backup_prefetch_add_start(struct backup_prefetch *p, const char *name, size_t size)
-{
-    add(p, (struct store_read){name, size, true}, size);
-}
-
-size_t backup_prefetch_pending(const struct backup_prefetch *p)
-{
-    return p->pending;
 }
 
 /* Remove and return the oldest item if it has been read. */

@@ -34,10 +34,6 @@ void backup_prefetch_set_check(struct backup_prefetch *p, backup_prefetch_check 
  * as in a listing, and counts towards BACKUP_PREFETCH_BYTES_MAX. size_max is as for
  * backup_store_get. */
 void backup_prefetch_add(struct backup_prefetch *p, const char *name, size_t size, size_t size_max);
-/* Like backup_prefetch_add, but read the object with backup_store_get_start. */
-void backup_prefetch_add_start(struct backup_prefetch *p, const char *name, size_t size);
-/* Return the number of objects that were added and not yet returned. */
-size_t backup_prefetch_pending(const struct backup_prefetch *p);
 
 /* Wait for the oldest object in the queue, and replace the contents of out with it. Returns RC_END
  * if the queue is empty, and otherwise the result of reading that object. After a failure, the next

@@ -101,7 +101,8 @@ static void any_bytes_are_quoted_visibly_and_read_back(void **state)
     AUTO(arena_fini) struct arena a = {0};
     AUTO(buf_fini) struct buf back = {0};
     const struct slice bytes = SLICE_LIT("\x1b[2J\0\"\\\n\xff\xc3\xa9\xc2\xa0\xe2\x81\xa7\xc2");
-    struct slice quoted = slice_str(key_text_quoted_str(&a, bytes));
+    key_text_quoted(&back, bytes);
+    struct slice quoted = slice_str(arena_string(&a, buf_slice(&back)));
     assert_string_equal((const char *)quoted.p,
                         "\"\\x1b[2J\\x00\\\"\\\\\\n\\xff\xc3\xa9\\u00a0\\u2067\\xc2\"");
     for (size_t n = 0; n < quoted.n; n++)

@@ -17,7 +17,6 @@ static void objects_and_failures_arrive_in_order_whatever_their_sizes(void **sta
         const size_t count = 3 * (size_t)BACKUP_PREFETCH_OBJECTS_MAX;
         for (size_t i = 0; i < count; i++)
             backup_prefetch_add(p, names[i % 4], round && i % 7 == 0 ? SIZE_MAX : 3, 3);
-        assert_int_equal(backup_prefetch_pending(p), count);
         for (size_t i = 0; i < count; i++) {
             enum rc rc = backup_prefetch_next(p, &got, &err);
             if (i % 4 == 2)
@@ -27,9 +26,6 @@ static void objects_and_failures_arrive_in_order_whatever_their_sizes(void **sta
         }
         assert_int_equal(backup_prefetch_next(p, &got, &err), RC_END);
     }
-    backup_prefetch_add_start(p, "ccc", 2);
-    assert_int_equal(backup_prefetch_next(p, &got, &err), RC_OK);
-    assert_true(slice_is(buf_slice(&got), "cc"));
     backup_prefetch_free(p);
 }
 
