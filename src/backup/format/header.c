@@ -105,20 +105,6 @@ void backup_hex_append(struct buf *out, const uint8_t bytes[BACKUP_DIGEST_LEN])
     }
 }
 
-bool backup_hex_parse(struct slice text, uint8_t out[BACKUP_DIGEST_LEN])
-{
-    if (text.n != 2 * (size_t)BACKUP_DIGEST_LEN)
-        return false;
-    for (size_t i = 0; i < BACKUP_DIGEST_LEN; i++) {
-        int high = hex_digit(text.p[2 * i]);
-        int low = hex_digit(text.p[2 * i + 1]);
-        if (high < 0 || low < 0)
-            return false;
-        out[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
-}
-
 static void write_value(enum type type, const void *field, struct buf *out)
 {
     char name[BACKUP_NAME_MAX];
@@ -178,7 +164,7 @@ static bool parse_string(enum type type, struct slice text, void *field)
     case CLUSTER:
         return value_digits(text, 16, UINT64_MAX, field) == RC_OK;
     case DIGEST:
-        return backup_hex_parse(text, field);
+        return value_hex_read(text, BACKUP_DIGEST_LEN, field);
     case TIMELINE:
         if (!backup_timeline_id_valid(text))
             return text.n == 0;

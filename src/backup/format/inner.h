@@ -11,7 +11,6 @@ void backup_header_write(const struct backup_header *h, struct buf *out);
 MUST_USE enum rc backup_header_parse(struct slice line, struct backup_header *out);
 
 void backup_hex_append(struct buf *out, const uint8_t bytes[BACKUP_DIGEST_LEN]);
-MUST_USE bool backup_hex_parse(struct slice text, uint8_t out[BACKUP_DIGEST_LEN]);
 
 /* Set err to say that the object is damaged and why, and return RC_CORRUPT. */
 enum rc backup_damaged(struct err *err, const char *name, const char *fmt, ...) PRINTF(3, 4);

@@ -3,6 +3,7 @@
 
 #include "backup/format/inner.h"
 #include "core/base/must.h"
+#include "core/base/value.h"
 #include "core/crypto/digest.h"
 
 void backup_manifest_fini(struct backup_manifest *m)
@@ -69,7 +70,8 @@ static bool parse_list(struct backup_manifest *m, struct slice body)
         (size - 1) / part_size >= BACKUP_PARTS_MAX)
         return false;
     for (uint32_t i = 0; i * part_size < size; i++) {
-        if (!backup_hex_parse(slice_before(body, ' '), buf_extend(&m->digests, BACKUP_DIGEST_LEN)))
+        if (!value_hex_read(slice_before(body, ' '), BACKUP_DIGEST_LEN,
+                            buf_extend(&m->digests, BACKUP_DIGEST_LEN)))
             return false;
         buf_clear(&line);
         append_line(m, i, &line);

@@ -2,6 +2,7 @@
 
 #include "core/base/text.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -370,4 +371,24 @@ enum rc value_bool(struct slice text, bool *out, struct err *err)
         }
     }
     return err_set(err, RC_MALFORMED, "expected true or false");
+}
+
+bool value_hex_read(struct slice text, size_t n, uint8_t *out)
+{
+    if (text.n != 2 * n)
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        int high = hex_digit(text.p[2 * i]);
+        int low = hex_digit(text.p[2 * i + 1]);
+        if (high < 0 || low < 0)
+            return false;
+        out[i] = (uint8_t)(high << 4 | low);
+    }
+    return true;
+}
+
+void value_hex_write(struct slice bytes, char *out)
+{
+    for (size_t i = 0; i < bytes.n; i++)
+        snprintf(out + 2 * i, 3, "%02x", bytes.p[i]);
 }

@@ -41,4 +41,9 @@ MUST_USE enum rc value_bool(struct slice text, bool *out, struct err *err);
  * character, and RC_LIMIT if the number is greater than max. */
 MUST_USE enum rc value_digits(struct slice text, unsigned base, uint64_t max, uint64_t *out);
 
+/* Parse exactly 2 * n hexadecimal digits into n bytes. A failure may leave out partly written. */
+MUST_USE bool value_hex_read(struct slice text, size_t n, uint8_t *out);
+/* Write two lowercase hexadecimal digits for each byte, and a NUL unless bytes is empty. */
+void value_hex_write(struct slice bytes, char *out);
+
 #endif

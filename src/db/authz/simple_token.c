@@ -100,17 +100,8 @@ void simple_token_conceal(struct slice letters, struct buf *out)
 static bool read_concealed(struct slice carried, uint8_t out[SIMPLE_TOKEN_DIGEST_LEN])
 {
     const struct slice prefix = SLICE_LIT(CONCEALED);
-    if (carried.n != prefix.n + (size_t)2 * SIMPLE_TOKEN_DIGEST_LEN ||
-        !slice_has_prefix(carried, prefix))
-        return false;
-    for (size_t i = 0; i < SIMPLE_TOKEN_DIGEST_LEN; i++) {
-        int high = hex_digit(carried.p[prefix.n + 2 * i]);
-        int low = hex_digit(carried.p[prefix.n + 2 * i + 1]);
-        if (high < 0 || low < 0)
-            return false;
-        out[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
+    return slice_has_prefix(carried, prefix) &&
+           value_hex_read(slice_skip(carried, prefix.n), SIMPLE_TOKEN_DIGEST_LEN, out);
 }
 
 bool simple_token_digest(struct slice carried, uint8_t out[SIMPLE_TOKEN_DIGEST_LEN])

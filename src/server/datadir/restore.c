@@ -2,6 +2,7 @@
 
 #include "core/base/fd.h"
 #include "core/base/mem.h"
+#include "core/base/value.h"
 #include "core/crypto/digest.h"
 #include "core/os/disk.h"
 #include "db/lmdb/dbfile.h"
@@ -54,10 +55,8 @@ static enum rc verify_hash(const char *path, struct slice map, struct err *err)
     digest_sha256(slice_of(map.p, n), sum);
     if (memcmp(sum, map.p + n, sizeof(sum)) == 0)
         return RC_OK;
-    for (size_t i = 0; i < sizeof(sum); i++) {
-        snprintf(stored + 2 * i, 3, "%02x", map.p[n + i]);
-        snprintf(found + 2 * i, 3, "%02x", sum[i]);
-    }
+    value_hex_write(slice_of(map.p + n, sizeof(sum)), stored);
+    value_hex_write(slice_of(sum, sizeof(sum)), found);
     return err_set(err, RC_CORRUPT,
                    "expected sha256 %s, got %s: %s is damaged; use another copy of the snapshot",
                    stored, found, path);

@@ -2,11 +2,10 @@
 
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/base/value.h"
 #include "core/crypto/digest.h"
 #include "core/x509/request.h"
 #include "wire/mailbox.h"
-
-#include <stdio.h>
 
 #define MAC_LEN (2 * (size_t)DIGEST_SHA256_LEN)
 
@@ -56,12 +55,6 @@ static const struct field receipt_fields[] = {
 static const struct field *const tables[MESSAGE_KINDS] = {request_fields, answer_fields,
                                                           receipt_fields};
 
-static void write_hex(const uint8_t *bytes, size_t digits, char *out)
-{
-    for (size_t i = 0; i < digits / 2; i++)
-        snprintf(out + 2 * i, 3, "%02x", bytes[i]);
-}
-
 /* Each kind has its own key, so that no message can be passed off as one of another kind. */
 static void authenticate(const struct token *t, enum message_kind kind, struct slice json,
                          char out[MAC_LEN + 1])
@@ -72,7 +65,7 @@ static void authenticate(const struct token *t, enum message_kind kind, struct s
     digest_hmac(slice_of(t->seed, sizeof(t->seed)), slice_str(label), key);
     digest_hmac(slice_of(key, sizeof(key)), json, mac);
     secret_wipe(key, sizeof(key));
-    write_hex(mac, MAC_LEN, out);
+    value_hex_write(slice_of(mac, MAC_LEN / 2), out);
 }
 
 char *message_key(const char *invitation_id, enum message_kind kind)
@@ -162,5 +155,5 @@ void message_id(struct slice text, char out[MESSAGE_ID_LEN + 1])
 {
     uint8_t hash[DIGEST_SHA256_LEN];
     digest_sha256(text, hash);
-    write_hex(hash, MESSAGE_ID_LEN, out);
+    value_hex_write(slice_of(hash, MESSAGE_ID_LEN / 2), out);
 }

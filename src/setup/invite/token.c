@@ -4,12 +4,12 @@
 #include "core/base/crc32c.h"
 #include "core/base/rd.h"
 #include "core/base/secret.h"
+#include "core/base/value.h"
 #include "core/base/wr.h"
 #include "core/crypto/digest.h"
 #include "core/x509/der.h"
 
 #include <ctype.h>
-#include <stdio.h>
 
 #define SCHEME       "https://"
 #define FLAG_USER    1u
@@ -18,17 +18,11 @@
 #define TIME_S_MAX   253402300799 /* the end of the year 9999 */
 #define COPY_AGAIN   "copy the whole token again, or create a new one with `moat invite`"
 
-static void write_hex(struct slice bytes, char *out)
-{
-    for (size_t i = 0; i < bytes.n; i++)
-        snprintf(out + 2 * i, 3, "%02x", bytes.p[i]);
-}
-
 void token_derive_id(struct token *t)
 {
     uint8_t mac[DIGEST_SHA256_LEN];
     digest_hmac(slice_of(t->seed, sizeof(t->seed)), SLICE_LIT("moat1 id"), mac);
-    write_hex(slice_of(mac, TOKEN_ID_LEN / 2), t->id);
+    value_hex_write(slice_of(mac, TOKEN_ID_LEN / 2), t->id);
 }
 
 /* ---- From text to bytes ---- */
@@ -165,7 +159,7 @@ static enum rc read_fields(struct slice bytes, struct token *t, struct err *err)
     unsigned flags = rd_u8(&r);
     t->kind = flags & FLAG_USER ? TOKEN_USER : TOKEN_MEMBER;
     t->standby = flags & FLAG_STANDBY;
-    write_hex(rd_bytes(&r, TOKEN_CLUSTER_LEN / 2), t->cluster);
+    value_hex_write(rd_bytes(&r, TOKEN_CLUSTER_LEN / 2), t->cluster);
     t->created_s = read_seconds(&r);
     t->expires_s = t->created_s + read_seconds(&r);
     t->name = read_string(&r, "", &t->arena);

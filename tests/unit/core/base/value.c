@@ -280,6 +280,19 @@ static void strict_digits(void **state)
     }
 }
 
+static void hexadecimal_bytes_are_read_back(void **state)
+{
+    (void)state;
+    char text[5];
+    uint8_t bytes[2];
+    value_hex_write(SLICE_LIT("\x0a\xff"), text);
+    assert_string_equal(text, "0aff");
+    assert_true(value_hex_read(SLICE_LIT("0aFF"), 2, bytes));
+    assert_memory_equal(bytes, "\x0a\xff", 2);
+    assert_false(value_hex_read(SLICE_LIT("0af"), 2, bytes));
+    assert_false(value_hex_read(SLICE_LIT("0afg"), 2, bytes));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +305,7 @@ int main(void)
         cmocka_unit_test(durations),
         cmocka_unit_test(booleans),
         cmocka_unit_test(strict_digits),
+        cmocka_unit_test(hexadecimal_bytes_are_read_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
