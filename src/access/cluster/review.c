@@ -220,9 +220,8 @@ bool access_needs_level(const struct access_cluster *c, const struct access_targ
 
 static const char *member_name(const struct access_review *r, const struct pb_level_member *m)
 {
-    AUTO(mem_free_at) char *id = mem_printf("the member %" PRIx64, m->id);
     return m->name.n > 0 ? key_text_word_str(r->arena, m->name)
-                         : arena_string(r->arena, slice_str(id));
+                         : arena_printf(r->arena, "the member %" PRIx64, m->id);
 }
 
 void access_review_level(const struct access_review *r, const struct pb_level_response *levels,

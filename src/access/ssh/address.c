@@ -114,10 +114,8 @@ enum rc access_address_parse(struct arena *a, struct slice text, enum access_for
     p.host = arena_string(a, slice_str(p.addr.name));
     address_normalize(&p.addr);
     access_address_format(&p.addr, shown);
-    AUTO(mem_free_at)
-    char *whole = p.account ? mem_printf("%s/%s", p.account, shown) : mem_strdup(shown);
-    AUTO(mem_free_at) char *rule = mem_printf("%s: %s", access_forward_name(forward), whole);
-    p.rule = arena_string(a, slice_str(rule));
+    const char *whole = p.account ? arena_printf(a, "%s/%s", p.account, shown) : shown;
+    p.rule = arena_printf(a, "%s: %s", access_forward_name(forward), whole);
     p.text = strchr(p.rule, ' ') + 1;
     *out = p;
     return RC_OK;

@@ -6,7 +6,6 @@
  * inside the host or the path, these addresses may miss their intersection. Unless the addresses
  * already prove the answer, the question is then refused. */
 #include "access/ssh/inner.h"
-#include "core/base/mem.h"
 
 #include <stdio.h>
 
@@ -33,10 +32,8 @@ static struct slice example(const struct search *s, const struct address *p)
 {
     char text[ADDRESS_TEXT_MAX];
     const char *account = s->question.account;
-    AUTO(mem_free_at)
-    char *whole =
-        mem_printf("%s%s%s", account ? account : "", account ? "/" : "", address_format(p, text));
-    return slice_str(arena_string(s->arena, slice_str(whole)));
+    return slice_str(arena_printf(s->arena, "%s%s%s", account ? account : "", account ? "/" : "",
+                                  address_format(p, text)));
 }
 
 static struct access_ssh_decision decide(const struct search *s, const struct address *p)
@@ -60,13 +57,11 @@ static enum outcome try_address(struct search *s, const struct address *p)
     struct access_ssh_decision d = decide(s, p);
     s->asked = true;
     if (d.allowed && !a->some) {
-        AUTO(mem_free_at)
-        char *rule = mem_printf("%s%s", d.rule,
-                                d.as_owner ? "; a key can connect to its own tunnel endpoint" : "");
+        const char *note = d.as_owner ? "; a key can connect to its own tunnel endpoint" : "";
         a->some = true;
         a->allowed = example(s, p);
         a->line = d.line;
-        a->rule = arena_string(s->arena, slice_str(rule));
+        a->rule = arena_printf(s->arena, "%s%s", d.rule, note);
     } else if (!d.allowed && a->all && is_inside) {
         a->all = false;
         a->refused = example(s, p);

@@ -33,8 +33,6 @@ struct access_ssh_rights {
 
 /* ---- rights.c ---- */
 
-const char *access_ssh_printf(struct access_ssh_rights *r, const char *fmt, ...) PRINTF(2, 3);
-
 /* ---- generate.c ---- */
 
 #define ACCESS_SSH_SSHD_END "\nMatch all" /* only in the sshd_config for sshd */

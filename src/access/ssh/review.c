@@ -15,7 +15,7 @@ static PRINTF(3, 4) void warn(struct access_ssh_rights *r, unsigned line, const 
     va_start(args, fmt);
     AUTO(mem_free_at) char *why = mem_vprintf(fmt, args);
     va_end(args);
-    const char *text = access_ssh_printf(r, "%s:%u: warning: %s", r->file->path, line, why);
+    const char *text = arena_printf(&r->arena, "%s:%u: warning: %s", r->file->path, line, why);
     buf_append(&r->warnings, &text, sizeof(text));
 }
 

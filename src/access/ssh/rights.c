@@ -13,15 +13,6 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-const char *access_ssh_printf(struct access_ssh_rights *r, const char *fmt, ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
-    va_end(args);
-    return arena_string(&r->arena, slice_str(text));
-}
-
 static enum rc fail(const struct access_ssh_rights *r, unsigned line, const char *why,
                     struct err *err)
 {
@@ -59,7 +50,7 @@ static enum rc read_key(struct access_ssh_rights *r, struct access_word value,
         if (read_key_file(r->file->dir, name, &blob, &why) != RC_OK)
             return fail(r, value.line, why.text, err);
     } else if (access_key_parse(value.text, &blob, &why) != RC_OK) {
-        return fail(r, value.line, access_ssh_printf(r, "the value of key %s", why.text), err);
+        return fail(r, value.line, arena_printf(&r->arena, "the value of key %s", why.text), err);
     }
     out->blob = arena_copy(&r->arena, buf_slice(&blob));
     enum rc rc = ssh_key_parse(out->blob, &key, NULL);
@@ -89,8 +80,9 @@ static enum rc add_address(struct access_ssh_rights *r, struct access_ssh_key *k
         return RC_OK;
     if (list->n == ACCESS_SSH_ADDRESSES_MAX)
         return fail(r, word.line,
-                    access_ssh_printf(r, "a key can have at most %d addresses under %s; use HOST:*",
-                                      ACCESS_SSH_ADDRESSES_MAX, access_forward_name(forward)),
+                    arena_printf(&r->arena,
+                                 "a key can have at most %d addresses under %s; use HOST:*",
+                                 ACCESS_SSH_ADDRESSES_MAX, access_forward_name(forward)),
                     err);
     p.line = word.line;
     list->v = sshconf_grow(&r->arena, list->v, list->n, sizeof(p));

@@ -24,10 +24,8 @@ static void take_settings(const struct flag_value *given, struct hub_options *op
     size_t n = 0;
     for (size_t i = 0; i < given->list_n; i++) {
         const char *part = given->list[i];
-        if (n > 0 && !strpbrk(part, "= ")) {
-            AUTO(mem_free_at) char *whole = mem_printf("%s,%s", settings[--n], part);
-            part = arena_string(&opt->arena, slice_str(whole));
-        }
+        if (n > 0 && !strpbrk(part, "= "))
+            part = arena_printf(&opt->arena, "%s,%s", settings[--n], part);
         settings[n++] = part;
     }
     opt->args.options = settings;

@@ -80,3 +80,20 @@ char *arena_string(struct arena *a, struct slice s)
     char *copy = arena_zalloc(a, s.n + 1);
     return s.n ? memcpy(copy, s.p, s.n) : copy;
 }
+
+char *arena_printf(struct arena *a, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
+    va_end(args);
+    return arena_string(a, slice_str(text));
+}
+
+struct slice *arena_slices(struct arena *a, const char *const *strings, size_t n)
+{
+    struct slice *out = arena_alloc(a, n * sizeof(*out));
+    for (size_t i = 0; i < n; i++)
+        out[i] = slice_str(strings[i]);
+    return out;
+}

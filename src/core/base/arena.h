@@ -26,5 +26,8 @@ MUST_USE void *arena_zalloc(struct arena *a, size_t n);
 MUST_USE struct slice arena_copy(struct arena *a, struct slice s);
 /* Copy s into the arena and add a terminating NUL. */
 MUST_USE char *arena_string(struct arena *a, struct slice s);
+MUST_USE char *arena_printf(struct arena *a, const char *fmt, ...) PRINTF(2, 3);
+/* Return an array of slices that refer to the strings, which are not copied. */
+MUST_USE struct slice *arena_slices(struct arena *a, const char *const *strings, size_t n);
 
 #endif

@@ -155,14 +155,6 @@ static bool note_member(void *arg, struct slice key, struct slice stored)
     return l->w->rc == RC_OK;
 }
 
-static struct slice *slices_of(struct arena *arena, const char *const *strings, size_t n)
-{
-    struct slice *out = arena_alloc(arena, n * sizeof(*out));
-    for (size_t i = 0; i < n; i++)
-        out[i] = slice_str(strings[i]);
-    return out;
-}
-
 /* Sorted by ID, as they are stored. */
 static void list_members(struct walk *w, struct listing *l)
 {
@@ -177,13 +169,13 @@ static void list_members(struct walk *w, struct listing *l)
     if (at == l->n || l->v[at].id != own->id) { /* not noted yet: as it was started */
         memmove(&l->v[at + 1], &l->v[at], (l->n - at) * sizeof(*l->v));
         l->n++;
-        l->v[at] = (struct pb_member){.id = own->id,
-                                      .peer_urls =
-                                          slices_of(&l->arena, own->peer_urls, own->peer_url_count),
-                                      .peer_urls_n = own->peer_url_count};
+        l->v[at] = (struct pb_member){
+            .id = own->id,
+            .peer_urls = arena_slices(&l->arena, own->peer_urls, own->peer_url_count),
+            .peer_urls_n = own->peer_url_count};
     }
     l->v[at].name = slice_str(own->name);
-    l->v[at].client_urls = slices_of(&l->arena, own->client_urls, own->client_url_count);
+    l->v[at].client_urls = arena_slices(&l->arena, own->client_urls, own->client_url_count);
     l->v[at].client_urls_n = own->client_url_count;
 }
 

@@ -22,10 +22,9 @@ static void on_found(void *arg, const struct srv *all, size_t n, const struct er
     k->found.v = arena_alloc(k->arena, n * sizeof(struct slice));
     for (; k->found.n < n; k->found.n++) {
         const struct srv *at = &all[k->found.n];
-        char *text = mem_printf("%s://%s:%u", k->scheme, at->host, at->port);
-        k->found.v[k->found.n] = arena_copy(k->arena, slice_str(text));
+        k->found.v[k->found.n] =
+            slice_str(arena_printf(k->arena, "%s://%s:%u", k->scheme, at->host, at->port));
         k->found.validated = at->validated; /* they are of one answer */
-        free(text);
     }
 }
 

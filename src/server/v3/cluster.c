@@ -13,14 +13,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-static struct slice *slices_of(struct arena *arena, const char *const *strings, size_t n)
-{
-    struct slice *out = arena_alloc(arena, n * sizeof(*out));
-    for (size_t i = 0; i < n; i++)
-        out[i] = slice_str(strings[i]);
-    return out;
-}
-
 /* This member: its record in the state, completed with its own settings. */
 static struct pb_member own_member(const struct api *a, struct arena *arena)
 {
@@ -29,9 +21,10 @@ static struct pb_member own_member(const struct api *a, struct arena *arena)
     return (struct pb_member){
         .id = m->id,
         .name = slice_str(m->name),
-        .peer_urls = noted ? noted->peer_urls : slices_of(arena, m->peer_urls, m->peer_url_count),
+        .peer_urls =
+            noted ? noted->peer_urls : arena_slices(arena, m->peer_urls, m->peer_url_count),
         .peer_urls_n = noted ? noted->peer_urls_n : m->peer_url_count,
-        .client_urls = slices_of(arena, m->client_urls, m->client_url_count),
+        .client_urls = arena_slices(arena, m->client_urls, m->client_url_count),
         .client_urls_n = m->client_url_count,
     };
 }

@@ -64,9 +64,8 @@ static enum rc open_side(struct copying *c, struct side *s, const struct import_
         size_t n = strcspn(at, ",");
         struct slice text = text_trim(slice_of(at, n));
         bool bare = files && !memmem(at, n, "://", 3);
-        AUTO(mem_free_at)
-        char *url = mem_printf("%s%.*s", bare ? "https://" : "", (int)text.n, text.p);
-        text = arena_copy(&s->arena, slice_str(url));
+        char *url = arena_printf(&s->arena, "%s%.*s", bare ? "https://" : "", (int)text.n, text.p);
+        text = slice_str(url);
         buf_append(&all, &text, sizeof(text));
         at += n + (at[n] == ',');
     }

@@ -54,8 +54,7 @@ enum rc profile_read_settings(const char *dir, struct arena *arena, struct profi
 
 static const char *path_of(struct profile *p, const char *name)
 {
-    AUTO(mem_free_at) char *path = mem_printf("%s/%s", p->dir, name);
-    return arena_string(&p->arena, slice_str(path));
+    return arena_printf(&p->arena, "%s/%s", p->dir, name);
 }
 
 enum rc profile_read(struct profile *p, const char *dir, struct err *err)

@@ -137,8 +137,8 @@ static enum rc read_found(struct reading *r, const char *path, bool enabled, str
     if (stat(path, &st) != 0 || S_ISDIR(st.st_mode) || S_ISCHR(st.st_mode))
         return RC_OK;
     if (r->depth == 0 && access(path, R_OK) != 0) {
-        client_draft_warn(r->draft, client_draft_printf(r->draft, "%s is skipped: %s", path,
-                                                        strerrordesc_np(errno)));
+        client_draft_warn(r->draft, arena_printf(r->draft->arena, "%s is skipped: %s", path,
+                                                 strerrordesc_np(errno)));
         return RC_OK;
     }
     return read_file(r, path, enabled, err);
@@ -157,14 +157,14 @@ static enum rc include(struct reading *r, const struct sshconf_setting *s, bool 
         if (rc != RC_OK && strstr(pattern, "${")) { /* ssh goes on if a variable is not set */
             client_draft_warn(
                 r->draft,
-                client_draft_printf(r->draft, "an Include directive is skipped: %s", why.text));
+                arena_printf(r->draft->arena, "an Include directive is skipped: %s", why.text));
             rc = RC_OK;
             continue;
         }
         if (rc != RC_OK)
             return err_set(err, rc, "Include: %s", why.text);
         if (pattern[0] != '/')
-            pattern = client_draft_printf(r->draft, "%s/%s", r->folder, pattern);
+            pattern = arena_printf(r->draft->arena, "%s/%s", r->folder, pattern);
         sshconf_files_glob(r->files, pattern, &paths);
     }
     r->depth++;
@@ -210,10 +210,10 @@ static enum rc read_file(struct reading *r, const char *path, bool enabled, stru
 
 static enum rc read_all(struct reading *r, const char *file, struct err *err)
 {
-    r->folder = client_draft_printf(r->draft, "%s/.ssh", r->draft->host.home);
+    r->folder = arena_printf(r->draft->arena, "%s/.ssh", r->draft->host.home);
     if (file)
         return client_word_is(file, "none") ? RC_OK : read_file(r, file, true, err);
-    enum rc rc = read_found(r, client_draft_printf(r->draft, "%s/config", r->folder), true, err);
+    enum rc rc = read_found(r, arena_printf(r->draft->arena, "%s/config", r->folder), true, err);
     r->folder = SYSTEM_FOLDER;
     return rc == RC_OK ? read_found(r, SYSTEM_FOLDER "/ssh_config", true, err) : rc;
 }
@@ -230,11 +230,11 @@ static void meet_user(struct client_draft *d)
     const char *home = getenv("HOME");
     const char *name = account ? account->pw_name : getenv("USER");
     /* NOLINTEND(concurrency-mt-unsafe) */
-    d->local_user = client_draft_printf(d, "%s", name ? name : "nobody");
-    d->host.home = client_draft_printf(d, "%s",
-                                       home && *home ? home
-                                       : account     ? account->pw_dir
-                                                     : "");
+    d->local_user = arena_printf(d->arena, "%s", name ? name : "nobody");
+    d->host.home = arena_printf(d->arena, "%s",
+                                home && *home ? home
+                                : account     ? account->pw_dir
+                                              : "");
 }
 
 /* For ssh, HOST:PORT is a name like any other, which only a Host block can make work. */
@@ -244,8 +244,9 @@ static void hint_at_port(struct client_draft *d)
     struct client_destination to = client_destination_split(d, alias, true);
     if (to.port && strstr(d->host.hostname, alias))
         client_draft_warn(
-            d, client_draft_printf(
-                   d, "\"%s\" is treated as a host name; to specify a port, use ssh://%s or -p %s",
+            d, arena_printf(
+                   d->arena,
+                   "\"%s\" is treated as a host name; to specify a port, use ssh://%s or -p %s",
                    alias, alias, to.port));
 }
 
@@ -300,7 +301,7 @@ static struct sshconf_query query_for_jump(struct client_draft *d,
     if (comma)
         sshconf_texts_add(
             &q.options, d->arena,
-            client_draft_printf(d, "ProxyJump %.*s", (int)(comma - h->jumps), h->jumps));
+            arena_printf(d->arena, "ProxyJump %.*s", (int)(comma - h->jumps), h->jumps));
     sshconf_texts_add(&q.options, d->arena, "SessionType none"); /* for Match, as with ssh -W */
     if (client_draft_shares_nothing(d))
         sshconf_texts_add(&q.options, d->arena, "ControlPath none");
@@ -308,7 +309,7 @@ static struct sshconf_query query_for_jump(struct client_draft *d,
         sshconf_texts_add(&q.options, d->arena, "BatchMode yes");
     if (h->proxy_url)
         sshconf_texts_add(&q.options, d->arena,
-                          client_draft_printf(d, "ProxyURL \"%s\"", h->proxy_url));
+                          arena_printf(d->arena, "ProxyURL \"%s\"", h->proxy_url));
     h->proxy_url = NULL;
     return q;
 }

@@ -152,7 +152,6 @@ enum client_expansion {
     EXPAND_FOR_KEY = 16,
 };
 
-char *client_draft_printf(const struct client_draft *d, const char *fmt, ...) PRINTF(2, 3);
 char *client_draft_lower(const struct client_draft *d, const char *text);
 /* Return the host name according to the settings read so far. */
 const char *client_draft_hostname(const struct client_draft *d);

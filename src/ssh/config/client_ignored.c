@@ -137,17 +137,17 @@ enum rc client_draft_report_ignored(struct client_draft *d, struct err *err)
     report_sharing(d);
     if ((h->jumps || h->proxy_command) && (h->bind_address || h->bind_interface))
         client_draft_warn(
-            d, client_draft_printf(d, "%s has no effect for %s, which is reached through %s",
-                                   h->bind_address ? "BindAddress" : "BindInterface", h->alias,
-                                   h->jumps ? "ProxyJump; set the option for the jump host instead"
-                                            : "a ProxyCommand"));
+            d, arena_printf(d->arena, "%s has no effect for %s, which is reached through %s",
+                            h->bind_address ? "BindAddress" : "BindInterface", h->alias,
+                            h->jumps ? "ProxyJump; set the option for the jump host instead"
+                                     : "a ProxyCommand"));
     for (const struct missed *m = missed; m < missed + ARRAY_LEN(missed); m++) {
         if (!is_on(d, m->name) || client_word_is(m->name, "Control*,Permit*,ProxyUseFdpass") ||
             (client_word_is(m->name, "LocalCommand") && !is_on(d, "PermitLocalCommand")))
             continue;
-        const char *sentence = client_draft_printf(d, "%s has no effect in moat", m->name);
+        const char *sentence = arena_printf(d->arena, "%s has no effect in moat", m->name);
         if (m->consequence)
-            client_draft_warn(d, client_draft_printf(d, "%s: %s", sentence, m->consequence));
+            client_draft_warn(d, arena_printf(d->arena, "%s: %s", sentence, m->consequence));
         else
             client_draft_note(d, sentence);
     }

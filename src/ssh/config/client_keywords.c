@@ -189,7 +189,7 @@ static enum rc take_choice(struct client_draft *d, const struct client_keyword *
         if (client_keyword_choice(k, ++i).n == 0)
             return wants(
                 k, word,
-                k->choices ? client_draft_printf(d, "one of: %s", k->choices) : "yes or no", err);
+                k->choices ? arena_printf(d->arena, "one of: %s", k->choices) : "yes or no", err);
     if (k->kind == KIND_FLAG) {
         *(bool *)field = i == 1;
     } else if (k->kind != KIND_SESSION) {
@@ -250,7 +250,7 @@ static enum rc take_jumps(struct client_draft *d, const struct client_keyword *k
     if (jumps.n == 0)
         return wants(k, s->rest, "a host", err);
     if (!slice_eq_fold(buf_slice(&jumps), SLICE_LIT("none")))
-        d->host.jumps = client_draft_printf(d, "%.*s", (int)jumps.n, (const char *)jumps.p);
+        d->host.jumps = arena_printf(d->arena, "%.*s", (int)jumps.n, (const char *)jumps.p);
     return RC_OK;
 }
 
@@ -280,8 +280,8 @@ static enum rc take_algorithms(struct client_draft *d, const struct client_keywo
     *out = "";
     for (struct slice one, list = slice_str(left); ssh_names_next(&list, &one);)
         if (!is_for_ca || !ssh_pattern_matches(SLICE_LIT("*-cert-*"), one, false))
-            *out = client_draft_printf(d, "%s%s%.*s", *out, **out ? "," : "", (int)one.n,
-                                       (const char *)one.p);
+            *out = arena_printf(d->arena, "%s%s%.*s", *out, **out ? "," : "", (int)one.n,
+                                (const char *)one.p);
     if (k->purpose == SSH_FOR_HOSTS)
         d->host.host_keys_in_order = *word != '+' && *word != '-';
     return RC_OK;
@@ -305,7 +305,7 @@ static enum rc take_list(struct client_draft *d, const struct client_keyword *k,
         if (k->kind == KIND_NAMES) {
             size_t n = strlen(word);
             n -= k->at == DRAFT(canonical_domains) && n > 0 && word[n - 1] == '.';
-            word = client_draft_lower(d, client_draft_printf(d, "%.*s", (int)n, word));
+            word = client_draft_lower(d, arena_printf(d->arena, "%.*s", (int)n, word));
         }
         if (k->kind == KIND_PERMISSIONS || !client_word_is(word, "none"))
             sshconf_texts_add(out, d->arena, word);
@@ -319,7 +319,7 @@ static enum rc take_forward(struct client_draft *d, char letter, const struct ss
     struct sshconf_host *h = &d->host;
     struct sshconf_forward f;
     const char *text = s->n > 1 && *s->words[1]
-                           ? client_draft_printf(d, "%s:%s", s->words[0], s->words[1])
+                           ? arena_printf(d->arena, "%s:%s", s->words[0], s->words[1])
                            : s->words[0];
     enum rc rc = sshconf_forward_parse(letter, text, &f, err);
     if (rc != RC_OK)
@@ -428,7 +428,7 @@ enum rc client_draft_set_line(struct client_draft *d, const char *line, struct e
 
 static void set_default(struct client_draft *d, const char *name, const char *value)
 {
-    must(client_draft_set_line(d, client_draft_printf(d, "%s %s", name, value), NULL) == RC_OK);
+    must(client_draft_set_line(d, arena_printf(d->arena, "%s %s", name, value), NULL) == RC_OK);
 }
 
 void client_draft_set_defaults(struct client_draft *d)

@@ -97,7 +97,7 @@ enum rc client_match_applies(struct client_draft *d, const struct sshconf_settin
 {
     for (size_t i = 0; i < s->n; i++) {
         bool negated = s->words[i][0] == '!';
-        char *rest = client_draft_printf(d, "%s", s->words[i] + negated);
+        char *rest = arena_printf(d->arena, "%s", s->words[i] + negated);
         const char *name = strsep(&rest, "=");
         bool holds = false;
         if (client_word_is(name, "all,canonical,final")) {

@@ -34,7 +34,7 @@ struct client_destination client_destination_split(const struct client_draft *d,
 {
     struct client_destination parts = {0};
     bool is_url = strncmp(text, "ssh://", 6) == 0;
-    char *user = client_draft_printf(d, "%s", text + (is_url ? 6 : 0));
+    char *user = arena_printf(d->arena, "%s", text + (is_url ? 6 : 0));
     char *at = strrchr(user, '@');
     char *host = at ? at + 1 : user;
     if (at) {
@@ -106,7 +106,7 @@ static const char *as_address(const struct client_draft *d, const char *name)
     if (getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof(text), NULL, 0,
                     NI_NUMERICHOST) == 0 &&
         strcasecmp(text, name) != 0)
-        name = client_draft_printf(d, "%s", text);
+        name = arena_printf(d->arena, "%s", text);
     freeaddrinfo(found);
     return name;
 }
@@ -117,7 +117,7 @@ static bool is_permitted_cname(const struct client_draft *d, const char *name, c
     if (cname[strspn(cname, DOMAIN_LETTERS)] || strchr(".-", *cname))
         return false;
     for (size_t i = 0; i < d->permitted_cnames.n; i++) {
-        char *targets = client_draft_printf(d, "%s", d->permitted_cnames.at[i]);
+        char *targets = arena_printf(d->arena, "%s", d->permitted_cnames.at[i]);
         const char *sources = strsep(&targets, ":");
         if (client_word_is(name, sources) && client_word_is(cname, targets ? targets : "*"))
             return true;
@@ -147,14 +147,14 @@ static bool try_domains(struct client_draft *d, const char *name)
     size_t n = strlen(name);
     size_t dots = 0;
     if (name[n - 1] == '.')
-        return try_name(d, name, client_draft_printf(d, "%.*s", (int)n - 1, name));
+        return try_name(d, name, arena_printf(d->arena, "%.*s", (int)n - 1, name));
     for (size_t i = 0; i < n; i++)
         dots += name[i] == '.';
     if (dots > d->max_dots)
         return true;
     for (size_t i = 0; i < d->canonical_domains.n; i++) {
-        const char *full = client_draft_printf(d, "%s.%s", name, d->canonical_domains.at[i]);
-        if (try_name(d, client_draft_printf(d, "%s.", full), full))
+        const char *full = arena_printf(d->arena, "%s.%s", name, d->canonical_domains.at[i]);
+        if (try_name(d, arena_printf(d->arena, "%s.", full), full))
             return true;
     }
     return false;

@@ -89,14 +89,14 @@ static const char *special_value(const struct client_draft *d, const struct clie
     if (client_word_is(k->name, "ConnectionAttempts") && h->attempts == 0)
         return "1";
     if (k->kind == KIND_ADDING && h->agent_lifetime_s > 0)
-        return client_draft_printf(d, "%s%u",
-                                   h->add_keys_to_agent == SSHCONF_ADD_CONFIRM ? "confirm " : "",
-                                   h->agent_lifetime_s);
+        return arena_printf(d->arena, "%s%u",
+                            h->add_keys_to_agent == SSHCONF_ADD_CONFIRM ? "confirm " : "",
+                            h->agent_lifetime_s);
     if (client_word_is(k->name, "PubkeyAuthentication") && client_word_is(word, "*bound"))
         return client_draft_lower(d, word);
     if (!client_word_is(k->name, "LogLevel"))
         return NULL;
-    char *level = client_draft_printf(d, "%s", word);
+    char *level = arena_printf(d->arena, "%s", word);
     for (char *c = level; *c; c++)
         *c = (char)toupper((unsigned char)*c);
     return client_word_is(level, "SILENT")   ? "QUIET"

@@ -1,5 +1,4 @@
 /* Expands %-tokens and ${NAME} in settings (ssh_config(5), TOKENS and ENVIRONMENT VARIABLES). */
-#include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/crypto/digest.h"
 #include "ssh/config/client_draft.h"
@@ -14,18 +13,9 @@
 
 #define EXPANDED_MAX (128u << 10) /* bytes: Linux takes no longer argument */
 
-char *client_draft_printf(const struct client_draft *d, const char *fmt, ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
-    va_end(args);
-    return arena_string(d->arena, slice_str(text));
-}
-
 char *client_draft_lower(const struct client_draft *d, const char *text)
 {
-    char *copy = client_draft_printf(d, "%s", text);
+    char *copy = arena_printf(d->arena, "%s", text);
     for (char *c = copy; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     return copy;
@@ -46,15 +36,15 @@ const char *client_draft_hostname(const struct client_draft *d)
             buf_append(&name, c, 1);
     }
     bool bracket = name.n > 2 && name.p[0] == '[' && name.p[name.n - 1] == ']';
-    return client_draft_printf(d, "%.*s", (int)name.n - 2 * bracket,
-                               (const char *)name.p + bracket);
+    return arena_printf(d->arena, "%.*s", (int)name.n - 2 * bracket,
+                        (const char *)name.p + bracket);
 }
 
 static const char *local_host(const struct client_draft *d, const char *ends)
 {
     char name[HOST_NAME_MAX + 1] = "";
     (void)gethostname(name, sizeof(name) - 1);
-    return client_draft_printf(d, "%.*s", (int)strcspn(name, ends), name);
+    return arena_printf(d->arena, "%.*s", (int)strcspn(name, ends), name);
 }
 
 static const char *last_jump(const struct client_draft *d)
@@ -69,12 +59,12 @@ static const char *connection_hash(const struct client_draft *d)
     const struct sshconf_host *h = &d->host;
     uint8_t hash[DIGEST_SHA1_LEN];
     const char *hex = "";
-    digest_sha1(slice_str(client_draft_printf(d, "%s%s%u%s%s", local_host(d, ""),
-                                              client_draft_hostname(d), h->port ? h->port : 22,
-                                              h->user ? h->user : d->local_user, last_jump(d))),
+    digest_sha1(slice_str(arena_printf(d->arena, "%s%s%u%s%s", local_host(d, ""),
+                                       client_draft_hostname(d), h->port ? h->port : 22,
+                                       h->user ? h->user : d->local_user, last_jump(d))),
                 hash);
     for (size_t i = 0; i < sizeof(hash); i++)
-        hex = client_draft_printf(d, "%s%02x", hex, hash[i]);
+        hex = arena_printf(d->arena, "%s%02x", hex, hash[i]);
     return hex;
 }
 
@@ -91,7 +81,7 @@ static const char *token(const struct client_draft *d, unsigned how, char letter
     case 'h':
         return client_draft_hostname(d);
     case 'i':
-        return client_draft_printf(d, "%u", getuid());
+        return arena_printf(d->arena, "%u", getuid());
     case 'j':
         return last_jump(d);
     case 'k':
@@ -105,7 +95,7 @@ static const char *token(const struct client_draft *d, unsigned how, char letter
     case 'n':
         return h->alias;
     case 'p':
-        return client_draft_printf(d, "%u", h->port ? h->port : 22);
+        return arena_printf(d->arena, "%u", h->port ? h->port : 22);
     case 'r':
         return h->user ? h->user : d->local_user;
     case 'u':
@@ -160,11 +150,11 @@ enum rc client_draft_expand(const struct client_draft *d, unsigned how, const ch
             value = token(d, how, c[1]);
         } else if (how & EXPAND_TILDE && c == *text && *c == '~') {
             n = (int)strcspn(c, "/");
-            value = home_of(d, client_draft_printf(d, "%.*s", n - 1, c + 1));
+            value = home_of(d, arena_printf(d->arena, "%.*s", n - 1, c + 1));
             fault = "is not the home directory of a known user";
         } else if (how & EXPAND_VARIABLES && c[0] == '$' && c[1] == '{' && strchr(c, '}')) {
             n = (int)strcspn(c, "}") + 1;
-            value = variable(client_draft_printf(d, "%.*s", n - 3, c + 2));
+            value = variable(arena_printf(d->arena, "%.*s", n - 3, c + 2));
             fault = "is not set in the environment";
         }
         if (!value)
@@ -198,7 +188,7 @@ static const char *agent_socket(const struct client_draft *d, const char *agent)
     if (agent && strcmp(agent, "SSH_AUTH_SOCK") != 0 && agent[0] != '$')
         return agent;
     agent = variable(agent ? agent + (agent[0] == '$') : "SSH_AUTH_SOCK");
-    return agent && *agent ? client_draft_printf(d, "%s", agent) : NULL;
+    return agent && *agent ? arena_printf(d->arena, "%s", agent) : NULL;
 }
 
 /* What the user's own file says literally is trusted, as in ssh. */
@@ -236,7 +226,7 @@ static enum rc expand_known_hosts_command(struct client_draft *d, struct err *er
     struct sshconf_setting s = {0};
     if (!d->known_hosts_command)
         return RC_OK;
-    const char *line = client_draft_printf(d, "KnownHostsCommand %s", d->known_hosts_command);
+    const char *line = arena_printf(d->arena, "KnownHostsCommand %s", d->known_hosts_command);
     enum rc rc = sshconf_setting_parse(slice_str(line), d->arena, &s, err);
     for (size_t i = 0; rc == RC_OK && i < s.n; i++) {
         if (i > 0)

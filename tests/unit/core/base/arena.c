@@ -102,6 +102,7 @@ static void a_string_is_terminated(void **state)
     struct arena a = {0};
     assert_string_equal(arena_string(&a, slice_of("abc", 2)), "ab");
     assert_string_equal(arena_string(&a, (struct slice){0}), "");
+    assert_string_equal(arena_printf(&a, "%s%d", "a", 1), "a1");
     arena_fini(&a);
 }
 
