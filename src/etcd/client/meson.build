@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'message.c',
   'mirror.c',
   'session.c',
+  'snapshot.c',
   'status.c',
   'v2.c',
   'v2_json.c',

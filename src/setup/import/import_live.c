@@ -1,9 +1,9 @@
 #include "setup/import/import_live.h"
 
-#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/os/process.h"
 #include "db/snapshot/follow.h"
+#include "etcd/client/snapshot.h"
 #include "etcd/client/watch.h"
 #include "net/io/loop.h"
 #include "setup/connect/connection.h"
@@ -37,52 +37,30 @@ struct live {
 
 /* ---- The snapshot ---- */
 
-static enum rc take_part(struct live *v, struct slice message, int fd)
+static void show_progress(void *arg, uint64_t received, uint64_t remaining)
 {
-    struct arena arena = {0};
-    struct pb_snapshot_response part;
-    enum rc rc = wire_decode(&wire_snapshot_response, message, &arena, &part);
-    if (rc == RC_OK)
-        rc = fd_write_all(fd, part.blob);
-    if (rc == RC_OK && v->talk)
-        fprintf(stderr, "\rsnapshot: %" PRIu64 " MiB left   ", part.remaining_bytes >> 20);
-    arena_fini(&arena);
-    return rc == RC_OK ? RC_OK : err_set(v->err, rc, "cannot save the snapshot: %s", rc_text(rc));
-}
-
-/* Returns RC_AGAIN if a learner of etcd 3.4 has rejected the call, and `last` is not set. */
-static enum rc receive_once(struct live *v, int fd, bool last)
-{
-    const struct pb_snapshot_request ask = {0};
-    struct buf message = {0};
-    struct client_call *call = client_start(
-        v->remote.calls.client, &(struct client_request){METHOD_SNAPSHOT, &ask, BLOCKING_FOREVER},
-        &v->remote.calls.status);
-    if (!call)
-        return connect_explain(&v->remote, RC_PROTOCOL, v->err);
-    enum rc rc = RC_OK;
-    while (rc == RC_OK &&
-           client_await(v->remote.calls.client, call, BLOCKING_FOREVER, &message) == RC_OK)
-        rc = take_part(v, buf_slice(&message), fd);
-    client_status_copy(&v->remote.calls.status, client_call_status(call));
-    if (!last && client_status_is(&v->remote.calls.status, ETCD_NOT_SUPPORTED_FOR_LEARNER)) {
-        (void)client_call_lost(v->remote.calls.client, call); /* selects the next endpoint */
-        rc = RC_AGAIN;
-    } else if (rc == RC_OK && v->remote.calls.status.code != GRPC_OK) {
-        rc = connect_explain(&v->remote, RC_PROTOCOL, v->err);
-    }
-    client_call_free(call);
-    buf_fini(&message);
-    return rc;
+    const struct live *v = arg;
+    (void)received;
+    if (v->talk)
+        fprintf(stderr, "\rsnapshot: %" PRIu64 " MiB left   ", remaining >> 20);
 }
 
 static enum rc receive(struct live *v, int fd)
 {
+    AUTO(client_snapshot_fini)
+    struct client_snapshot s = {.calls = &v->remote.calls,
+                                .deadline_ns = BLOCKING_FOREVER,
+                                .progress = show_progress,
+                                .arg = v};
     enum rc rc = RC_AGAIN;
     for (size_t left = client_endpoint_count(v->remote.calls.client); rc == RC_AGAIN && left > 0;
-         left--)
-        rc = receive_once(v, fd, left == 1);
-    return rc;
+         left--) {
+        s.skips_learner = left > 1;
+        rc = client_snapshot_receive(&s, fd);
+    }
+    if (s.call_failed)
+        return connect_explain(&v->remote, rc, v->err);
+    return rc == RC_OK ? RC_OK : err_set(v->err, rc, "cannot save the snapshot: %s", rc_text(rc));
 }
 
 /* The temporary file is beside the future data directory. Its name is removed at once, so nothing

@@ -1,0 +1,105 @@
+#include "etcd/client/snapshot.h"
+
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+#include "core/text/gotext.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#define SECTOR      512 /* a database is a multiple of this; the rest is the digest */
+#define SHA256_SIZE 32
+
+void client_snapshot_fini(struct client_snapshot *s)
+{
+    buf_fini(&s->version);
+    buf_fini(&s->why);
+}
+
+/* The system's reason between head and tail. */
+static enum rc fail_with_errno(struct client_snapshot *s, const char *head, const char *tail)
+{
+    int error = errno;
+    buf_append_str(&s->why, head);
+    go_errno(error, &s->why);
+    buf_append_str(&s->why, tail);
+    return rc_of_errno(error);
+}
+
+static enum rc take_chunk(struct client_snapshot *s, struct slice message, int fd)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct pb_snapshot_response r;
+    enum rc rc = wire_decode(&wire_snapshot_response, message, &arena, &r);
+    if (rc != RC_OK) {
+        buf_append_str(&s->why, "could not write snapshot: the server sent a malformed message");
+        return rc;
+    }
+    if (fd_write_all(fd, r.blob) != RC_OK)
+        return fail_with_errno(s, "could not write snapshot: ", "");
+    s->size += r.blob.n;
+    if (s->version.n == 0)
+        buf_append_slice(&s->version, r.version);
+    s->progress(s->arg, s->size, r.remaining_bytes);
+    return RC_OK;
+}
+
+enum rc client_snapshot_receive(struct client_snapshot *s, int fd)
+{
+    const struct pb_snapshot_request request = {0};
+    AUTO(buf_fini) struct buf message = {0};
+    struct calls *c = s->calls;
+    struct client_call *call = client_start(
+        c->client, &(struct client_request){METHOD_SNAPSHOT, &request, s->deadline_ns}, &c->status);
+    s->started = call != NULL;
+    s->call_failed = !call;
+    if (!call)
+        return RC_PROTOCOL;
+    enum rc rc = RC_OK;
+    enum rc end = RC_OK;
+    while (rc == RC_OK && (end = client_await(c->client, call, s->deadline_ns, &message)) == RC_OK)
+        rc = take_chunk(s, buf_slice(&message), fd);
+    client_status_copy(&c->status, client_call_status(call));
+    if (end == RC_TIMEOUT) {
+        buf_append_str(&s->why, "could not write snapshot: context deadline exceeded");
+        rc = RC_TIMEOUT;
+    } else if (s->skips_learner && client_status_is(&c->status, ETCD_NOT_SUPPORTED_FOR_LEARNER)) {
+        (void)client_call_lost(c->client, call); /* selects the next endpoint */
+        rc = RC_AGAIN;
+    } else if (rc == RC_OK && c->status.code != GRPC_OK) {
+        s->call_failed = true;
+        rc = RC_PROTOCOL;
+    }
+    client_call_free(call);
+    return rc;
+}
+
+enum rc client_snapshot_save(struct client_snapshot *s, const char *path)
+{
+    AUTO(mem_free_at) char *part = mem_printf("%s.part", path);
+    int fd = atomic_file_begin(AT_FDCWD, part);
+    if (fd < 0) {
+        AUTO(mem_free_at) char *head = mem_printf("could not open %s (open %s: ", part, part);
+        return fail_with_errno(s, head, ")");
+    }
+    enum rc rc = client_snapshot_receive(s, fd);
+    if (rc == RC_OK && s->size % SECTOR != SHA256_SIZE) {
+        buf_printf(&s->why, "sha256 checksum not found [bytes: %llu]", (unsigned long long)s->size);
+        rc = RC_CORRUPT;
+    }
+    if (rc == RC_OK && fsync(fd) < 0)
+        rc = fail_with_errno(s, "could not fsync snapshot: ", "");
+    if (close(fd) < 0 && rc == RC_OK)
+        rc = fail_with_errno(s, "could not close file descriptor: ", "");
+    if (rc == RC_OK && !atomic_file_commit(AT_FDCWD, part, path)) {
+        AUTO(mem_free_at)
+        char *head =
+            mem_printf("could not rename %s to %s (rename %s %s: ", part, path, part, path);
+        rc = fail_with_errno(s, head, ")");
+    }
+    if (rc != RC_OK)
+        unlink(part);
+    return rc;
+}

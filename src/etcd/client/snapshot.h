@@ -1,0 +1,27 @@
+/* snapshot - downloads a member's data: the database file, followed by its SHA-256 hash. */
+#ifndef MOAT_ETCD_CLIENT_SNAPSHOT_H
+#define MOAT_ETCD_CLIENT_SNAPSHOT_H
+
+#include "etcd/client/calls.h"
+
+struct client_snapshot { /* Set the first five fields, and leave the rest zero. */
+    struct calls *calls;
+    uint64_t deadline_ns;
+    bool skips_learner; /* if a learner of etcd 3.4 refuses, switch endpoints and return RC_AGAIN */
+    void (*progress)(void *arg, uint64_t received, uint64_t remaining); /* in bytes */
+    void *arg;
+
+    bool started;       /* the request was sent */
+    bool call_failed;   /* calls->status has the reason */
+    uint64_t size;      /* bytes received */
+    struct buf version; /* of the server; may be empty */
+    struct buf why;     /* etcdctl's message for any other failure */
+};
+void client_snapshot_fini(struct client_snapshot *s);
+
+/* Write the snapshot to a descriptor. Both functions block. */
+MUST_USE enum rc client_snapshot_receive(struct client_snapshot *s, int fd);
+/* Write the snapshot to PATH.part, and rename that file once it is complete and synced to disk. */
+MUST_USE enum rc client_snapshot_save(struct client_snapshot *s, const char *path);
+
+#endif
