@@ -6,7 +6,6 @@
 #include "pki/ca/revoke.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 /* ---- issue ---- */
 
@@ -77,67 +76,29 @@ int moat_pki_issue(struct cli *cli)
 
 /* ---- renew ---- */
 
-/* Renew a name; its failure is printed, and no reason to leave out the others. */
-static bool renew(struct pki *p, const char *name, struct buf *out)
+struct renewing {
+    const struct pki *pki;
+    struct buf out;
+};
+
+static void on_renewal(void *arg, const char *name, const struct err *failure)
 {
-    struct err err = {0};
+    struct renewing *r = arg;
+    const struct pki *p = r->pki;
     char day[EVENT_TIME_LEN + 1];
-    if (ca_renew(&p->a, name, flag_bool(&p->cli->flags, "new-key"), &err) != RC_OK) {
-        fprintf(stderr, "moat: %s: %s\n", name, err.text);
-        return false;
+    if (failure) {
+        fprintf(stderr, "moat: %s: %s\n", name, failure->text);
+        return;
     }
     const struct issued *is = ca_find(&p->a, name);
     must(is);
     event_time(is->until_s, day);
     if (!p->json) {
-        buf_printf(out, "%s is renewed, valid until %.10s\n", name, day);
-        return true;
+        buf_printf(&r->out, "%s is renewed, valid until %.10s\n", name, day);
+        return;
     }
-    buf_append_str(out, out->n > 0 ? "," : "");
-    pki_issued_json(p, is, out);
-    return true;
-}
-
-static bool is_due(const struct pki *p, const struct issued *i)
-{
-    return !flag_changed(&p->cli->flags, "before") ||
-           i->until_s <= p->now_s + pki_seconds(p->cli, "before");
-}
-
-/* All names that are due, which the directory keeps. */
-static size_t find_due(const struct pki *p, const char **names)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < p->a.issued.n; i++) {
-        const struct issued *is = &p->a.issued.v[i];
-        if (is->name && !is->replaced && !is->revoked_s && is_due(p, is) &&
-            strcmp(is->profile, RULES_INVITATION) != 0)
-            names[n++] = is->name;
-    }
-    return n;
-}
-
-static enum rc renew_these(struct pki *p, const char *const *names, size_t n, struct buf *out)
-{
-    size_t failed = 0;
-    for (size_t i = 0; i < n; i++) {
-        const struct issued *is = ca_find(&p->a, names[i]);
-        if (!is || is_due(p, is))
-            failed += !renew(p, names[i], out);
-    }
-    enum rc rc = ca_finish(&p->a, &p->err);
-    if (rc == RC_OK && failed > 0)
-        rc =
-            err_set(&p->err, RC_INVALID, "%zu of %zu certificates could not be renewed", failed, n);
-    return rc;
-}
-
-static enum rc renew_all(struct pki *p, struct buf *out)
-{
-    const char **names = mem_calloc(p->a.issued.n + 1, sizeof(*names));
-    enum rc rc = renew_these(p, names, find_due(p, names), out);
-    free(names);
-    return rc;
+    buf_append_str(&r->out, r->out.n > 0 ? "," : "");
+    pki_issued_json(p, is, &r->out);
 }
 
 /* What is new is to be copied to where it is used; without a word there is nothing to do. */
@@ -162,7 +123,7 @@ int moat_pki_renew(struct cli *cli)
 {
     bool all = flag_bool(&cli->flags, "all");
     struct pki p;
-    struct buf out = {0};
+    struct renewing r = {.pki = &p};
     int status = 0;
     if (all == (cli->args.n > 0))
         return cli_usage_error(cli, "specify either certificate names or --all");
@@ -170,11 +131,18 @@ int moat_pki_renew(struct cli *cli)
         return status;
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK) {
-        rc = all ? renew_all(&p, &out)
-                 : renew_these(&p, (const char *const *)cli->args.v, cli->args.n, &out);
-        p.publish = out.n > 0;
-        print_renewed(&p, &out);
+        bool limited = flag_changed(&cli->flags, "before");
+        const struct ca_renewal renewal = {.due_s = limited ? p.now_s + pki_seconds(cli, "before")
+                                                            : INT64_MAX,
+                                           .new_key = flag_bool(&cli->flags, "new-key"),
+                                           .report = on_renewal,
+                                           .arg = &r};
+        rc = all ? ca_renew_all(&p.a, &renewal, &p.err)
+                 : ca_renew_names(&p.a, &renewal, (const char *const *)cli->args.v, cli->args.n,
+                                  &p.err);
+        p.publish = r.out.n > 0;
+        print_renewed(&p, &r.out);
     }
-    buf_fini(&out);
+    buf_fini(&r.out);
     return pki_end(&p, rc);
 }

@@ -49,24 +49,15 @@ static void print_lists(const struct pki *p, size_t count, const char *what)
     cli_print(&out, stdout);
 }
 
-/* An older copy of the directory learns of newer names from the cluster. A member that has joined
- * has a user too, whose key is on the same machine. */
+/* An older copy of the directory learns of newer names from the cluster. */
 static enum rc revoke_name(struct pki *p, const char *name, size_t *count)
 {
-    AUTO(mem_free_at) char *admin = mem_printf("%s" AUTHORITY_ADMIN_SUFFIX, name);
-    size_t more = 0;
     enum rc rc = RC_OK;
     if (p->of_cluster && !ca_find(&p->a, name)) {
         (void)!pki_publish(p, NULL);
         rc = pki_unlock(p);
     }
-    if (rc == RC_OK)
-        rc = ca_revoke(&p->a, name, count, &p->err);
-    if (rc == RC_OK && p->of_cluster && ca_find(&p->a, admin) &&
-        ca_issuer_of(&p->a, ca_find(&p->a, name))->role == CA_ROLE_MEMBERS)
-        rc = ca_revoke(&p->a, admin, &more, &p->err);
-    *count += more;
-    return rc;
+    return rc == RC_OK ? authority_revoke(&p->a, name, count, &p->err) : rc;
 }
 
 int moat_pki_revoke(struct cli *cli)

@@ -6,6 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "core/x509/member.h"
 #include "pki/ca/names.h"
+#include "pki/ca/revoke.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -437,4 +438,36 @@ enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *e
     pki_cert_free(cert);
     pki_key_free(key);
     return rc;
+}
+
+enum rc ca_renew_names(struct ca_dir *a, const struct ca_renewal *r, const char *const *names,
+                       size_t n, struct err *err)
+{
+    size_t failed = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct issued *is = ca_find(a, names[i]);
+        struct err why = {0};
+        if (is && is->until_s > r->due_s)
+            continue;
+        bool renewed = ca_renew(a, names[i], r->new_key, &why) == RC_OK;
+        r->report(r->arg, names[i], renewed ? NULL : &why);
+        failed += !renewed;
+    }
+    enum rc rc = ca_finish(a, err);
+    if (rc == RC_OK && failed > 0)
+        rc = err_set(err, RC_INVALID, "%zu of %zu certificates could not be renewed", failed, n);
+    return rc;
+}
+
+enum rc ca_renew_all(struct ca_dir *a, const struct ca_renewal *r, struct err *err)
+{
+    AUTO(mem_free_at) const char **names = mem_calloc(a->issued.n + 1, sizeof(*names));
+    size_t n = 0;
+    for (size_t i = 0; i < a->issued.n; i++) {
+        const struct issued *is = &a->issued.v[i];
+        if (is->name && !is->replaced && !is->revoked_s && is->until_s <= r->due_s &&
+            strcmp(is->profile, RULES_INVITATION) != 0)
+            names[n++] = is->name;
+    }
+    return ca_renew_names(a, r, names, n, err);
 }

@@ -40,4 +40,19 @@ MUST_USE enum rc ca_issue_for_key(struct ca_dir *a, const struct issue_request *
  * set, the public key stays the same, and the private key need not be in the directory. */
 MUST_USE enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *err);
 
+struct ca_renewal {
+    int64_t due_s; /* certificates that expire after this time are skipped */
+    bool new_key;
+    /* Called after each attempt. `failure` is NULL if the certificate was renewed. */
+    void (*report)(void *arg, const char *name, const struct err *failure);
+    void *arg;
+};
+
+/* Renew the names that are due, and call ca_finish. If a name fails, the others are still renewed,
+ * and the result is RC_INVALID. */
+MUST_USE enum rc ca_renew_names(struct ca_dir *a, const struct ca_renewal *r,
+                                const char *const *names, size_t n, struct err *err);
+/* Like ca_renew_names, for all names except revoked ones and those of invitations. */
+MUST_USE enum rc ca_renew_all(struct ca_dir *a, const struct ca_renewal *r, struct err *err);
+
 #endif

@@ -119,6 +119,18 @@ enum rc authority_check_name(enum token_kind kind, const char *name, struct err 
     return RC_OK;
 }
 
+enum rc authority_revoke(struct ca_dir *ca, const char *name, size_t *count, struct err *err)
+{
+    AUTO(mem_free_at) char *admin = mem_printf("%s" AUTHORITY_ADMIN_SUFFIX, name);
+    size_t more = 0;
+    enum rc rc = ca_revoke(ca, name, count, err);
+    if (rc == RC_OK && authority_exists(ca->dir) && ca_find(ca, admin) &&
+        ca_issuer_of(ca, ca_find(ca, name))->role == CA_ROLE_MEMBERS)
+        rc = ca_revoke(ca, admin, &more, err);
+    *count += more;
+    return rc;
+}
+
 /* ---- Creating ---- */
 
 /* A CA directory serves one cluster. Without the file `cluster`, no member has used it yet. */
@@ -196,8 +208,7 @@ enum rc authority_create(const struct authority_options *opt, struct authority_f
         rc = cluster_file_read(opt->dir, &out->arena, &cluster, err);
     if (rc != RC_OK)
         return rc;
-    AUTO(mem_free_at) char *initial = mem_printf("%s=%s", opt->name, opt->peer_url);
-    out->answer.initial_cluster = arena_string(&out->arena, slice_str(initial));
+    out->answer.initial_cluster = arena_printf(&out->arena, "%s=%s", opt->name, opt->peer_url);
     snprintf(out->cluster, sizeof(out->cluster), "%s", cluster.id);
     return RC_OK;
 }
