@@ -1,15 +1,11 @@
 /* check - the commands `moat pki verify` and `moat pki lint`. */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
-#include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
-#include "pki/ca/lint.h"
 #include "pki/ca/verify.h"
+#include "pki/doctor/issued.h"
 #include "pki/doctor/report.h"
-#include "pki/doctor/tls.h"
 
-#include <errno.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 /* ---- verify ---- */
@@ -65,133 +61,6 @@ int moat_pki_verify(struct cli *cli)
 
 /* ---- lint ---- */
 
-/* It is limited to a member's hosts, so a key that issues is no risk there (core/x509/member.h). */
-static bool is_member_s(const struct pki_template *t)
-{
-    return t->ca && t->permitted.n > 0 && t->usages & TO(PKI_SERVER_AUTH);
-}
-
-/* Check a certificate by the rules of `moat doctor tls`, and by those of its issuer. The other
- * files may be NULL, or elsewhere. */
-static void lint(const struct pki *p, const char *cert_path, const char *const others[3],
-                 struct rule_report *out)
-{
-    static const enum file_role roles[] = {ROLE_KEY, ROLE_CACERT, ROLE_CRL};
-    const struct pem_file *known[ARRAY_LEN(roles)] = {0};
-    struct pem_file files[ARRAY_LEN(roles)] = {0};
-    struct pem_file cert = {0};
-    struct pki_template t = {0};
-    struct pki_cert *read = NULL;
-    AUTO(buf_fini) struct buf pem = {0};
-    pem_file_read(&cert, cert_path, ROLE_CERT);
-    for (size_t i = 0; i < ARRAY_LEN(roles); i++) {
-        if (others[i])
-            pem_file_read(&files[i], others[i], roles[i]);
-        known[i] = others[i] && files[i].error != ENOENT ? &files[i] : NULL;
-    }
-    if (atomic_file_read(cert_path, &pem, NULL) == RC_OK &&
-        pki_cert_read(buf_slice(&pem), &read, NULL) == RC_OK &&
-        pki_cert_template(read, &t, NULL) == RC_OK && !is_member_s(&t))
-        lint_certificate(&t, cert_path, out);
-    const struct doctor_case c = {.cert = &cert,
-                                  .key = known[0],
-                                  .cacert = known[1],
-                                  .crl = known[2],
-                                  .ca = is_member_s(&t),
-                                  .server = t.usages & TO(PKI_SERVER_AUTH),
-                                  .now_s = p->now_s};
-    doctor_examine_tls(&c, out);
-    pem_file_fini(&cert);
-    for (size_t i = 0; i < ARRAY_LEN(roles); i++)
-        pem_file_fini(&files[i]);
-    pki_template_fini(&t);
-    pki_cert_free(read);
-}
-
-/* The doctor's rules do not know who issued a certificate. For one of this directory, replace
- * their general advice with the command that fixes the finding. */
-static void suggest_command(const struct pki *p, const struct issued *i, struct rule_finding *f)
-{
-    static const struct {
-        const char *rule;
-        const char *first; /* what to do before the command */
-        const char *flags; /* of renew; NULL: the command is crl */
-    } fixes[] = {
-        {"cert-expired", "", ""},
-        {"cert-soon", "", ""},
-        {"cert-weak-key", "choose a stronger key in policy.yaml, then run: ", " --new-key"},
-        {"pair-mismatch", "", " --new-key"},
-        {"lint-life", "set the profile's life to 365d or less in policy.yaml, then run: ", ""},
-        {"crl-expired", "", NULL},
-    };
-    size_t k = 0;
-    while (k < ARRAY_LEN(fixes) && strcmp(fixes[k].rule, f->rule->id) != 0)
-        k++;
-    if (k == ARRAY_LEN(fixes))
-        return;
-    const struct ca *ca = ca_signer(&p->a, ca_issuer_of(&p->a, i)->role);
-    bool expiry = fixes[k].flags && !*fixes[k].flags && !*fixes[k].first;
-    struct buf fix = {0};
-    if (expiry && ca && ca->until_s <= i->until_s)
-        buf_append_str(&fix, "the CA expires no later than this certificate: replace the CA "
-                             "(`moat pki rotate-ca`), then run: ");
-    if (fixes[k].flags)
-        buf_printf(&fix, "%smoat pki renew %s%s", fixes[k].first, i->name, fixes[k].flags);
-    else
-        buf_append_str(&fix, "moat pki crl");
-    if (flag_changed(&p->cli->flags, "dir")) {
-        buf_append_str(&fix, " --dir ");
-        rule_append_shell_word(&fix, p->dir);
-    }
-    buf_append_u8(&fix, '\0');
-    free(f->fix);
-    f->fix = (char *)fix.p;
-}
-
-/* The record of the certificate in a file, if this directory issued it and can renew it. */
-static const struct issued *find_own(const struct pki *p, const char *path)
-{
-    AUTO(buf_fini) struct buf pem = {0};
-    struct pki_cert *cert = NULL;
-    char serial[EVENT_SERIAL_LEN + 1];
-    if (atomic_file_read(path, &pem, NULL) != RC_OK ||
-        pki_cert_read(buf_slice(&pem), &cert, NULL) != RC_OK)
-        return NULL;
-    struct slice number = pki_cert_serial(cert);
-    event_serial(number.n <= PKI_SERIAL_MAX ? number : (struct slice){0}, serial);
-    pki_cert_free(cert);
-    for (size_t i = 0; i < p->a.issued.n; i++) {
-        const struct issued *is = &p->a.issued.v[i];
-        if (is->name && !is->revoked_s && strcmp(is->serial, serial) == 0)
-            return is;
-    }
-    return NULL;
-}
-
-static void lint_file(const struct pki *p, const char *path, struct rule_report *out)
-{
-    static const char *const no_others[3];
-    const struct issued *own = p->a.cas_n > 0 ? find_own(p, path) : NULL;
-    lint(p, path, no_others, out);
-    for (size_t i = 0; own && i < out->n; i++)
-        suggest_command(p, own, &out->v[i]);
-}
-
-/* Files that were moved to their own machine must be checked there. */
-static void lint_issued(const struct pki *p, const struct issued *i, struct rule_report *out)
-{
-    AUTO(mem_free_at) char *cert = ca_path(&p->a, "issued/%s/cert.pem", i->name);
-    AUTO(mem_free_at) char *key = ca_path(&p->a, "issued/%s/key.pem", i->name);
-    const struct ca_names *names = &ca_names[ca_issuer_of(&p->a, i)->role];
-    AUTO(mem_free_at) char *ca = ca_path(&p->a, "issued/%s/%s", i->name, names->trusted);
-    AUTO(mem_free_at) char *crl = ca_path(&p->a, "%s", names->revoked);
-    size_t first = out->n;
-    if (access(cert, F_OK) == 0)
-        lint(p, cert, (const char *const[]){key, ca, crl}, out);
-    for (size_t k = first; k < out->n; k++)
-        suggest_command(p, i, &out->v[k]);
-}
-
 static void print_findings(const struct pki *p, const struct rule_report *report)
 {
     struct buf out = {0};
@@ -213,20 +82,19 @@ int moat_pki_lint(struct cli *cli)
     if (!pki_begin(&p, cli, 0, 1, &status))
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
+    const struct doctor_lint lint = {&p.a, flag_changed(&cli->flags, "dir") ? p.dir : NULL,
+                                     p.now_s};
     bool named = rc == RC_OK && what && ca_find(&p.a, what);
     if (what && !named && access(what, R_OK) == 0) {
         ca_owner_leave(&p.owner);
-        lint_file(&p, what, &report);
+        doctor_lint_file(&lint, what, &report);
         rc = RC_OK;
     } else if (rc == RC_OK && what && !named) {
         rc = err_set(&p.err, RC_NOT_FOUND,
                      "no certificate was issued for %s, and there is no such file", what);
     }
-    for (size_t i = 0; i < p.a.issued.n && rc == RC_OK && (named || !what); i++) {
-        const struct issued *is = &p.a.issued.v[i];
-        if (is->name && !is->replaced && !is->revoked_s && (!what || strcmp(what, is->name) == 0))
-            lint_issued(&p, is, &report);
-    }
+    if (rc == RC_OK && (named || !what))
+        doctor_lint_issued(&lint, what, &report);
     if (rc == RC_OK)
         print_findings(&p, &report);
     status = report.n > 0;

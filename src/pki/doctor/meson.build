@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'cert_rules.c',
   'dial.c',
+  'issued.c',
   'name.c',
   'probe.c',
   'report.c',
