@@ -8,6 +8,7 @@ lib = static_library(folder.underscorify(), files(
   'guard.c',
   'limits.c',
   'pipeline.c',
+  'proposal.c',
   'read.c',
   'replay.c',
   'review.c',

@@ -83,12 +83,12 @@ static void explain_disabled(const struct access_proposal *p, const struct cli *
                              struct outcome *o)
 {
     AUTO(buf_fini) struct buf rerun = {0};
-    const struct access_user *root = access_model_find(&p->input.file.model, ACCESS_ROOT);
+    const struct access_user *root = access_model_find(&p->file->model, ACCESS_ROOT);
     access_remark(&o->error, "the users are written, but authentication is still disabled, so the "
                              "cluster does not enforce the file.");
     if (root && !root->may[ACCESS_MAY_ROOT])
         access_remark(&o->error, "%s:%u: the user root needs `may: [root]`. Add it first.",
-                      p->input.file.path, root->line);
+                      p->file->path, root->line);
     else if (p->caller.kind == CALLER_CERTIFICATE)
         access_remark(
             &o->error,
@@ -148,7 +148,7 @@ static void run(struct access_proposal *p, const struct cli *cli, struct outcome
 
 static void print_advice(struct access_proposal *p)
 {
-    const struct access_model *file = &p->input.file.model;
+    const struct access_model *file = &p->file->model;
     bool created = false;
     bool ssh = false;
     for (size_t i = 0; i < file->users_n; i++) {
@@ -214,8 +214,9 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
 
 int moat_access_apply(struct cli *cli)
 {
+    AUTO(access_input_close) struct access_input in = {0};
     AUTO(access_proposal_fini)
-    struct access_proposal p = {.applying = true,
+    struct access_proposal p = {.file = &in.file,
                                 .prune = flag_bool(&cli->flags, "prune"),
                                 .strict = flag_bool(&cli->flags, "strict"),
                                 .raise_level = flag_bool(&cli->flags, "raise-level")};
@@ -227,11 +228,11 @@ int moat_access_apply(struct cli *cli)
     if (cli->args.n != 1)
         return cli_usage_error(cli,
                                "expected one access file, as in: moat access apply access.yaml");
-    if (!cmd_wants_json(cli, &json) || !access_input_open(&p.input, cli->args.v[0]) ||
-        access_input_prove(&p.input) == 2)
+    if (!cmd_wants_json(cli, &json) || !access_input_open(&in, cli->args.v[0]) ||
+        access_input_prove(&in) == 2)
         return 2;
-    access_proposal_note_failures(&p);
-    if (p.refusals.n == 0 && !access_proposal_make(&p, cli))
+    access_proposal_note_failures(&p, &in.proof);
+    if (p.refusals.n == 0 && !access_propose(&p, cli, true))
         return 2;
     if (p.refusals.n == 0 && p.enables_auth && p.caller.kind == CALLER_PASSWORD &&
         was_prompted(cli))

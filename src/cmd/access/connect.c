@@ -68,10 +68,3 @@ bool access_connect_or_recover(struct access_connection *c, const struct cli *cl
               stderr);
     return false;
 }
-
-void access_disconnect(struct access_connection *c)
-{
-    access_cluster_fini(&c->cluster);
-    connect_close(&c->link);
-    *c = (struct access_connection){0};
-}

@@ -3,9 +3,8 @@
 #ifndef MOAT_CMD_ACCESS_CONNECT_H
 #define MOAT_CMD_ACCESS_CONNECT_H
 
-#include "access/cluster/read.h"
+#include "access/cluster/proposal.h"
 #include "core/cli/cli.h"
-#include "setup/connect/connection.h"
 #include "setup/connect/flags.h"
 
 /* Rows for a command's table of flags. */
@@ -16,14 +15,6 @@
     {"command-timeout", FLAG_DURATION, NULL, "timeout of each request (default 5s)"}
 /* clang-format on */
 
-struct access_connection {
-    struct connection link;
-    struct access_cluster cluster;
-    /* For suggested commands: the connection flags that were given, without secrets. Each has a
-     * blank before it. */
-    const char *ctl_flags;
-};
-
 /* Connect, log in, and read c->cluster. Returns false after printing an error; the exit status is
  * then 2. Call access_disconnect in either case. {0} is valid for access_disconnect. */
 MUST_USE bool access_connect(struct access_connection *c, const struct cli *cli);
@@ -31,6 +22,5 @@ MUST_USE bool access_connect(struct access_connection *c, const struct cli *cli)
  * access_undo_enable and read the cluster again. */
 MUST_USE bool access_connect_or_recover(struct access_connection *c, const struct cli *cli,
                                         bool recover);
-void access_disconnect(struct access_connection *c);
 
 #endif

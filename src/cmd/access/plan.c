@@ -24,7 +24,7 @@ const struct flag access_plan_flags[] = {
 /* Only the old file's rights matter, so its tests and warnings are ignored. */
 static bool compare_files(struct access_proposal *p, struct access_file *old, const char *path)
 {
-    const struct access_file *file = &p->input.file;
+    const struct access_file *file = p->file;
     struct err err = {0};
     if (access_file_read(path, old, &err) != RC_OK) {
         cli_fail(2, "%s", err.text);
@@ -65,8 +65,10 @@ static void print_json(const struct access_proposal *p, bool offline)
 
 int moat_access_plan(struct cli *cli)
 {
+    AUTO(access_input_close) struct access_input in = {0};
     AUTO(access_proposal_fini)
-    struct access_proposal p = {.prune = flag_bool(&cli->flags, "prune"),
+    struct access_proposal p = {.file = &in.file,
+                                .prune = flag_bool(&cli->flags, "prune"),
                                 .strict = flag_bool(&cli->flags, "strict")};
     AUTO(access_file_fini) struct access_file old = {0};
     bool offline = flag_changed(&cli->flags, "against");
@@ -79,11 +81,11 @@ int moat_access_plan(struct cli *cli)
         return cli_usage_error(cli, "--against is empty: give the older access file");
     if (strcmp(against, "-") == 0 && strcmp(cli->args.v[0], "-") == 0)
         return cli_usage_error(cli, "only one of the two files can come from standard input");
-    if (!cmd_wants_json(cli, &json) || !access_input_open(&p.input, cli->args.v[0]) ||
-        access_input_prove(&p.input) == 2)
+    if (!cmd_wants_json(cli, &json) || !access_input_open(&in, cli->args.v[0]) ||
+        access_input_prove(&in) == 2)
         return 2;
-    access_proposal_note_failures(&p);
-    if (!(offline ? compare_files(&p, &old, against) : access_proposal_make(&p, cli)))
+    access_proposal_note_failures(&p, &in.proof);
+    if (!(offline ? compare_files(&p, &old, against) : access_propose(&p, cli, false)))
         return 2;
     if (json) {
         print_json(&p, offline);

@@ -1,0 +1,52 @@
+/* proposal - what `moat access plan` shows and `moat access apply` executes: the differences
+ * between a cluster and a file, the steps, and everything that can be checked before the first
+ * step. */
+#ifndef MOAT_ACCESS_CLUSTER_PROPOSAL_H
+#define MOAT_ACCESS_CLUSTER_PROPOSAL_H
+
+#include "access/cluster/caller.h"
+#include "access/cluster/diff.h"
+#include "access/cluster/read.h"
+#include "access/cluster/review.h"
+#include "access/cluster/steps.h"
+#include "access/rights/proof.h"
+#include "setup/connect/connection.h"
+
+struct access_connection {
+    struct connection link;
+    struct access_cluster cluster;
+    /* For suggested commands: the connection flags that were given, without secrets. Each has a
+     * blank before it. */
+    const char *ctl_flags;
+};
+void access_disconnect(struct access_connection *c);
+
+/* Set the file and the options, and leave the rest zero. Do not move the struct afterwards. */
+struct access_proposal {
+    const struct access_file *file; /* not owned */
+    bool prune;
+    bool strict;      /* refuse a file that would not hold completely in this cluster */
+    bool raise_level; /* the cluster's feature level may be raised */
+
+    struct access_connection connection;
+    struct access_caller caller;
+    bool enables_auth; /* authentication is disabled, and the caller would have root with it */
+    struct access_target target;
+    struct access_steps steps;
+    struct access_diff diff;
+    struct access_remarks notes;
+    struct access_remarks warnings;
+    struct access_remarks refusals; /* why the steps must not be executed */
+    struct arena arena;
+};
+
+void access_proposal_fini(struct access_proposal *p);
+
+/* Add the failed tests of the file to the refusals. */
+void access_proposal_note_failures(struct access_proposal *p, const struct access_proof *proof);
+
+/* Compare the file with the cluster, which must have been read into p->connection. Changes nothing
+ * in the cluster. Fails only if a request fails; a refusal is not a failure. */
+MUST_USE enum rc access_proposal_make(struct access_proposal *p, struct err *err);
+
+#endif
