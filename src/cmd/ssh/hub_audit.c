@@ -6,12 +6,7 @@
 #include "core/cli/time_arg.h"
 #include "ssh/hub/audit.h"
 
-#include <errno.h>
-#include <poll.h>
 #include <stdio.h>
-#include <unistd.h>
-
-#define FOLLOW_MS 200 /* interval between checks for new lines */
 
 /* --since and --key, which an event must both match. */
 struct selection {
@@ -55,57 +50,11 @@ static char *log_path(const struct cli *cli)
                            : mem_printf("%s/" AUDIT_FILE, opt.state_dir);
 }
 
-static void begin_chain(struct audit_reading *r)
-{
-    r->lines = 0;
-    r->hash[0] = '\0';
-}
-
-/* Print new events, also across log rotation, until nothing reads standard output any more. Returns
- * false, with errno set, if the log cannot be read. */
-static bool follow(struct audit_reading *r, FILE **file)
-{
-    char first[CHAIN_LOG_HASH_LEN] = {0};
-    struct pollfd output = {.fd = STDOUT_FILENO};
-    r->grows = true;
-    do {
-        if (chain_log_was_emptied(fileno(*file), first)) {
-            rewind(*file);
-            begin_chain(r);
-        }
-        bool renamed = chain_log_was_renamed(fileno(*file), r->path);
-        if (!audit_read(r, *file))
-            return false;
-        if (renamed) {
-            fclose(*file);
-            *file = fopen(r->path, "re");
-            begin_chain(r);
-            first[0] = '\0';
-        }
-    } while (*file && fflush(stdout) == 0 && poll(&output, 1, FOLLOW_MS) <= 0);
-    return *file != NULL;
-}
-
-static bool read_log(struct audit_reading *r, bool follows)
-{
-    FILE *file = fopen(r->path, "re");
-    /* A pipe cannot be rotated, and reading it already waits for new lines. */
-    bool readable = file && (follows && ftello(file) == 0 ? follow(r, &file) : audit_read(r, file));
-    if (!readable)
-        fprintf(
-            stderr,
-            "cannot read %s: %s; give the path of the audit log, or the hub's -f or --state-dir\n",
-            r->path, strerrordesc_np(errno));
-    if (file)
-        fclose(file);
-    return readable && r->damaged == 0;
-}
-
 int moat_hub_audit_verify(struct cli *cli)
 {
     AUTO(mem_free_at) char *path = log_path(cli);
     struct audit_reading r = {.path = path, .complaints = stderr};
-    if (!read_log(&r, false))
+    if (!audit_read_path(&r, false))
         return 1;
     printf("ok: %s has %zu intact line%s%s%s\n", r.path, r.lines, r.lines == 1 ? "" : "s",
            r.lines > 0 ? "; the last hash is " : "", r.hash);
@@ -131,7 +80,7 @@ int moat_hub_audit_show(struct cli *cli)
     bool follows = flag_bool(&cli->flags, "follow");
     if (follows)
         setlinebuf(stdout);
-    if (!read_log(&r, follows))
+    if (!audit_read_path(&r, follows))
         return 1;
     if (s.key && s.fingerprints.n == 0)
         return cli_fail(1,

@@ -84,5 +84,8 @@ struct audit_reading {
 /* Read an audit log line by line and verify its hash chain. Returns false, with errno set, if the
  * file cannot be read. */
 MUST_USE bool audit_read(struct audit_reading *r, FILE *file);
+/* Read and verify the log at r->path. If `follows` is set, continue with new events, which needs
+ * r->shown. Returns false after a complaint if the log cannot be read or is damaged. */
+MUST_USE bool audit_read_path(struct audit_reading *r, bool follows);
 
 #endif

@@ -4,6 +4,11 @@
 #include "core/text/json_lex.h"
 #include "ssh/hub/audit.h"
 
+#include <errno.h>
+#include <poll.h>
+
+#define FOLLOW_MS 200 /* interval between checks for new lines */
+
 /* Clients have written parts of it: they must neither steer the terminal nor forge a field. */
 static void print_value(FILE *out, struct slice value)
 {
@@ -113,4 +118,50 @@ bool audit_read(struct audit_reading *r, FILE *file)
             "%s:%zu: ignoring the incomplete last line, which a crash or a full disk can cause\n",
             r->path, r->lines + 1);
     return true;
+}
+
+static void begin_chain(struct audit_reading *r)
+{
+    r->lines = 0;
+    r->hash[0] = '\0';
+}
+
+/* Print new events, also across log rotation, until nothing reads r->shown any more. Returns
+ * false, with errno set, if the log cannot be read. */
+static bool follow(struct audit_reading *r, FILE **file)
+{
+    char first[CHAIN_LOG_HASH_LEN] = {0};
+    struct pollfd output = {.fd = fileno(r->shown)};
+    r->grows = true;
+    do {
+        if (chain_log_was_emptied(fileno(*file), first)) {
+            rewind(*file);
+            begin_chain(r);
+        }
+        bool renamed = chain_log_was_renamed(fileno(*file), r->path);
+        if (!audit_read(r, *file))
+            return false;
+        if (renamed) {
+            fclose(*file);
+            *file = fopen(r->path, "re");
+            begin_chain(r);
+            first[0] = '\0';
+        }
+    } while (*file && fflush(r->shown) == 0 && poll(&output, 1, FOLLOW_MS) <= 0);
+    return *file != NULL;
+}
+
+bool audit_read_path(struct audit_reading *r, bool follows)
+{
+    FILE *file = fopen(r->path, "re");
+    /* A pipe cannot be rotated, and reading it already waits for new lines. */
+    bool readable = file && (follows && ftello(file) == 0 ? follow(r, &file) : audit_read(r, file));
+    if (!readable)
+        fprintf(
+            r->complaints,
+            "cannot read %s: %s; give the path of the audit log, or the hub's -f or --state-dir\n",
+            r->path, strerrordesc_np(errno));
+    if (file)
+        fclose(file);
+    return readable && r->damaged == 0;
 }
