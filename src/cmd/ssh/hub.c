@@ -5,6 +5,7 @@
 #include "core/cli/help.h"
 #include "ssh/hub/admin.h"
 #include "ssh/hub/hub.h"
+#include "ssh/hub/keygen.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -36,12 +37,6 @@ static void line_fini(struct line *l)
     buf_fini(&l->settings);
     buf_fini(&l->ports);
     buf_fini(&l->host_keys);
-}
-
-static const char *joined(struct line *l, const char *a, const char *between, const char *b)
-{
-    AUTO(mem_free_at) char *text = mem_printf("%s%s%s", a, between, b);
-    return arena_string(&l->opt.arena, slice_str(text));
 }
 
 static void append_pointer(struct buf *list, const char *text)
@@ -90,7 +85,8 @@ static void apply_switch(struct line *l, int letter, const char *value)
         {HELP, &l->help},
     };
     if (letter == 'C')
-        l->connection = l->connection ? joined(l, l->connection, ",", value) : value;
+        l->connection =
+            l->connection ? arena_printf(&l->opt.arena, "%s,%s", l->connection, value) : value;
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         if (rows[i].letter != letter)
             continue;
@@ -102,7 +98,8 @@ static void apply_switch(struct line *l, int letter, const char *value)
             append_pointer(rows[i].list, value);
         if (rows[i].setting)
             append_pointer(&l->settings,
-                           value ? joined(l, rows[i].setting, " ", value) : rows[i].setting);
+                           value ? arena_printf(&l->opt.arena, "%s %s", rows[i].setting, value)
+                                 : rows[i].setting);
     }
 }
 
@@ -207,4 +204,16 @@ int moat_hub_status(struct cli *cli)
     if (!cmd_wants_json(cli, &json))
         return 2;
     return admin_request(cli, json ? "status-json" : "status", "");
+}
+
+int moat_hub_keygen(struct cli *cli)
+{
+    AUTO(buf_fini) struct buf line = {0};
+    struct err err = {0};
+    if (cli->args.n != 1 || !*cli->args.v[0] || strcmp(cli->args.v[0], "-") == 0)
+        return cli_usage_error(cli, "expected the name of one key file");
+    if (hub_keygen(cli->args.v[0], &line, &err) != RC_OK)
+        return cli_fail(1, "%s", err.text);
+    cli_print(&line, stdout);
+    return 0;
 }

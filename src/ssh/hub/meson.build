@@ -10,6 +10,7 @@ lib = static_library(folder.underscorify(), files(
   'forward.c',
   'hub.c',
   'inquiry.c',
+  'keygen.c',
   'listen.c',
   'listeners.c',
   'log.c',

@@ -1,6 +1,5 @@
-/* `moat hub keygen`: creates the keys of the packaged hub and tunnels, which must not depend on
- * OpenSSH's ssh-keygen. The services run it before every start, so it never replaces a key. */
-#include "cmd/ssh/hub.h"
+#include "ssh/hub/keygen.h"
+
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
@@ -68,25 +67,15 @@ static enum rc write_public_key(const char *path, struct slice blob, const char 
                    : err_set(err, RC_IO, "cannot write %s: %s", path, strerrordesc_np(errnum));
 }
 
-int moat_hub_keygen(struct cli *cli)
+enum rc hub_keygen(const char *path, struct buf *line, struct err *err)
 {
     AUTO(buf_fini) struct buf blob = {0};
-    AUTO(buf_fini) struct buf line = {0};
-    char host[HOST_NAME_MAX + 1] = "";
-    struct err err = {0};
-    struct stat st;
-    if (cli->args.n != 1 || !*cli->args.v[0] || strcmp(cli->args.v[0], "-") == 0)
-        return cli_usage_error(cli, "expected the name of one key file");
-    const char *path = cli->args.v[0];
     AUTO(mem_free_at) char *public_path = mem_printf("%s.pub", path);
+    char host[HOST_NAME_MAX + 1] = "";
+    struct stat st;
     (void)gethostname(host, sizeof(host) - 1);
-    enum rc rc = lstat(path, &st) == 0 ? RC_OK : create_key(path, host, &err);
+    enum rc rc = lstat(path, &st) == 0 ? RC_OK : create_key(path, host, err);
     if (rc == RC_OK)
-        rc = read_public_key(path, &blob, &err);
-    if (rc == RC_OK)
-        rc = write_public_key(public_path, buf_slice(&blob), host, &line, &err);
-    if (rc != RC_OK)
-        return cli_fail(1, "%s", err.text);
-    cli_print(&line, stdout);
-    return 0;
+        rc = read_public_key(path, &blob, err);
+    return rc == RC_OK ? write_public_key(public_path, buf_slice(&blob), host, line, err) : rc;
 }
