@@ -4,15 +4,11 @@
 #include "cmd/audit/audit.h"
 #include "cmd/audit/filter.h"
 #include "cmd/audit/inner.h"
-#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/cli/time_arg.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 static const struct {
     const char *name;
@@ -33,7 +29,6 @@ static const struct {
 
 struct comparing {
     struct audit_comparison comparison;
-    FILE **copies; /* for each log, the temporary copy of a pipe, or NULL */
     struct audit_filter period;
     struct audit_flaws flaws;
     bool json;
@@ -42,65 +37,12 @@ struct comparing {
 
 static void comparing_fini(struct comparing *c)
 {
-    for (size_t i = 0; i < c->comparison.n; i++) {
+    for (size_t i = 0; i < c->comparison.n; i++)
         audit_side_fini(&c->comparison.sides[i]);
-        if (c->copies[i])
-            fclose(c->copies[i]);
-    }
     free(c->comparison.sides);
-    free(c->copies);
     audit_filter_fini(&c->period);
     audit_flaws_fini(&c->flaws);
     buf_fini(&c->differences);
-}
-
-/* ---- Input ---- */
-
-static bool stat_log(const char *path, struct stat *out)
-{
-    return (strcmp(path, "-") == 0 ? fstat(STDIN_FILENO, out) : stat(path, out)) == 0;
-}
-
-/* Each log is read twice, which a pipe does not allow. */
-static enum rc copy_pipe(struct audit_side *s, FILE **copy, struct err *err)
-{
-    struct audit_source from;
-    uint8_t piece[1 << 16];
-    ssize_t n = -1;
-    enum rc rc = audit_source_open(&from, s->name, err);
-    if (rc != RC_OK)
-        return rc;
-    *copy = tmpfile();
-    while (*copy && (n = read(from.fd, piece, sizeof(piece))) > 0 &&
-           fd_write_all(fileno(*copy), slice_of(piece, (size_t)n)) == RC_OK)
-        continue;
-    if (n != 0)
-        rc = err_set(err, RC_IO, "cannot copy %s to a temporary file: %s", s->name,
-                     strerrordesc_np(errno));
-    enum rc closed = audit_source_close(&from, s->name, err);
-    if (rc != RC_OK || closed != RC_OK)
-        return RC_IO;
-    AUTO(mem_free_at) char *path = mem_printf("/proc/self/fd/%d", fileno(*copy));
-    audit_names_add(&s->files, path);
-    return RC_OK;
-}
-
-static enum rc add_side(struct comparing *c, size_t i, struct err *err)
-{
-    struct audit_side *s = &c->comparison.sides[i];
-    struct stat st;
-    struct stat other;
-    bool exists = stat_log(s->name, &st);
-    for (size_t k = 0; exists && k < i; k++)
-        if (stat_log(c->comparison.sides[k].name, &other) && other.st_dev == st.st_dev &&
-            other.st_ino == st.st_ino)
-            return err_set(err, RC_INVALID,
-                           "%s and %s are the same file; give the logs of different members",
-                           c->comparison.sides[k].name, s->name);
-    if (strcmp(s->name, "-") == 0 || (exists && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode))))
-        return copy_pipe(s, &c->copies[i], err);
-    audit_source_find(s->name, &s->files);
-    return RC_OK;
 }
 
 /* ---- Findings ---- */
@@ -109,7 +51,7 @@ static enum rc add_side(struct comparing *c, size_t i, struct err *err)
 static const char *shown_path(const struct comparing *c, const char *path)
 {
     for (size_t i = 0; i < c->comparison.n; i++)
-        if (c->copies[i] && strcmp(path, c->comparison.sides[i].files.v[0]) == 0)
+        if (c->comparison.sides[i].copy && strcmp(path, c->comparison.sides[i].files.v[0]) == 0)
             return c->comparison.sides[i].name;
     return path;
 }
@@ -290,7 +232,6 @@ int moat_audit_compare(struct cli *cli)
     if (invalid)
         return cli_usage_error(cli, "invalid --%s: %s", invalid, err.text);
     c.flaws.as_json = c.json;
-    c.copies = mem_calloc(cli->args.n, sizeof(FILE *));
     c.comparison =
         (struct audit_comparison){.sides = mem_calloc(cli->args.n, sizeof(struct audit_side)),
                                   .n = cli->args.n,
@@ -300,7 +241,7 @@ int moat_audit_compare(struct cli *cli)
                                   .on_difference = on_difference};
     for (size_t i = 0; rc == RC_OK && i < cli->args.n; i++) {
         c.comparison.sides[i].name = cli->args.v[i];
-        rc = add_side(&c, i, &err);
+        rc = audit_side_open(&c.comparison, i, &err);
     }
     if (rc != RC_OK || audit_compare(&c.comparison, &err) != RC_OK)
         return cli_fail(AUDIT_EXIT_UNKNOWN, "%s", err.text);

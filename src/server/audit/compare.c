@@ -2,15 +2,22 @@
  * position, so that the memory needed does not depend on their size. */
 #include "server/audit/compare.h"
 
+#include "core/base/fd.h"
+#include "core/base/mem.h"
 #include "core/base/wr.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 void audit_side_fini(struct audit_side *s)
 {
     audit_reader_fini(&s->reader);
     audit_names_fini(&s->files);
     buf_fini(&s->gaps);
+    if (s->copy)
+        fclose(s->copy);
 }
 
 static void begin_pass(struct audit_side *s)
@@ -233,4 +240,51 @@ enum rc audit_compare(struct audit_comparison *c, struct err *err)
             rc = c->sides[i].has ? advance(&c->sides[i], err) : RC_OK;
     }
     return rc;
+}
+
+static bool stat_log(const char *path, struct stat *out)
+{
+    return (strcmp(path, "-") == 0 ? fstat(STDIN_FILENO, out) : stat(path, out)) == 0;
+}
+
+/* Each log is read twice, which a pipe does not allow. */
+static enum rc copy_pipe(struct audit_side *s, struct err *err)
+{
+    struct audit_source from;
+    uint8_t piece[1 << 16];
+    ssize_t n = -1;
+    enum rc rc = audit_source_open(&from, s->name, err);
+    if (rc != RC_OK)
+        return rc;
+    s->copy = tmpfile();
+    while (s->copy && (n = read(from.fd, piece, sizeof(piece))) > 0 &&
+           fd_write_all(fileno(s->copy), slice_of(piece, (size_t)n)) == RC_OK)
+        continue;
+    if (n != 0)
+        rc = err_set(err, RC_IO, "cannot copy %s to a temporary file: %s", s->name,
+                     strerrordesc_np(errno));
+    enum rc closed = audit_source_close(&from, s->name, err);
+    if (rc != RC_OK || closed != RC_OK)
+        return RC_IO;
+    AUTO(mem_free_at) char *path = mem_printf("/proc/self/fd/%d", fileno(s->copy));
+    audit_names_add(&s->files, path);
+    return RC_OK;
+}
+
+enum rc audit_side_open(struct audit_comparison *c, size_t i, struct err *err)
+{
+    struct audit_side *s = &c->sides[i];
+    struct stat st;
+    struct stat other;
+    bool exists = stat_log(s->name, &st);
+    for (size_t k = 0; exists && k < i; k++)
+        if (stat_log(c->sides[k].name, &other) && other.st_dev == st.st_dev &&
+            other.st_ino == st.st_ino)
+            return err_set(err, RC_INVALID,
+                           "%s and %s are the same file; give the logs of different members",
+                           c->sides[k].name, s->name);
+    if (strcmp(s->name, "-") == 0 || (exists && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode))))
+        return copy_pipe(s, err);
+    audit_source_find(s->name, &s->files);
+    return RC_OK;
 }

@@ -10,6 +10,8 @@
 #include "core/crypto/digest.h"
 #include "server/audit/reader.h"
 
+#include <stdio.h>
+
 /* Why a log does not cover a position. */
 enum audit_absence {
     AUDIT_BEFORE_START,
@@ -31,6 +33,7 @@ struct audit_side {
     const char *name;
     struct audit_names files;
 
+    FILE *copy; /* the temporary copy of a pipe, or NULL */
     uint64_t cluster;
     uint64_t member;
     /* This log's changes before its indexes began again, as after a restore. They have no common
@@ -70,6 +73,9 @@ struct audit_comparison {
     size_t flaws;       /* lines that fail verification */
 };
 
+/* Set the files of side i from its name: a path, a pipe, or "-" for standard input. Returns
+ * RC_INVALID if an earlier side is the same file. */
+MUST_USE enum rc audit_side_open(struct audit_comparison *c, size_t i, struct err *err);
 /* Returns RC_FOREIGN if the logs belong to different clusters. */
 MUST_USE enum rc audit_compare(struct audit_comparison *c, struct err *err);
 void audit_side_fini(struct audit_side *s);
