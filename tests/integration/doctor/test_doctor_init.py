@@ -11,6 +11,15 @@ PATIENT = "moat doctor --command-timeout 30s"
 READY = "ready to serve client requests"
 
 
+def report_after_a_join(cluster):
+    """The first report after the revocation list of a join has reached every member. It has no finding."""
+    (status, out, err), = wait_for(
+        lambda: [run for run in [cluster.lab.run(PATIENT, "ann")] if "(crl-differs)" not in run[1]],
+        WAIT_S, "the members to use the same revocation list")
+    same(status, 0, out + err)
+    return out
+
+
 @test("nothing is reported while init waits, right after it, for a limited user, or with a standby",
       tier="ci")
 def healthy(scratch):
@@ -20,7 +29,7 @@ def healthy(scratch):
     first = cluster.start(f"moat join {cluster.tokens[0]}")
     wait_for(lambda: list(cluster.roles().values()).count("learner") == 1 and "" not in cluster.roles(),
              WAIT_S, "the first learner")
-    has(cluster.sh(PATIENT), "No problems found.")
+    has(report_after_a_join(cluster), "No problems found.")
     second = cluster.start(f"moat join {cluster.tokens[1]}")
     for program in (second, first, init):
         program.logs(RUNNING)

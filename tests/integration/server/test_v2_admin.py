@@ -489,7 +489,13 @@ def membership(scratch):
         requests = [("GET", "/v2/members"), ("GET", "/v2/members/leader"), ("GET", "/v2/machines"),
                     ("POST", "/v2/members", own), ("DELETE", path), ("PUT", path, own),
                     ("POST", "/v2/members", new)]
-        text = repr([seen(server, request) for request in requests])
+        answers = []
+        for request in requests:
+            # etcd responds to a change of members before its Raft node knows that the change is applied,
+            # and drops another change that arrives until then. A quorum read waits for that moment.
+            must(server, "GET", "/v2/keys/?quorum=true")
+            answers.append(seen(server, request))
+        text = repr(answers)
         text = text.replace(own["peerURLs"][0], "PEER").replace(server.url, "CLIENT")
         told.append(re.sub('"id":"[0-9a-f]+"', "ID", text))
     same(told[0], told[1])
