@@ -1,3 +1,5 @@
+quick_seal = static_library('quick_seal', 'quick_seal.c', dependencies: [folders['pki/ca'], cmocka])
+
 foreach name : [
   'ca',
   'create',
@@ -13,7 +15,7 @@ foreach name : [
   'verify',
 ]
   test(folder / name,
-    executable('test_' + name, name + '.c',
+    executable('test_' + name, name + '.c', link_whole: quick_seal,
       dependencies: [folders['pki/ca'], cmocka]),
     kwargs: tap)
 endforeach
