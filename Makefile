@@ -77,7 +77,7 @@ soak: setup ## run the long tests: every tier with many seeds, all proofs, sanit
 	@tools/isolated tests/differential/run --programs 1000 --form json
 	@tests/differential/ssh/run --cases 2000
 	@tests/planted/run
-	@tools/check deb tidy asan sanitized tsan
+	@tools/check format deb tidy asan sanitized tsan
 	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
 	@tools/clients
 	@tests/clients/run

@@ -6,7 +6,7 @@ import os
 
 import harness
 from certificates import Certificates
-from harness import check, run, same, test
+from harness import by_tier, check, run, same, test
 from setting import DEBIAN, program
 
 SSLSCAN = program("usr/bin/sslscan")
@@ -50,7 +50,8 @@ def testssl(scratch):
     server = served(scratch, "rsa:2048")
     path = scratch.sub("found.json")
     command = ["bash", TESTSSL, "--quiet", "--color", "0", "--warnings", "batch", "--nodns", "none"]
-    command += ["--jsonfile", path, "-p", "-s", "-S", "-U", server.address]
+    command += ["--jsonfile", path, "-p", "-s", "-S"]
+    command += [*by_tier([], soak=["-U"]), server.address]  # -U: attacks that OpenSSL alone must withstand
     environment = harness.plain_environment()
     environment["PATH"] += ":" + os.path.join(DEBIAN, "usr/bin")  # it does not start without dig
     environment["LD_LIBRARY_PATH"] = ":".join(glob.glob(os.path.join(DEBIAN, "usr/lib/*-linux-*")))

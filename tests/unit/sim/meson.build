@@ -1,3 +1,6 @@
+# These run many seeds to count rare events. Under sanitizers, CI runs only moat-sim's and moat-cluster's.
+many_seeds = ['cluster', 'cluster_admission', 'cluster_level', 'world']
+
 foreach name : [
   'auth_model',
   'calm',
@@ -26,5 +29,5 @@ foreach name : [
   test(folder / name,
     executable('test_' + name, name + '.c',
       dependencies: [folders['db/state'], raft, sim, cmocka]),
-    timeout: 120, kwargs: tap)
+    timeout: 120, suite: name in many_seeds ? 'unsanitized' : '', kwargs: tap)
 endforeach
