@@ -33,7 +33,7 @@ def healthy(scratch):
     second = cluster.start(f"moat join {cluster.tokens[1]}")
     for program in (second, first, init):
         program.logs(RUNNING)
-    has(cluster.sh(PATIENT), "the client directory /home/ann/.config/moat",
+    has(report_after_a_join(cluster), "the client directory /home/ann/.config/moat",
         "hashes of 3 members", "authentication (on)")
     shell = Shell(cluster.lab, "ann", ETCDCTL_COMMAND_TIMEOUT="30s")
     shell.follow("docs/howto/troubleshooting.md", "Start with moat doctor")
@@ -43,6 +43,7 @@ def healthy(scratch):
     has(cluster.sh(f"MOAT_CLIENT_DIR=app {PATIENT}"), "Not checked", "the role root")
     cluster.start(f"moat join --dir standby --client-port 4379 --peer-port 4380 --name spare "
                   f"{cluster.invite('--member --standby')}").logs(RUNNING)
+    report_after_a_join(cluster)
     for directory in ("app", ".config/moat"):
         cluster.sh(f"MOAT_CLIENT_DIR={directory} {PATIENT}")
     has(cluster.sh(f"MOAT_CLIENT_DIR=none {PATIENT}"), "could not be examined",
