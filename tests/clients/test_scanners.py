@@ -51,7 +51,7 @@ def testssl(scratch):
     path = scratch.sub("found.json")
     command = ["bash", TESTSSL, "--quiet", "--color", "0", "--warnings", "batch", "--nodns", "none"]
     command += ["--jsonfile", path, "-p", "-s", "-S"]
-    command += [*by_tier([], soak=["-U"]), server.address]  # -U: attacks that OpenSSL alone must withstand
+    command += [*by_tier([], soak=["-U"]), server.address]  # -U tests known vulnerabilities, and is slow
     environment = harness.plain_environment()
     environment["PATH"] += ":" + os.path.join(DEBIAN, "usr/bin")  # it does not start without dig
     environment["LD_LIBRARY_PATH"] = ":".join(glob.glob(os.path.join(DEBIAN, "usr/lib/*-linux-*")))

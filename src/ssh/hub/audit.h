@@ -85,7 +85,7 @@ struct audit_reading {
  * file cannot be read. */
 MUST_USE bool audit_read(struct audit_reading *r, FILE *file);
 /* Read and verify the log at r->path. If `follows` is set, continue with new events, which needs
- * r->shown. Returns false after a complaint if the log cannot be read or is damaged. */
+ * r->shown. Reports an unreadable or damaged log in r->complaints, and returns false. */
 MUST_USE bool audit_read_path(struct audit_reading *r, bool follows);
 
 #endif

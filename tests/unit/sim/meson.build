@@ -1,4 +1,4 @@
-# These run many seeds to count rare events. Under sanitizers, CI runs only moat-sim's and moat-cluster's.
+# These tests run many seeds to count rare events. Only make soak runs them under sanitizers.
 many_seeds = ['cluster', 'cluster_admission', 'cluster_level', 'world']
 
 foreach name : [
