@@ -222,6 +222,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *snapshot save* <filename>
 	Saves a snapshot of a member's database to a file.
 	With the client directory's endpoints, *snapshot save* uses the first member that responds.
+	Without *--command-timeout*, it keeps trying to connect to a server that is down.
 
 *snapshot status* <filename>
 	Prints the hash, revision, key count and size of a snapshot file.

@@ -55,7 +55,7 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Show a certificate, or a CA such as *tls-1*.
 
 *pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*]
-	Reissue certificates for the same hosts under their current profiles, and print which files to copy.
+	Reissue certificates for the same hosts under their current profiles.
 	*--before* selects only certificates that expire within _TIME_. Run *moat pki renew --all --before 45d*
 	daily; servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private keys
 	and does not need their files.
@@ -98,7 +98,8 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 
 *pki lint* [_NAME_ | _FILE_]
 	Report why a certificate would be rejected, and the fix. *pki lint* warns about CA certificates used as
-	leaves, unrestricted usage, and lifetimes above 825 days.
+	leaves, unrestricted usage, and lifetimes above 825 days. It does not check revocation; *pki list --all*
+	shows revoked certificates.
 
 *pki export* _NAME_ *--out* _FILE_ [*--format* *pem*|*pkcs12*]
 	Write the certificate and key to one file (*-* for standard output). *pkcs12* requires a passphrase.
