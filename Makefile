@@ -52,9 +52,9 @@ test: setup ## build and run every suite; ONLY=lease selects by word or suite; T
 	@MOAT_TIER=$(TIER) tests/run $(ONLY)
 
 test-clients: packages := test
-test-clients: build ## test with real clients (etcdctl, Patroni, Kubernetes and others), unpacked under build/
+test-clients: build ## test with real clients (etcdctl, Patroni, Kubernetes and others); TIER=soak adds their own test suites
 	@tools/peers
-	@tools/clients
+	@MOAT_TIER=$(TIER) tools/clients
 	@MOAT_TIER=$(TIER) tests/clients/run
 
 bench: build ## run the benchmarks (bench/run)

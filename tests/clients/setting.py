@@ -111,7 +111,7 @@ def link(name):
     return path
 
 
-def own_program_checks(client, command, listing, one, flags=lambda kind: []):
+def own_program_checks(client, command, listing, one, flags=lambda kind: [], tier="test"):
     """Register the checks of a test program that lists them by name and runs one at a time.
 
     listing and one(name) give the arguments for that. The program finds the server in $ENDPOINT and
@@ -123,19 +123,31 @@ def own_program_checks(client, command, listing, one, flags=lambda kind: []):
         raise harness.Failure(f"{command[0]} lists no checks:\n{done.stdout}{done.stderr}")
     for name in done.stdout.splitlines():
         check = _run_one_check([*command, *one(name)], flags)
-        harness.TESTS.append(harness.Test(f"{client}: {sentence(name)}", check))
+        harness.TESTS.append(harness.Test(f"{client}: {sentence(name)}", check, tier))
 
 
-def go_checks(client, **options):
-    """Register the tests of a test program in Go."""
+def go_program(client):
+    """The path of a test program in Go."""
     path = os.path.join(CLIENTS, "go", client)
     if not os.access(path, os.X_OK):
-        raise harness.LeftOut("it is compiled with Go, which is not here; see tools/clients")
+        raise harness.LeftOut(f"the Go program {client} is not compiled; see tools/clients")
+    return path
+
+
+def go_checks(client, tier="test", **options):
+    """Register the tests of a test program in Go."""
+    try:
+        path = go_program(client)
+    except harness.LeftOut:
+        # Only the program can list its tests, so one skipped test stands for them all.
+        harness.TESTS.append(harness.Test(f"{client}: all checks in Go", lambda _: go_program(client), tier))
+        return
     own_program_checks(
         client,
         [path],
         ["-test.list", "."],
         lambda name: ["-test.v", "-test.run", f"^{name}$"],
+        tier=tier,
         **options,
     )
 

@@ -18,11 +18,11 @@ def run_sample(scratch, etcdctl):
     return lines[-1]
 
 
-@test("a sample of etcd's end-to-end tests passes with etcd's etcdctl")
+@test("a sample of etcd's end-to-end tests passes with etcd's etcdctl", tier="soak")
 def with_etcdctl(scratch):
     return run_sample(scratch, "etcd-3.4")
 
 
-@test("the same sample passes with moat under the name etcdctl")
+@test("the same sample passes with moat under the name etcdctl", tier="soak")
 def with_moat(scratch):
     return run_sample(scratch, "moat")

@@ -1,11 +1,10 @@
 """The storage of Kubernetes' apiserver: its own tests of its etcd3 store and watch cache. The
 checks are in go/kubernetes."""
 
-import os
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import LeftOut, plain_environment, run, same, test
-from setting import CLIENTS, PROGRAM_S_MAX, go_checks
+from setting import PROGRAM_S_MAX, go_checks, go_program
 from tenancy import AUTH, FLAGS, KV, set_up
 
 TENANTS = ("ann", "bob")
@@ -28,20 +27,21 @@ def flags(kind):
     ]
 
 
-go_checks("kubernetes", flags=flags)
+go_checks("kubernetes", tier="soak", flags=flags)
 
 
-@test("two tenants, each with its own prefix, use one server at the same time")
+@test("two tenants, each with its own prefix, use one server at the same time", tier="soak")
 def tenants(scratch):
     if scratch.kind != "moat":
         raise LeftOut(f"{scratch.kind} has no tenants")
+    program = go_program("kubernetes")
     server = scratch.server(*FLAGS, *flags(scratch.kind))
     root = set_up(server, default={"bytes": 10 << 20, "keys": 1000, "leases": 50}, tenants=True)
     for name in TENANTS:
         root(AUTH + "RoleGrantPermission", name=name, perm={"key": b"compact_rev_key"})
 
     def run_as(name, check):
-        command = [os.path.join(CLIENTS, "go", "kubernetes"), "-test.v", "-test.run", f"^Test{check}$"]
+        command = [program, "-test.v", "-test.run", f"^Test{check}$"]
         environment = {**plain_environment(), "ENDPOINT": server.address, "TENANT": name}
         return run(command, env=environment, timeout=PROGRAM_S_MAX)
 
