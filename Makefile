@@ -52,7 +52,7 @@ test: setup ## build and run every suite; ONLY=lease selects by word or suite; T
 	@MOAT_TIER=$(TIER) tests/run $(ONLY)
 
 test-clients: packages := test
-test-clients: build ## test with real clients (etcdctl, Patroni, Kubernetes and others); TIER=soak adds their own test suites
+test-clients: build ## test with real clients (etcdctl, Patroni, Kubernetes and others); TIER=soak adds the test suites of etcd and Kubernetes
 	@tools/peers
 	@MOAT_TIER=$(TIER) tools/clients
 	@MOAT_TIER=$(TIER) tests/clients/run

@@ -130,7 +130,7 @@ def go_program(client):
     """The path of a test program in Go."""
     path = os.path.join(CLIENTS, "go", client)
     if not os.access(path, os.X_OK):
-        raise harness.LeftOut(f"the Go program {client} is not compiled; see tools/clients")
+        raise harness.LeftOut(f"{client} is not compiled; with Go, run: MOAT_TIER=soak tools/clients")
     return path
 
 

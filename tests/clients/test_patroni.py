@@ -226,7 +226,7 @@ def failover(scratch):
             ctl(one, "resume", "--wait")
 
 
-@test("the server may stop and start again: the primary stays")
+@test("the server may stop and start again: the primary stays", tier="soak")
 def server_restart(scratch):
     can_run()
     etcd = scratch.server()
@@ -269,7 +269,7 @@ def cluster_kills(scratch):
             same(two.sql("insert into t values (3)"), "INSERT 0 1")
 
 
-@test("with a name and a password on etcd3: it logs in and bootstraps")
+@test("with a name and a password on etcd3: it logs in and bootstraps", tier="soak")
 def with_password(scratch):
     scratch.not_on(
         "etcd-3.7", "refuses the member list before the login, and Patroni 3.0 waits for it"

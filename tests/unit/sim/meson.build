@@ -1,5 +1,5 @@
 # These tests run many seeds to count rare events. Only make soak runs them under sanitizers.
-many_seeds = ['cluster', 'cluster_admission', 'cluster_level', 'world']
+many_seeds = ['cluster', 'cluster_admission', 'cluster_election', 'cluster_level', 'limits_model', 'world']
 
 foreach name : [
   'auth_model',
