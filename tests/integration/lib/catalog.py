@@ -4,6 +4,7 @@ import importlib.util
 from pathlib import Path
 
 import pool
+import runner
 
 TOP = Path(__file__).resolve().parents[1]
 _PATHS = sorted(TOP.glob("*/test_*.py"))
@@ -26,7 +27,8 @@ def load(name):
 
 def commands(names):
     """The commands that run each of these files in its own process, network and mounts."""
-    return {name: [TOP / "run", "--only", name] for name in names}
+    isolated = runner.isolation(runner.mount_namespace)
+    return {name: [*isolated, TOP / "run", "--only", name] for name in names}
 
 
 def run(jobs):

@@ -43,13 +43,24 @@ def hide_system_cas():
         os.environ["SSL_CERT_FILE"] = os.devnull
 
 
+def mount_namespace():
+    """The command that gives a program its own mounts, if allowed, and sets MOAT_TEST_MOUNTS."""
+    way = ["unshare", "-m" if os.geteuid() == 0 else "-Urm"]
+    works = os.spawnvp(os.P_WAIT, way[0], [*way, "mount", "-t", "tmpfs", "none", "/mnt"]) == 0
+    return [*(way if works else []), "env", f"MOAT_TEST_MOUNTS={int(works)}"]
+
+
+def isolation(wrapper):
+    """The command that starts a runner in its namespaces, so that isolate() need not start it again."""
+    return [ISOLATED, *wrapper(), "env", "MOAT_TESTS_RESTARTED=1", sys.executable]
+
+
 def isolate(wrapper=list):
     """Start this program again in a network namespace of its own, unless that has been done.
 
     wrapper returns a command that adds other namespaces."""
     if os.environ.pop("MOAT_TESTS_RESTARTED", None) is None:
-        os.environ["MOAT_TESTS_RESTARTED"] = "1"
-        os.execv(ISOLATED, [ISOLATED, *wrapper(), sys.executable, *sys.argv])
+        os.execv(ISOLATED, [*isolation(wrapper), *sys.argv])
     hide_client_directory()
     hide_system_cas()
 
