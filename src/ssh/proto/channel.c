@@ -329,7 +329,8 @@ static enum rc take_request(struct ssh_channel *c, struct rd *r)
     bool answer = rd_u8(r);
     if (r->failed)
         return RC_MALFORMED;
-    bool yes = c->program && c->program->request && c->program->request(c->arg, name, r->in);
+    bool yes = !c->close_received && c->program && c->program->request &&
+               c->program->request(c->arg, name, r->in);
     if (answer && !c->close_sent)
         ssh_send(c->session, yes ? MSG_CHANNEL_SUCCESS : MSG_CHANNEL_FAILURE, "u", c->peer_number);
     return RC_OK;
@@ -368,20 +369,18 @@ enum rc channels_handle(struct ssh_session *s, unsigned type, struct rd *r)
         return take_open(s, r);
     uint32_t number = rd_u32_big(r);
     struct ssh_channel *c = !r->failed && number < s->channel_slots ? s->channels[number] : NULL;
-    enum rc rc = RC_OK;
-    /* Threaded libraries may send a window adjustment after their close, when the channel number
-     * may already be reused. */
-    if (type == MSG_CHANNEL_WINDOW_ADJUST && (!c || c->close_received || c->state != CHANNEL_OPEN))
-        return RC_OK;
-    if (!c || c->close_received)
+    bool is_open = c && c->state == CHANNEL_OPEN;
+    /* After their close, threaded libraries may send window adjustments and replies, and sshd sends
+     * keepalives, which need replies until we close too. The number may already be reused. */
+    if ((type == MSG_CHANNEL_WINDOW_ADJUST || type >= MSG_CHANNEL_REQUEST) &&
+        (!is_open || c->close_received))
+        return is_open && type == MSG_CHANNEL_REQUEST ? take_request(c, r) : RC_OK;
+    if (!c || c->close_received || c->state == CHANNEL_OVER_LIMIT || c->state == CHANNEL_OFFERED)
         return RC_PROTOCOL;
     if (c->state == CHANNEL_OPENING)
         return take_answer(c, type, r);
-    if (c->state == CHANNEL_OVER_LIMIT || c->state == CHANNEL_OFFERED)
-        return RC_PROTOCOL;
     c->close_received = type == MSG_CHANNEL_CLOSE;
-    if (c->state == CHANNEL_OPEN)
-        rc = take_while_open(c, type, r);
+    enum rc rc = is_open ? take_while_open(c, type, r) : RC_OK;
     advance_state(c);
     return rc;
 }

@@ -117,6 +117,40 @@ static void what_has_come_is_delivered_though_the_session_ends(void **state)
     LAB_UNTIL(&lab, is_whole(far(s)));
 }
 
+/* Send a keepalive on channel 0, as sshd does. Return whether the server has replied. */
+static bool keepalive_is_answered(struct lab *lab)
+{
+    size_t before = lab->server.emitted;
+    FORGE(&lab->client, "butb", MSG_CHANNEL_REQUEST, 0u, "keepalive@openssh.com", 1);
+    lab_run(lab, 10);
+    assert_false(lab->server.closed);
+    return lab->server.emitted > before;
+}
+
+static void a_keepalive_after_the_peers_close_does_not_end_the_session(void **state)
+{
+    (void)state;
+    AUTO(lab_fini) struct lab lab;
+    lab_init(&lab, 1);
+    assert_true(lab_login(&lab));
+    struct stream *s = lab_open(&lab.client, 0, SSH_WINDOW_MIN, 0);
+    far(s)->stalls = true;
+    LAB_UNTIL(&lab, s->closed);
+    lab_run(&lab, 100);
+    assert_true(keepalive_is_answered(&lab)); /* the server's reader has not finished */
+    stream_read_on(far(s));
+    lab_run(&lab, 100);
+    assert_true(is_whole(far(s)));
+    assert_false(keepalive_is_answered(&lab)); /* the channel no longer exists */
+
+    struct stream *next = lab_open(&lab.server, 1, 100, 100); /* reuses the number */
+    FORGE(&lab.client, "butb", MSG_CHANNEL_REQUEST, 0u, "keepalive@openssh.com", 1);
+    FORGE(&lab.client, "bu", MSG_CHANNEL_FAILURE, 0u);
+    lab_run(&lab, 100);
+    assert_true(is_whole(next));
+    assert_false(lab.server.closed);
+}
+
 static void
 a_backend_that_writes_before_it_reads_on_gets_all_from_a_peer_that_has_closed(void **state)
 {
@@ -290,6 +324,7 @@ int main(void)
         cmocka_unit_test(a_channel_is_confirmed_when_its_backend_is_there_and_stays_half_open),
         cmocka_unit_test(a_backend_may_come_after_the_opener_or_the_session_has_gone),
         cmocka_unit_test(what_has_come_is_delivered_though_the_session_ends),
+        cmocka_unit_test(a_keepalive_after_the_peers_close_does_not_end_the_session),
         cmocka_unit_test(
             a_backend_that_writes_before_it_reads_on_gets_all_from_a_peer_that_has_closed),
         cmocka_unit_test(either_end_renews_keys_by_bytes_and_by_time_under_load),
