@@ -117,6 +117,14 @@ static void what_has_come_is_delivered_though_the_session_ends(void **state)
     LAB_UNTIL(&lab, is_whole(far(s)));
 }
 
+static bool count_request(void *arg, struct slice name, struct slice body)
+{
+    (void)name;
+    (void)body;
+    ++*(unsigned *)arg;
+    return true;
+}
+
 /* Send a keepalive on channel 0, as sshd does. Return whether the server has replied. */
 static bool keepalive_is_answered(struct lab *lab)
 {
@@ -137,7 +145,11 @@ static void a_keepalive_after_the_peers_close_does_not_end_the_session(void **st
     far(s)->stalls = true;
     LAB_UNTIL(&lab, s->closed);
     lab_run(&lab, 100);
+    static const struct ssh_program_ops program = {.request = count_request};
+    unsigned requests = 0;
+    ssh_channel_set_program(far(s)->channel, &program, &requests);
     assert_true(keepalive_is_answered(&lab)); /* the server's reader has not finished */
+    assert_int_equal(requests, 0);
     stream_read_on(far(s));
     lab_run(&lab, 100);
     assert_true(is_whole(far(s)));
@@ -149,6 +161,10 @@ static void a_keepalive_after_the_peers_close_does_not_end_the_session(void **st
     lab_run(&lab, 100);
     assert_true(is_whole(next));
     assert_false(lab.server.closed);
+
+    FORGE(&lab.client, "but", MSG_CHANNEL_DATA, 0u, "x"); /* late data remains an error */
+    lab_run(&lab, 100);
+    assert_int_equal(lab.server.rc, RC_PROTOCOL);
 }
 
 static void
