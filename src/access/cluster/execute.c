@@ -7,7 +7,8 @@
 #include "core/os/random.h"
 #include "wire/unset_password.h"
 
-void access_random_password(struct buf *out)
+/* Append a random password. The caller wipes the buffer. */
+static void access_random_password(struct buf *out)
 {
     uint8_t bytes[ACCESS_PASSWORD_BYTES];
     os_random(bytes, sizeof(bytes));

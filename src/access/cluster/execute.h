@@ -27,7 +27,4 @@ struct access_execution {
  * steps beyond e->done may have been executed. */
 MUST_USE enum rc access_execute(struct access_execution *e, struct err *err);
 
-/* Append a random password. The caller wipes the buffer. */
-void access_random_password(struct buf *out);
-
 #endif

@@ -1,6 +1,7 @@
 #include "access/cluster/proposal.h"
 
 #include "access/cluster/enable.h"
+#include "access/cluster/limits.h"
 #include "access/rights/key_text.h"
 
 #define BCRYPT_BYTES_MAX 72u /* servers refuse to set a longer password */
@@ -181,4 +182,27 @@ enum rc access_proposal_make(struct access_proposal *p, struct err *err)
     describe_unlisted(p);
     describe_auth(p);
     return review(p, err);
+}
+
+enum rc access_proposal_apply(struct access_proposal *p, struct access_execution *e,
+                              struct err *err)
+{
+    struct access_connection *c = &p->connection;
+    *e = (struct access_execution){&c->link.calls, &c->cluster, p->steps, .progress = e->progress};
+    if (p->enables_auth && p->caller.kind == CALLER_PASSWORD) {
+        e->user = p->caller.name;
+        e->password = p->caller.password;
+    }
+    if (access_needs_level(&c->cluster, &p->target)) {
+        enum rc rc = calls_run(&c->link.calls, METHOD_LEVEL_RAISE,
+                               &(struct pb_level_raise_request){ACCESS_LIMITS_LEVEL}, NULL);
+        if (rc != RC_OK)
+            return calls_explain(&c->link.calls, rc, "raise the cluster's feature level", err);
+    }
+    enum rc rc = access_execute(e, err);
+    if (rc != RC_OK || !p->enables_auth)
+        return rc;
+    rc = access_enable(&c->link, &p->caller, err);
+    c->cluster.auth_enabled = rc == RC_OK;
+    return rc == RC_PERMISSION ? RC_OK : rc;
 }

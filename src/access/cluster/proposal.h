@@ -6,9 +6,8 @@
 
 #include "access/cluster/caller.h"
 #include "access/cluster/diff.h"
-#include "access/cluster/read.h"
+#include "access/cluster/execute.h"
 #include "access/cluster/review.h"
-#include "access/cluster/steps.h"
 #include "access/rights/proof.h"
 #include "setup/connect/connection.h"
 
@@ -48,5 +47,10 @@ void access_proposal_note_failures(struct access_proposal *p, const struct acces
 /* Compare the file with the cluster, which must have been read into p->connection. Changes nothing
  * in the cluster. Fails only if a request fails; a refusal is not a failure. */
 MUST_USE enum rc access_proposal_make(struct access_proposal *p, struct err *err);
+
+/* Execute the steps, and then enable authentication if the proposal says so. Set only e->progress.
+ * A refusal to enable it is not a failure: p->connection.cluster.auth_enabled has the result. */
+MUST_USE enum rc access_proposal_apply(struct access_proposal *p, struct access_execution *e,
+                                       struct err *err);
 
 #endif

@@ -22,7 +22,8 @@ bool access_is_temporary(struct slice name)
     return is;
 }
 
-bool access_has_authority(const struct access_cluster *c)
+/* Return true if the cluster was made by `moat init`, so that it has the user AUTHORITY_USER. */
+static bool access_has_authority(const struct access_cluster *c)
 {
     const struct access_account *u = access_cluster_user(c, SLICE_LIT(AUTHORITY_USER));
     return u && access_account_has_role(u, ACCESS_ROOT);

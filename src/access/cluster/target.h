@@ -41,9 +41,6 @@ bool access_is_temporary(struct slice name);
 /* Return true for the user of an open invitation. */
 bool access_is_invitation(const struct access_cluster *c, const struct access_user *u);
 
-/* Return true if the cluster was made by `moat init`, so that it has the user AUTHORITY_USER. */
-bool access_has_authority(const struct access_cluster *c);
-
 /* Return a user's grants sorted by range, with the modes of equal ranges combined. */
 struct access_grant *access_distinct_grants(const struct access_user *u, struct arena *a,
                                             size_t *n);

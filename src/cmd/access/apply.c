@@ -1,7 +1,4 @@
 /* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
-#include "access/cluster/enable.h"
-#include "access/cluster/execute.h"
-#include "access/cluster/limits.h"
 #include "cmd/access/access.h"
 #include "cmd/access/proposal.h"
 #include "core/base/mem.h"
@@ -36,7 +33,6 @@ const struct flag access_apply_flags[] = {
 
 struct outcome {
     int status;
-    bool auth_enabled;
     size_t steps_done;
     struct access_remarks error; /* lines */
 };
@@ -44,31 +40,6 @@ struct outcome {
 static void show_progress(const struct access_execution *e)
 {
     fprintf(stderr, "\rStep %zu of %zu", e->done, e->steps.n);
-}
-
-static enum rc execute(struct access_proposal *p, struct outcome *o, struct err *err)
-{
-    struct access_connection *c = &p->connection;
-    bool shown = p->steps.n > ACCESS_SERIAL_STEPS_MAX && isatty(STDERR_FILENO);
-    struct access_execution e = {.calls = &c->link.calls,
-                                 .cluster = &c->cluster,
-                                 .steps = p->steps,
-                                 .progress = shown ? show_progress : NULL};
-    if (p->enables_auth && p->caller.kind == CALLER_PASSWORD) {
-        e.user = p->caller.name;
-        e.password = p->caller.password;
-    }
-    if (access_needs_level(&c->cluster, &p->target)) {
-        enum rc rc = calls_run(&c->link.calls, METHOD_LEVEL_RAISE,
-                               &(struct pb_level_raise_request){ACCESS_LIMITS_LEVEL}, NULL);
-        if (rc != RC_OK)
-            return calls_explain(&c->link.calls, rc, "raise the cluster's feature level", err);
-    }
-    enum rc rc = access_execute(&e, err);
-    if (shown)
-        fputc('\n', stderr);
-    o->steps_done = e.done;
-    return rc;
 }
 
 static void append_rerun(const struct access_proposal *p, const struct cli *cli, struct buf *out)
@@ -127,13 +98,13 @@ static void confirm_password(struct access_proposal *p)
 static void run(struct access_proposal *p, const struct cli *cli, struct outcome *o)
 {
     struct err err = {0};
-    enum rc rc = execute(p, o, &err);
-    if (rc == RC_OK && p->enables_auth) {
-        rc = access_enable(&p->connection.link, &p->caller, &err);
-        o->auth_enabled = rc == RC_OK;
-        rc = rc == RC_PERMISSION ? RC_OK : rc;
-    }
-    if (rc == RC_OK && !o->auth_enabled)
+    bool shown = p->steps.n > ACCESS_SERIAL_STEPS_MAX && isatty(STDERR_FILENO);
+    struct access_execution e = {.progress = shown ? show_progress : NULL};
+    enum rc rc = access_proposal_apply(p, &e, &err);
+    if (shown)
+        fputc('\n', stderr);
+    o->steps_done = e.done;
+    if (rc == RC_OK && !p->connection.cluster.auth_enabled)
         explain_disabled(p, cli, o);
     if (rc == RC_OK)
         return;
@@ -206,7 +177,7 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
     JSON_PUT(&w, "applied", BOOL(o->status == 0), "steps", U64(p->steps.n), "steps_done",
              U64(o->steps_done));
     if (p->connection.link.calls.client)
-        JSON_PUT(&w, "auth_enabled", BOOL(o->auth_enabled));
+        JSON_PUT(&w, "auth_enabled", BOOL(p->connection.cluster.auth_enabled));
     access_put_remarks(&w, "error", &o->error);
     json_finish_line(&w);
     cli_print(&out, stdout);
@@ -237,7 +208,6 @@ int moat_access_apply(struct cli *cli)
     if (p.refusals.n == 0 && p.enables_auth && p.caller.kind == CALLER_PASSWORD &&
         was_prompted(cli))
         confirm_password(&p);
-    o.auth_enabled = p.connection.cluster.auth_enabled;
     o.status = p.refusals.n > 0;
     if (o.status == 0 && !json)
         access_proposal_print(&p);

@@ -6,24 +6,9 @@
 #include "setup/invite/attendant.h"
 #include "setup/invite/authority.h"
 #include "setup/profile/places.h"
-#include "setup/profile/profile.h"
 
-#include <pwd.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
-
-#define CA_ACCOUNT   "moat-ca" /* runs moat-ca.service */
-#define ACCOUNT_TEXT 4096      /* buffer size for the strings of an account */
-
-char *pki_find_cluster_ca(void)
-{
-    char *dir = profile_find_ca();
-    if (dir && (authority_exists(dir) || access(dir, X_OK) != 0))
-        return dir;
-    mem_free_at(&dir);
-    return NULL;
-}
 
 enum rc pki_require_cluster_ca(struct pki *p, const char *flag)
 {
@@ -42,18 +27,9 @@ enum rc pki_require_cluster_ca(struct pki *p, const char *flag)
                    flag);
 }
 
-/* That account could delete the file that marks a cluster's CA, so its name counts too. Other
- * directories may contain root's files from earlier commands, and are accessed as before. */
 void pki_enter(struct pki *p)
 {
-    char text[ACCOUNT_TEXT];
-    struct passwd entry;
-    struct passwd *account = NULL;
-    struct stat st;
-    if (p->owner.entered || geteuid() != 0 || stat(p->dir, &st) != 0 || st.st_uid == 0)
-        return;
-    (void)getpwnam_r(CA_ACCOUNT, &entry, text, sizeof(text), &account);
-    if (authority_exists(p->dir) || (account && account->pw_uid == st.st_uid))
+    if (!p->owner.entered && (authority_exists(p->dir) || ca_owner_is_service(p->dir)))
         p->owner = ca_owner_enter(p->dir);
 }
 

@@ -40,7 +40,7 @@ static void choose_directory(struct pki *p)
     bool creates = flag_find(flags, SLICE_LIT("ca-key"));
     const char *flag = invites ? "ca-dir" : "dir";
     if (!flag_changed(flags, flag) && !creates && (invites || access(p->dir, F_OK) != 0))
-        p->found = pki_find_cluster_ca();
+        p->found = authority_find();
     p->dir = p->found ? p->found : p->dir;
 }
 

@@ -57,8 +57,6 @@ bool pki_list_is_new(const struct pki *p, enum ca_role role);
 
 /* ---- The CA of a cluster (cluster.c) ---- */
 
-/* Return the directory that `moat init` created for this account, or NULL. The caller frees it. */
-char *pki_find_cluster_ca(void);
 /* Fail unless p->dir belongs to a cluster. `flag` is the option that names the directory. */
 MUST_USE enum rc pki_require_cluster_ca(struct pki *p, const char *flag);
 

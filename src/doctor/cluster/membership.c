@@ -2,7 +2,8 @@
 
 #include <inttypes.h>
 
-const struct pb_member *membership_find(const struct pb_member_list_response *list, uint64_t id)
+static const struct pb_member *membership_find(const struct pb_member_list_response *list,
+                                               uint64_t id)
 {
     for (size_t i = 0; i < list->members_n; i++)
         if (list->members[i].id == id)

@@ -14,9 +14,6 @@ struct membership {
     const struct pb_member_list_response *list; /* empty if unknown */
 };
 
-/* Return the member with this ID, or NULL. */
-const struct pb_member *membership_find(const struct pb_member_list_response *list, uint64_t id);
-
 /* Return true if the servers are in different clusters, and replace the contents of why with the
  * end of a sentence about them, such as "have different cluster IDs (1f and 2e)". Lag or an
  * election is no difference, and neither is a field that is 0 because it is unknown. */

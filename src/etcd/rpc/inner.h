@@ -81,8 +81,6 @@ uint64_t gate_origin(const struct rpc_server *s, const void *call, struct http_s
 
 /* ---- request.c: gRPC ---- */
 
-/* Write the zero-terminated error text for a path that matches no method. */
-void request_describe_unknown(const struct rpc_server *s, struct slice path, struct buf *text);
 /* Validate the headers of a gRPC request and open the call. Returns NULL if the request was
  * answered immediately. */
 struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,

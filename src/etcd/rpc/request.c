@@ -36,7 +36,7 @@ const struct rpc_method *rpc_method_at(const struct rpc_server *s, struct slice 
 }
 
 /* Explain an unknown "/service/method": malformed, or an unknown method, or an unknown service. */
-void request_describe_unknown(const struct rpc_server *s, struct slice path, struct buf *text)
+static void describe_unknown(const struct rpc_server *s, struct slice path, struct buf *text)
 {
     const uint8_t *slash = path.n > 1 ? memrchr(path.p + 1, '/', path.n - 1) : NULL;
     if (path.p[0] != '/' || !slash) {
@@ -213,7 +213,7 @@ struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,
     const struct rpc_method *method = rpc_method_at(s, request->path);
     if (!method) {
         struct buf text = {0};
-        request_describe_unknown(s, request->path, &text);
+        describe_unknown(s, request->path, &text);
         grpc_refuse(stream, 200, GRPC_UNIMPLEMENTED, (const char *)text.p, NULL);
         buf_fini(&text);
         return NULL;

@@ -147,6 +147,13 @@ void ca_append_trusted(const struct ca_dir *a, enum ca_role role, struct buf *ou
 MUST_USE enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *out,
                                 struct err *err);
 
+/* Read the private key of a name that is not revoked into pem, which the caller wipes (files.c). */
+MUST_USE enum rc ca_read_issued_key(const struct ca_dir *a, const char *name, struct buf *pem,
+                                    struct err *err);
+/* Append that key and its certificates to out: as PKCS#12 with a passphrase, or else as PEM. */
+MUST_USE enum rc ca_export(const struct ca_dir *a, const char *name, struct slice key_pem,
+                           const char *passphrase, struct buf *out, struct err *err);
+
 /* Return whether the directory exists and this process may write to it (files.c). */
 bool ca_is_writable_dir(const char *dir);
 

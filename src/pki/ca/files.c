@@ -1,9 +1,10 @@
-/* files - writes the files of a CA directory that are derived from the CA's record file. */
+/* files - writes and exports the files that are derived from the CA's record file. */
 #include "pki/ca/ca.h"
 
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/x509/pkcs12.h"
 #include "pki/ca/ssh.h"
 
 #include <dirent.h>
@@ -234,4 +235,59 @@ enum rc ca_update_files(const struct ca_dir *a, struct err *err)
     }
     buf_fini(&trusted.servers);
     return rc;
+}
+
+enum rc ca_read_issued_key(const struct ca_dir *a, const char *name, struct buf *pem,
+                           struct err *err)
+{
+    const struct issued *i = ca_find(a, name);
+    struct pki_key *key = NULL;
+    struct err why = {0};
+    if (!i || i->revoked_s)
+        return err_set(err, RC_NOT_FOUND, "%s for %s: run `moat pki list` to see all names",
+                       i ? "there is only a revoked certificate" : "no certificate was issued",
+                       name);
+    AUTO(mem_free_at) char *path = ca_path(a, "issued/%s/key.pem", name);
+    enum rc rc = atomic_file_read(path, pem, &why);
+    if (rc != RC_OK)
+        return err_set(err, rc, "cannot export without the private key: %s", why.text);
+    /* An interrupted renewal leaves the old key beside the new certificate, until the next command
+     * that writes. An encrypted key cannot be checked. */
+    if (pki_key_read(buf_slice(pem), NULL, &key, NULL) == RC_OK && !issued_has_key(i, key))
+        rc = err_set(err, RC_INVALID,
+                     "%s: the key does not match the certificate; run: moat pki renew %s --new-key",
+                     path, name);
+    pki_key_free(key);
+    return rc;
+}
+
+static enum rc export_pkcs12(const struct ca_dir *a, const struct issued *i, struct slice key_pem,
+                             const char *passphrase, struct buf *out, struct err *err)
+{
+    AUTO(buf_fini) struct buf certs = {0};
+    struct pki_key *key = NULL;
+    struct pki_chain chain = {0};
+    buf_append_str(&certs, i->cert);
+    buf_append_str(&certs, ca_issuer_of(a, i)->pem);
+    enum rc rc = pki_key_read(key_pem, NULL, &key, err);
+    if (rc == RC_OK)
+        rc = pki_chain_read(buf_slice(&certs), &chain, err);
+    if (rc == RC_OK)
+        rc = pki_pkcs12_write(i->name, key, &chain, passphrase, out, err);
+    pki_chain_fini(&chain);
+    pki_key_free(key);
+    return rc;
+}
+
+enum rc ca_export(const struct ca_dir *a, const char *name, struct slice key_pem,
+                  const char *passphrase, struct buf *out, struct err *err)
+{
+    const struct issued *i = ca_find(a, name);
+    if (passphrase)
+        return export_pkcs12(a, i, key_pem, passphrase, out, err);
+    buf_append_str(out, i->cert);
+    buf_append_slice(out, buf_slice(&ca_issuer_of(a, i)->intermediates));
+    secret_buf_reserve(out, key_pem.n);
+    buf_append_slice(out, key_pem);
+    return RC_OK;
 }

@@ -9,6 +9,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#define CA_ACCOUNT   "moat-ca" /* runs moat-ca.service */
 #define NOGROUP      65534
 #define ACCOUNT_TEXT 4096 /* buffer size for the strings of an account */
 
@@ -32,6 +33,16 @@ static gid_t group_of(const struct stat *dir)
     if (getpwuid_r(dir->st_uid, &entry, text, sizeof(text), &found) == 0 && found)
         return found->pw_gid;
     return dir->st_gid != 0 ? dir->st_gid : NOGROUP;
+}
+
+bool ca_owner_is_service(const char *dir)
+{
+    char text[ACCOUNT_TEXT];
+    struct passwd entry;
+    struct passwd *found = NULL;
+    struct stat st;
+    (void)getpwnam_r(CA_ACCOUNT, &entry, text, sizeof(text), &found);
+    return found && stat(dir, &st) == 0 && st.st_uid == found->pw_uid;
 }
 
 struct ca_owner ca_owner_enter(const char *dir)

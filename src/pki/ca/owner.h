@@ -26,6 +26,10 @@ struct ca_owner { /* {0} has not entered */
 struct ca_owner ca_owner_enter(const char *dir);
 void ca_owner_leave(struct ca_owner *o);
 
+/* Return whether dir belongs to the account of moat-ca.service. Such a directory is a cluster's
+ * even without CA_CLUSTER_FILE, because the account could delete that file. */
+bool ca_owner_is_service(const char *dir);
+
 /* Access files as the owner of dir until the end of the enclosing block. */
 #define CA_OWNER_SCOPE(dir)                                                                        \
     AUTO(ca_owner_leave) __attribute__((unused)) struct ca_owner owner = ca_owner_enter(dir)

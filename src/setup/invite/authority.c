@@ -10,6 +10,7 @@
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
+#include "setup/profile/profile.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -83,6 +84,15 @@ bool authority_exists(const char *dir)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/" CA_CLUSTER_FILE, dir);
     return access(path, F_OK) == 0;
+}
+
+char *authority_find(void)
+{
+    char *dir = profile_find_ca();
+    if (dir && (authority_exists(dir) || access(dir, X_OK) != 0))
+        return dir;
+    mem_free_at(&dir);
+    return NULL;
 }
 
 enum rc authority_check(const char *dir, struct err *err)

@@ -42,6 +42,8 @@ MUST_USE enum rc authority_create(const struct authority_options *opt, struct au
                                   struct err *err);
 void authority_first_fini(struct authority_first *first);
 
+/* Return the directory that `moat init` created for this account, or NULL. The caller frees it. */
+char *authority_find(void);
 /* Return whether dir is the CA directory of a cluster. */
 bool authority_exists(const char *dir);
 /* Like authority_exists, but err says why the directory cannot be used. */

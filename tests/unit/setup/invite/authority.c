@@ -140,6 +140,27 @@ static void test_reserved_names_are_refused(void **state)
     assert_int_equal(authority_check_name(TOKEN_USER, "../x", NULL), RC_INVALID);
 }
 
+static void test_a_ca_without_the_cluster_file_is_not_found(void **state)
+{
+    (void)state;
+    AUTO(first_fini) struct first f;
+    create(&f);
+    FILE *settings = fopen("client.yaml", "w");
+    assert_non_null(settings);
+    fprintf(settings,
+            "cluster: 0123456789abcdef\nuser: root\nca-dir: %s/pki\n"
+            "endpoints: [https://example.org:2379]\n",
+            lab_dir);
+    assert_int_equal(fclose(settings), 0);
+    assert_int_equal(setenv("MOAT_CLIENT_DIR", lab_dir, 1), 0);
+    AUTO(mem_free_at) char *found = authority_find();
+    assert_non_null(found);
+    assert_non_null(strstr(found, lab_dir));
+    assert_int_equal(unlink("pki/" CA_CLUSTER_FILE), 0);
+    assert_null(authority_find());
+    assert_int_equal(unsetenv("MOAT_CLIENT_DIR"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,6 +168,7 @@ int main(void)
         LAB_TEST(test_an_issuer_covers_no_other_host_even_after_a_renewal),
         LAB_TEST(test_urls_must_name_one_host_that_the_invitation_allows),
         LAB_TEST(test_reserved_names_are_refused),
+        LAB_TEST(test_a_ca_without_the_cluster_file_is_not_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
