@@ -112,6 +112,17 @@
       "Limit for moat_connection_buffers_bytes, above which new HTTP requests are rejected.")      \
     X(no_space, GAUGE, "moat_no_space",                                                            \
       "1 while writes are rejected because the disk is full or the quota is exceeded.")            \
+    X(db_damaged, GAUGE, "moat_database_damaged",                                                  \
+      "1 while this member serves nothing because its database is damaged or missing.")            \
+    X(db_damage, COUNTER, "moat_database_damage_total",                                            \
+      "Number of times that the database was found damaged or missing.")                           \
+    X(db_set_aside_bytes, GAUGE, "moat_database_set_aside_bytes",                                  \
+      "Size of the damaged database that a repair has set aside; 0 if there is none.")             \
+    X(wal_damaged, GAUGE, "moat_wal_damaged", "1 while the WAL has a damaged segment.")            \
+    X(wal_damage, COUNTER, "moat_wal_damage_total",                                                \
+      "Number of times that the WAL was found damaged.")                                           \
+    X(scrub_completed, GAUGE, "moat_scrub_last_completion_timestamp_seconds",                      \
+      "Unix time at which the scrub last verified all stored data; 0 before the first time.")      \
     X(unflushed_bytes, GAUGE, "moat_unflushed_bytes",                                              \
       "Bytes of applied changes that are in the WAL but not yet in the database.")                 \
     X(proposal_bytes, GAUGE, "moat_proposals_pending_bytes",                                       \

@@ -15,6 +15,7 @@ lib = static_library(folder.underscorify(), files(
   'map_storage.c',
   'range.c',
   'range_sort.c',
+  'storage.c',
   'usage.c',
   'watch.c',
   'watch_unsynced.c',

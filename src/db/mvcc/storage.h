@@ -12,6 +12,8 @@
 #include "core/base/err.h"
 #include "core/base/slice.h"
 
+#include <stdatomic.h>
+
 enum table {
     /* The key space, keyed by revision as in etcd: 17 bytes, big-endian, plus 't' for a
      * tombstone. */
@@ -49,6 +51,7 @@ enum read_ahead {
 };
 
 struct storage;
+struct storage_check;
 struct storage_view;
 
 struct storage_stats {
@@ -101,6 +104,14 @@ struct storage_ops {
     /* Bring the rows of TABLE_KEY with these keys into memory. Missing keys are ignored. */
     void (*view_load)(struct storage_view *v, const struct slice *keys, size_t n);
     void (*view_close)(struct storage_view *v);
+    /* Verify the last commit: its structure and every row. Each check_step reads about `bytes`
+     * bytes, without adding them to the page cache, and returns RC_AGAIN until all is verified.
+     * RC_CORRUPT means that damage was found and reported (storage_report_damage). After any other
+     * error, try again later. A check keeps pages from being reused, as a view does. These calls
+     * block; any thread may make them, one at a time. */
+    enum rc (*check_open)(struct storage *s, struct storage_check **out);
+    enum rc (*check_step)(struct storage_check *c, size_t bytes);
+    void (*check_close)(struct storage_check *c);
     /* Make the last commit survive a power loss. Blocks. */
     enum rc (*sync)(struct storage *s);
     /* Return some free pages to the file system, working for about a millisecond. Returns true if
@@ -117,7 +128,22 @@ struct storage_ops {
 
 struct storage {
     const struct storage_ops *ops;
+    _Atomic(bool) damage_claimed; /* a thread has begun to write `damage` */
+    _Atomic(bool) damaged;        /* `damage` is complete */
+    struct err damage;
 };
+
+/* Record that a verification of stored data has failed. Every such failure must be reported here,
+ * because the member then stops using the database and repairs it. The text says what is wrong and
+ * where, without the file's name and without advice. The first report is kept. Any thread may call
+ * this function. Returns RC_CORRUPT. */
+enum rc storage_report_damage(struct storage *s, const char *fmt, ...) PRINTF(2, 3);
+
+/* Return the text of the first report, or NULL if no damage is known. */
+static inline const char *storage_damage(const struct storage *s)
+{
+    return atomic_load(&s->damaged) ? s->damage.text : NULL;
+}
 
 static inline enum rc storage_commit(struct storage *s, const struct storage_op *ops, size_t n)
 {
