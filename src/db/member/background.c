@@ -25,17 +25,32 @@ void background_propose(struct member *m, uint32_t field, const struct wire_mess
 
 /* ---- Quota ---- */
 
-/* The quota is exceeded: raise the alarm, which stays until someone disarms it. */
+static void alarm_done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
+{
+    (void)why;
+    buf_fini(&reply->body);
+    free(p);
+}
+
+/* The quota is exceeded: raise the alarm, which stays until someone disarms it. A follower forwards
+ * the entry like any write. If the entry fails, a later rejected write proposes it again. */
 void background_raise_no_space(struct member *m)
 {
+    static const struct member_proposal_ops ops = {.done = alarm_done};
+    AUTO(buf_fini) struct buf body = {0};
     struct pb_alarm_request r = {.action = PB_ALARM_ACTION_ACTIVATE,
                                  .member_id = m->id.member,
                                  .alarm = PB_ALARM_TYPE_NOSPACE};
     uint64_t now = env_now_ns(m->env);
-    if (now < m->next_alarm_ns || !consensus_is_leader(m->consensus))
+    if (now < m->next_alarm_ns)
         return;
     m->next_alarm_ns = now + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
-    background_propose(m, RAFT_REQUEST_ALARM, &wire_alarm_request, &r);
+    wire_encode(&wire_alarm_request, &r, &body);
+    const struct member_request request = {.field = RAFT_REQUEST_ALARM, .body = buf_slice(&body)};
+    struct member_proposal *p = mem_zalloc(sizeof(*p));
+    p->ops = &ops;
+    if (!member_propose(m, p, &request))
+        return;
     log_warn(m->env->log, "api.alarm_raised", "alarm", STR("NOSPACE"), "what",
              STR("the storage quota (--quota-backend-bytes) is exceeded"), "effect",
              STR("writes that add data are rejected; delete keys, compact, then run: etcdctl alarm "

@@ -305,6 +305,17 @@ static void forget_lost_leader(struct consensus *q)
         q->raft.follower_state.current_leader.id = 0;
 }
 
+/* R17: the core repeats a failed election without a pre-vote, and after a leadership transfer it
+ * also keeps the right to depose a leader. A candidate that cannot win would do so forever. */
+static void end_failed_election(struct consensus *q)
+{
+    bool over = env_now_ns(q->env) / NS_PER_MS >= raft_timeout(&q->raft);
+    if (raft_state(&q->raft) != RAFT_CANDIDATE || !over)
+        return;
+    q->raft.candidate_state.disrupt_leader = false;
+    q->raft.candidate_state.in_pre_vote = !q->opt.no_pre_vote;
+}
+
 static void on_timeout(struct timer *t)
 {
     struct consensus *q = CONTAINER_OF(t, struct consensus, timeout);
@@ -312,6 +323,7 @@ static void on_timeout(struct timer *t)
     if (!excuses_pause(q))
         leave_lead_if_stuck(q);
     forget_lost_leader(q);
+    end_failed_election(q);
     /* R8, when an election timeout makes a sole voter leader: a fake vote request for the next
      * term, which cannot be granted, makes the core adopt that term first, durably. */
     if (raft_state(&q->raft) == RAFT_FOLLOWER && driver_sole_voter(q)) {

@@ -2,7 +2,7 @@
  *
  * This module drives the core of libraft 0.22.1. The core, raft_step(), takes an event and returns
  * an update; it does no I/O and has no clock. Only this folder calls raft_* functions, and only
- * driver.c calls raft_step(). The core is safe only if the rules R1 to R16 are followed. Each rule
+ * driver.c calls raft_step(). The core is safe only if the rules R1 to R17 are followed. Each rule
  * prevents a bug that was reproduced in simulation. The rules are cited next to the code that
  * enforces them and are listed in docs/internals/architecture.md (Consensus).
  *

@@ -3,6 +3,7 @@
 import os
 import time
 
+from cluster import Cluster
 from full_disk import NO_SPACE, can_put, fill_disk, must_hold
 from harness import check, run, same, test, wait_for
 
@@ -186,3 +187,25 @@ def larger_quota(scratch):
         disarm(c)
         c.put(b"more", value)
         must_hold(c, acknowledged, value)
+
+
+@test("a follower that reaches the quota raises NOSPACE on all members, and again after it is disarmed")
+def quota_on_follower(scratch):
+    cluster = Cluster(scratch, 3).start()
+    follower = cluster.follower()
+    follower.stop()
+    follower.flags = [*follower.flags, "--quota-backend-bytes", str(2 << 20)]
+    cluster.start_member(follower)
+    client, leader = cluster.client(follower), cluster.client(cluster.leader())
+    value = os.urandom(1_000_000)
+
+    def alarms():
+        return [(a.member % 2**64, a.alarm) for a in leader.call("/etcdserverpb.Maintenance/Alarm").alarms]
+
+    for _ in range(2):
+        same(put_until_refused(client, {}, value), NO_SPACE)
+        same(wait_for(alarms, 20, "the alarm"), [(cluster.member_id(follower), 1)])
+        for member in cluster.members:
+            wait_for(lambda m=member: "ALARM NOSPACE" in curl_health(m)[1], 20, "/health to report the alarm")
+            same(cluster.client(member).refused(cluster.client(member).put, b"small"), NO_SPACE)
+        disarm(client)

@@ -112,7 +112,15 @@ def report_only(scratch):
 
 @test("a limited user cannot raise NOSPACE, by its history, a branch that never runs or a denied write")
 def no_alarm(scratch):
-    server = started(scratch, "--quota-backend-bytes", str(4 << 20))
+    fill_without_alarm(started(scratch, "--quota-backend-bytes", str(4 << 20)))
+
+
+@test("a limited user cannot raise NOSPACE through a follower")
+def no_alarm_on_follower(scratch):
+    fill_without_alarm(Cluster(scratch, 3, *FLAGS, "--quota-backend-bytes", str(4 << 20)).start().follower())
+
+
+def fill_without_alarm(server):
     root = set_up(server, default={"bytes": 1 << 20})
     ann, bob = User(server, "ann"), User(server, "bob")
     for size in (700_000, 50_000, 3000):

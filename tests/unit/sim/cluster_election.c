@@ -208,6 +208,73 @@ static void a_candidate_that_cannot_win_does_not_block_the_others(void **state)
     in_each_cluster(deafen_first_candidate);
 }
 
+static void cut(struct stage *s, struct site *from, struct site *to)
+{
+    s->c->pipes[from->at][to->at].cut = true;
+    net_lose(from, to);
+}
+
+/* Return a follower as soon as a leadership transfer has made it a candidate. */
+static struct site *begin_transfer(struct stage *s)
+{
+    struct site *leader = leader_of(s);
+    size_t n = s->c->beginning.server_n;
+    struct site *to = &s->c->sites[(leader->at + 1 + rng_below(&s->c->rng, n - 1)) % n];
+    uint64_t until = s->c->now_ns + NS_PER_S;
+    assert_int_equal(member_transfer(leader->node.member, to->links.id), RC_OK);
+    cluster_end_turns(s->c);
+    while (to->node.consensus->raft.state != RAFT_CANDIDATE) {
+        assert_true(s->c->now_ns < until && !s->result.failed);
+        cluster_step(s->c, until);
+    }
+    return to;
+}
+
+static void assert_leader_stays(struct stage *s)
+{
+    pass_ms(s, 8000);
+    uint64_t term = term_of_leader(s);
+    uint64_t acknowledged = s->result.acknowledged;
+    pass_ms(s, 5000);
+    assert_int_equal(term_of_leader(s), term);
+    assert_true(s->result.acknowledged > acknowledged);
+}
+
+/* The candidate's vote requests arrive, but it receives nothing. Its term must not grow either, or
+ * it would depose the leader when the network heals. */
+static void deafen_transferee(struct stage *s)
+{
+    struct site *deaf = begin_transfer(s);
+    for (struct site *site = site_after(s->c, NULL); site; site = site_after(s->c, site))
+        cut(s, site, deaf);
+    assert_leader_stays(s);
+    assert_true(consensus_term(deaf->node.consensus) < term_of_leader(s));
+}
+
+static void a_failed_transfer_ends(void **state)
+{
+    (void)state;
+    in_each_cluster(deafen_transferee);
+}
+
+static void cut_some_links_of_transferee(struct stage *s)
+{
+    struct site *to = begin_transfer(s);
+    for (struct site *site = site_after(s->c, NULL); site; site = site_after(s->c, site)) {
+        if (rng_chance(&s->c->rng, 700000))
+            cut(s, site, to);
+        if (rng_chance(&s->c->rng, 300000))
+            cut(s, to, site);
+    }
+    assert_leader_stays(s);
+}
+
+static void a_quorum_keeps_its_leader_after_a_transfer_into_a_partial_partition(void **state)
+{
+    (void)state;
+    in_each_cluster(cut_some_links_of_transferee);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +285,8 @@ int main(void)
         cmocka_unit_test(followers_with_a_broken_link_do_not_depose_the_leader),
         cmocka_unit_test(a_short_pause_of_all_members_causes_no_election),
         cmocka_unit_test(a_candidate_that_cannot_win_does_not_block_the_others),
+        cmocka_unit_test(a_failed_transfer_ends),
+        cmocka_unit_test(a_quorum_keeps_its_leader_after_a_transfer_into_a_partial_partition),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
