@@ -21,7 +21,7 @@
 /* The key of the TABLE_META row whose first u32 is the cluster's feature level. From format 4 on,
  * the file format equals that level. */
 #define STORE_KEY_LEVEL     "level"
-#define STORE_FORMAT_NEWEST 4u
+#define STORE_FORMAT_NEWEST 5u
 
 struct log;
 

@@ -12,7 +12,6 @@
 #include "db/mvcc/inner.h"
 #include "db/mvcc/range.h"
 #include "db/mvcc/watch.h"
-#include "wire/kv_codec.h"
 
 #define SWEEP_CLOCK_EVERY   64u /* revisions between looks at the clock */
 #define GENTLE_SLICE_NS     (KV_SWEEP_SLICE_NS / 10)
@@ -92,29 +91,35 @@ static void note_delete(struct kv *kv, struct slice key)
     env_count(kv->env, compacted_keys, 1);
 }
 
+/* A plain checksum does not cover the sub-revision. If that number is damaged, the index does not
+ * know the row, although reads need it. Deleting the row would lose the key and hide the damage. */
+static bool is_misplaced(const struct kv *kv, const struct scanned_row *row)
+{
+    struct index_hit hit;
+    return row->plain && index_get(kv->index, row->pair.key, kv->sweep.target, &hit) == RC_OK &&
+           hit.mod.main == row->rev.main && hit.version == row->pair.version;
+}
+
 static bool sweep_one(void *arg, struct slice key, struct slice stored)
 {
     struct pass *p = arg;
     struct kv *kv = p->kv;
-    struct revision rev = {0};
-    bool tombstone;
-    struct slice encoded;
-    struct pb_key_value pair;
-    /* The key of this revision is unknown. No later revision may be dropped before it, so the sweep
-     * stops. */
-    if (revision_key_parse(key, &rev, &tombstone) != RC_OK ||
-        stored_value(stored, &encoded) != RC_OK || codec_key_value_parse(encoded, &pair) != RC_OK) {
-        log_debug(kv->env->log, "kv.sweep_stopped_at_damage", "revision", I64(rev.main));
-        p->damaged = true;
+    struct row_scan scan = {kv->storage, kv->sweep.next, kv->compacted, kv->revision};
+    struct scanned_row row;
+    /* The key of a damaged revision is unknown. No later revision may be dropped before it, so the
+     * sweep stops. */
+    p->damaged = row_scan_next(&scan, key, stored, &row) != RC_OK;
+    if (p->damaged || row.rev.main > kv->sweep.target)
+        return false;
+    kv->sweep.next = scan.next;
+    bool drop = index_sweep(kv->index, row.pair.key, row.rev, kv->sweep.target);
+    p->damaged = drop && is_misplaced(kv, &row);
+    if (p->damaged) {
+        stored_row_report(kv->storage, row.rev, "not in the index");
         return false;
     }
-    if (rev.main > kv->sweep.target)
-        return false;
-    memcpy(kv->sweep.cursor, key.p, REVISION_KEY_LEN);
-    kv->sweep.cursor[REVISION_KEY_LEN] = 't' + 1; /* behind this revision, tombstone or not */
-    bool drop = index_sweep(kv->index, pair.key, rev, kv->sweep.target);
     if (kv->sweep.hashed)
-        row_hash_add(&kv->sweep.hash, key, encoded, !drop);
+        row_hash_add(&kv->sweep.hash, key, row.encoded, !drop);
     if (drop)
         note_delete(kv, key);
     p->visited++;
@@ -159,8 +164,10 @@ bool kv_sweep(struct kv *kv)
                      .until_ns = begun_ns + (gentle ? GENTLE_SLICE_NS : KV_SWEEP_SLICE_NS)};
     kv->sweep.load.done = on_loaded;
     kv->sweep.load.small = gentle;
-    struct slice from = slice_of(kv->sweep.cursor, REVISION_TOMBSTONE_LEN);
-    enum rc rc = kv_scan_cached(kv, &kv->sweep.load, from, sweep_one, &p);
+    uint8_t from[REVISION_TOMBSTONE_LEN];
+    revision_key_store(from, kv->sweep.next, false);
+    enum rc rc =
+        kv_scan_cached(kv, &kv->sweep.load, slice_of(from, REVISION_KEY_LEN), sweep_one, &p);
     kv->sweep.scanned += p.visited;
     if (rc == RC_AGAIN) { /* the end of the load brings the next turn */
         kv->sweep.load_ns = env_now_ns(kv->env);

@@ -3,7 +3,6 @@
 #include "core/base/crc32c.h"
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"
-#include "wire/kv_codec.h"
 
 #define CLOCK_EVERY_ROWS  64u
 #define CLOCK_EVERY_BYTES (1u << 20)
@@ -57,7 +56,7 @@ enum etcd_error kv_hash_begin(struct kv *kv, int64_t rev, struct kv_hash *h, boo
     if (rev > kv->revision)
         return ETCD_FUTURE_REV;
     row_hash_init(&h->rows, kv->compacted, rev != 0 ? rev : kv->revision);
-    memset(h->cursor, 0, sizeof(h->cursor));
+    h->scan = (struct row_scan){kv->storage, {0}, kv->compacted, kv->revision};
     h->ended = false;
     h->rc = RC_OK;
     list_add_tail(&kv->hashing, &h->link);
@@ -83,35 +82,26 @@ struct slice_of_work {
 };
 
 /* Would a read of the key at the hash's revision return this row? */
-static bool is_kept(struct kv *kv, const struct kv_hash *h, struct revision rev,
-                    struct slice encoded)
+static bool is_kept(struct kv *kv, const struct kv_hash *h, const struct scanned_row *row)
 {
-    struct pb_key_value pair;
     struct index_hit hit;
-    return codec_key_value_parse(encoded, &pair) == RC_OK &&
-           index_get(kv->index, pair.key, h->rows.revision, &hit) == RC_OK &&
-           revision_cmp(hit.mod, rev) == 0;
+    return !row->tombstone &&
+           index_get(kv->index, row->pair.key, h->rows.revision, &hit) == RC_OK &&
+           revision_cmp(hit.mod, row->rev) == 0;
 }
 
 static bool hash_row(void *arg, struct slice key, struct slice stored)
 {
     struct slice_of_work *w = arg;
     struct kv_hash *h = w->h;
-    struct revision rev = {0};
-    bool tombstone;
-    struct slice encoded;
-    h->rc = revision_key_parse(key, &rev, &tombstone);
-    if (h->rc == RC_OK && rev.main <= h->rows.revision)
-        h->rc = stored_value(stored, &encoded);
-    h->ended = h->rc != RC_OK || rev.main > h->rows.revision;
+    struct scanned_row row;
+    h->rc = row_scan_next(&h->scan, key, stored, &row);
+    h->ended = h->rc != RC_OK || row.rev.main > h->rows.revision;
     if (h->ended)
         return false;
-    bool kept =
-        row_hash_needs_kept(&h->rows, rev.main) && !tombstone && is_kept(w->kv, h, rev, encoded);
-    row_hash_add(&h->rows, key, encoded, kept);
-    memcpy(h->cursor, key.p, REVISION_KEY_LEN);
-    h->cursor[REVISION_KEY_LEN] = 't' + 1; /* behind this revision, tombstone or not */
-    w->bytes += encoded.n;
+    bool kept = row_hash_needs_kept(&h->rows, row.rev.main) && is_kept(w->kv, h, &row);
+    row_hash_add(&h->rows, key, row.encoded, kept);
+    w->bytes += row.encoded.n;
     if (++w->rows % CLOCK_EVERY_ROWS != 0 && w->bytes < CLOCK_EVERY_BYTES)
         return true;
     w->bytes = 0;
@@ -128,14 +118,17 @@ bool kv_hash_turn(struct kv *kv)
         return false;
     struct slice_of_work w = {
         .kv = kv, .h = h, .until_ns = env_now_ns(kv->env) + KV_SWEEP_SLICE_NS};
-    struct slice from = slice_of(h->cursor, REVISION_TOMBSTONE_LEN);
-    enum rc rc = kv_scan_cached(kv, &kv->hash_load, from, hash_row, &w);
+    uint8_t from[REVISION_TOMBSTONE_LEN];
+    revision_key_store(from, h->scan.next, false);
+    enum rc rc = kv_scan_cached(kv, &kv->hash_load, slice_of(from, REVISION_KEY_LEN), hash_row, &w);
     if (rc == RC_AGAIN) /* the end of the load brings the next turn */
         return false;
     if (rc != RC_OK)
         h->rc = rc;
     if (h->rc == RC_OK && !h->ended && w.rows > 0) /* the last scan has no row left to give */
         return true;
+    if (h->rc == RC_OK)
+        h->rc = row_scan_end(&h->scan, h->rows.revision);
     list_remove(&h->link);
     h->value = row_hash_end(&h->rows);
     h->done(h, h->rc);

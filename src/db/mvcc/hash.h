@@ -55,7 +55,7 @@ struct kv_hash {
     struct kv_hash_value value;
     struct list link; /* node in the queue of hash requests */
     struct row_hash rows;
-    uint8_t cursor[REVISION_TOMBSTONE_LEN];
+    struct row_scan scan;
     enum rc rc;
     bool ended;
 };

@@ -101,7 +101,7 @@ struct kv {
     struct {
         int64_t target; /* revision of the compaction whose rows are being deleted, or 0 */
         uint64_t begun_ns;
-        uint8_t cursor[REVISION_TOMBSTONE_LEN]; /* the scan continues at this key */
+        struct revision next; /* the scan continues at this revision */
         enum sweep_state state;
         struct buf deletes; /* storage keys to delete, each preceded by a length byte */
         size_t delete_n;

@@ -67,9 +67,8 @@ void kv_on_lease(struct kv *kv, const struct kv_lease_ops *ops, void *arg)
 struct restore {
     struct kv *kv;
     int64_t last; /* no revision is above it */
-    bool verify;
     enum rc rc;
-    struct revision at;
+    struct row_scan scan;
     uint64_t bytes;
 };
 
@@ -85,26 +84,19 @@ static uint32_t size_in_answer(size_t encoded_len)
 static bool restore_one(void *arg, struct slice key, struct slice stored)
 {
     struct restore *r = arg;
-    bool tombstone = false;
-    struct pb_key_value pair;
-    if (stored.n < STORED_CRC_LEN)
-        r->rc = RC_CORRUPT;
-    struct slice encoded = {stored.p, r->rc == RC_OK ? stored.n - STORED_CRC_LEN : 0};
-    if (r->rc == RC_OK)
-        r->rc = revision_key_parse(key, &r->at, &tombstone);
-    if (r->rc == RC_OK && r->verify)
-        r->rc = stored_value(stored, &encoded);
-    if (r->rc == RC_OK && (r->at.main > r->last || codec_key_value_parse(encoded, &pair) != RC_OK))
-        r->rc = RC_CORRUPT;
+    struct scanned_row row;
+    r->rc = row_scan_next(&r->scan, key, stored, &row);
     if (r->rc != RC_OK)
         return false;
     r->bytes += key.n + stored.n;
-    if (tombstone)
-        r->rc = index_restore_tombstone(r->kv->index, pair.key, r->at);
+    if (row.tombstone)
+        r->rc = index_restore_tombstone(r->kv->index, row.pair.key, row.rev);
     else
-        r->rc = index_restore_put(r->kv->index, pair.key, r->at, pair.create_revision, pair.version,
-                                  size_in_answer(encoded.n));
-    r->kv->lease_ops->named(r->kv->lease_arg, pair.key, tombstone ? 0 : pair.lease);
+        r->rc = index_restore_put(r->kv->index, row.pair.key, row.rev, row.pair.create_revision,
+                                  row.pair.version, size_in_answer(row.encoded.n));
+    if (r->rc != RC_OK || row.rev.main > r->last)
+        r->rc = stored_row_report(r->kv->storage, row.rev, "inconsistent with the other revisions");
+    r->kv->lease_ops->named(r->kv->lease_arg, row.pair.key, row.tombstone ? 0 : row.pair.lease);
     return r->rc == RC_OK;
 }
 
@@ -114,6 +106,8 @@ static enum rc restore_from(struct restore *r, const struct kv_marks *marks, str
     storage_read_ahead(kv->storage, from.n ? READ_AHEAD_NEARBY : READ_AHEAD_ALL);
     enum rc rc = storage_scan(kv->storage, TABLE_KEY, from, restore_one, r);
     storage_read_ahead(kv->storage, READ_AHEAD_NONE);
+    if (rc == RC_OK && r->rc == RC_OK)
+        rc = row_scan_end(&r->scan, marks->revision);
     if (rc != RC_OK || r->rc != RC_OK)
         return rc != RC_OK ? rc : r->rc;
     kv->revision = kv->flushed = marks->revision;
@@ -127,16 +121,20 @@ static enum rc restore_from(struct restore *r, const struct kv_marks *marks, str
     return RC_OK;
 }
 
-enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify, struct err *err)
+enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, struct err *err)
 {
-    struct restore r = {.kv = kv, .last = marks->revision, .verify = verify};
+    struct restore r = {.kv = kv, .last = marks->revision};
+    r.scan = (struct row_scan){kv->storage, {0}, marks->compacted, marks->revision};
     enum rc rc = restore_from(&r, marks, (struct slice){0});
     if (rc != RC_OK)
-        return err_set(err, rc,
-                       "the stored data is damaged after revision %lld.%lld (%s); restore a "
-                       "snapshot into an empty data directory",
-                       (long long)r.at.main, (long long)r.at.sub, rc_text(rc));
+        return err_set(err, rc, "the stored data is damaged: %s",
+                       storage_damage(kv->storage) ? storage_damage(kv->storage) : rc_text(rc));
     return RC_OK;
+}
+
+void kv_checksum_revisions(struct kv *kv)
+{
+    kv->write_buffer.checksum_revisions = true;
 }
 
 enum rc kv_restore_after(struct kv *kv, const struct kv_marks *marks, int64_t after,
@@ -144,7 +142,8 @@ enum rc kv_restore_after(struct kv *kv, const struct kv_marks *marks, int64_t af
 {
     struct restore r = {.kv = kv, .last = marks->revision};
     uint8_t from[REVISION_TOMBSTONE_LEN];
-    revision_key_store(from, (struct revision){after + 1, 0}, false);
+    r.scan = (struct row_scan){kv->storage, {after + 1, 0}, marks->compacted, after};
+    revision_key_store(from, r.scan.next, false);
     enum rc rc = restore_from(&r, marks, slice_of(from, REVISION_KEY_LEN));
     if (rc == RC_OK)
         *bytes = r.bytes;
@@ -184,7 +183,7 @@ void kv_end(struct kv *kv)
     must(kv->plan.done == kv->plan.n);
     if (kv->plan.n > 0)
         index_set_visible(kv->index, REVISION_LAST);
-    if (kv->sub > 0)
+    if (kv->sub > 0 && !storage_damage(kv->storage))
         watches_notify(kv, (size_t)kv->sub);
     if (kv->plan.n > 0)
         kv_drop_plan(kv);
@@ -242,14 +241,14 @@ enum rc kv_find_stored(struct kv *kv, struct revision rev, struct slice *stored)
     uint8_t key[REVISION_TOMBSTONE_LEN];
     revision_key_store(key, rev, false);
     enum rc rc = storage_get(kv->storage, TABLE_KEY, slice_of(key, REVISION_KEY_LEN), stored);
-    return rc == RC_NOT_FOUND ? RC_CORRUPT : rc; /* the index says it is there */
+    return rc == RC_NOT_FOUND ? stored_row_report(kv->storage, rev, "missing") : rc;
 }
 
 enum rc kv_get_revision(struct kv *kv, struct revision rev, struct slice *encoded)
 {
     struct slice stored;
     enum rc rc = kv_find_stored(kv, rev, &stored);
-    return rc == RC_OK ? stored_value(stored, encoded) : rc;
+    return rc == RC_OK ? stored_put(kv->storage, rev, stored, encoded) : rc;
 }
 
 enum rc kv_get(struct kv *kv, struct slice key, struct slice *encoded)
@@ -409,7 +408,7 @@ void kv_flush_done(struct kv *kv)
         kv->swept = kv->sweep.target;
         kv->sweep.state = SWEEP_SCANNING;
         kv->sweep.target = kv->compacted > kv->swept ? kv->compacted : 0;
-        memset(kv->sweep.cursor, 0, sizeof(kv->sweep.cursor));
+        kv->sweep.next = (struct revision){0};
     }
     CHECKED(kv_check(kv));
 }

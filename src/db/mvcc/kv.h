@@ -51,9 +51,10 @@ struct kv_marks {
     int64_t compacted; /* Reads below this revision are rejected. -1 means never compacted. */
     int64_t swept;     /* revision of the last compaction whose rows are all deleted, or -1 */
 };
-/* Rebuild the index from storage. If verify is true, also check the CRC of every value. */
-MUST_USE enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, bool verify,
-                            struct err *err);
+/* Rebuild the index from storage, and verify every row. */
+MUST_USE enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, struct err *err);
+/* Make the checksums of all further rows cover their revisions. This needs feature level 5. */
+void kv_checksum_revisions(struct kv *kv);
 /* Get the metadata to store with the flush that has just begun. */
 void kv_marks(const struct kv *kv, struct kv_marks *out);
 
@@ -72,7 +73,8 @@ void kv_put(struct kv *kv, struct slice key, struct slice value, int64_t lease);
 int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end);
 /* Delete one existing key without calling the lease callbacks. */
 void kv_delete_leased(struct kv *kv, struct slice key);
-/* End the transaction and notify listeners and watchers (db/mvcc/watch.h). */
+/* End the transaction and notify listeners and watchers (db/mvcc/watch.h). Once storage is
+ * damaged, nobody is notified, because a failed read may have left the transaction incomplete. */
 void kv_end(struct kv *kv);
 
 /* ---- Planned deletes ----

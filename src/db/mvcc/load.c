@@ -74,10 +74,9 @@ static bool read_row(void *arg, struct slice key, struct slice stored)
 {
     struct load_job *j = arg;
     struct slice encoded;
-    (void)key;
     j->bytes += stored.n + ROW_OVERHEAD;
     /* Verifying the checksum reads every page of the value. */
-    return stored_value(stored, &encoded) == RC_OK &&
+    return stored_row(key, stored, &encoded) == RC_OK &&
            j->bytes < (j->small ? LOAD_SMALL_BYTES : LOAD_BYTES_MAX / 2);
 }
 
@@ -211,7 +210,7 @@ enum rc kv_find_flushed(struct kv *kv, struct revision rev, struct slice *stored
     uint8_t key[REVISION_TOMBSTONE_LEN];
     revision_key_store(key, rev, false);
     enum rc rc = kv->storage->ops->get_cached(kv->storage, slice_of(key, REVISION_KEY_LEN), stored);
-    return rc == RC_NOT_FOUND ? RC_CORRUPT : rc; /* the index says it is there */
+    return rc == RC_NOT_FOUND ? stored_row_report(kv->storage, rev, "missing") : rc;
 }
 
 static bool is_full(const struct kv_load *l)

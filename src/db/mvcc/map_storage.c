@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/rng.h"
+#include "db/mvcc/stored_row.h"
 
 #include <stdlib.h>
 
@@ -55,6 +56,11 @@ struct storage_view {
     struct map_storage *m;
     struct image *image;
     uint64_t waits; /* evicted rows that the view has read */
+};
+
+struct storage_check {
+    struct storage_view *view;
+    size_t next; /* row of TABLE_KEY; the other tables have no checksums here */
 };
 
 static const struct storage_ops map_storage_ops;
@@ -418,6 +424,32 @@ static void map_view_close(struct storage_view *v)
     free(v);
 }
 
+static enum rc map_check_open(struct storage *s, struct storage_check **out)
+{
+    *out = mem_zalloc(sizeof(**out));
+    (*out)->view = map_view_open(s);
+    return RC_OK;
+}
+
+static enum rc map_check_step(struct storage_check *c, size_t bytes)
+{
+    const struct rows *t = c->view->image->table[TABLE_KEY];
+    struct slice encoded;
+    for (uint64_t done = 0; c->next < t->n && done <= bytes; c->next++) {
+        const struct row *r = t->row[c->next];
+        if (stored_row(row_key(r), row_value(r), &encoded) != RC_OK)
+            return storage_report_damage(&c->view->m->storage, "row %zu is damaged", c->next);
+        done += row_cost(r);
+    }
+    return c->next < t->n ? RC_AGAIN : RC_OK;
+}
+
+static void map_check_close(struct storage_check *c)
+{
+    map_view_close(c->view);
+    free(c);
+}
+
 static enum rc map_sync(struct storage *s)
 {
     if (map_storage_of(s)->dead)
@@ -474,6 +506,9 @@ static const struct storage_ops map_storage_ops = {
     .view_limit_read_ahead = map_view_limit_read_ahead,
     .view_load = map_view_load,
     .view_close = map_view_close,
+    .check_open = map_check_open,
+    .check_step = map_check_step,
+    .check_close = map_check_close,
     .sync = map_sync,
     .shrink = map_shrink,
     .stats = map_stats,
@@ -519,6 +554,8 @@ void map_storage_power_loss(struct storage *s, bool undo_last)
         image_set(&m->safe, m->last);
     image_set(&m->seen, m->last);
     m->dead = false;
+    s->damaged = s->damage_claimed = false;
+    s->damage = (struct err){0};
     m->fail = RC_OK;
 }
 

@@ -27,7 +27,7 @@ void map_storage_hold(struct storage *s);
 
 /* Simulate a restart. If undo_last is true, also simulate a power loss, which undoes the last
  * commit unless it has been synced. The event loop's view then shows what remains. Other open views
- * stay valid until they are closed. */
+ * stay valid until they are closed. A report of damage is forgotten. */
 void map_storage_power_loss(struct storage *s, bool undo_last);
 
 /* Set the size of the simulated disk. A commit that increases the usage to more than `bytes`

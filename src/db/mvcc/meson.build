@@ -16,6 +16,7 @@ lib = static_library(folder.underscorify(), files(
   'range.c',
   'range_sort.c',
   'storage.c',
+  'stored_row.c',
   'usage.c',
   'watch.c',
   'watch_unsynced.c',

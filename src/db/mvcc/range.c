@@ -502,7 +502,7 @@ static enum rc read_pair(struct kv_range *r, struct buf *out, size_t room_end)
         if (rc == RC_OK && r->source == RANGE_VERIFIED) /* a pair may be read in pieces */
             pair = slice_of(r->stored.p, r->stored.n - STORED_CRC_LEN);
         else if (rc == RC_OK)
-            rc = stored_value(r->stored, &pair);
+            rc = stored_put(r->kv->storage, r->current, r->stored, &pair);
         if (rc != RC_OK)
             return rc;
         r->source = RANGE_VERIFIED;
@@ -510,7 +510,7 @@ static enum rc read_pair(struct kv_range *r, struct buf *out, size_t room_end)
     uint8_t prefix[CODEC_RANGE_PREFIX_MAX];
     size_t prefix_len = (size_t)(codec_range_prefix_store(prefix, pair.n) - prefix);
     if (r->source != RANGE_BUILT && prefix_len + pair.n != r->current_size)
-        return RC_CORRUPT;
+        return stored_row_report(r->kv->storage, r->current, "damaged");
     size_t len = prefix_len + pair.n;
     if (r->offset == 0 && room_end - out->n >= len) { /* the whole pair fits: the usual case */
         uint8_t *at = buf_extend(out, len);

@@ -72,7 +72,7 @@ enum rc event_append(struct kv *kv, const struct change *c, unsigned kind, bool 
         enum rc rc =
             may_block ? kv_find_stored(kv, hit.mod, &stored) : kv_find_cached(kv, hit.mod, &stored);
         if (rc == RC_OK)
-            rc = stored_value(stored, &previous);
+            rc = stored_put(kv->storage, hit.mod, stored, &previous);
         if (rc != RC_OK)
             return rc;
     }

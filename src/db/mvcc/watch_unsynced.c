@@ -6,7 +6,6 @@
 #include "db/mvcc/inner.h"
 #include "db/mvcc/watch.h"
 #include "db/mvcc/watch_inner.h"
-#include "wire/kv_codec.h"
 
 /* Changes found in one scan before they are encoded, as storage must not be called during the
  * scan. */
@@ -164,6 +163,7 @@ struct reading {
     unsigned visited;
     enum { READ_ON, READ_FULL, READ_LATER, READ_LOADING, READ_BAD } state;
     enum rc rc;
+    int64_t compacted; /* if READ_BAD without an error: where the history continues */
 };
 
 static void fail(struct reading *r, enum rc rc)
@@ -203,19 +203,28 @@ static bool visit_change(struct reading *r, const struct change *c)
     return r->state == READ_ON && r->found_n < FOUND_MAX;
 }
 
+static struct row_scan scan_of(const struct reading *r)
+{
+    return (struct row_scan){r->kv->storage, r->w->at, r->kv->compacted, r->kv->flushed};
+}
+
 static bool visit_stored(void *arg, struct slice key, struct slice stored)
 {
     struct reading *r = arg;
-    struct change c;
-    struct pb_key_value pair;
-    if (revision_key_parse(key, &c.rev, &c.deleted) != RC_OK ||
-        stored_value(stored, &c.encoded) != RC_OK ||
-        codec_key_value_parse(c.encoded, &pair) != RC_OK) {
-        fail(r, RC_CORRUPT);
+    struct row_scan scan = scan_of(r);
+    struct scanned_row row;
+    enum rc rc = row_scan_next(&scan, key, stored, &row);
+    if (rc != RC_OK || row.after_gap) {
+        /* To the client, a gap in imported history is like a compaction. */
+        r->compacted = rc == RC_OK ? row.rev.main + (row.rev.sub > 0) : 0;
+        fail(r, rc);
         return false;
     }
-    c.key = pair.key;
-    c.created = pair.create_revision == c.rev.main;
+    struct change c = {.key = row.pair.key,
+                       .rev = row.rev,
+                       .deleted = row.tombstone,
+                       .created = row.pair.create_revision == row.rev.main,
+                       .encoded = row.encoded};
     return c.rev.main <= r->kv->flushed && visit_change(r, &c);
 }
 
@@ -225,11 +234,15 @@ static void find_in_storage(struct reading *r)
     revision_key_store(from, r->w->at, false);
     enum rc rc = kv_scan_cached(r->kv, &r->kv->watches.batch.scan, slice_of(from, REVISION_KEY_LEN),
                                 visit_stored, r);
+    bool ended = rc == RC_OK && r->state == READ_ON && r->found_n < FOUND_MAX;
+    struct row_scan scan = scan_of(r);
+    if (ended)
+        rc = row_scan_end(&scan, r->kv->flushed);
     if (rc == RC_AGAIN)
         r->state = READ_LOADING;
     else if (rc != RC_OK)
         fail(r, rc);
-    else if (r->state == READ_ON && r->found_n < FOUND_MAX)
+    else if (ended)
         r->w->at = (struct revision){.main = r->kv->flushed + 1}; /* nothing more is there */
 }
 
@@ -380,13 +393,15 @@ static void serve(struct kv *kv, struct watcher *w, uint64_t until_ns)
     }
     struct reading r = {
         .kv = kv, .w = w, .until_ns = until_ns, .bytes = all->batch.events.n, .state = READ_ON};
+    if (storage_damage(kv->storage)) /* the last transaction may be incomplete (kv_end) */
+        fail(&r, RC_CORRUPT);
     read_on(&r);
     /* A long read from the disk must not hold up the other watchers. But a batch can end only
      * between revisions. */
     bool yields = r.state == READ_LOADING && all->batch.waited && w->at.main > all->batch.last &&
                   revision_cmp(w->at, all->batch.from) > 0 && all->unsynced.prev != &w->turn;
     if (r.state == READ_BAD)
-        end(w, 0, r.rc);
+        end(w, r.compacted, r.rc);
     else if (r.state == READ_FULL || yields)
         give_batch(w);
 }

@@ -3,7 +3,6 @@
 #include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
-#include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "wire/kv_codec.h"
 
@@ -140,9 +139,12 @@ static size_t entry_len(const struct write_buffer_entry *e)
     return (size_t)e->key_len + e->value_len + STORED_CRC_LEN;
 }
 
-static void seal(struct write_buffer_entry *e)
+static void seal(const struct write_buffer *r, struct write_buffer_entry *e)
 {
-    store_u32(e->bytes + e->key_len + e->value_len, crc32c(0, write_buffer_entry_value(e)));
+    uint32_t crc = crc32c(0, write_buffer_entry_value(e));
+    if (r->checksum_revisions)
+        crc ^= revision_hash(e->rev, e->key_len == REVISION_TOMBSTONE_LEN);
+    store_u32(e->bytes + e->key_len + e->value_len, crc);
 }
 
 uint8_t *write_buffer_push(struct write_buffer *r, struct revision rev, bool tombstone,
@@ -155,7 +157,7 @@ uint8_t *write_buffer_push(struct write_buffer *r, struct revision rev, bool tom
 
 void write_buffer_seal_last(struct write_buffer *r)
 {
-    seal(slot(r, r->n - 1));
+    seal(r, slot(r, r->n - 1));
 }
 
 static size_t write_tombstone(struct write_buffer *r, size_t i, struct revision rev,
@@ -164,7 +166,7 @@ static size_t write_tombstone(struct write_buffer *r, size_t i, struct revision 
     struct pb_key_value pair = {.key = key};
     struct write_buffer_entry *e = write(r, i, rev, true, (uint32_t)codec_key_value_len(&pair));
     codec_key_value_store(e->bytes + e->key_len, &pair);
-    seal(e);
+    seal(r, e);
     return entry_len(e);
 }
 
@@ -278,37 +280,4 @@ void write_buffer_part(const struct write_buffer *r, size_t from, struct write_b
                                       first, r->n - from};
     for (size_t i = 0; i < blocks; i++)
         out->blocks[i] = *block_of(r, r->head + from + i * WRITE_BUFFER_BLOCK);
-}
-
-void revision_key_store(uint8_t out[REVISION_TOMBSTONE_LEN], struct revision rev, bool tombstone)
-{
-    store_u64_big(out, (uint64_t)rev.main);
-    out[8] = '_';
-    store_u64_big(out + 9, (uint64_t)rev.sub);
-    if (tombstone)
-        out[17] = 't';
-}
-
-enum rc revision_key_parse(struct slice key, struct revision *rev, bool *tombstone)
-{
-    bool dead = key.n == REVISION_TOMBSTONE_LEN && key.p[17] == 't';
-    if ((key.n != REVISION_KEY_LEN && !dead) || key.p[8] != '_')
-        return RC_CORRUPT;
-    if (load_u64_big(key.p) > INT64_MAX || load_u64_big(key.p + 9) > UINT32_MAX)
-        return RC_CORRUPT;
-    rev->main = (int64_t)load_u64_big(key.p);
-    rev->sub = (int64_t)load_u64_big(key.p + 9);
-    *tombstone = dead;
-    return RC_OK;
-}
-
-enum rc stored_value(struct slice stored, struct slice *value)
-{
-    if (stored.n < STORED_CRC_LEN)
-        return RC_CORRUPT;
-    struct slice body = {stored.p, stored.n - STORED_CRC_LEN};
-    if (crc32c(0, body) != load_u32(stored.p + body.n))
-        return RC_CORRUPT;
-    *value = body;
-    return RC_OK;
 }

@@ -11,12 +11,8 @@
 #ifndef MOAT_DB_MVCC_WRITE_BUFFER_H
 #define MOAT_DB_MVCC_WRITE_BUFFER_H
 
-#include "db/mvcc/index.h"
+#include "db/mvcc/stored_row.h"
 
-/* Length of a revision key in etcd's format: big-endian main, '_', big-endian sub. */
-#define REVISION_KEY_LEN         17
-#define REVISION_TOMBSTONE_LEN   18 /* a tombstone's revision key has an additional 't' */
-#define STORED_CRC_LEN           4 /* length of the little-endian CRC32C after each stored KeyValue */
 #define WRITE_BUFFER_CHUNK_BYTES (256u << 10)
 #define WRITE_BUFFER_BLOCK       1024u /* entries per block; a power of two */
 
@@ -35,7 +31,8 @@ struct write_buffer {
     size_t cap;
     size_t head; /* sequence number of the oldest entry */
     size_t n;
-    size_t bytes; /* total size of all entries */
+    size_t bytes;            /* total size of all entries */
+    bool checksum_revisions; /* the checksums of new entries cover their revisions */
     struct write_buffer_chunk *filling;
     /* An empty chunk that is kept for reuse, so that a steady load needs no allocations. */
     struct write_buffer_chunk *spare;
@@ -100,13 +97,6 @@ write_buffer_part_at(const struct write_buffer_part *p, size_t i)
 {
     return &p->blocks[(p->first + i) / WRITE_BUFFER_BLOCK][(p->first + i) % WRITE_BUFFER_BLOCK];
 }
-
-void revision_key_store(uint8_t out[REVISION_TOMBSTONE_LEN], struct revision rev, bool tombstone);
-MUST_USE enum rc revision_key_parse(struct slice key, struct revision *rev, bool *tombstone);
-
-/* Verify the CRC of a stored value, and set *value to the value without it. Returns RC_CORRUPT on a
- * mismatch. */
-MUST_USE enum rc stored_value(struct slice stored, struct slice *value);
 
 static inline struct slice write_buffer_entry_key(const struct write_buffer_entry *e)
 {

@@ -45,7 +45,7 @@ enum rc follow_open(struct env *env, struct storage *storage, struct follow **ou
     struct follow *f = mem_zalloc(sizeof(*f));
     f->storage = storage;
     f->kv = kv_new(env, storage);
-    rc = kv_restore(f->kv, &meta.marks, false, err);
+    rc = kv_restore(f->kv, &meta.marks, err);
     add_mark(f, STORAGE_PUT);
     if (rc == RC_OK)
         rc = commit(f, err);

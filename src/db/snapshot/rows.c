@@ -4,7 +4,6 @@
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
-#include "db/mvcc/write_buffer.h"
 #include "db/snapshot/member_json.h"
 #include "db/state/members.h"
 #include "db/state/meta.h"
@@ -17,6 +16,7 @@ struct walk {
     const struct snapshot_source *src;
     const struct snapshot_sink *sink;
     enum rc rc; /* what a row met */
+    struct row_scan keys;
 };
 
 static void put(struct walk *w, struct slice key, struct slice value)
@@ -35,10 +35,10 @@ static bool copy_row(void *arg, struct slice key, struct slice value)
 static bool copy_key(void *arg, struct slice key, struct slice stored)
 {
     struct walk *w = arg;
-    struct slice encoded;
-    w->rc = stored_value(stored, &encoded);
+    struct scanned_row row;
+    w->rc = row_scan_next(&w->keys, key, stored, &row);
     if (w->rc == RC_OK)
-        put(w, key, encoded);
+        put(w, key, row.encoded);
     return w->rc == RC_OK;
 }
 
@@ -47,13 +47,17 @@ static void scan(struct walk *w, enum table table,
 {
     if (w->rc != RC_OK)
         return;
-    enum rc rc = w->src->ops->view_scan(w->src->view, table, (struct slice){0}, fn, w);
+    enum rc rc = w->src->storage->ops->view_scan(w->src->view, table, (struct slice){0}, fn, w);
     w->rc = w->rc == RC_OK ? rc : w->rc;
 }
 
+/* An unreadable row must not pass for an absent one, which could disable authentication. */
 static enum rc meta(struct walk *w, const char *key, struct slice *value)
 {
-    return w->src->ops->view_get(w->src->view, TABLE_META, slice_str(key), value);
+    enum rc rc = w->src->storage->ops->view_get(w->src->view, TABLE_META, slice_str(key), value);
+    if (w->rc == RC_OK && rc != RC_NOT_FOUND)
+        w->rc = rc;
+    return rc;
 }
 
 /* ---- Users and roles, by name: a long name's row has another key ---- */
@@ -98,7 +102,8 @@ static void copy_named(struct walk *w, enum table table)
     struct naming n = {.w = w};
     if (w->rc != RC_OK)
         return;
-    enum rc rc = w->src->ops->view_scan(w->src->view, table, (struct slice){0}, note_named, &n);
+    enum rc rc =
+        w->src->storage->ops->view_scan(w->src->view, table, (struct slice){0}, note_named, &n);
     w->rc = w->rc == RC_OK ? rc : w->rc;
     size_t count = n.list.n / sizeof(struct named);
     struct named *list = (struct named *)(void *)n.list.p;
@@ -161,8 +166,8 @@ static void list_members(struct walk *w, struct listing *l)
     const struct snapshot_member *own = &w->src->member;
     size_t at = 0;
     *l = (struct listing){.w = w};
-    enum rc rc =
-        w->src->ops->view_scan(w->src->view, TABLE_MEMBER, (struct slice){0}, note_member, l);
+    enum rc rc = w->src->storage->ops->view_scan(w->src->view, TABLE_MEMBER, (struct slice){0},
+                                                 note_member, l);
     w->rc = w->rc == RC_OK ? rc : w->rc;
     while (at < l->n && l->v[at].id < own->id)
         at++;
@@ -285,8 +290,8 @@ static int by_id_text(const void *a, const void *b)
 static void put_former_members(struct walk *w)
 {
     struct buf ids = {0};
-    enum rc rc =
-        w->src->ops->view_scan(w->src->view, TABLE_MEMBER, (struct slice){0}, note_former, &ids);
+    enum rc rc = w->src->storage->ops->view_scan(w->src->view, TABLE_MEMBER, (struct slice){0},
+                                                 note_former, &ids);
     w->rc = w->rc == RC_OK ? rc : w->rc;
     uint64_t *v = (uint64_t *)(void *)ids.p;
     size_t n = ids.n / sizeof(*v);
@@ -320,9 +325,23 @@ static void put_users(struct walk *w)
     copy_named(w, TABLE_AUTH_USER);
 }
 
+enum rc snapshot_row_scan(const struct snapshot_source *src, struct row_scan *out)
+{
+    struct walk w = {.src = src};
+    *out = (struct row_scan){.storage = src->storage};
+    out->compacted = (int64_t)number(&w, META_COMPACTED, 0);
+    out->imported_max = (int64_t)number(&w, META_REVISION, 1); /* a new store's */
+    if (w.rc == RC_CORRUPT || out->imported_max < 1)
+        return storage_report_damage(src->storage, "a revision in table meta is damaged");
+    return w.rc;
+}
+
 static void put_keys(struct walk *w)
 {
+    w->rc = snapshot_row_scan(w->src, &w->keys);
     scan(w, TABLE_KEY, copy_key);
+    if (w->rc == RC_OK)
+        w->rc = row_scan_end(&w->keys, w->keys.imported_max);
 }
 
 static void put_leases(struct walk *w)
@@ -354,11 +373,8 @@ static bool note_row(void *any, struct slice key, struct slice value)
 static void put_limits(struct walk *w)
 {
     struct slice row;
-    enum rc rc = w->rc == RC_OK ? meta(w, META_LIMITS, &row) : w->rc;
-    if (rc != RC_OK) {
-        w->rc = rc == RC_NOT_FOUND ? w->rc : rc;
+    if (w->rc != RC_OK || meta(w, META_LIMITS, &row) != RC_OK)
         return;
-    }
     w->sink->begin(w->sink->arg, SLICE_LIT(SNAPSHOT_LIMITS));
     put(w, SLICE_LIT(META_LIMITS), row);
     w->sink->end(w->sink->arg);
@@ -369,7 +385,8 @@ static void put_v2(struct walk *w)
 {
     bool any = false;
     if (w->rc == RC_OK)
-        w->rc = w->src->ops->view_scan(w->src->view, TABLE_V2, (struct slice){0}, note_row, &any);
+        w->rc = w->src->storage->ops->view_scan(w->src->view, TABLE_V2, (struct slice){0}, note_row,
+                                                &any);
     if (!any)
         return;
     w->sink->begin(w->sink->arg, SLICE_LIT(SNAPSHOT_V2));
@@ -386,6 +403,9 @@ static enum rc walk_buckets(const struct snapshot_source *src, const struct snap
         if (keys || buckets[i].rows != put_keys)
             buckets[i].rows(&w);
         sink->end(sink->arg);
+        if (w.rc == RC_CORRUPT)
+            return storage_report_damage(src->storage, "a row of bucket %s is damaged",
+                                         buckets[i].name);
     }
     put_limits(&w);
     put_v2(&w);

@@ -8,7 +8,7 @@
 #ifndef MOAT_DB_SNAPSHOT_ROWS_H
 #define MOAT_DB_SNAPSHOT_ROWS_H
 
-#include "db/mvcc/storage.h"
+#include "db/mvcc/stored_row.h"
 
 #define SNAPSHOT_KEYS "key" /* the bucket that maps each revision to its KeyValue */
 /* The bucket for the rows of TABLE_V2, if there are any. etcd ignores it. */
@@ -31,7 +31,7 @@ struct snapshot_member {
 };
 
 struct snapshot_source {
-    const struct storage_ops *ops;
+    struct storage *storage;
     struct storage_view *view;
     struct snapshot_member member;
     const char *storage_version; /* for example "3.7.0" */
@@ -52,6 +52,9 @@ MUST_USE enum rc snapshot_rows(const struct snapshot_source *src, const struct s
 /* Like snapshot_rows, but the bucket SNAPSHOT_KEYS is passed to the sink without its rows. */
 MUST_USE enum rc snapshot_rows_but_keys(const struct snapshot_source *src,
                                         const struct snapshot_sink *sink);
+
+/* Prepare to verify a scan of table `key`. out->imported_max is the revision of the view. */
+MUST_USE enum rc snapshot_row_scan(const struct snapshot_source *src, struct row_scan *out);
 
 /* Compute the result of etcd's Hash call: a CRC32C over all rows except those that differ between
  * members. */

@@ -1,11 +1,8 @@
 #include "db/snapshot/stream.h"
 
 #include "core/base/mem.h"
-#include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "db/bbolt/writer.h"
-#include "db/mvcc/write_buffer.h"
-#include "db/state/meta.h"
 #include "wire/etcd.h"
 
 #include <stdlib.h>
@@ -20,11 +17,8 @@ struct part_head {
 };
 
 struct snapshot_stream {
-    struct storage *storage;
     struct snapshot_source src; /* its view is open within a step only */
     struct buf parts;           /* each a struct part_head and its bytes; empty: not copied yet */
-    uint8_t end[REVISION_TOMBSTONE_LEN]; /* the first key of table `key` after the snapshot's
-                                            revision */
 
     int64_t revision;
     bool omit_keys;
@@ -34,9 +28,8 @@ struct snapshot_stream {
 
     /* Where this pass is. */
     struct bbolt_writer *writer;
-    size_t at;                                  /* of parts */
-    uint8_t cursor[REVISION_TOMBSTONE_LEN + 1]; /* of table `key`: from here on … */
-    size_t cursor_n;                            /* … or from its beginning */
+    size_t at; /* of parts */
+    struct row_scan keys;
     struct bbolt_shape shape;
     bool counted;
 
@@ -50,9 +43,8 @@ struct snapshot_stream *snapshot_stream_new(struct storage *storage,
                                             const struct snapshot_source *src, struct buf *out)
 {
     struct snapshot_stream *s = mem_zalloc(sizeof(*s));
-    s->storage = storage;
     s->src = *src;
-    s->src.ops = storage->ops;
+    s->src.storage = storage;
     s->src.view = NULL;
     s->out = out;
     s->writer = bbolt_counter_new();
@@ -178,36 +170,16 @@ static void copy_end(void *arg)
 static enum rc copy(struct snapshot_stream *s)
 {
     struct snapshot_sink sink = {s, copy_begin, copy_row, copy_end};
-    struct slice stored;
-    struct revision last = {.main = 1}; /* a new store's */
-    enum rc rc = s->src.ops->view_get(s->src.view, TABLE_META, SLICE_LIT(META_REVISION), &stored);
-    if (rc == RC_OK) {
-        struct rd r = {.in = stored};
-        last.main = (int64_t)rd_u64(&r);
-        rc = rd_done(&r) == RC_OK && last.main > 0 ? RC_OK : RC_CORRUPT;
-    }
-    if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return rc;
-    s->revision = last.main++;
-    revision_key_store(s->end, last, false);
-    rc = snapshot_rows_but_keys(&s->src, &sink);
+    enum rc rc = snapshot_row_scan(&s->src, &s->keys);
+    s->revision = s->keys.imported_max;
+    if (rc == RC_OK)
+        rc = snapshot_rows_but_keys(&s->src, &sink);
     if (rc == RC_OK && s->omit_keys)
         digest_copy(s);
     return rc;
 }
 
 /* ---- A pass ---- */
-
-/* A value's CRC is checked when it is written; counting needs only its length. */
-static struct slice value_of(struct snapshot_stream *s, struct slice stored)
-{
-    struct slice value = {stored.p, stored.n - STORED_CRC_LEN};
-    if (stored.n < STORED_CRC_LEN)
-        s->rc = RC_CORRUPT;
-    else if (s->counted)
-        s->rc = stored_value(stored, &value);
-    return value;
-}
 
 static void put(struct snapshot_stream *s, struct slice key, struct slice value)
 {
@@ -216,34 +188,34 @@ static void put(struct snapshot_stream *s, struct slice key, struct slice value)
     s->full = s->counted ? s->out->n >= SNAPSHOT_PIECE_BYTES : s->rows >= SNAPSHOT_COUNT_ROWS;
 }
 
+/* A row is verified when it is written; counting needs only its revision and its length. */
 static bool put_key(void *arg, struct slice key, struct slice stored)
 {
     struct snapshot_stream *s = arg;
-    if (slice_cmp(key, slice_of(s->end, REVISION_KEY_LEN)) >= 0)
+    struct scanned_row row = {.encoded = {stored.p, stored.n - STORED_CRC_LEN}};
+    if (!s->counted && stored.n >= STORED_CRC_LEN &&
+        revision_key_parse(key, &row.rev, &row.tombstone) == RC_OK &&
+        revision_cmp(row.rev, s->keys.next) >= 0)
+        s->keys.next = (struct revision){row.rev.main, row.rev.sub + 1};
+    else
+        s->rc = row_scan_next(&s->keys, key, stored, &row);
+    if (s->rc != RC_OK || row.rev.main > s->revision)
         return false;
-    struct slice value = value_of(s, stored);
-    struct revision rev;
-    bool tombstone;
-    if (s->rc == RC_OK) /* a start from a checkpoint has not checked the old keys */
-        s->rc = revision_key_parse(key, &rev, &tombstone);
-    if (s->rc != RC_OK)
-        return false;
-    put(s, key, value);
-    if (!s->full)
-        return true;
-    memcpy(s->cursor, key.p, key.n);
-    s->cursor[key.n] = 0; /* the smallest key after this one */
-    s->cursor_n = key.n + 1;
-    return false;
+    put(s, key, row.encoded);
+    return !s->full;
 }
 
 /* Returns whether it is complete. */
 static bool put_keys(struct snapshot_stream *s)
 {
-    enum rc rc =
-        s->src.ops->view_scan(s->src.view, TABLE_KEY, slice_of(s->cursor, s->cursor_n), put_key, s);
+    uint8_t from[REVISION_TOMBSTONE_LEN];
+    revision_key_store(from, s->keys.next, false);
+    enum rc rc = s->src.storage->ops->view_scan(s->src.view, TABLE_KEY,
+                                                slice_of(from, REVISION_KEY_LEN), put_key, s);
     if (s->rc == RC_OK)
         s->rc = rc;
+    if (s->rc == RC_OK && !s->full)
+        s->rc = row_scan_end(&s->keys, s->revision);
     return !s->full;
 }
 
@@ -278,16 +250,17 @@ static void finish(struct snapshot_stream *s)
     s->counted = true;
     bbolt_writer_free(s->writer);
     s->writer = bbolt_writer_new(s->out, &s->shape);
-    s->at = s->cursor_n = 0;
+    s->at = 0;
+    s->keys.next = (struct revision){0};
 }
 
 enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err)
 {
-    s->src.view = s->src.ops->view_open(s->storage);
+    s->src.view = s->src.storage->ops->view_open(s->src.storage);
     if (!s->src.view)
         return err_set(err, RC_LIMIT, "too many database read transactions are open");
     if (!s->counted)
-        s->src.ops->view_skip_values(s->src.view);
+        s->src.storage->ops->view_skip_values(s->src.view);
     s->rows = 0;
     s->full = false;
     s->rc = s->parts.n > 0 ? RC_OK : copy(s);
@@ -295,8 +268,11 @@ enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err)
         put_parts(s);
     if (s->rc == RC_OK && s->at == s->parts.n)
         finish(s);
-    s->src.ops->view_close(s->src.view);
+    s->src.storage->ops->view_close(s->src.view);
     s->src.view = NULL;
+    if (storage_damage(s->src.storage))
+        return err_set(err, RC_CORRUPT, "the stored data is damaged: %s",
+                       storage_damage(s->src.storage));
     if (s->rc == RC_INVALID)
         (void)err_set(err, RC_INVALID,
                       s->counted

@@ -32,7 +32,7 @@ void snapshot_stream_omit_keys(struct snapshot_stream *s);
 void snapshot_stream_free(struct snapshot_stream *s);
 
 /* Run one step on a worker thread. Output begins once all rows have been counted. Returns RC_END
- * when the snapshot is complete, or RC_CORRUPT if the stored data is damaged. Other errors set a
+ * when the snapshot is complete, or RC_CORRUPT if the stored data is damaged. Errors set a
  * message in err. */
 MUST_USE enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err);
 

@@ -24,7 +24,8 @@ enum rc level_raise_decode(struct slice body, struct level_raise *out)
 
 const char *level_release(unsigned level)
 {
-    static const char *const releases[LEVEL_NEWEST + 1] = {[LEVEL_BASE] = "0.2", [LEVEL_4] = "0.3"};
+    static const char *const releases[LEVEL_NEWEST + 1] = {
+        [LEVEL_BASE] = "0.2", [LEVEL_4] = "0.3", [LEVEL_5] = "0.4"};
     return level <= LEVEL_NEWEST ? releases[level] : NULL;
 }
 
@@ -60,6 +61,13 @@ void state_set_founding_level(struct state *s, unsigned level)
     buf_fini(&row);
 }
 
+static void set_level(struct state *s, unsigned level)
+{
+    s->level.current = level;
+    if (level >= LEVEL_5)
+        kv_checksum_revisions(s->kv);
+}
+
 enum rc level_dispatch(struct state *s, const struct raft_request *r)
 {
     struct level_raise raise;
@@ -67,7 +75,7 @@ enum rc level_dispatch(struct state *s, const struct raft_request *r)
     enum rc rc = level_raise_decode(r->body, &raise);
     if (rc != RC_OK || raise.level <= state_level(s))
         return rc;
-    s->level.current = raise.level;
+    set_level(s, raise.level);
     if (s->level.first.mark == 0)
         s->level.first = (struct level_mark){raise.mark, s->applied};
     level_row_encode(raise.level, s->level.first, &row);
@@ -82,7 +90,7 @@ static enum rc restore_current(struct state *s)
     enum rc rc = storage_get(s->opt.storage, TABLE_META, SLICE_LIT(META_LEVEL), &r.in);
     if (rc != RC_OK)
         return rc == RC_NOT_FOUND ? RC_OK : rc;
-    s->level.current = rd_u32(&r);
+    set_level(s, rd_u32(&r));
     s->level.first.mark = rd_u64(&r);
     s->level.first.index = rd_u64(&r);
     return rd_done(&r) == RC_OK && s->level.current > LEVEL_BASE ? RC_OK : RC_CORRUPT;
@@ -108,8 +116,5 @@ enum rc level_restore(struct state *s, struct err *err)
         rc = restore_founding(s);
     if (rc == RC_OK)
         return RC_OK;
-    return err_set(
-        err, rc,
-        "the stored feature level is damaged (%s); restore a snapshot into an empty data directory",
-        rc_text(rc));
+    return err_set(err, rc, "the stored feature level is damaged (%s)", rc_text(rc));
 }

@@ -344,7 +344,7 @@ static enum etcd_error hash_storage(struct env *env, struct storage *storage, in
     if (meta_load(storage, &meta, err) != RC_OK)
         return ETCD_CORRUPT;
     struct kv *kv = kv_new(env, storage);
-    enum etcd_error e = kv_restore(kv, &meta.marks, false, err) == RC_OK
+    enum etcd_error e = kv_restore(kv, &meta.marks, err) == RC_OK
                             ? kv_hash_begin(kv, revision, &h.hash, &known)
                             : ETCD_CORRUPT;
     while (e == ETCD_OK && !h.done)

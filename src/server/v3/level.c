@@ -12,6 +12,7 @@ static const struct pb_level_feature features[] = {
     {LEVEL_4, SLICE_INIT("members detect when their data differs from each other's, even in a "
                          "cluster created by moat 0.2")},
     {LEVEL_4, SLICE_INIT("an access file can set limits per user, tenants and audit")},
+    {LEVEL_5, SLICE_INIT("checksums also detect damaged revision numbers and outdated pages")},
 };
 
 /* Empty for a level that is newer than this program. */

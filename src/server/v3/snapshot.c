@@ -73,7 +73,7 @@ static struct snapshot_source source_of(const struct view_call *v)
 {
     const struct api_options *opt = &v->api->opt;
     const struct api_member *m = &opt->self;
-    return (struct snapshot_source){.ops = opt->storage->ops,
+    return (struct snapshot_source){.storage = opt->storage,
                                     .member = {m->id, m->name, m->peer_urls, m->peer_url_count,
                                                m->client_urls, m->client_url_count},
                                     .storage_version = v->version};
@@ -83,13 +83,13 @@ static void hash(struct job *job)
 {
     struct view_call *v = CONTAINER_OF(job, struct view_call, job);
     struct snapshot_source src = source_of(v);
-    src.view = src.ops->view_open(v->api->opt.storage);
+    src.view = src.storage->ops->view_open(v->api->opt.storage);
     if (!src.view) {
         v->rc = err_set(&v->err, RC_LIMIT, "too many database read transactions are open");
         return;
     }
     v->rc = snapshot_hash(&src, &v->hash);
-    src.ops->view_close(src.view);
+    src.storage->ops->view_close(src.view);
 }
 
 static void make_piece(struct job *job)

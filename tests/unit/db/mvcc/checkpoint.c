@@ -186,7 +186,7 @@ static void test_a_cut_extended_or_changed_file_leaves_nothing_behind(void **sta
     }
     buf_append_u8(&b.file, 0);
     assert_refused(&b, buf_slice(&b.file), RC_CORRUPT);
-    assert_int_equal(kv_restore(b.l.kv, &b.l.marks, false, NULL), RC_OK);
+    assert_int_equal(kv_restore(b.l.kv, &b.l.marks, NULL), RC_OK);
     bench_close(&b);
 }
 

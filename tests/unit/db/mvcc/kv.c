@@ -243,11 +243,7 @@ static void a_damaged_value_is_found_when_it_is_read(void **state)
     assert_int_equal(storage_commit(l.storage, &op, 1), RC_OK);
     storage_refresh(l.storage);
     assert_int_equal(kv_get(l.kv, SLICE_LIT("a"), &encoded), RC_CORRUPT);
-    assert_int_equal(lab_restore(&l), RC_OK); /* it is found at once only when that is asked for */
-    l.verify = true;
-    assert_int_equal(lab_restore(&l), RC_CORRUPT);
-    l.verify = false;
-    assert_int_equal(lab_restore(&l), RC_OK);
+    assert_string_equal(storage_damage(l.storage), "revision 2.0 is damaged");
     op.change = STORAGE_DELETE;
     assert_int_equal(storage_commit(l.storage, &op, 1), RC_OK);
     storage_refresh(l.storage);

@@ -2,6 +2,9 @@
  * steady load goes round in the same memory. */
 #include "db/mvcc/write_buffer.h"
 
+#include "core/base/crc32c.h"
+#include "core/base/wr.h"
+
 #include "core/base/rng.h"
 
 #include <setjmp.h>
@@ -26,14 +29,13 @@ static void expect_entry(const struct write_buffer_entry *e, int64_t main, int64
 {
     struct revision rev;
     bool tombstone;
-    struct slice value;
+    struct slice value = write_buffer_entry_value(e);
     assert_non_null(e);
     assert_int_equal(revision_key_parse(write_buffer_entry_key(e), &rev, &tombstone), RC_OK);
     assert_int_equal(rev.main, main);
     assert_int_equal(rev.sub, sub);
     assert_int_equal(tombstone, main % 3 == 0);
-    assert_int_equal(stored_value(write_buffer_entry_stored(e), &value), RC_OK);
-    assert_true(slice_eq(value, write_buffer_entry_value(e)));
+    assert_int_equal(load_u32(write_buffer_entry_stored(e).p + value.n), crc32c(0, value));
     assert_int_equal(value.n, length_of(main));
     for (size_t i = 0; i < value.n; i++)
         assert_int_equal(value.p[i], main & 0xff);
@@ -120,33 +122,12 @@ static void revision_keys_are_etcds(void **state)
     assert_int_equal(revision_key_parse(slice_of(key, 17), &rev, &tombstone), RC_CORRUPT);
 }
 
-static void a_flipped_bit_is_found(void **state)
-{
-    (void)state;
-    struct write_buffer r = {0};
-    uint8_t stored[30 + STORED_CRC_LEN];
-    struct slice value;
-    memset(write_buffer_push(&r, (struct revision){2, 0}, false, 30), 'v', 30);
-    write_buffer_seal_last(&r);
-    memcpy(stored, write_buffer_entry_stored(write_buffer_at(&r, 0)).p, sizeof(stored));
-    write_buffer_fini(&r);
-    for (size_t n = 0; n < sizeof(stored); n++) /* cut at each byte */
-        assert_int_equal(stored_value(slice_of(stored, n), &value), RC_CORRUPT);
-    for (size_t bit = 0; bit < 8 * sizeof(stored); bit++) {
-        stored[bit / 8] ^= (uint8_t)(1u << bit % 8);
-        assert_int_equal(stored_value(slice_of(stored, sizeof(stored)), &value), RC_CORRUPT);
-        stored[bit / 8] ^= (uint8_t)(1u << bit % 8);
-    }
-    assert_int_equal(stored_value(slice_of(stored, sizeof(stored)), &value), RC_OK);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keeps_what_is_between_push_and_pop),
         cmocka_unit_test(a_steady_load_allocates_nothing),
         cmocka_unit_test(revision_keys_are_etcds),
-        cmocka_unit_test(a_flipped_bit_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

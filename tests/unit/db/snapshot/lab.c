@@ -92,7 +92,7 @@ void lab_open(struct lab *l)
     l->kv = kv_new(&l->env, l->storage);
     fill(l);
     l->source = (struct snapshot_source){
-        .ops = l->storage->ops,
+        .storage = l->storage,
         .member = {0xbeef, "one", peers, 1, clients, 2},
         .storage_version = "3.7.0",
     };
