@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/base/wr.h"
 #include "db/mvcc/kv.h"
+#include "db/snapshot/live_rows.h"
 #include "db/snapshot/rows.h"
 #include "db/state/level.h"
 #include "db/state/limits_document.h"
@@ -28,6 +29,8 @@ struct import {
     uint64_t total; /* of all */
     int64_t swept;
     bool has_limits;
+    bool compacts; /* only the key rows in `live` are imported */
+    struct map live;
     struct v2_loader v2; /* judges those rows as a start would */
 };
 
@@ -89,6 +92,8 @@ static bool import_key(void *arg, struct slice key, struct slice encoded)
         return true;
     if (encoded.n > INDEX_SIZE_MAX - 64)
         return damaged(im, "a value is too large");
+    if (im->compacts && !live_rows_has(&im->live, pair.key, encoded))
+        return true;
     uint8_t *stored = keep(im, encoded.n + STORED_CRC_LEN);
     memcpy(stored, encoded.p, encoded.n);
     store_u32(stored + encoded.n, crc32c(0, encoded));
@@ -267,6 +272,9 @@ static enum rc import_bucket(struct import *im, size_t which)
         return err_set(im->err, RC_FOREIGN,
                        "the file is not an etcd snapshot: it has no bucket \"%s\"", im->bucket);
     const struct import_keys *keys = &im->opt->keys;
+    /* This pass stops at a damaged row, which the next pass reports. */
+    if (rc == RC_OK && im->compacts && buckets[which].row == import_key)
+        rc = bbolt_rows(im->file, &bucket, live_rows_add, &im->live);
     if (rc == RC_OK && keys->each && buckets[which].row == import_key)
         keys->each(keys->source, import_key, im);
     else if (rc == RC_OK)
@@ -329,9 +337,14 @@ enum rc snapshot_import(const struct bbolt *file, const struct import_options *o
     im->err = err;
     im->result.compacted = im->swept = -1;
     im->v2.store = v2_store_new(env->rng);
+    /* The history could exceed the quota before the server has deleted it. */
+    im->compacts = opt->bump_revision > 0 && !opt->keys.each;
+    if (im->compacts)
+        map_init(&im->live, env->rng);
     enum rc rc = RC_OK;
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == RC_OK; i++)
         rc = import_bucket(im, i);
+    live_rows_fini(&im->live);
     if (v2_load_end(&im->v2) != RC_OK && rc == RC_OK)
         rc = err_set(err, RC_CORRUPT, "the snapshot is damaged: bucket \"%s\" is incomplete",
                      SNAPSHOT_V2);

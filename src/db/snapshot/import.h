@@ -26,7 +26,8 @@ struct import_keys {
 
 struct import_options {
     /* Increase the revision by this amount and mark all earlier revisions as compacted, so that
-     * existing watchers notice the gap (etcdutl --bump-revision). 0 changes nothing. */
+     * existing watchers notice the gap (etcdutl --bump-revision). The file's compacted rows are
+     * left out. 0 changes nothing. */
     uint64_t bump_revision;
     struct import_keys keys; /* if keys.each is set, these replace the file's keys */
     void *arg;

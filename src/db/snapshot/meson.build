@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'follow.c',
   'import.c',
+  'live_rows.c',
   'member_json.c',
   'rows.c',
   'status.c',

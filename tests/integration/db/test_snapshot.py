@@ -304,6 +304,7 @@ def bump(scratch):
     same(revision_of(moved), now + 1000000)
     has(moved.refused("get", "last", "--rev", str(now)), "has been compacted")
     same(moved("get", "last"), "last\none\n")
+    same(moved("get", "", "--prefix"), ctl("get", "", "--prefix"))
     moved("put", "last", "two")
     same(revision_of(moved), now + 1000001)
 

@@ -115,6 +115,7 @@ static void revisions_can_be_raised(void **state)
     struct buf file = lab_snapshot(&l);
     assert_int_equal(import(&l, buf_slice(&file), &higher, &r), RC_OK);
     assert_int_equal(r.revision, 1005);
+    assert_int_equal(r.revisions, 1); /* b=3; the history is left out */
     assert_int_equal(meta_load(l.storage, &meta, &l.err), RC_OK);
     assert_int_equal(meta.applied_index, 0);
     assert_int_equal(meta.marks.revision, 1005);
