@@ -30,6 +30,7 @@ struct member {
     struct wal *wal;
     struct compactor *compactor;
     struct corrupt_check *corrupt_check;
+    struct scrub *scrub;
     struct conflict *conflict;
     struct list observers;
 
@@ -96,7 +97,8 @@ struct member {
     struct {
         struct member_proposal proposal;
         bool proposing;
-    } tokens; /* renewal of simple tokens */
+    } tokens;            /* renewal of simple tokens */
+    uint64_t safe_index; /* entries up to here are durable in the database */
     uint64_t trimmed;
     uint64_t log_kept_ns; /* the log is not trimmed before this time */
     uint64_t stored_ns;   /* when the database last finished a batch or was idle */

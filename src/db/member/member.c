@@ -4,6 +4,7 @@
 #include "core/env/metrics.h"
 #include "db/member/address.h"
 #include "db/member/conflict.h"
+#include "db/member/scrub.h"
 #include "db/state/changes.h"
 #include "db/state/entry.h"
 #include "db/state/lessor.h"
@@ -168,6 +169,7 @@ static void on_flushed(void *arg, uint64_t safe_index)
             count_snapshot(m->env, env_now_ns(m->env) - begun_ns);
     }
     propose_swept(m);
+    m->safe_index = safe_index;
     m->stored_ns = env_now_ns(m->env);
 }
 
@@ -340,6 +342,7 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
                                                 .member_id = m->id.member,
                                                 .segment_bytes = m->opt.segment_bytes,
                                                 .skip_index = first_trim_index(m, from - 1),
+                                                .stored_index = from - 1,
                                                 .arg = m,
                                                 .on_durable = on_durable,
                                                 .on_error = on_log_error,
@@ -406,6 +409,7 @@ static void begin(struct member *m)
     voters_follow(m);
     background_compactor(m);
     m->corrupt_check = corrupt_check_new(m, on_fatal);
+    m->scrub = scrub_new(m);
     note_leader(m);
     update_lessor_role(m);
     serving_begin(m);
@@ -482,6 +486,7 @@ bool member_turn(struct member *m)
     level_step(m);
     publish_step(m);
     expiry_step(m);
+    scrub_turn(m->scrub);
     background_renew_tokens(m);
     propose_waiting(m);
     consensus_flush(m->consensus);
@@ -525,6 +530,7 @@ void member_free(struct member *m)
 {
     if (!m)
         return;
+    scrub_free(m->scrub);
     worker_drain(m->env->workers, QUEUE_STORE);
     member_refuse_all(m);
     timer_stop(m->env->timers, &m->overdue);

@@ -51,8 +51,9 @@ struct member_options {
     uint64_t compare_ns;          /* interval of the corruption check; 0 disables it */
     /* Interval of the compaction hash check; 0 disables it. */
     uint64_t compare_compactions_ns;
-    bool no_pre_vote; /* --pre-vote=false */
-    bool patient;     /* --initial-election-tick-advance=false */
+    uint64_t scrub_ns; /* interval of the scrub (scrub.h); 0 disables it */
+    bool no_pre_vote;  /* --pre-vote=false */
+    bool patient;      /* --initial-election-tick-advance=false */
     /* The highest feature level that this member supports; 0 means LEVEL_NEWEST. */
     unsigned level_max;
     /* If this member bootstraps a new cluster, raise the cluster to the highest feature level that

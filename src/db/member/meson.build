@@ -15,6 +15,7 @@ lib = static_library(folder.underscorify(), files(
   'publish.c',
   'read.c',
   'runs.c',
+  'scrub.c',
   'serving.c',
   'size.c',
   'support.c',

@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'batch.c',
   'cursor.c',
+  'damage.c',
   'format.c',
   'offset_index.c',
   'owner.c',

@@ -49,6 +49,8 @@ enum rc segments_visit(struct segments *s, uint64_t first,
         cursor_init(&c, s->env, at.segment->file, &at.segment->header);
         c.end = at.end;
         rc = visit_stretch(&c, &at, &v);
+        if (rc != RC_OK)
+            segments_mark_damaged(s, at.segment, c.at);
         cursor_fini(&c);
         segments_unpin(s, at.segment);
         if (rc != RC_OK)

@@ -290,6 +290,8 @@ static enum rc replay(struct segments *s, struct segment *seg, struct recovered 
     uint64_t at = c.at;
     cursor_fini(&c);
     if (rc == RC_CORRUPT)
+        segments_mark_damaged(s, seg, at);
+    if (rc == RC_CORRUPT)
         return err_set(err, rc, "%s is damaged at offset %" PRIu64 WHAT_TO_DO, path, at);
     return rc == RC_END ? RC_OK : err_set(err, rc, "read %s: %s", path, rc_text(rc));
 }
@@ -340,6 +342,22 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     return s->read_only ? RC_OK : repair_and_sync_tail(s, &tail, err);
 }
 
+/* A damaged segment is not needed if the database has its entries, because the next segment's
+ * header repeats the hard state. */
+static enum rc replay_needed(struct segments *s, struct recovered *out, struct err *err)
+{
+    struct err first = {0};
+    enum rc rc = replay_all(s, out, &first);
+    if (rc == RC_OK)
+        return rc;
+    struct wal_damage d = segments_damage(s);
+    if (d.seq == 0 || d.trim_index > s->stored_index)
+        return err_set(err, rc, "%s", first.text);
+    offset_index_fini(&s->offset_index);
+    segments_skip(s, s->stored_index);
+    return replay_all(s, out, err);
+}
+
 enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *out, struct err *err)
 {
     AUTO(listing_fini) struct listing l = {0};
@@ -358,7 +376,7 @@ enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *ou
         return rc;
     if (l.n > 0) {
         segments_skip(s, skip);
-        rc = replay_all(s, out, err);
+        rc = replay_needed(s, out, err);
         return rc == RC_OK && !s->read_only ? remove_void(s, &l, err) : rc;
     }
     if (s->read_only)

@@ -305,8 +305,9 @@ enum rc segments_write(struct segments *s, struct batch *b, struct err *err)
     uint64_t span = wal_batch_span(batch_body_bytes(b));
     uint64_t at = last->end;
     bool fits = at + span <= last->header.size && b->first_index >= last->header.first_index;
+    bool leaves = segments_damage(s).seq == last->header.seq && segments_has_spare(s);
     enum rc rc;
-    if (fits) {
+    if (fits && !leaves) {
         rc = append(s, last, b, err);
     } else {
         struct wal_header header = next_header(s);
@@ -394,13 +395,15 @@ static enum rc remove_one(struct segments *s, struct segment *seg, struct err *e
     AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
     int slot = spare_slot(s, false);
     enum rc rc;
-    if (slot >= 0 && seg->header.size == s->segment_bytes) {
+    if (slot >= 0 && seg->header.size == s->segment_bytes && !seg->damaged) {
         AUTO(mem_free_at) char *to = segments_path(s, segments_spare_name((size_t)slot));
         rc = wal_rename(s->env, path, to, err);
         if (rc == RC_OK && segments_adopt_spare(s, (size_t)slot, seg->file, seg->header.size))
             seg->file = NULL;
     } else {
         rc = wal_unlink(s->env, path, err);
+        if (rc == RC_NOT_FOUND && seg->damaged)
+            rc = RC_OK;
     }
     segment_free(seg);
     if (rc != RC_OK)
@@ -464,6 +467,44 @@ void segments_unpin(struct segments *s, struct segment *seg)
     must(seg->readers > 0);
     seg->readers--;
     unlock(s);
+}
+
+uint64_t segments_pin_from(struct segments *s, uint64_t seq, struct segments_found *out)
+{
+    lock(s);
+    uint64_t first = s->v[s->live]->header.seq;
+    uint64_t newest = segments_last(s)->header.seq;
+    must(seq <= newest);
+    struct segment *seg = s->v[s->live + (seq > first ? seq - first : 0)];
+    seg->readers++;
+    *out = (struct segments_found){.segment = seg, .end = seg->end};
+    unlock(s);
+    return newest;
+}
+
+void segments_mark_damaged(struct segments *s, struct segment *seg, uint64_t at)
+{
+    lock(s);
+    seg->damaged = true;
+    seg->damaged_at = at;
+    unlock(s);
+}
+
+struct wal_damage segments_damage(const struct segments *s)
+{
+    struct wal_damage d = {.trim_index = UINT64_MAX};
+    lock(s);
+    for (size_t i = s->n; i > 0 && d.seq == 0; i--) {
+        const struct segment *seg = s->v[i - 1];
+        if (seg->damaged) {
+            d.seq = seg->header.seq;
+            d.at = seg->damaged_at;
+        } else if (seg->header.first_index <= d.trim_index) {
+            d.trim_index = seg->header.first_index - 1;
+        }
+    }
+    unlock(s);
+    return d;
 }
 
 uint64_t segments_first_index(const struct segments *s)

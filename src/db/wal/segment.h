@@ -9,6 +9,7 @@
 
 #include "core/env/env.h"
 #include "db/wal/batch.h"
+#include "db/wal/damage.h"
 #include "db/wal/format.h"
 #include "db/wal/offset_index.h"
 
@@ -22,6 +23,8 @@ struct segment {
     uint64_t end; /* end offset of the records, where the next batch is written */
     /* Number of readers that pin the segment and prevent its removal. Protected by the lock. */
     unsigned readers;
+    bool damaged; /* protected by the lock, as is damaged_at */
+    uint64_t damaged_at;
 };
 
 void segment_free(struct segment *seg);
@@ -37,6 +40,7 @@ struct segments {
     uint64_t segment_bytes;
     uint64_t cluster_id;
     uint64_t member_id;
+    uint64_t stored_index; /* see wal_options */
     struct file *lock_file;
     bool unlocked;  /* do not take the lock */
     bool read_only; /* never change anything on disk */
@@ -61,6 +65,8 @@ struct segments {
     uint64_t disk_bytes; /* total size of all files */
     bool lean;           /* disk space is short (segments_set_lean) */
 };
+
+struct segments *wal_segments(struct wal *w);
 
 void segments_init(struct segments *s, struct env *env, const char *dir, uint64_t segment_bytes);
 void segments_fini(struct segments *s);
@@ -122,6 +128,12 @@ struct segments_found {
 };
 MUST_USE enum rc segments_find(struct segments *s, uint64_t index, struct segments_found *out);
 void segments_unpin(struct segments *s, struct segment *seg);
+/* Pin segment seq, or the log's first segment if that is newer, and set out->segment and out->end.
+ * Returns the number of the newest segment, which seq must not exceed. */
+uint64_t segments_pin_from(struct segments *s, uint64_t seq, struct segments_found *out);
+
+void segments_mark_damaged(struct segments *s, struct segment *seg, uint64_t at);
+struct wal_damage segments_damage(const struct segments *s);
 
 uint64_t segments_first_index(const struct segments *s);
 uint64_t segments_readable(const struct segments *s);

@@ -127,6 +127,7 @@ static enum rc recover(struct segments *s, const struct wal_options *opt, struct
 {
     s->cluster_id = opt->cluster_id;
     s->member_id = opt->member_id;
+    s->stored_index = opt->stored_index;
     enum rc rc = segments_recover(s, opt->skip_index, rec, err);
     if (rc != RC_OK)
         return rc;
@@ -260,6 +261,11 @@ void wal_set_hard_state(struct wal *w, struct wal_hard_state hs)
     batch_put_hard_state(w->filling, hs);
 }
 
+void wal_repeat_hard_state(struct wal *w)
+{
+    wal_set_hard_state(w, w->hard);
+}
+
 bool wal_hard_is_durable(const struct wal *w)
 {
     return !w->filling->hard_changed && !(w->flying && w->flying->hard_changed);
@@ -349,6 +355,11 @@ enum rc wal_hand_over(struct wal *w, uint64_t cluster_id, uint64_t index, uint64
 enum rc wal_read(struct wal *w, uint64_t first, size_t max_bytes, struct wal_read *out)
 {
     return segments_read(&w->segments, first, max_bytes, out);
+}
+
+struct segments *wal_segments(struct wal *w)
+{
+    return &w->segments;
 }
 
 uint64_t wal_first_index(const struct wal *w)

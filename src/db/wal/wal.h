@@ -66,6 +66,9 @@ struct wal_options {
     /* The entries up to this index are not needed. Segments that hold no others are not read, and
      * are not part of the log. Their files remain until wal_trim allows their removal. */
     uint64_t skip_index;
+    /* The database has the entries up to this index. If a segment that holds no others has a
+     * damaged record, recovery skips to here instead of failing (db/wal/damage.h). */
+    uint64_t stored_index;
     /* For wal_inspect: do not take the lock, so that a server can start meanwhile. The result may
      * then be an error, or out of date. */
     bool unlocked;
@@ -132,6 +135,8 @@ void wal_append(struct wal *w, const struct wal_entry *entries, size_t n);
 
 /* Append the hard state (term and vote), in order with the entries. */
 void wal_set_hard_state(struct wal *w, struct wal_hard_state hs);
+/* Append the current hard state again, so that there is a batch to write. */
+void wal_repeat_hard_state(struct wal *w);
 
 /* Return true if the most recently set hard state is durable. */
 bool wal_hard_is_durable(const struct wal *w);

@@ -211,6 +211,7 @@ struct conf {
     bool socket_reuse_port;
     bool initial_corrupt_check;
     int64_t corrupt_check_ns; /* 0 or less disables the periodic check */
+    int64_t scrub_ns;         /* 0 or less disables the scrub */
     bool compact_hash_check;
     int64_t compact_hash_check_ns;
     uint64_t snapshot_catchup_entries;

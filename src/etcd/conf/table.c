@@ -456,6 +456,8 @@ const struct conf_flag conf_flags[] = {
      "check the data for corruption before serving clients, and compare it with the other members' "
      "data before reporting ready",
      .since = "3.4"},
+    {"scrub-interval", CONF_FEATURES, CONF_DURATION, CONF_WORKS, "24h0m0s", FIELD(scrub_ns),
+     "how often to verify the database and the WAL; 0s disables the scrub", .since = "moat"},
     {"watch-progress-notify-interval", CONF_FEATURES, CONF_DURATION, CONF_WORKS, "10m0s",
      FIELD(watch_progress_ns),
      "interval between progress notifications for idle watches that request them; at least 100ms",

@@ -53,6 +53,7 @@ void member_options_from_conf(const struct conf *c, struct member_options *out)
     out->no_pre_vote = !c->pre_vote;
     out->patient = !c->initial_election_tick_advance;
     out->compare_ns = durations_positive(c->corrupt_check_ns);
+    out->scrub_ns = durations_positive(c->scrub_ns);
     out->compare_compactions_ns =
         c->compact_hash_check ? durations_positive(c->compact_hash_check_ns) : 0;
     out->compact_by_revision = c->auto_compaction_mode == CONF_COMPACT_REVISION;

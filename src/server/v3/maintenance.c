@@ -1,6 +1,7 @@
 /* The Maintenance service (etcd's rpc.proto), except Snapshot and Hash, which are in snapshot.c. */
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"
+#include "db/member/scrub.h"
 #include "db/mvcc/hash.h"
 #include "server/v3/inner.h"
 #include "wire/raft_request.h"
@@ -107,13 +108,13 @@ void serve_defragment(void *arg, struct rpc_call *call, struct slice message)
     d->call = call;
     d->begun_ns = env_now_ns(a->opt.env);
     list_add_tail(&a->defrags, &d->link);
-    state_shrink(a->state);
+    member_shrink(a->member);
 }
 
 void api_end_defrags(struct api *a, bool stopped)
 {
     struct pb_defragment_response out = {0};
-    if (state_is_shrinking(a->state) && !stopped)
+    if (member_is_shrinking(a->member) && !stopped)
         return;
     for (struct list *item = list_pop(&a->defrags); item; item = list_pop(&a->defrags)) {
         struct defrag_call *d = CONTAINER_OF(item, struct defrag_call, link);

@@ -13,6 +13,7 @@ foreach name : [
   'publish',
   'read',
   'runs',
+  'scrub',
   'serving',
   'unmarked',
   'v2',

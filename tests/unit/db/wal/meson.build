@@ -1,6 +1,7 @@
 foreach name : [
   'crash',
   'cursor',
+  'damage',
   'format',
   'offset_index',
   'read',
