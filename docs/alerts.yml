@@ -60,6 +60,26 @@ groups:
         for: 15m
         annotations: {summary: "The revocation list {{ $labels.file }} on {{ $labels.instance }} expires within a week. Check that the service moat-ca is running on the CA's machine."}
 
+  # See "Damaged disks" in reference/operations.md.
+  - name: moat-storage
+    rules:
+      - alert: MoatDatabaseDamaged
+        expr: moat_database_damaged > 0
+        annotations: {summary: "{{ $labels.instance }} serves nothing because its database is damaged or missing. If the repair does not finish, read the member's log."}
+      # A repair at startup comes before the first scrape, so the counter is never seen to increase.
+      - alert: MoatDatabaseRepaired
+        expr: (moat_database_set_aside_bytes > 0 or increase(moat_database_damage_total[1h]) > 0 or (moat_database_damage_total > 0 and time() - process_start_time_seconds < 3600)) unless moat_database_damaged > 0
+        annotations: {summary: "{{ $labels.instance }} has repaired its database. Check the disk, then delete moat/db.damaged in the data directory."}
+      - alert: MoatWALDamaged
+        expr: moat_wal_damaged > 0
+        annotations: {summary: "The WAL of {{ $labels.instance }} has a damaged segment. Do not restart the member until it logs wal.repaired."}
+      - alert: MoatWALRepaired
+        expr: moat_wal_damage_total > 0 unless moat_wal_damaged > 0
+        annotations: {summary: "{{ $labels.instance }} has removed a damaged WAL segment. Check the disk. A restart of the member clears this alert."}
+      - alert: MoatScrubOverdue
+        expr: time() - (moat_scrub_last_completion_timestamp_seconds > 0 or process_start_time_seconds) > (moat_scrub_interval_seconds > 0) + 86400
+        annotations: {summary: "{{ $labels.instance }} has not verified its data for {{ $value | humanizeDuration }}. A full disk and defragmentation postpone the scrub."}
+
   # The standby and the leader both report the lag, so the alert fires in either site.
   - name: moat-standby
     rules:

@@ -104,6 +104,12 @@ _peer-refused_ (error)
 _history-conflict_, _data-differs_ (error)
 	Members have different histories, or different hashes or revisions.
 
+_database-damaged_, _wal-damaged_ (error)
+	A member's files are damaged.
+
+_database-set-aside_, _wal-repaired_, _scrub-overdue_ (warning)
+	A member has repaired damage, or its scrub is a day late.
+
 _member-down_, _member-not-started_, _member-not-ready_ (error)
 	A member does not answer, has never started, or does not serve requests yet.
 

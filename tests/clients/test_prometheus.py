@@ -130,6 +130,12 @@ def overdue(**members):
             for member, backups in members.items() for name, value in backups.items()}
 
 
+def scrubbed(at, hours, started=1):
+    return {"moat_scrub_last_completion_timestamp_seconds": f"{at}+0x51",
+            "moat_scrub_interval_seconds": f"{hours * 3600}+0x51",
+            "process_start_time_seconds": f"{started}+0x51"}
+
+
 # Series with a sample each minute, and all alerts that fire after half an hour.
 SITUATIONS = [
     (expiring("certificate", 8), []),
@@ -141,6 +147,15 @@ SITUATIONS = [
     (expiring("ca", 89), ["MoatCAExpires"]),
     (expiring("crl", 8), []),
     (expiring("crl", -1), ["MoatRevocationListExpires"]),
+    ({"moat_database_damaged": "0+0x30", "moat_database_set_aside_bytes": "0+0x30"}, []),
+    ({"moat_database_damaged": "1+0x30", "moat_database_set_aside_bytes": "9+0x30"}, ["MoatDatabaseDamaged"]),
+    ({"moat_database_set_aside_bytes": "9+0x30"}, ["MoatDatabaseRepaired"]),
+    ({"moat_database_damage_total": "0+0x20 1+0x10"}, ["MoatDatabaseRepaired"]),
+    ({"moat_database_damage_total": "1+0x30", "process_start_time_seconds": "1+0x30"},
+     ["MoatDatabaseRepaired"]),
+    ({"moat_wal_damaged": "0+0x30", "moat_wal_damage_total": "0+0x30"}, []),
+    ({"moat_wal_damaged": "1+0x30", "moat_wal_damage_total": "1+0x30"}, ["MoatWALDamaged"]),
+    ({"moat_wal_damaged": "0+0x30", "moat_wal_damage_total": "1+0x30"}, ["MoatWALRepaired"]),
     ({LAG % "leader": "1+0x29 45", LAG % "standby": "1+0x30"}, []),
     ({LAG % "leader": "1+0x25 60+60x5"}, ["MoatStandbyLags"]),
     ({LAG % "leader": "1+0x30", LAG % "standby": "1+0x25 60+60x5"}, ["MoatStandbyLags"]),
@@ -179,6 +194,13 @@ SITUATIONS = [
 
 # Series with a sample each hour, and all alerts that fire after 51 hours.
 LONG_SITUATIONS = [
+    ({"moat_database_damage_total": "1+0x51", "process_start_time_seconds": "1+0x51"}, []),
+    (scrubbed(4 * 3600, 24), []),
+    (scrubbed(2 * 3600, 24), ["MoatScrubOverdue"]),
+    (scrubbed(2 * 3600, 168), []),
+    (scrubbed(0, 24), ["MoatScrubOverdue"]),
+    (scrubbed(0, 24, started=50 * 3600), []),
+    (scrubbed(0, 0), []),
     (backup(last_base_timestamp_seconds="86400+0x51", base_every_seconds="86400+0x51"), []),
     (backup(last_base_timestamp_seconds="0+0x51", base_every_seconds="86400+0x51"), []),
     (backup(last_base_timestamp_seconds="9+0x51", base_every_seconds="3600+0x51"), ["MoatBackupBaseOld"]),
@@ -216,7 +238,7 @@ def run_cases(scratch, cases, interval):
     check(status == 0, out.decode(), err.decode())
 
 
-@test("each alert for certificates, backups, the standby and the hub fires when it should, and only then")
+@test("each alert for certificates, storage, backups, the standby and the hub fires only when it should")
 def alerts_fire(scratch):
     with open(ALERTS, encoding="utf-8") as file:
         rules = file.read().partition("- name: moat-certificates")[2]

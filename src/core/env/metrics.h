@@ -121,6 +121,8 @@
     X(wal_damaged, GAUGE, "moat_wal_damaged", "1 while the WAL has a damaged segment.")            \
     X(wal_damage, COUNTER, "moat_wal_damage_total",                                                \
       "Number of times that the WAL was found damaged.")                                           \
+    X(scrub_interval, GAUGE, "moat_scrub_interval_seconds",                                        \
+      "The value of --scrub-interval, rounded up; 0 if the scrub is disabled.")                    \
     X(scrub_completed, GAUGE, "moat_scrub_last_completion_timestamp_seconds",                      \
       "Unix time at which the scrub last verified all stored data; 0 before the first time.")      \
     X(unflushed_bytes, GAUGE, "moat_unflushed_bytes",                                              \

@@ -211,6 +211,7 @@ struct scrub *scrub_new(struct member *m)
                         .next_step.fire = begin_step,
                         .trim.fire = trim_damage,
                         .job = {.run = step_run, .done = step_done}};
+    env_gauge(m->env, scrub_interval, (m->opt.scrub_ns + NS_PER_S - 1) / NS_PER_S);
     if (m->opt.scrub_ns > 0)
         env_after(m->env, &s->next_step, (uint64_t)SCRUB_FIRST_MS * NS_PER_MS);
     return s;

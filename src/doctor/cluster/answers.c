@@ -246,6 +246,8 @@ void answers_describe_server(struct target *t, struct survey_server *out)
         .backups_denied = questions_backups_are_denied(t),
         .backups_unsupported = questions_backups_are_unsupported(t),
         .hash = t->questions[ASK_HASH].response,
+        .hash_error = explain(&t->shared->arena, &t->questions[ASK_HASH].status),
+        .hash_found_damage = client_status_is(&t->questions[ASK_HASH].status, ETCD_CORRUPT),
         .diagnosis = diagnosis->response};
     if (list)
         out->list = *list;
@@ -255,6 +257,9 @@ void answers_describe_server(struct target *t, struct survey_server *out)
     if (out->diagnosis)
         take_clock(t, out->diagnosis->time_ns, 0, diagnosis->sent_ns, diagnosis->took_ns, out);
     take_reach(t, out);
+    out->under_repair = metric_find_count(out->metrics, "moat_database_damaged") > 0;
+    if (out->under_repair && out->reach != SURVEY_ANSWERED)
+        out->cause = "it is repairing its database";
     take_release(t, out);
     take_login(t, out);
     for (int i = 0; i < sk_X509_num(chain); i++) {

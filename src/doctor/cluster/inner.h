@@ -44,6 +44,7 @@ static inline const struct exam *exam_of(const void *subject)
 /* ---- The stages of cluster_examine, in order ---- */
 
 void examine_access(struct exam *e);       /* access_rules.c */
+void examine_damage(struct exam *e);       /* damage_rules.c */
 void examine_availability(struct exam *e); /* quorum_rules.c */
 void examine_members(struct exam *e);      /* member_rules.c; part of examine_availability */
 void examine_endpoints(struct exam *e);    /* access_rules.c */

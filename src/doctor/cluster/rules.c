@@ -83,6 +83,9 @@ static void record_hashes(const struct exam *e)
         const struct survey_server *s = r->members[i].answered ? r->members[i].server : NULL;
         first = first || !s ? first : s->hash;
         compared += s && s->hash && s->hash->compact_revision == first->compact_revision;
+        if (s && *s->hash_error)
+            rule_report_skipped(e->report, say(e, "the data of %s", say_place(e, &r->members[i])),
+                                "%s", s->hash_error);
     }
     if (compared > 1)
         rule_report_checked(e->report, "the data hashes of %zu members", compared);
@@ -173,6 +176,7 @@ void cluster_examine(const struct survey_result *r, const struct cluster_context
     if (r->servers_n == 0)
         return;
     examine_access(&e);
+    examine_damage(&e);
     examine_availability(&e);
     examine_endpoints(&e);
     examine_learners(&e);

@@ -54,6 +54,7 @@ struct survey_server {
     bool given; /* one of the endpoints, as opposed to a URL from a member list */
     enum survey_reach reach;
     const char *cause; /* why reach is not SURVEY_ANSWERED; otherwise "" */
+    bool under_repair; /* its database is damaged or missing */
 
     /* If the user may not call Status, `status` is filled in from /metrics and `status_denied` is
      * set: term, errors and possibly leader are then 0. status.header is never NULL. */
@@ -96,6 +97,8 @@ struct survey_server {
 
     /* Thorough. NULL if the server did not report it. */
     const struct pb_hash_kv_response *hash; /* all servers hash the same revision */
+    const char *hash_error;                 /* why the request for the hash failed; otherwise "" */
+    bool hash_found_damage;
     const struct pb_diagnose_response *diagnosis;
     bool serves_v2; /* asked only if the server does not report its own findings */
     bool idle;      /* two status responses had the same applied index and revision */

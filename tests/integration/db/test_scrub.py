@@ -1,0 +1,169 @@
+"""The scrub finds damage that no client reads, a damaged WAL segment is trimmed, and doctor reports both."""
+
+import glob
+import os
+import re
+import signal
+from pathlib import Path
+
+from cluster import Cluster
+from diagnosis import FAST, Doctor
+from harness import LeftOut, check, has, same, test, wait_for, without_sanitizers
+from metrics_page import scrape
+from status_page import Web
+
+OFTEN = "--scrub-interval=100ms"
+NEVER = "--scrub-interval=0"
+VALUE = b"a value that no client reads"
+PAGE = 4096
+
+
+def segment(server, number=1):
+    return Path(f"{server.data}/moat/wal/{number:016x}.seg")
+
+
+def overwrite(path, at, data):
+    with open(path, "r+b") as file:
+        file.seek(at)
+        file.write(data)
+
+
+def damage(path):
+    """Flip a bit in each copy of VALUE, and return the offset of the first."""
+    places = wait_for(lambda: [m.start() for m in re.finditer(VALUE, path.read_bytes())], 30, "the value")
+    for at in places:
+        overwrite(path, at, bytes([VALUE[0] ^ 1]))
+    return places[0]
+
+
+def fill(server, megabytes=0):
+    """Five megabytes reach the second segment."""
+    with server.client() as client:
+        client.put(b"key", VALUE)
+        for _ in range(megabytes):
+            client.put(b"large", bytes(1 << 20))
+        client.put(b"last", b"1")
+
+
+def single(scratch, *flags, megabytes=0, **options):
+    server = scratch.server(*flags, **options)
+    server.start()
+    fill(server, megabytes)
+    return server
+
+
+def restarts(server):
+    server.stop()
+    server.start()
+    with server.client() as client:
+        same((client.value(b"key"), client.value(b"last")), (VALUE, b"1"))
+
+
+@test("the scrub finds damage in the newest WAL segment, which is trimmed and reported")
+def newest_segment(scratch):
+    server = single(scratch, OFTEN)
+    at = damage(segment(server))
+    server.logs("wal.damaged", str(segment(server)), "wal.repaired")
+    offset = int(re.search(r"wal\.damaged.*offset\W+(\d+)", server.log())[1])
+    check(0 < at - offset < 500, "the damage is at", at, "but the log says", offset)
+    values = scrape(server.address).values
+    same((values["moat_wal_damaged"], values["moat_wal_damage_total"]), (0, 1))
+    doctor = Doctor(scratch, "--endpoints", server.url)
+    doctor.finds("wal-repaired")
+    Web(scratch, "--endpoints", server.url).shows("warnings", "damaged WAL segment")
+    restarts(server)
+    doctor.finds()
+
+
+@test("a follower gets a snapshot instead of the entries that the leader cannot read")
+def for_follower(scratch):
+    cluster = Cluster(scratch, 3, *FAST, NEVER).start()
+    behind, *others = cluster.members
+    behind.stop()
+    fill(cluster.leader())
+    cluster.caught_up(*others)
+    for member in others:  # a restart empties the cache of entries
+        member.stop()
+    cluster.start_member(*others)
+    for member in others:
+        damage(segment(member))
+    cluster.start_member(behind)
+    has("".join(member.log() for member in others), "wal.damaged")
+    cluster.same_data()
+
+
+@test("a damaged segment with an uncommitted entry stays, and doctor reports it, until there is a quorum")
+def uncommitted(scratch):
+    cluster = Cluster(scratch, 2, "--election-timeout=2000", OFTEN).start()
+    leader, follower = cluster.leader(), cluster.follower()
+    put = cluster.client(leader).method("/etcdserverpb.KV/Put")
+    follower.process.send_signal(signal.SIGSTOP)
+    call = put.future(bytes([0x0A, len(VALUE)]) + VALUE)
+    damage(segment(leader))
+    follower.kill()
+    leader.logs("wal.damaged")
+    Doctor(scratch, "--endpoints", leader.url).finds("wal-damaged", "no-quorum")
+    check(segment(leader).exists())
+    call.cancel()
+    cluster.start_member(follower)
+    leader.logs("wal.repaired")
+    cluster.same_data()
+
+
+@test("a server starts with a damaged older segment whose entries are in its database")
+def older_segment(scratch):
+    server = single(scratch, megabytes=5)
+    server.stop()
+    damage(segment(server))
+    server.start()
+    server.logs("wal.damaged", "wal.repaired")
+    restarts(server)
+    check(not segment(server).exists())
+
+
+@test("a server does not start if its newest segment is damaged, missing, or lacks its last batches")
+def shortened(scratch):
+    server = single(scratch, megabytes=5)
+    for _ in range(50):
+        fill(server)
+    server.stop()
+    newest = segment(server, 2)
+    with open(newest, "rb") as file:
+        intact = file.read(4 << 20)
+    for at, said in ((0, "header"), (PAGE, "a later batch follows"),
+                     (intact.rindex(VALUE) - PAGE // 2, "the WAL ends at entry")):
+        overwrite(newest, at, bytes(PAGE))
+        has(server.sentence(), said)
+        overwrite(newest, 0, intact)
+    os.rename(newest, scratch.sub("away"))
+    has(server.sentence(), "the WAL ends at entry")
+    os.rename(scratch.sub("away"), newest)
+    server.start()
+    restarts(server)
+
+
+@test("doctor reports a scrub that is a day late, unless the scrub is disabled")
+def overdue(scratch):
+    without_sanitizers("fake the clock")
+    libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    if not libraries:
+        raise LeftOut("there is no libfaketime")
+    clock = Path(scratch.sub("clock"))
+
+    def advance(hours):
+        Path(scratch.sub("next")).write_text(f"+{hours}h\n", "ascii")
+        os.rename(scratch.sub("next"), clock)
+
+    advance(0)
+    faked = {"LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1",
+             "DONT_FAKE_MONOTONIC": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    disabled = single(scratch, NEVER, environment=faked, data="disabled", log="disabled.log")
+    server = single(scratch, environment=faked)
+    server.logs("storage.scrubbed")
+    doctor = Doctor(scratch, "--endpoints", server.url)
+    advance(47)
+    doctor.finds("clock-skew")
+    advance(49)
+    doctor.finds("scrub-overdue", "clock-skew")
+    Doctor(scratch, "--endpoints", disabled.url).finds("clock-skew")
+    check("storage.scrubbed" not in disabled.log())
