@@ -1,10 +1,11 @@
 """Remove a server's own files from the page cache, and measure the disk."""
 import ctypes
+import mmap
 import os
 import subprocess
 import time
 from pathlib import Path
-from typing import List
+from typing import List, Set
 
 from .load import Failed
 
@@ -64,6 +65,16 @@ def cached_bytes(path: Path) -> int:
     """Return how much of a file is in the page cache."""
     command = ["fincore", "--bytes", "--noheadings", "--output=RES", str(path)]
     return int(subprocess.run(command, check=True, capture_output=True).stdout)
+
+
+def cached_pages(path: Path) -> Set[int]:
+    """Return the numbers of a file's pages that are in the page cache."""
+    with open(path, "r+b") as file, mmap.mmap(file.fileno(), 0) as mapped:
+        address = ctypes.c_void_p(ctypes.addressof(ctypes.c_char.from_buffer(mapped)))
+        flags = ctypes.create_string_buffer(-(-len(mapped) // mmap.PAGESIZE))
+        if ctypes.CDLL(None).mincore(address, ctypes.c_size_t(len(mapped)), flags):
+            raise Failed(f"mincore failed for {path}")
+    return {page for page, flag in enumerate(flags.raw) if flag & 1}
 
 
 def evict(directory: str, pid: int = 0) -> None:

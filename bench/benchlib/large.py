@@ -5,9 +5,9 @@ import functools
 import shutil
 import subprocess
 import time
-from typing import List
+from typing import Callable, Dict, List
 
-from . import cgroup, disk
+from . import cgroup, disk, scrub
 from .beside import LEAD_S, PUTS, UNTIL_STOPPED, beside
 from .cluster import Cluster
 from .load import Failed, Figures, say
@@ -145,9 +145,16 @@ def measure_member(session: Session, server: Server) -> None:
               f"cold start after a clean stop with {size}": True}
     gets = {f"a hot key beside 64 gets of warm keys in {size}": False,
             f"a hot key beside 64 gets of cold keys in {size}": True}
-    session.prepare([*starts, *gets], [server], lambda s: grow(s, keys))
+    scrubs: Dict[str, Callable[[Server, int], Figures]] = {
+        f"puts during a scrub of {size}": functools.partial(scrub.latency, PUTS, args.seconds),
+        f"a hot key during a scrub of {size}": functools.partial(scrub.latency, HOT, args.seconds),
+        f"warm keys during a scrub of {size}": functools.partial(scrub.cache, keys, args.seconds),
+    } if server.name == "moat" else {}
+    session.prepare([*starts, *gets, *scrubs], [server], lambda s: grow(s, keys))
     for row, clean in starts.items():
         session.measure(row, [server], functools.partial(cold_start, keys, clean), args.starts)
+    for row, action in scrubs.items():
+        session.measure(row, [server], action)
     for row, cold in gets.items():
         session.measure(row, [server], functools.partial(hot_key, keys, cold, args.seconds))
     if args.etcd_too or server.name in ("moat", "other"):

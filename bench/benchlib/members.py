@@ -10,7 +10,7 @@ import time
 from . import disk
 from .beside import PUTS, beside
 from .cluster import SIZE, Cluster, Member
-from .load import Figures, cost, disturbance
+from .load import Failed, Figures, cost, disturbance
 from .server import wait_for
 from .session import Session
 
@@ -83,6 +83,18 @@ def slow_disk(seconds: float, cluster: Cluster, _: int) -> Figures:
     return disturbance(lines[1], lines[0])
 
 
+def start_and_catch_up(member: Member, leader: Member) -> None:
+    """Start a member, and wait until it serves the leader's revision."""
+
+    def has_caught_up() -> bool:
+        goal = leader.revision()
+        time.sleep(0.02)
+        return 0 < goal <= member.revision()
+
+    member.spawn()
+    wait_for(has_caught_up, f"{member.name} to catch up", 600)
+
+
 def join(session: Session, home: str, cluster: Cluster) -> Figures:
     """Add a learner with its data in `home`, and remove it when it has caught up."""
     os.sync()
@@ -93,16 +105,10 @@ def join(session: Session, home: str, cluster: Cluster) -> Figures:
     request = {"peerURLs": [learner.peer_url], "isLearner": True}
     added = []
 
-    def has_caught_up() -> bool:
-        goal = leader.revision()
-        time.sleep(0.02)
-        return 0 < goal <= learner.revision()
-
     def catch_up() -> None:
         added.append(leader.call("/v3/cluster/member/add", request)["member"]["ID"])
         cluster.members.append(learner)
-        learner.spawn()
-        wait_for(has_caught_up, f"{learner.name} to catch up", 600)
+        start_and_catch_up(learner, leader)
 
     try:
         figures = beside(leader, PUTS, session.args.seconds, catch_up)
@@ -137,6 +143,40 @@ def measure_new_member(session: Session, cluster: Cluster) -> None:
     cluster.erase()
 
 
+def measure_repair(session: Session, cluster: Cluster) -> None:
+    """Compare the repair of a follower's truncated database with adding a member."""
+    args = session.args
+    row = f"puts during the repair of {args.keys * disk.VALUE_BYTES / 1e6:g} MB"
+
+    def fill(_: Cluster) -> None:
+        cluster.create()
+        for member in cluster.members:
+            member.command = [*member.command, "--snapshot-count=10000"]
+        cluster.start()
+        leader = cluster.settled()[0]
+        leader.fill("/m/", args.keys, f"-v {disk.VALUE_BYTES}")
+        leader.load("put -P /others/ -n 40000 -c 10 -m 100")
+        disk.wait_for_removals(cluster.home)
+        if any(path.name == f"{1:016x}.seg" for path in disk.files(cluster.home)):
+            raise Failed("a WAL is still complete, so the repair would need no peer")
+
+    def repair(*_: object) -> Figures:
+        join_ms = join(session, cluster.home, cluster)["took_ms"]
+        leader, (follower, *_others) = cluster.settled()
+        follower.stop()
+        db = disk.database(follower.dir)
+        os.truncate(db, db.stat().st_size // 2)
+        os.sync()
+        time.sleep(args.rest)
+        figures = beside(leader, PUTS, args.seconds, lambda: start_and_catch_up(follower, leader))
+        db.with_name("db.damaged").unlink()  # or the member would refuse the next round's repair
+        return {**figures, "join_ms": join_ms, "ratio": figures["took_ms"] / join_ms}
+
+    session.prepare([row], [cluster], fill)
+    session.measure(row, [cluster], repair)
+    cluster.erase()
+
+
 def memory(keys: int, cluster: Cluster, _: int) -> Figures:
     """Return the median member's memory."""
     try:
@@ -165,5 +205,6 @@ def measure(session: Session) -> None:
         cluster.erase()
     for _, cluster in session.turns(clusters, 1):
         measure_new_member(session, cluster)
+    measure_repair(session, moats[0])
     session.measure(f"memory of a member with {keys / 1e6:g}M keys", clusters,
                     functools.partial(memory, keys), 1)
