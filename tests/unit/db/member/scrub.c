@@ -18,8 +18,7 @@
 
 static struct lab lab;
 static struct fake {
-    struct storage_ops ops;
-    const struct storage_ops *real;
+    struct storage storage; /* for the scrub; the state machine keeps the real one */
     unsigned opened, closed, steps;
     enum rc result; /* of each step */
     uint64_t step_ms;
@@ -50,7 +49,8 @@ static void fake_close(struct storage_check *c)
 
 static void fake_stats(struct storage *s, struct storage_stats *out)
 {
-    fake.real->stats(s, out);
+    (void)s;
+    storage_stats(lab.storage, out);
     out->file_bytes += fake.held_bytes;
 }
 
@@ -67,12 +67,12 @@ static struct member *started(uint64_t interval_ms)
 {
     lab_open(&lab);
     struct member *m = lab.node.member;
-    fake = (struct fake){.ops = *lab.storage->ops, .real = lab.storage->ops, .result = RC_AGAIN};
-    fake.ops.check_open = fake_open;
-    fake.ops.check_step = fake_step;
-    fake.ops.check_close = fake_close;
-    fake.ops.stats = fake_stats;
-    lab.storage->ops = &fake.ops;
+    static const struct storage_ops ops = {.check_open = fake_open,
+                                           .check_step = fake_step,
+                                           .check_close = fake_close,
+                                           .stats = fake_stats};
+    fake = (struct fake){.storage.ops = &ops, .result = RC_AGAIN};
+    m->storage = &fake.storage;
     scrub_free(m->scrub);
     m->opt.scrub_ns = interval_ms * NS_PER_MS;
     m->scrub = scrub_new(m);
