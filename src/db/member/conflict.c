@@ -3,51 +3,12 @@
 #include "core/base/mem.h"
 #include "core/base/wr.h"
 #include "db/member/advice.h"
+#include "db/member/conflict_inner.h"
 #include "db/member/inner.h"
 #include "db/member/level.h"
 #include "db/state/members.h"
 
 #include <stdlib.h>
-
-/* Another member. What it has reported holds for its newest connection. */
-struct contact {
-    uint64_t id;
-    bool connected; /* our stream to it is up */
-    bool reported;
-    struct lineage report;
-    uint64_t heard_ns;
-    bool log_differs; /* as consensus has found, like the next */
-    bool log_shrank;
-    enum divergence divergence; /* as this member has found */
-    bool lost;                  /* it has lost data */
-    bool rival; /* its history has had a quorum, and neither history is the older one */
-    bool logged;
-};
-
-struct conflict {
-    struct member *member;
-    void (*stop)(struct member *m, enum rc rc, const char *sentence);
-    struct history history; /* of the applied entries */
-    struct runs runs;
-    bool started;
-    bool save_failed;
-    uint64_t saved_ns;
-    struct timer tick;
-    struct timer stopping;
-    struct contact *contacts[RUNS_SEEN_MAX];
-    size_t n;
-    bool isolated; /* no message of any member has an effect */
-    bool blocked;  /* the members without a conflict are no quorum */
-    struct err warning;
-};
-
-static struct contact *find_contact(const struct conflict *c, uint64_t id)
-{
-    for (size_t i = 0; i < c->n; i++)
-        if (c->contacts[i]->id == id)
-            return c->contacts[i];
-    return NULL;
-}
 
 /* IDs can be invented without limit. Forget the non-member that was heard longest ago, and return
  * its place. NULL: all are members. */
@@ -106,6 +67,10 @@ static void describe(const struct conflict *c, struct lineage *out)
                             .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
+    if (c->member->opt.repairs) { /* the history was in the database */
+        out->unused = true;
+        return;
+    }
     uint64_t last = c->history.n > 0 ? c->history.marks[c->history.n - 1].index : 0;
     consensus_each_mark(q, last + 1, add_mark, &out->history);
 }
@@ -155,25 +120,18 @@ static void on_saved(struct runs *r, enum rc rc)
         report_to_all(c);
 }
 
-static enum divergence divergence_of(const struct contact *p)
-{
-    return p->divergence || !p->reported ? p->divergence : p->report.divergence;
-}
-
-static bool is_sound(const struct contact *p)
-{
-    return !p->lost && divergence_of(p) == DIVERGENCE_NONE;
-}
-
 /* A leader also knows what the member has confirmed. Only committed entries count, because a later
  * leader may remove the others. */
 static void note_sighting(struct conflict *c, const struct contact *p)
 {
     const struct consensus *q = c->member->consensus;
     const struct run_list *runs = &p->report.runs;
-    if (!p->reported || !is_sound(p) || p->report.unused || !has_current_run(runs))
+    if (!p->reported || !is_sound(p) || p->report.unused || !has_current_run(runs) ||
+        member_has_left(c->member, p->id))
         return;
     struct sighting was = runs_sighting(&c->runs.now, p->id);
+    if (c->member->opt.repairs && was.number == 0) /* it may be a former member */
+        return;
     uint64_t match = consensus_match(q, p->id);
     uint64_t index = match < consensus_committed(q) ? match : consensus_committed(q);
     index = index > p->report.applied ? index : p->report.applied;
@@ -350,9 +308,12 @@ static bool check_all(struct conflict *c)
 static void forget_former_members(struct conflict *c)
 {
     const struct member *m = c->member;
-    for (size_t i = c->runs.now.seen_n; i-- > 0;)
+    size_t seen_n = c->runs.now.seen_n;
+    for (size_t i = seen_n; i-- > 0;)
         if (member_has_left(m, c->runs.now.seen[i].member))
             runs_note(&c->runs.now, (struct sighting){.member = c->runs.now.seen[i].member});
+    if (c->runs.now.seen_n < seen_n) /* a repair must not trust them (repair.h) */
+        save(c);
     for (size_t i = c->n; i-- > 0;) {
         struct contact *p = c->contacts[i];
         if (p->connected || !member_has_left(m, p->id))
@@ -530,6 +491,7 @@ void conflict_flush(struct conflict *c)
         return;
     for (size_t i = 0; i < c->n && !has_lost_data(c); i++)
         note_sighting(c, c->contacts[i]);
+    forget_former_members(c);
     if (has_unsaved_sightings(c))
         save(c);
 }

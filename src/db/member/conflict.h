@@ -60,7 +60,7 @@ bool conflict_lacks_marks(const struct conflict *c, uint64_t applied_term);
  * data. */
 MUST_USE enum rc conflict_start(struct conflict *c, struct err *err);
 /* Write to disk what this member has last seen of the other members (runs.h), if that is not saved
- * yet. Call this at a clean shutdown. */
+ * yet. Former members are forgotten. Call this at startup and at a clean shutdown. */
 void conflict_flush(struct conflict *c);
 /* To shut down, call conflict_halt, close the WAL, and then call conflict_free. Both accept
  * NULL. */

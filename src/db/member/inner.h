@@ -76,6 +76,7 @@ struct member {
     } expiry;              /* expiry of v2 nodes */
     struct {
         struct read_waiter read; /* the first linearizable read after startup */
+        bool rebuilds;           /* the log is being applied to an empty database */
         bool confirmed;          /* `read` has succeeded */
         bool all;                /* MEMBER_SERVES_ALL was reached */
         uint64_t leaderless_ns;  /* when a leader was last known, or the start time */
@@ -99,6 +100,14 @@ struct member {
         bool proposing;
     } tokens;            /* renewal of simple tokens */
     uint64_t safe_index; /* entries up to here are durable in the database */
+    struct {
+        struct err open_failure; /* the damage that made member_open fail */
+        bool applying;           /* state_apply is running */
+        bool halted;             /* damage was found, and no more entries are applied */
+        uint64_t leader;         /* the member that last sent entries during the repair */
+        uint64_t leader_due_ns;  /* when to stop waiting for the leader; 0 until a peer is usable */
+        uint64_t asked;          /* the member that was last asked for its database */
+    } repair;
     uint64_t trimmed;
     uint64_t log_kept_ns; /* the log is not trimmed before this time */
     uint64_t stored_ns;   /* when the database last finished a batch or was idle */
@@ -219,6 +228,11 @@ void read_refuse_all(struct member *m);
 /* publish.c: publish this member's name and client URLs if the member list has different ones. */
 void publish_step(struct member *m);
 bool publish_is_known(const struct member *m, const struct pb_member *noted);
+
+/* repair.c */
+/* If the database is known to be damaged, stop applying entries and return true. */
+bool repair_halt_if_damaged(struct member *m);
+void repair_note_message(struct member *m, uint64_t from, unsigned kind);
 
 /* serving.c */
 void serving_begin(struct member *m);

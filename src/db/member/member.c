@@ -4,6 +4,7 @@
 #include "core/env/metrics.h"
 #include "db/member/address.h"
 #include "db/member/conflict.h"
+#include "db/member/repair.h"
 #include "db/member/scrub.h"
 #include "db/state/changes.h"
 #include "db/state/entry.h"
@@ -180,6 +181,10 @@ static void on_storage(void *arg, enum rc rc)
         stop_for(m, rc, changes_failure(m->state));
         return;
     }
+    if (rc == RC_CORRUPT)
+        storage_report_damage(m->storage, "a write found malformed data");
+    if (repair_halt_if_damaged(m))
+        return;
     if (rc != RC_OK && rc != RC_NO_SPACE) {
         char sentence[ERR_TEXT_MAX];
         snprintf(sentence, sizeof(sentence),
@@ -246,11 +251,7 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
                      "%s is at feature level %u, but this moat supports only level %u; run the "
                      "version that wrote it, or a newer one",
                      m->opt.storage_name, state_level(m->state), m->opt.level_max);
-    if (m->opt.loaded)
-        rc = m->opt.loaded(m->opt.arg, rc, restored->index, err);
-    if (rc == RC_OK && m->opt.changes)
-        rc = changes_observe(m->state, m->opt.changes, restored, err);
-    return rc;
+    return m->opt.loaded ? m->opt.loaded(m->opt.arg, rc, restored->index, err) : rc;
 }
 
 /* Check an entry that a peer or an earlier run wrote. db/member/level.h explains the level used. */
@@ -331,9 +332,9 @@ static uint64_t first_trim_index(const struct member *m, uint64_t stored)
     return stored >= m->opt.trim_step && stored > m->opt.trailing ? stored - m->opt.trailing : 0;
 }
 
-static enum rc open_log(struct member *m, const struct state_restored *restored, struct err *err)
+static enum rc open_wal(struct member *m, const struct state_restored *restored,
+                        struct wal_recovered *found, struct err *err)
 {
-    struct wal_recovered found;
     uint64_t from = conflict_lacks_marks(m->conflict, restored->term) ? 1 : restored->index + 1;
     m->unmarked = (struct unmarked){.applied = restored->index, .applied_term = restored->term};
     enum rc rc = wal_open(&(struct wal_options){.env = m->env,
@@ -348,11 +349,28 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
                                                 .on_error = on_log_error,
                                                 .on_tight = on_log_tight,
                                                 .on_room = on_log_room},
-                          from, load_entry, &m->wal, &found, err);
-    if (rc == RC_OK && found.torn)
+                          from, m->opt.repairs ? NULL : load_entry, &m->wal, found, err);
+    if (rc == RC_OK && found->torn)
         log_info(m->env->log, "wal.torn_tail", "note",
                  STR("removed an incomplete write from the end of the WAL; the write was never "
                      "acknowledged"));
+    return rc;
+}
+
+static enum rc open_log(struct member *m, const struct state_restored *restored, struct err *err)
+{
+    struct wal_recovered found = {0};
+    enum rc rc = open_wal(m, restored, &found, err);
+    if (rc == RC_OK && m->opt.repairs) {
+        consensus_start_idle(m->consensus, m->wal);
+        return conflict_start(m->conflict, err);
+    }
+    /* A damaged header page, for example, makes LMDB use an earlier commit. */
+    if (rc == RC_OK && !restored->restored && found.first_index > restored->index + 1)
+        return storage_report_damage(
+            m->storage, "the WAL begins at entry %llu, but the database ends at entry %llu",
+            (unsigned long long)found.first_index, (unsigned long long)restored->index);
+    m->serving.rebuilds = restored->index == 0 && !restored->restored && !found.created;
     /* Term 1 is the term of the founding entries: the cluster has never had a leader. */
     if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins &&
         (restored->restored || found.hard.term <= 1))
@@ -407,6 +425,7 @@ static void begin(struct member *m)
     m->stored_ns = env_now_ns(m->env);
     m->members_seen = state_members(m->state)->changes - 1; /* also entries from before the start */
     voters_follow(m);
+    conflict_flush(m->conflict);
     background_compactor(m);
     m->corrupt_check = corrupt_check_new(m, on_fatal);
     m->scrub = scrub_new(m);
@@ -437,6 +456,10 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         list_add_tail(&m->observers, &opt->observer->link);
     *out = m;
     enum rc rc = open_state(m, &restored, err);
+    if (rc == RC_CORRUPT)
+        err_set(&m->repair.open_failure, rc, "%s", err ? err->text : rc_text(rc));
+    if (rc == RC_OK && opt->changes)
+        rc = changes_observe(m->state, opt->changes, &restored, err);
     if (rc == RC_OK) {
         (void)take_noted_address(m);
         if (restored.restored)
@@ -446,10 +469,11 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         rc = open_log(m, &restored, err);
     }
     buf_fini(&restored.conf);
-    /* Applying the log may have found damage; on_stop has the reason. */
-    if (rc == RC_OK)
+    if (member_damage(m))
+        return err_set(err, RC_CORRUPT, "%s is damaged: %s", opt->storage_name, member_damage(m));
+    if (rc == RC_OK) /* on_stop has the reason */
         rc = m->fatal;
-    if (rc == RC_OK)
+    if (rc == RC_OK && !opt->repairs)
         begin(m);
     return rc;
 }
@@ -477,6 +501,11 @@ static void leave_lead_if_storage_hangs(struct member *m)
 /* The end of a turn: first start the disk's next batch, then continue a long entry, then sweep. */
 bool member_turn(struct member *m)
 {
+    if (m->opt.repairs || repair_halt_if_damaged(m)) {
+        lessor_follow(state_lessor(m->state));
+        consensus_flush(m->consensus);
+        return false;
+    }
     if (m->holds_back)
         on_durable(m, wal_durable_index(m->wal));
     note_leader(m);
@@ -492,7 +521,7 @@ bool member_turn(struct member *m)
     consensus_flush(m->consensus);
     leave_lead_if_storage_hangs(m);
     bool began_serving = serving_step(m);
-    return state_turn(m->state) || began_serving;
+    return state_turn(m->state) || began_serving || storage_damage(m->storage);
 }
 
 /* ---- Stop ---- */
@@ -509,7 +538,7 @@ void member_refuse_all(struct member *m)
 
 void member_stop(struct member *m)
 {
-    if (m->wal && !m->stopped[0]) {
+    if (m->wal && !m->stopped[0] && !m->opt.repairs && !member_damage(m)) {
         propose_waiting(m); /* clients that went may have left proposals: keys of locks, leases */
         consensus_flush(m->consensus);
         conflict_flush(m->conflict);
@@ -548,34 +577,4 @@ void member_free(struct member *m)
     free(m->address);
     arena_fini(&m->arena);
     free(m);
-}
-
-/* ---- How it is ---- */
-
-struct member_identity member_identity(const struct member *m)
-{
-    return m->id;
-}
-
-struct state *member_state(struct member *m)
-{
-    return m->state;
-}
-
-const struct consensus *member_consensus(const struct member *m)
-{
-    return m->consensus;
-}
-
-size_t member_pending(const struct member *m)
-{
-    size_t n = 0;
-    list_each (item, &m->proposed)
-        n++;
-    return n;
-}
-
-const char *member_stopped(const struct member *m)
-{
-    return m->stopped;
 }

@@ -90,6 +90,12 @@ struct member_options {
      * single-member cluster. */
     const struct consensus_bootstrap *beginning;
     bool joins; /* see consensus_options */
+    /* Open only the WAL, to repair the database (repair.h). open_storage must supply an empty
+     * placeholder and the IDs of the WAL. */
+    bool repairs;
+    /* Called once when the database is found damaged (repair.h). If `midway` is true, an entry was
+     * applied only in part, so no further response may reach a client. May be NULL. */
+    void (*on_damage)(void *arg, bool midway);
     /* Called when the member can no longer write safely. All acknowledged writes are on disk. */
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
 };

@@ -15,10 +15,14 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
     unsigned kind = rd_u8(&r);
     if (kind != MEMBER_MESSAGE_LINEAGE && !conflict_admits(m->conflict, from))
         return RC_OK;
+    if (m->opt.repairs)
+        repair_note_message(m, from, kind);
     if (message.n > 0 && kind < MEMBER_MESSAGE_FORWARD)
         return consensus_receive(m->consensus, from, message, err);
     if (kind == MEMBER_MESSAGE_LINEAGE)
         rc = conflict_receive(m->conflict, from, r.in);
+    else if (m->opt.repairs || storage_damage(m->storage))
+        rc = RC_OK; /* the sender repeats its request to the next leader */
     else if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
         rc = forward_receive(m, from, kind, r.in, &why);
     else if (kind == MEMBER_MESSAGE_HASH || kind == MEMBER_MESSAGE_HASHED)

@@ -370,6 +370,8 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
 {
     if (m->stopped[0]) /* the state may lack an earlier entry; the log has all of them */
         return true;
+    if (repair_halt_if_damaged(m))
+        return false;
     if (!p)
         p = forward_find(m, e);
     struct slice body = e->kind == WAL_COMMAND ? e->body : (struct slice){0};
@@ -380,7 +382,10 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
         p->ops->begin(p, &reply);
     reply.skip_body = reply.skip_body && !observed;
     uint64_t begun_ns = env_now_ns(m->env);
+    m->repair.applying = true;
     bool finished = state_apply(m->state, e->index, e->term, body, needs_reply ? &reply : NULL);
+    finished = !repair_halt_if_damaged(m) && finished;
+    m->repair.applying = false;
     m->applying_ns += env_now_ns(m->env) - begun_ns;
     if (!finished) {
         buf_fini(&reply.body);

@@ -14,7 +14,7 @@ static void ready(struct read_waiter *w, enum rc rc)
     if (rc == RC_OK && *member_conflict(r->member)) /* a sole voter is its own quorum even then */
         r->done(r, RC_TIMEOUT);
     else
-        r->done(r, rc == RC_OK ? RC_OK : RC_CLOSED);
+        r->done(r, rc == RC_OK && !storage_damage(r->member->storage) ? RC_OK : RC_CLOSED);
 }
 
 void member_read(struct member *m, struct member_read *r)

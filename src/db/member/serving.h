@@ -27,7 +27,7 @@ enum member_service {
 
 /* Return what the member may serve now. The result changes to MEMBER_SERVES_ALL in member_open, or
  * in a member_turn that returns true. After that, only a conflict with another member (conflict.h)
- * interrupts the service. */
+ * or damage (repair.h) interrupts the service. */
 enum member_service member_service(const struct member *m);
 
 /* Return true if the state contains this member's addition to the cluster and every write that was

@@ -146,14 +146,19 @@ void consensus_flush(struct consensus *q)
 
 bool consensus_is_applying(const struct consensus *q)
 {
-    return q->unfinished;
+    return q->unfinished && !q->halted;
 }
 
 void consensus_finish(struct consensus *q)
 {
-    while (q->unfinished && !q->failed)
+    while (consensus_is_applying(q) && !q->failed)
         apply_entries(q);
     driver_apply(q);
+}
+
+void consensus_stop_applying(struct consensus *q)
+{
+    q->halted = true;
 }
 
 void consensus_durable(struct consensus *q, uint64_t index)
@@ -205,7 +210,7 @@ static void forget_applied(struct consensus *q)
 static void apply_entries(struct consensus *q)
 {
     q->applying = true;
-    while (!q->failed && (q->unfinished || has_more(q))) {
+    while (!q->failed && !q->halted && (q->unfinished || has_more(q))) {
         uint64_t index = q->applied + 1;
         const struct cached_entry *e = entry_cache_at(&q->entry_cache, index);
         struct wal_entry entry = {index, e->term, e->kind, buf_slice(&e->body)};

@@ -127,6 +127,12 @@ MUST_USE enum rc consensus_start(struct consensus *q, struct wal *wal,
                                  const struct wal_recovered *found,
                                  const struct consensus_snapshot *snap, struct err *err);
 
+/* Use this instead of consensus_start for a member without a database. Raft does not run and its
+ * messages are dropped, but consensus_send and the queries work. */
+void consensus_start_idle(struct consensus *q, struct wal *wal);
+/* Return true if applying the log to an empty database rebuilds the whole state. */
+bool consensus_log_is_complete(const struct consensus *q);
+
 /* Propose a command. Takes ownership of *body and empties it. The command enters the log in the
  * current term or not at all. Either on_apply or on_drop is later called with ctx, never from
  * within this call. */
@@ -139,6 +145,8 @@ void consensus_flush(struct consensus *q);
 bool consensus_is_applying(const struct consensus *q);
 /* Finish applying the partly applied entry now, and then apply the committed entries after it. */
 void consensus_finish(struct consensus *q);
+/* Never call on_apply again. Raft continues. May be called from on_apply. */
+void consensus_stop_applying(struct consensus *q);
 
 /* Report that entries up to index are durable. The code that opened the WAL calls this from the
  * WAL's on_durable callback. */

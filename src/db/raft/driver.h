@@ -47,6 +47,7 @@ struct consensus {
     enum consensus_phase phase;
     bool applying;   /* driver_apply is running */
     bool unfinished; /* on_apply has not finished the entry after `applied` */
+    bool halted;     /* consensus_stop_applying was called */
     bool failed;     /* on_fatal was called, and consensus has stopped (rule R11) */
     /* This member is a new leader and has not yet appended the first entry of its term. */
     bool lacks_barrier;

@@ -217,14 +217,23 @@ static void forget_cached(struct consensus *q)
 }
 
 /* The leader's snapshot is here. A log that has its last entry goes on from there, with what comes
- * after it. Any other one begins anew. */
+ * after it. A log that ends earlier or differs there is reset. A log that begins later holds
+ * acknowledged entries, so it is left for check_log to refuse. */
 static enum rc take_installed(struct consensus *q, struct wal_recovered *found,
                               const struct consensus_snapshot *snap, struct err *err)
 {
-    bool has = snap->index + 1 >= found->first_index && snap->index < found->next_index;
-    if (!snap->installed || (has && wal_term(q->wal, snap->index) == snap->term))
+    enum rc rc = RC_OK;
+    if (!snap->installed || snap->index + 1 < found->first_index)
         return RC_OK;
-    enum rc rc = wal_reset(q->wal, snap->index, snap->term);
+    if (snap->index < found->next_index && wal_term(q->wal, snap->index) == snap->term)
+        return RC_OK;
+    if (found->hard.term < snap->term) { /* during a repair, the member hears of no new term */
+        found->hard = (struct wal_hard_state){.term = snap->term};
+        wal_set_hard_state(q->wal, found->hard);
+        rc = wal_sync(q->wal);
+    }
+    if (rc == RC_OK)
+        rc = wal_reset(q->wal, snap->index, snap->term);
     if (rc != RC_OK)
         return err_set(err, rc, "cannot reset the WAL after installing the leader's snapshot: %s",
                        rc_text(rc));
@@ -286,4 +295,16 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
     q->phase = CONSENSUS_RUNNING;
     return q->failed ? err_set(err, RC_CORRUPT, "the Raft library rejected the contents of the WAL")
                      : RC_OK;
+}
+
+void consensus_start_idle(struct consensus *q, struct wal *wal)
+{
+    must(q->phase == CONSENSUS_LOADING);
+    q->wal = wal;
+    entry_cache_init(&q->entry_cache, wal_next_index(wal));
+}
+
+bool consensus_log_is_complete(const struct consensus *q)
+{
+    return wal_first_index(q->wal) == 1 && !lacks_past(q);
 }

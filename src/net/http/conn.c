@@ -102,7 +102,7 @@ static enum rc conn_feed(struct layer *l, struct slice in)
 static enum rc conn_emit(struct layer *l, struct buf *out, size_t max)
 {
     struct http_conn *c = conn_of(l);
-    return c->proto->emit(c, out, max);
+    return c->conns && c->conns->muted ? RC_CLOSED : c->proto->emit(c, out, max);
 }
 
 static bool conn_pending(const struct layer *l)

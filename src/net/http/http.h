@@ -251,6 +251,7 @@ struct http_budget {
 /* State shared by all connections of a server. Initialize it with {0}. */
 struct http_conns {
     struct list open;
+    bool muted;                /* while set, a connection is closed instead of sending anything */
     struct log_window limited; /* rate limit for logging connections that exceeded a limit */
 };
 

@@ -19,6 +19,15 @@ static bool exists(const char *path)
     return stat(path, &st) == 0;
 }
 
+/* A file that cannot be examined may have data. */
+static bool is_missing_or_empty(const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return errno == ENOENT || errno == ENOTDIR;
+    return S_ISREG(st.st_mode) && st.st_size == 0;
+}
+
 static void set_paths(struct datadir *d, const char *data_dir, const char *wal_dir)
 {
     bool etcds = d->layout == LAYOUT_ETCD;
@@ -28,6 +37,7 @@ static void set_paths(struct datadir *d, const char *data_dir, const char *wal_d
     d->db = mem_printf("%s/db", d->root);
     d->part = mem_printf("%s/db.part", d->root);
     d->unused = mem_printf("%s/db.unused", d->root);
+    d->damaged = mem_printf("%s/db.damaged", d->root);
     d->wal_apart = *wal_dir;
     d->wal = d->wal_apart ? mem_strdup(wal_dir) : mem_printf("%s/wal", d->home);
     d->index = mem_printf("%s/index", d->root);
@@ -44,7 +54,7 @@ enum rc datadir_find_as(const char *data_dir, const char *wal_dir, bool as_etcd,
     if (out->layout == LAYOUT_NONE)
         out->layout = as_etcd ? LAYOUT_ETCD : LAYOUT_MOAT;
     set_paths(out, data_dir, wal_dir);
-    out->fresh = !exists(out->db) && (errno == ENOENT || errno == ENOTDIR); /* else: cannot look */
+    out->fresh = is_missing_or_empty(out->db);
     return rc;
 }
 
@@ -184,16 +194,6 @@ void datadir_advise(struct err *err)
             add_advice(err, advice[i].text);
 }
 
-void datadir_advise_damaged(const struct datadir *d, struct disk *disk, struct err *err)
-{
-    if (datadir_has_log(d, disk))
-        add_advice(err, d->layout == LAYOUT_ETCD
-                            ? "or move member/snap/db away and start again: moat rebuilds the "
-                              "database if the WAL still has all entries"
-                            : "or move moat/db away and start again: moat rebuilds the database if "
-                              "the WAL still has all entries");
-}
-
 void datadir_fini(struct datadir *d)
 {
     free(d->data);
@@ -202,6 +202,7 @@ void datadir_fini(struct datadir *d)
     free(d->db);
     free(d->part);
     free(d->unused);
+    free(d->damaged);
     free(d->wal);
     free(d->index);
     free(d->keys);

@@ -16,13 +16,14 @@ struct datadir {
     char *db;
     char *part;   /* name of the database while a restore is writing it */
     char *unused; /* Name of the database while it is being discarded (server/datadir/inspect.h). */
+    char *damaged; /* name of a damaged database that a repair has set aside */
     char *wal;
     char *index;    /* checkpoint of the index (db/state/checkpointer.h) */
     char *keys;     /* pinned keys of other members (server/peer/identity.h) */
     char *spool;    /* path prefix of temporary files (server/v3/spool.h) */
     char *backups;  /* reports of backup writers (server/v3/backup_reports.h) */
     bool wal_apart; /* --wal-dir was given */
-    /* There is no database yet. If a WAL exists, the database can be rebuilt from it. */
+    /* The database is missing or empty. If a WAL exists, the database needs a repair. */
     bool fresh;
 };
 
@@ -53,8 +54,6 @@ void datadir_sweep(const struct datadir *d, struct disk *disk);
 /* Append advice for the operator to an error about a file in the data directory that could not be
  * opened. The advice is the same for every file. */
 void datadir_advise(struct err *err);
-/* Append advice for the operator to an error about a corrupt database. */
-void datadir_advise_damaged(const struct datadir *d, struct disk *disk, struct err *err);
 void datadir_fini(struct datadir *d);
 
 #endif

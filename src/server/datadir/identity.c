@@ -49,12 +49,11 @@ enum rc identity_of_log(struct identity *id, struct env *env, const struct datad
 {
     enum rc rc = wal_owner(env, dir->wal, &id->cluster_id, &id->member_id);
     if (rc != RC_OK)
-        return err_set(err, rc,
-                       "the database %s is missing, and the member ID cannot be read from the WAL "
-                       "in %s (%s): put the database back, or restore a snapshot",
-                       dir->db, dir->wal, rc_text(rc));
-    log_warn(env->log, "server.state_missing", "file", STR(dir->db), "note",
-             STR("rebuilding the database from the write-ahead log (WAL)"));
+        return err_set(
+            err, rc,
+            "the database %s is missing or damaged, and the member ID cannot be read from the WAL "
+            "in %s (%s): put the database back, or restore a snapshot",
+            dir->db, dir->wal, rc_text(rc));
     return RC_OK;
 }
 

@@ -23,8 +23,7 @@ struct identity {
 /* Compute the identity that the flags describe. */
 void identity_of_flags(const struct conf *conf, struct identity *out);
 
-/* Read the member ID and cluster ID from the WAL. Used when the database is lost and is rebuilt
- * from the WAL. */
+/* Read the member ID and cluster ID from the WAL. Used when the database is missing or damaged. */
 MUST_USE enum rc identity_of_log(struct identity *id, struct env *env, const struct datadir *dir,
                                  struct err *err);
 

@@ -51,3 +51,8 @@ enum rc volume_check(const char *db, const char *log, struct err *err)
     enum rc rc = check(db, db_dir, DB_BYTES + (same ? WAL_DISK_BYTES : 0), err);
     return rc == RC_OK && !same ? check(log, log_dir, WAL_DISK_BYTES, err) : rc;
 }
+
+enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err)
+{
+    return check(dir, dir, DB_BYTES + bytes, err);
+}

@@ -1,15 +1,19 @@
 /* volume - checks that there is enough disk space for a new database and WAL.
  *
- * The check runs only when there is no data yet. Once the server has data, it can recover from a
- * full disk. */
+ * The check runs only at a first start and before a repair. Once the server has data, it can
+ * recover from a full disk. */
 #ifndef MOAT_SERVER_DATADIR_VOLUME_H
 #define MOAT_SERVER_DATADIR_VOLUME_H
 
 #include "core/base/err.h"
 
+#include <stdint.h>
+
 /* Check the free space at the paths db and log, which may be on the same volume or on different
  * ones. Returns RC_NO_SPACE with a message that gives the path, the space needed and the space
  * available. */
 MUST_USE enum rc volume_check(const char *db, const char *log, struct err *err);
+/* Likewise for a database with `bytes` of data, in the existing directory dir. */
+MUST_USE enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err);
 
 #endif

@@ -42,6 +42,7 @@ struct peers {
     struct snapshot_recv *snapshot_recv; /* NULL if no snapshot is being received */
     uint64_t backoff_until_ns;           /* no snapshot is requested before this time */
     struct backoff backoff;              /* delay after a snapshot could not be stored */
+    unsigned silent_sources; /* number of peers that did not send a database for a repair */
     struct peer_stats_table peer_stats_table;
     struct pins *pins; /* the pinned member keys; NULL until a key is checked */
     struct removal removal;

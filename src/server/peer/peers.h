@@ -46,6 +46,7 @@ struct peers_options {
     uint64_t rate; /* in bytes per second; 0 means no limit */
     struct storage *storage;
     const struct peers_images *images;
+    bool repairs; /* the member has no database (db/member/repair.h) */
     void *arg;
     /* Convert the leader's snapshot at path into a database for this member, and store its last
      * applied index in *index. Runs in a worker thread. */

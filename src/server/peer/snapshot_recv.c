@@ -5,6 +5,7 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "core/env/metrics.h"
+#include "db/member/repair.h"
 #include "server/peer/receiver.h"
 
 #include <inttypes.h>
@@ -34,8 +35,9 @@ struct snapshot_recv {
     struct transfer_position received;
     struct buf waiting; /* parts, as frames */
     struct timer poll;
-    bool over; /* nothing is left to do but to remove the file */
-    bool here; /* the file is on_state's, and this member about to begin anew */
+    unsigned silent_polls; /* consecutive polls that found no connection */
+    bool over;             /* nothing is left to do but to remove the file */
+    bool here;             /* the file is on_state's, and this member about to begin anew */
     uint64_t began_ns;
     struct step writing;
     struct step syncing;
@@ -337,12 +339,24 @@ static void resume_receiving(struct snapshot_recv *f)
         submit(&f->writing, adopt_file, on_adopted);
 }
 
+/* Outside a repair, Raft names the source: it is always the leader. */
+static bool has_source_failed(struct snapshot_recv *f)
+{
+    struct peers *p = f->peers;
+    f->silent_polls = f->receiver ? 0 : f->silent_polls + 1;
+    bool silent = f->silent_polls > SNAPSHOT_RECV_SILENT_POLLS * (1 + p->silent_sources);
+    p->silent_sources += silent;
+    return silent || !member_can_repair_from(p->opt.member, f->from);
+}
+
 static void on_poll(struct timer *t)
 {
     struct snapshot_recv *f = CONTAINER_OF(t, struct snapshot_recv, poll);
     env_after(f->peers->env, t, SNAPSHOT_RECV_POLL_MS * (uint64_t)NS_PER_MS);
     if (consensus_applied(member_consensus(f->peers->opt.member)) >= f->lacked)
         snapshot_recv_close(f); /* another leader's log has reached back */
+    else if (f->peers->opt.repairs && has_source_failed(f))
+        give_up(f, "the peer has stopped sending its database");
     else /* also with a connection: nothing tells when its other end has gone */
         request_snapshot(f);
 }
@@ -363,7 +377,10 @@ void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index)
     request_snapshot(f);
     env_after(p->env, &f->poll, SNAPSHOT_RECV_POLL_MS * (uint64_t)NS_PER_MS);
     log_info(p->env->log, "peer.state_asked", "remote-peer-id", HEX64(from), "index", U64(index),
-             "why", STR("the leader has already discarded the log entries that this member needs"));
+             "why",
+             STR(p->opt.repairs
+                     ? "the database of this member is damaged or missing"
+                     : "the leader has already discarded the log entries that this member needs"));
 }
 
 void snapshot_recv_close(struct snapshot_recv *f)

@@ -12,6 +12,9 @@
 
 /* Interval at which the snapshot is requested again while it is still needed. */
 #define SNAPSHOT_RECV_POLL_MS 3000u
+/* A repair asks the next peer after this many polls without a connection. The number grows with
+ * each peer, because a peer first verifies its database, which may be large. */
+#define SNAPSHOT_RECV_SILENT_POLLS 20u
 #define SNAPSHOT_RECV_BACKOFF_MS                                                                   \
     60000u /* Maximum backoff after a snapshot could not be used, for example because the disk was \
               full. */

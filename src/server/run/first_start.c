@@ -160,8 +160,11 @@ enum rc first_start_inspect(struct first_start *f, struct err *err)
         return rc;
     if (!f->dir->fresh)
         return plan_stored(f, err);
-    if (datadir_has_log(f->dir, f->env->disk))
-        return identity_of_log(f->id, f->env, f->dir, err);
+    if (datadir_has_log(f->dir, f->env->disk)) {
+        log_warn(f->env->log, "server.state_missing", "file", STR(f->dir->db), "note",
+                 STR("rebuilding the database from the write-ahead log (WAL) or from a peer"));
+        return RC_OK;
+    }
     return f->undiscovered ? RC_OK : check_with_cluster(f, err);
 }
 

@@ -1,22 +1,41 @@
 #include "server/run/installing.h"
 
+#include "core/env/metrics.h"
+
 /* ---- Answers ---- */
+
+/* The other metrics may be reserved for the cluster's users, and nobody can log in now. */
+static void write_damage_metrics(const struct metrics *m, struct buf *out)
+{
+    AUTO(buf_fini) struct buf all = {0};
+    metrics_write(m, &all);
+    buf_append_u8(&all, 0);
+    char *rest = (char *)all.p;
+    for (const char *line; (line = strsep(&rest, "\n"));)
+        if (strstr(line, "moat_database_"))
+            buf_printf(out, "%s\n", line);
+}
 
 static unsigned write_page(void *arg, struct slice path, struct buf *body)
 {
+    const struct metrics *m = io_loop_env(((struct installing *)arg)->loop)->metrics;
+    const char *reason = m->db_damaged ? REPAIRING_REASON : INSTALLING_REASON;
     bool lives = slice_has_prefix(path, SLICE_LIT("/livez"));
-    (void)arg;
+    if (m->db_damaged && slice_has_prefix(path, SLICE_LIT("/metrics"))) {
+        write_damage_metrics(m, body);
+        return 200;
+    }
     if (slice_has_prefix(path, SLICE_LIT("/health")))
-        buf_append_str(body, "{\"health\":\"false\",\"reason\":\"" INSTALLING_REASON "\"}\n");
+        buf_printf(body, "{\"health\":\"false\",\"reason\":\"%s\"}\n", reason);
     else
-        buf_append_str(body, lives ? "ok\n" : INSTALLING_REASON "\n");
+        buf_printf(body, "%s\n", lives ? "ok" : reason);
     return lives ? 200 : 503;
 }
 
 void installing_init(struct installing *i, struct io_loop *loop)
 {
     *i = (struct installing){.loop = loop};
-    fixed_page_init(&i->page, "text/plain; charset=utf-8", write_page, NULL);
+    fixed_page_init(&i->page, "text/plain; charset=utf-8", write_page, i);
 }
 
 /* ---- The loop ---- */

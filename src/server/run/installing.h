@@ -1,9 +1,9 @@
 /* installing - answers clients while a snapshot from the leader is being installed, when the old
- * database is closed and the new one is not loaded yet.
+ * database is closed and the new one is not loaded yet, and during a repair (repair.h).
  *
  * With a large database this takes seconds. The event loop keeps running and tells clients why
  * nothing is served: /livez passes, and every other request gets status 503, which gRPC reports as
- * UNAVAILABLE. */
+ * UNAVAILABLE. During a repair, /metrics reports the damage. */
 #ifndef MOAT_SERVER_RUN_INSTALLING_H
 #define MOAT_SERVER_RUN_INSTALLING_H
 
@@ -11,6 +11,7 @@
 #include "net/io/loop.h"
 
 #define INSTALLING_REASON   "MEMBER INSTALLS SNAPSHOT"
+#define REPAIRING_REASON    "MEMBER REPAIRS DATABASE"
 #define INSTALLING_YIELD_MS 20u /* interval at which installing_yield runs the event loop */
 
 struct installing {

@@ -145,6 +145,7 @@ void peer_transport_open(struct peer_transport *o)
                                                  .rate = o->conf->snapshot_send_rate,
                                                  .storage = o->storage,
                                                  .images = &images,
+                                                 .repairs = o->repairs,
                                                  .arg = o,
                                                  .adopt = adopt,
                                                  .on_state = on_state,

@@ -18,6 +18,7 @@ struct peer_transport {
     const struct datadir *dir;
     struct storage *storage;
     struct member *member;
+    bool repairs;    /* see struct peers_options */
     struct tls *tls; /* TLS settings for connections to other members; NULL means no TLS */
     struct peers *peers;
     void *arg;

@@ -1,0 +1,30 @@
+/* Answers simple questions about a member. */
+#include "db/member/inner.h"
+
+struct member_identity member_identity(const struct member *m)
+{
+    return m->id;
+}
+
+struct state *member_state(struct member *m)
+{
+    return m->state;
+}
+
+const struct consensus *member_consensus(const struct member *m)
+{
+    return m->consensus;
+}
+
+size_t member_pending(const struct member *m)
+{
+    size_t n = 0;
+    list_each (item, &m->proposed)
+        n++;
+    return n;
+}
+
+const char *member_stopped(const struct member *m)
+{
+    return m->stopped;
+}

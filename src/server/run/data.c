@@ -1,0 +1,450 @@
+/* Opens the server's data, and connects the member to the APIs and to its peers. All of this is
+ * closed and opened again when a snapshot or a repair replaces the database. */
+#include "core/base/mem.h"
+#include "core/os/process.h"
+#include "core/os/random.h"
+#include "db/lmdb/store.h"
+#include "db/member/serving.h"
+#include "db/mvcc/map_storage.h"
+#include "db/state/members.h"
+#include "etcd/conf/durations.h"
+#include "server/audit/log.h"
+#include "server/datadir/bootstrap.h"
+#include "server/datadir/datadir.h"
+#include "server/datadir/identity.h"
+#include "server/datadir/install.h"
+#include "server/datadir/pairing.h"
+#include "server/run/announce.h"
+#include "server/run/api_options.h"
+#include "server/run/conflict.h"
+#include "server/run/inner.h"
+
+#define REMOVED_MS 500u /* for the answer to who has removed this member */
+
+/* Nothing can be written safely any more: log why, and stop. What was acknowledged is on disk. */
+static void on_stop(void *arg, enum rc rc, const char *sentence)
+{
+    struct server *s = arg;
+    s->fatal = rc;
+    err_set(s->err, rc, "%s", sentence);
+    log_error(s->env->log, "server.stopping", "why", STR(sentence));
+    io_loop_stop(s->loop);
+}
+
+static void on_damage(void *arg, bool midway)
+{
+    struct server *s = arg;
+    s->conns.muted = s->conns.muted || midway;
+    if (s->looping)
+        io_loop_stop(s->loop);
+}
+
+/* ---- The loop ---- */
+
+/* Programs wait for these lines, so each is logged when it has become true, and only once. */
+void server_announce(struct server *s)
+{
+    if ((s->published && s->ready) || member_service(s->member) != MEMBER_SERVES_ALL)
+        return;
+    const struct announce a = {s->conf,       s->id.member_id, s->id.cluster_id,
+                               &s->listeners, s->dir.root,     s->program};
+    if (!s->published && member_is_published(s->member)) {
+        s->published = true;
+        announce_published(&a, s->env->log);
+    }
+    if (!s->ready) {
+        audit_log_advise(s->audit, member_state(s->member));
+        announce_ready(&a, s->env->log);
+    }
+    s->ready = true;
+}
+
+/* After this io flushes every connection that has something to send, once. */
+static void on_turn(void *arg)
+{
+    struct server *s = arg;
+    services_turn(&s->services);
+    if (member_turn(s->member))
+        io_loop_again(s->loop);
+    peers_turn(s->peer_transport.peers);
+    cluster_log_turn(&s->cluster_log);
+    revocations_turn(&s->revocations);
+    resident_turn(&s->resident, state_flushed(member_state(s->member)));
+    server_announce(s);
+}
+
+/* ---- Other members ---- */
+
+static void on_peer_output(void *arg, uint64_t to)
+{
+    struct server *s = arg;
+    if (s->peer_transport.peers)
+        peers_wake(s->peer_transport.peers, to);
+}
+
+static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
+{
+    struct server *s = arg;
+    if (s->peer_transport.peers)
+        peers_fetch(s->peer_transport.peers, leader, index);
+}
+
+/* Nothing has failed: so, as an etcd, it ends with status 0, and is not started again. */
+static void stop_removed(struct timer *t)
+{
+    struct server *s = CONTAINER_OF(t, struct server, removed);
+    log_warn(s->env->log, "server.stopping", "why",
+             STR("the member has been permanently removed from the cluster, and its data cannot be "
+                 "used again: to rejoin, run `member add` and start with an empty data directory"));
+    io_loop_stop(s->loop);
+}
+
+static void on_removed(void *arg)
+{
+    struct server *s = arg;
+    s->removed.fire = stop_removed;
+    if (!timer_active(&s->removed))
+        env_after(s->env, &s->removed, REMOVED_MS * (uint64_t)NS_PER_MS);
+}
+
+/* ---- Start ---- */
+
+static enum rc open_store(struct server *s, struct err *err)
+{
+    int64_t quota = s->conf->quota_backend_bytes;
+    return store_open(&(struct store_options){.path = s->dir.db,
+                                              .cluster_id = s->id.cluster_id,
+                                              .member_id = s->id.member_id,
+                                              .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
+                                              .defers_read_ahead = !s->peer_transport.received,
+                                              .log = s->env->log,
+                                              .faults = s->env->faults},
+                      &s->storage, err);
+}
+
+static enum rc open_storage(void *arg, struct member_identity *id, struct storage **out,
+                            struct err *err)
+{
+    struct server *s = arg;
+    enum rc rc = s->storage ? RC_OK : open_store(s, err);
+    *out = s->storage;
+    if (rc != RC_OK)
+        return rc;
+    store_owner(s->storage, &id->cluster, &id->member);
+    return pairing_check(s->env, &s->dir, s->storage, &s->pairing, err);
+}
+
+static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
+{
+    struct server *s = arg;
+    store_on_row(s->storage, NULL, NULL); /* from here on the member has timers */
+    /* Loading the revisions has mapped their pages. */
+    if (rc == RC_OK && !s->conf->memory_mlock)
+        store_trim_resident(s->storage);
+    return rc == RC_OK ? datadir_check_log(&s->dir, s->env->disk, index, err) : rc;
+}
+
+static enum rc open_member(struct server *s, struct err *err)
+{
+    struct bootstrap plan;
+    bootstrap_plan(s->conf, &plan);
+    struct member_options opt = {.env = s->env,
+                                 .address = s->id.address,
+                                 .log_dir = s->dir.wal,
+                                 .checkpoints.path = s->dir.index,
+                                 .alone = s->conf->force_new_cluster && !s->started,
+                                 .raises_new_cluster = true,
+                                 .changes = audit_log_observer(s->audit),
+                                 .storage_name = s->dir.db,
+                                 .client_urls = s->client_urls,
+                                 .beginning = plan.servers ? &plan.beginning : NULL,
+                                 .joins = plan.joins || s->first_start.undiscovered,
+                                 .arg = s,
+                                 .open_storage = open_storage,
+                                 .loaded = loaded,
+                                 .wake = on_peer_output,
+                                 .on_snapshot = on_snapshot,
+                                 .on_removed = on_removed,
+                                 .on_damage = on_damage,
+                                 .on_stop = on_stop};
+    member_options_from_conf(s->conf, &opt);
+    enum rc rc = member_open(&opt, &s->member, err);
+    bootstrap_fini(&plan);
+    return rc;
+}
+
+/* The stored data decide who this member is, whatever the flags say. */
+static void resolve_identity(struct server *s)
+{
+    const struct consensus *q = member_consensus(s->member);
+    struct member_identity id = member_identity(s->member);
+    struct consensus_server voters[MEMBERS_MAX];
+    size_t noted = state_members(member_state(s->member))->n;
+    s->id.cluster_id = id.cluster;
+    s->id.member_id = id.member;
+    identity_set_address(&s->id, id.address);
+    identity_compare(&s->id, consensus_address(q, id.member),
+                     noted ? noted : consensus_servers(q, voters, MEMBERS_MAX), s->conf,
+                     s->env->log);
+}
+
+static void write_metrics(void *arg, struct buf *out)
+{
+    const struct server *s = arg;
+    tls_config_metrics(&s->clients, &s->peers, out);
+    revocations_metrics(&s->revocations, out);
+    if (s->peer_transport.peers)
+        peers_metrics(s->peer_transport.peers, out);
+    learner_lag_metrics(&s->services.lag, out);
+    process_write_metrics(out);
+}
+
+/* For /health: a member that gets the leader's state serves old data meanwhile. */
+static const char *unhealthy_reason(void *arg)
+{
+    const struct server *s = arg;
+    if (conflict_is_split(&s->first_start, s->member))
+        return CONFLICT_REASON;
+    return s->peer_transport.peers && peers_is_fetching(s->peer_transport.peers)
+               ? "MEMBER LAGS BEHIND"
+               : NULL;
+}
+
+static void make_api(struct server *s)
+{
+    const struct conf *c = s->conf;
+    s->http_limits.streams = c->max_concurrent_streams;
+    s->http_limits.keepalive_ms = durations_ms(c->grpc_keepalive_interval_ns);
+    s->http_limits.keepalive_timeout_ms = durations_ms(c->grpc_keepalive_timeout_ns);
+    s->http_limits.ping_min_ms = durations_ms(c->grpc_keepalive_min_time_ns);
+    struct services_options opt = {
+        .api = {.env = s->env,
+                .member = s->member,
+                .cluster_id = s->id.cluster_id,
+                .storage = s->storage,
+                .self = {.id = s->id.member_id,
+                         .name = c->name,
+                         .peer_urls = (const char *const *)s->id.peer_urls,
+                         .peer_url_count = s->id.peer_url_count,
+                         .client_urls = s->client_urls,
+                         .client_url_count = c->advertise_client_urls.n},
+                .budget = &s->budget,
+                .examiner = &s->examiner.api,
+                .spool_path = s->dir.spool,
+                .backups_path = s->dir.backups,
+                .jwt = s->jwt,
+                .random = os_random},
+        .web = {.more_metrics = write_metrics, .unhealthy_reason = unhealthy_reason, .arg = s}};
+    api_options_from_conf(c, &opt);
+    services_open(&s->services, &opt);
+}
+
+static enum rc reopen_member(struct server *s, struct err *err)
+{
+    struct member_identity was = member_identity(s->member);
+    member_free(s->member);
+    s->member = NULL;
+    enum rc rc = first_start_resume(&s->first_start, was, err);
+    return rc == RC_OK ? open_member(s, err) : rc;
+}
+
+static void open_others(struct server *s)
+{
+    s->peer_transport.id = &s->id;
+    s->peer_transport.dir = &s->dir;
+    s->peer_transport.storage = s->storage;
+    s->peer_transport.member = s->member;
+    s->peer_transport.arg = s;
+    s->peer_transport.repairs = s->repair.fetching;
+    s->peer_transport.on_removed = on_removed;
+    s->peer_transport.on_stop = on_stop;
+    peer_transport_open(&s->peer_transport);
+}
+
+static enum rc open_data(struct server *s, struct err *err)
+{
+    enum rc rc = datadir_make(&s->dir, s->env->disk, err);
+    /* After the data directory exists, because the audit log may be in it. */
+    if (rc == RC_OK && !s->audit && s->conf->audit_log[0] &&
+        (rc = audit_log_open(s->env, s->conf->audit_log, &s->audit, err)) != RC_OK)
+        return rc;
+    if (rc == RC_OK)
+        rc = open_member(s, err);
+    if (rc == RC_OK && first_start_was_interrupted(&s->first_start, s->member))
+        rc = reopen_member(s, err);
+    if (rc != RC_OK) {
+        datadir_advise(err);
+        return rc;
+    }
+    pairing_mark_log(s->env, &s->dir, s->pairing);
+    resolve_identity(s);
+    make_api(s);
+    rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
+    if (rc == RC_OK && !s->started)
+        rc = conflict_check(&s->first_start, s->member, err);
+    if (rc == RC_OK)
+        rc = audit_log_opened(s->audit, s->member, err);
+    if (rc == RC_OK)
+        rc = tls_config_begin(&s->clients, err);
+    if (rc != RC_OK)
+        return rc;
+    revocations_follow(&s->revocations, state_kv(member_state(s->member)), &s->clients, &s->peers);
+    open_others(s);
+    cluster_log_follow(&s->cluster_log, s->member, s->env->log);
+    io_loop_on_turn(s->loop, on_turn, s);
+    if (!s->conf->memory_mlock)
+        resident_begin(&s->resident, s->env, s->storage, RESIDENT_MAX);
+    repair_end(&s->repair);
+    return RC_OK;
+}
+
+void server_disconnect(struct server *s)
+{
+    repair_stop_fetching(&s->repair);
+    standalone_end(&s->first_start.standalone);
+    peers_free(s->peer_transport.peers);
+    s->peer_transport.peers = NULL; /* the member may still have something to say */
+    io_loop_close_conns(s->loop);   /* a client that leaves the queue for a lock deletes its key */
+    resident_end(&s->resident);
+    revocations_pause(&s->revocations);
+}
+
+/* Close the member as a crash would. s->installing answers clients from now on. */
+static void close_member(struct server *s)
+{
+    server_disconnect(s);
+    io_loop_on_turn(s->loop, NULL, NULL);
+    if (s->services.api) {
+        member_refuse_all(s->member); /* calls outlive their connections */
+        services_close(&s->services);
+        audit_log_pause(s->audit, consensus_applied(member_consensus(s->member)));
+    }
+    member_free(s->member);
+    s->member = NULL;
+    s->conns.muted = false;
+}
+
+/* ---- A damaged or missing database ---- */
+
+static void close_data(struct server *s)
+{
+    close_member(s);
+    storage_close(s->storage);
+    s->storage = NULL;
+}
+
+static enum rc open_placeholder(void *arg, struct member_identity *id, struct storage **out,
+                                struct err *err)
+{
+    struct server *s = arg;
+    enum rc rc = identity_of_log(&s->id, s->env, &s->dir, err);
+    *id = (struct member_identity){.cluster = s->id.cluster_id, .member = s->id.member_id};
+    *out = s->storage = map_storage_new();
+    return rc;
+}
+
+static enum rc open_without_database(struct server *s, struct err *err)
+{
+    const struct member_options opt = {.env = s->env,
+                                       .address = s->id.address,
+                                       .log_dir = s->dir.wal,
+                                       .alone = s->conf->force_new_cluster && !s->started,
+                                       .repairs = true,
+                                       .storage_name = s->dir.db,
+                                       .arg = s,
+                                       .open_storage = open_placeholder,
+                                       .wake = on_peer_output,
+                                       .on_stop = on_stop};
+    enum rc rc = datadir_make(&s->dir, s->env->disk, err);
+    return rc == RC_OK ? member_open(&opt, &s->member, err) : rc;
+}
+
+static void on_fetching_turn(void *arg)
+{
+    peers_turn(((struct server *)arg)->peer_transport.peers);
+}
+
+/* Rebuild the database from the WAL, or begin to fetch a peer's. Call repair_begin first. */
+static enum rc replace_damaged(struct server *s, struct err *err)
+{
+    close_data(s);
+    enum rc rc = datadir_has_log(&s->dir, s->env->disk) ? open_without_database(s, err) : RC_OK;
+    if (rc == RC_OK)
+        rc = repair_prepare(&s->repair, s->member, err);
+    if (rc == RC_OK && !s->repair.fetching) {
+        close_data(s);
+        return open_data(s, err);
+    }
+    if (rc == RC_OK)
+        rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
+    if (rc == RC_OK)
+        rc = tls_config_begin(&s->clients, err);
+    if (rc != RC_OK)
+        return rc;
+    open_others(s);
+    io_loop_on_turn(s->loop, on_fetching_turn, s);
+    return RC_OK;
+}
+
+enum rc server_open_data(struct server *s, struct err *err)
+{
+    repair_init(&s->repair, s->env, &s->dir, &s->peer_transport);
+    if (s->dir.fresh && datadir_has_log(&s->dir, s->env->disk)) {
+        repair_begin(&s->repair, "the file is missing or empty");
+        return replace_damaged(s, err);
+    }
+    enum rc rc = open_data(s, err);
+    if (!s->member || !member_damage(s->member) || s->fatal != RC_OK)
+        return rc;
+    repair_begin(&s->repair, member_damage(s->member));
+    *err = (struct err){0};
+    return replace_damaged(s, err);
+}
+
+static bool follows(void *arg)
+{
+    return !consensus_is_leader(member_consensus(((const struct server *)arg)->member));
+}
+
+/* Let another member lead, so that the others need not find out that this one is gone. */
+void server_transfer_leadership(struct server *s)
+{
+    if (member_transfer(s->member, 0) == RC_OK)
+        io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, follows, s);
+}
+
+enum rc server_repair(struct server *s, struct err *err)
+{
+    repair_begin(&s->repair, member_damage(s->member));
+    s->conns.muted = true;
+    server_transfer_leadership(s);
+    return replace_damaged(s, err);
+}
+
+/* ---- A snapshot from a peer ---- */
+
+/* In a worker: it takes long to remove a large file. */
+static enum rc replace_store(void *arg, struct err *err)
+{
+    struct server *s = arg;
+    storage_close(s->storage);
+    s->storage = NULL;
+    enum rc rc = install_replace_db(s->peer_transport.received, s->env->disk, &s->dir, err);
+    return rc == RC_OK ? open_store(s, err) : rc;
+}
+
+enum rc server_install(struct server *s, struct err *err)
+{
+    close_member(s);
+    enum rc rc = installing_await(&s->installing, replace_store, s, err);
+    if (rc != RC_OK)
+        return rc;
+    store_on_row(s->storage, installing_yield, &s->installing);
+    rc = open_data(s, err);
+    http_conns_shutdown(&s->conns); /* opened during the installation */
+    if (rc == RC_OK)
+        log_info(s->env->log, "server.state_installed", "revision",
+                 I64(kv_revision(state_kv(member_state(s->member)))), "what",
+                 STR("applied snapshot"));
+    return rc;
+}

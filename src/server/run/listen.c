@@ -1,0 +1,66 @@
+/* Gives each accepted connection its protocol layer and request handler. */
+#include "etcd/conf/options.h"
+#include "server/run/inner.h"
+
+static struct layer *serve(struct server *s, struct http_handler *handler,
+                           const struct http_peer *peer)
+{
+    return http_conn_new(
+        &(struct http_options){.env = s->env,
+                               .handler = handler ? handler : &s->installing.page.handler,
+                               .limits = s->http_limits,
+                               .budget = &s->budget,
+                               .conns = &s->conns,
+                               .peer = *peer});
+}
+
+static struct layer *on_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_ALL) : NULL, peer);
+}
+
+static struct layer *on_grpc_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_GRPC) : NULL,
+                 peer);
+}
+
+static struct layer *on_http_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_HTTP) : NULL,
+                 peer);
+}
+
+static struct layer *on_metrics(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->services.api ? web_metrics_handler(&s->services.web) : NULL, peer);
+}
+
+static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
+{
+    struct server *s = arg;
+    return serve(s, s->services.api ? web_peer_handler(&s->services.web) : NULL, peer);
+}
+
+static struct layer *on_peer(void *arg, const struct http_peer *peer)
+{
+    return peer_transport_accept(&((struct server *)arg)->peer_transport, peer);
+}
+
+enum rc server_listen(struct server *s, struct err *err)
+{
+    bool apart = s->conf->listen_client_http_urls.n > 0;
+    struct listeners_options opt = conf_options_listeners(s->conf, &s->clients, &s->peers);
+    opt.loop = s->loop;
+    opt.arg = s;
+    opt.roles[LISTENERS_PEER].serve = on_peer;
+    opt.roles[LISTENERS_METRICS].serve = on_metrics;
+    opt.roles[LISTENERS_CLIENT_HTTP].serve = on_http_client;
+    opt.roles[LISTENERS_CLIENT].serve = apart ? on_grpc_client : on_client;
+    s->peer_transport.serve = on_peer_client;
+    return listeners_open(&s->listeners, &opt, err);
+}

@@ -1,0 +1,229 @@
+#include "server/run/repair.h"
+
+#include "core/base/compare.h"
+#include "core/base/mem.h"
+#include "core/env/metrics.h"
+#include "core/text/shell_quote.h"
+#include "server/datadir/volume.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+/* ---- The damaged file ---- */
+
+/* Return the size of a database without its holes, or 0 if the file is missing. */
+static uint64_t data_bytes(const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return 0;
+    return min_u64((uint64_t)st.st_size, max_u64((uint64_t)st.st_blocks, 1) * 512);
+}
+
+static const char *damaged_path(const struct datadir *d)
+{
+    return data_bytes(d->db) > 0 ? d->db : d->damaged;
+}
+
+static enum rc check_room(const struct datadir *d, struct err *err)
+{
+    struct err why = {0};
+    uint64_t bytes = data_bytes(damaged_path(d));
+    if (volume_check_database(d->root, bytes, &why) == RC_OK)
+        return RC_OK;
+    if (bytes == 0)
+        return err_set(err, why.rc, "%s; free some disk space", why.text);
+    return err_set(err, why.rc, "%s; free some disk space, or move %s to another disk", why.text,
+                   damaged_path(d));
+}
+
+/* Make the name free for the next damaged file, unless the last repair was recent. */
+static enum rc check_recurrence(const struct repair *r, struct err *err)
+{
+    const struct datadir *d = r->dir;
+    struct stat st;
+    if (stat(d->damaged, &st) != 0)
+        return RC_OK;
+    int64_t now_s = (int64_t)(r->env->clock->wall_ns(r->env->clock) / NS_PER_S);
+    if (now_s - st.st_mtime < REPAIR_RECURRENCE_S)
+        return err_set(err, RC_CORRUPT,
+                       "%s is damaged again within a day of its last repair, so its disk (device "
+                       "%u:%u) or this machine's memory may be failing. Check the kernel log and "
+                       "replace the disk. To allow another repair, move %s away",
+                       d->db, major(st.st_dev), minor(st.st_dev), d->damaged);
+    AUTO(mem_free_at) char *older = mem_printf("%s.%lld", d->damaged, (long long)st.st_mtime);
+    return disk_rename(r->env->disk, d->damaged, older, err);
+}
+
+static enum rc set_aside(const struct repair *r, struct err *err)
+{
+    const struct datadir *d = r->dir;
+    if (data_bytes(d->db) == 0)
+        return RC_OK;
+    enum rc rc = check_recurrence(r, err);
+    if (rc == RC_OK)
+        rc = disk_rename(r->env->disk, d->db, d->damaged, err);
+    if (rc != RC_OK)
+        return rc;
+    (void)utimensat(AT_FDCWD, d->damaged, NULL, 0); /* for check_recurrence */
+    return disk_sync_dir(r->env->disk, d->root, err);
+}
+
+/* The new database needs the space that the damaged one has reserved beyond its end. */
+static void release_reserve(const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) == 0)
+        (void)!truncate(path, st.st_size);
+}
+
+static void on_measure(struct timer *t)
+{
+    struct repair *r = CONTAINER_OF(t, struct repair, measure);
+    uint64_t bytes = data_bytes(r->dir->damaged);
+    env_gauge(r->env, db_set_aside_bytes, bytes);
+    if (bytes > 0)
+        env_after(r->env, t, NS_PER_S);
+}
+
+/* ---- When there is no intact copy ---- */
+
+/* The commands are separate fields of the log line, because paths can overflow a struct err. */
+static void log_restore_commands(const struct repair *r, const char *why)
+{
+    const struct datadir *d = r->dir;
+    size_t n = strlen(d->data);
+    while (n > 1 && d->data[n - 1] == '/')
+        n--;
+    AUTO(mem_free_at) char *beside = mem_printf("%.*s.restored", (int)n, d->data);
+    AUTO(mem_free_at) char *to = shell_word(beside);
+    AUTO(mem_free_at) char *file = shell_word(damaged_path(d));
+    AUTO(mem_free_at)
+    char *backup = mem_printf("moat backup restore --key RESTORE_KEY --data-dir %s", to);
+    AUTO(mem_free_at)
+    char *snapshot = mem_printf("moat etcdutl snapshot restore SNAPSHOT --data-dir %s", to);
+    AUTO(mem_free_at)
+    char *salvage =
+        mem_printf("moat etcdutl snapshot restore %s --salvage --data-dir %s", file, to);
+    log_error(r->env->log, "storage.no_intact_copy", "why", STR(why), "restore-backup", STR(backup),
+              "restore-snapshot", STR(snapshot), "salvage",
+              STR(data_bytes(damaged_path(d)) > 0 ? salvage : "there is no file to salvage"));
+}
+
+static enum rc fail_without_source(const struct repair *r, struct err *err)
+{
+    static const char why[] = "the WAL does not have all entries, and there is no other member";
+    log_restore_commands(r, why);
+    bool exists = data_bytes(r->dir->db) > 0;
+    return err_set(err, RC_CORRUPT,
+                   "%s is %s and cannot be repaired, because %s. %s, or restore a snapshot or a "
+                   "backup into an empty data directory. The log line storage.no_intact_copy has "
+                   "the commands",
+                   r->dir->db, exists ? "damaged" : "missing", why,
+                   exists ? "Keep the intact data with `snapshot restore --salvage`"
+                          : "Put the file back");
+}
+
+/* ---- Asking peers ---- */
+
+static void complain_after(struct repair *r, uint64_t seconds)
+{
+    r->complain_ns = env_now_ns(r->env) + seconds * NS_PER_S;
+}
+
+static void on_poll(struct timer *t)
+{
+    struct repair *r = CONTAINER_OF(t, struct repair, poll);
+    struct member *m = r->transport->member;
+    struct err no_room = {0};
+    env_after(r->env, t, REPAIR_POLL_MS * (uint64_t)NS_PER_MS);
+    if (peers_is_fetching(r->transport->peers)) {
+        complain_after(r, REPAIR_WAIT_S);
+        return;
+    }
+    uint64_t peer = check_room(r->dir, &no_room) == RC_OK ? member_repair_next_peer(m) : 0;
+    if (peer != 0)
+        peers_fetch(r->transport->peers, peer, member_repair_index(m));
+    if (peer != 0 || env_now_ns(r->env) < r->complain_ns)
+        return;
+    complain_after(r, REPAIR_REMIND_S);
+    if (no_room.rc != RC_OK)
+        log_error(r->env->log, "storage.no_room_for_repair", "why", STR(no_room.text));
+    else
+        log_restore_commands(
+            r, "no member with an intact database has connected. Start the other members; if they "
+               "are healthy and this continues, replace this member. If every member's database "
+               "is damaged, stop all members and restore a backup, or salvage one database");
+}
+
+/* ---- The steps ---- */
+
+void repair_init(struct repair *r, struct env *env, const struct datadir *dir,
+                 const struct peer_transport *transport)
+{
+    *r = (struct repair){.env = env, .dir = dir, .transport = transport};
+    r->poll.fire = on_poll;
+    r->measure.fire = on_measure;
+    on_measure(&r->measure);
+}
+
+void repair_fini(struct repair *r)
+{
+    repair_stop_fetching(r);
+    if (r->env)
+        timer_stop(r->env->timers, &r->measure);
+}
+
+void repair_begin(struct repair *r, const char *what)
+{
+    r->active = true;
+    r->begun_ns = env_now_ns(r->env);
+    env_count(r->env, db_damage, 1);
+    env_gauge(r->env, db_damaged, 1);
+    log_error(r->env->log, "storage.damaged", "file", STR(r->dir->db), "what", STR(what), "effect",
+              STR("this member serves no requests until its database is repaired"));
+}
+
+enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err)
+{
+    const struct datadir *d = r->dir;
+    /* If the damaged file stays, the next start must verify all rows instead of serving it. */
+    (void)disk_unlink(r->env->disk, d->index, NULL);
+    release_reserve(d->db);
+    enum repair_source source =
+        m ? member_repair_source(m, check_room(d, NULL) == RC_OK) : REPAIR_IMPOSSIBLE;
+    if (source == REPAIR_IMPOSSIBLE)
+        return fail_without_source(r, err);
+    enum rc rc = source == REPAIR_FROM_WAL ? check_room(d, err) : RC_OK;
+    if (rc == RC_OK)
+        rc = set_aside(r, err);
+    if (rc != RC_OK)
+        return rc;
+    on_measure(&r->measure);
+    r->fetching = source == REPAIR_FROM_PEER;
+    log_warn(r->env->log, "storage.repairing", "source", STR(r->fetching ? "peer" : "wal"));
+    if (r->fetching)
+        env_after(r->env, &r->poll, 0);
+    complain_after(r, REPAIR_WAIT_S);
+    return RC_OK;
+}
+
+void repair_stop_fetching(struct repair *r)
+{
+    if (r->fetching)
+        timer_stop(r->env->timers, &r->poll);
+    r->fetching = false;
+}
+
+void repair_end(struct repair *r)
+{
+    if (!r->active)
+        return;
+    r->active = false;
+    env_gauge(r->env, db_damaged, 0);
+    AUTO(mem_free_at) char *todo = mem_printf("check the disk, then delete %s", r->dir->damaged);
+    log_warn(r->env->log, "storage.repaired", "took", NS(env_now_ns(r->env) - r->begun_ns), "do",
+             STR(data_bytes(r->dir->damaged) > 0 ? todo : "check the disk"));
+}

@@ -1,0 +1,47 @@
+/* repair - the server's part in replacing a damaged or missing database (db/member/repair.h): it
+ * sets the damaged file aside, asks peers for their database, and informs the operator.
+ *
+ * A damaged file is never deleted, and is renamed only if there is a source for a new one. After a
+ * crash, the missing database makes the next start continue the repair. */
+#ifndef MOAT_SERVER_RUN_REPAIR_H
+#define MOAT_SERVER_RUN_REPAIR_H
+
+#include "db/member/repair.h"
+#include "server/run/peer_transport.h"
+
+/* Damage this soon after a repair means that the disk is failing, so the server exits. */
+#define REPAIR_RECURRENCE_S 86400
+#define REPAIR_POLL_MS      20u
+/* A repair that cannot proceed is logged after REPAIR_WAIT_S, and again every REPAIR_REMIND_S. */
+#define REPAIR_WAIT_S   5u
+#define REPAIR_REMIND_S 60u
+
+struct repair {
+    struct env *env;
+    const struct datadir *dir;
+    const struct peer_transport *transport;
+    bool active;   /* from repair_begin until repair_end */
+    bool fetching; /* the member is open without a database, and waits for a peer's */
+    uint64_t begun_ns;
+    uint64_t complain_ns; /* when to log that the repair cannot proceed */
+    struct timer poll;
+    struct timer measure; /* keeps the metric of the set-aside file current */
+};
+
+void repair_init(struct repair *r, struct env *env, const struct datadir *dir,
+                 const struct peer_transport *transport);
+void repair_fini(struct repair *r);
+
+/* Log and count the damage, which `what` describes. */
+void repair_begin(struct repair *r, const char *what);
+/* Choose the source of the new database and set the damaged one aside, which must be closed. m was
+ * opened with member_options.repairs, or is NULL if there is no WAL. If r->fetching is set
+ * afterwards, open the peer transport; otherwise open the member again with a new database. On
+ * failure, err says what the operator can do. */
+MUST_USE enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err);
+/* Call this before the peer transport is closed. */
+void repair_stop_fetching(struct repair *r);
+/* Log that the member has a database again, if a repair was in progress. */
+void repair_end(struct repair *r);
+
+#endif
