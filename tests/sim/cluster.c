@@ -1,12 +1,13 @@
 /* moat-cluster - run seeds of the simulated cluster, each twice, and say which fail.
  *
  *     moat-cluster [--seed N] [--seeds COUNT] [--seconds N] [--verbose] [--once] [--stop]
- *                  [--resume FILE]
+ *                  [--resume FILE] [--damage KINDS]
  *     moat-cluster --calm
  *
  * Without --seeds, the environment's MOAT_CLUSTER_SEEDS says how many, else it is 40.
  * --once: do not run a seed a second time to see that it is repeatable. --stop: at the first
  * failure. --resume: the file says with which seed to begin, and is kept up to date.
+ * --damage: none, or a comma-separated list of row, missing, wal and repair; the default is all.
  * --calm: no trouble; print what more members and more distance cost (sim/lib/calm.h).
  */
 #include "sim/lib/cluster.h"
@@ -26,6 +27,7 @@ struct options {
     uint64_t count;
     struct cluster_options cluster;
     const char *resume;
+    const char *damage;
     bool once;
     bool stop;
     bool calm;
@@ -54,6 +56,25 @@ static void write_next(const struct options *o, uint64_t seed)
 
 /* ---- The command line ---- */
 
+static unsigned parse_damage(const char *list)
+{
+    static const char *const names[] = {"row", "missing", "wal", "repair", [DAMAGE_KINDS] = "none"};
+    unsigned kinds = 0;
+    while (*list) {
+        size_t n = strcspn(list, ",");
+        unsigned i = 0;
+        while (i <= DAMAGE_KINDS && (strlen(names[i]) != n || strncmp(list, names[i], n) != 0))
+            i++;
+        if (i > DAMAGE_KINDS) {
+            fprintf(stderr, "--damage accepts none, or a list of row, missing, wal and repair\n");
+            exit(2);
+        }
+        kinds |= 1u << i;
+        list += n + (list[n] == ',');
+    }
+    return kinds & DAMAGE_ALL;
+}
+
 static void parse(int argc, char **argv, struct options *o)
 {
     for (int i = 1; i < argc; i++) {
@@ -72,9 +93,12 @@ static void parse(int argc, char **argv, struct options *o)
             *flag = true;
         } else if (strcmp(argv[i], "--resume") == 0 && i + 1 < argc) {
             o->resume = argv[++i];
+        } else if (strcmp(argv[i], "--damage") == 0 && i + 1 < argc) {
+            o->damage = argv[++i];
         } else {
-            fprintf(stderr, "usage: moat-cluster [--seed N] [--seeds COUNT] [--seconds N] "
-                            "[--verbose] [--once] [--stop] [--resume FILE] | --calm\n");
+            fprintf(stderr,
+                    "usage: moat-cluster [--seed N] [--seeds COUNT] [--seconds N] "
+                    "[--verbose] [--once] [--stop] [--resume FILE] [--damage KINDS] | --calm\n");
             exit(2);
         }
     }
@@ -136,6 +160,11 @@ static void add(struct cluster_result *sum, const struct cluster_result *r)
     sum->full_disks += r->full_disks;
     for (size_t i = 0; i < LOSS_KINDS; i++)
         sum->losses[i] += r->losses[i];
+    for (size_t i = 0; i < DAMAGE_KINDS; i++)
+        sum->damages[i] += r->damages[i];
+    sum->damaged_leaders += r->damaged_leaders;
+    sum->repairs += r->repairs;
+    sum->rebuilds += r->rebuilds;
     sum->refused_starts += r->refused_starts;
     sum->conflicts += r->conflicts;
     sum->messages += r->messages;
@@ -164,8 +193,8 @@ static bool run(const struct options *o, uint64_t seed, struct cluster_result *s
     }
     if (!ok)
         printf("  repeat: moat-cluster --seed %" PRIu64 " --seeds 1 --seconds %" PRIu64
-               " --verbose\n",
-               seed, opt.seconds);
+               " --damage %s --verbose\n",
+               seed, opt.seconds, o->damage);
     return ok;
 }
 
@@ -173,12 +202,14 @@ int main(int argc, char **argv)
 {
     const char *seeds = getenv("MOAT_CLUSTER_SEEDS");
     struct options o = {.first = 1,
+                        .damage = "row,missing,wal,repair",
                         .count = seeds ? strtoull(seeds, NULL, 10) : SEEDS_DEFAULT,
                         .cluster = {.seconds = 30}};
     struct cluster_result sum = {0};
     uint64_t failed = 0;
     setvbuf(stdout, NULL, _IOLBF, 0); /* what fails is seen at once */
     parse(argc, argv, &o);
+    o.cluster.damage = parse_damage(o.damage);
     if (o.calm)
         return !print_costs();
     if (o.resume)
@@ -204,6 +235,11 @@ int main(int argc, char **argv)
            ", conflicts reported %" PRIu64 "\n",
            sum.losses[LOSS_OF_DISK], sum.losses[LOSS_TO_COPY], sum.losses[LOSS_TO_SNAPSHOT],
            sum.losses[LOSS_WITH_WRONG_STATE], sum.refused_starts, sum.conflicts);
+    printf("damaged rows %" PRIu64 ", lost databases %" PRIu64 ", damaged WALs %" PRIu64
+           ", damaged repairs %" PRIu64 ", damaged leaders %" PRIu64
+           ", repairs from a peer %" PRIu64 ", from the WAL %" PRIu64 "\n",
+           sum.damages[DAMAGE_ROW], sum.damages[DAMAGE_MISSING], sum.damages[DAMAGE_WAL],
+           sum.damages[DAMAGE_REPAIR], sum.damaged_leaders, sum.repairs, sum.rebuilds);
     printf("%.1f s of CPU, %.0f times real time\n", cpu_seconds(),
            (o.once ? 1 : 2) * (double)sum.sim_ns / 1e9 / cpu_seconds());
     printf("%" PRIu64 " passed, %" PRIu64 " failed\n", s - o.first - failed, failed);

@@ -105,7 +105,7 @@ static void site_step(struct site *s, enum worker_queue queue)
     trouble_pass(s);
     s->busy = true;
     s->still_until_ns = 0;
-    if (stood && s->up)
+    if (stood && s->up && !site_needs_repair(s))
         clients_meanwhile(s);
     else if (!s->up)
         site_start(s);
@@ -131,6 +131,12 @@ void cluster_end_turns(struct cluster *c)
         }
         if (s->node.left) {
             site_leave(s);
+            continue;
+        }
+        if (s->damage.missing || s->node.damaged) {
+            damage_turn(s);
+            if (s->up)
+                net_pump(s);
             continue;
         }
         operator_watch(s);
@@ -230,6 +236,7 @@ struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_re
     c->next_member = FIRST_ID;
     c->promises.now_ns = &c->now_ns;
     rng_seed(&c->rng, opt->seed);
+    rng_seed(&c->damage_rng, opt->seed ^ 0xda3a6e);
     c->client_ns = c->admin_ns = c->trouble_ns = c->levels.due_ns = UINT64_MAX;
     checker_init(&c->checker);
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)

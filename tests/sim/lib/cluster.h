@@ -19,6 +19,8 @@
  *   level is committed before the raise (cluster_level.c).
  * - All of this also holds if one member at a time restarts with the wrong data directory, and
  *   no member reports a conflict without cause (cluster_operator.c).
+ * - All of this also holds if a minority's disks are damaged. All damage is repaired, and none is
+ *   reported without cause (cluster_damage.c).
  * - No request is authorized against a state from before the member joined
  *   (cluster_admission.c).
  * - Only a member that was removed is told that it was removed.
@@ -42,10 +44,20 @@
 /* What a member restarts with after it has lost its data. */
 enum loss_kind { LOSS_OF_DISK, LOSS_TO_COPY, LOSS_TO_SNAPSHOT, LOSS_WITH_WRONG_STATE, LOSS_KINDS };
 
+enum damage_kind {
+    DAMAGE_ROW,     /* a flipped bit in the database */
+    DAMAGE_MISSING, /* a lost database */
+    DAMAGE_WAL,     /* a flipped bit in an older WAL segment */
+    DAMAGE_REPAIR,  /* a flipped bit in the database that a repair is installing */
+    DAMAGE_KINDS
+};
+#define DAMAGE_ALL ((1u << DAMAGE_KINDS) - 1)
+
 struct cluster_options {
     uint64_t seed;
     uint64_t seconds;  /* simulated time until the faults stop */
     uint64_t lies;     /* syncs per million that report success but do nothing */
+    unsigned damage;   /* bit set of enum damage_kind */
     bool mixed_levels; /* force members to run different releases; otherwise the seed decides */
     bool limits;       /* give the clients users, limits and tenants, unless the releases differ */
     bool verbose;      /* log events to standard error */
@@ -81,6 +93,10 @@ struct cluster_result {
     uint64_t newer_entries;        /* entries that required the raised feature level */
     uint64_t shut_out;             /* members rejected as too old for the raised feature level */
     uint64_t losses[LOSS_KINDS];
+    uint64_t damages[DAMAGE_KINDS];
+    uint64_t damaged_leaders;
+    uint64_t repairs;        /* databases taken from a peer */
+    uint64_t rebuilds;       /* databases rebuilt from the WAL */
     uint64_t refused_starts; /* starts refused because the member detected that it had lost data */
     uint64_t conflicts;      /* pairs of members that reported different histories */
     /* times that a started member served only local reads, without a leader */

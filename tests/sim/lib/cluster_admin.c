@@ -64,8 +64,8 @@ static bool is_settled(struct cluster *c)
 bool admin_can_lose(struct site *s)
 {
     struct cluster *c = s->c;
-    return c->errand.field == 0 && voters(c) >= 3 && roster_has(&c->checker.roster, s->links.id) &&
-           is_settled(c);
+    return c->errand.field == 0 && damage_count(c) == 0 && voters(c) >= 3 &&
+           roster_has(&c->checker.roster, s->links.id) && is_settled(c);
 }
 
 void admin_remove(struct cluster *c, uint64_t id)
@@ -89,6 +89,11 @@ static void lose_one(struct cluster *c)
 static void choose(struct cluster *c)
 {
     uint64_t kind = rng_below(&c->rng, 10);
+    if (damage_count(c) > 0) { /* another voter could leave the cluster without a quorum */
+        if (kind >= 6 && has_place(c))
+            want(c, RAFT_REQUEST_MEMBER_ADD, c->next_member++, true);
+        return;
+    }
     if (kind < 2)
         want(c, RAFT_REQUEST_MEMBER_PROMOTE, pick_member(c, ROSTER_LEARNER), false);
     else if (kind < 3)

@@ -130,7 +130,7 @@ static void check_range(struct site *s)
     if (state_applied(s->node.state) == c->checker.applied ||
         (r.revision > c->checker.model.compacted && r.revision <= kv_revision(kv))) {
         const char *wrong = checker_range(&c->checker, kv, &r);
-        if (wrong)
+        if (wrong && !storage_damage(s->storage)) /* otherwise the client gets an error */
             cluster_fail(c, "member %zu, a read at revision %lld: %s", s->at,
                          (long long)kv_revision(kv), wrong);
     }
@@ -209,6 +209,8 @@ static void renew_once(struct site *s)
 
 static void watch(struct site *s)
 {
+    if (site_needs_repair(s)) /* its watches have failed */
+        return;
     const char *wrong = watchers_check(&s->watchers);
     watchers_step(&s->watchers, &s->c->rng);
     if (wrong)
@@ -220,6 +222,8 @@ void clients_gone(struct site *s)
     s->c->out->watched += s->watchers.batches;
     s->watchers.batches = 0;
     watchers_end(&s->watchers);
+    if (storage_damage(s->storage))
+        s->watchers.wrong = NULL;
 }
 
 void clients_meanwhile(struct site *s)

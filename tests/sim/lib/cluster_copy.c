@@ -23,7 +23,8 @@ void operator_copy(struct site *s)
 /* The copy of a member that has been the only voter would lead without asking anyone. */
 void operator_note_stop(struct site *s)
 {
-    if (!s->lost && s->c->voter_n >= 3 && s->was_among_three && rng_chance(&s->c->rng, COPY_PPM))
+    if (!s->lost && !site_is_damaged(s) && s->c->voter_n >= 3 && s->was_among_three &&
+        rng_chance(&s->c->rng, COPY_PPM))
         operator_copy(s);
 }
 

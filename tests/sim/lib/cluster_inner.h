@@ -59,6 +59,17 @@ struct site {
         struct sim_disk *disk; /* NULL if there is no copy */
         struct storage *storage;
     } copy;
+    struct site_damage {
+        struct storage_view *view; /* keeps the damaged row in memory; NULL if there is none */
+        uint8_t *byte;
+        uint8_t bit;
+        bool missing;               /* the member has no database */
+        uint64_t transfer_until_ns; /* 0 until the member has found the damage */
+        char segment[40];           /* the WAL segment that was damaged last, or "" */
+        uint64_t offset;
+        uint8_t original;
+        uint64_t until_ns; /* when the segment is restored; 0 if it is not damaged */
+    } damage;
     struct checkpoint {
         uint64_t index;
         uint64_t hash; /* hash of the state */
@@ -149,6 +160,7 @@ struct cluster {
     struct cluster_options opt;
     struct cluster_result *out;
     struct rng rng;
+    struct rng damage_rng;
     struct checker checker;
     struct promises promises;
     struct site sites[CLUSTER_MEMBERS_MAX];
@@ -214,7 +226,8 @@ void cluster_free(struct cluster *c);
 void cluster_fail(struct cluster *c, const char *fmt, ...) PRINTF(2, 3);
 void cluster_trace(struct cluster *c, uint64_t what, uint64_t value);
 void cluster_say(const struct cluster *c, const char *fmt, ...) PRINTF(2, 3);
-/* Return a random site, which must be running if `up` is set. Returns NULL if there is none. */
+/* Return a random site, which must be running with a usable database if `up` is set. Returns NULL
+ * if there is none. */
 struct site *cluster_pick(struct cluster *c, bool up);
 
 /* Defined in cluster_site.c. */
@@ -288,6 +301,26 @@ void trouble_change(struct site *leader);
 void trouble_end(struct cluster *c);
 /* Keep a minority of the voting members down until trouble_end. */
 void trouble_strand_minority(struct cluster *c);
+
+/* Defined in cluster_damage.c. */
+bool damage_inject(struct site *s); /* returns false if it has done nothing */
+bool site_is_damaged(const struct site *s);
+size_t damage_count(struct cluster *c); /* of the damaged members */
+/* Call after each event loop turn of a member that has found damage or has no database. */
+void damage_turn(struct site *s);
+/* Return whether damage explains a failed start. If so, prepare the next start. */
+bool damage_excuse(struct site *s, enum rc rc);
+void damage_installed(struct site *s);
+void damage_forget_row(struct site *s); /* call before the site's storage is closed */
+/* Return the state's hash without letting the member find its damage. */
+uint64_t damage_intact_hash(struct site *s, struct state *state);
+bool damage_verify(struct storage *storage); /* returns true if the storage is intact */
+
+/* Return true if the running member must not get requests, because it is being repaired. */
+static inline bool site_needs_repair(const struct site *s)
+{
+    return s->damage.missing || storage_damage(s->storage);
+}
 
 /* Defined in cluster_level.c. */
 void levels_begin(struct cluster *c);

@@ -118,7 +118,7 @@ void net_pump(struct site *s)
             member_emit(s->node.member, o->links.id, &bytes, EMIT_BYTES);
             p->woken = bytes.n > 0;
             if (bytes.n > 0) {
-                s->said = consensus_term(s->node.consensus);
+                s->said = s->damage.missing ? s->said : consensus_term(s->node.consensus);
                 send(s->c, p, &bytes);
                 if (is_stalled(s) && consensus_leader(s->node.consensus) == 0)
                     end_stall(s);

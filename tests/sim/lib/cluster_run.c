@@ -38,6 +38,8 @@ static const char *lacking(struct cluster *c, size_t *at)
             return "a v2 node whose time is up is still there";
     }
     const char *lack = lacking_service(c, at);
+    if (!lack && damage_count(c) > 0)
+        return "damage is not repaired";
     return lack ? lack : admin_disagreement(c);
 }
 
@@ -109,7 +111,7 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
     begin(c);
     while (!out->failed && c->now_ns < until)
         cluster_step(c, until);
-    if (!admin_is_done(c)) /* it is still open who makes a majority */
+    if (!admin_is_done(c) || damage_count(c) > 0) /* it is still open who makes a majority */
         heal(c, EVERYTHING);
     heal(c, MAJORITY);
     heal(c, EVERYTHING);

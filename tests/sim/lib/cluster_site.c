@@ -23,7 +23,7 @@ struct site *cluster_pick(struct cluster *c, bool up)
     struct site *found[CLUSTER_MEMBERS_MAX];
     size_t n = 0;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        if (s->up || !up)
+        if ((s->up && !site_needs_repair(s)) || !up)
             found[n++] = s;
     return n > 0 ? found[rng_below(&c->rng, n)] : NULL;
 }
@@ -63,7 +63,8 @@ static void applied(struct member_observer *o, struct state *state, const struct
     if (s->foreign && e->index <= 2) /* it writes these by itself */
         return;
     levels_applied(s, state, body, first);
-    const char *wrong = checker_entry(&c->checker, e->index, body, reply, state_hash(state));
+    const char *wrong =
+        checker_entry(&c->checker, e->index, body, reply, damage_intact_hash(s, state));
     if (!wrong)
         wrong = checker_v2(&c->checker, e->index, state);
     if (!wrong)
@@ -120,7 +121,7 @@ static void end(struct site *s)
     clients_gone(s);
     node_crash(&s->node);
     s->schedule = (struct schedule){0};
-    s->fetch_ns = s->configured = s->settled = 0;
+    s->fetch_ns = s->configured = s->settled = s->damage.transfer_until_ns = 0;
     s->known = s->guests = 0;
 }
 
@@ -144,15 +145,18 @@ static void check_start(struct site *s)
 {
     struct cluster *c = s->c;
     uint64_t index = state_applied(s->node.state);
-    const char *wrong = index <= c->checker.applied
-                            ? checker_state(&c->checker, index, state_hash(s->node.state))
-                            : NULL;
+    const char *wrong =
+        index <= c->checker.applied
+            ? checker_state(&c->checker, index, damage_intact_hash(s, s->node.state))
+            : NULL;
     if (wrong)
         cluster_fail(c, "member %zu after a start at entry %llu: %s", s->at,
                      (unsigned long long)index, wrong);
     if (consensus_term(s->node.consensus) < s->said)
         cluster_fail(c, "member %zu has spoken in term %llu, and forgets it", s->at,
                      (unsigned long long)s->said);
+    if (consensus_term(s->node.consensus) < consensus_applied_term(s->node.consensus))
+        cluster_fail(c, "member %zu is in an earlier term than its database", s->at);
     if (consensus_term(s->node.consensus) < s->applied_term)
         cluster_fail(c, "member %zu has applied an entry of term %llu that was not on its disk",
                      s->at, (unsigned long long)s->applied_term);
@@ -168,6 +172,9 @@ void site_start(struct site *s)
                                      .now_ns = c->now_ns,
                                      .seed = rng_u64(&c->rng),
                                      .alone = s->alone,
+                                     .repairs = s->damage.missing,
+                                     .scrubs = c->opt.damage != 0,
+                                     .long_log = c->opt.damage != 0 && c->opt.seed % 7 == 0,
                                      .usual_limits = c->calm_delay_ns != 0,
                                      .checkpoints = c->calm_delay_ns == 0,
                                      .observer = &s->observer,
@@ -180,8 +187,8 @@ void site_start(struct site *s)
     s->installs = false;
     if (operator_excuse(s, rc))
         return;
-    if (rc != RC_OK &&
-        (sim_disk_dead(s->disk) || s->fails || s->full_until_ns != 0 || levels_excuse(s, rc))) {
+    if (rc != RC_OK && (damage_excuse(s, rc) || sim_disk_dead(s->disk) || s->fails ||
+                        s->full_until_ns != 0 || levels_excuse(s, rc))) {
         lose_disk(s, sim_disk_dead(s->disk)); /* again */
         return;
     }
@@ -200,7 +207,7 @@ void site_start(struct site *s)
     admission_started(s, applied_before);
     if (c->losses.unjudged) {
         mistakes_started(s);
-    } else if (!s->lost) {
+    } else if (!s->lost && !s->damage.missing) {
         check_start(s);
         watchers_begin(&s->watchers, state_kv(s->node.state));
     }
@@ -216,12 +223,16 @@ void site_endanger_start(struct site *s)
 /* As install_adopt of app: a marked copy of the leader's data. NULL: there is none of use. */
 static struct storage *adopt(const struct site *s)
 {
-    const struct site *from = s->fetch_from;
+    struct site *from = s->fetch_from;
     const struct storage_op mark = {TABLE_META, STORAGE_PUT, SLICE_LIT(META_INSTALLED),
                                     SLICE_LIT("y")};
     uint64_t index = from && from->up ? state_flushed(from->node.state) : 0;
     if (index < s->fetch_index || index <= state_applied(s->node.state))
         return NULL;
+    if (from->damage.view && !damage_verify(from->storage)) {
+        from->busy = true;
+        return NULL;
+    }
     struct storage *copy = map_storage_copy(from->storage);
     enum rc rc = storage_commit(copy, &mark, 1);
     if (rc == RC_OK)
@@ -254,8 +265,10 @@ void site_install(struct site *s)
         storage_close(copy);
         return;
     }
+    damage_forget_row(s);
     storage_close(s->storage);
     s->storage = copy;
+    damage_installed(s);
     s->installs = true;
     s->start_ns = c->now_ns;
     c->out->snapshots++;
@@ -304,6 +317,7 @@ void site_free(struct site *s)
 {
     if (s->up)
         end(s);
+    damage_forget_row(s);
     storage_close(s->storage);
     sim_disk_free(s->disk);
     operator_drop_copy(s);

@@ -144,6 +144,8 @@ static void estrange(struct cluster *c, struct site *s)
 
 static void disaster(struct cluster *c, struct site *s)
 {
+    if (damage_count(c) > 0)
+        return;
     if (c->changes && rng_chance(&c->rng, 400000))
         lose_majority(c, s);
     else if (rng_chance(&c->rng, 400000))
@@ -168,7 +170,7 @@ void trouble_step(struct cluster *c)
 {
     struct site *s = pick(c);
     c->trouble_ns = c->now_ns + some_ms(c, 1500);
-    if (!s || s->lost)
+    if (!s || s->lost || damage_inject(s))
         return;
     s->busy = true;
     uint64_t effects = sim_disk_effects(s->disk);

@@ -21,6 +21,7 @@ lib = static_library('sim', files(
   'cluster_checkpoint.c',
   'cluster_clients.c',
   'cluster_copy.c',
+  'cluster_damage.c',
   'cluster_level.c',
   'cluster_log.c',
   'cluster_mistakes.c',

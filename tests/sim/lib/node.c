@@ -1,5 +1,6 @@
 #include "sim/lib/node.h"
 
+#include "db/member/repair.h"
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/rebuild.h"
 
@@ -11,6 +12,7 @@
 #define NODE_TRIM_STEP  40u
 #define NODE_TOKEN_NS   (3 * (uint64_t)NS_PER_S)    /* that a login lasts */
 #define NODE_CHECKPOINT (900 * (uint64_t)NS_PER_MS) /* leases live a few seconds here */
+#define NODE_SCRUB_NS   (2 * (uint64_t)NS_PER_S)
 #define USUAL_TRAILING  5000u
 
 /* Small limits, so that some writes have to wait although there are few. */
@@ -64,6 +66,14 @@ static void on_stop(void *arg, enum rc rc, const char *sentence)
     (void)rc;
     n->stopped = true;
     snprintf(n->why, sizeof(n->why), "%s", sentence);
+}
+
+static void on_damage(void *arg, bool midway)
+{
+    struct node *n = arg;
+    (void)midway;
+    n->damaged = true;
+    snprintf(n->why, sizeof(n->why), "%s", member_damage(n->member));
 }
 
 static void on_removed(void *arg)
@@ -121,12 +131,16 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
                                  .log_dir = "/wal",
                                  .segment_bytes = NODE_SEGMENT,
                                  .trim_step = NODE_TRIM_STEP,
-                                 .trailing = place->usual_limits ? USUAL_TRAILING : NODE_TRAILING,
+                                 .trailing = place->usual_limits || place->long_log ? USUAL_TRAILING
+                                                                                    : NODE_TRAILING,
                                  .entry_bytes_max = NODE_ENTRY,
                                  .waiting = place->usual_limits ? NULL : &waiting,
                                  .token_ttl_ns = NODE_TOKEN_NS,
                                  .keys_at_once = 1 + rng_below(&n->rng, 4),
                                  .alone = place->alone,
+                                 .repairs = place->repairs,
+                                 .scrub_ns = place->scrubs ? NODE_SCRUB_NS : 0,
+                                 .on_damage = on_damage,
                                  .lease_checkpoint_ns = NODE_CHECKPOINT,
                                  .observer = place->observer,
                                  .name = place->name,
@@ -141,6 +155,8 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
         &n->member, err);
     n->state = member_state(n->member);
     n->consensus = member_consensus(n->member);
+    if (member_damage(n->member))
+        on_damage(n, false);
     if (rc != RC_OK)
         node_crash(n);
     return rc;

@@ -45,6 +45,7 @@ struct node {
     const struct node_links *links;
     const char *client_url;
     bool stopped; /* stopped by a disk error, after which a real server would exit */
+    bool damaged; /* the database was found damaged, as `why` says */
     bool left;    /* the member was removed from the cluster */
     char why[ERR_TEXT_MAX];
 };
@@ -55,7 +56,10 @@ struct node_place {
     struct storage *storage;
     uint64_t now_ns;
     uint64_t seed;
-    bool alone; /* --force-new-cluster */
+    bool alone;   /* --force-new-cluster */
+    bool repairs; /* as in member_options */
+    bool scrubs;
+    bool long_log; /* trim so little that the WAL can usually rebuild the database */
     /* use the normal limits on pending writes and log length instead of tiny ones */
     bool usual_limits;
     bool checkpoints;                 /* write checkpoints of the index, often and in tiny steps */

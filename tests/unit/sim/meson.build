@@ -1,5 +1,6 @@
 # These tests run many seeds to count rare events. Only make soak runs them under sanitizers.
-many_seeds = ['cluster', 'cluster_admission', 'cluster_election', 'cluster_level', 'limits_model', 'world']
+many_seeds = ['cluster', 'cluster_admission', 'cluster_damage', 'cluster_election', 'cluster_level',
+              'limits_model', 'world']
 
 foreach name : [
   'auth_model',
@@ -8,6 +9,7 @@ foreach name : [
   'client',
   'cluster',
   'cluster_admission',
+  'cluster_damage',
   'cluster_election',
   'cluster_level',
   'cluster_trouble',
