@@ -34,6 +34,7 @@ for _name in sample.names():
 
 @test("data keeps its cluster level when a newer release opens it", tier="ci")
 def keeps_level(_scratch):
+    levels = {"0.1.0": 3, "0.2.0": 3, "50ff2a3d": 3, "level-4": 4, "890d0f97": 4}
     killed = [name for name in sample.names() if name.endswith("-killed")]  # one of each release
     for name in by_tier(killed, soak=sample.names()):
         with Scratch() as own:
@@ -42,7 +43,7 @@ def keeps_level(_scratch):
             user = ["--user", "root:secret"] if sample.login(server.url) else []
             status, out, err = run([MOAT, "ctl", "--endpoints", server.url, *user, "level", "-w", "json"])
             same(status, 0, err.decode())
-            same(json.loads(out)["level"], 3 if name.startswith(("0.1.0", "0.2.0", "50ff2a3d")) else 4, name)
+            same(json.loads(out)["level"], levels.get(name.rpartition("-")[0], 5), name)
 
 
 @test("one member with data of a release becomes three, which all answer as it did")

@@ -94,8 +94,8 @@ static bool restore_one(void *arg, struct slice key, struct slice stored)
     else
         r->rc = index_restore_put(r->kv->index, row.pair.key, row.rev, row.pair.create_revision,
                                   row.pair.version, size_in_answer(row.encoded.n));
-    if (r->rc != RC_OK || row.rev.main > r->last)
-        r->rc = stored_row_report(r->kv->storage, row.rev, "inconsistent with the other revisions");
+    if (row.rev.main > r->last)
+        r->rc = RC_CORRUPT;
     r->kv->lease_ops->named(r->kv->lease_arg, row.pair.key, row.tombstone ? 0 : row.pair.lease);
     return r->rc == RC_OK;
 }
@@ -126,10 +126,14 @@ enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, struct err *err)
     struct restore r = {.kv = kv, .last = marks->revision};
     r.scan = (struct row_scan){kv->storage, {0}, marks->compacted, marks->revision};
     enum rc rc = restore_from(&r, marks, (struct slice){0});
-    if (rc != RC_OK)
-        return err_set(err, rc, "the stored data is damaged: %s",
-                       storage_damage(kv->storage) ? storage_damage(kv->storage) : rc_text(rc));
-    return RC_OK;
+    /* kv_restore_after does not report a contradiction, because the checkpoint may be its cause. */
+    if (rc == RC_CORRUPT)
+        storage_report_damage(kv->storage, "revision %lld contradicts the other revisions",
+                              (long long)r.scan.next.main);
+    if (storage_damage(kv->storage))
+        return err_set(err, RC_CORRUPT, "the stored data is damaged: %s",
+                       storage_damage(kv->storage));
+    return rc == RC_OK ? rc : err_set(err, rc, "cannot read the stored revisions: %s", rc_text(rc));
 }
 
 void kv_checksum_revisions(struct kv *kv)
@@ -180,7 +184,14 @@ void kv_end(struct kv *kv)
     must(kv->open);
     kv->revision = kv_open_revision(kv);
     kv->open = false;
-    must(kv->plan.done == kv->plan.n);
+    if (kv->plan.done < kv->plan.n) {
+        /* The remaining deletes stay planned, and so hidden, until kv_free. That function finds
+         * their tombstones by the distance from the end of the write buffer. */
+        must(storage_damage(kv->storage) != NULL);
+        for (size_t i = kv->plan.done; i < kv->plan.n; i++)
+            kv->plan.v[i].first.sub -= kv->sub;
+        return;
+    }
     if (kv->plan.n > 0)
         index_set_visible(kv->index, REVISION_LAST);
     if (kv->sub > 0 && !storage_damage(kv->storage))

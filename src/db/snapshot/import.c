@@ -88,8 +88,10 @@ static bool import_key(void *arg, struct slice key, struct slice encoded)
     if (codec_key_value_parse(encoded, &pair) != RC_OK)
         return damaged(im, "a value is not a valid KeyValue");
     im->result.revision = rev.main;
-    if (pair.key.n == 0) /* only marks the revision: written by etcdutl --bump-revision */
+    if (pair.key.n == 0) { /* written by etcdutl --bump-revision --mark-compacted */
+        im->result.compacted = rev.main;
         return true;
+    }
     if (encoded.n > INDEX_SIZE_MAX - 64)
         return damaged(im, "a value is too large");
     if (im->compacts && !live_rows_has(&im->live, pair.key, encoded))

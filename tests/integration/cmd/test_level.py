@@ -22,11 +22,11 @@ def single(scratch):
     server = scratch.server("--name", "one", environment=slow_syncs.environment(scratch.path))
     server.start()
     found = report(server)
-    same((found["level"], found["release"], found.get("waiting")), (4, "0.3", None))
-    same([(member["name"], member["supported_level"]) for member in found["members"]], [("one", 4)])
-    has(ctl(server, "level", "raise", "4"), "Feature level 4: moat 0.3 and later can run this cluster.")
+    same((found["level"], found["release"], found.get("waiting")), (5, "0.4", None))
+    same([(member["name"], member["supported_level"]) for member in found["members"]], [("one", 5)])
+    has(ctl(server, "level", "raise", "5"), "Feature level 5: moat 0.4 and later can run this cluster.")
     has(ctl(server, "level", "raise", "3", status=1), "cannot be lowered")
-    has(ctl(server, "level", "raise", "5", status=1), "supports only level 4")
+    has(ctl(server, "level", "raise", "6", status=1), "supports only level 5")
     for words in (["raise"], ["raise", "four"], ["lower", "3"]):
         has(ctl(server, "level", *words, status=128), "level raise N")
 
@@ -34,7 +34,7 @@ def single(scratch):
     restored = scratch.server(data="restored", log="restored.log")
     ctl(server, "snapshot", "restore", scratch.sub("saved.db"), "--data-dir", restored.data)
     restored.start()
-    same(report(restored)["level"], 4)
+    same(report(restored)["level"], 5)
 
 
 @test("a new cluster reaches the newest level by itself once its last founder has started")
@@ -47,4 +47,4 @@ def late_founder(scratch):
     for member in (first, second):
         member.stop()
     cluster.start_member(first, second, late)
-    wait_for(lambda: report(late)["level"] == 4, 30, "the raise")
+    wait_for(lambda: report(late)["level"] == 5, 30, "the raise")

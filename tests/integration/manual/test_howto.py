@@ -171,7 +171,7 @@ def upgrade(scratch):
     reader.run(verify)
     same(json.loads(reader.sh("moat ctl level -w json"))["level"], 3)
     reader.follow(UPGRADE, "Raise the feature level")
-    wait_for(lambda: json.loads(reader.sh("moat ctl level -w json"))["level"] == 4, 30, "level 4")
+    wait_for(lambda: json.loads(reader.sh("moat ctl level -w json"))["level"] == 5, 30, "level 5")
     same([value(site, host, "greeting") for host in MEMBERS], ["hello"] * 3)
 
 

@@ -36,7 +36,7 @@ class Standin:
     process = None
 
     def __init__(self, scratch, member, answer, pair=None):
-        levels_and_marks = struct.pack("<BBQQQ", 4, 0, 1, 2, 3)  # the marks are not the cluster's
+        levels_and_marks = struct.pack("<BBQQQ", 5, 0, 1, 2, 3)  # the marks are not the cluster's
         self.answer = frame(struct.pack("<BB", answer, 1) + text("as the test says") + levels_and_marks)
         self.context = None
         if pair:
@@ -132,7 +132,7 @@ def connect_as_stranger(certificates, name, member, status, url):
     ids = [number & (1 << 64) - 1 for number in (status.header.cluster_id, 0x99, status.header.member_id)]
     plain = socket.create_connection(("127.0.0.1", port_of(member)), 30)
     connection = context.wrap_socket(plain, server_hostname="127.0.0.1")
-    connection.sendall(b"MOAT" + frame(struct.pack("<BBQQQ", 1, 2, *ids) + text(url) + b"\0\4\0"))
+    connection.sendall(b"MOAT" + frame(struct.pack("<BBQQQ", 1, 2, *ids) + text(url) + b"\0\5\0"))
     return connection
 
 

@@ -1,20 +1,20 @@
-"""From release 0.2.0 to this one and back, as in docs/howto/upgrade.md.
+"""From releases 0.2.0 and 0.3.0 to this one and back, as in docs/howto/upgrade.md.
 
-tools/previous-release builds that release's program; MOAT_PREVIOUS names another one."""
+tools/previous-release builds their programs; MOAT_PREVIOUS names another 0.2.0."""
 
 from auth_session import CHEAP, KV, Session, move_in
 from cluster import Cluster
 from cluster_restore import DIFFERENT, is_unhealthy, says
 from cluster_writer import Writer, written_once
 from harness import MOAT, Client, check, has, run, same, test, wait_for
-from previous_release import PREVIOUS, Installed, ctl, install, level, wait_until_connected
+from previous_release import LATEST, PREVIOUS, Installed, ctl, install, level, require, wait_until_connected
 
 ELECTION_S = 30
 PAUSE_S_MAX = 1
 
 
-def refused_raise(member):
-    status, _, said = run([MOAT, "ctl", "--endpoints", member.url, "level", "raise", "4"])
+def refused_raise(member, wanted="4"):
+    status, _, said = run([MOAT, "ctl", "--endpoints", member.url, "level", "raise", wanted])
     same(status, 1, said.decode())
     return said.decode()
 
@@ -75,7 +75,7 @@ def raised(scratch):
     cluster.start_member(third)
     for member in cluster.members:
         wait_until_connected(member)
-    has(ctl(MOAT, "--endpoints", first.url, "level"), "moat ctl level raise 4")
+    has(ctl(MOAT, "--endpoints", first.url, "level"), "moat ctl level raise 5")
     has(ctl(MOAT, "--endpoints", cluster.follower().url, "level", "raise", "4"), "Feature level 4: moat 0.3")
     same([level(member) for member in cluster.members], [4] * 3)
 
@@ -96,6 +96,44 @@ def raised(scratch):
     joiner.stop()
     joiner.program = MOAT
     cluster.start_member(joiner)
+
+
+@test("0.3 shares a cluster with this release and reads its rows, until the level is raised to 5")
+def level_five(scratch):
+    cluster = Cluster(scratch, kind=Installed)
+    first = cluster.members[0]
+
+    def write_and_compare(value):
+        ctl(MOAT, "--endpoints", first.url, "del", "a")
+        cluster.client(first).put(b"a", value)
+        same([cluster.client(member).value(b"a") for member in cluster.members], [value] * 3)
+        lines = ctl(MOAT, "--endpoints", cluster.endpoints, "endpoint", "hashkv").splitlines()
+        same(len({line.split(", ")[1] for line in lines}), 1, str(lines))
+
+    for member in cluster.members:
+        member.program = require(LATEST)
+    cluster.start()
+    wait_for(lambda: level(first) == 4, 30, "level 4")
+    install(cluster, first, MOAT)
+    write_and_compare(b"mixed")
+    wait_until_connected(first)
+    has(refused_raise(first, "5"), "supports only level 4")
+    install(cluster, first, LATEST)
+    write_and_compare(b"rolled back")
+    for member in cluster.members:
+        install(cluster, member, MOAT)
+    for member in cluster.members:
+        wait_until_connected(member)
+    has(ctl(MOAT, "--endpoints", first.url, "level"), "Feature level 4", "level 5: checksums")
+    ctl(MOAT, "--endpoints", first.url, "level", "raise", "5")
+    write_and_compare(b"raised")
+    first.stop()
+    first.program = LATEST
+    has(first.sentence(), "format 5")
+    install(cluster, first, MOAT)
+    write_and_compare(b"restarted")
+    for member in cluster.members:
+        check("storage.damaged" not in member.log(), member.name, "has reported damage")
 
 
 @test("a single server stays at level 3 after an upgrade, and can go back")

@@ -1,6 +1,8 @@
 /* Changes show at once, reach storage whole, and are all there again after a start. */
 #include "db/mvcc/kv.h"
 
+#include "core/base/crc32c.h"
+#include "core/base/wr.h"
 #include "db/mvcc/map_storage.h"
 #include "lab.h"
 #include "wire/kv_codec.h"
@@ -182,11 +184,15 @@ static void restore_gives_back_what_was_flushed(void **state)
 static void expect_damaged(struct lab *l, enum storage_change change, struct slice key,
                            struct slice value)
 {
-    struct storage_op op = {TABLE_KEY, change, key, value};
+    AUTO(buf_fini) struct buf stored = {0};
+    buf_append_slice(&stored, value);
+    if (value.n >= STORED_CRC_LEN)
+        buf_append_u32(&stored, crc32c(0, value));
+    struct storage_op op = {TABLE_KEY, change, key, buf_slice(&stored)};
     assert_int_equal(storage_commit(l->storage, &op, 1), RC_OK);
     storage_refresh(l->storage);
     assert_int_equal(lab_restore(l), RC_CORRUPT);
-    assert_non_null(strstr(l->err.text, "damaged after revision"));
+    assert_non_null(strstr(l->err.text, "damaged: revision "));
     lab_close(l);
 }
 
@@ -212,13 +218,13 @@ static void restore_refuses_damage(void **state)
             expect_damaged(&l, STORAGE_PUT, second,
                            SLICE_LIT("\x0a\x01"
                                      "a\x10\x02\x18\x03\x20\x01\x2a\x01"
-                                     "2crc!"));
+                                     "2"));
         else { /* behind the revision that the same batch says is the last */
             revision_key_store(key, (struct revision){9, 0}, false);
             expect_damaged(&l, STORAGE_PUT, second,
                            SLICE_LIT("\x0a\x01"
                                      "b\x10\x09\x18\x09\x20\x01\x2a\x01"
-                                     "2crc!"));
+                                     "2"));
         }
     }
 }

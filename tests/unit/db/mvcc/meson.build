@@ -11,6 +11,7 @@ foreach name : [
   'map_storage',
   'range',
   'range_sort',
+  'stored_row',
   'usage',
   'watch',
   'write_buffer',

@@ -23,7 +23,7 @@ static enum rc import(struct lab *l, struct slice file, const struct import_opti
     assert_int_equal(bbolt_open(file, &b), RC_OK);
     kv_free(l->kv);
     storage_close(l->storage);
-    l->storage = map_storage_new();
+    l->source.storage = l->storage = map_storage_new();
     l->kv = kv_new(&l->env, l->storage);
     enum rc rc = snapshot_import(&b, opt, &l->env, l->storage, out, &l->err);
     assert_true((rc == RC_OK) == (l->err.text[0] == 0));

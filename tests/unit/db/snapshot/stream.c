@@ -130,6 +130,55 @@ static void damage_is_told(void **state)
     }
 }
 
+/* Revision 2 is below the compaction, and revision 5 is the last one. */
+static void a_row_under_another_revision_fails_the_snapshot(void **state)
+{
+    (void)state;
+    static const int64_t moves[][2] = {{2, 1}, {5, 7}, {3, 1000}};
+    for (size_t i = 0; i < ARRAY_LEN(moves); i++) {
+        struct lab l;
+        struct slice stored;
+        uint8_t keys[2][REVISION_TOMBSTONE_LEN];
+        AUTO(buf_fini) struct buf out = {0};
+        lab_open(&l);
+        for (size_t k = 0; k < 2; k++)
+            revision_key_store(keys[k], (struct revision){moves[i][k], 0}, false);
+        struct slice from = slice_of(keys[0], REVISION_KEY_LEN);
+        assert_int_equal(storage_get(l.storage, TABLE_KEY, from, &stored), RC_OK);
+        const struct storage_op ops[] = {
+            {TABLE_KEY, STORAGE_PUT, slice_of(keys[1], REVISION_KEY_LEN), stored},
+            {TABLE_KEY, STORAGE_DELETE, from, {0}}};
+        assert_int_equal(storage_commit(l.storage, ops, ARRAY_LEN(ops)), RC_OK);
+        assert_int_equal(lab_stream(&l, &out), RC_CORRUPT);
+        assert_non_null(strstr(l.err.text, "damaged: revision "));
+        lab_close(&l);
+    }
+}
+
+static enum rc get_damaged_auth(struct storage_view *v, enum table t, struct slice key,
+                                struct slice *value)
+{
+    (void)v;
+    (void)t;
+    (void)value;
+    return slice_is(key, "authEnabled") ? RC_CORRUPT : RC_NOT_FOUND;
+}
+
+static void an_unreadable_auth_row_fails_the_snapshot(void **state)
+{
+    (void)state;
+    struct lab l;
+    lab_open(&l);
+    struct storage_ops ops = *l.storage->ops;
+    struct storage damaged = {.ops = &ops};
+    ops.view_get = get_damaged_auth;
+    l.source.storage = &damaged;
+    AUTO(buf_fini) struct buf out = {0};
+    assert_int_equal(lab_rows(&l, &out), RC_CORRUPT);
+    assert_string_equal(storage_damage(&damaged), "a row of bucket auth is damaged");
+    lab_close(&l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +186,8 @@ int main(void)
         cmocka_unit_test(a_step_is_small_and_its_size_is_known_before),
         cmocka_unit_test(rows_that_go_meanwhile_are_told),
         cmocka_unit_test(damage_is_told),
+        cmocka_unit_test(a_row_under_another_revision_fails_the_snapshot),
+        cmocka_unit_test(an_unreadable_auth_row_fails_the_snapshot),
     };
     return cmocka_run_group_tests_name("snapshot/stream", tests, NULL, NULL);
 }

@@ -55,6 +55,35 @@ static void the_first_raise_and_its_mark_survive_a_restart(void **state)
     lab_close(&l);
 }
 
+static bool next_row_is_plain(struct lab *l)
+{
+    uint8_t key[REVISION_TOMBSTONE_LEN];
+    struct slice stored;
+    struct scanned_row row;
+    assert_int_equal(lab_put(l, "k", "v"), ETCD_OK);
+    flush(l);
+    struct row_scan scan = {.storage = l->storage, .next.main = kv_revision(state_kv(l->state))};
+    revision_key_store(key, scan.next, false);
+    struct slice at = slice_of(key, REVISION_KEY_LEN);
+    assert_int_equal(storage_get(l->storage, TABLE_KEY, at, &stored), RC_OK);
+    assert_int_equal(row_scan_next(&scan, at, stored, &row), RC_OK);
+    return row.plain;
+}
+
+static void checksums_cover_revisions_from_level_5(void **state)
+{
+    struct lab l = {0};
+    (void)state;
+    lab_open(&l);
+    for (unsigned level = LEVEL_4; level <= LEVEL_5; level++) {
+        assert_int_equal(apply(&l, RAFT_REQUEST_LEVEL_RAISE, level, 1), ETCD_OK);
+        assert_int_equal(next_row_is_plain(&l), level < LEVEL_5);
+        assert_int_equal(lab_restart(&l), RC_OK);
+        assert_int_equal(next_row_is_plain(&l), level < LEVEL_5);
+    }
+    lab_close(&l);
+}
+
 static void an_entry_above_the_level_is_not_applied(void **state)
 {
     struct lab l = {0};
@@ -116,6 +145,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_raise_and_its_mark_survive_a_restart),
+        cmocka_unit_test(checksums_cover_revisions_from_level_5),
         cmocka_unit_test(an_entry_above_the_level_is_not_applied),
         cmocka_unit_test(a_raise_is_checked_against_what_the_member_supports),
         cmocka_unit_test(the_founding_level_of_another_member_does_not_count),
