@@ -3,8 +3,8 @@
  * they are refused. What is not LMDB at all is never called ours. And any bytes as a row: it is
  * read back as it was sealed, with any bit changed it is refused. */
 #include "core/base/must.h"
-#include "db/lmdb/dbfile.h"
 #include "db/lmdb/row.h"
+#include "db/lmdb/verify.h"
 
 #include <stddef.h>
 #include <stdlib.h>
@@ -44,14 +44,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     int fd = memfd_create("store", MFD_CLOEXEC);
     must(fd >= 0);
     must(n == 0 || write(fd, data, n) == (ssize_t)n);
-    struct dbfile f = {0};
     struct err err = {0};
-    enum rc rc = dbfile_check(fd, "db", &f, &err);
+    enum rc rc = verify_file(fd, "db", true, &err);
     must((rc == RC_OK) == (err.text[0] == 0));
     if (rc == RC_OK && n > 0) {
         static const uint8_t magic[] = {0xDE, 0xC0, 0xEF, 0xBE};
-        must(n > f.page_bytes && memcmp(data + 16, magic, 4) == 0);
-        must(f.size == n && f.last_page >= 1);
+        must(n > DBFILE_HEADER_BYTES && memcmp(data + 16, magic, 4) == 0);
     }
     close(fd);
     return 0;

@@ -1,19 +1,19 @@
 #include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
-#include "db/lmdb/tables.h"
+#include "db/lmdb/impl.h"
 
 /* LMDB's overhead for each pair: a header, and an entry in the page's table */
 #define NODE_BYTES   10
-#define PAGE_HEAD    16
 #define PAGES_SPARE  24 /* free lists, header, roots */
 #define SPLIT_FACTOR 2  /* a split leaves pages half full */
 
-/* A cursor that is kept during consecutive appends to one table: it stays on the last page, so an
- * append needs no search. Any other operation closes it. */
 struct run {
+    /* A cursor that is kept during consecutive appends to one table: it stays on the last page, so
+     * an append needs no search. Any other operation closes it. */
     MDB_cursor *cursor;
     enum table table;
+    struct btree trees[TABLE_COUNT]; /* as of the last commit, but with the new digests */
 };
 
 static void run_end(struct run *run)
@@ -34,12 +34,19 @@ static MDB_val room_of(const struct storage_op *op)
     return (MDB_val){.mv_size = stored_len(op)};
 }
 
-static void fill(const struct storage_op *op, const MDB_val *v)
+static uint64_t digest_of(const struct btree *t, struct slice key, const MDB_val *stored)
+{
+    size_t n = stored->mv_size - (t->kind == TREE_SEALED ? ROW_CRC_LEN : 0);
+    return t->has_digest ? btree_digest(t, key, slice_of(stored->mv_data, n)) : 0;
+}
+
+static void fill(struct btree *t, const struct storage_op *op, const MDB_val *v)
 {
     if (op->table != TABLE_KEY)
         row_seal(store_tables[op->table], op->key, op->value, v->mv_data);
     else if (op->value.n > 0)
         memcpy(v->mv_data, op->value.p, op->value.n);
+    t->digest += digest_of(t, op->key, v);
 }
 
 /* LMDB refuses to append a key that is not the greatest. That is allowed only if the same pair
@@ -74,7 +81,7 @@ static enum rc append(struct store *s, MDB_txn *txn, struct run *run, const stru
     MDB_val v = room_of(op);
     enum rc rc = store_rc(mdb_cursor_put(run->cursor, &k, &v, MDB_APPEND | MDB_RESERVE));
     if (rc == RC_OK)
-        fill(op, &v);
+        fill(&run->trees[op->table], op, &v);
     return rc == RC_EXISTS ? same_as_there(s, txn, op) : rc;
 }
 
@@ -88,6 +95,10 @@ static enum rc apply(struct store *s, MDB_txn *txn, struct run *run, const struc
         return append(s, txn, run, op);
     run_end(run);
     MDB_val k = val_of(op->key);
+    MDB_val old;
+    struct btree *t = &run->trees[op->table];
+    if (t->has_digest && mdb_get(txn, s->tables[op->table], &k, &old) == MDB_SUCCESS)
+        t->digest -= digest_of(t, op->key, &old);
     if (op->change == STORAGE_DELETE) {
         enum rc rc = store_rc(mdb_del(txn, s->tables[op->table], &k, NULL));
         return rc == RC_NOT_FOUND ? RC_OK : rc;
@@ -95,7 +106,7 @@ static enum rc apply(struct store *s, MDB_txn *txn, struct run *run, const struc
     MDB_val v = room_of(op);
     enum rc rc = store_rc(mdb_put(txn, s->tables[op->table], &k, &v, MDB_RESERVE));
     if (rc == RC_OK)
-        fill(op, &v);
+        fill(&run->trees[op->table], op, &v);
     return rc;
 }
 
@@ -108,21 +119,56 @@ static uint32_t format_needed(const struct storage_op *op)
     return store_table_formats[op->table];
 }
 
+static bool add_to_digest(void *arg, struct slice key, struct slice value)
+{
+    struct btree *t = arg;
+    t->digest += btree_digest(t, key, value);
+    return true;
+}
+
+/* Reading table `key` would stall writes, so its digest covers only later revisions. */
+static enum rc start_digest(struct btree *t)
+{
+    struct btree_cursor c;
+    struct page_row last = {0};
+    enum rc rc = btree_last(&c, t);
+    if (rc == RC_OK)
+        rc = t->kind == TREE_SEALED ? btree_scan(t, (struct slice){0}, add_to_digest, t)
+                                    : btree_row(&c, &last);
+    if (rc == RC_OK && last.key.n >= sizeof(uint64_t))
+        t->digest_from = load_u64_big(last.key.p) + 1;
+    t->has_digest = true;
+    return rc == RC_END ? RC_OK : rc;
+}
+
+static enum rc put_digests(struct store *s, MDB_txn *txn, const struct run *run)
+{
+    struct digests digests = {.from = run->trees[TABLE_KEY].digest_from};
+    for (size_t t = 0; t < TABLE_COUNT; t++)
+        digests.of[t] = run->trees[t].digest;
+    return store_put_digests(s, txn, &digests);
+}
+
 enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops, size_t n)
 {
     struct run run = {0};
-    enum rc rc = RC_OK;
-    uint32_t format = 0;
-    for (size_t i = 0; i < n && rc == RC_OK; i++) {
+    uint32_t format = s->base.tables.format;
+    for (size_t i = 0; i < n; i++) {
         must(ops[i].table < TABLE_COUNT);
-        uint32_t needed = format_needed(&ops[i]);
-        format = needed > format ? needed : format;
         must(ops[i].key.n > 0 && ops[i].key.n <= STORAGE_KEY_MAX);
         must(ops[i].value.n <= UINT32_MAX);
-        rc = apply(s, txn, &run, &ops[i]);
+        format = (uint32_t)max_u64(format, format_needed(&ops[i]));
     }
+    enum rc rc = format > s->base.tables.format ? store_put_format(s, txn, format) : RC_OK;
+    for (unsigned t = 0; t < TABLE_COUNT && rc == RC_OK; t++) {
+        run.trees[t] = commit_tree(&s->base, t);
+        if (format >= STORE_FORMAT_DIGESTS && !run.trees[t].has_digest)
+            rc = start_digest(&run.trees[t]);
+    }
+    for (size_t i = 0; i < n && rc == RC_OK; i++)
+        rc = apply(s, txn, &run, &ops[i]);
     run_end(&run);
-    return rc == RC_OK && format > 0 ? store_raise_format(s, txn, format) : rc;
+    return rc == RC_OK && format >= STORE_FORMAT_DIGESTS ? put_digests(s, txn, &run) : rc;
 }
 
 bool batch_rewrites(const struct storage_op *ops, size_t n)
@@ -155,7 +201,9 @@ uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t 
         else
             small += len;
     }
-    for (size_t t = 0; t < TABLE_COUNT; t++)
-        pages += min_u64(2 * touched[t], s->pages[t]);
+    for (size_t t = 0; t < TABLE_COUNT; t++) {
+        const struct tree_record *r = &s->base.tables.records[t];
+        pages += min_u64(2 * touched[t], r->branch_pages + r->leaf_pages);
+    }
     return (pages + SPLIT_FACTOR * small / page) * page;
 }

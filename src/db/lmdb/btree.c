@@ -1,79 +1,76 @@
 #include "db/lmdb/btree.h"
 
-#include "core/base/wr.h"
-#include "db/lmdb/impl.h"
+#include "core/base/crc32c.h"
+#include "db/lmdb/row.h"
 
-#define MAIN_TABLE 1 /* LMDB's table of named tables */
+#include <inttypes.h>
 
-/* Offsets in a table's record, a page and a node. */
-#define RECORD_DEPTH_AT 6
-#define RECORD_ROOT_AT  40
-#define RECORD_BYTES    48
-#define PAGE_FLAGS_AT   10
-#define PAGE_LOWER_AT   12
-#define NODE_FLAGS_AT   4
-#define NODE_KEY_LEN_AT 6
+#define VALUE_SLOT DEPTH_MAX /* of the page_reader; the lower slots have the cursor's pages */
+#define SIBLINGS   2u        /* on each side, because a merged page may be merged again */
 
-static unsigned load_u16(const uint8_t *p)
+enum rc btree_damage(const struct btree *t, uint64_t page, const char *fault)
 {
-    return p[0] | (unsigned)p[1] << 8;
-}
-
-enum rc btree_open(struct btree *t, MDB_txn *txn, const char *table)
-{
-    MDB_envinfo info;
-    MDB_val name = val_of(slice_str(table));
-    MDB_val record;
-    enum rc rc = store_rc(mdb_env_info(mdb_txn_env(txn), &info));
-    if (rc == RC_OK)
-        rc = store_rc(mdb_get(txn, MAIN_TABLE, &name, &record));
-    if (rc != RC_OK)
-        return rc;
-    const uint8_t *p = record.mv_data;
-    if (record.mv_size != RECORD_BYTES || load_u16(p + RECORD_DEPTH_AT) > DEPTH_MAX)
-        return RC_CORRUPT;
-    t->pages = info.me_last_pgno + 1;
-    t->root = load_u64(p + RECORD_ROOT_AT);
-    t->depth = load_u16(p + RECORD_DEPTH_AT);
-    return RC_OK;
+    (void)storage_report_damage(t->storage, "table %s, page %" PRIu64 " (offset %" PRIu64 "): %s",
+                                t->name, page, page * t->page_bytes, fault);
+    return RC_CORRUPT;
 }
 
 /* ---- Pages and nodes ---- */
 
-static enum rc open_page(struct btree_cursor *c, unsigned level, uint64_t number)
+static enum rc read_pages(const struct btree *t, unsigned slot, uint64_t first, size_t bytes,
+                          struct slice *out)
 {
-    const struct btree *t = c->tree;
-    if (number >= t->pages)
-        return RC_CORRUPT;
-    const uint8_t *page = t->map.base + number * t->page_bytes;
-    if (t->residency && !residency_has(t->residency, &t->map, slice_of(page, t->page_bytes)))
-        return RC_AGAIN;
-    unsigned kind = level + 1 == t->depth ? PAGE_LEAF : PAGE_BRANCH;
-    unsigned lower = load_u16(page + PAGE_LOWER_AT);
-    if (!(load_u16(page + PAGE_FLAGS_AT) & kind) || lower < PAGE_HEAD + 2 || lower > t->page_bytes)
-        return RC_CORRUPT;
-    c->path[level] = (struct btree_level){.page = page, .n = (lower - PAGE_HEAD) / 2};
+    if (first >= t->pages || bytes > (t->pages - first) * t->page_bytes)
+        return btree_damage(t, first, "the data is outside the file");
+    if (t->reader)
+        return page_reader_get(t->reader, slot, first * t->page_bytes, bytes, out);
+    *out = slice_of(t->map.base + first * t->page_bytes, bytes);
     return RC_OK;
 }
 
-/* Return node i of the page, or NULL if the node's header or key is outside the page. */
-static const uint8_t *node_at(const struct btree *t, const struct btree_level *l, unsigned i,
-                              struct slice *key)
+/* Return true if key i of page a is below key j of page b. */
+static bool is_below(const struct btree *t, const struct btree_level *a, unsigned i,
+                     const struct btree_level *b, unsigned j)
 {
-    size_t at = load_u16(l->page + PAGE_HEAD + 2 * (size_t)i);
-    if (at + NODE_HEAD > t->page_bytes)
-        return NULL;
-    const uint8_t *node = l->page + at;
-    *key = slice_of(node + NODE_HEAD, load_u16(node + NODE_KEY_LEN_AT));
-    return at + NODE_HEAD + key->n <= t->page_bytes ? node : NULL;
+    struct slice x;
+    struct slice y;
+    return page_node(a->page, i, &x) && page_node(b->page, j, &y) &&
+           page_key_cmp(t->kind, x, y) < 0;
 }
 
-/* A malformed node gives an invalid page number. */
-static uint64_t child_of(const struct btree *t, const struct btree_level *l)
+static enum rc check_page(const struct btree_cursor *c, const struct btree_level *l, bool leaf)
 {
-    struct slice key;
-    const uint8_t *node = node_at(t, l, l->at, &key);
-    return node ? load_u32(node) | (uint64_t)load_u16(node + NODE_FLAGS_AT) << 32 : UINT64_MAX;
+    const struct btree *t = c->tree;
+    uint64_t *checked = t->checked ? &t->checked[l->number % BTREE_CHECKED_SLOTS] : NULL;
+    const char *fault =
+        checked && *checked == l->number ? NULL : page_fault(l->page, l->n, t->kind);
+    if (fault)
+        return btree_damage(t, l->number, fault);
+    if (checked)
+        *checked = l->number;
+    for (const struct btree_level *up = c->path; leaf && up < l; up++)
+        if ((up->at > 0 && is_below(t, l, 0, up, up->at)) ||
+            (up->at + 1 < up->n && !is_below(t, l, l->n - 1, up, up->at + 1)))
+            return btree_damage(t, l->number, "the keys do not match the branch pages");
+    return RC_OK;
+}
+
+/* Open the page that the level above refers to. */
+static enum rc open_page(struct btree_cursor *c, unsigned level)
+{
+    const struct btree *t = c->tree;
+    struct btree_level *l = &c->path[level];
+    bool leaf = level + 1 == t->record.depth;
+    *l = (struct btree_level){.number = level ? page_child(l[-1].page, l[-1].at) : t->record.root};
+    enum rc rc = read_pages(t, level, l->number, t->page_bytes, &l->page);
+    if (rc != RC_OK)
+        return rc;
+    if (t->residency && !residency_has(t->residency, &t->map, l->page))
+        return RC_AGAIN;
+    l->n = page_nodes(l->page, l->number, leaf ? PAGE_LEAF : PAGE_BRANCH);
+    if (l->n == 0)
+        return btree_damage(t, l->number, "the page header is invalid");
+    return c->checks ? check_page(c, l, leaf) : RC_OK;
 }
 
 /* In a leaf, find the first key that is not below `from`. In a branch, find the last key that is
@@ -85,9 +82,9 @@ static enum rc search(const struct btree *t, struct btree_level *l, bool leaf, s
     while (lo < hi) {
         unsigned mid = (lo + hi) / 2;
         struct slice key;
-        if (!node_at(t, l, mid, &key))
-            return RC_CORRUPT;
-        int order = slice_cmp(key, from);
+        if (!page_node(l->page, mid, &key))
+            return btree_damage(t, l->number, "a key is outside the page");
+        int order = page_key_cmp(t->kind, key, from);
         if (order < 0 || (order == 0 && !leaf))
             lo = mid + 1;
         else
@@ -99,29 +96,69 @@ static enum rc search(const struct btree *t, struct btree_level *l, bool leaf, s
 
 /* ---- Moving ---- */
 
-static enum rc descend(struct btree_cursor *c, const struct btree *t, unsigned depth,
+static enum rc descend(struct btree_cursor *c, const struct btree *t, unsigned depth, bool checks,
                        struct slice from)
 {
     enum rc rc = depth > 0 ? RC_OK : RC_END;
     c->tree = t;
     c->depth = depth;
+    c->checks = checks;
     for (unsigned level = 0; level < depth && rc == RC_OK; level++) {
-        rc = open_page(c, level, level == 0 ? t->root : child_of(t, &c->path[level - 1]));
+        rc = open_page(c, level);
         if (rc == RC_OK)
-            rc = search(t, &c->path[level], level + 1 == t->depth, from);
+            rc = search(t, &c->path[level], level + 1 == t->record.depth, from);
     }
     return rc;
 }
 
-static bool is_past_leaf(const struct btree_cursor *c)
+/* Open the pages from `level` down, along their first or last nodes. */
+static enum rc descend_edge(struct btree_cursor *c, unsigned level, bool last)
 {
-    return c->path[c->depth - 1].at == c->path[c->depth - 1].n;
+    enum rc rc = RC_OK;
+    for (; level < c->depth && rc == RC_OK; level++) {
+        rc = open_page(c, level);
+        if (rc == RC_OK && last)
+            c->path[level].at = c->path[level].n - 1;
+    }
+    return rc;
+}
+
+/* A damaged key in the previous row or in a branch can make a search skip rows. */
+static enum rc check_previous(const struct btree_cursor *from)
+{
+    struct btree_cursor c = *from;
+    struct page_row row;
+    unsigned level = c.depth;
+    while (level > 0 && c.path[level - 1].at == 0)
+        level--;
+    if (level == 0)
+        return RC_OK;
+    c.path[level - 1].at--;
+    enum rc rc = descend_edge(&c, level, true);
+    return rc == RC_OK ? btree_row(&c, &row) : rc;
+}
+
+static bool is_at(const struct btree_level *leaf, struct slice key)
+{
+    struct slice found;
+    return leaf->at < leaf->n && page_node(leaf->page, leaf->at, &found) && slice_eq(found, key);
 }
 
 enum rc btree_seek(struct btree_cursor *c, const struct btree *t, struct slice from)
 {
-    enum rc rc = descend(c, t, t->depth, from);
-    return rc == RC_OK && is_past_leaf(c) ? btree_next(c) : rc;
+    enum rc rc = descend(c, t, t->record.depth, true, from);
+    if (rc != RC_OK)
+        return rc;
+    const struct btree_level *leaf = &c->path[c->depth - 1];
+    if (!is_at(leaf, from))
+        rc = check_previous(c);
+    return rc == RC_OK && leaf->at == leaf->n ? btree_next(c) : rc;
+}
+
+enum rc btree_last(struct btree_cursor *c, const struct btree *t)
+{
+    *c = (struct btree_cursor){.tree = t, .depth = t->record.depth, .checks = true};
+    return c->depth > 0 ? descend_edge(c, 0, true) : RC_END;
 }
 
 enum rc btree_next(struct btree_cursor *c)
@@ -132,104 +169,141 @@ enum rc btree_next(struct btree_cursor *c)
     if (level == 0)
         return RC_END;
     c->path[level - 1].at++;
-    enum rc rc = RC_OK;
-    for (; level < c->depth && rc == RC_OK; level++)
-        rc = open_page(c, level, child_of(c->tree, &c->path[level - 1]));
-    return rc;
+    return descend_edge(c, level, false);
 }
 
-enum rc btree_row(const struct btree_cursor *c, struct slice *key, struct slice *value)
+/* ---- Rows ---- */
+
+enum rc btree_row(const struct btree_cursor *c, struct page_row *row)
 {
     const struct btree *t = c->tree;
     const struct btree_level *leaf = &c->path[c->depth - 1];
-    const uint8_t *node = node_at(t, leaf, leaf->at, key);
-    if (!node)
-        return RC_CORRUPT;
-    const uint8_t *data = key->p + key->n;
-    uint64_t room = t->page_bytes - (uint64_t)(data - leaf->page);
-    if (load_u16(node + NODE_FLAGS_AT) & NODE_BIG) {
-        uint64_t run = room < sizeof(run) ? UINT64_MAX : load_u64(data);
-        if (run >= t->pages)
-            return RC_CORRUPT;
-        data = t->map.base + run * t->page_bytes + PAGE_HEAD;
-        room = (t->pages - run) * t->page_bytes - PAGE_HEAD;
+    if (!page_row(leaf->page, leaf->at, row))
+        return btree_damage(t, leaf->number, "a row is outside the page");
+    if (row->run) {
+        enum rc rc = read_pages(t, VALUE_SLOT, row->run, PAGE_HEAD + row->value.n, &row->value);
+        if (rc != RC_OK)
+            return rc;
+        row->value = slice_skip(row->value, PAGE_HEAD);
     }
-    if (load_u32(node) > room)
-        return RC_CORRUPT;
-    *value = slice_of(data, load_u32(node));
+    if (t->kind == TREE_SEALED && !row_unseal(t->name, row->key, row->value, &row->value))
+        return btree_damage(t, leaf->number, "a row is damaged (checksum mismatch)");
+    if (t->kind == TREE_FREE &&
+        (row->key.n != sizeof(uint64_t) || !page_free_list(row->value, t->last_page, &row->value)))
+        return btree_damage(t, leaf->number, "a list of free pages is malformed");
     return RC_OK;
 }
 
+enum rc btree_run_pages(const struct btree *t, const struct page_row *row, uint64_t *n)
+{
+    *n = 0;
+    if (!row->run)
+        return RC_OK;
+    const uint8_t *head = row->value.p - PAGE_HEAD - (t->kind == TREE_FREE ? sizeof(uint64_t) : 0);
+    *n = load_u32(head + PAGE_LOWER_AT);
+    if (load_u64(head) != row->run || load_u16(head + PAGE_FLAGS_AT) != PAGE_RUN ||
+        *n * t->page_bytes < PAGE_HEAD + row->value.n || *n > t->pages - row->run)
+        return btree_damage(t, row->run, "the header of an overflow page is invalid");
+    return RC_OK;
+}
+
+/* A damaged key can equal its neighbor's. */
+static bool is_only_match(const struct btree *t, const struct btree_level *l, struct slice key)
+{
+    return is_at(l, key) && (l->at + 1 == l->n || is_below(t, l, l->at, l, l->at + 1));
+}
+
+/* A row that is found has a checksum, so only a failed search must validate whole pages. */
 enum rc btree_get(const struct btree *t, struct slice key, struct slice *value)
 {
     struct btree_cursor c;
-    struct slice found;
-    enum rc rc = descend(&c, t, t->depth, key);
-    if (rc == RC_END || (rc == RC_OK && is_past_leaf(&c)))
+    struct page_row row;
+    enum rc rc = descend(&c, t, t->record.depth, false, key);
+    if (rc == RC_OK && !is_only_match(t, &c.path[c.depth - 1], key))
+        rc = btree_seek(&c, t, key);
+    if (rc == RC_OK)
+        rc = btree_row(&c, &row);
+    if (rc == RC_END || (rc == RC_OK && !slice_eq(row.key, key)))
         return RC_NOT_FOUND;
     if (rc == RC_OK)
-        rc = btree_row(&c, &found, value);
-    return rc == RC_OK && !slice_eq(found, key) ? RC_NOT_FOUND : rc;
-}
-
-enum rc btree_seek_leaf(struct btree_cursor *c, const struct btree *t, struct slice from)
-{
-    return descend(c, t, t->depth > 0 ? t->depth - 1 : 0, from);
-}
-
-enum rc btree_leaf(const struct btree_cursor *c, struct slice *page)
-{
-    const struct btree *t = c->tree;
-    uint64_t number = child_of(t, &c->path[c->depth - 1]);
-    if (number >= t->pages)
-        return RC_CORRUPT;
-    *page = slice_of(t->map.base + number * t->page_bytes, t->page_bytes);
-    return RC_OK;
-}
-
-/* ---- Scanning ---- */
-
-/* Return true if the keys of the current leaf ascend, and lie within the bounds that the branch
- * pages above it set. */
-static bool is_leaf_in_order(const struct btree_cursor *c)
-{
-    const struct btree *t = c->tree;
-    const struct btree_level *leaf = &c->path[c->depth - 1];
-    struct slice first = {0};
-    struct slice last = {0};
-    struct slice key;
-    for (unsigned i = 0; i < leaf->n; i++) {
-        if (!node_at(t, leaf, i, &key) || (i > 0 && slice_cmp(last, key) >= 0))
-            return false;
-        first = i == 0 ? key : first;
-        last = key;
-    }
-    for (const struct btree_level *l = c->path; l < leaf; l++) {
-        if (l->at > 0 && (!node_at(t, l, l->at, &key) || slice_cmp(first, key) < 0))
-            return false;
-        if (l->at + 1 < l->n && (!node_at(t, l, l->at + 1, &key) || slice_cmp(last, key) >= 0))
-            return false;
-    }
-    return true;
+        *value = row.value;
+    return rc;
 }
 
 enum rc btree_scan(const struct btree *t, struct slice from,
                    bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
 {
     struct btree_cursor c;
-    struct slice key;
-    struct slice value;
-    enum rc rc = descend(&c, t, t->depth, from);
+    struct page_row row;
+    uint64_t rows = 0;
+    uint64_t digest = 0;
+    enum rc rc = btree_seek(&c, t, from);
+    bool all = rc == RC_OK;
+    for (unsigned level = 0; all && level < c.depth; level++)
+        all = c.path[level].at == 0;
     for (; rc == RC_OK; rc = btree_next(&c)) {
-        if (!is_leaf_in_order(&c))
-            return RC_CORRUPT;
-        for (; !is_past_leaf(&c); c.path[c.depth - 1].at++) {
-            rc = btree_row(&c, &key, &value);
-            if (rc == RC_OK && t->residency && !residency_has(t->residency, &t->map, value))
-                rc = RC_AGAIN;
-            if (rc != RC_OK || !fn(arg, key, value))
-                return rc;
-        }
+        rc = btree_row(&c, &row);
+        if (rc == RC_OK && t->residency && !residency_has(t->residency, &t->map, row.value))
+            rc = RC_AGAIN;
+        if (rc != RC_OK || !fn(arg, row.key, row.value))
+            return rc;
+        rows++;
+        digest += all && t->has_digest ? btree_digest(t, row.key, row.value) : 0;
     }
-    return rc == RC_END ? RC_OK : rc;
+    if (rc != RC_END)
+        return rc;
+    return all ? btree_check_totals(t, rows, digest) : RC_OK;
+}
+
+/* ---- Checks beyond one page ---- */
+
+/* The value of a revision never changes, so table `key` needs no value to be read. Squaring keeps
+ * the differences between CRCs, which are linear, from cancelling each other in the sum. */
+uint64_t btree_digest(const struct btree *t, struct slice key, struct slice value)
+{
+    uint64_t crc = 0;
+    if (t->kind == TREE_SEALED)
+        crc = load_u32(value.p + value.n);
+    else if (key.n >= sizeof(uint64_t) && load_u64_big(key.p) >= t->digest_from)
+        crc = crc32c(0, key);
+    return crc * crc;
+}
+
+enum rc btree_check_totals(const struct btree *t, uint64_t rows, uint64_t digest)
+{
+    if (rows != t->record.rows)
+        return storage_report_damage(t->storage,
+                                     "table %s has %" PRIu64 " rows instead of %" PRIu64, t->name,
+                                     rows, t->record.rows);
+    if (t->has_digest && digest != t->digest)
+        return storage_report_damage(
+            t->storage, "table %s has an outdated or damaged page (digest mismatch)", t->name);
+    return RC_OK;
+}
+
+enum rc btree_check_siblings(const struct btree_cursor *c)
+{
+    struct btree_cursor sibling = *c;
+    enum rc rc = RC_OK;
+    for (unsigned level = c->depth - 1; level > 0; level--) {
+        struct btree_level *parent = &sibling.path[level - 1];
+        unsigned at = parent->at;
+        parent->at = at > SIBLINGS ? at - SIBLINGS : 0;
+        for (; rc == RC_OK && parent->at <= at + SIBLINGS && parent->at < parent->n; parent->at++)
+            rc = descend_edge(&sibling, level, false);
+    }
+    return rc;
+}
+
+/* ---- Leaves ---- */
+
+enum rc btree_seek_leaf(struct btree_cursor *c, const struct btree *t, struct slice from)
+{
+    return descend(c, t, t->record.depth > 0 ? t->record.depth - 1 : 0, false, from);
+}
+
+enum rc btree_leaf(const struct btree_cursor *c, struct slice *page)
+{
+    const struct btree_level *l = &c->path[c->depth - 1];
+    return read_pages(c->tree, c->depth, page_child(l->page, l->at), c->tree->page_bytes, page);
 }

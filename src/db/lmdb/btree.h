@@ -1,54 +1,74 @@
-/* btree - a cursor over the B+tree of one LMDB table that can stop before a page that is not in
- * memory. LMDB's own cursor cannot do that, and does not reveal which pages it will read next.
+/* btree - a cursor over the B+tree of one LMDB table. Unlike LMDB's own cursor, it does not trust
+ * the pages, can stop before a page that is not in memory, and reveals which pages come next.
  *
  * Every function returns RC_AGAIN if it needs a page that tree.residency does not have, and
- * RC_CORRUPT if a page is malformed. */
+ * RC_CORRUPT after it has reported damage. */
 #ifndef MOAT_DB_LMDB_BTREE_H
 #define MOAT_DB_LMDB_BTREE_H
 
-#include "core/base/cc.h"
-#include "db/lmdb/layout.h"
+#include "db/lmdb/page_reader.h"
 #include "db/lmdb/residency.h"
 
-#include <lmdb.h>
+#define BTREE_CHECKED_SLOTS 256
 
-/* A table as one read transaction sees it. It is valid until that transaction ends. */
+/* A table as of one commit. It is valid while a read transaction protects that commit. */
 struct btree {
+    struct storage *storage; /* receives reports of damage */
     struct map map;
-    uint32_t page_bytes;
-    uint64_t pages; /* all page numbers are below this */
-    uint64_t root;
-    unsigned depth;              /* 0 if the table is empty */
+    struct page_reader *reader;  /* if set, it replaces the map; seek only the first row then */
     struct residency *residency; /* NULL: pages are read even if that blocks */
+    uint64_t *checked;           /* NULL, or a cache of the numbers of pages with a valid layout */
+    uint32_t page_bytes;
+    uint64_t pages;     /* the readable pages are below this number */
+    uint64_t last_page; /* free pages may be beyond the end of the file */
+    const char *name;
+    enum tree_kind kind;
+    struct tree_record record;
+    bool has_digest;
+    uint64_t digest;      /* the sum of btree_digest over all rows */
+    uint64_t digest_from; /* the first revision that the digest of table `key` covers */
 };
 
 struct btree_cursor {
     const struct btree *tree;
     unsigned depth; /* number of levels that the cursor descends */
+    bool checks;    /* validate all nodes of each page, not only those that are used */
     struct btree_level {
-        const uint8_t *page;
+        struct slice page;
+        uint64_t number;
         unsigned at;
         unsigned n;
     } path[DEPTH_MAX];
 };
 
-/* Set root, depth and pages for the named table. The caller sets the other fields. */
-MUST_USE enum rc btree_open(struct btree *t, MDB_txn *txn, const char *table);
+enum rc btree_damage(const struct btree *t, uint64_t page, const char *fault);
 
-/* Move to the first row whose key is not below `from`. Returns RC_END if there is none. */
+/* Move to the first row whose key is not below `from`. Returns RC_END if there is none. Keys have
+ * no checksum of their own, so the cursor validates each page before it uses any row. */
 MUST_USE enum rc btree_seek(struct btree_cursor *c, const struct btree *t, struct slice from);
+/* Move to the last row. Returns RC_END if the tree is empty. */
+MUST_USE enum rc btree_last(struct btree_cursor *c, const struct btree *t);
 /* Move to the next row, or to the next leaf after btree_seek_leaf. Returns RC_END after the last.
  */
 MUST_USE enum rc btree_next(struct btree_cursor *c);
-/* Get the current row. The bytes of a large value are neither read nor tested for residency. */
-MUST_USE enum rc btree_row(const struct btree_cursor *c, struct slice *key, struct slice *value);
+/* Get the current row. In a TREE_SEALED, the value is verified and excludes its checksum; in a
+ * TREE_FREE, it is the page numbers. Other large values are not read from the map. */
+MUST_USE enum rc btree_row(const struct btree_cursor *c, struct page_row *row);
+/* Validate the header of a row's overflow pages, and get their number (0 for a small value). */
+MUST_USE enum rc btree_run_pages(const struct btree *t, const struct page_row *row, uint64_t *n);
 /* Find a value as btree_row does. Returns RC_NOT_FOUND if the key is missing. */
 MUST_USE enum rc btree_get(const struct btree *t, struct slice key, struct slice *value);
-/* Call fn for each row whose key is not below `from`, until it returns false. Keys have no
- * checksum, and a caller that stops at a damaged key would miss all later rows. The scan therefore
- * returns RC_CORRUPT before the first row of a leaf whose keys are out of order. */
+/* Call fn for each row whose key is not below `from`, until it returns false. A scan of all rows
+ * ends with btree_check_totals. */
 MUST_USE enum rc btree_scan(const struct btree *t, struct slice from,
                             bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
+
+/* Return what a row adds to the table's digest. The checksum of a sealed value must follow it. */
+uint64_t btree_digest(const struct btree *t, struct slice key, struct slice value);
+/* Compare the number and the digest of all rows with the recorded ones. */
+MUST_USE enum rc btree_check_totals(const struct btree *t, uint64_t rows, uint64_t digest);
+/* Validate the pages with which LMDB may merge the cursor's pages after a deletion. */
+MUST_USE enum rc btree_check_siblings(const struct btree_cursor *c);
 
 /* Move to the leaf page where `from` belongs, without reading that page. Returns RC_END if the tree
  * has no branch page. */

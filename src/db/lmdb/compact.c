@@ -57,7 +57,8 @@ enum rc store_compact(const char *path, struct err *err)
     struct storage *storage = NULL;
     if (access(path, R_OK | W_OK) < 0)
         return err_set(err, rc_of_errno(errno), "stat %s: %s", path, rc_text(rc_of_errno(errno)));
-    enum rc rc = store_open(&(struct store_options){.path = path}, &storage, err);
+    enum rc rc =
+        store_open(&(struct store_options){.path = path, .verifies_all = true}, &storage, err);
     if (rc != RC_OK)
         return rc;
     struct store *s = CONTAINER_OF(storage, struct store, storage);

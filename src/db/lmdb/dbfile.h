@@ -1,33 +1,39 @@
-/* dbfile - validates an LMDB file with pread before it is mapped.
- *
- * LMDB trusts its file, so reading a truncated file raises SIGBUS. This module checks that the file
- * is an LMDB file, that both meta pages are valid, and that every page used by the newest commit
- * exists. docs/internals/formats/store.md describes the relevant parts of LMDB 0.9's layout. */
+/* dbfile - recognizes an LMDB file, and validates its two header pages
+ * (docs/internals/formats/store.md). */
 #ifndef MOAT_DB_LMDB_DBFILE_H
 #define MOAT_DB_LMDB_DBFILE_H
 
-#include "core/base/cc.h"
-#include "core/base/err.h"
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "db/lmdb/page_reader.h"
 
 /* LMDB's maximum page size, even on machines with larger pages. */
 #define DBFILE_PAGE_BYTES_MAX 32768
+#define DBFILE_HEADER_BYTES   152
+#define DBFILE_TXN_AT         144
 
-struct dbfile {
-    uint64_t size;       /* file size in bytes */
-    uint64_t last_page;  /* number of the highest page ever used */
-    uint32_t page_bytes; /* 0 if the file is empty and has yet to be initialized */
+struct dbfile_header {
+    uint64_t txn;
+    uint64_t last_page; /* number of the highest page ever used */
+    uint64_t page_bytes;
+    struct tree_record free;
+    struct tree_record tables;
 };
 
 /* Return true if fd is an LMDB file, even a damaged one. */
 bool dbfile_is_ours(int fd);
 
-/* Validate the open file, whose contents are untrusted. path is used only in error messages. Fails
- * with RC_FOREIGN, RC_VERSION, RC_CORRUPT, RC_UNSUPPORTED or the error of a failed read. */
-MUST_USE enum rc dbfile_check(int fd, const char *path, struct dbfile *out, struct err *err);
+/* Return the offset of header page 1, which is the page size, or 0 if that page is not found. */
+uint32_t dbfile_find_second_header(int fd);
+
+/* Parse header page i. *out is set even if damage is reported. */
+MUST_USE enum rc dbfile_parse_header(struct storage *storage, const uint8_t *page, uint64_t i,
+                                     struct dbfile_header *out);
+
+/* Refuse a file of another program (RC_FOREIGN) or LMDB version (RC_VERSION). Damaged files pass.
+ * path is used only in error messages. */
+MUST_USE enum rc dbfile_check_type(int fd, const char *path, struct err *err);
+
+/* Validate both header pages, and get the newer one. */
+MUST_USE enum rc dbfile_read_header(struct page_reader *r, struct dbfile_header *out);
 
 /* Read exactly n bytes at offset `at`. Returns RC_CORRUPT if the file is too short. */
 MUST_USE enum rc dbfile_read(int fd, void *p, size_t n, uint64_t at);

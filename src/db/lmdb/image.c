@@ -3,46 +3,44 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
-#include "db/lmdb/dbfile.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/verify.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-/* LMDB's header pages: docs/internals/formats/store.md. Commits write the two in turn. */
-#define HEADERS        2u
-#define HEADER_LAST_AT 136u /* the number of the last page */
-#define HEADER_TXN_AT  144u
-#define TRIES_MAX      100u /* to read one between two commits */
 
 struct image {
     struct store *store;
     struct storage_view *view;
+    struct storage_check *check;
     uint64_t pages;
     uint8_t *headers;
     uint8_t *free; /* a bit for each free page */
 };
 
-static bool lacks_room(const struct store *s)
+static enum rc read_file(struct store *s, uint8_t *out, size_t n, uint64_t at)
 {
-    return atomic_load(&s->room_tight) || atomic_load(&s->ended);
+    enum rc rc = dbfile_read(s->fd, out, n, at);
+    if (rc == RC_CORRUPT || (rc != RC_OK && errno == EIO))
+        return storage_report_damage(&s->storage, "cannot read %zu bytes at offset %" PRIu64, n,
+                                     at);
+    return storage_damage(&s->storage) ? RC_CORRUPT : rc;
 }
 
-/* A view does not protect its header page. RC_AGAIN: another commit came in between. */
+/* A view does not protect its header page, so no commit may run meanwhile. */
 static enum rc hold_commit(struct image *image)
 {
     struct store *s = image->store;
-    MDB_envinfo info = {0};
-    store_ops.view_close(image->view);
+    store_lock(&s->commit_lock);
     image->view = store_ops.view_open(&s->storage);
-    if (!image->view)
-        return RC_LIMIT;
-    uint64_t txn = mdb_txn_id(image->view->txn);
-    enum rc rc = dbfile_read(s->fd, image->headers, s->page_bytes, txn % HEADERS * s->page_bytes);
+    enum rc rc = image->view ? commit_check(s, NULL, 0) : RC_LIMIT;
     if (rc == RC_OK)
-        rc = store_rc(mdb_env_info(s->env, &info));
-    return rc == RC_OK && info.me_last_txnid != txn ? RC_AGAIN : rc;
+        rc = read_file(s, image->headers, s->page_bytes,
+                       mdb_txn_id(image->view->txn) % HEADER_PAGES * s->page_bytes);
+    store_unlock(&s->commit_lock);
+    return rc;
 }
 
 /* Both name the trees of this commit: those of the one before it are among the free pages. */
@@ -51,10 +49,10 @@ static void make_headers(struct image *image)
     size_t page_bytes = image->store->page_bytes;
     uint64_t txn = mdb_txn_id(image->view->txn);
     memcpy(image->headers + page_bytes, image->headers, page_bytes);
-    for (uint64_t i = 0; i < HEADERS; i++) {
+    for (uint64_t i = 0; i < HEADER_PAGES; i++) {
         uint8_t *header = image->headers + i * page_bytes;
         store_u64(header, i);
-        store_u64(header + HEADER_TXN_AT, txn % HEADERS == i ? txn : txn - 1);
+        store_u64(header + DBFILE_TXN_AT, txn % HEADER_PAGES == i ? txn : txn - 1);
     }
 }
 
@@ -62,15 +60,13 @@ enum rc image_open(struct storage *storage, struct image **out, uint64_t *size)
 {
     struct store *s = CONTAINER_OF(storage, struct store, storage);
     struct image *image = mem_alloc(sizeof(*image));
-    *image = (struct image){.store = s, .headers = mem_calloc(HEADERS, s->page_bytes)};
-    enum rc rc = lacks_room(s) ? RC_NO_SPACE : RC_AGAIN;
-    for (unsigned i = 0; i < TRIES_MAX && rc == RC_AGAIN; i++)
-        rc = hold_commit(image);
+    *image = (struct image){.store = s, .headers = mem_calloc(HEADER_PAGES, s->page_bytes)};
+    enum rc rc = store_lacks_room(s) ? RC_NO_SPACE : hold_commit(image);
     if (rc == RC_OK) {
         make_headers(image);
-        image->pages = load_u64(image->headers + HEADER_LAST_AT) + 1;
+        image->pages = image->view->commit.tables.header.last_page + 1;
         image->free = mem_calloc((size_t)(image->pages / 8 + 1), 1);
-        rc = holes_mark(image->view->txn, UINT64_MAX, image->pages, image->free);
+        rc = holes_mark(&image->view->commit, UINT64_MAX, image->free);
     }
     if (rc != RC_OK) {
         image_close(image);
@@ -85,10 +81,17 @@ void image_close(struct image *image)
 {
     if (!image)
         return;
+    verify_close(image->check);
     store_ops.view_close(image->view);
     free(image->headers);
     free(image->free);
     free(image);
+}
+
+enum rc image_verify(struct image *image, size_t bytes)
+{
+    enum rc rc = image->check ? RC_OK : verify_view(image->view, &image->check);
+    return rc == RC_OK ? verify_step(image->check, bytes) : rc;
 }
 
 enum page_kind { PAGE_HEADER, PAGE_FREE, PAGE_USED };
@@ -96,9 +99,9 @@ enum page_kind { PAGE_HEADER, PAGE_FREE, PAGE_USED };
 static enum page_kind kind_at(const struct image *image, uint64_t at)
 {
     uint64_t page = at / image->store->page_bytes;
-    if (page < HEADERS)
+    if (page < HEADER_PAGES)
         return PAGE_HEADER;
-    return holes_is_marked(image->free, page) ? PAGE_FREE : PAGE_USED;
+    return page_is_marked(image->free, page) ? PAGE_FREE : PAGE_USED;
 }
 
 /* How many of these bytes are of the same kind as the first. */
@@ -114,7 +117,7 @@ static size_t run_at(const struct image *image, uint64_t at, size_t n)
 enum rc image_read(struct image *image, uint64_t at, size_t n, uint8_t *out)
 {
     must(at + n <= image->pages * image->store->page_bytes);
-    enum rc rc = lacks_room(image->store) ? RC_NO_SPACE : RC_OK;
+    enum rc rc = store_lacks_room(image->store) ? RC_NO_SPACE : RC_OK;
     while (n > 0 && rc == RC_OK) {
         size_t run = run_at(image, at, n);
         enum page_kind kind = kind_at(image, at);
@@ -123,7 +126,7 @@ enum rc image_read(struct image *image, uint64_t at, size_t n, uint8_t *out)
         else if (kind == PAGE_FREE)
             memset(out, 0, run);
         else
-            rc = dbfile_read(image->store->fd, out, run, at);
+            rc = read_file(image->store, out, run, at);
         at += run;
         out += run;
         n -= run;

@@ -18,6 +18,9 @@ struct image;
 MUST_USE enum rc image_open(struct storage *storage, struct image **out, uint64_t *size);
 void image_close(struct image *image); /* accepts NULL */
 
+/* Verify about `bytes` more bytes of the image, as storage_ops.check_step does. */
+MUST_USE enum rc image_verify(struct image *image, size_t bytes);
+
 /* Read n bytes at offset `at`, which must lie within the image. This function and image_open return
  * RC_NO_SPACE if the disk is nearly full and the store needs to reuse the image's pages. */
 MUST_USE enum rc image_read(struct image *image, uint64_t at, size_t n, uint8_t *out);

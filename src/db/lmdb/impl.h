@@ -2,10 +2,11 @@
 #ifndef MOAT_DB_LMDB_IMPL_H
 #define MOAT_DB_LMDB_IMPL_H
 
-#include "db/lmdb/btree.h"
+#include "core/base/must.h"
 #include "db/lmdb/map.h"
 #include "db/lmdb/reserve.h"
 #include "db/lmdb/row.h"
+#include "db/lmdb/tables.h"
 #include "db/lmdb/value_cache.h"
 #include "db/mvcc/storage.h"
 
@@ -25,9 +26,15 @@
 
 struct log;
 
+/* A commit, and the map through which it is read. */
+struct commit {
+    struct tables tables;
+    struct btree file;
+};
+
 /* An open database, shared between threads. The event loop owns `view`, `cache`, `keys` and
- * `residency`. The thread that commits owns `count_txn`, `reserve` and `pages`. The other fields
- * are atomic or are set when the store is opened. */
+ * `residency`. The thread that commits owns `count_txn` and `reserve`. The other fields
+ * have a lock, are atomic or are set when the store is opened. */
 struct store {
     struct storage storage; /* the generic interface; must be the first field */
     struct log *log;
@@ -51,20 +58,25 @@ struct store {
     struct value_cache cache;
     struct btree keys; /* table `key` as `view` shows it */
     struct residency residency;
-    uint64_t view_txn; /* ID of the commit that `view` shows */
+    struct commit view_commit; /* what `view` shows */
     void (*on_row)(void *arg);
     void *on_row_arg;
 
     MDB_txn *count_txn; /* Reads the page counts after a commit, and is reset at other times. */
     struct reserve reserve;
-    uint64_t end;                /* file size according to LMDB: the end of its last page */
-    uint64_t free_bytes;         /* size of the free pages that still occupy disk blocks */
-    uint64_t pages[TABLE_COUNT]; /* pages in each table's tree, excluding overflow pages */
+    uint64_t end;        /* file size according to LMDB: the end of its last page */
+    uint64_t free_bytes; /* size of the free pages that still occupy disk blocks */
     struct holes {
         uint8_t *marks; /* bitmap of free pages */
         uint64_t txn;   /* the commit that the bitmap describes */
         uint64_t at;    /* the page at which hole punching continues */
     } holes;
+
+    mtx_t commit_lock;      /* held during a commit, and to change the next two fields */
+    struct commit base;     /* what the next commit changes */
+    uint32_t free_list_crc; /* from commit_sum_free_list */
+    mtx_t last_lock;
+    struct commit last; /* what new views show; protected by last_lock */
 
     _Atomic(bool) dead; /* a write has failed, so no further writes are allowed */
     /* The LMDB environment cannot commit until it is reopened, which store_refresh does. */
@@ -86,6 +98,7 @@ struct store {
 struct storage_view {
     struct store *store;
     MDB_txn *txn;
+    struct commit commit;
     size_t ahead_bytes; /* how far scans read ahead */
     bool skip_values;   /* do not read large values ahead */
 };
@@ -109,8 +122,35 @@ static inline MDB_val val_of(struct slice s)
     return (MDB_val){s.n, p.theirs};
 }
 
-/* The names of the tables in LMDB (tables.c). */
-extern const char *const store_tables[TABLE_COUNT];
+static inline void store_lock(mtx_t *lock)
+{
+    must(mtx_lock(lock) == thrd_success);
+}
+
+static inline void store_unlock(mtx_t *lock)
+{
+    must(mtx_unlock(lock) == thrd_success);
+}
+
+/* Return true if long readers must end, so that commits can reuse pages. */
+static inline bool store_lacks_room(const struct store *s)
+{
+    return atomic_load(&s->room_tight) || atomic_load(&s->ended);
+}
+
+static inline struct btree commit_tree(const struct commit *c, unsigned tree)
+{
+    return tables_tree(&c->tables, &c->file, tree);
+}
+
+/* Renew the read transaction *txn, or begin one if it is NULL, and get its commit (commit.c). */
+MUST_USE enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out);
+/* Validate the pages that LMDB reads to commit ops. Fails if any damage is known. */
+MUST_USE enum rc commit_check(struct store *s, const struct storage_op *ops, size_t n);
+/* Validate the part of the free list that the next commit uses, and compute its checksum. */
+MUST_USE enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc);
+/* Report that the file no longer has the commit that the store remembers. */
+enum rc commit_report_change(struct store *s);
 
 /* Apply ops in an open transaction (batch.c). batch_need estimates how many bytes that may add to
  * the file. */
@@ -119,9 +159,9 @@ enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops,
 bool batch_rewrites(const struct storage_op *ops, size_t n);
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n);
 
-/* Raise the database file's format version to `needed`, unless the version is already higher
- * (open.c). */
-enum rc store_raise_format(struct store *s, MDB_txn *txn, uint32_t needed);
+/* Write rows of TABLE_OWN (open.c). */
+enum rc store_put_format(struct store *s, MDB_txn *txn, uint32_t format);
+enum rc store_put_digests(struct store *s, MDB_txn *txn, const struct digests *d);
 
 /* Close the LMDB environment and everything that was opened with it (open.c). */
 void store_close_env(struct store *s);
@@ -136,10 +176,9 @@ MUST_USE enum rc store_reopen(struct store *s, struct err *err);
 bool holes_punch(struct store *s);
 void holes_fini(struct holes *h);
 
-/* Set a bit in the bitmap `marks` for each page that is free in txn and was freed by a commit with
+/* Set a bit in the bitmap `marks` for each page that is free in c and was freed by a commit with
  * an ID below `kept` (punch_holes.c). */
-enum rc holes_mark(MDB_txn *txn, uint64_t kept, uint64_t pages, uint8_t *marks);
-bool holes_is_marked(const uint8_t *marks, uint64_t page);
+enum rc holes_mark(const struct commit *c, uint64_t kept, uint8_t *marks);
 
 /* Update the page counts after a commit (store.c). */
 enum rc store_count(struct store *s);
@@ -147,9 +186,8 @@ enum rc store_count(struct store *s);
 /* Publish the available disk space for storage_stats (store.c). */
 void store_note_room(struct store *s);
 
-/* Update the store's fields that depend on the event loop's read transaction, after that
- * transaction has advanced to a newer commit (store.c). */
-enum rc store_note_view(struct store *s);
+/* Advance the event loop's read transaction, which must be reset, to the last commit (store.c). */
+enum rc store_renew_view(struct store *s);
 
 /* The storage operations begin_cached, get_cached and scan_cached (cached.c). */
 void cached_begin(struct storage *base, uint64_t now_ns);

@@ -42,13 +42,6 @@ uint8_t *map_base(void *within, uint32_t page_bytes)
     return NULL;
 }
 
-struct slice map_page(const struct map *m, const void *within, uint32_t page_bytes)
-{
-    size_t at = (size_t)((const uint8_t *)within - m->base);
-    must(at < m->n);
-    return slice_of(m->base + at / page_bytes * page_bytes, page_bytes);
-}
-
 /* ---- SIGBUS. All of it async-signal-safe (signal-safety(7)) ---- */
 
 static void print_text(const char *text)

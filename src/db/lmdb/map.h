@@ -15,8 +15,6 @@ struct map {
  * failure. */
 uint8_t *map_base(void *within, uint32_t page_bytes);
 
-struct slice map_page(const struct map *m, const void *within, uint32_t page_bytes);
-
 /* Install a process-wide SIGBUS handler that prints the name of the unreadable file and exits. */
 void map_catch_sigbus(void);
 

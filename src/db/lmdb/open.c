@@ -1,14 +1,14 @@
 /* Opens a store: validates the file, reserves address space for it, opens or creates the tables,
  * and checks which member owns the data. */
+#include "core/base/compare.h"
 #include "core/base/log.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
-#include "db/lmdb/dbfile.h"
 #include "db/lmdb/impl.h"
 #include "db/lmdb/readers.h"
 #include "db/lmdb/store.h"
-#include "db/lmdb/tables.h"
+#include "db/lmdb/verify.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,10 +23,6 @@
 #define FILE_MODE   0600
 #define AHEAD_BYTES (512u << 10) /* asked for at once: of more the kernel would drop some */
 #define AHEAD_PAGES 16u          /* read in a row take as long as one by itself */
-
-#define KEY_FORMAT  "format" /* alone without a checksum: to be read in every format */
-#define KEY_CLUSTER "cluster_id"
-#define KEY_MEMBER  "member_id"
 
 static enum rc fail(struct store *s, int code, struct err *err, const char *doing)
 {
@@ -62,13 +58,16 @@ static enum rc open_locked(struct store *s, const char *path, int flags, struct 
 /* Release the reserve that an earlier run has left after the file's end; open_room allocates it
  * again. So on a full disk there is room for what is created in between. Also, XFS only counts such
  * blocks when they are new. */
-static enum rc open_file(struct store *s, struct err *err)
+static enum rc open_file(struct store *s, const struct store_options *opt, struct err *err)
 {
-    struct dbfile file;
+    struct stat st;
     enum rc rc = s->fd < 0 ? open_locked(s, s->path, 0, err) : RC_OK;
-    if (rc == RC_OK)
-        rc = dbfile_check(s->fd, s->path, &file, err);
-    if (rc == RC_OK && ftruncate(s->fd, (off_t)file.size))
+    if (rc != RC_OK)
+        return rc;
+    if (fstat(s->fd, &st) || !S_ISREG(st.st_mode))
+        return err_set(err, RC_INVALID, "%s is not a regular file", s->path);
+    rc = verify_file(s->fd, s->path, opt->verifies_all, err);
+    if (rc == RC_OK && ftruncate(s->fd, st.st_size))
         rc = fail(s, errno, err, "release the database's reserved disk space");
     return rc;
 }
@@ -108,7 +107,7 @@ static int try_map(struct store *s, const char *path, uint64_t bytes)
         return code;
     code = mdb_env_set_mapsize(s->env, bytes);
     if (!code)
-        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 2); /* TABLE_OWN, and an unknown one */
+        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 1); /* and TABLE_OWN */
     /* And the tally. */
     if (!code)
         code = mdb_env_set_maxreaders(s->env, STORE_VIEWS_MAX + 1);
@@ -177,27 +176,16 @@ static int put_format(MDB_txn *txn, MDB_dbi table, uint32_t format)
     return put_row(txn, table, KEY_FORMAT, slice_of(bytes, sizeof(bytes)));
 }
 
-/* MDB_CORRUPTED when it has another width. */
-static int get_format(MDB_txn *txn, MDB_dbi table, uint32_t *format)
+enum rc store_put_format(struct store *s, MDB_txn *txn, uint32_t format)
 {
-    MDB_val k = val_of(slice_str(KEY_FORMAT));
-    MDB_val v;
-    int code = mdb_get(txn, table, &k, &v);
-    if (code)
-        return code;
-    if (v.mv_size != sizeof(*format))
-        return MDB_CORRUPTED;
-    *format = load_u32(v.mv_data);
-    return 0;
+    return store_rc(put_format(txn, s->identity, format));
 }
 
-enum rc store_raise_format(struct store *s, MDB_txn *txn, uint32_t needed)
+enum rc store_put_digests(struct store *s, MDB_txn *txn, const struct digests *d)
 {
-    uint32_t format = 0;
-    int code = get_format(txn, s->identity, &format);
-    if (!code && format < needed)
-        code = put_format(txn, s->identity, needed);
-    return store_rc(code);
+    uint8_t stored[sizeof(*d) + ROW_CRC_LEN];
+    row_seal(TABLE_OWN, SLICE_LIT(KEY_DIGESTS), slice_of(d, sizeof(*d)), stored);
+    return store_rc(put_row(txn, s->identity, KEY_DIGESTS, slice_of(stored, sizeof(stored))));
 }
 
 static int put_id(MDB_txn *txn, MDB_dbi table, const char *key, uint64_t id)
@@ -234,17 +222,6 @@ static enum rc put_owner(struct store *s, MDB_txn *txn, const struct store_optio
     return code ? fail(s, code, err, "write the member ID and cluster ID to the database") : RC_OK;
 }
 
-static enum rc make_tables(struct store *s, MDB_txn *txn, const struct store_options *opt,
-                           struct err *err)
-{
-    int code = mdb_dbi_open(txn, TABLE_OWN, MDB_CREATE, &s->identity);
-    for (size_t t = 0; t < TABLE_COUNT && !code; t++)
-        code = mdb_dbi_open(txn, store_tables[t], MDB_CREATE, &s->tables[t]);
-    if (!code)
-        code = put_format(txn, s->identity, STORE_FORMAT);
-    return code ? fail(s, code, err, "create the database tables") : put_owner(s, txn, opt, err);
-}
-
 /* The stored IDs decide who owns the data, whatever the flags say. Data without an owner go to the
  * first server that opens them. */
 static enum rc find_owner(struct store *s, MDB_txn *txn, const struct store_options *opt,
@@ -261,100 +238,26 @@ static enum rc find_owner(struct store *s, MDB_txn *txn, const struct store_opti
     return free || opt->adopts ? put_owner(s, txn, opt, err) : RC_OK;
 }
 
-/* A key as a sentence can have it: meta's are words, most others are numbers. */
-static void name_key(struct slice key, char *out, size_t n)
+static int open_each_table(struct store *s, MDB_txn *txn, unsigned flags)
 {
-    bool word = true;
-    for (size_t i = 0; i < key.n; i++)
-        word = word && key.p[i] > ' ' && key.p[i] < 0x7f;
-    size_t shown = (n - 1) / (word ? 1 : 2);
-    out[0] = '\0';
-    for (size_t i = 0; i < key.n && i < shown; i++)
-        (void)snprintf(out + (word ? i : 2 * i), 3, word ? "%c" : "%02x", key.p[i]);
+    int code = mdb_dbi_open(txn, TABLE_OWN, flags, &s->identity);
+    for (size_t t = 0; t < TABLE_COUNT && !code; t++)
+        code = mdb_dbi_open(txn, store_tables[t], flags, &s->tables[t]);
+    return code;
 }
 
-static enum rc check_table(struct store *s, MDB_txn *txn, enum table t, struct err *err)
-{
-    MDB_cursor *cursor;
-    MDB_val k = {0};
-    MDB_val v;
-    struct slice value;
-    char name[65];
-    enum rc rc = RC_OK;
-    int code = mdb_cursor_open(txn, s->tables[t], &cursor);
-    if (code)
-        return fail(s, code, err, "read the database tables");
-    while (rc == RC_OK && (code = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0) {
-        if (row_unseal(store_tables[t], slice_of_val(&k), slice_of_val(&v), &value))
-            continue;
-        name_key(slice_of_val(&k), name, sizeof(name));
-        rc = err_set(
-            err, RC_CORRUPT,
-            "%s: table %s: the row with key %s is damaged (checksum mismatch); restore this member "
-            "from a snapshot, or remove its data and add it to the cluster again",
-            s->path, store_tables[t], name);
-    }
-    mdb_cursor_close(cursor);
-    return rc == RC_OK && code != MDB_NOTFOUND ? fail(s, code, err, "read the database tables")
-                                               : rc;
-}
-
-/* Check the tables that are read only once, at start: permissions, members, whether authentication
- * is on. The values of `key` are checked when they are read. */
-static enum rc check_rows(struct store *s, MDB_txn *txn, struct err *err)
-{
-    enum rc rc = RC_OK;
-    for (enum table t = 0; t < TABLE_COUNT && rc == RC_OK; t++)
-        if (t != TABLE_KEY)
-            rc = check_table(s, txn, t, err);
-    return rc;
-}
-
-static enum rc find_tables(struct store *s, MDB_txn *txn, const struct store_options *opt,
-                           struct err *err)
-{
-    uint32_t format = 0;
-    int code = get_format(txn, s->identity, &format);
-    if (code || format == 0)
-        return err_set(err, RC_CORRUPT, "%s: cannot read the database format version: %s", s->path,
-                       code ? mdb_strerror(code) : "0 is not a valid version");
-    if (format > STORE_FORMAT_NEWEST)
-        return err_set(err, RC_VERSION,
-                       "%s has database format %" PRIu32
-                       ", but this moat supports formats up to %u: run the version that wrote it, "
-                       "or a newer one",
-                       s->path, format, STORE_FORMAT_NEWEST);
-    if (format < STORE_FORMAT)
-        return err_set(err, RC_VERSION,
-                       "%s has database format %" PRIu32
-                       ", but this moat needs format %u or later: save a snapshot with the version "
-                       "that wrote it (moat ctl snapshot save), and import the snapshot into a new "
-                       "data directory (moat import --snapshot)",
-                       s->path, format, STORE_FORMAT);
-    enum rc rc = tables_open(s, txn, format, err);
-    if (rc == RC_OK)
-        rc = find_owner(s, txn, opt, err);
-    return rc == RC_OK ? check_rows(s, txn, err) : rc;
-}
-
+/* verify_file has established that any missing table may be created. */
 static enum rc tables_in(struct store *s, MDB_txn *txn, const struct store_options *opt,
                          struct err *err)
 {
-    MDB_stat root;
-    int code = mdb_stat(txn, 1, &root);
-    if (code)
-        return fail(s, code, err, "read the database's root table");
-    /* New, or its creation was interrupted. */
-    if (root.ms_entries == 0)
-        return make_tables(s, txn, opt, err);
-    code = mdb_dbi_open(txn, TABLE_OWN, 0, &s->identity);
-    if (code == MDB_NOTFOUND || code == MDB_INCOMPATIBLE)
-        return err_set(err, RC_FOREIGN,
-                       "%s is an LMDB file that belongs to another program. Move it away, or use "
-                       "another data directory.",
-                       s->path);
-    return code ? fail(s, code, err, "open the database table " TABLE_OWN)
-                : find_tables(s, txn, opt, err);
+    bool is_new = mdb_txn_id(txn) == 1; /* or its creation was interrupted */
+    int code = open_each_table(s, txn, MDB_CREATE);
+    if (!code && is_new)
+        code = put_format(txn, s->identity, STORE_FORMAT);
+    if (code) /* MDB_INCOMPATIBLE: the table's name is there, but its record is damaged */
+        return fail(s, code == MDB_INCOMPATIBLE ? MDB_CORRUPTED : code, err,
+                    "open the database tables");
+    return is_new ? put_owner(s, txn, opt, err) : find_owner(s, txn, opt, err);
 }
 
 static enum rc open_tables(struct store *s, const struct store_options *opt, struct err *err)
@@ -443,11 +346,15 @@ static enum rc open_views(struct store *s, struct err *err)
     s->page_bytes = root.ms_psize; /* of the machine that made the file */
     s->map = (struct map){map_base(v.mv_data, s->page_bytes), info.me_mapsize};
     must(s->map.base);
-    enum rc rc = store_note_view(s);
-    if (rc != RC_OK)
-        return err_set(err, rc, "%s: cannot read the latest revision: %s", s->path, rc_text(rc));
+    s->last = (struct commit){0};
+    mdb_txn_reset(s->view);
     mdb_txn_reset(s->count_txn);
-    return RC_OK;
+    enum rc rc = store_renew_view(s);
+    if (rc == RC_OK)
+        rc = store_count(s);
+    if (rc == RC_CORRUPT)
+        return err_set(err, rc, "%s: %s", s->path, storage_damage(&s->storage));
+    return rc == RC_OK ? rc : err_set(err, rc, "cannot read %s: %s", s->path, rc_text(rc));
 }
 
 static enum rc open_room(struct store *s, const struct store_options *opt, struct err *err)
@@ -456,9 +363,7 @@ static enum rc open_room(struct store *s, const struct store_options *opt, struc
                                   .max = s->map.n,
                                   .ahead = opt->room_bytes ? opt->room_bytes : STORE_ROOM_BYTES,
                                   .faults = s->faults};
-    enum rc rc = store_count(s);
-    if (rc == RC_OK)
-        rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
+    enum rc rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
     store_note_room(s); /* a full disk can still be read */
     if (rc == RC_OK)
         return RC_OK;
@@ -472,13 +377,10 @@ static enum rc open_room(struct store *s, const struct store_options *opt, struc
  * not if large values make up most of it, since little of them is needed. */
 static void read_ahead(struct store *s)
 {
-    MDB_stat st = {0};
+    const struct tree_record *keys = &s->keys.record;
     uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     uint64_t size = atomic_load(&s->size);
-    if (mdb_stat(s->view, s->tables[TABLE_KEY], &st))
-        return;
-    uint64_t runs = st.ms_entries < st.ms_overflow_pages ? st.ms_entries : st.ms_overflow_pages;
-    uint64_t pages = st.ms_branch_pages + st.ms_leaf_pages + runs;
+    uint64_t pages = keys->branch_pages + keys->leaf_pages + min_u64(keys->rows, keys->run_pages);
     if (size / s->page_bytes > pages * AHEAD_PAGES)
         return;
     for (uint64_t at = 0; at < size && at < memory / 2; at += AHEAD_BYTES)
@@ -502,9 +404,7 @@ static int open_handles(struct store *s)
     int code = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn);
     if (code)
         return code;
-    code = mdb_dbi_open(txn, TABLE_OWN, 0, &s->identity);
-    for (size_t t = 0; t < TABLE_COUNT && !code; t++)
-        code = mdb_dbi_open(txn, store_tables[t], 0, &s->tables[t]);
+    code = open_each_table(s, txn, 0);
     if (code)
         mdb_txn_abort(txn);
     return code ? code : mdb_txn_commit(txn);
@@ -541,9 +441,11 @@ enum rc store_open(const struct store_options *opt, struct storage **out, struct
     s->path = mem_strdup(opt->path);
     s->fd = s->guard = -1;
     must(mtx_init(&s->lock, mtx_plain) == thrd_success);
+    must(mtx_init(&s->commit_lock, mtx_plain) == thrd_success);
+    must(mtx_init(&s->last_lock, mtx_plain) == thrd_success);
     enum rc rc = is_made(s->path) ? RC_OK : make_file(s, opt, err);
     if (rc == RC_OK)
-        rc = open_file(s, err);
+        rc = open_file(s, opt, err);
     if (rc == RC_OK)
         rc = open_map(s, s->path, opt, err);
     if (rc == RC_OK)

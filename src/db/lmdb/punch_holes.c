@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
-#define FREE_LIST 0     /* LMDB's number of that table */
 #define HOLES_MAX 1024u /* made at once: some milliseconds */
 
 /* LMDB lists its readers as text: "process thread transaction", or "-" for none. */
@@ -23,42 +22,35 @@ static int note_reader(const char *line, void *arg)
     return 0;
 }
 
-enum rc holes_mark(MDB_txn *txn, uint64_t kept, uint64_t pages, uint8_t *marks)
+enum rc holes_mark(const struct commit *c, uint64_t kept, uint8_t *marks)
 {
-    MDB_cursor *cursor;
-    MDB_val k;
-    MDB_val v;
-    int code = mdb_cursor_open(txn, FREE_LIST, &cursor);
-    if (code)
-        return store_rc(code);
-    while ((code = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0 && load_u64(k.mv_data) < kept) {
-        const uint8_t *list = v.mv_data; /* their number, and each one's */
-        uint64_t n = v.mv_size / 8 - 1 < load_u64(list) ? 0 : load_u64(list);
-        for (uint64_t i = 1; i <= n; i++) {
-            uint64_t page = load_u64(list + 8 * i);
-            if (page < pages)
-                marks[page / 8] |= (uint8_t)(1u << page % 8);
+    struct btree t = commit_tree(c, FREE_TREE);
+    struct btree_cursor cursor;
+    struct page_row row;
+    enum rc rc = btree_seek(&cursor, &t, (struct slice){0});
+    for (; rc == RC_OK; rc = btree_next(&cursor)) {
+        rc = btree_row(&cursor, &row);
+        if (rc != RC_OK || load_u64(row.key.p) >= kept)
+            break;
+        for (size_t at = 0; at < row.value.n; at += sizeof(uint64_t)) {
+            uint64_t page = load_u64(row.value.p + at);
+            if (page <= t.last_page)
+                page_mark(marks, page);
         }
     }
-    mdb_cursor_close(cursor);
-    return code == 0 || code == MDB_NOTFOUND ? RC_OK : store_rc(code);
-}
-
-bool holes_is_marked(const uint8_t *marks, uint64_t page)
-{
-    return marks[page / 8] >> page % 8 & 1;
+    return rc == RC_END ? RC_OK : rc;
 }
 
 /* A page that a transaction has freed belongs to the trees of earlier transactions. Its blocks can
  * be freed when no reader and no header page uses one of those. LMDB itself also waits for readers
  * of the transaction that freed the page. But the loop's view is such a reader until the next
  * commit, which may be long in coming when little is written. */
-static enum rc mark_free(struct store *s, uint8_t *marks, uint64_t pages)
+static enum rc mark_free(struct store *s, uint8_t *marks)
 {
-    uint64_t kept = mdb_txn_id(s->count_txn); /* what this one and later ones freed */
+    uint64_t kept = s->base.tables.header.txn; /* what this one and later ones freed */
     if (mdb_reader_list(s->env, note_reader, &kept) < 0)
         return RC_IO;
-    return holes_mark(s->count_txn, kept, pages, marks);
+    return holes_mark(&s->base, kept, marks);
 }
 
 /* Continue from the page where the last call ended; RC_END: all were visited. */
@@ -70,7 +62,7 @@ static enum rc punch(struct store *s, uint64_t pages)
     uint64_t at = s->holes.at;
     while (at < pages && holes < HOLES_MAX) {
         uint64_t first = at;
-        while (at < pages && holes_is_marked(marks, at))
+        while (at < pages && page_is_marked(marks, at))
             at++;
         if (at == first) {
             at++;
@@ -90,17 +82,12 @@ static enum rc punch(struct store *s, uint64_t pages)
 static enum rc renew_marks(struct store *s, uint64_t pages)
 {
     struct holes *h = &s->holes;
-    enum rc rc = store_rc(mdb_txn_renew(s->count_txn));
-    if (rc != RC_OK)
-        return rc;
-    if (!h->marks || h->txn != mdb_txn_id(s->count_txn)) {
-        free(h->marks);
-        h->marks = mem_calloc((size_t)(pages / 8 + 1), 1);
-        h->txn = mdb_txn_id(s->count_txn);
-        rc = mark_free(s, h->marks, pages);
-    }
-    mdb_txn_reset(s->count_txn);
-    return rc;
+    if (h->marks && h->txn == s->base.tables.header.txn)
+        return RC_OK;
+    free(h->marks);
+    h->marks = mem_calloc((size_t)(pages / 8 + 1), 1);
+    h->txn = s->base.tables.header.txn;
+    return mark_free(s, h->marks);
 }
 
 void holes_fini(struct holes *h)

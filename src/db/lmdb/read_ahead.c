@@ -57,20 +57,21 @@ size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t 
 {
     struct extent e = {.tree = t, .fd = fd};
     struct btree_cursor c;
-    struct slice key;
-    struct slice value;
+    struct page_row row;
     /* Only the first half of the leaves is awaited. The rest arrives during the scan. */
     size_t leaves = request_leaves(&e, from, ahead) / 2;
     size_t rows = 0;
     size_t bytes = 0;
-    for (enum rc rc = btree_seek(&c, t, from); rc == RC_OK; rc = btree_next(&c)) {
+    enum rc rc = btree_seek(&c, t, from);
+    c.checks = false; /* the scan validates the pages */
+    for (; rc == RC_OK; rc = btree_next(&c)) {
         const struct btree_level *leaf = &c.path[c.depth - 1];
-        if (btree_row(&c, &key, &value) != RC_OK)
+        if (btree_row(&c, &row) != RC_OK)
             break;
         rows++;
-        if (values && value.p != key.p + key.n) { /* the value has pages of its own */
-            add(&e, value);
-            bytes += value.n;
+        if (values && row.run) {
+            add(&e, row.value);
+            bytes += row.value.n;
         }
         if (bytes >= ahead || (leaf->at + 1 == leaf->n && leaves-- == 0))
             break;

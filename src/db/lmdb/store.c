@@ -5,6 +5,7 @@
 #include "core/base/must.h"
 #include "db/lmdb/impl.h"
 #include "db/lmdb/read_ahead.h"
+#include "db/lmdb/verify.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,16 +17,6 @@
 static struct store *store_of(struct storage *s)
 {
     return CONTAINER_OF(s, struct store, storage);
-}
-
-static void lock(struct store *s)
-{
-    must(mtx_lock(&s->lock) == thrd_success);
-}
-
-static void unlock(struct store *s)
-{
-    must(mtx_unlock(&s->lock) == thrd_success);
 }
 
 /* --- commit, on one thread at a time --- */
@@ -83,12 +74,15 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
     /* Until it is opened anew. */
     if (atomic_load(&s->ended))
         return RC_NO_SPACE;
+    enum rc rc = commit_check(s, ops, n);
+    if (rc != RC_OK)
+        return rc;
     int code = fault_hit(s->faults, "store.begin") ? EIO : mdb_txn_begin(s->env, NULL, 0, &txn);
     if (code)
         return store_rc(code);
     if (batch_rewrites(ops, n))
         atomic_store(&s->rewrite_txn, mdb_txn_id(txn));
-    enum rc rc = batch_apply(s, txn, ops, n);
+    rc = batch_apply(s, txn, ops, n);
     if (rc != RC_OK) {
         mdb_txn_abort(txn);
         return rc;
@@ -104,10 +98,13 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
 {
     struct store *s = store_of(base);
     bool unwritten = false;
+    if (storage_damage(base))
+        return RC_CORRUPT;
     if (atomic_load(&s->dead))
         return RC_IO;
     if (n == 0)
         return RC_OK;
+    store_lock(&s->commit_lock);
     enum rc rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, batch_need(s, ops, n));
     if (rc == RC_OK)
         rc = commit_batch(s, ops, n, &unwritten);
@@ -119,7 +116,10 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
     if (rc == RC_OK && s->bulk_load)
         (void)sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     store_note_room(s);
-    return final(s, rc);
+    rc = final(s, rc);
+    store_unlock(&s->commit_lock);
+    return rc == RC_CORRUPT ? storage_report_damage(base, "a commit conflicts with the stored data")
+                            : rc;
 }
 
 static enum rc store_sync(struct storage *base)
@@ -136,10 +136,12 @@ static enum rc store_sync(struct storage *base)
 static bool store_shrink(struct storage *base)
 {
     struct store *s = store_of(base);
-    if (atomic_load(&s->dead) || atomic_load(&s->ended))
+    if (atomic_load(&s->dead) || atomic_load(&s->ended) || commit_check(s, NULL, 0) != RC_OK)
         return false;
     bool more = holes_punch(s);
+    store_lock(&s->commit_lock);
     enum rc rc = store_count(s);
+    store_unlock(&s->commit_lock);
     if (rc == RC_OK)
         rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
     store_note_room(s);
@@ -148,54 +150,19 @@ static bool store_shrink(struct storage *base)
 
 /* --- counting --- */
 
-/* Add a table's pages to used; what its tree has without runs goes to tree, if wanted. */
-static enum rc count_table(MDB_txn *txn, MDB_dbi table, uint64_t *used, uint64_t *tree)
-{
-    MDB_stat st;
-    enum rc rc = store_rc(mdb_stat(txn, table, &st));
-    if (rc != RC_OK)
-        return rc;
-    uint64_t pages = st.ms_branch_pages + st.ms_leaf_pages;
-    *used += pages + st.ms_overflow_pages;
-    if (tree)
-        *tree = pages;
-    return RC_OK;
-}
-
-/* Every page is a header page, in a tree, or free, and LMDB stores each tree's page count with its
- * root. So the pages in use are a sum over the tables, which is O(1); subtracting the free list
- * would need a walk over it. Tests check that both give the same. */
-static enum rc count_pages(struct store *s, uint64_t *used)
-{
-    *used = 2; /* header pages */
-    const MDB_dbi own[] = {0 /* free list */, 1 /* root of the named tables */, s->identity};
-    enum rc rc = RC_OK;
-    for (size_t i = 0; i < ARRAY_LEN(own) && rc == RC_OK; i++)
-        rc = count_table(s->count_txn, own[i], used, NULL);
-    for (size_t t = 0; t < TABLE_COUNT && rc == RC_OK; t++)
-        rc = count_table(s->count_txn, s->tables[t], used, &s->pages[t]);
-    return rc;
-}
-
 enum rc store_count(struct store *s)
 {
     struct stat st;
-    MDB_envinfo info;
     if (fstat(s->fd, &st))
         return rc_of_errno(errno);
-
-    enum rc rc = store_rc(mdb_env_info(s->env, &info));
+    enum rc rc = commit_hold(s, &s->count_txn, &s->base);
     if (rc == RC_OK)
-        rc = store_rc(mdb_txn_renew(s->count_txn));
-    if (rc != RC_OK)
-        return rc;
-    uint64_t used;
-    rc = count_pages(s, &used);
+        rc = commit_sum_free_list(&s->base, &s->free_list_crc);
     mdb_txn_reset(s->count_txn);
     if (rc != RC_OK)
         return rc;
-    must(used <= info.me_last_pgno + 1);
-    s->end = (info.me_last_pgno + 1) * s->page_bytes;
+    uint64_t used = tables_used_pages(&s->base.tables);
+    s->end = (s->base.tables.header.last_page + 1) * s->page_bytes;
     uint64_t hand = s->reserve.end > s->end ? s->reserve.end - s->end : 0;
     uint64_t blocks = (uint64_t)st.st_blocks * 512;
     uint64_t taken = blocks > hand ? blocks - hand : 0;
@@ -230,87 +197,34 @@ static void store_stats(struct storage *base, struct storage_stats *out)
 
 /* --- reading --- */
 
-/* Return a row's value without its checksum, after verifying it. */
-static enum rc value_in(enum table t, struct slice key, struct slice stored, struct slice *value)
-{
-    if (t != TABLE_KEY)
-        return row_unseal(store_tables[t], key, stored, value) ? RC_OK : RC_CORRUPT;
-    *value = stored;
-    return RC_OK;
-}
-
-static enum rc txn_get(struct store *s, MDB_txn *txn, enum table t, struct slice key,
-                       struct slice *value)
+static enum rc get_in(const struct commit *c, enum table t, struct slice key, struct slice *value)
 {
     must(t < TABLE_COUNT);
-    /* LMDB would call it an error; no table can hold such a key */
-    if (key.n == 0 || key.n > STORAGE_KEY_MAX)
-        return RC_NOT_FOUND;
-    MDB_val k = val_of(key);
-    MDB_val v;
-    enum rc rc = store_rc(mdb_get(txn, s->tables[t], &k, &v));
-    return rc == RC_OK ? value_in(t, key, slice_of_val(&v), value) : rc;
+    struct btree tree = commit_tree(c, t);
+    return btree_get(&tree, key, value);
 }
 
-static enum rc txn_scan(struct store *s, MDB_txn *txn, enum table t, struct slice from,
-                        bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
+enum rc store_renew_view(struct store *s)
 {
-    must(t < TABLE_COUNT && fn);
-    MDB_cursor *cursor;
-    enum rc rc = store_rc(mdb_cursor_open(txn, s->tables[t], &cursor));
+    struct btree_cursor c;
+    uint64_t previous = s->view_commit.tables.header.txn;
+    enum rc rc = commit_hold(s, &s->view, &s->view_commit);
     if (rc != RC_OK)
         return rc;
-    MDB_val k = val_of(from);
-    MDB_val v;
-    int code = mdb_cursor_get(cursor, &k, &v, from.n ? MDB_SET_RANGE : MDB_FIRST);
-    struct slice value;
-    while (code == MDB_SUCCESS) {
-        if (s->on_row)
-            s->on_row(s->on_row_arg);
-        rc = value_in(t, slice_of_val(&k), slice_of_val(&v), &value);
-        if (rc != RC_OK || !fn(arg, slice_of_val(&k), value))
-            break;
-        code = mdb_cursor_get(cursor, &k, &v, MDB_NEXT);
-    }
-    mdb_cursor_close(cursor);
-    return rc != RC_OK || code == MDB_NOTFOUND ? rc : store_rc(code);
-}
-
-static enum rc open_keys(const struct store *s, MDB_txn *txn, struct btree *t)
-{
-    *t = (struct btree){.map = s->map, .page_bytes = s->page_bytes};
-    return btree_open(t, txn, store_tables[TABLE_KEY]);
-}
-
-enum rc store_note_view(struct store *s)
-{
-    MDB_cursor *cursor;
-    enum rc rc = open_keys(s, s->view, &s->keys);
+    s->keys = commit_tree(&s->view_commit, TABLE_KEY);
+    rc = btree_last(&c, &s->keys);
     s->keys.residency = &s->residency;
-    if (rc == RC_OK)
-        rc = store_rc(mdb_cursor_open(s->view, s->tables[TABLE_KEY], &cursor));
-    if (rc != RC_OK)
-        return rc;
-    MDB_val k = {0};
-    MDB_val v;
-    rc = store_rc(mdb_cursor_get(cursor, &k, &v, MDB_LAST));
-    mdb_cursor_close(cursor);
-    if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return rc;
     /* A commit still running counts as done, and is counted again once it is. */
-    bool rewritten = atomic_load(&s->rewrite_txn) > s->view_txn;
-    value_cache_renew(&s->cache, rewritten,
-                      rc == RC_OK ? map_page(&s->map, k.mv_data, s->page_bytes)
-                                  : (struct slice){0});
-    s->view_txn = mdb_txn_id(s->view);
-    return RC_OK;
+    value_cache_renew(&s->cache, atomic_load(&s->rewrite_txn) > previous,
+                      rc == RC_OK ? c.path[c.depth - 1].page : (struct slice){0});
+    return rc == RC_END ? RC_OK : rc;
 }
 
 /* When a header page could not be written, LMDB makes the environment unusable, even if only space
  * was short. Nothing was lost, so it is reopened as soon as nobody reads through the old one. */
 static void revive(struct store *s)
 {
-    lock(s);
+    store_lock(&s->lock);
     if (s->views == 0) {
         atomic_store(&s->ended, false);
         struct err err = {0};
@@ -319,7 +233,7 @@ static void revive(struct store *s)
             atomic_store(&s->dead, true);
         }
     }
-    unlock(s);
+    store_unlock(&s->lock);
 }
 
 static void store_refresh(struct storage *base)
@@ -330,11 +244,8 @@ static void store_refresh(struct storage *base)
     /* The view stays good, and shows the last commit; or there is none any more. */
     if (atomic_load(&s->ended) || !s->view)
         return;
-    if (s->view_rc == RC_OK)
-        mdb_txn_reset(s->view);
-    s->view_rc = fault_hit(s->faults, "store.refresh") ? RC_IO : store_rc(mdb_txn_renew(s->view));
-    if (s->view_rc == RC_OK)
-        s->view_rc = store_note_view(s);
+    mdb_txn_reset(s->view);
+    s->view_rc = fault_hit(s->faults, "store.refresh") ? RC_IO : store_renew_view(s);
 }
 
 static enum rc store_get(struct storage *base, enum table t, struct slice key, struct slice *value)
@@ -344,7 +255,7 @@ static enum rc store_get(struct storage *base, enum table t, struct slice key, s
         return s->view_rc;
     if (t == TABLE_KEY && value_cache_find(&s->cache, key, value))
         return RC_OK;
-    enum rc rc = txn_get(s, s->view, t, key, value);
+    enum rc rc = get_in(&s->view_commit, t, key, value);
     if (rc == RC_OK && t == TABLE_KEY)
         value_cache_keep(&s->cache, key, *value);
     return rc;
@@ -370,34 +281,30 @@ static enum rc store_scan(struct storage *base, enum table t, struct slice from,
     struct store *s = store_of(base);
     if (s->view_rc != RC_OK)
         return s->view_rc;
-    if (t != TABLE_KEY)
-        return txn_scan(s, s->view, t, from, fn, arg);
-    struct btree keys = s->keys;
-    keys.residency = NULL;
-    return btree_scan(&keys, from, scan_hooked_row, &(struct scan_hooked){s, fn, arg});
+    struct btree tree = commit_tree(&s->view_commit, t);
+    return btree_scan(&tree, from, scan_hooked_row, &(struct scan_hooked){s, fn, arg});
 }
 
 static struct storage_view *store_view_open(struct storage *base)
 {
     struct store *s = store_of(base);
-    MDB_txn *txn;
-    lock(s);
-    bool open = s->env && /* NULL: it could not be opened again */
-                !fault_hit(s->faults, "store.view") &&
-                !mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn);
-    s->views += open;
-    unlock(s);
-    if (!open)
-        return NULL;
     struct storage_view *v = mem_alloc(sizeof(*v));
-    *v = (struct storage_view){.store = s, .txn = txn, .ahead_bytes = READ_AHEAD_BYTES};
-    return v;
+    *v = (struct storage_view){.store = s, .ahead_bytes = READ_AHEAD_BYTES};
+    store_lock(&s->lock);
+    bool open = s->env && /* NULL: it could not be opened again */
+                !fault_hit(s->faults, "store.view") && commit_hold(s, &v->txn, &v->commit) == RC_OK;
+    s->views++;
+    store_unlock(&s->lock);
+    if (open)
+        return v;
+    store_ops.view_close(v);
+    return NULL;
 }
 
 static enum rc store_view_get(struct storage_view *v, enum table t, struct slice key,
                               struct slice *value)
 {
-    return txn_get(v->store, v->txn, t, key, value);
+    return get_in(&v->commit, t, key, value);
 }
 
 struct scan_ahead {
@@ -422,11 +329,10 @@ static enum rc store_view_scan(struct storage_view *v, enum table t, struct slic
                                bool (*fn)(void *arg, struct slice key, struct slice value),
                                void *arg)
 {
-    struct scan_ahead ahead = {.view = v, .fn = fn, .arg = arg};
+    struct scan_ahead ahead = {.view = v, .tree = commit_tree(&v->commit, t), .fn = fn, .arg = arg};
     if (t != TABLE_KEY)
-        return txn_scan(v->store, v->txn, t, from, fn, arg);
-    enum rc rc = open_keys(v->store, v->txn, &ahead.tree);
-    return rc == RC_OK ? btree_scan(&ahead.tree, from, scan_ahead_row, &ahead) : rc;
+        return btree_scan(&ahead.tree, from, fn, arg);
+    return btree_scan(&ahead.tree, from, scan_ahead_row, &ahead);
 }
 
 static void store_view_skip_values(struct storage_view *v)
@@ -441,9 +347,8 @@ static void store_view_limit_read_ahead(struct storage_view *v, size_t bytes)
 
 static void store_view_load(struct storage_view *v, const struct slice *keys, size_t n)
 {
-    struct btree tree;
-    if (open_keys(v->store, v->txn, &tree) == RC_OK)
-        read_ahead_keys(&tree, v->store->fd, keys, n);
+    struct btree tree = commit_tree(&v->commit, TABLE_KEY);
+    read_ahead_keys(&tree, v->store->fd, keys, n);
 }
 
 static void store_view_close(struct storage_view *v)
@@ -451,9 +356,9 @@ static void store_view_close(struct storage_view *v)
     if (!v)
         return;
     mdb_txn_abort(v->txn);
-    lock(v->store);
+    store_lock(&v->store->lock);
     v->store->views--;
-    unlock(v->store);
+    store_unlock(&v->store->lock);
     free(v);
 }
 
@@ -475,9 +380,9 @@ void store_on_row(struct storage *storage, void (*fn)(void *arg), void *arg)
 void store_trim_resident(struct storage *storage)
 {
     struct store *s = store_of(storage);
-    lock(s);
+    store_lock(&s->lock);
     map_trim(&s->map, atomic_load(&s->size));
-    unlock(s);
+    store_unlock(&s->lock);
 }
 
 void store_catch_sigbus(void)
@@ -506,6 +411,8 @@ static void store_close(struct storage *base)
     residency_fini(&s->residency);
     holes_fini(&s->holes);
     mtx_destroy(&s->lock);
+    mtx_destroy(&s->commit_lock);
+    mtx_destroy(&s->last_lock);
     free(s->path);
     free(s);
 }
@@ -525,6 +432,9 @@ const struct storage_ops store_ops = {
     .view_limit_read_ahead = store_view_limit_read_ahead,
     .view_load = store_view_load,
     .view_close = store_view_close,
+    .check_open = verify_open,
+    .check_step = verify_step,
+    .check_close = verify_close,
     .sync = store_sync,
     .shrink = store_shrink,
     .read_ahead = store_read_ahead,

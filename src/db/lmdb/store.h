@@ -7,9 +7,10 @@
  *
  * Any failure of commit or sync other than RC_NO_SPACE is permanent, because the contents of the
  * disk are unknown after a failed write or fdatasync (docs/internals/architecture.md, Storage).
- * Later commits and syncs return RC_IO at once, but reads still work. view_open returns NULL if
- * STORE_VIEWS_MAX views are open. After a failed refresh, get and scan return its error until a
- * refresh succeeds. close syncs the last commit, unless the store has failed. */
+ * Later commits and syncs return RC_IO at once, but reads still work. Once damage is known, commits
+ * return RC_CORRUPT. view_open returns NULL if STORE_VIEWS_MAX views are open. After a failed
+ * refresh, get and scan return its error until a refresh succeeds. close syncs the last commit,
+ * unless the store has failed. */
 #ifndef MOAT_DB_LMDB_STORE_H
 #define MOAT_DB_LMDB_STORE_H
 
@@ -50,6 +51,7 @@ struct store_options {
     bool bulk_load;
     /* Leave it to storage_read_ahead to read the file, because the caller may not scan it. */
     bool defers_read_ahead;
+    bool verifies_all;     /* verify all of table `key` too, which reads the whole file */
     bool adopts;           /* record these IDs even if the file belonged to another member */
     struct log *log;       /* may be NULL */
     struct faults *faults; /* may be NULL */
@@ -59,7 +61,7 @@ struct store_options {
  * - RC_LOCKED: another process has the file open;
  * - RC_FOREIGN: not a moat database, for example etcd's bbolt file;
  * - RC_VERSION: the format is too new;
- * - RC_CORRUPT: the file is truncated, or its meta pages are damaged;
+ * - RC_CORRUPT: the file is truncated or damaged;
  * - RC_UNSUPPORTED: the file system does not support locks;
  * - RC_LIMIT: not enough address space;
  * - RC_NO_SPACE, RC_PERMISSION, RC_IO. */

@@ -14,10 +14,12 @@ enum rc install_adopt(const char *path, struct disk *disk, uint64_t cluster, uin
     AUTO(mem_free_at) char *lock = mem_printf("%s-lock", path);
     struct storage *storage = NULL;
     struct meta meta;
-    enum rc rc = store_open(
-        &(struct store_options){
-            .path = path, .cluster_id = cluster, .member_id = member, .adopts = true},
-        &storage, err);
+    enum rc rc = store_open(&(struct store_options){.path = path,
+                                                    .cluster_id = cluster,
+                                                    .member_id = member,
+                                                    .verifies_all = true,
+                                                    .adopts = true},
+                            &storage, err);
     if (rc != RC_OK)
         return rc;
     rc = meta_load(storage, &meta, err);

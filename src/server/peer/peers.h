@@ -26,6 +26,7 @@ struct peers_images {
     enum rc (*open)(struct storage *storage, struct image **out, uint64_t *size);
     enum rc (*read)(struct image *image, uint64_t at, size_t n, uint8_t *out);
     void (*close)(struct image *image);
+    enum rc (*verify)(struct image *image, size_t bytes);
 };
 
 struct peers_options {

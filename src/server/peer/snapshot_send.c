@@ -9,8 +9,9 @@
 
 #include <stdlib.h>
 
-#define BATCH_BYTES ((size_t)8 * TRANSFER_PART_BYTES)
-#define LATE_NS     (20 * (uint64_t)NS_PER_MS) /* so much of its time may be used later */
+#define BATCH_BYTES  ((size_t)8 * TRANSFER_PART_BYTES)
+#define VERIFY_BYTES (8u << 20)
+#define LATE_NS      (20 * (uint64_t)NS_PER_MS) /* so much of its time may be used later */
 
 /* Of the present connection. */
 enum send_state {
@@ -74,11 +75,14 @@ static void extend_idle_timeout(struct snapshot_send *s)
 
 /* ---- In a worker ---- */
 
+/* An older receiver does not verify the image. RC_AGAIN: run this job again. */
 static void open_image(struct job *job)
 {
     struct snapshot_send *s = CONTAINER_OF(job, struct snapshot_send, job);
     const struct peers_options *opt = &s->peers->opt;
-    s->rc = opt->images->open(opt->storage, &s->image, &s->size);
+    s->rc = s->image ? RC_OK : opt->images->open(opt->storage, &s->image, &s->size);
+    if (s->rc == RC_OK)
+        s->rc = opt->images->verify(s->image, VERIFY_BYTES);
 }
 
 static enum rc read_part(struct snapshot_send *s)
@@ -114,7 +118,10 @@ static void on_done(struct job *job)
 {
     struct snapshot_send *s = CONTAINER_OF(job, struct snapshot_send, job);
     struct peers *p = s->peers;
+    bool verifying = s->state == SEND_OPENING && s->rc == RC_AGAIN;
     s->busy = false;
+    if (verifying)
+        s->rc = RC_OK;
     if (s->rc != RC_OK && s->rc != p->snapshot_send_rc) /* the member asks again and again */
         log_warn(p->env->log, "peer.state_not_sent", "remote-peer-id", HEX64(s->to), "why",
                  STR(s->rc == RC_NO_SPACE ? "the disk is nearly full" : rc_text(s->rc)), "effect",
@@ -124,7 +131,7 @@ static void on_done(struct job *job)
         end_transfer(s);
         return;
     }
-    if (s->state == SEND_OPENING) {
+    if (s->state == SEND_OPENING && !verifying) {
         s->state = SEND_WAITING;
         p->seen = UINT64_MAX; /* for snapshot_send_set_urls */
     }
@@ -164,7 +171,9 @@ static void resume_sending(struct snapshot_send *s)
         return;
     if (s->state == SEND_SEEKING)
         seek(s);
-    if (s->out.n > 0)
+    if (s->state == SEND_OPENING)
+        submit(s, open_image);
+    else if (s->out.n > 0)
         sender_wake(s->sender);
     else if (env_now_ns(env) < s->next_ns)
         timer_start(env->timers, &s->pace, s->next_ns);

@@ -130,7 +130,7 @@ static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice ur
 
 void peer_transport_open(struct peer_transport *o)
 {
-    static const struct peers_images images = {image_open, image_read, image_close};
+    static const struct peers_images images = {image_open, image_read, image_close, image_verify};
     datadir_sweep(o->dir, io_loop_env(o->loop)->disk);
     o->peers = peers_new(&(struct peers_options){.loop = o->loop,
                                                  .member = o->member,

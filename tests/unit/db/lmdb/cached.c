@@ -91,7 +91,7 @@ static void test_cached_reads_find_what_lmdb_finds(void **state)
     assert_int_equal(fill(p, ROWS, 200, 9000), RC_OK);
     for (unsigned first = 0; first < ROWS; first += 1000)
         assert_int_equal(unfill(p, first, 1 + first / 50), RC_OK);
-    assert_true(store_in(p)->keys.depth >= 3);
+    assert_true(store_in(p)->keys.record.depth >= 3);
     same_as_lmdb(p, 499);
 }
 
@@ -186,7 +186,7 @@ static void test_a_damaged_leaf_never_leads_outside_the_file(void **state)
     unsigned refused = 0;
     t.map = (struct map){copy, bytes};
     t.residency = NULL;
-    for (size_t at = t.root * t.page_bytes; at < (t.root + 1) * t.page_bytes; at++) {
+    for (size_t at = t.record.root * t.page_bytes; at < (t.record.root + 1) * t.page_bytes; at++) {
         copy[at] ^= 0xff;
         for (unsigned i = 0; i < 6; i++) {
             uint8_t key[17];

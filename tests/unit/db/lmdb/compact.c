@@ -14,7 +14,7 @@ static void it_shrinks_and_keeps_what_is_there(void **state)
     struct stat st;
     assert_int_equal(place_open(p), RC_OK);
     put(p, "k", "v");
-    assert_int_equal(fill(p, 0, 1000, 4000), RC_OK);
+    fill_revisions(p, 1, 1000, 4000);
     assert_int_equal(unfill(p, 0, 990), RC_OK);
     place_close(p);
     uint64_t before = size_of_file(p->path);
@@ -52,7 +52,7 @@ static void a_disk_too_full_for_a_copy_is_no_obstacle(void **state)
     if (!enter_mount_namespace() || mount("moat", p->dir, "tmpfs", 0, "size=20m"))
         skip(); /* needs the right to mount */
     assert_int_equal(place_open(p), RC_OK);
-    assert_int_equal(fill(p, 0, 2000, 8000), RC_OK);
+    fill_revisions(p, 1, 2000, 8000);
     assert_int_equal(unfill(p, 0, 800), RC_OK);
     put(p, "k", "v");
     place_close(p);

@@ -7,17 +7,27 @@
 #include "core/base/rng.h"
 #include "core/base/wr.h"
 #include "db/lmdb/dbfile.h"
-#include "db/lmdb/impl.h"
+#include "db/lmdb/verify.h"
 
 #include <fcntl.h>
 #include <unistd.h>
+
+struct dbfile {
+    uint64_t size;
+    uint64_t last_page;
+    uint64_t page_bytes;
+};
 
 static enum rc judge(struct place *p, struct dbfile *f)
 {
     int fd = open(p->path, O_RDONLY | O_CLOEXEC);
     assert_true(fd >= 0);
     p->err = (struct err){0};
-    enum rc rc = dbfile_check(fd, p->path, f, &p->err);
+    enum rc rc = verify_file(fd, p->path, false, &p->err);
+    AUTO(page_reader_fini) struct page_reader reader = {.fd = fd};
+    struct dbfile_header h;
+    if (rc == RC_OK && dbfile_read_header(&reader, &h) == RC_OK)
+        *f = (struct dbfile){size_of_file(p->path), h.last_page, h.page_bytes};
     close(fd);
     return rc;
 }
@@ -38,9 +48,6 @@ static void a_healthy_file_passes(void **state)
     assert_int_equal(f.page_bytes, sysconf(_SC_PAGESIZE));
     assert_int_equal(f.size, size_of_file(p->path));
     assert_true((f.last_page + 1) * f.page_bytes >= 2000 * 300);
-    write_file(p->path, "", 0);
-    assert_int_equal(judge(p, &f), RC_OK);
-    assert_int_equal(f.page_bytes, 0);
 }
 
 static void other_kinds_of_files_are_foreign(void **state)
@@ -82,7 +89,6 @@ static void a_file_cut_short_is_refused(void **state)
         says(p, "is truncated");
     }
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "restore it from a snapshot");
     uint64_t header = 2 * (uint64_t)sysconf(_SC_PAGESIZE);
     for (uint64_t n = header - 1; n > 0; n -= n > 4096 ? 97 : 1) {
         assert_int_equal(truncate(p->path, (off_t)n), 0);
@@ -139,57 +145,20 @@ static void missing_pages_that_are_free_do_no_harm(void **state)
     assert_true(refused > 0);
 }
 
-/* A file of our own making: header pages, and in page 2 a free list of pages from 3 up to but
- * without end. The last page is number 100, and nothing behind page 2 is there. */
-static void craft(struct place *p, uint64_t end)
-{
-    uint32_t page = (uint32_t)sysconf(_SC_PAGESIZE);
-    uint8_t *file = mem_zalloc(3 * (size_t)page);
-    for (uint64_t i = 0; i < 2; i++) {
-        uint8_t *m = file + i * page;
-        store_u64(m, i);
-        m[10] = 8; /* header */
-        store_u32(m + 16, 0xBEEFC0DEu);
-        store_u32(m + 20, 1);
-        store_u32(m + 40, page);
-        store_u64(m + 80, i ? 2 : UINT64_MAX); /* root of the free list */
-        store_u64(m + 128, UINT64_MAX);
-        store_u64(m + 136, 100);
-        store_u64(m + 144, i);
-    }
-    uint8_t *tree = file + page + 40;
-    tree[6] = 1;             /* depth */
-    store_u64(tree + 16, 1); /* leaf pages */
-    uint8_t *leaf = file + 2 * (size_t)page;
-    store_u64(leaf, 2);
-    leaf[10] = 2;
-    leaf[12] = 18; /* one node, at 32 */
-    leaf[14] = 32;
-    leaf[16] = 32;
-    store_u32(leaf + 32, (uint32_t)(8 + (end - 3) * 8)); /* its data: a count and the numbers */
-    leaf[38] = 8;                                        /* its key: a transaction number */
-    store_u64(leaf + 48, end - 3);
-    for (uint64_t i = 3; i < end; i++)
-        store_u64(leaf + 56 + (i - 3) * 8, end - 1 - (i - 3));
-    write_file(p->path, file, 3 * (size_t)page);
-    free(file);
-}
-
+/* Startup does not read a large table `key`, but finds that its last pages are missing. */
 static void one_missing_page_in_use_is_too_many(void **state)
 {
     struct place *p = *state;
-    struct dbfile f = {0};
-    craft(p, 101);
-    assert_int_equal(judge(p, &f), RC_OK);
-    assert_int_equal(f.last_page, 100);
-    craft(p, 100); /* page 100 is not free */
-    assert_int_equal(judge(p, &f), RC_CORRUPT);
+    made(p);
+    place_reopen(p);
+    assert_int_equal(unfill(p, 0, 1000), RC_OK);
+    for (unsigned i = 0; i < 4; i++) /* the other trees move into free pages */
+        put(p, "k", "v");
+    assert_int_equal(fill(p, 2000, 1, 5u << 20), RC_OK);
+    place_close(p);
+    assert_int_equal(truncate(p->path, (off_t)size_of_file(p->path) - 1), 0);
+    assert_int_equal(place_open(p), RC_CORRUPT);
     says(p, "is truncated");
-    craft(p, 101);
-    uint8_t more[8];
-    store_u64(more, 99); /* a count that the data has no room for */
-    poke_file(p->path, 2 * (uint64_t)sysconf(_SC_PAGESIZE) + 48, more, sizeof(more));
-    assert_int_equal(judge(p, &f), RC_CORRUPT);
 }
 
 struct damage {
@@ -204,8 +173,7 @@ struct damage {
 static const struct damage damages[] = {
     {0, 9, 8, RC_CORRUPT, "not marked as a header page"},
     {10, 0, 2, RC_CORRUPT, "not marked as a header page"},
-    {20, 2, 4, RC_VERSION, "LMDB file format 2"},
-    {20, 999, 4, RC_VERSION, "LMDB file format 999"},
+    {20, 3, 4, RC_CORRUPT, "version is wrong"},
     {40, 0, 4, RC_CORRUPT, "page size"},
     {40, 4097, 4, RC_CORRUPT, "page size"},
     {40, 65536, 4, RC_CORRUPT, "page size"},
@@ -240,11 +208,16 @@ static void damaged_header_pages_are_named(void **state)
         store_u32(after, 0);
         uint64_t magic = which * page + 16;
         poke_file(p->path, magic, after, 4);
-        assert_int_equal(place_open(p), which ? RC_CORRUPT : RC_FOREIGN);
+        assert_int_equal(place_open(p), RC_CORRUPT);
         store_u32(after, 0xBEEFC0DEu);
         poke_file(p->path, magic, after, 4);
     }
     place_reopen(p); /* and unharmed it opens */
+    place_close(p);
+    poke_file(p->path, 20, "\2", 1);
+    poke_file(p->path, page + 20, "\2", 1);
+    assert_int_equal(place_open(p), RC_VERSION);
+    says(p, "LMDB file format 2");
 }
 
 static void a_transaction_number_on_the_wrong_page_is_damage(void **state)

@@ -2,8 +2,10 @@
 
 #include "db/lmdb/impl.h"
 
+#include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/wr.h"
+#include "db/mvcc/stored_row.h"
 
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -33,10 +35,10 @@ void arm(struct place *p, const char *point, unsigned skip, unsigned times)
     p->fault.times = times;
 }
 
-int place_setup(void **state)
+static int setup_in(void **state, const char *parent)
 {
     struct place *p = mem_zalloc(sizeof(*p));
-    (void)snprintf(p->dir, sizeof(p->dir), "/tmp/moat-store-XXXXXX");
+    (void)snprintf(p->dir, sizeof(p->dir), "%s/moat-store-XXXXXX", parent);
     if (!mkdtemp(p->dir))
         return -1;
     (void)snprintf(p->path, sizeof(p->path), "%s/db", p->dir);
@@ -48,6 +50,16 @@ int place_setup(void **state)
                                     .faults = &p->fault.faults};
     *state = p;
     return 0;
+}
+
+int place_setup(void **state)
+{
+    return setup_in(state, "/tmp");
+}
+
+int place_setup_in_memory(void **state)
+{
+    return setup_in(state, access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
 }
 
 int place_teardown(void **state)
@@ -144,6 +156,35 @@ enum rc fill(struct place *p, unsigned first, unsigned n, size_t size)
 enum rc unfill(struct place *p, unsigned first, unsigned n)
 {
     return change(p, first, n, (struct storage_op){.table = TABLE_KEY, .change = STORAGE_DELETE});
+}
+
+void revision_row(unsigned i, size_t size, struct buf *out)
+{
+    buf_append_str(out, "\x0a\x01k\x10\x01\x18"); /* key, create_revision, mod_revision */
+    buf_append_varint(out, i);
+    buf_append_str(out, "\x20\x01\x2a"); /* version, value */
+    buf_append_varint(out, size);
+    memset(buf_extend(out, size), 'v', size);
+    buf_append_u32(out, crc32c(0, buf_slice(out)) ^ revision_hash((struct revision){i, 0}, false));
+}
+
+void fill_revisions(struct place *p, unsigned first, unsigned n, size_t size)
+{
+    struct storage_op *ops = mem_calloc(n, sizeof(*ops));
+    uint8_t(*keys)[17] = mem_calloc(n, sizeof(*keys));
+    struct buf *rows = mem_calloc(n, sizeof(*rows));
+    for (unsigned i = 0; i < n; i++) {
+        revision_row(first + i, size, &rows[i]);
+        ops[i] = (struct storage_op){TABLE_KEY, STORAGE_APPEND, filled_key(first + i, keys[i]),
+                                     buf_slice(&rows[i])};
+    }
+    assert_int_equal(storage_commit(p->s, ops, n), RC_OK);
+    storage_refresh(p->s);
+    for (unsigned i = 0; i < n; i++)
+        buf_fini(&rows[i]);
+    free(rows);
+    free(keys);
+    free(ops);
 }
 
 static bool set_own(const char *path, const char *text)

@@ -2,6 +2,7 @@
 #ifndef MOAT_TESTS_STORE_HELPER_H
 #define MOAT_TESTS_STORE_HELPER_H
 
+#include "core/base/buf.h"
 #include "db/lmdb/store.h"
 
 #include <setjmp.h>
@@ -31,6 +32,7 @@ struct place {
 };
 
 int place_setup(void **state);
+int place_setup_in_memory(void **state); /* for tests that would wait for many syncs */
 int place_teardown(void **state);
 
 enum rc place_open(struct place *p); /* into p->s; the sentence into p->err */
@@ -48,6 +50,10 @@ void put(struct place *p, const char *key, const char *value);
 enum rc fill(struct place *p, unsigned first, unsigned n, size_t size);
 enum rc unfill(struct place *p, unsigned first, unsigned n);
 struct slice filled_key(unsigned i, uint8_t key[17]);
+/* Append a valid row of TABLE_KEY for filled_key(i), whose KeyValue has a value of this size. */
+void revision_row(unsigned i, size_t size, struct buf *out);
+/* Like fill, with valid rows. `first` is at least 1. */
+void fill_revisions(struct place *p, unsigned first, unsigned n, size_t size);
 
 /* Enter a private mount namespace. Returns false if this user may not. */
 bool enter_mount_namespace(void);

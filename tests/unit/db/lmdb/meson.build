@@ -15,6 +15,7 @@ foreach name : [
   'row',
   'store',
   'value_cache',
+  'verify',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

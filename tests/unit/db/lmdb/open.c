@@ -189,7 +189,7 @@ static void a_missing_table_of_a_later_format_is_created(void **state)
     place_close(p);
     with_lmdb(p->path, "v2", 0, "", (struct slice){0});
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "cannot open table v2");
+    says(p, "table v2 is missing");
 }
 
 static void an_unknown_table_is_accepted_only_while_it_is_empty(void **state)
@@ -232,12 +232,11 @@ static void a_damaged_row_is_refused(void **state)
     for (enum table t = TABLE_META; t < TABLE_COUNT; t++) {
         char sentence[64];
         one_row(state, t, "authEnabled", "1");
-        (void)snprintf(sentence, sizeof(sentence),
-                       "table %s: the row with key authEnabled is damaged", tables[t]);
+        (void)snprintf(sentence, sizeof(sentence), "table %s, page ", tables[t]);
         with_lmdb(p->path, tables[t], 0, "authEnabled", slice_str("0\x4d\x0f\x11\x9a"));
         assert_int_equal(place_open(p), RC_CORRUPT);
         says(p, sentence);
-        says(p, "restore this member from a snapshot");
+        says(p, "checksum mismatch");
         assert_int_equal(unlink(p->path), 0);
     }
 }
@@ -255,12 +254,12 @@ static void a_row_in_anothers_place_is_refused(void **state)
     place_close(p);
     with_lmdb(p->path, "meta", 0, "\x01xuthEnabled", slice_of(row, sizeof(row)));
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "table meta: the row with key 0178757468456e61626c6564 is damaged");
+    says(p, "table meta, page ");
     assert_int_equal(unlink(p->path), 0);
     one_row(state, TABLE_META, "authEnabled", "0");
     with_lmdb(p->path, "lease", 0, "authEnabled", slice_of(row, sizeof(row)));
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "table lease: ");
+    says(p, "table lease, page ");
 }
 
 static void what_it_lacks_is_named(void **state)
@@ -274,7 +273,7 @@ static void what_it_lacks_is_named(void **state)
     with_lmdb(p->path, "file", 0, "member_id", slice_str("short"));
     with_lmdb(p->path, "lease", MDB_CREATE, "k", slice_str("v"));
     assert_int_equal(place_open(p), RC_CORRUPT);
-    says(p, "cannot read the member ID and cluster ID");
+    says(p, "table file has a damaged row");
 }
 
 static void another_programs_lmdb_file_is_refused(void **state)

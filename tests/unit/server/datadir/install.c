@@ -122,11 +122,29 @@ static void what_is_no_state_is_refused(void **state)
     close_bench(&b);
 }
 
+static void a_damaged_revision_is_refused(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct err err = {0};
+    const struct storage_op op = {TABLE_KEY, STORAGE_APPEND,
+                                  SLICE_LIT("\0\0\0\0\0\0\0\2_\0\0\0\0\0\0\0\0"),
+                                  SLICE_LIT("no checksum")};
+    open_bench(&b);
+    struct storage *s = opened(b.came, LEADER);
+    assert_int_equal(storage_commit(s, &op, 1), RC_OK);
+    storage_close(s);
+    assert_int_equal(install_adopt(b.came, &b.disk, CLUSTER, OURS, NULL, &err), RC_CORRUPT);
+    assert_non_null(strstr(err.text, "revision 2 is damaged"));
+    close_bench(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_takes_the_place_of_ours),
         cmocka_unit_test(what_is_no_state_is_refused),
+        cmocka_unit_test(a_damaged_revision_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -142,7 +142,14 @@ static void close_image(struct image *image)
     s->images--;
 }
 
-static const struct peers_images images = {open_image, read_image, close_image};
+static enum rc verify_image(struct image *image, size_t bytes)
+{
+    struct side *s = (void *)image;
+    (void)bytes;
+    return ++s->verified % 3 ? RC_AGAIN : s->damaged ? RC_CORRUPT : RC_OK;
+}
+
+static const struct peers_images images = {open_image, read_image, close_image, verify_image};
 
 static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
 {

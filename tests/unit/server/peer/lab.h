@@ -32,14 +32,16 @@ struct side {
     struct storage *storage;
     struct member *member; /* NULL: it does not run */
     struct peers *peers;
-    struct slice state;      /* what it has for those who lag behind */
-    _Atomic unsigned images; /* of that, open now */
-    _Atomic uint64_t read;   /* bytes of them */
-    bool rejects;            /* a state that it gets */
-    char *received;          /* the file that came from another one */
-    unsigned removed;        /* times that it was told so */
-    unsigned stopped;        /* times that it was to stop with an error instead */
-    uint64_t lacks;          /* on_snapshot's */
+    struct slice state;        /* what it has for those who lag behind */
+    _Atomic unsigned images;   /* of that, open now */
+    _Atomic uint64_t read;     /* bytes of them */
+    _Atomic unsigned verified; /* steps of image verification */
+    bool damaged;              /* the verification fails */
+    bool rejects;              /* a state that it gets */
+    char *received;            /* the file that came from another one */
+    unsigned removed;          /* times that it was told so */
+    unsigned stopped;          /* times that it was to stop with an error instead */
+    uint64_t lacks;            /* on_snapshot's */
     /* Who takes its connections instead of the member; may be NULL. */
     struct layer *(*instead)(struct side *s);
 };

@@ -77,6 +77,22 @@ static void the_state_comes_as_it_was(void **state)
     lab_close(l);
 }
 
+static bool has_verified(struct lab *l)
+{
+    return l->sides[0].verified >= 3 && is_tidy(l);
+}
+
+static void a_damaged_image_is_not_sent(void **state)
+{
+    (void)state;
+    struct lab *l = opened();
+    l->sides[0].damaged = true;
+    peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);
+    lab_until(l, has_verified);
+    assert_int_equal(l->sides[0].read, 0);
+    lab_close(l);
+}
+
 static void zeros_do_not_travel(void **state)
 {
     (void)state;
@@ -421,6 +437,7 @@ int main(void)
         cmocka_unit_test(who_cannot_write_it_does_not_ask_at_once),
         cmocka_unit_test(who_has_caught_up_needs_none),
         cmocka_unit_test(an_image_goes_when_nobody_wants_it),
+        cmocka_unit_test(a_damaged_image_is_not_sent),
         cmocka_unit_test(zeros_do_not_travel),
         cmocka_unit_test(syncs_are_small_unless_they_are_slow),
         cmocka_unit_test(what_cannot_be_adopted_is_removed),

@@ -1,0 +1,141 @@
+/* Remembers the last commit, and validates the pages that LMDB will read for the next one. LMDB
+ * trusts its pages: a damaged one could crash it, or make it overwrite intact data. */
+#include "core/base/compare.h"
+#include "core/base/crc32c.h"
+#include "db/lmdb/impl.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+
+/* LMDB reuses the oldest free pages first, so only the start of a long free list is checked. */
+#define FREE_LIST_BYTES (256u << 10)
+
+/* Replace *out, which is the same or an earlier commit. */
+static enum rc load(struct store *s, uint64_t txn, struct commit *out)
+{
+    struct stat st;
+    struct dbfile_header header;
+    uint64_t i = txn % HEADER_PAGES;
+    if (fstat(s->fd, &st))
+        return rc_of_errno(errno);
+    uint64_t pages = min_u64((uint64_t)st.st_size, s->map.n) / s->page_bytes;
+    if (pages < out->file.pages)
+        return storage_report_damage(&s->storage, "the file is truncated at page %" PRIu64, pages);
+    enum rc rc = dbfile_parse_header(&s->storage, s->map.base + i * s->page_bytes, i, &header);
+    if (rc != RC_OK)
+        return rc;
+    if (header.txn != txn || header.page_bytes != s->page_bytes)
+        return commit_report_change(s);
+    out->file = (struct btree){
+        .storage = &s->storage, .map = s->map, .pages = min_u64(pages, header.last_page + 1)};
+    return tables_load(&out->file, &header, &out->tables);
+}
+
+enum rc commit_report_change(struct store *s)
+{
+    return storage_report_damage(&s->storage, "a header page, the list of tables or the free list "
+                                              "differs from what the last commit wrote");
+}
+
+/* The next commit begins only after this function has seen the last one, so the header page cannot
+ * be overwritten while it is read. */
+enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out)
+{
+    store_lock(&s->last_lock);
+    int code = *txn ? mdb_txn_renew(*txn) : mdb_txn_begin(s->env, NULL, MDB_RDONLY, txn);
+    enum rc rc = code == MDB_MAP_RESIZED ? commit_report_change(s) : store_rc(code);
+    *out = s->last;
+    if (rc == RC_OK && mdb_txn_id(*txn) != s->last.tables.header.txn) {
+        rc = load(s, mdb_txn_id(*txn), out);
+        if (rc == RC_OK)
+            s->last = *out;
+        else
+            mdb_txn_reset(*txn);
+    }
+    store_unlock(&s->last_lock);
+    return rc;
+}
+
+/* LMDB frees as many overflow pages as their header says. A value that was replaced within its
+ * transaction may have more pages than it needs; only the tree's total can confirm that. */
+static enum rc check_run(const struct btree *t, const struct page_row *row)
+{
+    struct btree_cursor c;
+    struct page_row other;
+    uint64_t n;
+    uint64_t total = 0;
+    size_t hidden = t->kind == TREE_PLAIN ? 0 : sizeof(uint64_t); /* a checksum or a count */
+    enum rc rc = btree_run_pages(t, row, &n);
+    if (rc != RC_OK || n * t->page_bytes < PAGE_HEAD + row->value.n + hidden + t->page_bytes)
+        return rc;
+    for (rc = btree_seek(&c, t, (struct slice){0}); rc == RC_OK; rc = btree_next(&c)) {
+        if (btree_row(&c, &other) != RC_OK || btree_run_pages(t, &other, &n) != RC_OK)
+            return RC_CORRUPT;
+        total += n;
+    }
+    if (rc == RC_END && total == t->record.run_pages)
+        return RC_OK;
+    return btree_damage(t, row->run, "the number of overflow pages is wrong");
+}
+
+enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc)
+{
+    struct btree t = commit_tree(last, FREE_TREE);
+    struct btree_cursor c;
+    struct page_row row;
+    *crc = 0;
+    enum rc rc = btree_last(&c, &t);
+    if (rc == RC_OK)
+        rc = btree_seek(&c, &t, (struct slice){0});
+    for (size_t bytes = 0; rc == RC_OK && bytes < FREE_LIST_BYTES; rc = btree_next(&c)) {
+        if (btree_row(&c, &row) != RC_OK || check_run(&t, &row) != RC_OK)
+            return RC_CORRUPT;
+        *crc = crc32c(crc32c(*crc, row.key), row.value);
+        bytes += row.value.n;
+    }
+    return rc == RC_END ? RC_OK : rc;
+}
+
+/* *leaf is the last page whose siblings were checked. */
+static enum rc check_op(const struct btree *t, const struct storage_op *op, uint64_t *leaf)
+{
+    struct btree_cursor c;
+    struct page_row row;
+    enum rc rc = btree_seek(&c, t, op->key);
+    if (rc == RC_OK)
+        rc = btree_row(&c, &row);
+    if (rc == RC_OK && slice_eq(row.key, op->key))
+        rc = check_run(t, &row);
+    rc = rc == RC_END ? RC_OK : rc;
+    if (rc != RC_OK || op->change != STORAGE_DELETE || c.depth == 0 ||
+        *leaf == c.path[c.depth - 1].number)
+        return rc;
+    *leaf = c.path[c.depth - 1].number;
+    return btree_check_siblings(&c);
+}
+
+enum rc commit_check(struct store *s, const struct storage_op *ops, size_t n)
+{
+    uint64_t checked[BTREE_CHECKED_SLOTS] = {0};
+    struct commit now = s->base;
+    uint32_t crc = 0;
+    uint64_t leaf = 0;
+    enum rc rc =
+        storage_damage(&s->storage) ? RC_CORRUPT : load(s, s->base.tables.header.txn, &now);
+    if (rc == RC_OK)
+        rc = commit_sum_free_list(&now, &crc);
+    if (rc == RC_OK &&
+        (crc != s->free_list_crc || memcmp(&now.tables, &s->base.tables, sizeof(now.tables)) != 0))
+        rc = commit_report_change(s);
+    now.file.checked = checked;
+    for (size_t i = 0; i < n && rc == RC_OK; i++) {
+        bool appends = ops[i].change == STORAGE_APPEND;
+        if (appends && i > 0 && ops[i - 1].change == STORAGE_APPEND &&
+            ops[i - 1].table == ops[i].table)
+            continue;
+        struct btree t = commit_tree(&now, ops[i].table);
+        rc = check_op(&t, &ops[i], &leaf);
+    }
+    return rc;
+}

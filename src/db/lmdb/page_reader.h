@@ -1,0 +1,34 @@
+/* page_reader - reads pages of the database file without the memory map, so that a bad sector is an
+ * error instead of SIGBUS. Requests grow while the reads are roughly sequential. The pages that are
+ * read must not change meanwhile. */
+#ifndef MOAT_DB_LMDB_PAGE_READER_H
+#define MOAT_DB_LMDB_PAGE_READER_H
+
+#include "db/lmdb/page.h"
+#include "db/mvcc/storage.h"
+
+#define PAGE_READER_WINDOWS 8
+
+/* Set fd and storage, and leave the other fields zero. */
+struct page_reader {
+    int fd;                  /* may have O_DIRECT */
+    struct storage *storage; /* receives reports of damage */
+    uint64_t bytes;          /* read from the file so far */
+    /* The results of recent requests, the most recently used first. */
+    struct page_window {
+        struct buf memory;
+        struct slice data;
+        uint64_t at;
+    } windows[PAGE_READER_WINDOWS];
+    struct buf slots[DEPTH_MAX + 1];
+};
+
+/* Free the buffers. The reader can be used again. */
+void page_reader_fini(struct page_reader *r);
+
+/* Read n bytes at offset `at`. They are valid until the next call with the same slot. Missing and
+ * unreadable bytes are reported as damage. */
+MUST_USE enum rc page_reader_get(struct page_reader *r, unsigned slot, uint64_t at, size_t n,
+                                 struct slice *out);
+
+#endif
