@@ -16,6 +16,7 @@ moat-gateway - forward TCP connections to cluster members
 	the gateway's name. The gateway does not check membership or leadership, and logs to standard error.
 
 If connecting to an endpoint fails or takes 5 seconds, the gateway deactivates it and tries the next.
+An endpoint that ignores health checks for 4 seconds also loses its connections, if another is active.
 
 The gateway rejects or deactivates endpoints that lead back to itself. To detect loops, the gateway sends
 a plaintext *GET /version?moat-gateway=*_NUMBER_ to any endpoint that sent no data on 64 consecutive

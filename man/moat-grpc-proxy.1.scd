@@ -16,7 +16,8 @@ moat-grpc-proxy - proxy etcd's v3 gRPC API
 
 # DESCRIPTION
 
-The proxy uses one endpoint at a time. Reads, watches and keep-alives fail over to the next endpoint. A
+The proxy uses one endpoint at a time, and leaves one that is silent for 4 seconds.
+Reads, watches and keep-alives fail over to the next endpoint. A
 write is retried only if no member can have received it. The client gets *Unavailable* if a write cannot
 be retried, or no endpoint is reachable for 7 seconds.
 
@@ -48,7 +49,7 @@ The proxy combines requests, but only among clients with the same token and cert
 	TLS settings for cluster connections. Any TLS setting enables TLS for endpoints without a scheme.
 
 *--dial-keepalive-time*, *--dial-keepalive-timeout* _DURATION_
-	When to ping an idle member (default and minimum: 10s; 0 disables), and the ping's timeout (20s).
+	When to ping an idle member (default and minimum: 10s; 0 also disables health checks), and the ping's timeout (20s).
 
 *--max-send-bytes*, *--max-recv-bytes* _N_
 	The largest request (default: 1.5 MiB) and response (2 GiB). The proxy buffers whole messages.

@@ -15,7 +15,7 @@ The proxy reads the member list from the peer URLs of moat, or etcd up to 3.5. T
 forwards HTTP requests to one member while that member is healthy, so that a client reads its own writes.
 The proxy adds the headers *X-Forwarded-For* and *Via*.
 
-If a member fails, the proxy retries GET and HEAD requests on the next. A write that may have reached a
+If a member fails or is silent for 4 seconds, the proxy retries GET and HEAD requests on the next. A write that may have reached a
 member is never retried: the client gets status 502, and the write may have been applied. Status 503 means
 that nothing was sent because no endpoint was available. The *Moat-Explain* header gives an error's cause.
 

@@ -529,9 +529,7 @@ static void take(struct client_call *call, size_t n)
     replenish_window(call);
 }
 
-/* End the call because of a message that must not be read, such as one that is too large; as in
- * grpc. */
-static void end_early(struct client_call *call, enum grpc_code code, const char *why)
+void client_call_abort(struct client_call *call, enum grpc_code code, const char *why)
 {
     buf_clear(&call->in);
     call->taken = 0;
@@ -556,9 +554,10 @@ enum rc client_call_next(struct client_call *call, struct buf *out)
         char why[128];
         snprintf(why, sizeof(why), "grpc: received message larger than max (%zu vs. %zu)",
                  announced, call->recv_max);
-        end_early(call, GRPC_RESOURCE_EXHAUSTED, why);
+        client_call_abort(call, GRPC_RESOURCE_EXHAUSTED, why);
     } else if (rc == RC_UNSUPPORTED) {
-        end_early(call, GRPC_INTERNAL, "grpc: compressed flag set with identity or empty encoding");
+        client_call_abort(call, GRPC_INTERNAL,
+                          "grpc: compressed flag set with identity or empty encoding");
     }
     return call->conn ? RC_AGAIN : RC_END;
 }

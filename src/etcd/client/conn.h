@@ -88,6 +88,8 @@ void client_call_finish(struct client_call *call);
 /* Replace the contents of out with the next received message. Returns RC_AGAIN if there is none
  * yet, or RC_END if the call has ended (see client_call_status). */
 MUST_USE enum rc client_call_next(struct client_call *call, struct buf *out);
+/* End the call with this status, and drop its unread messages. `changed` is not called. */
+void client_call_abort(struct client_call *call, enum grpc_code code, const char *why);
 bool client_call_is_over(const struct client_call *call);
 /* Return true if a message has been received on the call. */
 bool client_call_is_served(const struct client_call *call);

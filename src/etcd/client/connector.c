@@ -50,6 +50,22 @@ void connector_fini(struct connector *k)
     free(k->endpoints);
 }
 
+void connector_reload(struct connector *k, size_t keep)
+{
+    struct connector old = *k;
+    bool keeps = keep < k->opt->endpoints_n;
+    if (keeps)
+        k->conn = NULL;
+    connector_fini(k);
+    connector_init(k, old.loop, old.opt);
+    k->turn = old.turn; /* calls of earlier turns may still be open */
+    if (keeps) {
+        k->conn = old.conn;
+        k->used = old.used;
+        k->at = keep;
+    }
+}
+
 /* ---- what is known of the endpoints ---- */
 
 void connector_call_succeeded(struct connector *k)

@@ -35,6 +35,9 @@ struct connector {
 
 void connector_init(struct connector *k, struct io_loop *loop, const struct client_options *opt);
 void connector_fini(struct connector *k);
+/* Read opt->endpoints again. The ready connection stays open as that of endpoint number `keep`;
+ * SIZE_MAX closes it. */
+void connector_reload(struct connector *k, size_t keep);
 
 /* Return RC_OK if k->conn is ready for calls, or RC_AGAIN if not yet. If `proven` is true, the
  * connection must also be known to reach a gRPC server. Writes need this: a proxy that cannot reach

@@ -390,6 +390,11 @@ bool fetch_pool_is_tls(const struct fetch_pool *pool)
     return pool->at.tls;
 }
 
+bool fetch_pool_is_busy(const struct fetch_pool *pool)
+{
+    return pool->owners > pool->idle_count + 1;
+}
+
 bool fetch_pool_has_idle(const struct fetch_pool *pool)
 {
     return !list_empty(&pool->idle) &&
@@ -445,4 +450,16 @@ void fetch_pool_cancel(struct fetch_pool_call *call)
     }
     io_dial_cancel(conn->dial);
     conn_free(conn);
+}
+
+void fetch_pool_time_out(struct fetch_pool_call *call, const char *why)
+{
+    const struct fetch_pool_conn *conn = call->conn;
+    bool sent = conn->stream ? !http_stream_is_unprocessed(conn->stream) : conn->sent;
+    const struct fetch_pool_result result = {.outcome = sent ? FETCH_POOL_LOST : FETCH_POOL_UNSENT,
+                                             .of = conn->pool,
+                                             .rc = RC_TIMEOUT,
+                                             .why = why};
+    fetch_pool_cancel(call);
+    call->ops->on_over(call, &result);
 }

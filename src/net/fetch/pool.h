@@ -95,6 +95,7 @@ struct fetch_pool *fetch_pool_new_at(const struct fetch_pool_options *opt,
 void fetch_pool_release(struct fetch_pool *pool);
 const char *fetch_pool_url(const struct fetch_pool *pool);
 bool fetch_pool_is_tls(const struct fetch_pool *pool);
+bool fetch_pool_is_busy(const struct fetch_pool *pool); /* some connection is not idle */
 /* Return true if the pool has an idle connection that accepts another request. */
 bool fetch_pool_has_idle(const struct fetch_pool *pool);
 
@@ -104,5 +105,7 @@ void fetch_pool_send(struct fetch_pool *pool, struct fetch_pool_call *call);
 void fetch_pool_consumed(struct fetch_pool_call *call, size_t n);
 /* Cancel the request, if it is in progress, and close its connection. No callback follows. */
 void fetch_pool_cancel(struct fetch_pool_call *call);
+/* Cancel a request in progress, and call its on_over at once. The pool must not be released. */
+void fetch_pool_time_out(struct fetch_pool_call *call, const char *why);
 
 #endif

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'grpcproxy.c',
   'keep_alive.c',
   'namespace.c',
+  'preflight.c',
   'resolver.c',
   'response.c',
   'routes.c',

@@ -218,6 +218,7 @@ static void follow(struct resolver *r, const struct pb_member_list_response *lis
     struct slice urls[UPSTREAM_ENDPOINTS_MAX];
     AUTO(buf_fini) struct buf text = {0};
     bool secure = upstream_endpoint(&r->proxy->up)->tls;
+    size_t current = SIZE_MAX;
     size_t n = 0;
     for (size_t i = 0; i < list->members_n; i++) {
         const struct pb_member *m = &list->members[i];
@@ -226,6 +227,10 @@ static void follow(struct resolver *r, const struct pb_member_list_response *lis
                 continue;
             buf_append_str(&text, n > 0 ? "," : "");
             buf_append_slice(&text, m->client_urls[k]);
+            /* --endpoints may give the member another name than the one that it advertises. */
+            if (slice_is(m->client_urls[k], upstream_endpoint(&r->proxy->up)->text) ||
+                (current == SIZE_MAX && list->header && list->header->member_id == m->id))
+                current = n;
             urls[n++] = m->client_urls[k];
         }
     }
@@ -234,7 +239,7 @@ static void follow(struct resolver *r, const struct pb_member_list_response *lis
     buf_clear(&r->endpoints);
     buf_append_slice(&r->endpoints, buf_slice(&text));
     log_info(r->proxy->env->log, "grpc_proxy.endpoints", "endpoints", BYTES(buf_slice(&text)));
-    upstream_replace(&r->proxy->up, urls, n);
+    upstream_replace(&r->proxy->up, urls, n, current);
 }
 
 static void on_synced(struct upstream_call *a, const struct client_status *status)

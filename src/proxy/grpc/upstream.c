@@ -38,69 +38,6 @@ const struct fetch_endpoint *upstream_endpoint(const struct upstream *up)
     return &up->connector.endpoints[up->connector.at];
 }
 
-/* ---- The preflight check ---- */
-
-static void preflight_begin(struct preflight *g, const struct upstream *up,
-                            struct client_conn *conn)
-{
-    char service[sizeof(UPSTREAM_PROBE) + sizeof(up->id)];
-    snprintf(service, sizeof(service), UPSTREAM_PROBE "%s", up->id);
-    g->trusted = false;
-    g->probe = client_call_new(conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
-    client_send(g->probe, METHOD_HEALTH_CHECK,
-                &(struct pb_health_check_request){slice_str(service)});
-    client_call_finish(g->probe);
-    if (*up->opt.cert && upstream_endpoint(up)->tls)
-        g->version = client_call_get(conn, "/version");
-}
-
-static void preflight_end(struct preflight *g)
-{
-    client_call_free(g->probe);
-    client_call_free(g->version);
-    g->probe = g->version = NULL;
-}
-
-static enum rc refuse_name(const struct upstream *up, struct slice version, struct err *err)
-{
-    bool silent = !slice_has_prefix(version, SLICE_LIT("{"));
-    return err_set(err, RC_INVALID,
-                   "cert has non empty Common Name (%s): %s: at %s every client %s; if that server "
-                   "runs moat, start it %swith --client-cert-auth and --trusted-proxy=%s; "
-                   "otherwise use a certificate without a common name",
-                   up->opt.name, up->opt.cert, upstream_endpoint(up)->text,
-                   silent ? "may be authenticated as that user (the port does not serve /version, "
-                            "so the proxy cannot check)"
-                          : "would be authenticated as that user",
-                   silent ? "without --listen-client-http-urls, and " : "", up->opt.name);
-}
-
-/* RC_AGAIN: not over yet. RC_CLOSED: it cannot serve now. RC_INVALID: it must not be used as it is
- * set up. */
-static enum rc preflight_result(struct preflight *g, const struct upstream *up,
-                                const struct client_conn *conn, struct err *err)
-{
-    const char *at = upstream_endpoint(up)->text;
-    const struct client_status *s = client_call_status(g->probe);
-    if (!client_call_is_over(g->probe) || (g->version && !client_call_is_over(g->version)))
-        return RC_AGAIN;
-    if (slice_eq(buf_slice(&s->text), SLICE_LIT(UPSTREAM_LOOP)))
-        return err_set(err, RC_INVALID,
-                       "the endpoint %s points back to this proxy: set --endpoints to the members "
-                       "of the cluster",
-                       at);
-    if (s->code == GRPC_UNAVAILABLE)
-        return err_set(err, RC_CLOSED, "%s: %.*s", at, (int)s->text.n,
-                       s->text.n ? (const char *)s->text.p : "");
-    if (!g->version)
-        return RC_OK;
-    if (client_conn_state(conn, err) != RC_OK)
-        return RC_CLOSED;
-    g->trusted = on_behalf_is_trusted(client_call_unread(g->version));
-    return g->trusted || !*up->opt.name ? RC_OK
-                                        : refuse_name(up, client_call_unread(g->version), err);
-}
-
 static enum rc no_answer(const struct upstream *up, struct err *err)
 {
     return err_set(err, RC_CLOSED, "%s: no answer", upstream_endpoint(up)->text);
@@ -194,6 +131,9 @@ static void on_side_retry(struct timer *t)
 static void go_down(struct upstream *up)
 {
     preflight_end(&up->preflight);
+    liveness_stop(&up->liveness);
+    client_call_free(up->check);
+    up->check = NULL;
     drop_sides(up);
     up->state = UPSTREAM_DOWN;
     timer_stop(up->env->timers, &up->limit);
@@ -205,6 +145,42 @@ static void next_endpoint(struct upstream *up)
     const struct client_status status = {.code = GRPC_UNAVAILABLE};
     go_down(up);
     connector_call_failed(&up->connector, up->turn, true, &status);
+}
+
+static void on_heard(void *arg)
+{
+    liveness_heard(arg);
+}
+
+/* Pings this frequent would violate the member's --grpc-keepalive-min-time. A sole endpoint is
+ * checked, too: if a load balancer closed the idle main connection, every watch would restart. */
+static bool check_member(struct liveness *l)
+{
+    struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
+    if (list_empty(&up->open) && list_empty(&up->lasting))
+        return false;
+    if (client_conn_state(up->connector.conn, NULL) != RC_OK ||
+        (up->check && !client_call_is_over(up->check)))
+        return true;
+    client_call_free(up->check);
+    up->check =
+        client_call_new(up->connector.conn, wire_methods[METHOD_HEALTH_CHECK].path, NULL, 0);
+    client_call_notify(up->check, on_heard, l);
+    client_send(up->check, METHOD_HEALTH_CHECK, &(struct pb_health_check_request){0});
+    client_call_finish(up->check);
+    return true;
+}
+
+/* The member's calls end only when an endpoint is ready, because the whole network may be down. */
+static void on_silent(struct liveness *l)
+{
+    struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
+    if (up->connector.count == 1)
+        return;
+    log_warn(up->env->log, "grpc_proxy.endpoint_silent", "endpoint",
+             STR(upstream_endpoint(up)->text), "why", STR(LIVENESS_WHY));
+    up->silent_turn = up->turn;
+    next_endpoint(up);
 }
 
 static void start_preflight(struct upstream *up)
@@ -231,8 +207,14 @@ static void become_ready(struct upstream *up)
     for (struct list *item; (item = list_pop(&all));) {
         struct upstream_stream *l = CONTAINER_OF(item, struct upstream_stream, link);
         list_add_tail(&up->open, item);
-        if (l->ops->endpoint_changed && client_call_turn(l->call) != up->turn)
+        if (l->ops->endpoint_changed && client_call_turn(l->call) != up->turn) {
             l->ops->endpoint_changed(l);
+        } else if (client_call_turn(l->call) == up->silent_turn && !client_call_is_over(l->call)) {
+            client_call_abort(l->call, GRPC_UNAVAILABLE,
+                              "grpc-proxy: the member sent " LIVENESS_WHY
+                              "; a write may have been applied");
+            upstream_stream_wake(l);
+        }
     }
 }
 
@@ -417,7 +399,10 @@ void upstream_stream_wake(struct upstream_stream *l)
 
 static void on_changed(void *arg)
 {
-    upstream_stream_wake(arg);
+    struct upstream_stream *l = arg;
+    if (client_call_turn(l->call) == l->up->turn)
+        liveness_heard(&l->up->liveness);
+    upstream_stream_wake(l);
 }
 
 static void leave_endpoint(const struct upstream_stream *l)
@@ -445,7 +430,9 @@ bool upstream_stream_retry(struct upstream_stream *l, bool repeatable)
     bool unseen = learner || client_call_is_unprocessed(l->call);
     /* An etcd that stops cancels its streams. */
     bool lost = s->code == GRPC_UNAVAILABLE || s->code == GRPC_CANCELED;
-    if (learner || (s->code == GRPC_UNAVAILABLE && !client_status_is(s, ETCD_LEADER_CHANGED)))
+    /* A healthy member returns these errors, too. Leaving it would restart every watch. */
+    bool healthy = client_status_is(s, ETCD_LEADER_CHANGED) || client_status_is(s, ETCD_UNHEALTHY);
+    if (learner || (s->code == GRPC_UNAVAILABLE && !healthy))
         leave_endpoint(l);
     return (unseen || (lost && repeatable)) && try_again(l);
 }
@@ -525,17 +512,9 @@ void upstream_turn(struct upstream *up)
             send_all(&up->waiting);
         if (up->state == UPSTREAM_READY)
             send_lasting(up);
+        if (up->state == UPSTREAM_READY && up->opt.keepalive_ms > 0)
+            liveness_watch(&up->liveness);
     }
-}
-
-static void connect_to(struct upstream *up, const struct slice *endpoints, size_t n)
-{
-    unsigned turn = up->connector.turn;
-    up->client.endpoints = endpoints;
-    up->client.endpoints_n = n;
-    connector_init(&up->connector, up->opt.loop, &up->client);
-    up->connector.turn = turn; /* calls of earlier turns may still be open */
-    schedule_turn(up);
 }
 
 void upstream_init(struct upstream *up, const struct upstream_options *opt)
@@ -543,7 +522,9 @@ void upstream_init(struct upstream *up, const struct upstream_options *opt)
     uint64_t id = 0;
     *up = (struct upstream){.opt = *opt,
                             .env = io_loop_env(opt->loop),
-                            .client = {.tls = opt->tls,
+                            .client = {.endpoints = opt->endpoints,
+                                       .endpoints_n = opt->endpoints_n,
+                                       .tls = opt->tls,
                                        .secure = opt->secure,
                                        .dial_timeout_ms = UPSTREAM_DIAL_MS,
                                        .keepalive_ms = opt->keepalive_ms,
@@ -564,14 +545,19 @@ void upstream_init(struct upstream *up, const struct upstream_options *opt)
     list_init(&up->probes);
     list_init(&up->open);
     list_init(&up->due);
-    connect_to(up, opt->endpoints, opt->endpoints_n);
+    up->liveness = (struct liveness){.env = up->env, .check = check_member, .silent = on_silent};
+    connector_init(&up->connector, opt->loop, &up->client);
+    schedule_turn(up);
 }
 
-void upstream_replace(struct upstream *up, const struct slice *endpoints, size_t n)
+void upstream_replace(struct upstream *up, const struct slice *endpoints, size_t n, size_t current)
 {
-    go_down(up);
-    connector_fini(&up->connector);
-    connect_to(up, endpoints, n);
+    bool keeps = current < n && up->state == UPSTREAM_READY;
+    if (!keeps)
+        go_down(up);
+    up->client.endpoints = endpoints;
+    up->client.endpoints_n = n;
+    connector_reload(&up->connector, keeps ? current : SIZE_MAX);
 }
 
 void upstream_fini(struct upstream *up)

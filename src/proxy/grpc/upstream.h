@@ -14,6 +14,7 @@
 #ifndef MOAT_PROXY_GRPC_UPSTREAM_H
 #define MOAT_PROXY_GRPC_UPSTREAM_H
 
+#include "core/env/liveness.h"
 #include "etcd/client/connector.h"
 #include "proxy/grpc/caller.h"
 
@@ -70,6 +71,9 @@ struct upstream {
     struct preflight preflight;
     struct timer limit; /* timeout of the preflight check, or the delay after a failed one */
     struct timer wait_timeout;
+    struct liveness liveness;
+    struct client_call *check; /* the latest health check of a quiet member, or NULL */
+    unsigned silent_turn;      /* the latest connection attempt whose member went silent, or 0 */
     struct list sides;
     struct side_conn *next_side; /* the side connection being set up, or NULL */
     struct timer side_limit; /* timeout for setting up next_side, or the delay after a failure */
@@ -87,10 +91,18 @@ struct upstream {
 void upstream_init(struct upstream *up, const struct upstream_options *opt);
 void upstream_fini(struct upstream *up); /* All streams must have been closed. */
 void upstream_turn(struct upstream *up);
-/* Replace the endpoints with a copy of this non-empty list. */
-void upstream_replace(struct upstream *up, const struct slice *endpoints, size_t n);
+/* Replace the endpoints with a copy of this non-empty list. `current` is the index of the member in
+ * use, whose connections stay open, or SIZE_MAX if that member is not listed. */
+void upstream_replace(struct upstream *up, const struct slice *endpoints, size_t n, size_t current);
 /* Return the endpoint that is in use or being tried. */
 const struct fetch_endpoint *upstream_endpoint(const struct upstream *up);
+
+void preflight_begin(struct preflight *g, const struct upstream *up, struct client_conn *conn);
+void preflight_end(struct preflight *g);
+/* Returns RC_AGAIN while the check runs, RC_CLOSED if the endpoint cannot serve now, and RC_INVALID
+ * if it must not be used as it is configured. */
+enum rc preflight_result(struct preflight *g, const struct upstream *up,
+                         const struct client_conn *conn, struct err *err);
 
 struct upstream_stream;
 struct upstream_stream_ops {

@@ -1,6 +1,7 @@
 #include "proxy/tcp/gateway.h"
 
 #include "core/base/mem.h"
+#include "core/env/liveness.h"
 #include "core/env/log_limit.h"
 #include "core/os/random.h"
 #include "net/io/dial.h"
@@ -8,6 +9,7 @@
 #include "net/io/splice_kernel.h"
 #include "net/stream/splice.h"
 #include "net/tls/layer.h"
+#include "proxy/tcp/check.h"
 
 #include <inttypes.h>
 #include <netinet/tcp.h>
@@ -32,6 +34,11 @@ struct remote {
     char probe[64];        /* a request that nobody else makes */
     uint32_t unanswered;   /* connections to it, since it has last begun an answer */
     uint64_t probe_ns;     /* not before then */
+    struct list conns;     /* the clients' open connections to it */
+    struct liveness liveness;
+    struct tcp_check check;
+    bool awaited; /* a client has sent data since the last answered check */
+    bool silent;  /* it was deactivated for silence, and must answer a check */
 };
 
 struct tcp_gateway {
@@ -65,6 +72,8 @@ struct gateway_conn {
     struct io_conn *client; /* for as long as its end of the splice is open */
     struct remote *remote;  /* the one that is tried */
     uint64_t tried;
+    struct io_conn *server; /* valid while in_remote is linked */
+    struct list in_remote;
 };
 
 /* ---- Sockets ---- */
@@ -137,6 +146,7 @@ static void activate(struct remote *r)
     g->active |= r->bit;
     g->proven |= r->bit;
     g->looping &= ~r->bit;
+    r->silent = false;
     timer_stop(g->env->timers, &r->timer);
 }
 
@@ -189,6 +199,11 @@ static struct layer *on_reached(void *arg, struct io_conn *c, struct slice peer)
     struct remote *r = arg;
     const struct tcp_gateway *g = r->gateway;
     (void)peer;
+    if (!r->at->unproven && r->silent) {
+        r->asked = false;
+        env_after(g->env, &r->timer, g->opt.retry_ns + (uint64_t)GATEWAY_DIAL_MS * NS_PER_MS);
+        return r->check.conn || r->check.dial ? NULL : tcp_check_attach(&r->check, c);
+    }
     if (!r->at->unproven) {
         end_asking(r, NULL);
         return NULL;
@@ -214,10 +229,50 @@ static void on_timer(struct timer *t)
         io_conn_abort(r->conn);
         return;
     }
+    if (r->silent)
+        tcp_check_cancel(&r->check);
     r->asked = true;
     dial(r,
          (struct io_dial_options){
              .arg = r, .allows = remote_allows, .on_connect = on_reached, .on_fail = on_unreached});
+}
+
+/* ---- Silent endpoints ---- */
+
+/* etcd logs each check of a TLS port as a failed handshake, so TCP keepalive is used instead while
+ * all clients are idle. */
+static bool check_remote(struct liveness *l)
+{
+    struct remote *r = CONTAINER_OF(l, struct remote, liveness);
+    if (list_empty(&r->conns))
+        return false;
+    const struct io_conn *c = CONTAINER_OF(r->conns.next, struct gateway_conn, in_remote)->server;
+    bool replaceable = r->gateway->active & ~r->bit;
+    if (!replaceable || (!r->awaited && tcp_check_host(c)))
+        liveness_heard(l);
+    else
+        tcp_check_begin(&r->check, r->gateway->opt.loop, c);
+    return true;
+}
+
+static void on_check_answered(struct tcp_check *k)
+{
+    struct remote *r = CONTAINER_OF(k, struct remote, check);
+    r->awaited = false;
+    liveness_heard(&r->liveness);
+    if (r->silent && !r->at->unproven && !r->gateway->closing)
+        activate(r);
+}
+
+/* Only the clients know which of their requests may be repeated, so they must reconnect. */
+static void on_silent(struct liveness *l)
+{
+    struct remote *r = CONTAINER_OF(l, struct remote, liveness);
+    r->silent = true;
+    tcp_check_cancel(&r->check);
+    deactivate(r, LIVENESS_WHY);
+    list_each (item, &r->conns)
+        io_conn_abort(CONTAINER_OF(item, struct gateway_conn, in_remote)->server);
 }
 
 /* ---- Taps ---- */
@@ -231,6 +286,10 @@ static struct layer *end_of(const struct layer *l)
 static enum rc tap_feed(struct layer *l, struct slice in)
 {
     struct tap *t = CONTAINER_OF(l, struct tap, layer);
+    if (t == &t->conn->taps[SERVER])
+        liveness_heard(&t->conn->remote->liveness);
+    else
+        t->conn->remote->awaited = true;
     if (t->first)
         t->first(t->conn, in);
     t->first = NULL;
@@ -249,6 +308,9 @@ static bool tap_pending(const struct layer *l)
 
 static void tap_close(struct layer *l, enum rc why)
 {
+    struct tap *t = CONTAINER_OF(l, struct tap, layer);
+    if (t == &t->conn->taps[SERVER])
+        list_remove(&t->conn->in_remote);
     end_of(l)->ops->close(end_of(l), why);
 }
 
@@ -347,9 +409,14 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
     struct gateway_conn *p = arg;
     (void)peer;
-    if (!p->remote->asked && (p->gateway->proven & ~p->gateway->looping & p->remote->bit))
+    if (!p->remote->asked && !p->remote->silent &&
+        (p->gateway->proven & ~p->gateway->looping & p->remote->bit))
         activate(p->remote);
     count_connection(p->remote);
+    p->server = c;
+    p->remote->awaited = true;
+    list_add_tail(&p->remote->conns, &p->in_remote);
+    liveness_watch(&p->remote->liveness);
     keep_alive(c);
     if (splice_end(p->splice, CLIENT)->below)
         io_splice_between(p->client, c, &p->gateway->pipe);
@@ -443,6 +510,9 @@ static void add_remote(struct tcp_gateway *g, const struct tcp_gateway_endpoint 
     size_t i = g->balance.n++;
     struct remote *r = &g->remotes[i];
     *r = (struct remote){.gateway = g, .at = at, .bit = (uint64_t)1 << i, .timer.fire = on_timer};
+    r->liveness = (struct liveness){.env = g->env, .check = check_remote, .silent = on_silent};
+    r->check.answered = on_check_answered;
+    list_init(&r->conns);
     snprintf(r->port, sizeof(r->port), "%u", at->port);
     snprintf(r->address, sizeof(r->address), strchr(at->host, ':') ? "[%s]:%u" : "%s:%u", at->host,
              at->port);
@@ -520,7 +590,9 @@ void tcp_gateway_close(struct tcp_gateway *g)
     io_listener_close(g->listener);
     io_loop_close_conns(g->opt.loop);
     io_pipe_close(&g->pipe);
-    for (size_t i = 0; i < g->balance.n; i++)
+    for (size_t i = 0; i < g->balance.n; i++) {
         timer_stop(g->env->timers, &g->remotes[i].timer);
+        liveness_stop(&g->remotes[i].liveness);
+    }
     free(g);
 }

@@ -3,6 +3,7 @@
  * If an endpoint does not accept a connection, it is deactivated and another one is tried, which is
  * safe because nothing has been sent yet. A deactivated endpoint is tried again after the retry
  * delay, or when no active endpoint is left. Half-closes are forwarded (net/stream/splice.h).
+ * A silent endpoint is deactivated, too, and loses its connections, if another endpoint is active.
  *
  * An endpoint that is known only from DNS gets no clients until it has presented a certificate for
  * the domain, and none after it has presented a different one.

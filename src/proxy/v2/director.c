@@ -10,6 +10,53 @@ static bool has_url(const struct director *d, const char *url)
     return false;
 }
 
+static void on_check_response(struct fetch_pool_call *call, const struct http_response *r)
+{
+    (void)r;
+    liveness_heard(&CONTAINER_OF(call, struct director_endpoint, check)->liveness);
+}
+
+static void on_check_data(struct fetch_pool_call *call, struct slice piece)
+{
+    fetch_pool_consumed(call, piece.n);
+}
+
+/* A rejected handshake or a local limit is no reason to end requests on working connections. */
+static void on_check_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
+{
+    if (!end->server_failed || (end->step != FETCH_POOL_DIAL && end->rc != RC_TIMEOUT))
+        liveness_heard(&CONTAINER_OF(call, struct director_endpoint, check)->liveness);
+}
+
+/* Unlike /health, /version waits for neither the disk nor a quorum. */
+static bool check_endpoint(struct liveness *l)
+{
+    static const struct fetch_pool_call_ops ops = {on_check_response, on_check_data, on_check_over};
+    struct director_endpoint *e = CONTAINER_OF(l, struct director_endpoint, liveness);
+    uint64_t tried = (uint64_t)1 << (e - e->director->v);
+    if (!fetch_pool_is_busy(e->up))
+        return false;
+    if (!director_pick(e->director, &tried)) { /* no other endpoint could take over */
+        liveness_heard(l);
+    } else if (!e->check.conn) {
+        const struct http_request get = {.method = SLICE_LIT("GET"),
+                                         .path = SLICE_LIT("/version"),
+                                         .headers = &e->director->via,
+                                         .header_count = 1};
+        e->check = (struct fetch_pool_call){.ops = &ops, .request = get, .repeatable = true};
+        fetch_pool_send(e->up, &e->check);
+    }
+    return true;
+}
+
+static void on_silent(struct liveness *l)
+{
+    struct director_endpoint *e = CONTAINER_OF(l, struct director_endpoint, liveness);
+    fetch_pool_cancel(&e->check);
+    director_fail(e->director, e->up, LIVENESS_WHY);
+    e->director->on_silent(e->director, e->up);
+}
+
 bool director_set(struct director *d, const struct url_set *urls)
 {
     const char *fresh[URL_SET_MAX];
@@ -20,6 +67,8 @@ bool director_set(struct director *d, const struct url_set *urls)
             fresh[n++] = urls->v[i];
     for (struct director_endpoint *e = d->v; e < d->v + URL_SET_MAX; e++) {
         if (e->up && !url_set_have(urls, fetch_pool_url(e->up))) {
+            liveness_stop(&e->liveness);
+            fetch_pool_cancel(&e->check);
             fetch_pool_release(e->up);
             e->up = NULL;
             changed = true;
@@ -28,6 +77,8 @@ bool director_set(struct director *d, const struct url_set *urls)
             continue;
         size_t at = (size_t)rng_below(io_loop_env(d->opt.loop)->rng, n);
         *e = (struct director_endpoint){fetch_pool_new(&d->opt, fresh[at]), ++d->last_rank};
+        e->director = d;
+        e->liveness = (struct liveness){io_loop_env(d->opt.loop), check_endpoint, on_silent};
         fresh[at] = fresh[--n];
         changed = true;
     }
@@ -67,6 +118,13 @@ struct director_endpoint *director_find(struct director *d, const struct fetch_p
         if (d->v[i].up == up)
             return &d->v[i];
     return NULL;
+}
+
+void director_heard(struct director *d, const struct fetch_pool *up)
+{
+    struct director_endpoint *e = director_find(d, up);
+    if (e)
+        liveness_heard(&e->liveness);
 }
 
 void director_demote(struct director *d, const struct fetch_pool *up)

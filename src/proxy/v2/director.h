@@ -7,6 +7,7 @@
 #ifndef MOAT_PROXY_V2_DIRECTOR_H
 #define MOAT_PROXY_V2_DIRECTOR_H
 
+#include "core/env/liveness.h"
 #include "net/fetch/pool.h"
 #include "proxy/v2/member_urls.h"
 
@@ -18,11 +19,17 @@ struct director_endpoint {
     uint64_t rank;         /* the endpoint with the lowest rank is tried first */
     uint64_t held_ns;      /* the endpoint is suspended until this time */
     enum director_trust trust;
+    struct director *director;
+    struct liveness liveness;
+    struct fetch_pool_call check;
 };
 
 struct director {
     struct fetch_pool_options opt;
     uint32_t hold_ms;
+    struct http_header via; /* sent with health checks */
+    /* Called when an endpoint has gone silent while another one is available. */
+    void (*on_silent)(struct director *d, const struct fetch_pool *up);
     struct director_endpoint v[URL_SET_MAX];
     uint64_t last_rank;
     struct err failure; /* the most recent failure, including the endpoint's URL */
@@ -41,6 +48,8 @@ size_t director_count(const struct director *d);
 struct director_endpoint *director_find(struct director *d,
                                         const struct fetch_pool *up); /* NULL if not found */
 
+/* Record that this endpoint has sent a part of a response. */
+void director_heard(struct director *d, const struct fetch_pool *up);
 /* Make this endpoint the last one that requests try. */
 void director_demote(struct director *d, const struct fetch_pool *up);
 /* Make this endpoint the last one that requests try, and suspend it for hold_ms. */

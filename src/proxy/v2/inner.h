@@ -32,6 +32,8 @@ void proxy_request_data(struct proxy_request *x, struct slice piece);
 void proxy_request_end(struct proxy_request *x);
 void proxy_request_close(struct proxy_request *x);
 void proxy_requests_abort(struct proxy *p);
+/* Repeat or fail the requests that wait for this silent endpoint. */
+void proxy_requests_leave(struct director *d, const struct fetch_pool *up);
 
 /* An error response in the format of etcd's proxy, {"message":"httpproxy: ..."}. `why` is sent in
  * the moat-explain header. */

@@ -248,6 +248,8 @@ struct proxy *proxy_new(const struct proxy_options *opt)
     proxy_stats_init(&p->stats);
     snprintf(p->via_text, sizeof(p->via_text), "1.1 moat-%016" PRIx64, rng_u64(p->env->rng));
     p->via = slice_str(p->via_text);
+    p->director.via = (struct http_header){SLICE_LIT("via"), p->via};
+    p->director.on_silent = proxy_requests_leave;
     p->refresh = refresh_new(&(struct refresh_options){.director = &p->director,
                                                        .peers = opt->peers,
                                                        .first = opt->first,

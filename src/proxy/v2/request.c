@@ -86,6 +86,7 @@ static void release(struct http_source *source)
 static void on_data(struct fetch_pool_call *call, struct slice piece)
 {
     struct proxy_request *x = CONTAINER_OF(call, struct proxy_request, call);
+    director_heard(&x->proxy->director, x->up);
     if (x->answer_at > x->answer.n / 2) {
         buf_consume(&x->answer, x->answer_at);
         x->answer_at = 0;
@@ -153,7 +154,7 @@ static void find_none(struct proxy_request *x)
 /* why: of the last try; NULL: there was none. */
 static void try_next(struct proxy_request *x, const char *why)
 {
-    const struct director_endpoint *e = director_pick(&x->proxy->director, &x->tried);
+    struct director_endpoint *e = director_pick(&x->proxy->director, &x->tried);
     if (!e && why) {
         give_up(x, why);
     } else if (!e) {
@@ -161,6 +162,7 @@ static void try_next(struct proxy_request *x, const char *why)
     } else {
         x->tries++;
         x->up = e->up;
+        liveness_watch(&e->liveness);
         fetch_pool_send(e->up, &x->call);
     }
 }
@@ -277,5 +279,14 @@ void proxy_requests_abort(struct proxy *p)
         x->refused = true;
         fetch_pool_cancel(&x->call);
         http_stream_reset(x->stream, HTTP_RESET_CANCEL);
+    }
+}
+
+void proxy_requests_leave(struct director *d, const struct fetch_pool *up)
+{
+    list_each (item, &CONTAINER_OF(d, struct proxy, director)->requests) {
+        struct proxy_request *x = CONTAINER_OF(item, struct proxy_request, in_proxy);
+        if (x->call.conn && x->up == up)
+            fetch_pool_time_out(&x->call, LIVENESS_WHY);
     }
 }

@@ -103,7 +103,7 @@ class Mock:
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self.members = [self.url]
-        self.pages = {"/health": '{"health":"true"}'}
+        self.pages = {"/health": '{"health":"true"}', "/version": "{}"}
         self.act = act or (lambda request: request.answer(self.url))
         self.seen = []
         self.served = []  # the paths of pages that it has answered

@@ -704,3 +704,40 @@ def renewals(scratch):
     # On a busy machine the client may give up before its handshake.
     wait_for(lambda: ctl.refused(*hasty) and "--client-crl-file" in proxy.log(), 30, "the refusal")
     proxy.stop()
+
+
+@test("an idle watch survives compaction, endpoint syncs, and the refusal or removal of another member")
+def watch_stays(scratch):
+    cluster = Cluster(scratch).start()
+    used = cluster.leader()
+    gone, other = (m for m in cluster.members if m is not used)
+    gone_id, other_id = cluster.member_id(gone), cluster.member_id(other)
+    proxy = Proxy(scratch, [], "--endpoints-auto-sync-interval", "300ms")
+    proxy.endpoints = f"localhost:{used.port}"  # not the advertised URL
+    remove = "/etcdserverpb.Cluster/MemberRemove"
+    with started(proxy).client() as client, Stream(client) as watch:
+        watch.create(b"idle")
+        client.put(b"busy")
+        client.compact(client.put(b"busy").header.revision, physical=True)
+        proxy.logs_exactly(1, "grpc_proxy.endpoints")
+        gone.kill()
+        client.put(b"busy")  # meanwhile, the leader notices the closed connections
+        same(client.refused(client.call, remove, id=other_id)[1], "etcdserver: unhealthy cluster")
+        client.call(remove, id=gone_id)
+        proxy.logs_exactly(2, "grpc_proxy.endpoints")
+        client.put(b"idle")
+        same(watch.events(1), ["+idle@5"])
+    same(proxy.log().count("grpc_proxy.connected"), 1)
+    proxy.stop()
+
+
+@test("with --namespace it prefixes lock names, which etcd's proxy does not", tier="ci")
+def lock_names(scratch):
+    server = started(scratch.server())
+    with server.client() as direct:
+        for lease, program in ((5, MOAT), (6, peer("etcd-3.7/etcd"))):
+            direct.call(LEASE + "Grant", ttl=600, id=lease)
+            proxy = started(Proxy(scratch, [server], "--namespace", "shop/", program=program))
+            with proxy.client() as client:
+                client.call("/v3lockpb.Lock/Lock", name=b"job", lease=lease)
+        same([kv.key for kv in direct.range(b"a", range_end=b"z").kvs], [b"job/6", b"shop/job/5"])

@@ -1,4 +1,5 @@
 foreach name : [
+  'liveness',
   'log_limit',
   'metrics',
 ]

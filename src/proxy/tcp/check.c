@@ -1,0 +1,92 @@
+#include "proxy/tcp/check.h"
+
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <sys/socket.h>
+
+static enum rc on_data(struct layer *l, struct slice in)
+{
+    (void)l;
+    (void)in;
+    return RC_END;
+}
+
+static enum rc emit(struct layer *l, struct buf *out, size_t max)
+{
+    (void)l;
+    (void)out;
+    (void)max;
+    return RC_OK;
+}
+
+static bool pending(const struct layer *l)
+{
+    (void)l;
+    return false;
+}
+
+static void on_close(struct layer *l, enum rc why)
+{
+    struct tcp_check *k = CONTAINER_OF(l, struct tcp_check, layer);
+    k->conn = NULL;
+    if (why != RC_CANCELED && why != RC_TIMEOUT)
+        k->answered(k);
+}
+
+static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
+{
+    (void)peer;
+    return tcp_check_attach(arg, c);
+}
+
+static void on_fail(void *arg, enum rc rc, const char *why)
+{
+    struct tcp_check *k = arg;
+    (void)why;
+    k->dial = NULL;
+    if (rc == RC_NO_FDS) /* a local limit must not count against the server */
+        k->answered(k);
+}
+
+void tcp_check_begin(struct tcp_check *k, struct io_loop *loop, const struct io_conn *c)
+{
+    const struct io_sockaddr at = io_conn_remote(c); /* a name could fail to resolve */
+    char host[IO_HOST_MAX];
+    char port[8];
+    if (k->dial || k->conn || at.any.sa_family == AF_UNSPEC)
+        return;
+    io_sockaddr_host(&at, host);
+    snprintf(port, sizeof(port), "%u", io_sockaddr_port(&at));
+    const struct io_dial_options opt = {
+        .host = host, .port = port, .arg = k, .on_connect = on_connect, .on_fail = on_fail};
+    k->dial = io_dial(loop, &opt);
+}
+
+struct layer *tcp_check_attach(struct tcp_check *k, struct io_conn *c)
+{
+    static const struct layer_ops ops = {on_data, emit, pending, on_close, NULL};
+    *k = (struct tcp_check){.answered = k->answered, .layer.ops = &ops, .conn = c};
+    (void)shutdown(io_conn_fd(c), SHUT_WR);
+    return &k->layer;
+}
+
+void tcp_check_cancel(struct tcp_check *k)
+{
+    if (k->dial)
+        io_dial_cancel(k->dial);
+    k->dial = NULL;
+    if (k->conn)
+        io_conn_abort(k->conn);
+}
+
+/* Setting TCP_KEEPIDLE restarts the keepalive timer. The interval between unanswered probes stays
+ * long, so the kernel does not close the connection after a short outage. */
+bool tcp_check_host(const struct io_conn *c)
+{
+    const int seconds = 1;
+    struct tcp_info info;
+    socklen_t len = sizeof(info);
+    return getsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+           info.tcpi_probes == 0 && info.tcpi_retransmits == 0 &&
+           setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds)) == 0;
+}

@@ -1,0 +1,171 @@
+"""Each proxy leaves a member that has gone silent, and keeps one that only has nothing to say."""
+
+import concurrent.futures
+import http.client
+import queue
+import signal
+import socket
+import subprocess
+import sys
+import threading
+
+import pb
+from certificates import Certificates
+from cluster import Cluster
+from grpc_proxies import Proxy, started, stream_of
+from harness import check, has, same, test, wait_for
+from network import Namespace, started_in, wait_until_ready
+from proxies import mocks
+from tcp_gateways import Gateway
+from watching import Stream
+
+LEASE = "/etcdserverpb.Lease/Lease"
+SILENT = "no response to requests or health checks"
+
+
+def freeze(server):
+    def stopped():
+        with open(f"/proc/{server.process.pid}/status", encoding="utf-8") as status:
+            return "(stopped)" in status.read()
+
+    server.process.send_signal(signal.SIGSTOP)
+    wait_for(stopped, 30, "the process to stop")
+
+
+@test("the gRPC proxy leaves a frozen member: reads, watches and leases continue, and no write is repeated")
+def grpc_leaves(scratch):
+    cluster = Cluster(scratch).start()
+    first = cluster.follower()
+    proxy = started(Proxy(scratch, [first, cluster.leader()], "--dial-keepalive-time=1h"))
+    with proxy.client() as client, Stream(client) as watch:
+        watch.create(b"k")
+        client.call(LEASE + "Grant", ttl=600, id=5)
+        requests = queue.Queue()
+        renewals = stream_of(client, LEASE + "KeepAlive", iter(requests.get, None))
+        leader = cluster.client(cluster.leader())
+        freeze(first)
+        put = client.method("/etcdserverpb.KV/Put").future(pb.PUT.encode(key=b"once"))
+        requests.put({"id": 5})
+        leader.put(b"k", b"1")
+        same(client.value(b"k"), b"1")
+        same(put.exception(30).code().name, "UNAVAILABLE")
+        has(put.exception().details(), SILENT, "may have been applied")
+        same(next(renewals).ttl, 600)
+        requests.put(None)
+        same(watch.events(1), ["+k@2"])
+        same(client.value(b"once"), None)
+    proxy.logs("grpc_proxy.endpoint_silent", first.url)
+    proxy.stop()
+
+
+@test("an idle watch is enough for the gRPC proxy to leave; without a replacement or keepalive, proxies wait")
+def waiting(scratch):
+    server, spare = started(scratch.server()), started(scratch.server(data="spare", log="spare.log"))
+    leaving = started(Proxy(scratch, [server, spare], "--dial-keepalive-time=1h"))
+    staying = [
+        started(Proxy(scratch, [server])),
+        started(Proxy(scratch, [server, spare], "--dial-keepalive-time=0")),
+        Gateway(scratch, "--endpoints", server.address).up(),
+    ]
+    clients = [proxy.client() for proxy in staying]
+    for c in clients:
+        c.put(b"a")
+    with leaving.client() as client, Stream(client) as watch:
+        watch.create(b"k")
+        freeze(server)
+        puts = [c.method("/etcdserverpb.KV/Put").future(pb.PUT.encode(key=b"a")) for c in clients]
+        leaving.logs("grpc_proxy.endpoint_silent")
+        watch.quiet(1)
+    server.process.send_signal(signal.SIGCONT)
+    same(sorted(put.result(30).header.revision for put in puts), [5, 6, 7])
+
+
+@test("proxies keep a member that answers health checks, however long a request waits", tier="ci")
+def keeping(scratch):
+    server, spare = started(scratch.server()), started(scratch.server(data="spare", log="spare.log"))
+    secure = started(scratch.server(*Certificates(scratch).pair(), data="secure", log="secure.log"))
+    grpc = started(Proxy(scratch, [server, spare]))
+    gateway = Gateway(scratch, "--endpoints", f"{server.address},{secure.address}").up()
+    v2, (member, _) = mocks(scratch, 2)
+
+    def answer_late(request):
+        wait_for(lambda: member.served.count("/version") >= 5, 30, "health checks")
+        request.answer("late")
+
+    member.act = answer_late
+    address = ("127.0.0.1", gateway.port)
+    with grpc.client() as client, Stream(client) as watch:
+        with socket.create_connection(address), socket.create_connection(address):
+            watch.create(b"k")
+            same(v2.ask("/v2/keys/a", "PUT", "value=1").body, "late")
+    for proxy in (grpc, gateway, v2):
+        proxy.stop()
+        check(SILENT not in proxy.log(), proxy.log())
+    check("rejected connection" not in secure.log(), secure.log())
+
+
+@test("the v2 proxy leaves a silent member: it repeats a read, fails a write, and breaks off a watch")
+def v2_leaves(scratch):
+    proxy, (first, second) = mocks(scratch, 2)
+    over = threading.Event()
+
+    def hang(request):
+        if "wait" in request.path:
+            request.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+        over.wait(60)
+
+    first.act = hang
+    with concurrent.futures.ThreadPoolExecutor(3) as threads:
+        watch = threads.submit(proxy.ask, "/v2/keys/a?wait=true")
+        read = threads.submit(proxy.ask, "/v2/keys/a")
+        write = threads.submit(proxy.ask, "/v2/keys/a", "PUT", "value=1")
+        wait_for(lambda: len(first.seen) == 3, 30, "the requests")
+        del first.pages["/version"]
+    over.set()
+    same(read.result().body, second.url)
+    same(write.result().status, 502)
+    has(write.result().headers["Moat-Explain"], SILENT, "may have executed")
+    check(isinstance(watch.exception(), http.client.IncompleteRead), watch.exception())
+    same([seen[:2] for seen in second.seen], [("GET", "/v2/keys/a")])
+    same(proxy.endpoints()[0], second.url)
+    proxy.stop()
+
+
+@test("the gateway closes a frozen member's connections, and uses the member again only when it responds")
+def gateway_leaves(scratch):
+    server, spare = started(scratch.server()), started(scratch.server(data="spare", log="spare.log"))
+    gateway = Gateway(scratch, "--endpoints", f"{server.address},{spare.address}", "--retry-delay=1ms").up()
+    freeze(server)
+    request = b"GET /version HTTP/1.0\r\n\r\n"
+    same(gateway.talk(request), b"")
+    gateway.logs("deactivated endpoint", SILENT)
+    for _ in range(50):
+        has(gateway.talk(request), b"etcdserver")
+    check('"activated"' not in gateway.log(), gateway.log())
+    server.process.send_signal(signal.SIGCONT)
+    gateway.logs('"activated"')
+    gateway.stop()
+
+
+@test("the gateway closes an idle connection to a member whose packets are dropped", tier="ci")
+def gateway_idle(scratch):
+    host = Namespace(scratch)
+    host("nft", "add table cuts; add chain cuts in { type filter hook input priority 0; }")
+    wait_until_ready(started_in(scratch, host))
+    gateway = Gateway(scratch, "--endpoints", "127.0.0.1:2379,127.0.0.1:2380")
+    command = host.inside(gateway.command())
+    gateway.command = lambda: command
+    gateway.up()
+
+    def keepalives():
+        names, values = (line.split() for line in host("cat", "/proc/net/netstat").splitlines()[:2])
+        return int(values[names.index("TCPKeepAlive")])
+
+    idle = "import socket; s = socket.create_connection(('127.0.0.1', %d), 40); "
+    idle += r"s.sendall(b'GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n'); s.makefile().read()"
+    with subprocess.Popen(host.inside([sys.executable, "-c", idle % gateway.port])) as client:
+        wait_for(keepalives, 30, "a TCP keepalive probe")
+        host("nft", "add rule cuts in tcp dport 2379 drop")
+        same(client.wait(), 0)
+    gateway.logs("deactivated endpoint", SILENT)
+    gateway.stop()
