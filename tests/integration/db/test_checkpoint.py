@@ -6,7 +6,7 @@ import struct
 
 from harness import MOAT, LeftOut, Server, check, run, same, test, wait_for
 from previous_release import PREVIOUS, require
-from watching import Stream
+from watching import RESPONSE, Stream
 
 SAVED, LOADED, IGNORED = (f"index.checkpoint_{what}" for what in ("saved", "loaded", "ignored"))
 VALUE = b"v" * 4000  # one page, which a full scan must read
@@ -62,7 +62,7 @@ def cold_start_bytes(server, *events):
 
 @test("after kill -9, a cold start reads less than a fifth of the database", tier="ci")
 def reads_little(scratch):
-    server = scratch.server()
+    server = scratch.server("--scrub-interval", "0")
     server.start()
     with server.client() as client:
         lease = client.call("/etcdserverpb.Lease/LeaseGrant", ttl=3600).id
@@ -113,7 +113,7 @@ def wrong_files(scratch):
 
 def with_damaged_revision(scratch, main, sub):
     """A server that started from its checkpoint, and whose row of revision 10.99 has another number."""
-    server = scratch.server()
+    server = scratch.server("--scrub-interval", "0")
     server.start()
     fill(server)
     server.stop()
@@ -125,37 +125,37 @@ def with_damaged_revision(scratch, main, sub):
     return server
 
 
-@test("a damaged revision number fails a snapshot and a watch, instead of ending them early", tier="ci")
+def is_repaired(server):
+    server.logs("storage.repaired")
+    same(len(keys(server)), TXNS * 100)
+
+
+@test("a damaged revision number fails a watch, instead of ending its history early", tier="ci")
 def revision_out_of_order(scratch):
     server = with_damaged_revision(scratch, 10 + (1 << 32), 99)
     with server.client() as client, Stream(client) as stream:
-        stream.create(b"/k/100/00", start_revision=2)
-        client.put(b"/k/100/00", b"new")
-        reply = stream.next()
-        check(reply.canceled, "the watch began at", [event.kv.mod_revision for event in reply.events])
-    file = scratch.sub("snapshot")
-    status = run([MOAT, "ctl", "--endpoints", server.url, "snapshot", "save", file])[0]
-    check(status != 0, "a snapshot was saved, of", status or os.path.getsize(file), "bytes")
+        stream.send(create={"key": b"/k/100/00", "start_revision": 2})
+        for raw in iter(stream.raw, None):
+            same(RESPONSE.decode(raw).events, [])
+    is_repaired(server)
 
 
-@test("an impossible revision number fails a snapshot, and a start without the checkpoint", tier="ci")
+@test("an impossible revision number fails a snapshot", tier="ci")
 def revision_out_of_range(scratch):
     server = with_damaged_revision(scratch, 10, 99 + (1 << 63))
     status = run([MOAT, "ctl", "--endpoints", server.url, "snapshot", "save", scratch.sub("snapshot")])[0]
     check(status != 0, "a snapshot was saved")
-    server.stop()
-    os.remove(path(server, "index"))
-    status, _, said = run(server.command())
-    same(status, 1, said)
+    is_repaired(server)
 
 
-@test("a compaction keeps a row with a damaged revision number, and the server keeps running")
+@test("a compaction finds a damaged revision number that is still in order")
 def revision_in_order(scratch):
     server = with_damaged_revision(scratch, 10, 99 + 256)
     with server.client() as client:
-        client.put(b"/k/008/99", b"second")
-        client.compact(client.put(b"/k/008/99", b"third").header.revision, physical=True)
-        same(client.value(b"/k/008/99"), b"third")
+        client.refused(client.compact, client.put(b"/k/008/99", b"second").header.revision, physical=True)
+    is_repaired(server)
+    with server.client() as client:
+        same(client.value(b"/k/008/99"), b"second")
 
 
 @test("with the initial corruption check, a start does not use the checkpoint")

@@ -9,7 +9,7 @@ import struct
 
 from cluster import LEAD_S_MAX
 from cluster_writer import Writer
-from damaged import MARKED, PAGE, Filled, database, flip_in, leaves, overwrite, read
+from damaged import MARKED, PAGE, TRIMMING, Filled, database, flip_in, leaves, overwrite, read
 from harness import MOAT, Server, check, has, run, same, test, wait_for
 from json_gateway import ask
 from metrics_page import Families
@@ -96,7 +96,7 @@ def without_leader(scratch):
 @test("a peer's database that ends before the WAL begins is not used, so no acknowledged write is lost",
       tier="ci")
 def outdated_peer(scratch):
-    cluster = Filled(scratch, 3, "--snapshot-count", "10", "--snapshot-catchup-entries", "5", trimmed=False)
+    cluster = Filled(scratch, 3, *TRIMMING, trimmed=False)
     leader = cluster.leader()
     outdated, member = cluster.others(leader)
     outdated.stop()
@@ -109,7 +109,7 @@ def outdated_peer(scratch):
     outdated.spawn()
     member.spawn().logs("storage.no_intact_copy")
     member.kill()  # the next start continues the repair
-    cluster.start_member(member, leader, outdated)
+    cluster.start_member(member, leader)
     cluster.are_repaired(member)
 
 

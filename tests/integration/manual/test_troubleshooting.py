@@ -82,12 +82,15 @@ def lost_wal(scratch):
     same(shell.sh("moat ctl get a"), "a\n1\n")
 
 
-@test("a single server is rebuilt from its WAL when its database is damaged")
+@test("a single server rebuilds its damaged database from the WAL, and without that it is salvaged")
 def damaged_database(scratch):
     site, shell = single_server(scratch)
     shell.sh(f"systemctl stop moat; truncate -s 8192 {DATA}/db")
+    shell.sh("systemctl start moat; moat ctl put b intact-value")
+    shows(site.log("etcd-1"), "storage.damaged")
+    shell.sh(f"systemctl stop moat; rm -r {DATA}/wal; sed -i s/intact-value/broken-value/g {DATA}/db")
     shell.fails("systemctl start moat")
-    shows(site.log("etcd-1"), "it ends at byte")
+    shows(site.log("etcd-1"), "storage.no_intact_copy")
     shell.follow(PAGE, "The database is lost or damaged")
     same(shell.sh("moat ctl get a"), "a\n1\n")
 

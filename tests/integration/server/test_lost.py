@@ -109,7 +109,7 @@ def db_lost_log_damaged(scratch):
     same(everything(server), before)
 
 
-@test("a damaged database: the refusal says that the log may make it again, and it does")
+@test("a truncated database is set aside and rebuilt from the log")
 def db_damaged(scratch):
     server = filled(scratch)
     before = everything(server)
@@ -117,9 +117,9 @@ def db_damaged(scratch):
     db = server.data + "/moat/db"
     os.truncate(db, 5000)
     has(run([MOAT, "etcdutl", "snapshot", "status", db])[2].decode(), "is a moat database")
-    has(server.sentence(), db, "is truncated", "move moat/db away and start")
-    os.rename(db, scratch.sub("aside"))
     server.start()
+    server.logs(db, "is truncated")
+    same(os.path.getsize(db + ".damaged"), 5000)
     same(everything(server), before)
 
 
@@ -137,11 +137,11 @@ def restore_killed(scratch):
     same(Ctl(server.url)("get", "a"), "a\n1\n")
 
 
-def refused_until_it_is_back(server, *parts):
+def refused_until_it_is_back(server):
     db = server.data + "/moat/db"
     os.rename(db, server.data + "/aside")
     for _ in range(2):
-        has(server.sentence(), *parts, "put", "moat/db", "restore a snapshot")
+        has(server.sentence(), "does not have all entries", "Put the file back", db, "restore a snapshot")
     os.rename(server.data + "/aside", db)
     server.start()
 
@@ -154,7 +154,7 @@ def both_needed(scratch):
     server.start()
     Ctl(server.url)("put", "b", "2")
     server.stop()
-    refused_until_it_is_back(server, "continues from a restored snapshot")
+    refused_until_it_is_back(server)
     same(Ctl(server.url)("get", "", "--prefix"), "a\n1\nb\n2\n")
     server.stop()
     first = server.data + "/moat/wal/0000000000000001.seg"
@@ -172,5 +172,5 @@ def both_needed(scratch):
 
         wait_for(trimmed, 60, "the log to be trimmed")
     server.stop()
-    refused_until_it_is_back(server, "the WAL begins at entry")
+    refused_until_it_is_back(server)
     has(Ctl(server.url)("get", "b"), "2")
