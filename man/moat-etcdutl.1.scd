@@ -16,6 +16,9 @@ moat-etcdutl - work on snapshots and stopped members
 *snapshot restore* _FILE_ *--data-dir* _DIR_
 	Create a data directory from a snapshot. *--help* lists the options, which match etcdutl's.
 
+	With *--salvage*, _FILE_ is a damaged moat/db, which stays unchanged. Its intact rows are restored, except a key's versions before a lost one, and
+	lost or doubtful data is listed. Writes that are only in the WAL are not included. Authentication stays enabled unless a warning says otherwise.
+
 *hashkv* _FILE_ [*--rev* _N_]
 	Print the hash of the key history in a snapshot, or in a stopped member's moat/db.
 

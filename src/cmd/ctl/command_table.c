@@ -128,6 +128,8 @@ static const struct flag restore_flags[] = {
     {"initial-cluster-token", FLAG_STRING, NULL, "initial cluster token of the new cluster"},
     {"initial-advertise-peer-urls", FLAG_STRING, NULL,
      "comma-separated peer URLs of the restored member"},
+    {"salvage", FLAG_BOOL, NULL,
+     "keep the intact data of a damaged moat database, and list the losses"},
     {"skip-hash-check", FLAG_BOOL, NULL,
      "accept a snapshot file that has no trailing SHA-256 checksum"},
 };

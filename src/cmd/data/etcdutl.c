@@ -184,6 +184,7 @@ static int run_restore(struct cli *cli)
 {
     struct restore_options opt = {0};
     struct import_result r;
+    AUTO(buf_fini) struct buf losses = {0};
     struct err err = {0};
     char *words[ARRAY_LEN(conf_flags) + 1] = {0};
     int n = 0;
@@ -192,6 +193,7 @@ static int run_restore(struct cli *cli)
     opt.as_etcd = strcmp(cli->name, "etcdutl") == 0 || strcmp(cli->name, "etcdctl") == 0;
     opt.path = cli->args.v[0];
     opt.skip_hash_check = flag_bool(&cli->flags, "skip-hash-check");
+    opt.salvage = flag_bool(&cli->flags, "salvage") ? &losses : NULL;
     enum rc rc = import_bump(&cli->flags, &opt, &err);
     for (size_t i = 0; i < ARRAY_LEN(conf_flags); i++)
         if (flag_changed(&cli->flags, conf_flags[i]))
@@ -206,6 +208,8 @@ static int run_restore(struct cli *cli)
     if (rc != RC_OK)
         return fail(&err, rc);
     fprintf(stderr, "restored %s: revision %" PRId64 "\n", opt.path, r.revision);
+    if (losses.n > 0)
+        fwrite(losses.p, 1, losses.n, stderr);
     return 0;
 }
 
@@ -332,6 +336,8 @@ static const struct flag restore_flags[] = {
     {"initial-advertise-peer-urls", FLAG_STRING, "http://localhost:2380",
      "List of this member's peer URLs to advertise to the rest of the cluster"},
     {"name", FLAG_STRING, "default", "Human-readable name for this member"},
+    {"salvage", FLAG_BOOL, NULL,
+     "Keep the intact data of a damaged moat database, and list the losses"},
     {"skip-hash-check", FLAG_BOOL, NULL,
      "Ignore snapshot integrity hash value (required if copied from data directory)"},
     {"bump-revision", FLAG_UINT, NULL, "How much to increase the latest revision after restore"},

@@ -178,7 +178,7 @@ enum rc btree_row(const struct btree_cursor *c, struct page_row *row)
 {
     const struct btree *t = c->tree;
     const struct btree_level *leaf = &c->path[c->depth - 1];
-    if (!page_row(leaf->page, leaf->at, row))
+    if (!page_row(leaf->page, page_offset(leaf->page, leaf->at), row))
         return btree_damage(t, leaf->number, "a row is outside the page");
     if (row->run) {
         enum rc rc = read_pages(t, VALUE_SLOT, row->run, PAGE_HEAD + row->value.n, &row->value);

@@ -14,6 +14,7 @@ lib = static_library(folder.underscorify(), files(
   'rc.c',
   'read_ahead.c',
   'readers.c',
+  'remains.c',
   'reserve.c',
   'residency.c',
   'row.c',

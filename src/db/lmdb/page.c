@@ -73,9 +73,9 @@ uint64_t page_child(struct slice page, unsigned i)
     return node ? load_u32(node) | (uint64_t)load_u16(node + NODE_FLAGS_AT) << 32 : UINT64_MAX;
 }
 
-bool page_row(struct slice page, unsigned i, struct page_row *row)
+bool page_row(struct slice page, size_t at, struct page_row *row)
 {
-    const uint8_t *node = page_node(page, i, &row->key);
+    const uint8_t *node = page_node_at(page, at, &row->key);
     if (!node)
         return false;
     row->value = slice_of(row->key.p + row->key.n, load_u32(node));

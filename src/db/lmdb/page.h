@@ -61,15 +61,24 @@ unsigned page_nodes(struct slice page, uint64_t number, enum page_flag flag);
 /* Check the layout and the key order of a page with n nodes. Returns the fault, or NULL. */
 const char *page_fault(struct slice page, unsigned n, enum tree_kind kind);
 
-/* Return node i of the page, or NULL if the node's header or key is outside the page. */
-static inline const uint8_t *page_node(struct slice page, unsigned i, struct slice *key)
+static inline size_t page_offset(struct slice page, unsigned node)
 {
-    size_t at = load_u16(page.p + PAGE_HEAD + 2 * (size_t)i);
+    return load_u16(page.p + PAGE_HEAD + 2 * (size_t)node);
+}
+
+/* Return the node at this offset, or NULL if the node's header or key is outside the page. */
+static inline const uint8_t *page_node_at(struct slice page, size_t at, struct slice *key)
+{
     if (at + NODE_HEAD > page.n)
         return NULL;
     const uint8_t *node = page.p + at;
     *key = slice_of(node + NODE_HEAD, load_u16(node + NODE_KEY_LEN_AT));
     return at + NODE_HEAD + key->n <= page.n ? node : NULL;
+}
+
+static inline const uint8_t *page_node(struct slice page, unsigned i, struct slice *key)
+{
+    return page_node_at(page, page_offset(page, i), key);
 }
 
 /* Return the number of child i of a branch page. A malformed node gives an invalid number. */
@@ -81,8 +90,8 @@ struct page_row {
     uint64_t run;       /* the first overflow page of a large value, or 0 */
 };
 
-/* Get row i of a leaf page. Returns false if the row is outside the page. */
-bool page_row(struct slice page, unsigned i, struct page_row *row);
+/* Get the row at this offset of a leaf page. Returns false if the row is outside the page. */
+bool page_row(struct slice page, size_t at, struct page_row *row);
 
 /* The keys of the free list are integers. */
 static inline int page_key_cmp(enum tree_kind kind, struct slice a, struct slice b)

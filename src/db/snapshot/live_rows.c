@@ -38,9 +38,14 @@ bool live_rows_add(void *live, struct slice revision, struct slice value)
     return true;
 }
 
+const struct live_row *live_rows_find(const struct map *live, struct slice key)
+{
+    return find(live, key, map_hash(live, key));
+}
+
 bool live_rows_has(const struct map *live, struct slice key, struct slice value)
 {
-    const struct live_row *row = find(live, key, map_hash(live, key));
+    const struct live_row *row = live_rows_find(live, key);
     return row && row->value.p == value.p;
 }
 

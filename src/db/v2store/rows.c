@@ -1,5 +1,6 @@
 #include "db/v2store/rows.h"
 
+#include "core/base/compare.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "db/v2store/inner.h"
@@ -222,4 +223,34 @@ enum rc v2_load_end(struct v2_loader *l)
     bool whole =
         l->index == 0 || (s->index == l->index && v2_history_at(s, s->index)->digest == s->digest);
     return whole ? RC_OK : RC_CORRUPT;
+}
+
+void v2_salvage_row(struct v2_loader *l, struct slice key, struct slice value)
+{
+    struct v2_store *s = l->store;
+    struct rd k = {.in = key};
+    struct rd r = {.in = value};
+    unsigned kind = rd_u8(&k);
+    uint64_t number = rd_u64_big(&k);
+    if (kind != ROW_NODE) {
+        s->index = max_u64(s->index, kind == ROW_EVENT ? number : rd_varint(&r));
+        return;
+    }
+    l->index = INT64_MAX;
+    s->next_id = number + 1;
+    const struct node *n = load_node(l, number, &r) ? loaded(l, number) : NULL;
+    if (n)
+        s->index = max_u64(s->index, n->is.modified);
+}
+
+/* A stored history ends with an event that has the digest of all nodes. */
+void v2_salvage_end(struct v2_loader *l)
+{
+    struct v2_store *s = l->store;
+    buf_fini(&l->nodes);
+    s->oldest = s->admin_index = ++s->index;
+    const struct event e = {.digest = s->digest,
+                            .path = SLICE_LIT(""),
+                            .node = {.created = s->index, .modified = s->index}};
+    v2_history_add(s, v2_event_copy(&e));
 }

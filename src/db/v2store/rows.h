@@ -41,4 +41,9 @@ bool v2_load_row(void *loader, struct slice key, struct slice value);
  * missing; the store can then only be freed. */
 MUST_USE enum rc v2_load_end(struct v2_loader *l);
 
+/* Load the intact rows of a damaged table. The history and the nodes without a parent are dropped.
+ * The next v2_save writes all rows, and removes none. */
+void v2_salvage_row(struct v2_loader *l, struct slice key, struct slice value);
+void v2_salvage_end(struct v2_loader *l);
+
 #endif

@@ -14,5 +14,6 @@ lib = static_library(folder.underscorify(), files(
   'recover_reports.c',
   'resident.c',
   'restore.c',
+  'salvage.c',
   'volume.c',
 ), kwargs: folder_options)

@@ -14,6 +14,7 @@
 #include "server/datadir/bootstrap.h"
 #include "server/datadir/datadir.h"
 #include "server/datadir/identity.h"
+#include "server/datadir/salvage.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -139,6 +140,8 @@ enum rc restore_storage(const struct conf *conf, struct env *env, struct storage
 struct filling {
     const struct conf *conf;
     const struct restore_options *opt;
+    struct import_options import;
+    struct remains remains;
     struct restore_file file;
     struct datadir dir;
     struct env *env;
@@ -146,11 +149,13 @@ struct filling {
 
 /* ---- From moat's own file ---- */
 
-static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
+static enum rc write_snapshot(struct storage *from, bool omit_keys, int fd, struct err *err)
 {
     struct buf piece = {0};
     const struct snapshot_source source = {.member.name = "", .storage_version = ""};
     struct snapshot_stream *stream = snapshot_stream_new(from, &source, &piece);
+    if (omit_keys)
+        snapshot_stream_omit_keys(stream);
     enum rc rc = RC_OK;
     while (rc == RC_OK) {
         rc = snapshot_stream_step(stream, err);
@@ -164,14 +169,37 @@ static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
     return rc == RC_END ? RC_OK : rc;
 }
 
+/* The temporary files have no name while they are used. */
+static enum rc open_salvaged(struct filling *f, struct storage **out, struct err *err)
+{
+    const char *path = f->dir.part;
+    AUTO(mem_free_at) char *lock = mem_printf("%s-lock", path);
+    if (os_disk_is_same_file(path, f->opt->path))
+        return err_set(err, RC_EXISTS, "the restore would overwrite %s: use another --data-dir",
+                       path);
+    unlink(path);
+    enum rc rc = remains_read(f->opt->path, path, &f->remains, err);
+    if (rc == RC_OK)
+        rc = store_open(&(struct store_options){.path = path, .bulk_load = true}, out, err);
+    unlink(path);
+    unlink(lock);
+    if (rc == RC_OK)
+        rc = salvage_rows(&f->remains, f->env->rng, *out, &f->import.keys, f->opt->salvage);
+    if (rc == RC_OK)
+        return RC_OK;
+    storage_close(*out);
+    return err_set(err, rc, "cannot write %s: %s", path, rc_text(rc));
+}
+
 /* The log is lost, with the entries that storage did not have yet. Everything else is converted to
  * a temporary snapshot, and restored from that. */
 static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
 {
     struct storage *from = NULL;
     struct slice mark;
+    const struct store_options options = {.path = f->opt->path, .verifies_all = true};
     const char *path = f->dir.part;
-    enum rc rc = store_open(&(struct store_options){.path = f->opt->path}, &from, err);
+    enum rc rc = f->opt->salvage ? open_salvaged(f, &from, err) : store_open(&options, &from, err);
     if (rc != RC_OK)
         return rc;
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -183,7 +211,7 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
         rc = err_set(err, rc_of_errno(errno), "cannot write %s: %s", path,
                      rc_text(rc_of_errno(errno)));
     else
-        rc = write_snapshot(from, fd, err);
+        rc = write_snapshot(from, f->opt->salvage, fd, err);
     if (fd >= 0)
         close(fd);
     storage_close(from);
@@ -191,6 +219,16 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
         rc = restore_open(path, false, &f->file, err);
     unlink(path);
     return rc;
+}
+
+static enum rc read_store(struct filling *f, struct err *err)
+{
+    struct err why = {0};
+    enum rc rc = open_store_as_snapshot(f, &why);
+    if (rc == RC_CORRUPT && !f->opt->salvage)
+        return err_set(err, rc, "%s; restore a backup, or add --salvage to keep the intact data",
+                       why.text);
+    return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text[0] ? why.text : rc_text(rc));
 }
 
 /* ---- Into a new directory ---- */
@@ -202,7 +240,7 @@ static enum rc fill(const struct filling *f, const char *path, struct import_res
     struct storage *storage = NULL;
     enum rc rc = open_store(f->conf, path, true, f->env, &storage, err);
     if (rc == RC_OK)
-        rc = snapshot_import(&f->file.bbolt, &f->opt->import, f->env, storage, out, err);
+        rc = snapshot_import(&f->file.bbolt, &f->import, f->env, storage, out, err);
     /* Members that the flags name stay the same, whatever flags the servers get later. */
     if (rc == RC_OK && identity_is_chosen(f->conf))
         rc = bootstrap_store_members(f->conf, storage, err);
@@ -288,15 +326,15 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
                          struct import_result *out, struct err *err)
 {
     struct log quiet = {.level = LOG_FATAL};
-    struct filling f = {.conf = conf, .opt = opt};
+    struct filling f = {.conf = conf, .opt = opt, .import = opt->import};
     struct io_loop *loop = NULL;
     enum rc rc = check_members(conf, err);
-    bool own = !opt->snapshot && is_store(opt->path);
+    bool own = opt->salvage || (!opt->snapshot && is_store(opt->path));
     if (opt->snapshot)
         f.file = (struct restore_file){.bbolt = *opt->snapshot, .has_hash = true};
     else if (rc == RC_OK && !own)
         rc = restore_open(opt->path, !opt->skip_hash_check, &f.file, err);
-    if (rc == RC_OK && !f.file.has_hash && !opt->skip_hash_check)
+    if (rc == RC_OK && !f.file.has_hash && !opt->skip_hash_check && !opt->salvage)
         rc = err_set(err, RC_INVALID, "snapshot missing hash but --skip-hash-check=false");
     if (rc == RC_OK)
         rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
@@ -308,7 +346,7 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
         if (rc == RC_OK)
             rc = datadir_make(&f.dir, f.env->disk, err);
         if (rc == RC_OK && own)
-            rc = open_store_as_snapshot(&f, err);
+            rc = read_store(&f, err);
         if (rc == RC_OK)
             rc = fill_whole(&f, out, err);
         if (rc == RC_OK)
@@ -317,6 +355,7 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
     io_loop_free(loop);
     datadir_fini(&f.dir);
     restore_close(&f.file);
+    remains_fini(&f.remains);
     return rc;
 }
 

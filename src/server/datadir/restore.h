@@ -18,6 +18,8 @@ struct restore_options {
     /* Allow path to be etcd's database inside the data directory, which is then converted
      * (server/datadir/convert.h). */
     bool may_convert;
+    /* If set, path may be a damaged moat database. Lines that list the losses are appended. */
+    struct buf *salvage;
     struct import_options import;
 };
 

@@ -104,10 +104,14 @@ static void a_newer_format_is_left_alone(void **state)
     place_reopen(p);
     place_close(p);
     uint8_t format[4];
-    store_u32(format, 5);
+    store_u32(format, 6);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
+    assert_int_equal(place_open(p), RC_CORRUPT); /* 2 with a flipped bit */
+    uint8_t level[4 + ROW_CRC_LEN];
+    row_seal("meta", SLICE_LIT("level"), slice_of(format, 4), level);
+    with_lmdb(p->path, "meta", 0, "level", slice_of(level, sizeof(level)));
     assert_int_equal(place_open(p), RC_VERSION);
-    says(p, "has database format 5, but this moat supports formats up to 4");
+    says(p, "has database format 6, but this moat supports formats up to 5");
     store_u32(format, 0);
     with_lmdb(p->path, "file", 0, "format", slice_of(format, 4));
     assert_int_equal(place_open(p), RC_CORRUPT);

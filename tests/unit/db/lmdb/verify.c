@@ -6,6 +6,7 @@
 #include "core/base/rng.h"
 #include "db/lmdb/image.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/remains.h"
 #include "db/mvcc/stored_row.h"
 #include "unit/seeds.h"
 
@@ -153,7 +154,9 @@ static void make_sample(struct place *p, struct sample *s, struct rng *rng, bool
         raise_level(p);
     for (size_t i = 14; i-- > 0;) {
         s->previous = s->model;
-        assert_int_equal(change(p, &s->model, rng), RC_OK);
+        while (memcmp(&s->previous, &s->model, sizeof(s->model)) ==
+               0) /* LMDB skips such a commit */
+            assert_int_equal(change(p, &s->model, rng), RC_OK);
         read_file(p->path, &s->files[i % ARRAY_LEN(s->files)]);
     }
     place_close(p);
@@ -252,6 +255,53 @@ static void an_outdated_page_is_harmless_or_reported(void **state)
     run_trials(*state, OUTDATED, 50 + seed_count(300));
 }
 
+/* Count the rows that the salvage lacks, or return ROWS if it has a wrong row. */
+static unsigned lost_rows(const struct remains *r, const struct model *m)
+{
+    unsigned lost = 0;
+    for (unsigned t = 0; t < ARRAY_LEN(tables); t++) {
+        const struct remaining_table *found = &r->tables[tables[t]];
+        for (unsigned row = 0; row < ROWS; row++)
+            lost += m->sizes[t][row] > 0;
+        for (size_t i = 0; i < found->n; i++) {
+            AUTO(buf_fini) struct buf expected = {0};
+            if (found->rows[i].damaged)
+                continue;
+            unsigned row = (unsigned)load_u64_big(found->rows[i].key.p);
+            revision_row(row, m->sizes[t][row], &expected);
+            if (!slice_has_prefix(buf_slice(&expected), found->rows[i].value))
+                return ROWS;
+            lost--;
+        }
+    }
+    return lost;
+}
+
+static void a_salvage_loses_only_the_damaged_rows(void **state)
+{
+    struct place *p = *state;
+    struct sample s = {0};
+    AUTO(mem_free_at) char *scratch = mem_printf("%s.new", p->path);
+    for (uint64_t seed = 0; seed < 50 + seed_count(1000); seed++) {
+        AUTO(remains_fini) struct remains r = {0};
+        enum damage kind = seed % 5 ? FLIP : ZERO;
+        struct rng rng;
+        rng_seed(&rng, seed);
+        if (seed % 50 == 0)
+            make_sample(p, &s, &rng, seed % 100);
+        write_file(p->path, s.files[0].p, s.files[0].n);
+        size_t page = damage(p, &s, &rng, kind);
+        unsigned rows = page_nodes(slice_of(s.files[0].p + page * s.page, s.page), page, PAGE_LEAF);
+        assert_int_equal(remains_read(p->path, scratch, &r, &p->err), RC_OK);
+        unsigned lost = lost_rows(&r, &s.model);
+        if (lost > (kind == ZERO && rows > 0 ? rows : 1) &&
+            !(r.header_damaged && lost_rows(&r, &s.previous) == 0))
+            fail_msg("seed %u, page %zu: %u rows are lost", (unsigned)seed, page, lost);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(s.files); i++)
+        buf_fini(&s.files[i]);
+}
+
 static void a_healthy_store_passes_while_it_changes(void **state)
 {
     struct place *p = *state;
@@ -330,6 +380,7 @@ int main(void)
         TEST(a_flipped_bit_is_harmless_or_reported),
         TEST(a_zeroed_page_is_harmless_or_reported),
         TEST(an_outdated_page_is_harmless_or_reported),
+        TEST(a_salvage_loses_only_the_damaged_rows),
         TEST(a_damaged_value_is_neither_sent_nor_defragmented),
         cmocka_unit_test_setup_teardown(a_check_leaves_the_page_cache_alone, place_setup,
                                         place_teardown),

@@ -1,0 +1,244 @@
+#include "db/lmdb/remains.h"
+
+#include "core/base/compare.h"
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "db/lmdb/impl.h"
+#include "db/lmdb/verify.h"
+#include "db/mvcc/stored_row.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define BLOCK_BYTES 4096u /* also the usual page size */
+
+struct search {
+    struct commit commit;
+    uint8_t *free; /* a bit for each free page; NULL if they are unknown */
+    enum table table;
+    struct buf rows;
+};
+
+/* Unreadable blocks become zeros. In a map of the original, they would raise SIGBUS. */
+static enum rc map_copy(int from, const char *scratch, struct remains *r)
+{
+    uint8_t block[BLOCK_BYTES];
+    struct stat st = {0};
+    int fd = open(scratch, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return rc_of_errno(errno);
+    enum rc rc = unlink(scratch) || fstat(from, &st) ? rc_of_errno(errno) : RC_OK;
+    /* The additional zeros complete a truncated page or header. */
+    uint64_t size = (uint64_t)st.st_size + (uint64_t)HEADER_PAGES * DBFILE_PAGE_BYTES_MAX;
+    for (uint64_t at = 0; at < size && rc == RC_OK; at += sizeof(block)) {
+        memset(block, 0, sizeof(block));
+        rc = dbfile_read(from, block, sizeof(block), at);
+        if (rc == RC_OK || rc == RC_CORRUPT || rc == RC_IO)
+            rc = fd_write_all(fd, slice_of(block, sizeof(block)));
+    }
+    void *base = rc == RC_OK ? mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0) : NULL;
+    if (base == MAP_FAILED)
+        rc = rc_of_errno(errno);
+    else
+        *r = (struct remains){.copy = base, .copy_bytes = size};
+    close(fd);
+    return rc;
+}
+
+/* Use the newer header page, even a damaged one, if it leads to the tables or to the free list. */
+static void find_commit(struct search *s, struct remains *r, uint32_t page_bytes)
+{
+    struct commit *c = &s->commit;
+    struct dbfile_header h[HEADER_PAGES];
+    for (uint64_t i = 0; i < HEADER_PAGES; i++)
+        r->header_damaged |=
+            dbfile_parse_header(c->file.storage, r->copy + i * page_bytes, i, &h[i]) != RC_OK;
+    unsigned newer = h[1].txn > h[0].txn;
+    r->header_damaged |= h[newer].txn - h[!newer].txn > 1;
+    for (unsigned i = 0; i < HEADER_PAGES; i++) {
+        struct dbfile_header *header = &h[i ^ newer];
+        bool sane = header->last_page < r->copy_bytes; /* this limits the bitmap */
+        header->page_bytes = page_bytes;
+        bool has_tables = record_is_valid(&header->tables, TREE_TABLES, header->last_page) &&
+                          tables_load(&c->file, header, &c->tables) == RC_OK &&
+                          c->tables.format > 0;
+        if (!has_tables)
+            c->tables = (struct tables){.header = *header, .records[FREE_TREE] = header->free};
+        uint8_t *marks = sane ? mem_zalloc(header->last_page / 8 + 1) : NULL;
+        if (sane && header->txn > 0 &&
+            record_is_valid(&header->free, TREE_FREE, header->last_page) &&
+            holes_mark(c, UINT64_MAX, marks) == RC_OK)
+            s->free = marks;
+        else
+            free(marks);
+        if (has_tables || s->free)
+            return;
+        r->header_damaged = true;
+    }
+}
+
+static bool add_row(void *arg, struct slice key, struct slice value)
+{
+    struct search *s = arg;
+    struct remaining_row row = {key, value, false};
+    row.damaged = s->table == TABLE_KEY && stored_row(key, value, &row.value) != RC_OK;
+    buf_append(&s->rows, &row, sizeof(row));
+    return true;
+}
+
+/* Add the node at this offset if it belongs to the table. Returns the node's size, or else 0. */
+static size_t add_node(struct search *s, struct slice page, size_t at)
+{
+    const struct btree *file = &s->commit.file;
+    struct page_row row;
+    if (!page_row(page, at, &row) || row.key.n == 0 || row.key.n > STORAGE_KEY_MAX)
+        return 0;
+    size_t bytes = NODE_HEAD + row.key.n + (row.run ? sizeof(row.run) : row.value.n);
+    if (row.run >= file->pages || row.run * page.n + PAGE_HEAD + row.value.n > file->map.n)
+        row.value.n = 0;
+    else if (row.run)
+        row.value.p = file->map.base + row.run * page.n + PAGE_HEAD;
+    if (s->table == TABLE_KEY
+            ? revision_key_parse(row.key, &(struct revision){0}, &(bool){0}) != RC_OK
+            : !row_unseal(store_tables[s->table], row.key, row.value, &row.value))
+        return 0;
+    add_row(s, row.key, row.value);
+    return bytes + bytes % 2;
+}
+
+/* Add the nodes that the page lists, from offset `from` on. Returns true if they leave no gap. */
+static bool add_listed(struct search *s, struct slice page, size_t from)
+{
+    size_t lower = min_u64(load_u16(page.p + PAGE_LOWER_AT), page.n);
+    size_t first = page.n;
+    size_t bytes = 0;
+    for (size_t entry = PAGE_HEAD; entry + 2 <= lower; entry += 2) {
+        size_t at = load_u16(page.p + entry);
+        first = min_u64(first, at);
+        bytes += at >= from ? add_node(s, page, at) : 0;
+    }
+    return first + bytes == page.n;
+}
+
+/* A leaf lists its nodes, and they also follow each other. One of the two ways may be damaged. */
+static void search_leaf(struct search *s, struct slice page)
+{
+    size_t upper = load_u16(page.p + PAGE_UPPER_AT);
+    size_t before = s->rows.n;
+    if (!add_listed(s, page, 0)) { /* the list may lead to deleted rows in the unused space */
+        s->rows.n = before;
+        add_listed(s, page, upper);
+    }
+    for (size_t at = upper, bytes = 1; bytes > 0; at += bytes)
+        bytes = add_node(s, page, at);
+}
+
+static void search_pages(struct search *s)
+{
+    const struct dbfile_header *h = &s->commit.tables.header;
+    uint64_t pages = min_u64(s->commit.file.pages, s->free ? h->last_page + 1 : UINT64_MAX);
+    for (uint64_t i = HEADER_PAGES; i < pages; i++) {
+        struct slice page = slice_of(s->commit.file.map.base + i * h->page_bytes, h->page_bytes);
+        unsigned flags = load_u16(page.p + PAGE_FLAGS_AT);
+        int wrong_bits = __builtin_popcountll(load_u64(page.p) ^ i);
+        if (s->free && page_is_marked(s->free, i))
+            continue;
+        if (s->free && flags == PAGE_RUN && wrong_bits == 0) /* a value can resemble a page */
+            i += max_u64(load_u32(page.p + PAGE_LOWER_AT), 1) - 1;
+        else if (wrong_bits + __builtin_popcount(flags ^ PAGE_LEAF) <= 1)
+            search_leaf(s, page);
+    }
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+    const struct remaining_row *x = a;
+    const struct remaining_row *y = b;
+    int order = slice_cmp(x->key, y->key);
+    return order ? order : x->damaged - y->damaged;
+}
+
+static void find_rows(struct search *s, struct remaining_table *t)
+{
+    struct btree tree = commit_tree(&s->commit, s->table);
+    uint32_t format = s->commit.tables.format;
+    s->rows = (struct buf){0};
+    t->name = tree.name;
+    t->expected = tree.record.rows;
+    if (tree.record.root == 0)
+        t->damaged = format == 0 || format >= store_table_formats[s->table];
+    else
+        t->damaged = btree_scan(&tree, (struct slice){0}, add_row, s) != RC_OK;
+    if (t->damaged && s->free)
+        buf_clear(&s->rows);
+    /* Free pages of the other tables could bring back a removed user or permission. */
+    if (t->damaged && (s->free || s->table == TABLE_KEY))
+        search_pages(s);
+    size_t n = s->rows.n / sizeof(*t->rows);
+    t->rows = (void *)s->rows.p;
+    if (n > 0)
+        qsort(t->rows, n, sizeof(*t->rows), compare_rows);
+    for (size_t i = 0; i < n; i++)
+        if (t->n == 0 || !slice_eq(t->rows[i].key, t->rows[t->n - 1].key))
+            t->rows[t->n++] = t->rows[i];
+}
+
+static enum rc read_open_file(int fd, const char *path, const char *scratch, struct remains *r,
+                              struct err *err)
+{
+    struct storage ignored = {0};
+    struct err why = {0};
+    uint8_t head[DBFILE_HEADER_BYTES] = {0};
+    struct dbfile_header first;
+    if (flock(fd, LOCK_SH | LOCK_NB) && errno == EWOULDBLOCK)
+        return err_set(err, RC_LOCKED, "%s is in use by another process: stop that process", path);
+    bool wiped = dbfile_read(fd, head, sizeof(head), 0) == RC_OK && load_u64(head + PAGE_HEAD) == 0;
+    enum rc rc = verify_file(fd, path, false, &why);
+    if (rc == RC_FOREIGN && !wiped)
+        return err_set(err, rc, "%s is not a moat database, so --salvage cannot read it", path);
+    if (rc == RC_VERSION)
+        return err_set(err, rc, "%s", why.text);
+    rc = map_copy(fd, scratch, r);
+    if (rc != RC_OK)
+        return err_set(err, rc, "cannot copy %s to %s: %s", path, scratch, rc_text(rc));
+    uint32_t page_bytes = dbfile_find_second_header(fd);
+    if (page_bytes == 0)
+        page_bytes = dbfile_parse_header(&ignored, head, 0, &first) == RC_OK
+                         ? (uint32_t)first.page_bytes
+                         : BLOCK_BYTES;
+    struct search s = {.commit.file = {.storage = &ignored,
+                                       .map = {r->copy, r->copy_bytes},
+                                       .pages = r->copy_bytes / page_bytes}};
+    find_commit(&s, r, page_bytes);
+    for (s.table = 0; s.table < TABLE_COUNT; s.table++)
+        find_rows(&s, &r->tables[s.table]);
+    free(s.free);
+    if (r->header_damaged && r->tables[TABLE_KEY].n + r->tables[TABLE_META].n == 0)
+        return err_set(err, RC_CORRUPT, "%s has no readable revision: restore a backup", path);
+    return RC_OK;
+}
+
+enum rc remains_read(const char *path, const char *scratch, struct remains *r, struct err *err)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return err_set(err, rc_of_errno(errno), "cannot open %s: %s", path,
+                       rc_text(rc_of_errno(errno)));
+    enum rc rc = read_open_file(fd, path, scratch, r, err);
+    close(fd);
+    return rc;
+}
+
+void remains_fini(struct remains *r)
+{
+    for (size_t t = 0; t < TABLE_COUNT; t++)
+        free(r->tables[t].rows);
+    if (r->copy)
+        munmap(r->copy, r->copy_bytes);
+    *r = (struct remains){0};
+}

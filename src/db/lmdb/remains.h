@@ -1,0 +1,36 @@
+/* remains - finds the intact rows of a damaged database file.
+ *
+ * If a table's tree is damaged, its rows are searched in all pages that are not free: the checksum
+ * of a row shows which table it belongs to. */
+#ifndef MOAT_DB_LMDB_REMAINS_H
+#define MOAT_DB_LMDB_REMAINS_H
+
+#include "db/mvcc/storage.h"
+
+struct remaining_row {
+    struct slice key;
+    struct slice value; /* without the checksum, unless the row is damaged */
+    bool damaged;       /* only in TABLE_KEY */
+};
+
+struct remains {
+    uint8_t *copy; /* of the file; the rows point into it */
+    size_t copy_bytes;
+    struct remaining_table {
+        const char *name;
+        struct remaining_row *rows; /* sorted, with each key once */
+        size_t n;
+        uint64_t expected; /* the recorded number of rows, or 0 if it is unknown */
+        bool damaged;      /* rows may be missing or outdated */
+    } tables[TABLE_COUNT];
+    bool header_damaged; /* the rows may be those of the commit before the last */
+};
+
+/* Read the file at path without changing it. `scratch` names a temporary file of the same size.
+ * Fails if the file is in use or belongs to another program or version. Always call remains_fini.
+ */
+MUST_USE enum rc remains_read(const char *path, const char *scratch, struct remains *r,
+                              struct err *err);
+void remains_fini(struct remains *r);
+
+#endif
