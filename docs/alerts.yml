@@ -108,6 +108,9 @@ groups:
         expr: increase(moat_backup_errors_total[10m]) > 0
         for: 20m
         annotations: {summary: "The backup writer {{ $labels.instance }} keeps having errors. Run journalctl -u moat-backup on that machine."}
+      - alert: MoatBackupDataLost
+        expr: moat_backup_lost_revision > 0
+        annotations: {summary: "The cluster that {{ $labels.instance }} backs up seems to have lost its data. Run moat backup status to see how to restore it."}
       - alert: MoatBackupGap
         expr: moat_backup_gaps > 0
         annotations: {summary: "Some revisions cannot be restored from the backup of {{ $labels.instance }}. Run moat backup status to see which, and why."}

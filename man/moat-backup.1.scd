@@ -40,7 +40,10 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 
 *--scratch-dir* _DIR_
 	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. The default is the output's directory,
-	then *TMPDIR*, then _/var/tmp_. A restore needs space for the base and log, and a drill about three times the database's size.
+	then *TMPDIR*, then _/var/tmp_. A restore needs space for the base and log, and a drill also for twice the database.
+
+*--accept-gaps-before* _TIME_, *--accept-compaction-gaps*
+	Accept gaps and lost data before this past date and time, or all gaps from compaction. Accepted gaps are listed, but fail no check.
 
 *-w json*
 	Print JSON (except for *run*).
@@ -134,8 +137,7 @@ metadata if the last copy is missing or damaged (*backup.objects\_lost*). It als
 (*backup.marker\_lost*). It does not notice altered older objects; a drill does.
 
 Two writers at one URL leave the backup valid, and log *backup.other\_writer*. If they follow different clusters simultaneously,
-*restore* needs *--timeline* until that period is pruned. If they alternate with *--once*, each run begins a timeline, and
-*status* and *restore* only print a note.
+*restore* needs *--timeline* until that period is pruned. If they alternate with *--once*, each run begins a timeline.
 
 ## Metrics
 
@@ -149,13 +151,16 @@ Two writers at one URL leave the backup valid, and log *backup.other\_writer*. I
 	The current timeline's newest and oldest restorable revisions, and the cluster's revision.
 
 *moat\_backup\_gaps*, *moat\_backup\_other\_writers*
-	The number of gaps, and 1 if another writer has uploaded in the last few minutes.
+	The number of unaccepted gaps, and 1 if another writer has uploaded in the last few minutes.
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
 	The times of the newest base and of the last drill, or 0, and 1 if that drill passed.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
 	When the current timeline began, if the last drill tested an earlier one; otherwise 0.
+
+*moat\_backup\_lost\_revision*
+	The last revision before *data-lost*, or 0.
 
 *moat\_backup\_every\_seconds*, *moat\_backup\_base\_every\_seconds*
 	The values of *--every* and *--base-every*.
@@ -178,6 +183,10 @@ older logs, but altered ones only with *--verify*. These findings give status 1:
 *no-base*
 	The backup or its current timeline has no usable base.
 
+*data-lost*
+	The revision went back without a snapshot restore. Until you restore the cluster or accept the loss, *restore*
+	needs *--timeline*, drills fail, and *prune* keeps the last lost revision.
+
 *stale*
 	The age exceeds *--max-age*.
 
@@ -190,7 +199,7 @@ older logs, but altered ones only with *--verify*. These findings give status 1:
 	the loss, and lasts until *prune* would have deleted that base.
 
 *damaged*
-	An object is truncated, altered or forged, even if others cover its revisions. Deleted metadata also counts, if a restore
+	An object is unreadable, truncated, altered or forged, even if others cover its revisions. Deleted metadata also counts, if a restore
 	needs it and a verified object names it.
 
 *drill-failed*
@@ -239,7 +248,7 @@ timelines. Missing or damaged objects in the selected period give status 1; prun
 
 # RESTORE
 
-*backup restore* restores the newest revision by default, and needs no cluster. It verifies each object. A damaged object is
+*backup restore* restores the newest revision by default, and needs no cluster. It verifies each object. A damaged or unreadable object is
 reported, and is bypassed if other objects have its revisions.
 Otherwise the restore fails, writes nothing, and prints the command for the last intact
 revision. Without *--revision*, it also fails if a damaged or forged object may hold a later revision.
@@ -415,6 +424,9 @@ Each option overrides the variables and the _~/.aws/config_ setting in parenthes
 	A shell command that prints credentials within 60 seconds, in the JSON format of AWS's *credential\_process*:
 	*AccessKeyId*, *SecretAccessKey*, and optionally *SessionToken* and *Expiration*.
 
+*--s3-sse* *AES256*|*aws:kms*, *--s3-sse-kms-key-id* _ID_
+	Request server-side encryption of uploads.
+
 *HTTPS\_PROXY*, *HTTP\_PROXY* and *NO\_PROXY* select an HTTP proxy for the bucket, except for loopback addresses.
 
 ## Credentials
@@ -425,12 +437,19 @@ The first source that is set applies:
 . *--s3-profile*
 . *AWS\_ACCESS\_KEY\_ID*, *AWS\_SECRET\_ACCESS\_KEY* and *AWS\_SESSION\_TOKEN*
 . The profile *AWS\_PROFILE* or *default*, with its keys or its *credential\_process*
+. *AWS\_WEB\_IDENTITY\_TOKEN\_FILE* with *AWS\_ROLE\_ARN* (IRSA)
+. *AWS\_CONTAINER\_CREDENTIALS\_RELATIVE\_URI* or *AWS\_CONTAINER\_CREDENTIALS\_FULL\_URI* (ECS, EKS Pod Identity)
 
-The writer rereads the files every minute, reruns the command 5 minutes before *Expiration*, and does both when credentials
+The writer rereads the files every minute, renews credentials 5 minutes before *Expiration*, and does both when credentials
 are rejected, so rotation needs no restart.
 
-moat does not support instance metadata, assumed roles or single sign-on itself; use
+For instance metadata, other roles or single sign-on, use
 *--s3-credential-command 'aws configure export-credentials'*.
+
+## Requests
+
+By default, a busy cluster has about 121,000 objects. *status* and *prune* then make 121 LIST requests, *run --once* 243, and the
+writer 17,000 a day. *status* adds 1,000 GETs, so one per minute makes 1.6 million requests a day; monitor */health* instead.
 
 ## Retries and timeouts
 

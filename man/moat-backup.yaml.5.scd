@@ -20,7 +20,7 @@ Nothing in the file decrypts the backup. Only *signing-key* is secret.
 *target*
 	The backup's URL: *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Required.
 
-*s3-endpoint*, *s3-region*, *s3-path-style*, *s3-cacert*, *s3-profile*, *s3-credential-command*
+*s3-endpoint*, *s3-region*, *s3-path-style*, *s3-cacert*, *s3-profile*, *s3-credential-command*, *s3-sse*, *s3-sse-kms-key-id*
 	How to reach the bucket; see STORAGE in *moat-backup*(1).
 
 # THE WRITER
@@ -36,6 +36,9 @@ Nothing in the file decrypts the backup. Only *signing-key* is secret.
 
 *no-prune*
 	If *true*, the writer does not delete old objects; run *moat backup prune* elsewhere.
+
+*accept-gaps-before*, *accept-compaction-gaps*
+	Accepted losses.
 
 *listen-metrics-urls*
 	The list of URLs at which the writer serves /metrics and /health.

@@ -194,6 +194,9 @@ _backup-failing_ (warning)
 _backup-base-old_ (warning)
 	The newest full snapshot is an hour older than twice *--base-every*.
 
+_backup-data-lost_ (error)
+	See *data-lost* in *moat-backup*(1).
+
 _backup-gap_ (warning)
 	Some revisions cannot be restored.
 

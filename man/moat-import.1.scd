@@ -25,7 +25,7 @@ snapshot is rejected. Except with *--v2*, the data directory must not already co
 	_DIR_/etcd-backup.
 
 *--bump-revision* _N_ *--mark-compacted*
-	Increase the revision by _N_, and mark earlier revisions compacted.
+	Increase the revision by _N_, and compact earlier revisions.
 
 *--from* _URL_ [*--until-level*]
 	Import from a running server, then replicate its changes until SIGINT or SIGTERM.

@@ -169,6 +169,8 @@ SITUATIONS = [
     (backup(age_seconds="320+0x30", every_seconds="10+0x30"), ["MoatBackupStale"]),
     (backup(errors_total="0+0x15 9+0x15"), []),
     (backup(errors_total="0+1x30"), ["MoatBackupErrors"]),
+    (backup(lost_revision="0+0x30"), []),
+    (backup(lost_revision="0+0x29 51"), ["MoatBackupDataLost"]),
     (backup(gaps="0+0x30"), []),
     (backup(gaps="0+0x29 1"), ["MoatBackupGap"]),
     (backup(last_drill_success="0+0x30", last_drill_timestamp_seconds="0+0x30"), []),

@@ -5,7 +5,9 @@ compacted revisions 7 and 8 while the writer was stopped, so a second timeline h
 and 10.
 
 objects-pruned has the same key, and the optional parts of the format. It was pruned up to revision 3.
-The writer's clock was then set back by two hours, so revision 4 is in the timeline with the older times."""
+The writer's clock was then set back by two hours, so revision 4 is in the timeline with the older times.
+
+objects-rolled-back reached revision 21, and was then restored to revision 15 without raising the revision."""
 
 import json
 import shutil
@@ -75,12 +77,19 @@ def optional_parts(scratch):
     same(found["revision"], 4)
 
 
+@test("a stored rollback is not taken for a loss of data")
+def rollback(scratch):
+    has(backup(scratch, "restore", "--key=restore.key", "--out=at.db", objects="objects-rolled-back"),
+        "Restored revision 15 ")
+
+
 @test("the page of the first format of backups describes the sample")
 def described(scratch):
     reader = Reader(scratch, SAMPLE / "objects", SAMPLE / "restore.key")
     pruned = Reader(scratch, SAMPLE / "objects-pruned", SAMPLE / "restore.key")
+    rolled_back = Reader(scratch, SAMPLE / "objects-rolled-back", SAMPLE / "restore.key")
     for kind, objects in reader.objects.items():
-        objects = objects + pruned.objects[kind]
+        objects = objects + pruned.objects[kind] + rolled_back.objects[kind]
         used = {member for header, _ in objects for member, value in header.items() if value not in EMPTY}
         same(documented_members(kind) - used - ALWAYS_EMPTY.get(kind, set()), set(), f"unused in {kind}")
     same(reader.history(), ({4: [(b"/leased", b"3")], 5: [(b"/a", b"\0\xff"), (b"/c", b"")],

@@ -21,7 +21,7 @@ enum backup_state {
     BACKUP_LISTED,   /* only the name and the size are known */
     BACKUP_SIGNED,   /* a manifest is verified, and its parts have the right sizes */
     BACKUP_VERIFIED, /* all bytes are verified */
-    BACKUP_REJECTED, /* damaged, forged or gone; for a manifest, also if one of its parts is */
+    BACKUP_REJECTED, /* damaged, forged, unreadable or gone; for a manifest, also if a part is */
 };
 
 struct backup_entry {
@@ -61,6 +61,9 @@ struct backup_catalog_options {
     /* Optional. Called after each object that was listed or read, with the totals so far. */
     void (*progress)(void *arg, uint64_t listed, uint64_t read, uint64_t read_bytes);
     void *arg;
+    /* The losses that the operator has accepted: all before this time, and gaps from compaction. */
+    int64_t accept_before_ms;
+    bool accept_compacted;
 };
 
 /* Callers may read the fields, but not change them. */

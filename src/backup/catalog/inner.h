@@ -55,6 +55,11 @@ MUST_USE enum rc backup_evidence_find(struct backup_catalog *c, const struct bac
                                       struct backup_bound bound, struct backup_evidence *out,
                                       struct err *err);
 
+/* ---- loss.c ---- */
+
+/* Set the summary's fields about lost data. Its timelines must be sorted. */
+void backup_find_loss(struct backup_summary *s, int64_t accept_before_ms);
+
 /* ---- ranges.c ---- */
 
 /* Return the last revision that the logs cover without a gap after `revision`, or `revision`. */

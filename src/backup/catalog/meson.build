@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'catalog.c',
   'cutoff.c',
+  'loss.c',
   'newest.c',
   'plan.c',
   'pruned.c',

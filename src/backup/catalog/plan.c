@@ -159,9 +159,10 @@ enum rc backup_plan_missing_meta(struct backup_catalog *c, const struct backup_p
     /* A listing can miss an object that is written at the same time. */
     rc = backup_store_get_start(c->opt.store, backup_name_text(&named, name), BACKUP_HEADER_MAX,
                                 &bytes, &why);
-    if (rc == RC_NOT_FOUND)
-        *out = named;
-    return rc == RC_OK || rc == RC_NOT_FOUND ? RC_OK : err_set(err, rc, "%s", why.text);
+    if (rc != RC_NOT_FOUND && rc != RC_CORRUPT)
+        return rc == RC_OK ? RC_OK : err_set(err, rc, "%s", why.text);
+    *out = named;
+    return RC_OK;
 }
 
 /* Return the highest revision below `limit` that the timeline seems to restore, or 0. */

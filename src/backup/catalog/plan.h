@@ -33,6 +33,9 @@ struct backup_target {
     uint64_t earlier_cluster_id;
     bool concurrent;     /* `earlier` is what backup_concurrent_cluster finds instead */
     uint64_t cluster_id; /* of `timeline` */
+    /* Also only without a timeline: these fields of the summary. */
+    struct err loss;
+    const struct backup_timeline *rolled_back;
 };
 
 /* Returns RC_NOT_FOUND if the backup has no such timeline, revision or time; err then says what the

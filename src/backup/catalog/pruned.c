@@ -87,7 +87,7 @@ enum rc backup_catalog_drop_pruned(struct backup_catalog *c, const struct backup
     enum rc rc =
         backup_store_get_start(c->opt.store, backup_catalog_name_text(c, e, name), 1, &start, &why);
     if (rc != RC_NOT_FOUND)
-        return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
+        return rc == RC_OK || rc == RC_CORRUPT ? RC_OK : err_set(err, rc, "%s", why.text);
     rc = backup_catalog_load(&c->opt, &now, err);
     if (rc != RC_OK)
         return rc;

@@ -121,6 +121,7 @@ static struct backup_gap gap_before(const struct backup_catalog *c,
                                .cause = BACKUP_CAUSE_DAMAGED,
                                .after_ms = previous->time_ms,
                                .before_ms = oldest->time_ms,
+                               .ended_ms = oldest->time_ms,
                                .unpruned_ms = own ? oldest->time_ms : previous->time_ms};
 }
 
@@ -150,6 +151,9 @@ static struct backup_gap gap_between(const struct backup_timeline_summary *befor
     /* Revision numbers of different histories cannot be compared. */
     if (!before || cause == BACKUP_CAUSE_DIVERGED || cause == BACKUP_CAUSE_OTHER_CLUSTER)
         return none;
+    /* Prune deletes what follows a pinned timeline. */
+    if (before->pinned && strcmp(previous->timeline, before->timeline->id) != 0)
+        return none;
     if (strcmp(previous->timeline, t->timeline->id) == 0) {
         /* The first base is gone. Prune keeps a predecessor with times in the future for longer. */
         if (cause == BACKUP_CAUSE_CLOCK || before->active_ms >= t->first_base.name.time_ms)
@@ -162,7 +166,8 @@ static struct backup_gap gap_between(const struct backup_timeline_summary *befor
                                .cause =
                                    cause == BACKUP_CAUSE_FIRST ? BACKUP_CAUSE_COMPACTED : cause,
                                .after_ms = before->complete_ms,
-                               .before_ms = t->ranges[0].first_ms};
+                               .before_ms = t->ranges[0].first_ms,
+                               .ended_ms = t->ranges[0].first_ms};
 }
 
 static void find_gaps(struct backup_summary *s, size_t i)
@@ -170,13 +175,28 @@ static void find_gaps(struct backup_summary *s, size_t i)
     const struct backup_timeline_summary *t = &s->timelines[i];
     if (t->ranges_n == 0)
         return;
+    int64_t replaced_ms = i > 0 ? t->active_ms : INT64_MAX;
     add_gap(s, t->timeline->id, gap_between(predecessor(s, i), t));
     for (size_t k = 0; k < t->ranges_n; k++)
         add_gap(s, t->timeline->id,
-                (struct backup_gap){.first = t->ranges[k].last + 1,
-                                    .last = k + 1 < t->ranges_n ? t->ranges[k + 1].first - 1
-                                                                : t->newest.name.last,
-                                    .cause = BACKUP_CAUSE_DAMAGED});
+                (struct backup_gap){
+                    .first = t->ranges[k].last + 1,
+                    .last = k + 1 < t->ranges_n ? t->ranges[k + 1].first - 1 : t->newest.name.last,
+                    .cause = BACKUP_CAUSE_DAMAGED,
+                    .ended_ms = k + 1 < t->ranges_n ? t->ranges[k + 1].first_ms : replaced_ms});
+}
+
+static void move_accepted_first(struct backup_summary *s, const struct backup_catalog_options *opt)
+{
+    for (size_t i = 0; i < s->gaps_n; i++) {
+        const struct backup_gap gap = s->gaps[i];
+        if (gap.ended_ms < opt->accept_before_ms ||
+            (opt->accept_compacted && gap.cause == BACKUP_CAUSE_COMPACTED)) {
+            memmove(&s->gaps[s->accepted_n + 1], &s->gaps[s->accepted_n],
+                    (i - s->accepted_n) * sizeof(gap));
+            s->gaps[s->accepted_n++] = gap;
+        }
+    }
 }
 
 enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out, struct err *err)
@@ -194,6 +214,7 @@ enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out, s
     if (rc == RC_OK)
         rc = backup_newest_of(c, &c->drills, BACKUP_UNBOUNDED, &s.drill, err);
     qsort(s.timelines, s.timelines_n, sizeof(*s.timelines), compare_most_active_first);
+    backup_find_loss(&s, c->opt.accept_before_ms);
     if (rc == RC_OK)
         rc = find_lost_bases(c, &s, err);
     if (rc != RC_OK) {
@@ -213,6 +234,7 @@ enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out, s
         s.complete_ms = t->complete_ms;
         s.base_ms = t->last_base.name.time_ms;
     }
+    move_accepted_first(&s, &c->opt);
     *out = s;
     return RC_OK;
 }

@@ -30,6 +30,7 @@ struct backup_gap {
     /* If the gap's base is gone without a prune: the cutoff that would explain that. Otherwise 0.
      */
     int64_t unpruned_ms;
+    int64_t ended_ms; /* when the backup resumed after the gap; INT64_MAX if it has not */
 };
 
 struct backup_timeline_summary {
@@ -48,6 +49,7 @@ struct backup_timeline_summary {
     struct backup_header last_base;  /* the newest usable base; name.last is 0 if there is none */
     struct backup_header first_base; /* likewise, the oldest one */
     size_t bases_n;                  /* usable bases */
+    bool pinned; /* has lost data, or is the evidence of that loss; prune keeps its last revision */
 };
 
 struct backup_summary {
@@ -55,8 +57,16 @@ struct backup_summary {
      * one: the writer continues it, and restore uses it by default. */
     struct backup_timeline_summary *timelines;
     size_t timelines_n;
-    struct backup_gap *gaps; /* oldest first */
+    struct backup_gap *gaps; /* the accepted ones and then the others, each oldest first */
     size_t gaps_n;
+    size_t accepted_n;
+    /* The oldest timeline whose data the cluster has lost, unless the cluster has since been
+     * restored or the loss is accepted; or NULL. */
+    const struct backup_timeline_summary *lost;
+    struct err loss; /* describes that loss */
+    int64_t loss_ms; /* when the writer noticed the latest such loss */
+    const struct backup_timeline
+        *rolled_back; /* the last restore went back from this one; or NULL */
     /* Of the first timeline that has a range, or 0: the oldest and the newest revision that can be
      * restored, the time from which the age is measured, and the time of the newest usable base.
      * The revisions of different timelines do not form one range, because a restore can raise or
@@ -74,6 +84,9 @@ struct backup_summary {
 MUST_USE enum rc backup_summarize(struct backup_catalog *c, struct backup_summary *out,
                                   struct err *err);
 void backup_summary_fini(struct backup_summary *s);
+
+/* Return true if a timeline began because the cluster's revision went back without a restore. */
+bool backup_origin_is_loss(const struct backup_origin *o);
 
 /* Return the most recently active timeline before t that can be restored and has another cluster ID
  * than t, or NULL. t is one of s->timelines. */

@@ -314,7 +314,10 @@ enum rc backup_target_find(struct backup_catalog *c, const struct backup_request
         return rc;
     rc = request->time_ms ? find_time(c, &s, request, out, err)
                           : find_revision(&s, request, out, err);
-    if (rc == RC_OK && !request->timeline)
+    if (rc == RC_OK && !request->timeline) {
         find_earlier_cluster(&s, out);
+        out->loss = s.loss;
+        out->rolled_back = s.rolled_back != out->timeline ? s.rolled_back : NULL;
+    }
     return rc;
 }

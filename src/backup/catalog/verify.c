@@ -210,7 +210,7 @@ static enum rc reject_if_missing(struct backup_catalog *c, struct backup_entry *
     enum rc rc = backup_store_get_start(c->opt.store, backup_catalog_name_text(c, meta, name), 1,
                                         &start, &failure);
     if (rc != RC_NOT_FOUND)
-        return rc == RC_OK ? rc : err_set(err, rc, "%s", failure.text);
+        return rc == RC_OK || rc == RC_CORRUPT ? RC_OK : err_set(err, rc, "%s", failure.text);
     err_set(&why, RC_CORRUPT,
             "object %s is missing; a restore that needs its users, roles and leases (from revision "
             "%" PRId64 ") fails without --older-metadata",

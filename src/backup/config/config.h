@@ -28,11 +28,15 @@ struct backup_config {
     const char *s3_cacert;
     const char *s3_profile;
     const char *s3_credential_command;
+    const char *s3_sse;
+    const char *s3_sse_kms_key_id;
 
     int64_t every_ms; /* all three are positive, but `prune --keep 0` is allowed */
     int64_t base_every_ms;
     int64_t keep_ms;
     bool no_prune;
+    int64_t accept_gaps_before_ms; /* 0 if not set */
+    bool accept_compaction_gaps;
     const char *listen_metrics_urls; /* comma-separated */
 
     struct backup_config_cluster {

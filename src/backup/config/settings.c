@@ -1,15 +1,19 @@
 #include "backup/config/settings.h"
 
+#include "backup/format/name.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "core/cli/time_arg.h"
+#include "core/os/clock.h"
 #include "core/text/url.h"
 #include "net/io/address.h"
 #include "setup/profile/places.h"
 
 #include <inttypes.h>
 
-#define NS_IN_MS 1000000
+#define NS_IN_MS      1000000
+#define CLOCK_SKEW_MS 86400000
 
 #define ROW(name, type, group, field)                                                              \
     {                                                                                              \
@@ -24,10 +28,14 @@ const struct backup_setting backup_settings[] = {
     ROW("s3-cacert", FILE, TARGET, s3_cacert),
     ROW("s3-profile", TEXT, TARGET, s3_profile),
     ROW("s3-credential-command", COMMAND, TARGET, s3_credential_command),
+    ROW("s3-sse", TEXT, TARGET, s3_sse),
+    ROW("s3-sse-kms-key-id", TEXT, TARGET, s3_sse_kms_key_id),
     ROW("every", DURATION, SCHEDULE, every_ms),
     ROW("base-every", DURATION, SCHEDULE, base_every_ms),
     ROW("keep", DURATION, SCHEDULE, keep_ms),
     ROW("no-prune", BOOL, SCHEDULE, no_prune),
+    ROW("accept-gaps-before", TIME, SCHEDULE, accept_gaps_before_ms),
+    ROW("accept-compaction-gaps", BOOL, SCHEDULE, accept_compaction_gaps),
     ROW("listen-metrics-urls", LISTEN_URLS, SCHEDULE, listen_metrics_urls),
     ROW("endpoints", LIST, CLUSTER, cluster.endpoints),
     ROW("seeds", LIST, CLUSTER, cluster.seeds),
@@ -91,6 +99,18 @@ static enum rc set_duration(struct slice text, int64_t *out_ms, struct err *err)
     return RC_OK;
 }
 
+/* A relative or future time would accept losses that have not happened yet. */
+static enum rc set_time(struct slice text, int64_t *out_ms, struct err *err)
+{
+    int64_t ms = 0;
+    if (!time_arg_absolute(text_trim(text), &ms) || ms < 0 ||
+        ms > os_clock_wall_ms() + CLOCK_SKEW_MS)
+        return err_set(err, RC_INVALID,
+                       "expected a time in the past, such as 2026-01-05T09:30:00Z");
+    *out_ms = ms;
+    return RC_OK;
+}
+
 static bool is_relative_path(const struct backup_setting *s, const char *text)
 {
     bool is_path =
@@ -143,6 +163,8 @@ enum rc backup_setting_set(struct backup_config *c, const struct backup_setting 
         return value_bool(text, field(c, s), err);
     if (s->type == BACKUP_SETTING_DURATION)
         return set_duration(text, field(c, s), err);
+    if (s->type == BACKUP_SETTING_TIME)
+        return set_time(text, field(c, s), err);
     return set_text(c, s, text, dir, err);
 }
 
@@ -150,7 +172,7 @@ void backup_setting_reset(struct backup_config *c, const struct backup_setting *
 {
     if (s->type == BACKUP_SETTING_BOOL)
         *(bool *)field(c, s) = *(const bool *)value(&defaults, s);
-    else if (s->type == BACKUP_SETTING_DURATION)
+    else if (s->type == BACKUP_SETTING_DURATION || s->type == BACKUP_SETTING_TIME)
         *(int64_t *)field(c, s) = *(const int64_t *)value(&defaults, s);
     else
         *(const char **)field(c, s) = "";
@@ -160,7 +182,7 @@ bool backup_setting_is_default(const struct backup_config *c, const struct backu
 {
     if (s->type == BACKUP_SETTING_BOOL)
         return *(const bool *)value(c, s) == *(const bool *)value(&defaults, s);
-    if (s->type == BACKUP_SETTING_DURATION)
+    if (s->type == BACKUP_SETTING_DURATION || s->type == BACKUP_SETTING_TIME)
         return *(const int64_t *)value(c, s) == *(const int64_t *)value(&defaults, s);
     return **(const char *const *)value(c, s) == '\0';
 }
@@ -184,5 +206,8 @@ char *backup_setting_text(const struct backup_config *c, const struct backup_set
         return mem_strdup(*(const bool *)value(c, s) ? "true" : "false");
     if (s->type == BACKUP_SETTING_DURATION)
         return duration_text(*(const int64_t *)value(c, s));
+    char time[BACKUP_TIME_MAX];
+    if (s->type == BACKUP_SETTING_TIME)
+        return mem_strdup(backup_time_text_ms(*(const int64_t *)value(c, s), time));
     return mem_strdup(*(const char *const *)value(c, s));
 }

@@ -13,6 +13,7 @@ enum backup_setting_type {
     BACKUP_SETTING_TARGET,      /* a URL, or a directory that is stored as an absolute path */
     BACKUP_SETTING_BOOL,
     BACKUP_SETTING_DURATION, /* stored in milliseconds */
+    BACKUP_SETTING_TIME,     /* in the past; stored in milliseconds since 1970 */
 };
 
 enum backup_setting_group { BACKUP_GROUP_TARGET, BACKUP_GROUP_SCHEDULE, BACKUP_GROUP_CLUSTER };

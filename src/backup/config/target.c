@@ -9,7 +9,7 @@
 #include <inttypes.h>
 
 #define LISTED_MAX  10000 /* names that backup_target_recognize looks at */
-#define SAMPLES_MAX 8     /* objects that backup_target_recognize tries to verify */
+#define SAMPLES_MAX 64    /* objects that backup_target_recognize tries to verify */
 #define AGE_START   SLICE_LIT("age-encryption.org/")
 
 struct backup_store_options backup_target_options(const struct backup_config *c)
@@ -19,6 +19,8 @@ struct backup_store_options backup_target_options(const struct backup_config *c)
                                          .s3_region = c->s3_region,
                                          .s3_cacert = c->s3_cacert,
                                          .s3_profile = c->s3_profile,
+                                         .s3_sse = c->s3_sse,
+                                         .s3_sse_kms_key_id = c->s3_sse_kms_key_id,
                                          .s3_credential_command = c->s3_credential_command,
                                          .s3_path_style = c->s3_path_style};
 }
@@ -194,6 +196,7 @@ enum rc backup_target_recognize(struct backup_config *c, struct backup_store *st
     const char *url = backup_store_url(store);
     bool configured = c->keys.can_verify;
     struct samples s = {0};
+    struct err denied = {0};
     enum rc rc = backup_store_list(store, NULL, NULL, add_sample, &s, err);
     if (rc != RC_OK)
         return rc;
@@ -203,12 +206,17 @@ enum rc backup_target_recognize(struct backup_config *c, struct backup_store *st
         AUTO(buf_fini) struct buf start = {0};
         char name[BACKUP_NAME_MAX];
         backup_name_text(&s.v[i].name, name);
-        rc = backup_store_get_start(store, name, BACKUP_HEADER_MAX, &start, err);
-        if (rc != RC_OK)
-            return rc == RC_NOT_FOUND ? RC_CORRUPT : rc;
-        if (verifies(&c->keys, name, buf_slice(&start), s.v[i].size))
+        struct err why = {0};
+        rc = backup_store_get_start(store, name, BACKUP_HEADER_MAX, &start, &why);
+        if (rc == RC_PERMISSION || rc == RC_CORRUPT)
+            denied = why;
+        else if (rc != RC_OK)
+            return err_set(err, rc == RC_NOT_FOUND ? RC_CORRUPT : rc, "%s", why.text);
+        else if (verifies(&c->keys, name, buf_slice(&start), s.v[i].size))
             return configured ? RC_OK : detect_plaintext(&c->keys, store, &s, err);
     }
+    if (denied.rc != RC_OK)
+        return err_set(err, RC_PERMISSION, "%s", denied.text);
     return err_set(err, RC_FOREIGN, "%s holds objects of a backup that was made with another key",
                    url);
 }

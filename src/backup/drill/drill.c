@@ -83,13 +83,17 @@ static bool restore_and_load(struct drill *d)
 {
     struct backup_reader *reader = d->reader;
     const struct import_options import = {.progress = report_loading, .arg = reader};
+    /* The logs do not record compactions. Only the cluster's hash needs any history. */
+    const struct backup_image_options options = {.target = d->target,
+                                                 .compact = d->cluster && d->reference.has_hash
+                                                                ? d->reference.hash_compacted
+                                                                : d->target.revision};
     struct import_result loaded;
     AUTO(buf_fini) struct buf size = {0};
     struct err err = {0};
     snprintf(d->result.drill.timeline, BACKUP_TIMELINE_MAX, "%s", d->target.timeline->id);
     d->result.drill.revision = d->target.revision;
-    if (backup_image_load(reader, &(struct backup_image_options){.target = d->target}, &d->image,
-                          NULL, &err) != RC_OK ||
+    if (backup_image_load(reader, &options, &d->image, NULL, &err) != RC_OK ||
         backup_image_map(d->image, &d->snapshot, &err) != RC_OK)
         return fail_with(d, &err);
     const struct backup_image_facts *facts = backup_image_facts(d->image);
@@ -213,7 +217,7 @@ static void report_gaps(struct drill *d, const struct backup_summary *s)
     for (size_t i = 0; i < s->gaps_n; i++) {
         AUTO(buf_fini) struct buf text = {0};
         backup_gap_describe(&s->gaps[i], &text);
-        if (s->gaps[i].cause == BACKUP_CAUSE_DAMAGED)
+        if (i >= s->accepted_n && s->gaps[i].cause == BACKUP_CAUSE_DAMAGED)
             conclude(d, DRILL_FAILED, "the newest revision can be restored, but %.*s", (int)text.n,
                      (const char *)text.p);
         d->say(d->arg, "Gap: %.*s.", (int)text.n, (const char *)text.p);
@@ -247,6 +251,8 @@ static void verify_objects(struct drill *d)
     else
         d->say(d->arg, "Verified the signatures and checksums of all objects.");
     report_gaps(d, &summary);
+    if (summary.lost)
+        conclude(d, DRILL_FAILED, "%s; run `moat backup status`", summary.loss.text);
 }
 
 /* ---- Pruning during the drill ---- */

@@ -57,6 +57,8 @@ static const struct member {
     {"cause", TO(BACKUP_MANIFEST), CAUSE, AT(base.origin.cause)},
     {"previous_timeline", TO(BACKUP_MANIFEST), TIMELINE, AT(base.origin.timeline)},
     {"previous_revision", TO(BACKUP_MANIFEST), COUNT, AT(base.origin.revision)},
+    {"first_revision", TO(BACKUP_MANIFEST), OPTIONAL_COUNT, AT(base.origin.first_revision)},
+    {"restored_revisions", TO(BACKUP_MANIFEST), OPTIONAL_COUNT, AT(base.origin.restored_revisions)},
     {"previous_base", TO(BACKUP_MANIFEST), OPTIONAL_NAME, AT(base.previous)},
     {"passed", TO(BACKUP_DRILL), FLAG, AT(drill.passed)},
     {"timeline", TO(BACKUP_DRILL), TIMELINE, AT(drill.timeline)},

@@ -160,3 +160,10 @@ const char *backup_time_text(int64_t time_ms, char out[BACKUP_TIME_MAX])
         out[0] = '\0';
     return out;
 }
+
+const char *backup_time_text_ms(int64_t time_ms, char out[BACKUP_TIME_MAX])
+{
+    size_t n = strcspn(backup_time_text(time_ms, out), "Z");
+    snprintf(out + n, BACKUP_TIME_MAX - n, ".%03dZ", (int)(time_ms % 1000));
+    return out;
+}

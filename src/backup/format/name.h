@@ -52,5 +52,7 @@ int64_t backup_timeline_began_ms(const char *id);
 
 /* Write a time for a message, as 2026-12-27T07:15:00Z, which --time accepts. Returns out. */
 const char *backup_time_text(int64_t time_ms, char out[BACKUP_TIME_MAX]);
+/* The same with milliseconds. */
+const char *backup_time_text_ms(int64_t time_ms, char out[BACKUP_TIME_MAX]);
 
 #endif

@@ -53,6 +53,10 @@ struct backup_origin {
     enum backup_cause cause;
     char timeline[BACKUP_TIMELINE_MAX]; /* the previous timeline, or "" */
     int64_t revision;                   /* its last revision, or 0 */
+    int64_t first_revision; /* the cluster's when this timeline began; 0 if not recorded */
+    /* The cluster had at least this many revisions from a snapshot. 0 if it may have started empty.
+     */
+    int64_t restored_revisions;
 };
 
 /* Only the fields of the object's kind are stored. The others are zero after reading. */

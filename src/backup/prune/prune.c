@@ -102,7 +102,8 @@ static bool frees_something(const struct prune *p, const struct backup_timeline 
                 return true;
     for (size_t i = 0; i < p->summary.timelines_n; i++) {
         int64_t active_ms = p->summary.timelines[i].active_ms;
-        if (active_ms >= p->horizon_ms && active_ms < anchor->time_ms)
+        if (!p->summary.timelines[i].pinned && active_ms >= p->horizon_ms &&
+            active_ms < anchor->time_ms)
             return true;
     }
     return false;
@@ -154,7 +155,7 @@ static enum rc ended_before_horizon(struct prune *p, const struct backup_timelin
 {
     static const enum backup_kind kinds[] = {BACKUP_MANIFEST, BACKUP_LOG, BACKUP_MARK};
     enum rc rc = RC_OK;
-    *ended = t->active_ms < p->horizon_ms;
+    *ended = !t->pinned && t->active_ms < p->horizon_ms;
     for (size_t k = 0; k < ARRAY_LEN(kinds); k++) {
         const struct backup_entries *entries = &t->timeline->objects[kinds[k]];
         for (size_t i = 0; rc == RC_OK && *ended && i < entries->n; i++) {

@@ -106,6 +106,8 @@ static void complete_rest(struct backup_image *image, struct backup_timeline *ti
     backup_key_rows_leases(&image->keys, require_lease, &image->leases);
     if (image->leases.unknown > 0)
         seek_ttls(image, timeline);
+    f->keys = image->keys.live.n;
+    f->history_bytes = image->keys.history_bytes;
     f->leases = image->leases.n;
     f->leases_unknown = image->leases.unknown;
     backup_source_rows(image->rest, SLICE_LIT("authUsers"), count_row, &f->users);
@@ -173,9 +175,10 @@ static enum rc read_keys(struct attempt *a, struct err *err)
 static void choose_compaction(struct backup_image *image)
 {
     struct backup_image_facts *f = &image->facts;
-    f->compact_revision = image->keys.compact ? f->revision : image->base.compacted;
+    bool compacts = image->keys.compact > 0 && image->keys.compact >= image->base.compacted;
+    f->compact_revision = compacts ? image->keys.compact : image->base.compacted;
     /* etcd 3.4 takes its revision from the last row and the last finished compaction. */
-    bool finished = image->keys.compact || image->keys.last_row < f->revision;
+    bool finished = compacts || image->keys.last_row < f->revision;
     image->swept = finished ? f->compact_revision : image->base.swept;
 }
 
@@ -263,7 +266,9 @@ static enum rc load(struct backup_reader *r, const struct backup_image_options *
         image->reader = r;
         image->facts.revision = opt->target.revision;
         image->keys = (struct backup_key_rows){
-            .base = &image->base, .revision = opt->target.revision, .compact = opt->compact};
+            .base = &image->base,
+            .revision = opt->target.revision,
+            .compact = opt->compact < opt->target.revision ? opt->compact : opt->target.revision};
         backup_lease_set_init(&image->leases);
         rc = attempt(image, opt, lost, err);
         if (rc == RC_OK)

@@ -1,7 +1,7 @@
 /* image - a cluster's database as it was at one revision, assembled from a base and its logs.
  *
  * The decrypted data is kept in scratch files, which have no name and disappear when the image is
- * freed. Memory is needed only for the leases and for the keys that have one. */
+ * freed. Memory is needed for each lease and key, but not for values. */
 #ifndef MOAT_BACKUP_RESTORE_IMAGE_H
 #define MOAT_BACKUP_RESTORE_IMAGE_H
 
@@ -16,7 +16,7 @@ struct backup_image_options {
     /* If the meta object for the target is missing or damaged, take users, roles and leases from an
      * older one or from the base, instead of failing. */
     bool older_meta;
-    bool compact; /* leave out the history before the target; needs memory for every key */
+    int64_t compact; /* leave out the history before this revision, at most the target; or 0 */
 };
 
 struct backup_image_facts {
@@ -28,6 +28,8 @@ struct backup_image_facts {
     struct backup_name meta;
     uint64_t cluster_id;
     uint64_t events; /* taken from logs */
+    uint64_t keys;
+    uint64_t history_bytes; /* of rows that a compaction at `revision` leaves out */
     uint64_t users;
     uint64_t roles;
     bool auth_enabled;

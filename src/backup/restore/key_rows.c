@@ -1,13 +1,10 @@
 #include "backup/restore/key_rows.h"
 
-#include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "core/os/random.h"
 #include "db/mvcc/write_buffer.h"
 #include "wire/kv_codec.h"
-
-#include <stdlib.h>
 
 /* In the scratch file, a row begins with the lengths of its key (u8) and its value (u32). */
 #define ROW_HEAD_LEN 5
@@ -17,20 +14,10 @@ struct row {
     struct slice value;
 };
 
-struct live_key {
-    struct map_node node;
-    struct slice key;
-    const uint8_t *row; /* the value of the key's last row, which identifies that row */
-    int64_t lease;
-};
-
 void backup_key_rows_fini(struct backup_key_rows *k)
 {
-    for (struct map_node *node = map_after(&k->live, NULL), *next; node; node = next) {
-        next = map_after(&k->live, node);
-        free(CONTAINER_OF(node, struct live_key, node));
-    }
-    map_fini(&k->live);
+    live_rows_fini(&k->live);
+    live_rows_fini(&k->kept);
     backup_scratch_close(&k->log);
 }
 
@@ -167,40 +154,14 @@ static void each_uncompacted(const struct backup_key_rows *k, backup_row_fn *fn,
 
 /* ---- The keys that exist at the end ---- */
 
-static struct live_key *find_live(const struct map *live, struct slice key, uint64_t hash)
-{
-    for (struct map_node *node = map_find(live, hash); node; node = map_find_next(node)) {
-        struct live_key *one = CONTAINER_OF(node, struct live_key, node);
-        if (slice_eq(one->key, key))
-            return one;
-    }
-    return NULL;
-}
-
 static bool track_row(void *arg, struct slice key, struct slice value)
 {
     struct backup_key_rows *k = arg;
-    struct pb_key_value pair = pair_of(value);
-    bool wanted = key.n == REVISION_KEY_LEN && (k->compact || pair.lease != 0);
     k->last_row = revision_of(key);
-    if (!wanted && k->live.n == 0)
-        return true;
-    uint64_t hash = map_hash(&k->live, pair.key);
-    struct live_key *one = find_live(&k->live, pair.key, hash);
-    if (!wanted) {
-        if (one)
-            map_remove(&k->live, &one->node);
-        free(one);
-        return true;
-    }
-    if (!one) {
-        one = mem_alloc(sizeof(*one));
-        map_add(&k->live, &one->node, hash);
-    }
-    one->key = pair.key;
-    one->row = value.p;
-    one->lease = pair.lease;
-    return true;
+    k->history_bytes += REVISION_KEY_LEN + value.n;
+    if (k->compact < k->revision && k->last_row <= k->compact)
+        live_rows_add(&k->kept, key, value);
+    return live_rows_add(&k->live, key, value);
 }
 
 enum rc backup_key_rows_finish(struct backup_key_rows *k, int64_t *differs, struct err *err)
@@ -211,7 +172,10 @@ enum rc backup_key_rows_finish(struct backup_key_rows *k, int64_t *differs, stru
         return rc;
     os_random(&rng, sizeof(rng));
     map_init(&k->live, &rng);
+    map_init(&k->kept, &rng);
     each_uncompacted(k, track_row, k);
+    for (struct map_node *node = map_after(&k->live, NULL); node; node = map_after(&k->live, node))
+        k->history_bytes -= REVISION_KEY_LEN + CONTAINER_OF(node, struct live_row, node)->value.n;
     *differs = first_difference(k);
     return RC_OK;
 }
@@ -226,15 +190,14 @@ struct filter {
 static bool visit_if_live(void *arg, struct slice key, struct slice value)
 {
     const struct filter *f = arg;
-    struct slice name = pair_of(value).key;
-    const struct live_key *one = find_live(&f->k->live, name, map_hash(&f->k->live, name));
-    bool kept = (one && one->row == value.p) || revision_of(key) == f->k->revision;
+    const struct map *live = f->k->compact < f->k->revision ? &f->k->kept : &f->k->live;
+    bool kept = revision_of(key) >= f->k->compact || live_rows_has(live, pair_of(value).key, value);
     return !kept || f->fn(f->arg, key, value);
 }
 
 void backup_key_rows_each(const struct backup_key_rows *k, backup_row_fn *fn, void *arg)
 {
-    if (k->compact)
+    if (k->compact > 0)
         each_uncompacted(k, visit_if_live, &(struct filter){k, fn, arg});
     else
         each_uncompacted(k, fn, arg);
@@ -245,7 +208,7 @@ void backup_key_rows_leases(const struct backup_key_rows *k, void (*fn)(void *ar
 {
     for (struct map_node *node = map_after(&k->live, NULL); node;
          node = map_after(&k->live, node)) {
-        const struct live_key *one = CONTAINER_OF(node, struct live_key, node);
+        const struct live_row *one = CONTAINER_OF(node, struct live_row, node);
         if (one->lease != 0)
             fn(arg, one->lease);
     }

@@ -4,7 +4,7 @@
 
 #include "backup/format/log.h"
 #include "backup/restore/source.h"
-#include "core/base/map.h"
+#include "db/snapshot/live_rows.h"
 
 typedef bool backup_row_fn(void *arg, struct slice key, struct slice value);
 
@@ -12,12 +12,14 @@ struct backup_key_rows { /* {0} is valid for backup_key_rows_fini */
     /* Set by the caller, which also opens `log`. */
     const struct backup_source *base;
     int64_t revision; /* later rows of the base are left out */
-    bool compact;     /* rows that a compaction at `revision` deletes are left out */
+    int64_t compact;  /* rows that a compaction at this revision deletes are left out; or 0 */
     struct backup_scratch log;
 
     /* Set by backup_key_rows_finish. */
-    int64_t last_row; /* the revision of the last row; 0 if there is none */
-    struct map live;  /* the keys that exist at `revision`; unless `compact`, only leased ones */
+    int64_t last_row;       /* the revision of the last row; 0 if there is none */
+    struct map live;        /* the keys that exist at `revision` */
+    struct map kept;        /* those that exist at `compact`, if that is earlier */
+    uint64_t history_bytes; /* of the other rows than those in `live` */
 };
 
 void backup_key_rows_fini(struct backup_key_rows *k);

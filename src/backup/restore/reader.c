@@ -12,8 +12,12 @@ static void on_catalog(void *arg, uint64_t listed, uint64_t read, uint64_t read_
 
 enum rc backup_reader_open(struct backup_reader *r, struct err *err)
 {
-    const struct backup_catalog_options opt = {
-        .store = r->store, .keys = r->keys, .progress = on_catalog, .arg = r};
+    const struct backup_catalog_options opt = {.store = r->store,
+                                               .keys = r->keys,
+                                               .progress = on_catalog,
+                                               .arg = r,
+                                               .accept_before_ms = r->accept_before_ms,
+                                               .accept_compacted = r->accept_compacted};
     return backup_catalog_load(&opt, &r->catalog, err);
 }
 

@@ -17,6 +17,8 @@ struct backup_reader { /* {0} is valid for backup_reader_close; must not be move
      * is a plural, or NULL for bytes. `total` is 0 if it is unknown. */
     void (*progress)(void *arg, const char *what, const char *unit, uint64_t done, uint64_t total);
     void *arg;
+    int64_t accept_before_ms; /* both as in struct backup_catalog_options */
+    bool accept_compacted;
 
     struct backup_catalog *catalog; /* set by backup_reader_open */
     /* After RC_NOT_FOUND, the revision that the message offers instead; or {0}. */

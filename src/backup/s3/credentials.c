@@ -1,6 +1,8 @@
 #include "backup/s3/credentials.h"
 
 #include "backup/s3/profile.h"
+#include "backup/s3/role.h"
+#include "backup/s3/sigv4.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/text.h"
@@ -23,7 +25,7 @@
 struct s3_provider {
     atomic_uint owners;
     char *command; /* NULL if --s3-credential-command is not given */
-    char *profile;
+    struct s3_settings settings;
     bool profile_first; /* --s3-profile takes precedence over the variables */
 
     pthread_mutex_t lock; /* protects the fields below; held while the source is read */
@@ -56,7 +58,7 @@ static void parse_member(struct json_lex *l, struct buf *scratch, struct s3_cred
         parse_secret(l, scratch, &out->key_id);
     } else if (slice_is(name, "SecretAccessKey")) {
         parse_secret(l, scratch, &out->secret_key);
-    } else if (slice_is(name, "SessionToken")) {
+    } else if (slice_is(name, "SessionToken") || slice_is(name, "Token")) {
         parse_secret(l, scratch, &out->token);
     } else if (slice_is(name, "Expiration") && json_peek(l) != 'n') {
         struct slice text = text_trim_blanks(json_string(l, scratch));
@@ -169,14 +171,15 @@ static enum rc explain_missing(const struct s3_profile *p, struct err *err)
                        p->name, p->credentials_path);
     return err_set(err, RC_PERMISSION,
                    "no S3 credentials were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
-                   "or write %s. For the role of a machine or a pod, use --s3-credential-command "
+                   "or write %s. For the role of a machine, use --s3-credential-command "
                    "'aws configure export-credentials'",
                    p->credentials_path);
 }
 
-static enum rc read_profile(const char *name, struct blocking_loop *loop,
+static enum rc read_profile(const struct s3_provider *provider, struct blocking_loop *loop,
                             struct s3_credentials *out, int64_t *renew_s, struct err *err)
 {
+    const char *name = provider->settings.profile;
     AUTO(s3_profile_fini) struct s3_profile p;
     s3_profile_load(name, &p);
     if (needs_aws_cli(&p)) {
@@ -192,12 +195,14 @@ static enum rc read_profile(const char *name, struct blocking_loop *loop,
     struct slice key_id = s3_profile_get(&p, "aws_access_key_id");
     struct slice secret_key = s3_profile_get(&p, "aws_secret_access_key");
     struct slice command = s3_profile_get(&p, "credential_process");
+    if (key_id.n + secret_key.n + command.n == 0 && !provider->profile_first && s3_role_is_set())
+        return s3_role_read(&provider->settings, loop->stop_fd, out, err);
     if (key_id.n == 0 || secret_key.n == 0)
         return command.n > 0 ? read_command(command, loop, out, err) : explain_missing(&p, err);
     out->key_id = secret_copy(key_id);
     out->secret_key = secret_copy(secret_key);
     out->token = secret_copy(s3_profile_get(&p, "aws_session_token"));
-    snprintf(out->source, sizeof(out->source), "the profile \"%s\" in %s", name,
+    snprintf(out->source, sizeof(out->source), "the profile \"%s\" in %s", p.name,
              p.credentials.n > 0 ? p.credentials_path : "AWS's config file");
     *renew_s = time(NULL) + REREAD_S;
     return RC_OK;
@@ -205,26 +210,18 @@ static enum rc read_profile(const char *name, struct blocking_loop *loop,
 
 /* ---- The provider ---- */
 
-static bool fits_header(const struct secret *s)
-{
-    for (size_t i = 0; i < s->n; i++)
-        if (s->p[i] <= ' ' || s->p[i] >= 0x7f)
-            return false;
-    return true;
-}
-
 static enum rc read_source(const struct s3_provider *p, struct blocking_loop *loop,
                            struct s3_credentials *out, int64_t *renew_s, struct err *err)
 {
     bool has_variables =
         s3_environment("AWS_ACCESS_KEY_ID").n + s3_environment("AWS_SECRET_ACCESS_KEY").n > 0;
     enum rc rc = p->command ? read_command(slice_str(p->command), loop, out, err)
-                 : has_variables && !p->profile_first
-                     ? read_variables(out, err)
-                     : read_profile(p->profile, loop, out, renew_s, err);
+                 : has_variables && !p->profile_first ? read_variables(out, err)
+                                                      : read_profile(p, loop, out, renew_s, err);
     if (rc != RC_OK)
         return rc;
-    if (!fits_header(&out->key_id) || !fits_header(&out->token) ||
+    if (!sigv4_fits_header(secret_slice(&out->key_id)) ||
+        !sigv4_fits_header(secret_slice(&out->token)) ||
         text_hidden(secret_slice(&out->secret_key)))
         return err_set(err, RC_PERMISSION,
                        "the credentials from %s contain a space, a line break or an invisible "
@@ -272,13 +269,14 @@ static enum rc renew(struct s3_provider *p, struct blocking_loop *loop, bool rej
     return RC_OK;
 }
 
-struct s3_provider *s3_provider_new(const struct s3_options *opt, const char *profile)
+struct s3_provider *s3_provider_new(const struct s3_options *opt,
+                                    const struct s3_settings *settings)
 {
     const char *command = opt->credential_command;
     struct s3_provider *p = mem_alloc(sizeof(*p));
     *p = (struct s3_provider){.owners = 1,
                               .command = command && *command ? mem_strdup(command) : NULL,
-                              .profile = mem_strdup(profile),
+                              .settings = *settings,
                               .profile_first = opt->profile && *opt->profile};
     must(pthread_mutex_init(&p->lock, NULL) == 0);
     return p;
@@ -297,7 +295,6 @@ void s3_provider_release(struct s3_provider *p)
     pthread_mutex_destroy(&p->lock);
     s3_credentials_fini(&p->current);
     free(p->command);
-    free(p->profile);
     free(p);
 }
 

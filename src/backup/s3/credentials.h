@@ -1,8 +1,8 @@
 /* credentials - finds the credentials for S3, and renews them.
  *
  * The first of these sources that is set is used: --s3-credential-command, --s3-profile, the
- * variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and the profile of the settings. No
- * instance metadata service is ever contacted. */
+ * variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the profile of the settings, and the role
+ * of a pod or task (backup/s3/role.h). No instance metadata service is ever contacted. */
 #ifndef MOAT_BACKUP_S3_CREDENTIALS_H
 #define MOAT_BACKUP_S3_CREDENTIALS_H
 
@@ -31,13 +31,14 @@ MUST_USE enum rc s3_credentials_parse(struct slice json, struct s3_credentials *
 /* The source of credentials, with a cache. Any number of threads can use one provider. */
 struct s3_provider;
 
-struct s3_provider *s3_provider_new(const struct s3_options *opt, const char *profile);
+struct s3_provider *s3_provider_new(const struct s3_options *opt,
+                                    const struct s3_settings *settings);
 struct s3_provider *s3_provider_share(struct s3_provider *p); /* adds an owner */
 void s3_provider_release(struct s3_provider *p);
 
 /* Replace *c by a copy of the current credentials. If `rejected` is set, the server has rejected
  * *c, and the source is read again. A command runs on the caller's loop, and is canceled by its
- * stop_fd. Fails with RC_PERMISSION or RC_CANCELED. */
+ * stop_fd. Fails with RC_PERMISSION, RC_CANCELED or the result of s3_role_read. */
 MUST_USE enum rc s3_provider_get(struct s3_provider *p, struct blocking_loop *loop, bool rejected,
                                  struct s3_credentials *c, struct err *err);
 

@@ -211,6 +211,15 @@ static bool is_in_list(const struct s3_endpoint *e, struct slice list)
     return false;
 }
 
+bool s3_endpoint_is_local(const struct s3_endpoint *e)
+{
+    uint8_t ip[16];
+    /* A list's entries also match the ends of names. */
+    return is_in_list(e, slice_str(parse_ip(slice_str(e->host), ip) > 0
+                                       ? "127.0.0.0/8,::1,169.254.170.2,169.254.170.23,fd00:ec2::23"
+                                       : "localhost"));
+}
+
 static const char *set_variable(const char *upper, const char *lower)
 {
     return s3_environment(upper).n > 0 ? upper : lower;
@@ -222,7 +231,7 @@ enum rc s3_proxy_find(const struct s3_endpoint *to, struct s3_proxy *out, struct
                                    : set_variable("HTTP_PROXY", "http_proxy");
     struct slice text = s3_environment(variable);
     *out = (struct s3_proxy){0};
-    if (text.n == 0 || is_in_list(to, SLICE_LIT("localhost,127.0.0.0/8,::1")) ||
+    if (text.n == 0 || s3_endpoint_is_local(to) ||
         is_in_list(to, s3_environment(set_variable("NO_PROXY", "no_proxy"))))
         return RC_OK;
     struct slice scheme = url_take_scheme(&text);

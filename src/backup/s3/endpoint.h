@@ -33,13 +33,16 @@ void s3_endpoint_move(struct s3_endpoint *e, const char *region);
 /* Put the bucket's name before the host. Returns false if that gives no usable host name. */
 MUST_USE bool s3_endpoint_add_bucket(struct s3_endpoint *e, const char *bucket);
 
+/* Return true for loopback, and for the credential agents of ECS and EKS on this machine. */
+bool s3_endpoint_is_local(const struct s3_endpoint *e);
+
 struct s3_proxy {
     char *url;                /* http://HOST:PORT, or NULL for a direct connection */
     struct buf authorization; /* the value of Proxy-Authorization, or empty */
 };
 
 /* Find the proxy for a server in HTTPS_PROXY or HTTP_PROXY, and NO_PROXY, or their lower-case
- * forms. As in Go, loopback addresses are always reached directly. */
+ * forms. Local endpoints are always reached directly. */
 MUST_USE enum rc s3_proxy_find(const struct s3_endpoint *to, struct s3_proxy *out, struct err *err);
 void s3_proxy_fini(struct s3_proxy *p);
 

@@ -1,12 +1,14 @@
 #include "backup/s3/failure.h"
 
 #include "core/base/mem.h"
+#include "core/base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#define MESSAGE_SHOWN_MAX 130 /* bytes of the server's message; the fix must still fit into err */
-#define SECRET_RUN        8u  /* so many bytes of a secret make the server's text unprintable */
+#define REASON_MIN  130u /* bytes of the server's message that are shown in any case */
+#define FRAME_BYTES 50u  /* of a message, for the operation, the attempts and punctuation */
+#define SECRET_RUN  8u   /* so many bytes of a secret make the server's text unprintable */
 
 /* ---- Classification ---- */
 
@@ -30,6 +32,9 @@ static const struct {
     {"InvalidRegion", S3_FAILURE_REGION},
     {"InvalidToken", S3_FAILURE_TOKEN},
     {"InvalidTokenId", S3_FAILURE_TOKEN},
+    {"KMS.DisabledException", S3_FAILURE_DENIED},
+    {"KMS.KMSInvalidStateException", S3_FAILURE_DENIED},
+    {"KMS.NotFoundException", S3_FAILURE_DENIED},
     {"NoSuchBucket", S3_FAILURE_NO_BUCKET},
     {"NoSuchKey", S3_FAILURE_NO_OBJECT},
     {"OperationAborted", S3_FAILURE_SERVER},
@@ -240,11 +245,11 @@ static void append_expanded(struct buf *out, const char *text, const struct s3_r
     }
 }
 
-static bool reveals(const char *text, const struct secret *s)
+bool s3_text_reveals(const char *text, struct slice secret)
 {
-    size_t run = s->n < SECRET_RUN ? s->n : SECRET_RUN;
-    for (size_t i = 0; run > 0 && i + run <= s->n; i++)
-        if (memmem(text, strlen(text), s->p + i, run))
+    size_t run = secret.n < SECRET_RUN ? secret.n : SECRET_RUN;
+    for (size_t i = 0; run > 0 && i + run <= secret.n; i++)
+        if (memmem(text, strlen(text), secret.p + i, run))
             return true;
     return false;
 }
@@ -252,11 +257,28 @@ static bool reveals(const char *text, const struct secret *s)
 /* Some servers repeat a part of the request in their messages. */
 static bool is_printable(const char *text, const struct s3_credentials *c)
 {
-    return *text && !reveals(text, &c->secret_key) && !reveals(text, &c->token);
+    return *text && !s3_text_reveals(text, secret_slice(&c->secret_key)) &&
+           !s3_text_reveals(text, secret_slice(&c->token));
+}
+
+/* The fix must still fit into err. AWS names the denying policy at the end of its message. */
+static void append_reason(struct buf *out, const char *reason, size_t fix_len,
+                          const struct s3_failure_context *c)
+{
+    size_t used = FRAME_BYTES + strlen(c->settings->bucket) + c->key_len + out->n + fix_len;
+    size_t room = used + REASON_MIN < ERR_TEXT_MAX ? ERR_TEXT_MAX - used : REASON_MIN;
+    size_t n = strlen(reason);
+    if (n <= room) {
+        buf_printf(out, ": %s", reason);
+        return;
+    }
+    buf_printf(out, ": %.*s...%s", (int)(room / 2), reason, reason + n - room / 2);
+    AUTO(mem_free_at) char *whole = mem_printf("the S3 server's whole message: %s", reason);
+    text_show(slice_str(whole), c->overflow, S3_MESSAGE_SIZE);
 }
 
 static void append_details(struct buf *out, enum s3_failure f, const struct s3_response *r,
-                           const struct s3_failure_context *c)
+                           const struct s3_failure_context *c, size_t fix_len)
 {
     const struct s3_error *e = &r->error;
     /* For these failures, the server's message only repeats the cause at length. */
@@ -269,8 +291,7 @@ static void append_details(struct buf *out, enum s3_failure f, const struct s3_r
     if (is_printable(e->code, c->credentials))
         buf_printf(out, " %s", e->code);
     if (!redundant && is_printable(e->message, c->credentials))
-        buf_printf(out, ": %.*s%s", MESSAGE_SHOWN_MAX, e->message,
-                   strlen(e->message) > MESSAGE_SHOWN_MAX ? "..." : "");
+        append_reason(out, e->message, fix_len, c);
     if (c->attempts > 1)
         buf_printf(out, "; %u attempts", c->attempts);
     buf_append_u8(out, ')');
@@ -289,6 +310,9 @@ static const char *special_fix(enum s3_failure f, const struct s3_response *r,
     if (c->proxy && r->rc != RC_OK && r->step != FETCH_POOL_HTTP && f != S3_FAILURE_UNTRUSTED)
         return "check the proxy and its login in HTTPS_PROXY or HTTP_PROXY, or add the server to "
                "NO_PROXY";
+    if (f == S3_FAILURE_DENIED && strcmp(c->permission, "s3:PutObject") == 0)
+        return "the credentials from $C need $P for the bucket $B, and --s3-sse must match its "
+               "policy";
     if (f == S3_FAILURE_UNREACHABLE && !c->settings->endpoint_given)
         return "check the network and --s3-region; if the bucket is not at AWS, give its server "
                "with --s3-endpoint";
@@ -303,9 +327,10 @@ enum rc s3_failure_explain(enum s3_failure f, const struct s3_response *r,
     AUTO(buf_fini) struct buf text = {0};
     append_expanded(&text, e->cause, r, c);
     if (e->fix) {
-        append_details(&text, f, r, c);
-        buf_append_str(&text, "; ");
-        append_expanded(&text, fix ? fix : e->fix, r, c);
+        AUTO(buf_fini) struct buf advice = {0};
+        append_expanded(&advice, fix ? fix : e->fix, r, c);
+        append_details(&text, f, r, c, advice.n);
+        buf_printf(&text, "; %.*s", (int)advice.n, (const char *)advice.p);
     }
     return err_set(err, e->rc, "%.*s", (int)text.n, (const char *)text.p);
 }

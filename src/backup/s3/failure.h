@@ -43,6 +43,9 @@ bool s3_failure_is_temporary(enum s3_failure f);
 /* Return true if other credentials may help. */
 bool s3_failure_is_of_credentials(enum s3_failure f);
 
+/* Return true if a server's text contains a part of the secret. */
+bool s3_text_reveals(const char *text, struct slice secret);
+
 struct s3_failure_context {
     const struct s3_settings *settings;
     const struct s3_credentials *credentials;
@@ -50,6 +53,8 @@ struct s3_failure_context {
     const char *proxy;      /* its URL, or NULL */
     const char *permission; /* what the request needs, such as s3:PutObject */
     unsigned attempts;
+    size_t key_len; /* the caller adds the object's URL to the message */
+    char *overflow; /* S3_MESSAGE_SIZE bytes, for a server's message that does not fit into err */
 };
 
 /* Set err to the cause and the fix, and return the result code for the failure. */

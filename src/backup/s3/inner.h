@@ -12,7 +12,7 @@ struct s3_learned {
     bool responds;          /* a request has succeeded */
     bool sends_etags;       /* an upload was confirmed with an ETag */
     bool unconditional;     /* the server rejects If-None-Match in a PUT */
-    char warning[ERR_TEXT_MAX];
+    char warning[S3_MESSAGE_SIZE];
 };
 
 struct s3 {

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'failure.c',
   'profile.c',
   'request.c',
+  'role.c',
   's3.c',
   'settings.c',
   'sigv4.c',

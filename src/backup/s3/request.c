@@ -116,6 +116,11 @@ static enum rc send_once(struct operation *op, struct err *err)
     add_header(&h, "x-amz-content-sha256", slice_str(op->body_hash));
     add_header(&h, "x-amz-date", slice_str(now));
     add_header(&h, "x-amz-security-token", secret_slice(&c->credentials.token));
+    if (q->operation == S3_PUT) { /* AWS rejects these headers in a GET */
+        add_header(&h, "x-amz-server-side-encryption", slice_str(c->settings.sse));
+        add_header(&h, "x-amz-server-side-encryption-aws-kms-key-id",
+                   slice_str(c->settings.sse_kms_key_id));
+    }
     AUTO(buf_fini) struct buf authorization = {0};
     sigv4_sign(&(struct sigv4_request){method, buf_slice(&op->path), q->query, h.v, h.n,
                                        c->settings.region},
@@ -348,7 +353,9 @@ static enum rc handle_failure(struct operation *op, struct err *err)
                                                &op->server,
                                                c->link.proxy.url,
                                                operations[operation].permission,
-                                               op->attempts};
+                                               op->attempts,
+                                               op->request->key ? strlen(op->request->key) : 0,
+                                               c->learned.warning};
     return s3_failure_explain(f, r, &context, err);
 }
 
@@ -358,9 +365,12 @@ static enum rc attempt(struct operation *op, struct err *err)
     const struct s3_request *q = op->request;
     if (!op->redirected)
         choose_address(op);
-    enum rc rc = s3_provider_get(c->provider, &c->link.loop, false, &c->credentials, err);
-    if (rc == RC_OK)
-        rc = send_once(op, err);
+    struct err why = {0};
+    enum rc rc = s3_provider_get(c->provider, &c->link.loop, false, &c->credentials, &why);
+    op->attempts += rc == RC_CLOSED;
+    if (rc == RC_CLOSED && may_retry(op, S3_FAILURE_SERVER))
+        return back_off(op, S3_FAILURE_SERVER) ? RC_AGAIN : RC_CANCELED;
+    rc = rc == RC_OK ? send_once(op, err) : err_set(err, rc, "%s", why.text);
     if (rc != RC_OK)
         return rc;
     if (!has_succeeded(op))

@@ -20,7 +20,7 @@ enum rc s3_new(const struct s3_options *opt, int cancel_fd, struct s3 **out, str
         free(c);
         return rc;
     }
-    c->provider = s3_provider_new(opt, c->settings.profile);
+    c->provider = s3_provider_new(opt, &c->settings);
     c->cancel_fd = cancel_fd;
     *out = c;
     return RC_OK;

@@ -1,6 +1,7 @@
 #include "backup/s3/settings.h"
 
 #include "backup/s3/profile.h"
+#include "backup/s3/sigv4.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 
@@ -119,6 +120,23 @@ static enum rc resolve_limits(const struct s3_profile *p, struct s3_settings *s,
     return RC_OK;
 }
 
+static enum rc resolve_encryption(const struct s3_options *opt, struct s3_settings *s,
+                                  struct err *err)
+{
+    struct setting sse = find(opt->sse, (struct places){"--s3-sse"}, NULL);
+    struct setting key = find(opt->sse_kms_key_id, (struct places){"--s3-sse-kms-key-id"}, NULL);
+    bool kms = slice_is(sse.value, "aws:kms");
+    if (sse.value.n > 0 && !kms && !slice_is(sse.value, "AES256"))
+        return err_set(err, RC_INVALID, "--s3-sse must be AES256 or aws:kms");
+    if (key.value.n > 0 && !kms)
+        return err_set(err, RC_INVALID, "--s3-sse-kms-key-id needs --s3-sse aws:kms");
+    if (!sigv4_fits_header(key.value))
+        return err_set(err, RC_INVALID, "--s3-sse-kms-key-id must be a key's ID, alias or ARN");
+    enum rc rc = copy_setting(sse, "", s->sse, sizeof(s->sse), err);
+    return rc == RC_OK ? copy_setting(key, "", s->sse_kms_key_id, sizeof(s->sse_kms_key_id), err)
+                       : rc;
+}
+
 enum rc s3_settings_resolve(const struct s3_options *opt, struct s3_settings *out, struct err *err)
 {
     static const struct places profile = {"--s3-profile", {"AWS_PROFILE", "AWS_DEFAULT_PROFILE"}};
@@ -138,6 +156,8 @@ enum rc s3_settings_resolve(const struct s3_options *opt, struct s3_settings *ou
         rc = copy_setting(find(opt->cacert, cacert, &p), "", s.cacert, sizeof(s.cacert), err);
     if (rc == RC_OK)
         rc = resolve_limits(&p, &s, err);
+    if (rc == RC_OK)
+        rc = resolve_encryption(opt, &s, err);
     if (rc != RC_OK)
         return rc;
     if (!s.endpoint_given)

@@ -19,6 +19,8 @@ struct s3_options {
     const char *profile;
     const char *credential_command;
     bool path_style;
+    const char *sse;
+    const char *sse_kms_key_id;
 };
 
 enum s3_addressing {
@@ -36,6 +38,8 @@ struct s3_settings {
     enum s3_addressing addressing;
     char cacert[PATH_MAX]; /* "" selects the system's CAs */
     char profile[S3_HOST_SIZE];
+    char sse[sizeof("aws:kms")]; /* this and the next are "" if not given */
+    char sse_kms_key_id[2049];
     uint32_t timeout_ms;
     uint32_t attempts_max; /* AWS_MAX_ATTEMPTS; 0 means that only time limits the retries */
 };

@@ -20,6 +20,14 @@ static void append_encoded(struct buf *out, const char *text, bool keep_slashes)
     }
 }
 
+bool sigv4_fits_header(struct slice value)
+{
+    for (size_t i = 0; i < value.n; i++)
+        if (value.p[i] <= ' ' || value.p[i] >= 0x7f)
+            return false;
+    return true;
+}
+
 void sigv4_append_path(struct buf *out, const char *path)
 {
     append_encoded(out, path, true);

@@ -21,6 +21,7 @@ struct sigv4_request {
     const char *region;
 };
 
+bool sigv4_fits_header(struct slice value); /* only visible ASCII characters */
 void sigv4_append_path(struct buf *out, const char *path);
 /* Append name=value to a query. The caller adds the parameters in the order of their names. */
 void sigv4_append_parameter(struct buf *query, const char *name, const char *value);

@@ -221,7 +221,7 @@ static bool exchange_run(struct s3_link *link, const struct s3_transfer *t, uint
     memcpy(headers, t->headers, n * sizeof(*headers));
     char length[24];
     snprintf(length, sizeof(length), "%zu", t->body.n);
-    if (strcmp(t->method, "PUT") == 0)
+    if (strcmp(t->method, "PUT") == 0 || t->body.n > 0)
         headers[n++] = (struct http_header){SLICE_LIT("content-length"), slice_str(length)};
 
     /* RFC 9112 3.2.2: without a tunnel, a proxy gets the whole URL. */

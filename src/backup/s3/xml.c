@@ -14,14 +14,11 @@
 
 #define PATH_BYTES_MAX 512u /* bounds the nesting of elements */
 
-/* Receives each element when it ends. path is like "/Error/Code". Returns false to fail. */
-typedef bool element_fn(void *arg, struct slice path, struct slice text);
-
 struct reader {
     XML_Parser parser;
     struct buf path;
     struct buf text;
-    element_fn *fn;
+    s3_element_fn *fn;
     void *arg;
     bool failed;
 };
@@ -71,7 +68,7 @@ static void on_doctype(void *arg, const char *name, const char *system, const ch
     fail(arg);
 }
 
-static bool read_elements(struct slice xml, element_fn *fn, void *arg)
+bool s3_xml_read(struct slice xml, s3_element_fn *fn, void *arg)
 {
     /* Some servers send white space before the XML declaration, to keep the connection alive. */
     xml = text_trim_blanks(xml);
@@ -107,6 +104,8 @@ static void copy_text(struct slice text, char *out, size_t size)
 static bool on_error_element(void *arg, struct slice path, struct slice text)
 {
     struct s3_error *e = arg;
+    if (slice_has_prefix(path, SLICE_LIT("/ErrorResponse/"))) /* from STS */
+        path = slice_skip(path, strlen("/ErrorResponse"));
     if (slice_is(path, "/Error/Code"))
         copy_text(text, e->code, sizeof(e->code));
     else if (slice_is(path, "/Error/Message"))
@@ -121,7 +120,7 @@ static bool on_error_element(void *arg, struct slice path, struct slice text)
 bool s3_error_parse(struct slice xml, struct s3_error *out)
 {
     *out = (struct s3_error){0};
-    if (read_elements(xml, on_error_element, out) && out->code[0])
+    if (s3_xml_read(xml, on_error_element, out) && out->code[0])
         return true;
     *out = (struct s3_error){0};
     return false;
@@ -190,7 +189,7 @@ bool s3_page_parse(struct slice xml, struct s3_page *out)
 {
     struct page_reader r = {.page = out};
     *out = (struct s3_page){0};
-    if (!read_elements(xml, on_page_element, &r))
+    if (!s3_xml_read(xml, on_page_element, &r))
         return false;
     /* <EncodingType> can follow the keys, and is missing if the server ignored the parameter. */
     for (size_t i = 0; r.url_encoded && i < out->count; i++)

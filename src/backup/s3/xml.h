@@ -5,10 +5,16 @@
 #include "core/base/arena.h"
 #include "core/base/buf.h"
 
+#define S3_MESSAGE_SIZE 4096u
+
+/* Receives each element when it ends. path is like "/Error/Code". Returns false to fail. */
+typedef bool s3_element_fn(void *arg, struct slice path, struct slice text);
+MUST_USE bool s3_xml_read(struct slice xml, s3_element_fn *fn, void *arg);
+
 /* The elements of an <Error> document. Missing elements are "", and long ones are cut. */
 struct s3_error {
     char code[64];
-    char message[256];
+    char message[S3_MESSAGE_SIZE];
     char region[64];
     int64_t server_time_s; /* 0 if missing */
 };

@@ -37,6 +37,7 @@ struct backup_store {
     bool mounted;    /* the directory was a mount point when the handle was opened */
     struct s3 *s3;   /* NULL for a directory */
     char *prefix;    /* of the keys in a bucket; NULL for a directory */
+    char readable[BACKUP_STORE_NAME_MAX]; /* the first object that was read, or "" */
     atomic_bool canceled;
     int cancel_fd; /* an eventfd that becomes readable when `canceled` is set */
 };

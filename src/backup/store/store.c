@@ -8,6 +8,7 @@
 #include "core/os/atomic_file.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -31,6 +32,8 @@ static const char *given_s3_flag(const struct backup_store_options *opt)
                                     {opt->s3_region, "--s3-region"},
                                     {opt->s3_cacert, "--s3-cacert"},
                                     {opt->s3_profile, "--s3-profile"},
+                                    {opt->s3_sse, "--s3-sse"},
+                                    {opt->s3_sse_kms_key_id, "--s3-sse-kms-key-id"},
                                     {opt->s3_credential_command, "--s3-credential-command"}};
     for (size_t i = 0; i < ARRAY_LEN(flags); i++)
         if (flags[i][0] && *flags[i][0])
@@ -64,6 +67,8 @@ static enum rc open_bucket(struct backup_store *s, const struct backup_location 
                                   .region = opt->s3_region,
                                   .cacert = opt->s3_cacert,
                                   .profile = opt->s3_profile,
+                                  .sse = opt->s3_sse,
+                                  .sse_kms_key_id = opt->s3_sse_kms_key_id,
                                   .credential_command = opt->s3_credential_command,
                                   .path_style = opt->s3_path_style};
     s->ops = &store_bucket_ops;
@@ -98,6 +103,7 @@ enum rc backup_store_clone(const struct backup_store *s, struct backup_store **o
     if (!copy)
         return rc;
     copy->ops = s->ops;
+    memcpy(copy->readable, s->readable, sizeof(s->readable));
     copy->mounted = s->mounted;
     copy->directory = s->directory ? mem_strdup(s->directory) : NULL;
     copy->prefix = s->prefix ? mem_strdup(s->prefix) : NULL;
@@ -206,11 +212,29 @@ enum rc backup_store_put(struct backup_store *s, const char *name, struct slice 
     return rc == RC_EXISTS ? compare_existing(s, name, bytes, err) : explain_cancel(s, rc, err);
 }
 
+static bool can_read_other(struct backup_store *s)
+{
+    AUTO(buf_fini) struct buf start = {0};
+    const struct store_read other = {s->readable, 1, true};
+    return *s->readable && s->ops->get(s, &other, &start, &(struct err){0}) == RC_OK;
+}
+
 enum rc store_read(struct backup_store *s, const struct store_read *r, struct buf *out,
                    struct err *err)
 {
-    enum rc rc = check_call(s, r->name, err);
-    return explain_cancel(s, rc == RC_OK ? s->ops->get(s, r, out, err) : rc, err);
+    struct err why = {0};
+    enum rc rc = check_call(s, r->name, &why);
+    if (rc == RC_OK)
+        rc = s->ops->get(s, r, out, &why);
+    /* The object is read again, because the credentials may have failed only for a moment. */
+    if (rc == RC_PERMISSION && can_read_other(s)) {
+        why = (struct err){0};
+        rc = s->ops->get(s, r, out, &why);
+        rc = rc == RC_PERMISSION ? RC_CORRUPT : rc;
+    }
+    if (rc == RC_OK && !*s->readable)
+        snprintf(s->readable, sizeof(s->readable), "%s", r->name);
+    return explain_cancel(s, why.text[0] ? err_set(err, rc, "%s", why.text) : rc, err);
 }
 
 enum rc backup_store_get(struct backup_store *s, const char *name, size_t size_max, struct buf *out,

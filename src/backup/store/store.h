@@ -11,6 +11,7 @@
  *
  *   RC_NOT_FOUND   the object does not exist (but the bucket or directory does)
  *   RC_PERMISSION  the credentials are missing, wrong or expired, or lack the permission
+ *   RC_CORRUPT     reading this object is denied, although another object can be read
  *   RC_NO_SPACE    the bucket or the disk is full
  *   RC_INVALID     a setting is wrong: no such bucket or directory, not an S3 endpoint, ...
  *   RC_CLOSED      the store is unavailable: unreachable, overloaded or failing
@@ -36,6 +37,8 @@ struct backup_store_options {
     const char *s3_cacert;
     const char *s3_profile;
     const char *s3_credential_command;
+    const char *s3_sse;
+    const char *s3_sse_kms_key_id;
     bool s3_path_style;
     bool create; /* create the directory if it is missing; a bucket is never created */
     /* How long one call keeps retrying after temporary failures. 0 selects a default of a few
@@ -65,7 +68,8 @@ bool backup_store_contains(const struct backup_store *s, const char *directory);
  * for a directory and for AWS's default endpoint. The caller frees the result. */
 char *backup_store_endpoint(const struct backup_store *s);
 /* Return a sentence about a fault that this handle has worked around so far (a wrong clock or
- * region), or NULL. It is valid until the next call. */
+ * region), a server's message that did not fit into an err, or NULL. It is valid until the next
+ * call. */
 const char *backup_store_warning(const struct backup_store *s);
 /* Change retry_ms (see struct backup_store_options) for this handle and its future clones. */
 void backup_store_set_retry(struct backup_store *s, uint32_t retry_ms);

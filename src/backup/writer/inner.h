@@ -100,6 +100,7 @@ struct writer_members {
     /* The cluster cannot have gone from a lower revision than this to its current one by writes,
      * because it has committed too few Raft entries. 0 or less if nothing is known. */
     int64_t skipped_to;
+    int64_t restored_revisions; /* see struct backup_origin */
 };
 
 /* Open session.link to a member. Returns RC_AGAIN until the link is ready or has failed. */
@@ -320,7 +321,8 @@ struct writer_findings {
     int64_t oldest_ms;                  /* of the oldest base */
     struct backup_gap gaps[BACKUP_REPORT_GAPS_MAX]; /* the newest ones */
     size_t gaps_n;
-    size_t gaps_total;
+    size_t gaps_total;     /* without the accepted ones */
+    int64_t lost_revision; /* the last one of backup_summary.lost, or 0 */
     uint32_t marker_id;
     struct backup_header drill;
     int64_t untested_ms; /* see backup_untested_since_ms */
@@ -335,10 +337,11 @@ struct writer_surveys {
     struct bucket_survey *job; /* in progress, or NULL */
     bool loaded;               /* the first survey has succeeded, so uploads may begin */
     uint64_t due_ns;
-    uint64_t surveyed_ns; /* when the last successful survey began */
-    uint64_t bases_seen;  /* bases.stored at that time */
-    uint64_t prune_ns;    /* when to prune next */
-    int64_t lost_meta_ms; /* the time of the last meta object whose loss has been logged */
+    uint64_t surveyed_ns;   /* when the last successful survey began */
+    uint64_t bases_seen;    /* bases.stored at that time */
+    uint64_t prune_ns;      /* when to prune next */
+    int64_t lost_meta_ms;   /* the time of the last meta object whose loss has been logged */
+    struct backoff repairs; /* delays the bases that replace lost objects */
     struct writer_findings found;
     bool store_warned; /* the store's warning about the clock or the region has been logged */
 };

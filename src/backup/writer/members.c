@@ -76,6 +76,14 @@ static int64_t skipped_to(const struct pb_status_response *s)
     return s->header->revision - entries - expiries;
 }
 
+/* A cluster that started empty needs an entry for each revision after the first, or for the lease
+ * whose expiry made the revision. A restore keeps the revisions, but begins a new Raft log. */
+static int64_t restored_revisions(const struct pb_status_response *s)
+{
+    uint64_t made = s->header && s->header->revision > 0 ? (uint64_t)s->header->revision - 1 : 0;
+    return s->raft_index > 0 && made > s->raft_index ? (int64_t)(made - s->raft_index) : 0;
+}
+
 /* Returns RC_END if the member is the leader and another endpoint is worth trying. */
 static enum rc take_status(struct writer *w, struct err *err)
 {
@@ -88,6 +96,7 @@ static enum rc take_status(struct writer *w, struct err *err)
         return rc;
     m->drops_tombstones = rc != RC_OK || may_drop_tombstones(status.version);
     m->skipped_to = rc == RC_OK ? skipped_to(&status) : 0;
+    m->restored_revisions = rc == RC_OK ? restored_revisions(&status) : 0;
     if (rc != RC_OK) /* some releases of etcd show their status only to root */
         return client_status_is(&link->status, ETCD_PERMISSION_DENIED)
                    ? RC_OK

@@ -35,6 +35,17 @@ static bool is_fatal(const struct writer *w, enum writer_task task, enum rc rc)
     return permanent && !w->has_confirmed && task <= WRITER_BUCKET;
 }
 
+/* A long reason for a denial does not fit into the failure's message. */
+static void log_store_warning(struct writer *w, enum writer_task task, enum rc rc)
+{
+    const struct lane *const lanes[WRITER_TASKS] = {[WRITER_LOG] = &w->logs.lane,
+                                                    [WRITER_BASE] = &w->bases.lane,
+                                                    [WRITER_META] = &w->meta.lane};
+    const struct lane *lane = lanes[task];
+    if (rc == RC_PERMISSION && lane && !lane->busy && backup_store_warning(lane->store))
+        log_warn(w->log, "backup.storage_warning", "what", STR(backup_store_warning(lane->store)));
+}
+
 uint64_t writer_fail(struct writer *w, enum writer_task task, const struct err *err)
 {
     struct writer_problem *p = &w->problems[task];
@@ -42,8 +53,10 @@ uint64_t writer_fail(struct writer *w, enum writer_task task, const struct err *
     uint64_t quiet_ns = strcmp(p->err.text, err->text) == 0 ? REPEAT_NS : CHANGE_NS;
     w->errors++;
     p->err = *err;
-    if (begins)
+    if (begins) {
         p->since_ns = w->now_ns;
+        log_store_warning(w, task, err->rc);
+    }
     if (is_fatal(w, task, err->rc)) {
         err_set(&w->fatal, err->rc, "%s", err->text);
     } else if (begins || w->now_ns - p->logged_ns >= quiet_ns) {

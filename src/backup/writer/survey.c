@@ -17,6 +17,7 @@
 #define SURVEY_MS_MIN        1000
 #define SURVEY_MS_MAX        600000
 #define PRUNE_MS_MAX         3600000
+#define REPAIR_MS_MAX        3600000
 #define OTHER_WRITER_MS      180000 /* another writer counts for at least this long */
 #define OTHER_WRITER_TRIES   8u     /* objects of other runs that one survey verifies */
 /* How much of the newest logs is compared with the cluster at the start. */
@@ -214,7 +215,11 @@ static bool has_newer_of_other_writer(struct bucket_survey *s, enum backup_kind 
 static enum rc survey(void *arg, struct backup_store *store, struct err *err)
 {
     struct bucket_survey *s = arg;
-    const struct backup_catalog_options opt = {.store = store, .keys = &s->config.keys};
+    const struct backup_catalog_options opt = {.store = store,
+                                               .keys = &s->config.keys,
+                                               .accept_before_ms = s->config.accept_gaps_before_ms,
+                                               .accept_compacted =
+                                                   s->config.accept_compaction_gaps};
     enum rc rc = check_marker(s, store, err);
     if (rc == RC_OK)
         rc = backup_catalog_load(&opt, &s->catalog, err);
@@ -311,9 +316,18 @@ static void resume(struct writer *w, const struct bucket_survey *s)
 /* A new base makes the revisions after a missing object restorable again. */
 static void check_chain(struct writer *w, const struct bucket_survey *s)
 {
-    if (!s->usable || s->timeline != w->timeline.number || s->bases != w->bases.stored ||
-        newest_restorable(s) >= s->stored)
+    if (!s->usable || s->timeline != w->timeline.number || s->bases != w->bases.stored)
         return;
+    if (newest_restorable(s) >= s->stored) {
+        backoff_reset(&w->surveys.repairs);
+        return;
+    }
+    /* If the writer may not read what it uploads, each new base is lost too. */
+    if (w->opt->once)
+        err_set(&w->fatal, RC_CORRUPT, "the uploaded revisions cannot be restored: %s",
+                s->catalog->problems_n > 0 ? s->catalog->problems[0] : LOSS_ADVICE);
+    w->bases.retry_ns = writer_after(w, (int64_t)w->surveys.repairs.last_ms);
+    backoff_next(&w->surveys.repairs, SURVEY_MS_MIN, REPAIR_MS_MAX);
     w->errors++;
     w->bases.usable = false;
     w->meta.known = false;
@@ -366,7 +380,8 @@ static void take_findings(struct writer *w, const struct bucket_survey *s)
                                     s->own ? s->own->ranges[0].first : sum->first_revision,
                                 .earlier_timelines = sum->earlier_timelines,
                                 .oldest_ms = sum->oldest_ms,
-                                .gaps_total = sum->gaps_n,
+                                .gaps_total = sum->gaps_n - sum->accepted_n,
+                                .lost_revision = sum->lost ? sum->lost->newest.name.last : 0,
                                 .marker_id = s->config.marker_id,
                                 .drill = sum->drill,
                                 .untested_ms = backup_untested_since_ms(sum),
@@ -375,7 +390,7 @@ static void take_findings(struct writer *w, const struct bucket_survey *s)
                                 .problems = s->catalog->problems_n};
     if (s->own)
         memcpy(f.timeline, s->own->timeline->id, sizeof(f.timeline));
-    f.gaps_n = sum->gaps_n < ARRAY_LEN(f.gaps) ? sum->gaps_n : ARRAY_LEN(f.gaps);
+    f.gaps_n = f.gaps_total < ARRAY_LEN(f.gaps) ? f.gaps_total : ARRAY_LEN(f.gaps);
     for (size_t i = 0; i < f.gaps_n; i++) {
         AUTO(buf_fini) struct buf text = {0};
         f.gaps[i] = sum->gaps[sum->gaps_n - f.gaps_n + i];
@@ -388,6 +403,9 @@ static void take_findings(struct writer *w, const struct bucket_survey *s)
          i++)
         if (s->catalog->problems[i])
             log_warn(w->log, "backup.damaged_object", "why", STR(s->catalog->problems[i]));
+    if (sum->lost && f.lost_revision != w->surveys.found.lost_revision)
+        log_error(w->log, "backup.data_lost", "what", STR(sum->loss.text), "next",
+                  STR("run `moat backup status`"));
     memcpy(f.other_writer, s->other_writer, sizeof(f.other_writer));
     if (f.other_writer[0] && !w->surveys.found.other_writer[0])
         log_warn(w->log, "backup.other_writer", "object", STR(f.other_writer), "what",

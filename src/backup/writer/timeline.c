@@ -67,7 +67,7 @@ bool writer_timeline_check(struct writer *w, const struct pb_response_header *h,
     else if (h->revision < known)
         writer_timeline_end(w, BACKUP_CAUSE_DIVERGED,
                             "the cluster's revision went back from %" PRId64 " to %" PRId64
-                            ", as it does when the cluster is restored",
+                            ", as it does when the cluster is restored or loses its data",
                             known, h->revision);
     else if (known < w->members.skipped_to)
         writer_timeline_end(w, BACKUP_CAUSE_DIVERGED,
@@ -79,6 +79,9 @@ bool writer_timeline_check(struct writer *w, const struct pb_response_header *h,
                             "the cluster's Raft term went back from %" PRIu64 " to %" PRIu64
                             ", as it does when the cluster is restored",
                             t->term, h->raft_term);
+    else if (backup_origin_is_loss(&t->origin) && w->members.restored_revisions > 0)
+        writer_timeline_end(w, BACKUP_CAUSE_DIVERGED,
+                            "the cluster was restored after it had lost its data");
     else if (h->raft_term != 0)
         t->term = h->raft_term;
     return t->open;
@@ -93,6 +96,8 @@ void writer_timeline_begin(struct writer *w, const struct pb_response_header *h)
     backup_timeline_id(w->now_ms, random, t->id);
     t->open = t->learning = true;
     t->had_base = false;
+    t->origin.first_revision = h->revision;
+    t->origin.restored_revisions = w->members.restored_revisions;
     t->cluster_id = h->cluster_id;
     t->term = h->raft_term;
     t->anchors = (struct writer_anchors){.v[0].revision = h->revision, .n = 1};

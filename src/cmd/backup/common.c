@@ -4,6 +4,7 @@
 #include "backup/format/name.h"
 #include "backup/store/location.h"
 #include "cmd/backup/settings.h"
+#include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
@@ -252,10 +253,15 @@ static int open_without_marker(struct backup_session *s, unsigned needs, enum rc
 static int report_marker(struct backup_session *s, unsigned needs, enum rc rc,
                          const struct err *err)
 {
-    if (backup_store_warning(s->store))
-        fprintf(stderr, "warning: %s\n", backup_store_warning(s->store));
+    backup_print_store_warning(s);
     if (rc == RC_NOT_FOUND || rc == RC_CORRUPT)
         return open_without_marker(s, needs, rc, err);
+    /* The marker is the oldest object, so a lifecycle rule archives it first. */
+    if (rc == RC_PERMISSION && needs == BACKUP_DECRYPTS &&
+        backup_target_recognize(&s->config, s->store, &(struct err){0}) == RC_OK) {
+        fprintf(stderr, "warning: %s; continuing without that object\n", err->text);
+        return 0;
+    }
     int status = rc == RC_OK ? 0 : backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err->text);
     /* A misspelt URL can name a missing bucket or directory, a forbidden one, or another backup. */
     if (rc == RC_INVALID || rc == RC_PERMISSION || rc == RC_FOREIGN)
@@ -312,7 +318,17 @@ int backup_open_for_writer(struct backup_session *s, const struct cli *cli)
 
 void backup_close(struct backup_session *s)
 {
+    backup_print_store_warning(s);
     backup_store_close(s->store);
     backup_config_fini(&s->config);
     *s = (struct backup_session){0};
+}
+
+void backup_print_store_warning(struct backup_session *s)
+{
+    const char *warning = s->store ? backup_store_warning(s->store) : NULL;
+    uint32_t sum = warning ? crc32c(0, slice_str(warning)) : 0;
+    if (warning && sum != s->warned)
+        fprintf(stderr, "warning: %s\n", warning);
+    s->warned = sum;
 }

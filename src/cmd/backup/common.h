@@ -55,6 +55,7 @@ struct backup_session { /* {0} is valid for backup_close */
      * with a blank before it. --key is not included. */
     const char *flags;
     bool endpoints_from_variable; /* ETCDCTL_ENDPOINTS has replaced the file's endpoints */
+    uint32_t warned;              /* a checksum of the store's last warning that was printed */
 };
 
 /* Print an error with BACKUP_ERROR_PREFIX, and return status. */
@@ -68,6 +69,8 @@ MUST_USE int backup_open(struct backup_session *s, const struct cli *cli, unsign
  * reads or writes any object. */
 MUST_USE int backup_open_for_writer(struct backup_session *s, const struct cli *cli);
 void backup_close(struct backup_session *s);
+/* Print the store's warning if it is new. backup_close does so too. */
+void backup_print_store_warning(struct backup_session *s);
 
 /* After a failure `rc`, print the command that loads the backup.env beside config_path, if that
  * can help. */

@@ -15,6 +15,8 @@ const char backup_about[] =
 const struct flag backup_flags[] = {
     CONNECT_FLAGS(CONNECT_SHORT_HELP),
     CONNECT_KEY_FLAG("cert-key"),
+    {"accept-compaction-gaps", FLAG_BOOL, NULL, "accept all gaps that compaction causes"},
+    {"accept-gaps-before", FLAG_STRING, NULL, "accept gaps and lost data from before this time"},
     {"command-timeout", FLAG_DURATION, NULL, "timeout of a request to the cluster (default 10s)"},
     {"config", FLAG_STRING, NULL, "settings (default: ./backup.yaml, then /etc/moat/backup.yaml)"},
     {"key", FLAG_STRINGS, NULL, "the backup's restore.key; - reads standard input",
@@ -27,4 +29,6 @@ const struct flag backup_flags[] = {
     {"s3-path-style", FLAG_BOOL, NULL, "put the bucket's name in the path, not in the host name"},
     {"s3-profile", FLAG_STRING, NULL, "profile in ~/.aws/credentials and ~/.aws/config"},
     {"s3-region", FLAG_STRING, NULL, "region of the bucket"},
+    {"s3-sse", FLAG_STRING, NULL, "request server-side encryption of uploads: AES256, aws:kms"},
+    {"s3-sse-kms-key-id", FLAG_STRING, NULL, "the KMS key for --s3-sse aws:kms"},
 };

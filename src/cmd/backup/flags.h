@@ -5,6 +5,6 @@
 #include "core/cli/flags.h"
 
 extern const char backup_about[];
-extern const struct flag backup_flags[32];
+extern const struct flag backup_flags[36];
 
 #endif

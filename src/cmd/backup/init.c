@@ -313,8 +313,7 @@ static int open_target(struct init *in)
     backup_service_give_directory(&in->files.service, in->s.store);
     remember_endpoint(&in->s);
     status = probe_target(in->s.store);
-    if (backup_store_warning(in->s.store))
-        fprintf(stderr, "warning: %s\n", backup_store_warning(in->s.store));
+    backup_print_store_warning(&in->s);
     return status;
 }
 

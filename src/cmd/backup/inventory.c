@@ -9,7 +9,10 @@ static void on_progress(void *arg, uint64_t listed, uint64_t read, uint64_t read
 
 enum rc backup_inventory_list(struct backup_inventory *i, struct err *err)
 {
-    struct backup_catalog_options opt = {i->session.store, &i->session.config.keys, on_progress, i};
+    const struct backup_config *c = &i->session.config;
+    struct backup_catalog_options opt = {
+        i->session.store,         &c->keys, on_progress, i, c->accept_gaps_before_ms,
+        c->accept_compaction_gaps};
     backup_catalog_free(i->catalog);
     i->catalog = NULL;
     i->reading = false;

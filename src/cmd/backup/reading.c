@@ -21,7 +21,9 @@ enum rc backup_reading_open(struct backup_reading *r, struct backup_session *s,
                                             .keys = &s->config.keys,
                                             .scratch_dir = scratch_dir,
                                             .progress = on_progress,
-                                            .arg = &r->progress}};
+                                            .arg = &r->progress,
+                                            .accept_before_ms = s->config.accept_gaps_before_ms,
+                                            .accept_compacted = s->config.accept_compaction_gaps}};
     return backup_reader_open(&r->reader, err);
 }
 

@@ -3,6 +3,7 @@
 #include "backup/output/restore_file.h"
 #include "cmd/backup/reading.h"
 #include "cmd/backup/restore_report.h"
+#include "cmd/backup/status_report.h"
 #include "cmd/backup/undo.h"
 #include "core/base/mem.h"
 #include "core/cli/time_arg.h"
@@ -310,6 +311,25 @@ static enum rc refuse_concurrent(const struct backup_target *t, struct err *err)
         t->timeline->id, t->cluster_id, t->earlier->id, t->earlier_cluster_id);
 }
 
+/* The default would silently replace the lost data by that of the cluster that has lost it. */
+static int refuse_after_loss(struct restore *r)
+{
+    AUTO(backup_summary_fini) struct backup_summary s = {0};
+    struct buf text = {0};
+    struct err err = {0};
+    if (backup_summarize(r->reading.reader.catalog, &s, &err) != RC_OK)
+        return backup_reading_fail(&r->reading, &err);
+    backup_reading_warn(&r->reading);
+    backup_fail(BACKUP_EXIT_FAILED, "%s; select a timeline with --timeline",
+                r->options.target.loss.text);
+    backup_status_timelines(&s, &text);
+    cli_print(&text, stderr);
+    if (s.lost && !r->request.revision && !r->request.time_ms)
+        suggest(r, "To restore the lost data, run", s.lost->timeline->id, s.lost->newest.name.last,
+                "");
+    return BACKUP_EXIT_FAILED;
+}
+
 static int load(struct restore *r)
 {
     const struct flag_values *f = &r->cli->flags;
@@ -321,10 +341,13 @@ static int load(struct restore *r)
         rc = backup_reader_find(reader, r->request, &r->options.target, &err);
     if (rc == RC_OK && r->options.target.concurrent)
         rc = refuse_concurrent(&r->options.target, &err);
+    if (rc == RC_OK && r->options.target.loss.rc != RC_OK)
+        return refuse_after_loss(r);
     if (rc == RC_OK)
         rc = choose_bump(r, &err);
     /* The history of a whole day could exceed the quota before the server has compacted it. */
-    r->options.compact = flag_bool(f, "compact") || (r->dirs.n > 0 && r->bump > 0);
+    if (flag_bool(f, "compact") || (r->dirs.n > 0 && r->bump > 0))
+        r->options.compact = r->options.target.revision;
     r->options.older_meta = flag_bool(f, "older-metadata") || r->to_cluster;
     if (rc == RC_OK)
         rc = backup_image_load(reader, &r->options, &r->image, &loss, &err);

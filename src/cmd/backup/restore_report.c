@@ -8,6 +8,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* Pages can be half empty, so rows with a quarter of a file's bytes can fill most of the file. */
+#define HISTORY_SHARE 4
+
 void restore_report_target(const struct backup_target *target)
 {
     char wanted[BACKUP_TIME_MAX];
@@ -29,6 +32,12 @@ void restore_report_target(const struct backup_target *target)
                 "note: revision %" PRId64 " is taken from timeline %s. It is also in %s, where it "
                 "may hold other data; select a timeline with --timeline.\n",
                 target->revision, target->timeline->id, target->others);
+    if (target->rolled_back)
+        fprintf(
+            stderr,
+            "note: the cluster was rolled back. To restore the state before the rollback, add:\n"
+            "  --timeline %s\n",
+            target->rolled_back->id);
     if (target->earlier)
         fprintf(stderr,
                 "note: timeline %s is from cluster ID %" PRIx64 ", but the backup also has an "
@@ -82,10 +91,12 @@ static void append_sources(const struct backup_image_facts *f, struct buf *out)
 
 static void append_file_advice(const struct restore_report *r, struct buf *out)
 {
-    if (r->facts->size > (uint64_t)CONF_QUOTA_BYTES &&
-        r->facts->compact_revision < r->facts->revision)
-        buf_append_str(out, "The snapshot is larger than the default quota of 2 GiB. To leave out "
-                            "the history, restore with --compact.\n");
+    const struct backup_image_facts *f = r->facts;
+    bool large = f->size > (uint64_t)CONF_QUOTA_BYTES;
+    if (f->compact_revision < f->revision && (large || f->history_bytes > f->size / HISTORY_SHARE))
+        buf_printf(out, "%s. To leave out the history, restore with --compact.\n",
+                   large ? "The snapshot is larger than the default quota of 2 GiB"
+                         : "Much of the snapshot is history, which counts towards the quota");
     if (strcmp(r->out, "-") == 0)
         return;
     buf_append_str(out, "To create a data directory from the snapshot (for etcd, run etcdutl "
@@ -104,12 +115,10 @@ static void append_same_flags(const struct restore_report *r, struct buf *out)
                "Every member must get the same data. Restore the other members with:\n"
                "  --timeline %s",
                r->target->timeline->id);
-    if (time_ms) {
-        backup_time_text(time_ms, time);
-        buf_printf(out, " --time %.*s.%03dZ", (int)strcspn(time, "Z"), time, (int)(time_ms % 1000));
-    } else {
+    if (time_ms)
+        buf_printf(out, " --time %s", backup_time_text_ms(time_ms, time));
+    else
         buf_printf(out, " --revision %" PRId64, r->facts->revision);
-    }
     buf_printf(out, " --bump-revision %" PRIu64 "\n", r->bump);
 }
 
@@ -148,6 +157,8 @@ void restore_report_text(const struct restore_report *r, struct buf *out)
     for (size_t i = 0; !r->out && i < r->dirs->n; i++)
         buf_printf(out, "%s%s", i ? ", " : "", r->dirs->members[i].conf.data_dir);
     buf_append_str(out, " (");
+    append_count(out, r->facts->keys, "key");
+    buf_append_str(out, ", ");
     go_size(r->facts->size, out);
     buf_append_str(out, ").\n");
     append_sources(r->facts, out);
@@ -173,7 +184,7 @@ void restore_report_json(const struct restore_report *r, struct buf *out)
     JSON_PUT(&w, "timeline", STR(r->target->timeline->id), "revision", I64(f->revision),
              "start_revision", I64(start), "compact_revision",
              I64(start > f->revision ? start : f->compact_revision), "size", U64(f->size), "events",
-             U64(f->events));
+             U64(f->events), "keys", U64(f->keys));
     put_source(&w, "base", &f->base);
     put_source(&w, "metadata", &f->meta);
     JSON_PUT(&w, "users", U64(f->users), "roles", U64(f->roles), "auth_enabled",

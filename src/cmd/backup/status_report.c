@@ -122,30 +122,58 @@ static void find_age(struct findings *f)
     emit(f, "stale");
 }
 
+static void suggest_accepting(struct findings *f, int64_t time_ms)
+{
+    char time[BACKUP_TIME_MAX];
+    buf_printf(&f->fix,
+               "%sTo accept this loss and all earlier ones, put this line in backup.yaml, and "
+               "restart the writer:\n"
+               "    accept-gaps-before: %s",
+               f->fix.n > 0 ? "\n  " : "", backup_time_text_ms(time_ms + 1, time));
+}
+
+static void find_lost_data(struct findings *f)
+{
+    const struct backup_summary *s = f->report->summary;
+    if (!s->lost)
+        return;
+    buf_append_str(&f->message, s->loss.text);
+    buf_printf(&f->fix,
+               "Restore the cluster with --timeline %s (docs/howto/backup-and-restore.md).",
+               s->lost->timeline->id);
+    suggest_accepting(f, s->loss_ms);
+    emit(f, "data-lost");
+}
+
 static void find_damage(struct findings *f)
 {
     const struct backup_catalog *c = f->report->catalog;
     const struct backup_summary *s = f->report->summary;
-    for (size_t i = 0; i < s->gaps_n; i++) {
+    for (size_t i = s->accepted_n; i < s->gaps_n; i++) {
         buf_append_str(&f->message, "gap: ");
         backup_gap_describe(&s->gaps[i], &f->message);
         if (s->gaps[i].cause == BACKUP_CAUSE_COMPACTED)
             buf_append_str(&f->fix,
                            "To prevent such gaps, make the cluster's "
-                           "--auto-compaction-retention longer than an outage of the writer.");
+                           "--auto-compaction-retention longer than an outage of the writer. "
+                           "If they are expected, set accept-compaction-gaps: true.");
         else if (s->gaps[i].unpruned_ms != 0)
             buf_append_str(
                 &f->fix,
                 "Check the bucket's lifecycle rules, and which accounts may delete objects.");
         else if (s->gaps[i].first > s->revision)
             suggest_writer(f);
+        /* Accepting a gap must not also release lost data to prune. */
+        if (s->gaps[i].ended_ms != INT64_MAX && !s->lost)
+            suggest_accepting(f, s->gaps[i].ended_ms);
         emit(f, "gap");
     }
     for (size_t i = 0; i < BACKUP_CATALOG_PROBLEMS_MAX && c->problems[i]; i++) {
         buf_append_str(&f->message, c->problems[i]);
         if (i + 1 == c->problems_n)
-            buf_append_str(&f->fix, "Put back a good copy of each object, or else delete the "
-                                    "damaged ones. Check who can write to the backup.");
+            buf_append_str(&f->fix,
+                           "Put back a good, readable copy of each object, or else delete the "
+                           "damaged ones. Check who can write to the backup.");
         emit(f, "damaged");
     }
     if (c->problems_n > BACKUP_CATALOG_PROBLEMS_MAX) {
@@ -206,6 +234,7 @@ static size_t append_findings(const struct backup_status_report *r, struct buf *
 {
     struct findings f = {.report = r, .out = out, .json = json};
     find_missing_base(&f);
+    find_lost_data(&f);
     find_age(&f);
     find_damage(&f);
     find_drill(&f);
@@ -285,6 +314,12 @@ static void append_timeline(const struct backup_timeline_summary *t, bool curren
     }
 }
 
+void backup_status_timelines(const struct backup_summary *s, struct buf *out)
+{
+    for (size_t i = 0; i < s->timelines_n; i++)
+        append_timeline(&s->timelines[i], i == 0, out);
+}
+
 size_t backup_status_text(const struct backup_status_report *r, struct buf *out)
 {
     const struct backup_catalog *c = r->catalog;
@@ -303,8 +338,12 @@ size_t backup_status_text(const struct backup_status_report *r, struct buf *out)
         append_ago(r, s->base_ms, out);
         buf_append_str(out, ".\n");
     }
-    for (size_t i = 0; i < s->timelines_n; i++)
-        append_timeline(&s->timelines[i], i == 0, out);
+    backup_status_timelines(s, out);
+    for (size_t i = 0; i < s->accepted_n; i++) {
+        buf_append_str(out, "Accepted gap: ");
+        backup_gap_describe(&s->gaps[i], out);
+        buf_append_str(out, ".\n");
+    }
     append_cluster_change(s, out);
     if (r->unread > 0)
         buf_printf(out,
@@ -319,12 +358,10 @@ size_t backup_status_text(const struct backup_status_report *r, struct buf *out)
 static void put_time(struct json_writer *w, const char *name, int64_t time_ms)
 {
     char text[BACKUP_TIME_MAX];
-    if (time_ms == 0) {
+    if (time_ms == 0)
         JSON_PUT_RAW(w, name, "null");
-        return;
-    }
-    backup_time_text(time_ms, text);
-    JSON_PUT_RAW(w, name, "\"%.*s.%03dZ\"", (int)strcspn(text, "Z"), text, (int)(time_ms % 1000));
+    else
+        json_put_value(w, name, STR(backup_time_text_ms(time_ms, text)));
 }
 
 static void put_timeline(struct json_writer *w, const struct backup_timeline_summary *t)
@@ -385,7 +422,8 @@ size_t backup_status_json(const struct backup_status_report *r, struct buf *out)
     for (const struct backup_gap *gap = s->gaps; gap && gap < s->gaps + s->gaps_n; gap++)
         JSON_PUT_OBJECT(&w, NULL, "timeline", STR(gap->timeline), "first_revision", I64(gap->first),
                         "last_revision", I64(gap->last), "cause",
-                        STR(backup_cause_word(gap->cause)));
+                        STR(backup_cause_word(gap->cause)), "accepted",
+                        BOOL(gap < s->gaps + s->accepted_n));
     json_end(&w);
     json_begin_array(&w, "findings");
     size_t findings = append_findings(r, out, &w);

@@ -20,5 +20,7 @@ struct backup_status_report {
 /* Both append the report to out, and return the number of findings. */
 size_t backup_status_text(const struct backup_status_report *r, struct buf *out);
 size_t backup_status_json(const struct backup_status_report *r, struct buf *out);
+/* Append the timelines with their revisions and times. */
+void backup_status_timelines(const struct backup_summary *s, struct buf *out);
 
 #endif

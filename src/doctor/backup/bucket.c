@@ -50,8 +50,9 @@ static void take_summary(const struct backup_catalog *c, const struct backup_sum
     r->untested_ms = backup_untested_since_ms(s);
     if (!r->drill_passed)
         snprintf(out->drill_error, sizeof(out->drill_error), "%s", s->drill.drill.message);
-    r->gaps_total = s->gaps_n;
-    r->gaps_n = s->gaps_n < BACKUP_REPORT_GAPS_MAX ? s->gaps_n : BACKUP_REPORT_GAPS_MAX;
+    r->lost_revision = s->lost ? s->lost->newest.name.last : 0;
+    r->gaps_total = s->gaps_n - s->accepted_n;
+    r->gaps_n = r->gaps_total < BACKUP_REPORT_GAPS_MAX ? r->gaps_total : BACKUP_REPORT_GAPS_MAX;
     for (size_t i = 0; i < r->gaps_n; i++) {
         const struct backup_gap *gap = &s->gaps[s->gaps_n - r->gaps_n + i];
         out->gaps[i] = (struct pb_backup_gap){gap->first, gap->last};
@@ -64,7 +65,11 @@ static void *read_bucket(void *arg)
 {
     struct bucket *b = arg;
     struct bucket_reading *out = &b->next;
-    const struct backup_catalog_options opt = {.store = b->store, .keys = &b->config.keys};
+    const struct backup_catalog_options opt = {.store = b->store,
+                                               .keys = &b->config.keys,
+                                               .accept_before_ms = b->config.accept_gaps_before_ms,
+                                               .accept_compacted =
+                                                   b->config.accept_compaction_gaps};
     struct backup_catalog *catalog = NULL;
     struct backup_summary summary = {0};
     out->report.sent_ms = out->report.received_ms = os_clock_wall_ms();

@@ -184,6 +184,16 @@ static bool is_damaged(const void *subject, struct rule_values *w)
     return true;
 }
 
+static bool has_lost_data(const void *subject, struct rule_values *w)
+{
+    const struct backup_subject *s = subject;
+    if (s->k->facts.lost_revision <= 0)
+        return false;
+    WORD(w->got, "%" PRId64, s->k->facts.lost_revision);
+    w->fix = mem_printf("%s  # shows how to restore the data or accept the loss", say_status(s));
+    return true;
+}
+
 static bool has_gap(const void *subject, struct rule_values *w)
 {
     const struct backup_subject *s = subject;
@@ -192,8 +202,7 @@ static bool has_gap(const void *subject, struct rule_values *w)
         return false;
     backups_append_gaps(&s->k->facts, &gaps);
     WORD(w->got, "%s", say_text(s->e, buf_slice(&gaps)));
-    w->fix = mem_printf("%s  # shows the cause; the gap remains until it is older than --keep",
-                        say_status(s));
+    w->fix = mem_printf("%s  # shows the cause, and how to accept the gap", say_status(s));
     return true;
 }
 
@@ -234,6 +243,9 @@ static const struct diag_rule restore_rules[] = {
      .warning = true},
     {"backup-damaged", is_damaged, "{who} failed verification: {got}",
      "only the writer may change the objects of a backup", "{fix}", THOROUGH},
+    {"backup-data-lost", has_lost_data,
+     "the cluster seems to have lost its data, which the backup has up to revision {got}",
+     "only a restore may set a cluster's revision back", "{fix}", THOROUGH},
     {"backup-gap", has_gap, "the backup has {got}",
      "every revision within --keep should be restorable", "{fix}", THOROUGH, .warning = true},
     {"backup-drill-failed", has_failed_drill, "the last drill failed {who} ago{got}",

@@ -153,6 +153,7 @@ def _(scratch):
     check("cluster ID" not in b.read("status") + b.read("restore", "--out", "one.db"), "a note too early")
     other = scratch.server("--initial-cluster-token=other", data="other", log="other.log")
     other.start()
+    other.client().put(b"k", b"v")  # a lower revision would be a loss of data
     b.backup("run", "--once", "--endpoints", other.url)
     found = status(b)
     new, old = found["timelines"]
@@ -162,7 +163,7 @@ def _(scratch):
     for words in ([], ["--time=0s"], ["--revision=1"]):
         has(b.backup("restore", "--key", "restore.key", "--out", "/dev/null", *words)[1],
             f"earlier cluster with ID {old['cluster_id']}", f"\n  --timeline {old['id']}\n")
-    for timeline, revision in ((old, 2), (new, 1)):
+    for timeline, revision in ((old, 2), (new, 2)):
         said = b.read("restore", "--timeline", timeline["id"], "--out", "/dev/null")
         check(f"Restored revision {revision} " in said and "earlier cluster" not in said, said)
     b.read("drill", "--endpoints", other.url)

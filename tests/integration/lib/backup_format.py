@@ -16,6 +16,7 @@ BECH32 = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
 ED25519_SEED_DER = bytes.fromhex("302e020100300506032b657004220420")  # RFC 8410, up to the seed
 TIMELINE = r"\d{8}T\d{6}Z-[0-9a-f]{4}"
 STEM = r"\d{19}-\d{13}-[0-9a-f]{8}"
+OPTIONAL = {"meta", "rank_ms", "previous_base", "first_revision", "restored_revisions"}
 NAMES = {"marker": "moat-backup", "drill": r"drill/\d{13}", "log": rf"{TIMELINE}/log/\d{{19}}-{STEM}",
          "manifest": rf"{TIMELINE}/base/{STEM}\.manifest", "part": rf"{TIMELINE}/base/{STEM}\.\d{{6}}",
          "mark": f"{TIMELINE}/mark/{STEM}", "meta": f"{TIMELINE}/meta/{STEM}", "pruned": r"pruned/\d{13}"}
@@ -64,7 +65,7 @@ class Reader:
             if kind in self.objects:
                 seed = hkdf(secret, b"moat backup 1 drill") if kind == "drill" else writer_key
                 self.objects[kind].append(self.verify(name, path.read_bytes(), seed))
-                optional = documented_members(kind) & {"meta", "rank_ms", "previous_base"}
+                optional = documented_members(kind) & OPTIONAL
                 same(set(self.objects[kind][-1][0]) | optional, documented_members(kind), name)
 
     def sign(self, line, seed):

@@ -218,7 +218,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_PUT = do_DELETE = do_CONNECT = serve
+    do_GET = do_PUT = do_POST = do_DELETE = do_CONNECT = serve
 
 
 class Mock:

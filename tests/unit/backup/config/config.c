@@ -70,6 +70,7 @@ static void every_setting_is_read_back(void **state)
             const struct backup_setting *s = &backup_settings[i];
             const char *other = s->type == BACKUP_SETTING_BOOL       ? (t % 2 ? "yes" : "no")
                                 : s->type == BACKUP_SETTING_DURATION ? "1h30m0.5s"
+                                : s->type == BACKUP_SETTING_TIME ? "2020-01-05 09:30:00.25+01:00"
                                 : s->type == BACKUP_SETTING_LISTEN_URLS
                                     ? "http://[::1]:2382,unix:///a"
                                     : NULL;

@@ -263,7 +263,7 @@ static void a_compacted_image_has_the_live_keys_and_its_own_tombstones(void **st
     AUTO(lab_fini) struct lab l = lab_of(state);
     store_base(&l, 6, 6);
     store_log(&l, 7, 11);
-    l.options.compact = true;
+    l.options.compact = INT64_MAX;
     assert_int_equal(load(&l, 10), RC_OK);
     expect_rows(&l, "key", "8 9 10t ");
     assert_int_equal(load(&l, 11), RC_OK);

@@ -1,6 +1,7 @@
 /* Where credentials come from, and when they are renewed. */
 #include "backup/s3/credentials.h"
 
+#include "backup/s3/role.h"
 #include "home.h"
 
 #include <sys/eventfd.h>
@@ -20,7 +21,10 @@ struct client {
 
 static struct client client_new(struct s3_options opt)
 {
-    struct client c = {.provider = s3_provider_new(&opt, opt.profile ? opt.profile : "default")};
+    struct s3_settings settings;
+    opt.bucket = "acme";
+    assert_int_equal(s3_settings_resolve(&opt, &settings, NULL), RC_OK);
+    struct client c = {.provider = s3_provider_new(&opt, &settings)};
     assert_int_equal(blocking_loop_init(&c.loop, NULL), RC_OK);
     return c;
 }
@@ -145,6 +149,39 @@ static void a_command_can_be_canceled(void **state)
     close(c.loop.stop_fd);
 }
 
+/* Only the address is computed; nothing is contacted. host is NULL if the value is refused. */
+static void expect_server(const char *name, const char *value, const char *host, const char *path)
+{
+    AUTO(buf_fini) struct buf target = {0};
+    struct s3_endpoint server;
+    assert_int_equal(setenv(name, value, 1), 0);
+    enum rc rc = s3_role_locate("eu-west-1", &server, &target, NULL);
+    assert_int_equal(unsetenv(name), 0);
+    assert_int_equal(rc, host ? RC_OK : RC_INVALID);
+    if (!host)
+        return;
+    assert_string_equal(server.host, host);
+    assert_true(slice_is(buf_slice(&target), path));
+}
+
+static void only_variables_select_the_server_of_a_role(void **state)
+{
+    const char *full = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+    const char *relative = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
+    (void)state;
+    assert_false(s3_role_is_set());
+    expect_server("AWS_WEB_IDENTITY_TOKEN_FILE", "token", "sts.eu-west-1.amazonaws.com", "/");
+    expect_server(relative, "/v2/a?b", "169.254.170.2", "/v2/a?b");
+    expect_server(relative, ".example.org/a", NULL, NULL);
+    expect_server(relative, "@example.org/a", NULL, NULL);
+    expect_server(full, "http://169.254.170.23/v1", "169.254.170.23", "/v1");
+    expect_server(full, "http://[fd00:ec2::23]/v1", "[fd00:ec2::23]", "/v1");
+    expect_server(full, "https://example.org", "example.org", "/");
+    expect_server(full, "http://example.org/", NULL, NULL);
+    expect_server(full, "http://localhost/a b", NULL, NULL);
+    expect_server(full, "localhost", NULL, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +189,7 @@ int main(void)
         HOME_TEST(missing_or_malformed_credentials_are_explained_without_a_secret),
         HOME_TEST(credentials_are_cached_until_they_are_rejected),
         HOME_TEST(credentials_are_renewed_when_they_expire),
+        HOME_TEST(only_variables_select_the_server_of_a_role),
         HOME_TEST(a_command_can_be_canceled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
