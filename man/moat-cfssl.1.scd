@@ -112,7 +112,8 @@ ignored.
 Profiles also accept *backdate* (default: five minutes), *not_before*, *not_after*, *ocsp_url*,
 *crl_url*, *issuer_urls*, *ocsp_no_check*, *ca_constraint* (*is_ca*, *max_path_len*,
 *max_path_len_zero*), *name_whitelist* and *policies*. *name_whitelist* is a regular expression that all
-names except IP addresses must match. *policies* lists certificate policies:
+names except IP addresses must match. It matches bytes, and lacks \\b, \\p, \\x, \\D, named groups, and flags other than a
+leading (?i). *policies* lists certificate policies:
 
 ```
 "policies": [{"id": "2.23.140.1.2.1", "qualifiers":

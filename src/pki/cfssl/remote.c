@@ -37,7 +37,7 @@ static enum rc post(struct cfssl *c, const struct remote *r, const char *path, s
     fetch_endpoint_parse(slice_str(r->url), &at);
     if (at.host && !*at.port) {
         free(at.port);
-        at.port = mem_strdup(REMOTE_PORT);
+        at.port = mem_strdup(at.bare ? REMOTE_PORT : at.tls ? "443" : "80");
     }
     if (at.tls) {
         page.tls =

@@ -7,7 +7,7 @@
 #include "core/x509/template.h"
 #include "pki/cfssl/inner.h"
 
-#define REMOTE_PORT "8888" /* default port of the server */
+#define REMOTE_PORT "8888" /* default port of an address without a scheme, as in cfssl */
 #define REMOTE_MS   30000u /* timeout for a response, in milliseconds */
 
 struct remote {

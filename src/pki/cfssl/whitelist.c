@@ -16,6 +16,8 @@ static bool escape(char c, struct buf *out)
 {
     if (c == 'd')
         buf_append_str(out, "[0-9]");
+    else if (c == 'A' || c == 'z')
+        buf_append_str(out, c == 'A' ? "^" : "$");
     else if (c && strchr("<>`'", c))
         buf_append_u8(out, (uint8_t)c); /* \< is the beginning of a word to it */
     else if (ispunct((unsigned char)c) || (c && strchr("wWsS", c)))
@@ -25,22 +27,53 @@ static bool escape(char c, struct buf *out)
     return true;
 }
 
-/* Append what is in brackets, where POSIX has no escapes, and return its length; 0: it has some, or
- * no end. */
+/* Take one character in brackets. Returns 0 at the end of the text and for an unsupported escape.
+ */
+static unsigned take_character(const char **text)
+{
+    bool escaped = **text == '\\';
+    unsigned char c = (unsigned char)(*text)[escaped];
+    if (!c || (escaped && !ispunct(c)))
+        return 0;
+    *text += 1 + escaped;
+    return c;
+}
+
+/* Translate one class, range or character in brackets. Returns the rest of the text, or NULL. */
+static const char *copy_bracket_item(const char *text, struct buf *out)
+{
+    const char *end = strncmp(text, "[:", 2) == 0 ? strstr(text + 2, ":]") : NULL;
+    if (end) {
+        buf_append(out, text, (size_t)(end + 2 - text));
+        return end + 2;
+    }
+    if (text[0] == '\\' && text[1] && strchr("dws", text[1])) {
+        buf_append_str(out, text[1] == 'd' ? "0-9" : text[1] == 'w' ? "[:alnum:]_" : "\t\n\f\r ");
+        return text + 2;
+    }
+    unsigned first = take_character(&text);
+    unsigned last = first;
+    if (text[0] == '-' && text[1] != ']') {
+        text++;
+        last = take_character(&text);
+    }
+    /* POSIX has no escapes in brackets, but a collating symbol is literal in any position. A range
+     * is spelled out, because REG_ICASE would change its bounds. */
+    for (unsigned c = first; c <= last; c++)
+        buf_printf(out, ispunct((int)c) ? "[.%c.]" : "%c", (int)c);
+    return first && first <= last ? text : NULL;
+}
+
+/* Translate a bracket expression, and return its length, or 0 if it is not supported. */
 static size_t copy_brackets(const char *text, struct buf *out)
 {
-    size_t n = 1 + (text[1] == '^');
-    n += text[n] == ']'; /* the first one is a character */
-    while (text[n] && text[n] != ']') {
-        const char *end = text[n] == '[' && text[n + 1] == ':' ? strstr(text + n, ":]") : NULL;
-        if (text[n] == '\\' || (text[n] == '[' && !end))
-            return 0;
-        n = end ? (size_t)(end + 2 - text) : n + 1;
-    }
-    if (!text[n])
-        return 0;
-    buf_append(out, text, n + 1);
-    return n + 1;
+    const char *rest = text + 1 + (text[1] == '^');
+    buf_append(out, text, (size_t)(rest - text));
+    do /* a "]" in the first position is a character */
+        rest = copy_bracket_item(rest, out);
+    while (rest && *rest != ']');
+    buf_append_u8(out, ']');
+    return rest ? (size_t)(rest + 1 - text) : 0;
 }
 
 /* Append a repetition, and return its length; 0: the two would read it differently. A question mark
@@ -86,10 +119,12 @@ enum rc whitelist_new(const char *expression, struct whitelist **out, struct err
 {
     struct buf text = {0};
     char why[128];
-    enum rc rc = translate(expression, &text, err);
+    bool fold = strncmp(expression, "(?i)", 4) == 0;
+    int flags = REG_EXTENDED | REG_NOSUB | (fold ? REG_ICASE : 0);
+    enum rc rc = translate(expression + (fold ? 4 : 0), &text, err);
     if (rc == RC_OK) {
         struct whitelist *w = mem_zalloc(sizeof(*w));
-        int failed = regcomp(&w->compiled, (const char *)text.p, REG_EXTENDED | REG_NOSUB);
+        int failed = regcomp(&w->compiled, (const char *)text.p, flags);
         if (failed == 0) {
             *out = w;
         } else {

@@ -12,6 +12,7 @@ import ssl
 
 from cfssl_lab import Maker, Shop, Signer
 from harness import MOAT, by_tier, check, free_port, has, knob, peer, same, test, tls_client_context
+from sshlab import Lab
 
 SEED = 16
 CERTS = by_tier(5, ci=10, soak=200)
@@ -314,6 +315,35 @@ def whitelist(scratch):
     fields = cert_fields(json.loads(out)["cert"])[0]
     same(fields[HOSTS][1], b"\x30\x06\x82\x04good")
     check(b"bad" not in fields["subject"][1])
+
+
+@test("a name_whitelist with escapes in brackets, or with (?i), allows the same names as in cfssl")
+def whitelist_syntax(scratch):
+    both = Both(scratch)
+    for expression, good, bad in ((r"^[\w_-]+$", "a_B-1", "a.b"), (r"^[a\-z]+$", "a-z", "b"),
+                                  (r"(?i)\A[a-c\.]+\z", "A.b", "D")):
+        profile = {"usages": ["any"], "expiry": "1h", "name_whitelist": expression}
+        both.write("config.json", {"signing": {"default": profile}})
+        for name, expect in (good, both.compare), (bad, both.both_refuse):
+            both.write("subject.json", {"CN": name})
+            expect("sign", *CA, "-config=config.json", "ca.csr", "subject.json")
+
+
+@test("-remote without a port uses 8888 only if it has no scheme, as cfssl does")
+def remote_port(scratch):
+    both = Both(scratch)
+    both.make("server", {"CN": "server", "hosts": ["127.0.0.1"]}, *CA)
+    both.write("c.json", {"signing": {"default": {"usages": ["any"], "expiry": "1h", "auth_key": "k"}},
+                          "auth_keys": {"k": {"type": "standard", "key": Signer.KEY}}})
+    lab = Lab(scratch)  # has its own network, for the fixed ports
+    for scheme, flags in (("", "-port 8888"), ("http://", "-port 80"),
+                          ("https://", "-port 443 -tls-cert server.pem -tls-key server-key.pem")):
+        server = lab.start(f"env -C {scratch.path} moat cfssl serve {' '.join(CA)} -config=c.json {flags}")
+        server.logs("Now listening")
+        for program in both.theirs, "cfssl":
+            info = both.answer(program, "info", f"-remote={scheme}127.0.0.1", "-tls-remote-ca=ca.pem")
+            same(info["certificate"].strip(), both.read("ca.pem").strip())
+        server.kill()
 
 
 @test("gencrl accepts serial numbers as cfssl and OpenSSL print them, and refuses an ambiguous one")

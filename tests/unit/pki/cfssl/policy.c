@@ -96,7 +96,7 @@ static void wrong_files_are_refused(void **state)
          "needs \"usages\""},
         {PROFILE("\"expiry\":\"8760\""), CFSSL_POLICY, "time: missing unit", "8760h"},
         {PROFILE("\"not_after\":\"tomorrow\""), CFSSL_POLICY, "is not a valid time", "2026-01-02"},
-        {PROFILE("\"name_whitelist\":\"(?i)a\""), CFSSL_POLICY, "failed to compile", "(?i)a"},
+        {PROFILE("\"name_whitelist\":\"(?s)a\""), CFSSL_POLICY, "failed to compile", "(?s)a"},
         {PROFILE("\"lint_error_level\":1"), CFSSL_POLICY, "invalid configuration",
          "\"lint_error_level\""},
         {PROFILE("\"policies\":[{\"id\":\"x\"}]"), CFSSL_POLICY, "Invalid OID", "\"id\""},

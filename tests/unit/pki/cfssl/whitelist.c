@@ -28,6 +28,17 @@ static void an_expression_means_what_it_means_to_go(void **state)
         {"^a{2}$", "aa", "aaa"},
         {"^(?:ab)+?$", "abab", ""},
         {"^a{1,2}?b$", "aab", "b"},
+        {"^[\\w_-]+$", "aZ0_-", "\\"},
+        {"^[a-z0-9\\-]+$", "a-0", "\\"},
+        {"^[a\\-z]+$", "a-z", "b"},
+        {"^[\\w-.]+$", "a-b.c", "a/b"},
+        {"^[\\^\\]\\\\[]+$", "^]\\[", "a"},
+        {"^[^\\d\\s\\.]+$", "ds\\", "a b"},
+        {"^[\\+-\\.]+$", "+,-.", "/"},
+        {"^[[.a.]]$", ".]", "a"},
+        {"\\Aa\\z", "a", "aa"},
+        {"(?i)^[a-c]\\w\\.Example$", "Bx.eXAMPLE", "d1.example"},
+        {"(?i)^[^Z-a]$", "b", "A"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -44,9 +55,9 @@ static void an_expression_means_what_it_means_to_go(void **state)
 
 static void what_would_mean_something_else_is_refused(void **state)
 {
-    static const char *const texts[] = {"(?i)a", "\\pL",   "\\1", "\\Aa\\z", "[\\d]",
-                                        "[a",    "a\\",    "(a",  "[[.a.]]", "a{,3}",
-                                        "a**",   "a+?{2}", "a{2"};
+    static const char *const texts[] = {
+        "a(?i)a", "(?s)a", "\\pL", "\\1", "\\ba", "[\\D]", "[\\x41]", "[a-\\d]", "[z-a]", "[a",
+        "[a-",    "[a\\",  "[]",   "a\\", "(a",   "a{,3}", "a**",     "a+?{2}",  "a{2"};
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
         struct whitelist *w = NULL;
