@@ -60,9 +60,9 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	daily; servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private keys
 	and does not need their files.
 
-*pki revoke* _NAME_ | *--serial* _HEX_
-	Revoke every certificate issued to _NAME_, or one certificate by serial number, even one that this CA
-	issued outside moat. Then copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
+*pki revoke* _NAME_ | *--serial* _HEX_ [*--force*]
+	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one certificate. An unknown serial number
+	needs *--force*, unless the CA was imported. Then copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
 *pki attend*

@@ -86,12 +86,13 @@ const struct flag pki_renew_flags[] = {
 };
 
 const char about_pki_revoke[] =
-    "Revokes all certificates issued for a name, and writes a new certificate revocation list\n"
+    "Revokes all TLS certificates of a name, and writes a new certificate revocation list\n"
     "(CRL): members-crl.pem for a member's issuer, otherwise crl.pem. Copy it to all servers\n"
     "(--client-crl-file, --peer-crl-file, or the --pki directory). The CA of `moat init`\n"
-    "publishes it in the cluster instead.";
+    "publishes it in the cluster instead, and cancels the name's open invitations.";
 
 const struct flag pki_revoke_flags[] = {
+    {"force", FLAG_BOOL, NULL, "with --serial, accept a serial number that the CA does not know"},
     {"serial", FLAG_STRING, NULL,
      "revoke only the certificate with this hexadecimal serial number"},
 };

@@ -17,7 +17,7 @@ extern const struct flag pki_list_flags[1];
 extern const char about_pki_renew[];
 extern const struct flag pki_renew_flags[3];
 extern const char about_pki_revoke[];
-extern const struct flag pki_revoke_flags[1];
+extern const struct flag pki_revoke_flags[2];
 extern const char about_pki_rotate[];
 extern const struct flag pki_rotate_flags[4];
 extern const char about_pki_ssh[];

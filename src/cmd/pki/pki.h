@@ -82,6 +82,9 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
 /* Return the status of a certificate, such as "good" or "revoked". */
 const char *pki_state(const struct pki *p, const struct issued *i);
 
+/* revoke.c: print the commands that revoke the TLS and SSH certificates that a name still has. */
+void pki_warn_of_valid(const struct pki *p, const char *name);
+
 /* ssh.c: append an SSH certificate as a JSON object. file, unless NULL, is where it was written. */
 void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file, struct buf *out);
 /* ssh.c: append the description of an SSH certificate as text, without a final newline. */

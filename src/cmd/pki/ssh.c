@@ -280,5 +280,7 @@ int moat_pki_ssh_revoke(struct cli *cli)
                    "a host was revoked, to its clients (RevokedHostKeys)\n",
                    cli->args.v[0], count, p.dir);
     cli_print(&out, stdout);
+    if (rc == RC_OK)
+        pki_warn_of_valid(&p, cli->args.v[0]);
     return pki_end(&p, rc);
 }

@@ -48,6 +48,7 @@ static enum rc add_ca(struct ca_dir *a, const struct event *e, struct err *err)
     struct ca ca = {.id = e->ca,
                     .role = role_of(e->ca),
                     .pem = e->cert,
+                    .added_s = e->at_s,
                     .until_s = e->until_s,
                     .signs = e->kind == EVENT_CA};
     enum rc rc = pki_chain_read(slice_str(e->cert ? e->cert : ""), &ca.chain, err);

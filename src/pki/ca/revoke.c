@@ -6,6 +6,9 @@
 
 #include <stdlib.h>
 
+/* A longer serial number without a letter is almost certainly decimal. */
+#define HEX_WITHOUT_LETTER_MAX 16
+
 /* ---- Revoking ---- */
 
 static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *err)
@@ -19,13 +22,12 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
     return ca_log_event(a, &e, err);
 }
 
-/* The next one of a name that is still good; NULL: none. */
-static const struct issued *find_valid(const struct ca_dir *a, const char *name)
+const struct issued *ca_find_valid(const struct ca_dir *a, const struct issued_list *list,
+                                   const char *name)
 {
-    for (size_t i = 0; i < a->issued.n; i++)
-        if (a->issued.v[i].name && strcmp(a->issued.v[i].name, name) == 0 &&
-            !a->issued.v[i].revoked_s && a->issued.v[i].until_s > a->now_s)
-            return &a->issued.v[i];
+    for (size_t i = 0; i < list->n; i++)
+        if (list->v[i].name && strcmp(list->v[i].name, name) == 0 && ca_is_valid(a, &list->v[i]))
+            return &list->v[i];
     return NULL;
 }
 
@@ -40,7 +42,7 @@ enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err 
     if (!ca_find(a, name))
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
-    while (rc == RC_OK && (i = find_valid(a, name))) {
+    while (rc == RC_OK && (i = ca_find_valid(a, &a->issued, name))) {
         rc = revoke_one(a, i, err);
         ++*count;
     }
@@ -60,37 +62,93 @@ enum rc ca_revoke_key(struct ca_dir *a, const char *name, const struct pki_key *
     return rc;
 }
 
-/* People copy it from where it is hexadecimal, with 0x, with colons, or plain. */
-static enum rc read_serial(const char *text, char out[EVENT_SERIAL_LEN + 1], struct err *err)
+/* Convert a serial number to the record's form. Plain digits are decimal only if `decimal` is set.
+ */
+static bool read_serial(const char *text, bool decimal, char out[EVENT_SERIAL_LEN + 1])
 {
     struct pki_serial serial;
     bool marked = strncasecmp(text, "0x", 2) == 0 || strncmp(text, "serial=", 7) == 0;
-    AUTO(mem_free_at) char *hex = mem_printf("%s%s", marked ? "" : "0x", text);
-    if (pki_serial_read(slice_str(hex), &serial) != RC_OK)
-        return err_set(err, RC_INVALID,
-                       "\"%s\" is not a valid serial number: write it in hexadecimal, as `openssl "
-                       "x509 -serial` prints it",
-                       text);
+    AUTO(mem_free_at) char *number = mem_printf("%s%s", marked || decimal ? "" : "0x", text);
+    if (pki_serial_read(slice_str(number), &serial) != RC_OK)
+        return false;
     event_serial(slice_of(serial.p, serial.n), out);
+    return true;
+}
+
+static const struct issued *find_serial(const struct issued_list *list, const char *serial)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (strcmp(list->v[i].serial, serial) == 0)
+            return &list->v[i];
+    return NULL;
+}
+
+/* This directory's serial numbers are long and random, so at most one reading matches. */
+const struct issued *ca_find_serial(const struct ca_dir *a, const char *serial)
+{
+    char text[EVENT_SERIAL_LEN + 1];
+    for (int decimal = 0; decimal < 2; decimal++) {
+        const struct issued *i =
+            read_serial(serial, decimal, text) ? find_serial(&a->issued, text) : NULL;
+        if (i && i->name)
+            return i;
+    }
+    return NULL;
+}
+
+/* Only the first CA can be imported. The record does not mark an import, but a CA that was created
+ * here is valid from exactly CA_BACKDATE_S before its entry. */
+static bool trusts_imported_ca(const struct ca_dir *a)
+{
+    const struct ca *first = &a->cas[0];
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    return !first->retired && pki_cert_template(first->chain.v[0], &t, NULL) == RC_OK &&
+           t.life.from_s != first->added_s - CA_BACKDATE_S;
+}
+
+static enum rc check_unknown_serial(const struct ca_dir *a, const char *serial, struct err *err)
+{
+    const struct issued *ssh = find_serial(&a->ssh, serial);
+    size_t digits = strspn(serial, "0123456789");
+    char hex[EVENT_SERIAL_LEN + 1];
+    if (ssh && ssh->name)
+        return err_set(
+            err, RC_NOT_FOUND,
+            "%s is the serial number of an SSH certificate: run `moat pki ssh revoke %s`", serial,
+            ssh->name);
+    if (!serial[digits] && digits > HEX_WITHOUT_LETTER_MAX && read_serial(serial, true, hex))
+        return err_set(err, RC_NOT_FOUND,
+                       "the serial number %s is unknown, and looks decimal: if it is, use --serial "
+                       "0x%s, and otherwise put 0x before it",
+                       serial, hex);
+    if (!trusts_imported_ca(a) && read_serial(serial, false, hex))
+        return err_set(
+            err, RC_NOT_FOUND,
+            "the serial number %s is unknown, so nothing was revoked. " CA_MEMBER_SERIAL_HINT
+            " If this CA signed the certificate elsewhere, add --force",
+            serial);
     return RC_OK;
 }
 
-enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, size_t *count, struct err *err)
+enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_t *count,
+                         struct err *err)
 {
     char text[EVENT_SERIAL_LEN + 1];
-    enum rc rc = read_serial(serial, text, err);
-    *count = 0;
+    const struct issued *known = ca_find_serial(a, serial);
+    *count = known && !known->revoked_s;
+    if (known)
+        return known->revoked_s ? RC_OK : revoke_one(a, known, err);
+    enum rc rc = force ? RC_OK : check_unknown_serial(a, serial, err);
     if (rc != RC_OK)
         return rc;
-    for (size_t i = 0; i < a->issued.n; i++) {
-        if (strcmp(a->issued.v[i].serial, text) != 0)
-            continue;
-        if (a->issued.v[i].revoked_s)
-            return RC_OK;
-        ++*count;
-        return revoke_one(a, &a->issued.v[i], err);
-    }
-    /* Issued elsewhere, by whichever. */
+    if (!read_serial(serial, false, text))
+        return err_set(err, RC_INVALID,
+                       "\"%s\" is not a valid serial number: write it in hexadecimal, as `openssl "
+                       "x509 -serial` prints it",
+                       serial);
+    if (find_serial(&a->issued, text)) /* already listed */
+        return RC_OK;
+    /* Any of the CAs may have signed the certificate. */
     for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
         const struct ca *ca = &a->cas[i];
         if (ca->role == CA_ROLE_TLS && ca->signs && !ca->retired)

@@ -7,14 +7,23 @@
 
 #include "pki/ca/ca.h"
 
+#define CA_MEMBER_SERIAL_HINT "A member signs its own certificates, so revoke a member by its name."
+
+/* Return a valid certificate of the name from a->issued or a->ssh, or NULL. */
+const struct issued *ca_find_valid(const struct ca_dir *a, const struct issued_list *list,
+                                   const char *name);
+/* Return the certificate that was issued here with this hexadecimal or decimal serial, or NULL. */
+const struct issued *ca_find_serial(const struct ca_dir *a, const char *serial);
+
 /* Revoke all valid certificates of a name, and set *count to their number. Replaced certificates
  * are included, because they may have the same key. Returns RC_NOT_FOUND if no certificate was
  * issued for the name. */
 MUST_USE enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err);
 
-/* Revoke one certificate by its hexadecimal serial number, even if it was not issued from this
- * directory. Sets *count to 1, or to 0 if the certificate was already revoked. */
-MUST_USE enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, size_t *count,
+/* Revoke one certificate. Sets *count to 1, or to 0 if the certificate was already revoked. An
+ * unknown serial number is hexadecimal, and gives RC_NOT_FOUND unless the CA was imported or
+ * `force` is set. */
+MUST_USE enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_t *count,
                                   struct err *err);
 
 /* Verify that the CA's CRL file exists and is the latest CRL according to the CA's record file. */

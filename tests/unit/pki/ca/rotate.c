@@ -166,7 +166,7 @@ static void who_signs_lists_what_the_old_one_has_revoked(void **state)
     assert_int_equal(system(find), 0);
     lab_ok(ca_finish(&a, &err), &err);
     assert_int_equal(system(find), 0);
-    lab_ok(ca_revoke_serial(&a, "1234ABCD", &count, &err), &err);
+    lab_ok(ca_revoke_serial(&a, "1234ABCD", true, &count, &err), &err);
     lab_ok(ca_finish(&a, &err), &err);
     assert_int_equal(system("test $(openssl crl -in pki/ca/tls-1/crl.pem -noout -text | "
                             "grep -c 1234ABCD) = 1"),
