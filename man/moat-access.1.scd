@@ -84,7 +84,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	or *may*, except *root*. *apply* names such lines and applies the rest, or with *--strict* refuses the file. *--strict* also
 	refuses if an *only* test fails for a remaining unlisted user.
 
-	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_ and the list of lines _error_.
+	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_ and the lists of lines _error_ and _remains_.
 
 *access export*
 	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no change for that file.

@@ -108,6 +108,9 @@ _not-tried_ (not tried)
 *gateway*
 	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
 
+*proxy*
+	Reports a certificate in *--trusted-proxy* as root.
+
 *v2*, *metrics*
 	Request a missing v2 key and /metrics, with the certificate but without a password.
 

@@ -2,6 +2,7 @@
 
 #include "access/cluster/enable.h"
 #include "access/cluster/limits.h"
+#include "access/cluster/proxies.h"
 #include "access/rights/key_text.h"
 
 #define BCRYPT_BYTES_MAX 72u /* servers refuse to set a longer password */
@@ -129,6 +130,8 @@ static enum rc review(struct access_proposal *p, struct err *err)
     access_review_unenforced(&r, p->strict ? &p->refusals : &p->warnings);
     access_review_names(&r, &p->refusals);
     access_review_unlisted(&r, p->strict ? &p->refusals : &p->warnings, &p->notes);
+    access_proxies_read(&c->link, &c->cluster, &p->warnings);
+    access_review_proxies(&r, p->strict ? &p->refusals : &p->warnings, &p->warnings);
     if (access_needs_level(&c->cluster, &p->target)) {
         if (moat)
             rc =

@@ -162,9 +162,8 @@ static enum rc read_enrollment(struct calls *c, struct access_cluster *out, stru
                               &out->arena, &list);
     if (rc == RC_OK)
         rc = calls_get_prefix(c, MAILBOX_CERT_PREFIX, true, &published);
-    out->members = arena_alloc(&out->arena, (list.members_n + 1) * sizeof(*out->members));
-    for (; out->members_n < list.members_n; out->members_n++)
-        out->members[out->members_n] = list.members[out->members_n].name;
+    out->members = list.members;
+    out->members_n = list.members_n;
     for (size_t i = 0; i < published.kvs_n; i++) {
         struct slice key = published.kvs[i].key;
         struct access_account *u = slice_has_prefix(key, prefix)

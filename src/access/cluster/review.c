@@ -210,6 +210,39 @@ void access_review_unlisted(const struct access_review *r, struct access_remarks
     }
 }
 
+static bool fails_for_root(const struct access_test *t, struct slice name)
+{
+    bool named = false;
+    for (size_t i = 0; i < t->users_n; i++)
+        named = named || slice_eq(t->users[i]->name, name);
+    return t->kind == (named ? ACCESS_TEST_CANNOT : ACCESS_TEST_ONLY) &&
+           !access_question_is_ssh(&t->question);
+}
+
+void access_review_proxies(const struct access_review *r, struct access_remarks *failures,
+                           struct access_remarks *warnings)
+{
+    for (size_t i = 0; i < r->cluster->proxies.n; i++) {
+        const struct slice name = slice_str(r->cluster->proxies.v[i]);
+        const struct access_user *u = access_model_find(&r->target->after, name);
+        const char *word = key_text_word_str(r->arena, name);
+        if (u && u->may[ACCESS_MAY_ROOT])
+            continue;
+        access_remark(
+            warnings, "%s is a trusted proxy, so it can act as root. %s", word,
+            u ? "Give it `may: [root]` in the file, or remove it from the members' --trusted-proxy."
+              : "Even without a user, it stays trusted until you revoke its certificate or remove "
+                "it from the members' --trusted-proxy.");
+        for (size_t k = 0; k < r->file->tests_n; k++)
+            if (fails_for_root(&r->file->tests[k], name))
+                access_remark(
+                    failures,
+                    "%s:%u: this test does not hold in the cluster, because %s can act as root. "
+                    "Change the test, or remove the name from the members' --trusted-proxy.",
+                    r->file->path, r->file->tests[k].line, word);
+    }
+}
+
 /* ---- The feature level ---- */
 
 bool access_needs_level(const struct access_cluster *c, const struct access_target *t)

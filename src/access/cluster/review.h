@@ -46,6 +46,11 @@ void access_review_names(const struct access_review *r, struct access_remarks *o
 void access_review_unlisted(const struct access_review *r, struct access_remarks *failures,
                             struct access_remarks *notes);
 
+/* Warn of each trusted proxy that will not have the role root, and name the tests that it breaks.
+ */
+void access_review_proxies(const struct access_review *r, struct access_remarks *failures,
+                           struct access_remarks *warnings);
+
 /* Return true if the target's limits cannot be set at the cluster's feature level. */
 bool access_needs_level(const struct access_cluster *c, const struct access_target *t);
 

@@ -5,6 +5,7 @@
 #define MOAT_ACCESS_CLUSTER_STATE_H
 
 #include "access/rights/model.h"
+#include "setup/invite/fields.h"
 #include "wire/etcd.h"
 
 #define ACCESS_ROOT SLICE_LIT("root") /* the name of a user and of a role */
@@ -37,8 +38,9 @@ struct access_cluster {
     size_t users_n;
     struct access_role *roles; /* sorted by name */
     size_t roles_n;
-    struct slice *members; /* the names of the cluster's members */
+    const struct pb_member *members;
     size_t members_n;
+    struct texts proxies; /* set only by access/cluster/proxies.h */
     struct pb_limits_document limits;
     uint64_t limits_version;
     uint64_t level; /* the feature level; 0 unless the server is ACCESS_SERVER_MOAT */

@@ -55,7 +55,7 @@ static bool is_member_admin(const struct access_cluster *c, struct slice name)
     if (!slice_has_suffix(name, suffix))
         return false;
     for (size_t i = 0; i < c->members_n; i++)
-        if (slice_eq(c->members[i], slice_of(name.p, name.n - suffix.n)))
+        if (slice_eq(c->members[i].name, slice_of(name.p, name.n - suffix.n)))
             return true;
     return false;
 }

@@ -46,7 +46,10 @@ static struct access_graph_edges rights_of(struct builder *b, const struct acces
     };
     for (enum access_may what = 0; what < ACCESS_MAY_COUNT; what++)
         if (u->may[what])
-            add_edge(b, (struct access_graph_edge){"may", access_may_name(what), effects[what],
+            add_edge(b, (struct access_graph_edge){"may", access_may_name(what),
+                                                   what == ACCESS_MAY_ROOT && u->root_as_proxy
+                                                       ? "acts as any user (--trusted-proxy)"
+                                                       : effects[what],
                                                    .line = u->may_line[what]});
     for (const struct access_grant *g = u->grants; u->grants_n && g < u->grants + u->grants_n; g++)
         add_edge(b, (struct access_graph_edge){access_mode_name(g->mode),

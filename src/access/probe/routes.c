@@ -1,6 +1,7 @@
 /* routes - tries the ways around the credential's own rights: a connection without the credential,
  * the JSON gateway, the v2 API and the metrics. All use the one host and port. */
 #include "access/probe/inner.h"
+#include "net/http/on_behalf.h"
 
 /* The path of a v2 key that is not expected to exist, so that no value is read. */
 #define V2_PATH          "/v2/keys/moat-probe-of-a-missing-key"
@@ -40,6 +41,20 @@ static void try_gateway(struct probe_run *p)
                                         probe_report_verdict(p->report, true, given),
                                         .detail = given ? NULL : cause},
                  probe_link_fetch(&p->link, "/v3/auth/user/list", "{}", &body));
+}
+
+/* A trusted proxy can name any user in a request, whatever rights its own user has. */
+static void try_proxy(struct probe_run *p)
+{
+    const char *body;
+    bool given = p->stated && access_user_may(p->stated, ACCESS_MAY_ROOT);
+    struct probe_answer a = probe_link_fetch(&p->link, "/version", NULL, &body);
+    if (a.outcome == OUTCOME_UNKNOWN || on_behalf_is_trusted(slice_str(body)))
+        report_route(p,
+                     (struct probe_finding){
+                         "proxy", "root", probe_report_verdict(p->report, true, given),
+                         .detail = "a certificate in --trusted-proxy can act as any user"},
+                     a);
 }
 
 static void try_pages(struct probe_run *p)
@@ -106,6 +121,8 @@ static void try_anonymously(struct probe_run *p)
 void probe_routes(struct probe_run *p)
 {
     try_gateway(p);
+    if (p->moat && *p->link.tls.cert)
+        try_proxy(p);
     try_pages(p);
     if (*p->link.tls.cert || p->opt->user.n > 0)
         try_anonymously(p);

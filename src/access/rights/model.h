@@ -75,6 +75,7 @@ struct access_user {
     size_t grants_n;
     bool may[ACCESS_MAY_COUNT]; /* as listed; access_user_may also considers root */
     unsigned may_line[ACCESS_MAY_COUNT];
+    bool root_as_proxy; /* may[ACCESS_MAY_ROOT] comes from --trusted-proxy, not from a role */
     struct access_limits limits; /* without the defaults */
     bool audit;
     unsigned audit_line;

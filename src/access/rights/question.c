@@ -193,6 +193,8 @@ struct access_answer access_answer_of_may(const struct access_user *u, enum acce
                                           struct arena *a)
 {
     AUTO(buf_fini) struct buf rule = {0};
+    if (may == ACCESS_MAY_ROOT && u->root_as_proxy)
+        return (struct access_answer){.some = true, .rule = "--trusted-proxy"};
     buf_printf(&rule, "may: %s", access_may_name(may));
     return (struct access_answer){
         .some = true, .line = u->may_line[may], .rule = arena_string(a, buf_slice(&rule))};

@@ -1,4 +1,5 @@
 /* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
+#include "access/cluster/remains.h"
 #include "cmd/access/access.h"
 #include "cmd/access/proposal.h"
 #include "core/base/mem.h"
@@ -34,7 +35,8 @@ const struct flag access_apply_flags[] = {
 struct outcome {
     int status;
     size_t steps_done;
-    struct access_remarks error; /* lines */
+    struct access_remarks error;   /* lines */
+    struct access_remarks remains; /* lines */
 };
 
 static void show_progress(const struct access_execution *e)
@@ -104,6 +106,8 @@ static void run(struct access_proposal *p, const struct cli *cli, struct outcome
     if (shown)
         fputc('\n', stderr);
     o->steps_done = e.done;
+    if (e.done > 0) /* also after a failure, because the next run does not see a deleted user */
+        access_remains(p, &o->remains);
     if (rc == RC_OK && !p->connection.cluster.auth_enabled)
         explain_disabled(p, cli, o);
     if (rc == RC_OK)
@@ -161,6 +165,7 @@ static void print_outcome(struct access_proposal *p, const struct outcome *o)
         access_proposal_print_summary(p, changed ? applied : NULL);
     if (o->status == 0 && changed)
         print_advice(p);
+    access_print_remarks(&o->remains, "", stdout);
     fflush(stdout);
     if (o->steps_done > 0) /* the limits are the first step */
         warn_of_lifted(p);
@@ -179,6 +184,7 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
     if (p->connection.link.calls.client)
         JSON_PUT(&w, "auth_enabled", BOOL(p->connection.cluster.auth_enabled));
     access_put_remarks(&w, "error", &o->error);
+    access_put_remarks(&w, "remains", &o->remains);
     json_finish_line(&w);
     cli_print(&out, stdout);
 }
@@ -222,5 +228,6 @@ int moat_access_apply(struct cli *cli)
         print_outcome(&p, &o);
     }
     access_remarks_fini(&o.error);
+    access_remarks_fini(&o.remains);
     return o.status;
 }

@@ -1,6 +1,8 @@
 #include "cmd/access/connect.h"
 
 #include "access/cluster/enable.h"
+#include "access/cluster/proxies.h"
+#include "cmd/access/proposal.h"
 #include "core/diag/rule.h"
 
 #include <stdio.h>
@@ -67,4 +69,12 @@ bool access_connect_or_recover(struct access_connection *c, const struct cli *cl
               "use such a user's certificate with --cert and --key.\n",
               stderr);
     return false;
+}
+
+struct access_model access_read_model(struct access_connection *c)
+{
+    AUTO(access_remarks_fini) struct access_remarks warnings = {0};
+    access_proxies_read(&c->link, &c->cluster, &warnings);
+    access_print_remarks(&warnings, "warning: ", stderr);
+    return access_proxies_model(&c->cluster, &c->cluster.arena);
 }

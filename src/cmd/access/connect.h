@@ -23,4 +23,7 @@ MUST_USE bool access_connect(struct access_connection *c, const struct cli *cli)
 MUST_USE bool access_connect_or_recover(struct access_connection *c, const struct cli *cli,
                                         bool recover);
 
+/* Return the rights of the cluster's users and trusted proxies. Prints warnings. */
+struct access_model access_read_model(struct access_connection *c);
+
 #endif

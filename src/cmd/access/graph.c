@@ -31,7 +31,7 @@ static bool read_cluster(const struct cli *cli, struct access_graph *out)
     AUTO(access_disconnect) struct access_connection c = {0};
     if (!access_connect(&c, cli))
         return false;
-    struct access_model model = access_cluster_model(&c.cluster, &c.cluster.arena);
+    struct access_model model = access_read_model(&c);
     *out = access_graph_of(&model, NULL, !c.cluster.auth_enabled);
     return true;
 }

@@ -85,8 +85,9 @@ static bool parse_arguments(struct cli *cli, struct search *s)
 static struct access_answer with_role(const struct search *s, struct access_answer answer,
                                       const struct access_user *u, enum access_may may)
 {
-    if (!s->path)
-        answer.role = access_may_role(u->may[may] ? may : ACCESS_MAY_ROOT);
+    may = u->may[may] ? may : ACCESS_MAY_ROOT;
+    if (!s->path && !(may == ACCESS_MAY_ROOT && u->root_as_proxy))
+        answer.role = access_may_role(may);
     return answer;
 }
 
@@ -238,7 +239,7 @@ static int ask_cluster(const struct cli *cli, struct search *s)
         return cli_usage_error(cli, "a cluster does not know SSH rights; name the access file");
     if (!access_connect(&c, cli))
         return 2;
-    struct access_model model = access_cluster_model(&c.cluster, &s->arena);
+    struct access_model model = access_read_model(&c);
     if (c.cluster.server != ACCESS_SERVER_MOAT)
         drop_reserved_roles(&model);
     if (!c.cluster.auth_enabled)

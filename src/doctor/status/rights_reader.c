@@ -1,5 +1,6 @@
 #include "doctor/status/rights_reader.h"
 
+#include "access/cluster/proxies.h"
 #include "core/base/mem.h"
 #include "doctor/status/inspector.h"
 
@@ -54,7 +55,7 @@ static void show(struct rights_reader *r, const struct access_cluster *cluster,
     AUTO(arena_fini) struct arena arena = {0};
     struct access_model model = {0};
     if (cluster)
-        model = access_cluster_model(cluster, &arena);
+        model = access_proxies_model(cluster, &arena);
     access_graph_fini(&r->graph);
     r->graph = access_graph_of(&model, r->ssh, cluster && !cluster->auth_enabled);
     v->graph = &r->graph;
@@ -77,9 +78,24 @@ static enum rc refresh(struct rights_reader *r, const char *url, struct view_rig
     if (rc != RC_OK)
         return rc;
     r->auth_revision = cluster.auth_revision;
+    cluster.proxies = r->surveyed.proxies;
     show(r, &cluster, v);
     v->access = VIEW_AVAILABLE;
     return RC_OK;
+}
+
+/* The auth revision does not cover the members' flags, so a change of proxies forces a new read. */
+static void update_proxies(struct rights_reader *r, const struct survey_result *result)
+{
+    AUTO(access_cluster_fini) struct access_cluster old = r->surveyed;
+    r->surveyed = (struct access_cluster){0};
+    for (size_t i = 0; i < result->servers_n; i++)
+        access_proxies_add(&r->surveyed, result->servers[i].diagnosis);
+    bool same = old.proxies.n == r->surveyed.proxies.n;
+    for (size_t i = 0; same && i < old.proxies.n; i++)
+        same = texts_contain(r->surveyed.proxies, old.proxies.v[i]);
+    if (!same)
+        r->auth_revision = r->due_ns = 0;
 }
 
 void rights_reader_update(struct rights_reader *r, const struct survey_result *result,
@@ -87,6 +103,8 @@ void rights_reader_update(struct rights_reader *r, const struct survey_result *r
 {
     const struct survey_server *server = choose_server(r, result);
     v->has_ssh = r->ssh != NULL;
+    if (result->depth == SURVEY_THOROUGH)
+        update_proxies(r, result);
     if (!v->graph)
         show(r, NULL, v);
     if (blocking_now_ns() < r->due_ns)
@@ -117,5 +135,6 @@ void rights_reader_update(struct rights_reader *r, const struct survey_result *r
 void rights_reader_fini(struct rights_reader *r)
 {
     disconnect(r);
+    access_cluster_fini(&r->surveyed);
     access_graph_fini(&r->graph);
 }

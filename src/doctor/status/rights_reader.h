@@ -22,6 +22,7 @@ struct rights_reader {
     struct calls calls;
     char *url; /* of calls.client */
     uint64_t due_ns;
+    struct access_cluster surveyed; /* only the trusted proxies, from the last thorough run */
     uint64_t auth_revision;
     struct access_graph graph;
 };

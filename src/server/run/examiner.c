@@ -143,6 +143,10 @@ static void describe(struct api_examiner *api, struct arena *arena,
     const struct conf *conf = e->transport->conf;
     out->compaction_by_revision = conf->auto_compaction_mode == CONF_COMPACT_REVISION;
     out->compaction_retention = conf->auto_compaction;
+    out->trusted_proxies_n = conf->client_tls.ask ? conf->trusted_proxies.n : 0;
+    out->trusted_proxies = arena_zalloc(arena, out->trusted_proxies_n * sizeof(struct slice));
+    for (size_t i = 0; i < out->trusted_proxies_n; i++)
+        out->trusted_proxies[i] = slice_str(conf->trusted_proxies.v[i]);
     if (e->transport->peers)
         describe_peers(e, arena, out);
 }

@@ -289,7 +289,7 @@ static bool is_for_learners(struct rpc_call *call, struct slice message)
            m == &wire_methods[METHOD_HEALTH_CHECK] || m == &wire_methods[METHOD_HEALTH_WATCH] ||
            m == &wire_methods[METHOD_HEALTH_LIST] || m == &wire_methods[METHOD_BACKUP_META] ||
            m == &wire_methods[METHOD_BACKUP_REPORT] || m == &wire_methods[METHOD_BACKUP_LIST] ||
-           m == &wire_methods[METHOD_BACKUP_FORGET];
+           m == &wire_methods[METHOD_BACKUP_FORGET] || m == &wire_methods[METHOD_DIAGNOSE];
 }
 
 bool access_admit(void *arg, struct rpc_call *call, struct slice message)
