@@ -97,10 +97,7 @@ enum rc lease_restore(struct state *s, struct err *err)
     if (rc == RC_OK && ld.damaged)
         rc = RC_CORRUPT;
     if (rc != RC_OK)
-        return err_set(err, rc,
-                       "the stored leases are damaged (%s); restore a snapshot into an empty data "
-                       "directory",
-                       rc_text(rc));
+        return err_set(err, rc, "the stored leases are damaged (%s)", rc_text(rc));
     return RC_OK;
 }
 

@@ -183,10 +183,7 @@ enum rc limits_restore(struct state *s, struct err *err)
         rc = RC_CORRUPT;
     if (rc == RC_OK)
         return RC_OK;
-    return err_set(
-        err, rc,
-        "the stored limits are damaged (%s); restore a snapshot into an empty data directory",
-        rc_text(rc));
+    return err_set(err, rc, "the stored limits are damaged (%s)", rc_text(rc));
 }
 
 /* The version is normally the entry's index, so that it is not reused after the document was

@@ -63,8 +63,7 @@ enum rc meta_load(struct storage *storage, struct meta *out, struct err *err)
         rc = RC_CORRUPT;
     if (rc != RC_OK)
         return err_set(err, rc == RC_NOT_FOUND ? RC_CORRUPT : rc,
-                       "cannot read the applied index and other metadata from the database (%s); "
-                       "restore a snapshot into an empty data directory",
+                       "cannot read the applied index and other metadata from the database (%s)",
                        rc_text(rc));
     m.applied_ns = load_applied_ns(storage);
     *out = m;

@@ -109,9 +109,6 @@ enum rc state_v2_restore(struct state *s, struct err *err)
     enum rc loaded = v2_load_end(&loader);
     rc = rc == RC_OK ? loaded : rc;
     if (rc != RC_OK)
-        return err_set(err, rc,
-                       "the stored v2 keys are damaged (%s); restore a snapshot into an empty data "
-                       "directory",
-                       rc_text(rc));
+        return err_set(err, rc, "the stored v2 keys are damaged (%s)", rc_text(rc));
     return RC_OK;
 }

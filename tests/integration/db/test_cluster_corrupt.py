@@ -12,7 +12,8 @@ def sealed(value):
         crc ^= byte
         for _ in range(8):
             crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
-    return pair + (crc ^ 0xFFFFFFFF).to_bytes(4, "little")
+    revision_hash = 2 * 0x9E3779B97F4A7C15 >> 32 & 0xFFFFFFFF
+    return pair + (crc ^ 0xFFFFFFFF ^ revision_hash).to_bytes(4, "little")
 
 
 def differing(scratch, *flags):

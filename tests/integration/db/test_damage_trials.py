@@ -7,7 +7,7 @@ import random
 import shutil
 
 from cluster import LEAD_S_MAX
-from damaged import PAGE, Filled, database, overwrite, read
+from damaged import PAGE, Filled, database, leaves, overwrite, read
 from harness import Failure, by_tier, check, knob, same, test, wait_for
 from watching import RESPONSE, Stream
 
@@ -22,6 +22,9 @@ def damage(member, rng):
     with open(path, "rb") as f:
         data = f.read(8 << 20)
     at = rng.randrange(len(data.rstrip(b"\0")) or len(data))
+    if path == database(member) and rng.random() < 0.5:  # most pages of a small database are free
+        table = rng.choice([b"key", b"key", b"key", b"meta", b"member", b"file"])
+        at = rng.choice(leaves(data, table)) * PAGE + at % PAGE
     page = at - at % PAGE
     if rng.random() < 0.3:
         overwrite(path, page, bytes(len(data[page:page + PAGE])))

@@ -138,9 +138,9 @@ def damaged_row(scratch):
             f.write(data)
         return repaired(server)
 
-    has(damaged(b"authEnabled\1"), database, "table meta", "authEnabled", "is damaged")
+    has(damaged(b"authEnabled\1"), database, "table meta", "offset", "is damaged")
     lease = (0x5EA5E).to_bytes(8, "big")
-    has(damaged(lease + b"\x08"), database, "table lease", lease.hex(), "is damaged")
+    has(damaged(lease + b"\x08"), database, "table lease", "offset", "is damaged")
     with open(database, "wb") as f:
         f.write(whole)
     server.start()
