@@ -1,10 +1,19 @@
 #include "db/state/work.h"
 
+#include "core/base/compare.h"
+#include "db/mvcc/usage.h"
+
 struct work {
     const struct kv *kv;
     uint64_t dead; /* keys that only reads of old revisions find; they may be anywhere */
     uint64_t max;  /* counting ends beyond it */
 };
+
+static bool has_filters(const struct pb_range_request *r)
+{
+    return r->min_mod_revision != 0 || r->max_mod_revision != 0 || r->min_create_revision != 0 ||
+           r->max_create_revision != 0;
+}
 
 static uint64_t range_visits(const struct work *w, const struct pb_range_request *r)
 {
@@ -14,8 +23,7 @@ static uint64_t range_visits(const struct work *w, const struct pb_range_request
     if (r->revision > 0)
         return keys + w->dead + 1;
     bool all = r->sort_order != PB_SORT_ORDER_NONE || r->sort_target != PB_SORT_TARGET_KEY ||
-               r->min_mod_revision != 0 || r->max_mod_revision != 0 ||
-               r->min_create_revision != 0 || r->max_create_revision != 0;
+               has_filters(r);
     /* The index has counted. */
     if (r->count_only && !all)
         return 1;
@@ -90,4 +98,96 @@ uint64_t work_deletions(const struct kv *kv, const struct pb_txn_request *r)
     uint64_t yes = branch_deletions(kv, r->success, r->success_n);
     uint64_t no = branch_deletions(kv, r->failure, r->failure_n);
     return yes > no ? yes : no;
+}
+
+/* ---- The cost for a user ---- */
+
+/* Weighing is slow while the keys of a lease are being deleted, so keys are then only counted. */
+static struct index_weight weight_of(const struct kv *kv, struct slice key, struct slice end)
+{
+    if (kv_range_is_point(end))
+        return (struct index_weight){
+            1, usage_of_put(kv, &(struct pb_put_request){.key = key}, 0).before, 1};
+    if (kv_deferred_overlap(kv, key, end) == 0)
+        return usage_of_range(kv, key, kv_range_is_open(end) ? (struct slice){0} : end);
+    uint64_t keys = kv_count_at_most(kv, key, end);
+    return (struct index_weight){keys, 0, keys};
+}
+
+/* The index does not count the deleted keys of a range, so an upper bound is used. */
+static struct work_cost scan_cost(const struct work *in, struct index_weight w, uint64_t visits,
+                                  bool reads_values)
+{
+    visits += min_u64(in->dead, w.revisions - w.keys) / WORK_VISIT_SKIPS;
+    visits += reads_values ? w.bytes / WORK_VISIT_BYTES : 0;
+    return (struct work_cost){visits, visits};
+}
+
+static struct work_cost range_cost(const struct work *in, const struct pb_range_request *r)
+{
+    const struct index_weight w = weight_of(in->kv, r->key, r->range_end);
+    bool sorted = r->sort_target != PB_SORT_TARGET_KEY || r->sort_order == PB_SORT_ORDER_DESCEND;
+    bool all = r->revision > 0 || has_filters(r) || r->sort_target != PB_SORT_TARGET_KEY;
+    uint64_t pairs = r->count_only  ? 0
+                     : r->limit > 0 ? min_u64((uint64_t)r->limit, w.keys)
+                                    : w.keys;
+    bool reads_values =
+        r->sort_target == PB_SORT_TARGET_VALUE || (sorted && r->keys_only && pairs > 1);
+    struct work_cost cost = scan_cost(in, w, all ? w.keys : pairs, reads_values);
+    if (pairs > 0 && !has_filters(r))
+        cost.response = pairs * (r->keys_only ? r->key.n : w.bytes / w.keys + 1);
+    return cost;
+}
+
+static void add_cost(struct work_cost *sum, struct work_cost more)
+{
+    sum->visits += more.visits;
+    sum->widest = max_u64(sum->widest, more.widest);
+    sum->response += more.response;
+}
+
+static struct work_cost op_cost(const struct work *in, const struct pb_request_op *op);
+
+static struct work_cost txn_work_cost(const struct work *in, const struct pb_txn_request *r)
+{
+    struct work_cost yes = {0};
+    struct work_cost no = {0};
+    for (size_t i = 0; i < r->success_n; i++)
+        add_cost(&yes, op_cost(in, &r->success[i]));
+    for (size_t i = 0; i < r->failure_n; i++)
+        add_cost(&no, op_cost(in, &r->failure[i]));
+    struct work_cost sum = {max_u64(yes.visits, no.visits), max_u64(yes.widest, no.widest),
+                            max_u64(yes.response, no.response)};
+    for (size_t i = 0; i < r->compare_n; i++) {
+        const struct pb_compare *c = &r->compare[i];
+        bool values = c->target == PB_COMPARE_TARGET_VALUE || c->target == PB_COMPARE_TARGET_LEASE;
+        struct index_weight w = {1, 0, 1};
+        if (values || !kv_range_is_point(c->range_end))
+            w = weight_of(in->kv, c->key, c->range_end);
+        add_cost(&sum, scan_cost(in, w, w.keys, values));
+    }
+    return sum;
+}
+
+static struct work_cost op_cost(const struct work *in, const struct pb_request_op *op)
+{
+    struct work_cost cost = {0};
+    if (op->request_case == PB_OP_RANGE)
+        return range_cost(in, op->request_range);
+    if (op->request_case == PB_OP_TXN)
+        return txn_work_cost(in, op->request_txn);
+    if (op->request_case == PB_OP_PUT && op->request_put->prev_kv)
+        cost.response = weight_of(in->kv, op->request_put->key, (struct slice){0}).bytes;
+    if (op->request_case == PB_OP_DELETE_RANGE && op->request_delete_range->prev_kv)
+        cost.response =
+            weight_of(in->kv, op->request_delete_range->key, op->request_delete_range->range_end)
+                .bytes;
+    return cost;
+}
+
+struct work_cost work_cost_of(const struct kv *kv, const struct pb_request_op *op)
+{
+    struct kv_stats stats;
+    kv_stats(kv, &stats);
+    return op_cost(&(struct work){.kv = kv, .dead = stats.index.keys - stats.index.alive}, op);
 }

@@ -20,4 +20,19 @@ bool work_is_within_limit(const struct kv *kv, const struct pb_txn_request *r);
 uint64_t work_deletions(const struct kv *kv, const struct pb_txn_request *r);
 uint64_t work_deletions_of(const struct kv *kv, const struct pb_delete_range_request *r);
 
+/* Reading this many bytes of a value, without returning them, costs as much as visiting a key. */
+#define WORK_VISIT_BYTES 256u
+/* Skipping this many deleted keys costs as much as visiting a key. */
+#define WORK_VISIT_SKIPS 32u
+
+struct work_cost {
+    uint64_t visits;
+    uint64_t widest; /* the visits of the most expensive range or comparison */
+    /* Likely bytes of the returned pairs. Ranges with revision filters are not counted. */
+    uint64_t response;
+};
+
+/* Estimate what an operation costs its user. Deleted keys were paid for when they were put. */
+struct work_cost work_cost_of(const struct kv *kv, const struct pb_request_op *op);
+
 #endif

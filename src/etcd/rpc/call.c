@@ -22,7 +22,7 @@ static struct rpc_call *new_call(struct rpc_server *s, const struct rpc_opening 
     call->user = NULL;
     call->needs_leader = o->needs_leader;
     call->json = o->json;
-    call->gated = (struct rpc_gated){.conn = o->conn, .internal = o->internal};
+    call->gated = (struct rpc_gated){.conn = o->conn, .stream = o->stream, .internal = o->internal};
     call->in = (struct call_inner){
         .ops = o->ops, .transport = o->transport, .origin = o->origin, .leader = o->needs_leader};
     list_init(&call->in.link);
@@ -98,6 +98,8 @@ static void leave(struct rpc_call *call)
     if (call->in.busy == 1)
         make_progress(call);
     call->in.busy--;
+    if (call->gated.account)
+        gate_account(call);
     free_if_done(call);
 }
 
@@ -154,11 +156,6 @@ uint64_t rpc_call_origin(const struct rpc_call *call)
     return call->in.origin;
 }
 
-struct slice rpc_call_peer(const struct rpc_call *call)
-{
-    return call->in.peer;
-}
-
 bool rpc_gone(const struct rpc_call *call)
 {
     return call->in.client != RPC_CLIENT_WAITING;
@@ -179,6 +176,11 @@ void rpc_reply(struct rpc_call *call, struct buf *body)
     } else {
         mark_answered(call, GRPC_OK);
         counts_send(call, body->n - RPC_FRAME_LEN);
+        if (body->cap - body->n > RPC_QUEUED_MAX) { /* the budget counts the capacity */
+            body->p = mem_realloc(body->p, body->n);
+            body->cap = body->n;
+        }
+        call->in.queued += body->cap;
         call->in.ops->message(call->in.transport, body, true);
     }
     leave(call);
@@ -290,6 +292,8 @@ static void count_out(struct rpc_call *call, size_t n)
     counts_send(call, n - RPC_FRAME_LEN);
     call->in.queued += n;
     call->in.high = call->in.high || call->in.queued > RPC_QUEUED_LOW;
+    if (call->gated.account)
+        gate_account(call);
 }
 
 void rpc_send(struct rpc_call *call, struct buf *body)
@@ -527,6 +531,9 @@ static void call_close(void *arg, enum grpc_code code)
     must(call->in.client != RPC_CLIENT_CLOSED);
     enter(call);
     mark_answered(call, code);
+    if (call->gated.account)
+        gate_account(call);
+    call->gated.account = NULL;
     call->in.client = RPC_CLIENT_CLOSED;
     end_source(call);
     lose_client(call);

@@ -3,6 +3,8 @@
 #include "etcd/rpc/inbox.h"
 #include "etcd/rpc/inner.h"
 
+#define CALL_COST 3072u /* bytes of an idle call, with its transport and its HTTP stream */
+
 /* Otherwise each request of a flood would be logged as slow. */
 static void discount_delay(struct rpc_call *call)
 {
@@ -30,6 +32,26 @@ void rpc_gate_reject(struct rpc_call *call, enum etcd_error error, const char *e
 void rpc_gate_set_origin(struct rpc_call *call, uint64_t origin)
 {
     call->in.origin = origin;
+}
+
+void rpc_gate_each_stream(struct rpc_server *s, void (*fn)(void *arg, struct rpc_call *call))
+{
+    list_each (item, &s->streams) {
+        struct rpc_call *call = CONTAINER_OF(item, struct rpc_call, in.link);
+        if (call->in.served && !call->in.finished && !rpc_gone(call))
+            fn(s->opt.arg, call);
+    }
+}
+
+/* A call closes when its last response is queued. The stream then keeps the last amount. */
+void gate_account(const struct rpc_call *call)
+{
+    const struct call_inner *in = &call->in;
+    size_t request = in->finished ? 0 : in->charged + call->arena.total;
+    size_t response = in->queued + (in->finished ? 0 : call->gated.reserved);
+    if (call->gated.stream)
+        http_stream_account(call->gated.stream, call->gated.account,
+                            CALL_COST + request + response * rpc_gate_expansion(call));
 }
 
 bool gate_wants_sizes(const struct rpc_server *s)

@@ -30,5 +30,12 @@ void rpc_gate_reject(struct rpc_call *call, enum etcd_error error, const char *e
 /* Replace the call's origin (rpc_call_origin), so that calls on several connections share one turn
  * in the fair queues. */
 void rpc_gate_set_origin(struct rpc_call *call, uint64_t origin);
+/* Call fn for each open call that a method with rpc_stream_ops serves. fn may end that call. */
+void rpc_gate_each_stream(struct rpc_server *s, void (*fn)(void *arg, struct rpc_call *call));
+/* Return about how many bytes of memory one byte of the call's responses takes. */
+static inline size_t rpc_gate_expansion(const struct rpc_call *call)
+{
+    return call->json ? 2 : 1;
+}
 
 #endif

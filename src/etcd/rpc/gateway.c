@@ -196,7 +196,7 @@ static bool charge(struct gateway *g)
         return true;
     budget->used += n - g->text_charged;
     g->text_charged = n;
-    return budget->used <= budget->max;
+    return budget->used <= (n > HTTP_WINDOW_FIRST ? http_budget_large_max(budget) : budget->max);
 }
 
 /* Open the call. False: it is over already. */
@@ -221,6 +221,7 @@ static bool open_call(struct gateway *g)
                                                         .name = name,
                                                         .origin = (uintptr_t)conn,
                                                         .conn = conn,
+                                                        .stream = g->exchange.stream,
                                                         .json = true});
     if (g->answered) /* at once */
         gateway_close_call(g, GRPC_OK);

@@ -71,6 +71,8 @@ void call_deliver_held(struct rpc_call *call);
 
 /* ---- gate.c ---- */
 
+/* Update rpc_gated.account, which must be set. */
+void gate_account(const struct rpc_call *call);
 /* Return true if the gate wants to know about large messages before they arrive. */
 bool gate_wants_sizes(const struct rpc_server *s);
 /* Announce a large message of an open call. Returns true if the transport may proceed now. If not,

@@ -57,6 +57,13 @@ bool metadata_is_grpc(struct slice content_type)
            content_type.p[base.n] == ';';
 }
 
+struct slice rpc_call_peer(const struct rpc_call *call)
+{
+    bool connected = call->gated.conn && call->in.client == RPC_CLIENT_WAITING;
+    return call->in.peer.n == 0 && connected ? http_conn_peer(call->gated.conn)->address
+                                             : call->in.peer;
+}
+
 /* The token lives as long as the call; the arena of a call with many messages does not. */
 void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
 {
@@ -69,6 +76,8 @@ void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
             call->token = arena_copy(&call->arena, token);
         if (o->name.n > 0)
             call->name = arena_copy(&call->arena, o->name);
+        if (o->internal || o->method->spec->secret) /* a login may fail after its client has left */
+            call->in.peer = arena_copy(&call->arena, o->peer);
         return;
     }
     struct buf *names = &call->in.names;

@@ -117,7 +117,8 @@ static bool afford(struct grpc *g, bool whole)
     size_t held = g->message.cap + g->waiting.cap;
     if (!whole)
         charge(g);
-    if (!budget || budget->used + GRPC_COST + held - g->charged <= budget->max)
+    if (!budget || budget->used + GRPC_COST + held - g->charged <=
+                       (held > SMALL_MAX ? http_budget_large_max(budget) : budget->max))
         return true;
     return !g->method->serve && held <= SMALL_MAX;
 }
@@ -197,6 +198,7 @@ static void open_call(struct grpc *g, const struct http_request *request)
                                                  .name = name_of(opt, peer, request, &name),
                                                  .origin = (uintptr_t)http_stream_conn(stream),
                                                  .conn = http_stream_conn(stream),
+                                                 .stream = stream,
                                                  .needs_leader = leader});
     buf_fini(&name);
     g->call = call;

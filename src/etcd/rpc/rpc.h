@@ -77,11 +77,15 @@ struct rpc_call {
     void *user;        /* for use by a streaming method; initially NULL */
     /* For use by the server's gate (etcd/rpc/gate.h). */
     struct rpc_gated {
-        struct http_conn *conn; /* NULL if there is none; invalid once the client is gone */
-        bool internal;          /* the server makes the call to itself */
-        uint64_t sent;          /* bytes of response messages so far */
-        void *owner;            /* initially NULL */
-        void *ticket;           /* initially NULL */
+        struct http_conn *conn;     /* NULL if there is none; invalid once the client is gone */
+        struct http_stream *stream; /* likewise */
+        /* If set, the memory of the call and of its unread responses is added to *account. */
+        uint64_t *account;
+        size_t reserved; /* response bytes that count before the response exists */
+        bool internal;   /* the server makes the call to itself */
+        uint64_t sent;   /* bytes of response messages so far */
+        void *owner;     /* initially NULL */
+        void *ticket;    /* initially NULL */
     } gated;
     struct call_inner { /* private to etcd/rpc */
         const struct rpc_transport_ops *ops;
@@ -196,8 +200,8 @@ void rpc_message_done(struct rpc_call *call);
 /* Return a number for fair scheduling. It identifies the call's connection, unless the gate has
  * replaced it (etcd/rpc/gate.h). */
 uint64_t rpc_call_origin(const struct rpc_call *call);
-/* Return the client's address for display, such as "127.0.0.1:54321". It is empty unless the call
- * is a streaming call. */
+/* Return the client's address for display, such as "127.0.0.1:54321". It may be empty once the
+ * client is gone. */
 struct slice rpc_call_peer(const struct rpc_call *call);
 /* Return true if the client has already been answered or has disconnected. */
 bool rpc_gone(const struct rpc_call *call);

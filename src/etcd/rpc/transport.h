@@ -65,9 +65,10 @@ struct rpc_opening {
     struct slice name;
     uint64_t origin; /* a number that uniquely identifies the connection */
     bool needs_leader;
-    struct http_conn *conn; /* only for the gate (etcd/rpc/gate.h); may be NULL */
-    bool json;              /* the transport is the JSON gateway */
-    bool internal;          /* the server makes the call to itself */
+    struct http_conn *conn;     /* only for the gate (etcd/rpc/gate.h); may be NULL */
+    struct http_stream *stream; /* likewise */
+    bool json;                  /* the transport is the JSON gateway */
+    bool internal;              /* the server makes the call to itself */
 };
 
 /* The functions through which a transport drives a call. open returns the handle that the other

@@ -70,7 +70,9 @@ struct http_stream {
     size_t body_at;  /* bytes of body sent so far */
     int64_t length;  /* length of the outgoing body, or -1 if unknown */
     size_t unconsumed;
-    size_t held; /* bytes charged to the memory budget */
+    size_t held;       /* bytes charged to the memory budget */
+    uint64_t *account; /* see http_stream_account; may be NULL */
+    size_t accounted;
     struct arena arena;
     struct h2_head head; /* HTTP/2: state of the request's validation */
     uint64_t begun_ns;   /* HTTP/2: when the stream was created */

@@ -128,6 +128,8 @@ void http_stream_close(struct http_stream *s, enum rc why)
     list_remove(&s->ready);
     c->stream_count--;
     http_conn_uncharge(c, s->held);
+    if (s->account)
+        *s->account -= s->accounted;
     buf_fini(&s->body);
     arena_fini(&s->arena);
     recycle_free(s);
@@ -318,6 +320,14 @@ void http_stream_consumed(struct http_stream *s, size_t n)
     must(n <= s->unconsumed);
     s->unconsumed -= n;
     s->conn->proto->consumed(s, n);
+}
+
+void http_stream_account(struct http_stream *s, uint64_t *account, size_t bytes)
+{
+    bytes += s->arena.total;
+    *account = *account - s->accounted + bytes;
+    s->account = account;
+    s->accounted = bytes;
 }
 
 void http_stream_expect(struct http_stream *s)

@@ -92,7 +92,7 @@ static void fail(struct keys_request *q, enum etcd_error e, const char *explain)
 /* Requests that came while there was memory can fall due all at once, each for a large value. */
 static bool is_short_of_memory(const struct api *a)
 {
-    return api_reply_room(a) < API_WHOLE_BYTES_MAX;
+    return api_reply_room(a) <= API_WHOLE_BYTES_MAX;
 }
 
 static int64_t wall_ns(const struct api *a)

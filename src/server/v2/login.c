@@ -36,6 +36,7 @@ struct check {
     struct login *login;
     struct question question;
     struct buf user;
+    struct buf peer; /* the address of the first client that sent this password */
     struct list waiters;
     bool matches[VERSIONS]; /* the worker's */
 };
@@ -155,6 +156,7 @@ static void check_free(struct check *c)
 {
     password_job_fini(&c->job);
     buf_fini(&c->user);
+    buf_fini(&c->peer);
     secret_wipe(&c->question, sizeof(c->question));
     free(c);
 }
@@ -168,11 +170,11 @@ static void compare(struct password_job *j)
                                          slice_of(q->hash[i], PASSWORD_HASH_LEN));
 }
 
-static void log_failure(struct api *a, struct slice user)
+static void log_failure(struct api *a, struct slice user, struct slice peer)
 {
     if (log_limit_first(&a->failed_logins, user, V2_RIGHTS_METHOD))
         log_warn(a->opt.env->log, a->failed_logins.event, "user", BYTES(user), "method",
-                 STR(V2_RIGHTS_METHOD));
+                 STR(V2_RIGHTS_METHOD), "peer", BYTES(peer));
 }
 
 /* A wrong password is not remembered: it would push out the right ones. */
@@ -188,7 +190,7 @@ static void compared(struct password_job *j)
         keep_no_more_than(all, all->known_max);
     } else {
         forget(all, c->login);
-        log_failure(j->api, buf_slice(&c->user));
+        log_failure(j->api, buf_slice(&c->user), buf_slice(&c->peer));
     }
     for (struct waiter_for_check *w; (w = next_waiter(c));) {
         note_proved(w->call, &c->question, c->matches);
@@ -240,6 +242,7 @@ static void begin_check(struct v2_call *call, const struct question *q, const ui
     map_add(&all->all, &c->login->node, map_hash(&all->all, digest_of(digest)));
     c->question = *q;
     buf_append_slice(&c->user, call->who.name);
+    buf_append_slice(&c->peer, call->http->peer->address);
     list_init(&c->waiters);
     wait_for(c, call, then);
     password_job_init(&c->job, call->api, &ops);

@@ -141,7 +141,8 @@ static void log_denial(const struct v2_call *call, const char *needs, struct sli
     struct api *a = call->api;
     if (log_limit_first(&a->denials, call->who.name, V2_RIGHTS_METHOD))
         log_warn(a->opt.env->log, a->denials.event, "user", BYTES(call->who.name), "method",
-                 STR(V2_RIGHTS_METHOD), "needs", STR(needs), "keys", BYTES(key));
+                 STR(V2_RIGHTS_METHOD), "needs", STR(needs), "keys", BYTES(key), "peer",
+                 BYTES(call->http ? call->http->peer->address : (struct slice){0}));
 }
 
 void v2_rights_log_key(const struct v2_call *call)

@@ -127,14 +127,26 @@ static void log_denial(struct api *a, struct rpc_call *call, const struct auth_d
         append_keys(&keys, why);
     log_warn(a->opt.env->log, a->denials.event, "user", BYTES(why->user), "method",
              STR(call->method->spec->path), "needs", STR(need_name(why->need)), "keys",
-             BYTES(buf_slice(&keys)));
+             BYTES(buf_slice(&keys)), "peer", BYTES(rpc_call_peer(call)));
     buf_fini(&keys);
+}
+
+/* Tokens expire in normal use, so this is no warning. */
+static void log_invalid_token(struct api *a, const struct rpc_call *call, enum etcd_error e)
+{
+    if (e != ETCD_INVALID_AUTH_TOKEN)
+        return;
+    uint64_t count = log_window_due(&a->invalid_tokens, env_now_ns(a->opt.env));
+    if (count > 0)
+        log_info(a->opt.env->log, "auth.invalid_token", "method", STR(call->method->spec->path),
+                 "peer", BYTES(rpc_call_peer(call)), "count", U64(count));
 }
 
 void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
                  const struct auth_denial *why)
 {
     struct buf text = {0};
+    log_invalid_token(a, call, e);
     if (!why || e != ETCD_PERMISSION_DENIED || why->need == AUTH_NOTHING) {
         rpc_fail_etcd(call, e, explain_error(e));
         return;
@@ -167,6 +179,7 @@ enum etcd_error access_to_keys(struct api *a, struct rpc_call *call, enum auth_n
 {
     struct auth_denial why = {0};
     enum etcd_error e = authorize_keys(a, call, need, key, range_end, &why);
+    log_invalid_token(a, call, e);
     if (e == ETCD_PERMISSION_DENIED)
         log_denial(a, call, &why);
     return e;
@@ -230,6 +243,23 @@ bool access_allows_txn(struct api *a, struct rpc_call *call, const struct pb_txn
     if (e != ETCD_OK)
         access_deny(a, call, e, &why);
     return e == ETCD_OK;
+}
+
+void access_note_user(struct api *a, struct rpc_call *call, struct buf *user)
+{
+    struct auth_who who;
+    if (user->n == 0 && access_caller(a, call, &who) == ETCD_OK)
+        buf_append_slice(user, call->token.p ? who.user : call->name);
+}
+
+bool access_still_allows(struct api *a, struct slice user, enum auth_need need, struct slice key,
+                         struct slice range_end)
+{
+    struct auth *auth = state_auth(a->state);
+    const struct auth_who who = {user, auth_revision(auth)};
+    struct auth_denial why;
+    return (user.n == 0 && !limits_has_tenants(a->state)) ||
+           auth_may(auth, &who, need, key, range_end, &why) == ETCD_OK;
 }
 
 /* ---- Methods ---- */

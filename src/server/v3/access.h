@@ -54,6 +54,14 @@ MUST_USE bool access_allows_lease(struct api *a, struct rpc_call *call, const st
 MUST_USE bool access_allows_txn(struct api *a, struct rpc_call *call,
                                 const struct pb_txn_request *r);
 
+/* Store the caller of a stream in `user`, unless that is set: the token may expire while the stream
+ * is open. While authentication is off, a certificate's name is kept for later. */
+void access_note_user(struct api *a, struct rpc_call *call, struct buf *user);
+/* Return true if the user of an open stream has a permission. Without `tenants`, an anonymous
+ * stream from before authentication was enabled continues, as in etcd. */
+bool access_still_allows(struct api *a, struct slice user, enum auth_need need, struct slice key,
+                         struct slice range_end);
+
 /* Append a name or key for an explanation: printable, quoted, and cut if it is long. */
 void access_append_quoted(struct buf *out, struct slice s);
 

@@ -8,8 +8,37 @@
 #include "server/v3/postpone.h"
 #include "server/v3/preload.h"
 #include "server/v3/token_cache.h"
+#include "server/v3/watch.h"
 
 #include <stdlib.h>
+
+/* End a download whose user has lost the right to it. Watches and observers check their keys before
+ * each event, but by then a deleted user's name may belong to somebody else. */
+static void recheck_stream(void *arg, struct rpc_call *call)
+{
+    static const struct slice none = {0};
+    struct api *a = arg;
+    const struct user_load *u = call->gated.owner;
+    bool allowed = true;
+    if (call_is_method(call, METHOD_WATCH)) {
+        watch_recheck_user(call);
+    } else if (u && call_is_method(call, METHOD_OBSERVE)) {
+        allowed = auth_has_user(state_auth(a->state), u->name);
+    } else if (u && call_is_method(call, METHOD_RANGE_STREAM)) {
+        const struct pb_range_request *r = api_range_stream_request(call);
+        allowed = access_still_allows(a, u->name, AUTH_READ, r->key, r->range_end);
+    } else if (u && call->method->spec->guard == WIRE_SNAPSHOT) {
+        allowed = access_still_allows(a, u->name, AUTH_SNAPSHOT, none, none);
+    }
+    if (!allowed)
+        rpc_gate_reject(call, ETCD_PERMISSION_DENIED,
+                        "the user has lost the permission for this call");
+}
+
+static bool admit(void *arg, struct rpc_call *call, struct slice message)
+{
+    return access_admit(arg, call, message) && user_share_admit(arg, call, message);
+}
 
 static void applied(struct member_observer *o, struct state *s, const struct wal_entry *e,
                     struct member_proposal *p, const struct state_reply *reply, uint64_t took_ns)
@@ -19,7 +48,8 @@ static void applied(struct member_observer *o, struct state *s, const struct wal
     (void)e;
     if (api_is_write(p))
         latency_apply(a, p->field, took_ns, reply->error == ETCD_OK);
-    throttle_applied(&a->throttle);
+    if (throttle_applied(&a->throttle) && access_has_users(a))
+        rpc_gate_each_stream(a->rpc, recheck_stream);
     if (a->hooks)
         a->hooks->applied(a->hooks);
 }
@@ -90,7 +120,7 @@ struct api *api_new(const struct api_options *opt)
         .has_users = access_has_users,
         .defers = readiness_defers,
         .gate = &a->throttle.gate,
-        .admit = access_admit,
+        .admit = admit,
         .stalled = explain_stall,
         .message_max = opt->request_bytes_max + RPC_MESSAGE_OVERHEAD,
         .budget = opt->budget,

@@ -20,6 +20,8 @@
 
 #include <stdlib.h>
 
+#define LOGGED_NAME_MAX 256u /* anybody can send a name of any length */
+
 /* ---- What needs no password ---- */
 
 struct auth_read {
@@ -421,15 +423,20 @@ static void draw_token(struct pool_work *w, struct buf *out)
     secret_wipe(random, sizeof(random));
 }
 
+static void log_failure(struct api *a, const struct rpc_call *call, struct slice user)
+{
+    user.n = user.n < LOGGED_NAME_MAX ? user.n : LOGGED_NAME_MAX;
+    if (log_limit_first(&a->failed_logins, user, call->method->spec->path))
+        log_warn(a->opt.env->log, a->failed_logins.event, "user", BYTES(user), "peer",
+                 BYTES(rpc_call_peer(call)));
+}
+
 static void password_checked(struct password_job *j)
 {
     struct pool_work *w = work_of(j);
     struct buf token = {0};
     if (w->rc != RC_OK) {
-        struct log_limit *failed = &w->job.api->failed_logins;
-        if (log_limit_first(failed, secret_slice(&w->name), w->call->method->spec->path))
-            log_warn(w->job.api->opt.env->log, failed->event, "user",
-                     BYTES(secret_slice(&w->name)));
+        log_failure(w->job.api, w->call, secret_slice(&w->name));
         pool_refuse(w, ETCD_AUTH_FAILED, NULL);
         return;
     }
@@ -467,6 +474,8 @@ static void login_now(struct api *a, struct rpc_call *call, void *request)
     struct slice hash;
     enum etcd_error e = auth_password_of(state_auth(a->state), r->name, &hash);
     if (e != ETCD_OK) {
+        if (e != ETCD_AUTH_NOT_ENABLED)
+            log_failure(a, call, r->name);
         rpc_fail_etcd(call, e, NULL);
         return;
     }

@@ -1,6 +1,6 @@
 /* The Election service (etcd's v3election.proto). */
 #include "core/base/mem.h"
-#include "server/v3/inner.h"
+#include "server/v3/access.h"
 #include "server/v3/lock_waiter.h"
 
 #include <stdlib.h>
@@ -215,11 +215,11 @@ struct observer {
     struct buf prefix;
     struct buf end;
     struct buf leader; /* its key; empty: there is none */
-    size_t charged;    /* bytes counted in the budget */
+    struct user_share_charge charged;
     int64_t shown;     /* revision of the last range; it may be later than changes that the listener
                           reports */
-    uint64_t authorized; /* the limits_generation at the last range */
-    bool behind;         /* the client reads slowly; the latest leader is read when it continues */
+    struct buf caller; /* see access_note_user */
+    bool behind;       /* the client reads slowly; the latest leader is read when it continues */
 };
 
 static void free_state(struct observer *o)
@@ -227,7 +227,8 @@ static void free_state(struct observer *o)
     internal_call_cancel(&o->internal_call);
     listener_end(&o->listener);
     throttle_watch_end(&o->user);
-    api_charge(o->api, &o->charged, 0);
+    user_share_release(o->api, &o->charged);
+    buf_fini(&o->caller);
     buf_fini(&o->prefix);
     buf_fini(&o->end);
     buf_fini(&o->leader);
@@ -253,7 +254,6 @@ static void read_leader(struct observer *o)
     const struct pb_range_request first = lock_waiter_first(&o->prefix, &o->end);
     if (o->internal_call.call)
         return;
-    o->authorized = limits_generation(o->api->state);
     internal_call_begin(&o->internal_call, o->api, o->call, PATH_RANGE, &wire_range_request,
                         &first);
 }
@@ -267,9 +267,10 @@ static void on_change(struct listener *l, const struct change *change)
     if (o->internal_call.call || o->behind || (o->leader.n > 0 && !of_leader) ||
         change->rev.main <= o->shown)
         return;
-    /* With `tenants`, a range checks the permission again after a change of users or roles. */
-    if (change->deleted ||
-        (limits_has_tenants(o->api->state) && o->authorized != limits_generation(o->api->state))) {
+    /* Without permission or memory, the range fails and ends the stream. */
+    if (change->deleted || user_share_room(o->api, o->call, SHARE_EVENTS) == 0 ||
+        !access_still_allows(o->api, buf_slice(&o->caller), AUTH_READ, buf_slice(&o->prefix),
+                             buf_slice(&o->end))) {
         buf_clear(&o->leader);
         read_leader(o);
     } else if (rpc_queued(o->call) > RPC_QUEUED_MAX) {
@@ -316,7 +317,9 @@ void serve_observe(void *arg, struct rpc_call *call, struct slice message)
     o->internal_call.done = first_seen;
     o->listener.changed = on_change;
     lock_waiter_prefix(r.name, &o->prefix, &o->end);
-    api_charge(a, &o->charged, sizeof(*o) + 2 * (o->prefix.n + o->end.n)); /* the listener's, too */
+    access_note_user(a, call, &o->caller);
+    /* The listener has copies of the keys. */
+    user_share_hold(a, call, &o->charged, sizeof(*o) + 2 * (o->prefix.n + o->end.n));
     rpc_message_done(call);
     call->user = o;
     listener_begin(&o->listener, state_kv(a->state), buf_slice(&o->prefix), buf_slice(&o->end));

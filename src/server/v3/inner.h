@@ -14,6 +14,7 @@
 #include "server/v3/readiness.h"
 #include "server/v3/throttle.h"
 #include "server/v3/user_queue.h"
+#include "server/v3/user_share.h"
 
 #include <stdatomic.h>
 
@@ -45,11 +46,12 @@ struct api {
     size_t preloads_n;
     struct list postponed; /* reads that wait for the tombstones of a lease (postpone.h) */
     size_t pool_jobs;      /* number of password hashing jobs, queued or running (passwords.c) */
-    struct user_queue passwords;    /* password jobs that wait for a worker */
-    unsigned passwords_now;         /* number of passwords being hashed */
-    atomic_bool closing;            /* set at shutdown, so that running worker jobs stop early */
-    struct log_limit denials;       /* rate limit of the log event auth.denied */
-    struct log_limit failed_logins; /* rate limit of the log event auth.login_failed */
+    struct user_queue passwords;      /* password jobs that wait for a worker */
+    unsigned passwords_now;           /* number of passwords being hashed */
+    atomic_bool closing;              /* set at shutdown, so that running worker jobs stop early */
+    struct log_limit denials;         /* rate limit of the log event auth.denied */
+    struct log_limit failed_logins;   /* rate limit of the log event auth.login_failed */
+    struct log_window invalid_tokens; /* rate limit of the log event auth.invalid_token */
     struct cached_token *cached_tokens; /* recently verified JWTs (token_cache.c) */
     struct {
         struct buf text; /* zero-terminated; empty until first computed */
@@ -87,14 +89,8 @@ MUST_USE bool api_decode(struct rpc_call *call, const struct wire_message *m, st
 /* Return the maximum bytes of key-value pairs that a response may hold at present, if the response
  * is built in memory and not streamed. */
 size_t api_reply_room(const struct api *a);
-/* Set the number of bytes that one object counts against the memory budget for connections.
- * *charged holds that object's previous amount and is updated. */
-static inline void api_charge(struct api *a, size_t *charged, size_t bytes)
-{
-    if (a->opt.budget)
-        a->opt.budget->used += bytes - *charged;
-    *charged = bytes;
-}
+/* Like api_reply_room, within the share of the call's user. */
+size_t api_call_room(const struct api *a, const struct rpc_call *call);
 /* Return true if the memory budget allows a response of this size; small responses are always
  * allowed. Otherwise fail the call and return false. */
 MUST_USE bool api_has_room(struct api *a, struct rpc_call *call, size_t bytes);
@@ -167,10 +163,12 @@ void api_begin_views(struct api *a);
 void api_stop_views(struct api *a);
 
 /* Reserve one of the API_LAZY_RANGES_MAX slots for large range responses, and this many bytes of
- * the memory budget. Returns false if either is exhausted. */
-MUST_USE bool api_acquire_range_slot(struct api *a, size_t bytes);
-void api_release_range_slot(struct api *a, size_t bytes);
+ * the memory budget. If either is exhausted, fail the call and return false. */
+MUST_USE bool api_acquire_range_slot(struct api *a, struct rpc_call *call,
+                                     struct user_share_charge *c, size_t bytes);
+void api_release_range_slot(struct api *a, struct user_share_charge *c);
 void api_stop_range_streams(struct api *a);
+const struct pb_range_request *api_range_stream_request(const struct rpc_call *call);
 
 /* Handlers of the gRPC methods (rpc_method.serve and rpc_method.stream). */
 void serve_range(void *arg, struct rpc_call *call, struct slice message);

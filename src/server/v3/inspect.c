@@ -1,5 +1,6 @@
 /* The service moatpb.Inspect, an extension that etcd does not have. It reports space usage by key
  * prefix, the busiest prefixes, slow watchers and the largest leases. */
+#include "core/base/compare.h"
 #include "core/env/metrics.h"
 #include "db/mvcc/usage.h"
 #include "db/mvcc/watch.h"
@@ -106,7 +107,8 @@ void serve_usage(void *arg, struct rpc_call *call, struct slice message)
                                        .groups_max = r.limit ? (size_t)r.limit : GROUPS_DEFAULT},
                &u);
     usage_sort(&u);
-    reply_usage(a, call, &u);
+    if (user_share_admit_visits(call, min_u64(u.n + u.direct.revisions, USAGE_STEPS_MAX)))
+        reply_usage(a, call, &u);
     usage_fini(&u);
 }
 

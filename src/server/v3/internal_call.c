@@ -83,6 +83,7 @@ void internal_call_begin(struct internal_call *e, struct api *a, const struct rp
                                       .transport = e,
                                       .token = client->token,
                                       .name = client->name,
+                                      .peer = rpc_call_peer(client),
                                       .origin = (uintptr_t)e,
                                       .internal = true});
     rpc_calls.message(call, &body); /* e may be gone after */

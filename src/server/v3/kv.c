@@ -27,7 +27,7 @@ struct lazy_range {
     struct api *api;
     struct kv_range range;
     struct buf header;
-    size_t charged; /* bytes counted in the budget */
+    struct user_share_charge charged;
 };
 
 static struct lazy_range *lazy_of(struct range_cursor *a)
@@ -56,12 +56,11 @@ static void range_ready(struct range_cursor *a)
 /* Release its place and its bytes of the budget. May be repeated. */
 static void vacate(struct lazy_range *l)
 {
-    if (l->charged == 0)
+    if (l->charged.bytes == 0)
         return;
     kv_range_close(&l->range);
     buf_fini(&l->header);
-    api_release_range_slot(l->api, l->charged);
-    l->charged = 0;
+    api_release_range_slot(l->api, &l->charged);
 }
 
 /* Half of a message is out, so the stream must end with an error. Its source may live on for a
@@ -96,23 +95,29 @@ static void range_taken(struct rpc_source *source)
     range_cursor_moved(&CONTAINER_OF(source, struct lazy_range, source)->cursor);
 }
 
-bool api_acquire_range_slot(struct api *a, size_t bytes)
+bool api_acquire_range_slot(struct api *a, struct rpc_call *call, struct user_share_charge *c,
+                            size_t bytes)
 {
-    struct http_budget *budget = a->opt.budget;
+    const struct http_budget *budget = a->opt.budget;
+    if (!user_share_admit_bytes(a, call, bytes + API_WHOLE_BYTES_MAX)) /* with the first part */
+        return false;
     if (a->lazy_ranges >= API_LAZY_RANGES_MAX)
         range_cursors_make_room(&a->cursors);
-    if (a->lazy_ranges >= API_LAZY_RANGES_MAX || (budget && budget->used + bytes > budget->max))
+    if (a->lazy_ranges >= API_LAZY_RANGES_MAX ||
+        (budget && budget->used + bytes > http_budget_large_max(budget))) {
+        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                      "too many large responses are being sent at once; set a limit on the range, "
+                      "or try again");
         return false;
+    }
     a->lazy_ranges++;
-    if (budget)
-        budget->used += bytes;
+    user_share_hold(a, call, c, bytes);
     return true;
 }
 
-void api_release_range_slot(struct api *a, size_t bytes)
+void api_release_range_slot(struct api *a, struct user_share_charge *c)
 {
-    if (a->opt.budget)
-        a->opt.budget->used -= bytes;
+    user_share_release(a, c);
     a->lazy_ranges--;
 }
 
@@ -123,18 +128,16 @@ static void reply_lazily(struct api *a, struct rpc_call *call, struct kv_range *
     static const struct range_cursor_ops cursor_ops = {
         .read = read_range, .unpin = unpin_range, .ready = range_ready, .lost = range_lost};
     size_t bytes = sizeof(struct lazy_range) + kv_range_held(range);
-    if (!api_acquire_range_slot(a, bytes)) {
+    struct user_share_charge charged;
+    if (!api_acquire_range_slot(a, call, &charged, bytes)) {
         kv_range_close(range);
-        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                      "too many large responses are being sent at once; set a limit on the range, "
-                      "or try again");
         return;
     }
     struct lazy_range *l = mem_zalloc(sizeof(*l));
     l->source.ops = &ops;
     l->api = a;
     l->range = *range;
-    l->charged = bytes;
+    l->charged = charged;
     codec_header(header, &l->header);
     kv_range_pin(&l->range);
     range_cursor_begin(&l->cursor, &a->cursors, &cursor_ops, l->range.at);
@@ -221,7 +224,7 @@ void serve_range(void *arg, struct rpc_call *call, struct slice message)
     enum etcd_error e = check_range(r);
     if (e != ETCD_OK)
         rpc_fail_etcd(call, e, NULL);
-    else
+    else if (user_share_admit_range(a, call, r))
         api_read(a, call, r->serializable, range_now, r);
 }
 
@@ -293,7 +296,8 @@ static void load_and_propose(struct api *a, struct rpc_call *call, enum raft_req
 {
     struct reading_write *w = arena_alloc(&call->arena, sizeof(*w));
     *w = (struct reading_write){field, message, op};
-    preload_run(a, call, try_write, w);
+    if (user_share_admit_op(a, call, op))
+        preload_run(a, call, try_write, w);
 }
 
 /*~ 3. A put: decode it, check what does not depend on earlier log entries, and propose it. The
@@ -346,7 +350,7 @@ static void try_read_txn(struct api *a, struct rpc_call *call, void *request, st
     if (load && kv_load_is_needed(load))
         return;
     struct state_reply reply = {.raft_term = consensus_term(a->consensus),
-                                .room = api_reply_room(a),
+                                .room = api_call_room(a, call),
                                 .skip_body = rpc_gone(call)};
     rpc_body_begin(&reply.body);
     state_read_txn(a->state, request, &reply);
@@ -404,17 +408,19 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
     if (!decode_txn(a, call, message, r))
         return;
     enum etcd_error e = check_txn(r, a->opt.txn_ops_max);
-    if (e != ETCD_OK)
+    const struct pb_request_op op = {.request_case = PB_OP_TXN, .request_txn = r};
+    if (e != ETCD_OK) {
         rpc_fail_etcd(call, e, NULL);
-    else if (!work_is_within_limit(state_kv(a->state), r))
-        rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
-                      "the transaction would scan too many keys because its ranges overlap; split "
-                      "the transaction, or set a limit on its ranges");
-    else if (txn_is_read_only(r))
+    } else if (!work_is_within_limit(state_kv(a->state), r)) {
+        if (access_allows_txn(a, call, r)) /* the refusal reveals how many keys the ranges have */
+            rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
+                          "the transaction would scan too many keys because its ranges overlap; "
+                          "split the transaction, or set a limit on its ranges");
+    } else if (!txn_is_read_only(r)) {
+        load_and_propose(a, call, RAFT_REQUEST_TXN, message, op);
+    } else if (user_share_admit_op(a, call, op)) {
         api_read(a, call, txn_is_serializable(r), read_txn_now, r);
-    else
-        load_and_propose(a, call, RAFT_REQUEST_TXN, message,
-                         (struct pb_request_op){.request_case = PB_OP_TXN, .request_txn = r});
+    }
 }
 
 void serve_compact(void *arg, struct rpc_call *call, struct slice message)

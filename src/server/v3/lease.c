@@ -94,6 +94,8 @@ static void time_to_live_now(struct api *a, struct rpc_call *call, void *request
         access_deny(a, call, e, NULL);
         return;
     }
+    if (r->keys && l && !user_share_admit_visits(call, l->key_n))
+        return;
     struct time_to_live *t = arena_alloc(&call->arena, sizeof(*t));
     *t = (struct time_to_live){
         .ask = {.done = time_to_live_known}, .api = a, .call = call, .request = r};
@@ -164,7 +166,8 @@ void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
     struct api *a = arg;
     const struct leases *all = state_leases(a->state);
     struct pb_lease_leases_request r;
-    if (!api_decode(call, &wire_lease_leases_request, message, &r))
+    if (!api_decode(call, &wire_lease_leases_request, message, &r) ||
+        !user_share_admit_visits(call, leases_count(all)))
         return;
     struct slice owner = {0};
     enum etcd_error e = choose_owner(a, call, &owner);

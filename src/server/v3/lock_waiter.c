@@ -260,7 +260,7 @@ void lock_waiter_begin(struct lock_waiter *c)
 {
     const struct pb_lease_grant_request session = {.ttl = LOCK_SESSION_TTL};
     c->internal_call.done = on_answer;
-    api_charge(c->api, &c->charged, sizeof(*c) + NAME_COPIES * c->name.n);
+    user_share_hold(c->api, c->client, &c->charged, sizeof(*c) + NAME_COPIES * c->name.n);
     lock_waiter_prefix(c->name, &c->prefix, &c->prefix_end);
     if (c->lease == 0)
         call_kv(c, PATH_GRANT, &wire_lease_grant_request, &session, granted);
@@ -272,7 +272,7 @@ void lock_waiter_end(struct lock_waiter *c)
 {
     internal_call_cancel(&c->internal_call);
     stop_listening(c);
-    api_charge(c->api, &c->charged, 0);
+    user_share_release(c->api, &c->charged);
     buf_fini(&c->key);
     buf_fini(&c->prefix);
     buf_fini(&c->prefix_end);

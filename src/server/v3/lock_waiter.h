@@ -10,6 +10,7 @@
 
 #include "db/mvcc/watch.h"
 #include "server/v3/internal_call.h"
+#include "server/v3/user_share.h"
 
 /* TTL in seconds of the lease that is created if a request names no lease. */
 #define LOCK_SESSION_TTL 60
@@ -35,7 +36,7 @@ struct lock_waiter {
     void (*step)(struct lock_waiter *c, struct slice message);
     struct buf prefix;
     struct buf prefix_end;
-    size_t charged;         /* bytes counted against the memory budget */
+    struct user_share_charge charged;
     struct listener before; /* watches the preceding key in the queue */
     struct listener own;
 };

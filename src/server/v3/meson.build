@@ -36,6 +36,7 @@ lib = static_library(folder.underscorify(), files(
   'token_cache.c',
   'user_load.c',
   'user_queue.c',
+  'user_share.c',
   'user_usage.c',
   'voters.c',
   'watch.c',

@@ -25,8 +25,8 @@ struct range_stream {
     struct pb_range_request request; /* borrows from the message */
     struct kv_range range;
     struct range_cursor cursor;
-    bool open;      /* range is, and holds a place */
-    size_t charged; /* bytes counted in the budget */
+    bool open; /* range is, and holds a place */
+    struct user_share_charge charged;
 };
 
 static void free_stream(struct range_stream *s)
@@ -35,7 +35,7 @@ static void free_stream(struct range_stream *s)
     list_remove(&s->postponed.link);
     if (s->open) {
         kv_range_close(&s->range);
-        api_release_range_slot(s->api, s->charged);
+        api_release_range_slot(s->api, &s->charged);
     }
     range_cursor_end(&s->cursor);
     list_remove(&s->link);
@@ -151,15 +151,12 @@ static void open_range(struct range_stream *s)
         return;
     }
     size_t bytes = sizeof(*s) + kv_range_held(&s->range) + API_RANGE_PART_BYTES;
-    if (!api_acquire_range_slot(a, bytes)) {
+    if (!api_acquire_range_slot(a, call, &s->charged, bytes)) {
         kv_range_close(&s->range);
-        fail(s, ETCD_REQUEST_TOO_MANY_REQUESTS,
-             "too many large responses are being sent at once; set a limit on the range, or try "
-             "again");
+        free_stream(s);
         return;
     }
     s->open = true;
-    s->charged = bytes;
     kv_range_pin(&s->range);
     range_cursor_begin(&s->cursor, &a->cursors, &cursor_ops, s->range.at);
     s->range.load = &s->cursor.load;
@@ -214,6 +211,8 @@ void serve_range_stream(void *arg, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, e, NULL);
         return;
     }
+    if (!user_share_admit_range(a, call, &r))
+        return;
     struct range_stream *s = mem_zalloc(sizeof(*s));
     s->api = a;
     s->call = call;
@@ -228,6 +227,11 @@ void serve_range_stream(void *arg, struct rpc_call *call, struct slice message)
     /* S may be gone after. */
     else
         member_read(a->member, &s->waiting);
+}
+
+const struct pb_range_request *api_range_stream_request(const struct rpc_call *call)
+{
+    return &((const struct range_stream *)call->user)->request;
 }
 
 void api_stop_range_streams(struct api *a)

@@ -17,6 +17,11 @@ static void read_done(struct member_read *waiting, enum rc rc)
     bool leaderless = r->call->method->spec->leader && consensus_leader(r->api->consensus) == 0;
     if (rc != RC_OK || r->call->method->spec->entry) /* Range and Txn count their own success */
         latency_read(r->api, r->call->method->spec, r->call->in.begun_ns, rc == RC_OK);
+    /* Many reads fall due at once, and none had a response when it was admitted. */
+    if (rc == RC_OK && r->api->throttle.by_user &&
+        !request_cost_estimate(r->call->method->spec, 0).exempt &&
+        !user_share_admit_bytes(r->api, r->call, 0))
+        return;
     if (rc == RC_OK)
         r->fn(r->api, r->call, r->request);
     else if (rc == RC_TIMEOUT)

@@ -1,5 +1,6 @@
 /* Helpers that answer a call: with a message, or with an error if the request is malformed or there
  * is no memory for the response. */
+#include "core/base/compare.h"
 #include "server/v3/access.h"
 
 #include <stdio.h>
@@ -41,21 +42,32 @@ bool api_decode(struct rpc_call *call, const struct wire_message *m, struct slic
 size_t api_reply_room(const struct api *a)
 {
     const struct http_budget *budget = a->opt.budget;
-    uint64_t left = budget && budget->used < budget->max ? budget->max - budget->used : 1;
-    return !budget || left > STATE_REPLY_BYTES_MAX ? STATE_REPLY_BYTES_MAX : (size_t)left;
+    if (!budget)
+        return STATE_REPLY_BYTES_MAX;
+    uint64_t used = budget->used;
+    if (used + API_WHOLE_BYTES_MAX < http_budget_large_max(budget))
+        return min_u64(http_budget_large_max(budget) - used, STATE_REPLY_BYTES_MAX);
+    return used < budget->max ? min_u64(budget->max - used, API_WHOLE_BYTES_MAX) : 1;
+}
+
+size_t api_call_room(const struct api *a, const struct rpc_call *call)
+{
+    return min_u64(api_reply_room(a),
+                   max_u64(user_share_room(a, call, SHARE_LARGE), API_WHOLE_BYTES_MAX));
 }
 
 bool api_has_room(struct api *a, struct rpc_call *call, size_t bytes)
 {
     struct state_reply none = {.too_large = true};
     if (bytes <= API_WHOLE_BYTES_MAX || bytes <= api_reply_room(a))
-        return true;
+        return user_share_admit_bytes(a, call, bytes);
     api_refuse_reply(a, call, &none);
     return false;
 }
 
 void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *reply)
 {
+    call->gated.sent += reply->body.n; /* building it was work, too */
     buf_fini(&reply->body);
     if (reply->error == ETCD_NO_SPACE) /* the alarm was on its way when this was proposed */
         rpc_fail_etcd(call, reply->error, api_explain_space(a, call));

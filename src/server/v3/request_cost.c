@@ -7,6 +7,8 @@
 enum {
     PUT_KEY = 1,
     PUT_IGNORE_VALUE = 5,
+    COMPARE_RANGE_END = 64,
+    TXN_COMPARE = 1,
     TXN_SUCCESS = 2,
     TXN_FAILURE = 3,
     OP_RANGE = 1,
@@ -37,6 +39,15 @@ static uint64_t rewritten_bytes(struct slice put, const struct stored_sizes *sto
             keeps_value = f.value != 0;
     }
     return keeps_value && key.n > 0 ? stored->size_of(stored->arg, key) : 0;
+}
+
+static bool compares_range(struct slice compare)
+{
+    struct scan_field f;
+    while (scan_next(&compare, &f) == RC_OK)
+        if (f.tag == SCAN_TAG(COMPARE_RANGE_END, SCAN_BYTES) && f.bytes.n > 0)
+            return true;
+    return false;
 }
 
 static void add_txn(struct slice txn, const struct stored_sizes *stored, unsigned depth,
@@ -71,7 +82,9 @@ static void add_txn(struct slice txn, const struct stored_sizes *stored, unsigne
     struct operations failure = {0};
     struct scan_field f;
     while (depth < WIRE_DEPTH_MAX && scan_next(&txn, &f) == RC_OK) {
-        if (f.tag == SCAN_TAG(TXN_SUCCESS, SCAN_BYTES))
+        if (f.tag == SCAN_TAG(TXN_COMPARE, SCAN_BYTES))
+            sum->reads += compares_range(f.bytes);
+        else if (f.tag == SCAN_TAG(TXN_SUCCESS, SCAN_BYTES))
             add_operation(f.bytes, stored, depth, &success);
         else if (f.tag == SCAN_TAG(TXN_FAILURE, SCAN_BYTES))
             add_operation(f.bytes, stored, depth, &failure);

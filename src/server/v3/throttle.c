@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "server/v3/access.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define DELAY_NS     ((uint64_t)THROTTLE_DELAY_MS * NS_PER_MS)
@@ -414,21 +415,29 @@ static bool arrive(struct rpc_call *call, const struct request_cost *cost, size_
 }
 
 /* Replace the estimated cost of a large request by its real cost. */
-static bool settle(struct ticket *k, const struct request_cost *cost)
+static bool settle(struct ticket *k, const struct request_cost *cost, size_t bytes)
 {
-    struct user_load *u = k->call->gated.owner;
+    struct rpc_call *call = k->call;
+    struct user_load *u = call->gated.owner;
     if (k->state == TICKET_WAITING) {
         k->cost = *cost;
         k->estimated = false;
         return true;
     }
+    /* The estimate of a transaction has no reads, so the request has yet to wait for them. */
+    struct request_cost paid = *cost;
+    struct request_cost owed = {0};
+    if (k->cost.amount[RATE_READS] == 0) {
+        owed.amount[RATE_READS] = paid.amount[RATE_READS];
+        paid.amount[RATE_READS] = 0;
+    }
     if (u->limits.enforce) {
-        charge(u, cost, 1);
+        charge(u, &paid, 1);
         charge(u, &k->cost, -1);
     }
-    user_load_count(u, cost, env_now_ns(u->all->env));
-    drop_ticket(k->call);
-    return false;
+    user_load_count(u, &paid, env_now_ns(u->all->env));
+    drop_ticket(call);
+    return owed.amount[RATE_READS] > 0 && arrive(call, &owed, bytes, false);
 }
 
 /* The internal calls of a lock or an election are covered by the client's request. */
@@ -452,7 +461,7 @@ static bool holds(struct rpc_gate *gate, struct rpc_call *call, struct slice mes
                                          : request_cost_of(call->method->spec, message, &stored);
     struct ticket *k = call->gated.ticket;
     if (k && k->state != TICKET_REFUSED)
-        return settle(k, &cost);
+        return settle(k, &cost, message.n);
     drop_ticket(call);
     return arrive(call, &cost, message.n, false);
 }
@@ -467,8 +476,7 @@ static bool holds_large(struct rpc_gate *gate, struct rpc_call *call, size_t byt
 
 static void charge_response(struct user_load *u, const struct rpc_call *call)
 {
-    bool reads = call_is_method(call, METHOD_RANGE) || call_is_method(call, METHOD_RANGE_STREAM) ||
-                 call_is_method(call, METHOD_TXN);
+    bool reads = !rpc_method_streams(call->method) || call_is_method(call, METHOD_RANGE_STREAM);
     if (!reads || call->gated.internal || !limits_rate(u, RATE_READS))
         return;
     token_bucket_refill(&u->buckets[RATE_READS], env_now_ns(u->all->env));
@@ -523,10 +531,10 @@ void throttle_fini(struct throttle *t)
     user_loads_fini(&t->users);
 }
 
-void throttle_applied(struct throttle *t)
+bool throttle_applied(struct throttle *t)
 {
     if (t->users.generation == limits_generation(t->users.state))
-        return;
+        return false;
     read_settings(t);
     uint64_t now = env_now_ns(t->users.env);
     for (struct user_load *u = NULL; (u = user_load_after(&t->users, u));) {
@@ -534,6 +542,7 @@ void throttle_applied(struct throttle *t)
         if (u->queues.waiting > 0)
             wake_by(u, now);
     }
+    return true;
 }
 
 /* ---- Watches ---- */
@@ -545,6 +554,10 @@ bool throttle_watch_begin(struct throttle *t, struct rpc_call *call, struct user
     const struct ticket *k = call->gated.ticket;
     if (u && k && k->state == TICKET_REFUSED) {
         user_load_explain(u, k->cause, explain);
+        return false;
+    }
+    if (!user_share_allows(t->api, call, SHARE_LARGE, 0)) {
+        snprintf(explain, USER_LOAD_TEXT_MAX, "%s", user_share_explanation);
         return false;
     }
     if (u && u->watches >= u->limits.max[PB_LIMIT_KIND_WATCHES]) {

@@ -47,8 +47,8 @@ struct throttle {
 
 void throttle_init(struct throttle *t, struct api *a);
 void throttle_fini(struct throttle *t); /* no call may be open */
-/* Call after each applied entry, which may have changed limits or users. */
-void throttle_applied(struct throttle *t);
+/* Call after each applied entry. Returns true if it has changed limits, users or roles. */
+bool throttle_applied(struct throttle *t);
 
 /* Count a new watch of the call's user. Returns true and sets *user, which must later be passed to
  * throttle_watch_end. If a limit refuses the watch, returns false and writes the explanation. */

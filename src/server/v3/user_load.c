@@ -28,12 +28,11 @@ static void free_load(struct user_loads *all, struct user_load *u)
     free(u);
 }
 
-static bool has_user(struct state *s, struct slice name)
+static enum etcd_error check_root(struct state *s, struct slice name)
 {
     struct auth_denial why;
     const struct auth_who who = {.user = name};
-    return auth_may(state_auth(s), &who, AUTH_ROOT, (struct slice){0}, (struct slice){0}, &why) !=
-           ETCD_USER_NOT_FOUND;
+    return auth_may(state_auth(s), &who, AUTH_ROOT, (struct slice){0}, (struct slice){0}, &why);
 }
 
 /* Certificates can have any name, and users are deleted, so the map would grow for ever. */
@@ -41,7 +40,8 @@ static void sweep(struct user_loads *all)
 {
     for (struct user_load *u = user_load_after(all, NULL), *next; u; u = next) {
         next = user_load_after(all, u);
-        if (u->calls + u->watches + u->connections == 0 && !has_user(all->state, u->name))
+        if (u->calls + u->watches + u->connections + u->held == 0 &&
+            check_root(all->state, u->name) == ETCD_USER_NOT_FOUND)
             free_load(all, u);
     }
     all->sweep_at = 2 * all->by_name.n + SWEEP_MIN;
@@ -61,6 +61,8 @@ void user_loads_init(struct user_loads *all, struct env *env, struct state *stat
         .env = env, .state = state, .generation = limits_generation(state), .sweep_at = SWEEP_MIN};
     map_init(&all->by_name, env->rng);
     list_init(&all->conns);
+    log_limit_init(&all->memory_log, env, "limits.exceeded");
+    all->memory_log.method_field = "limit";
 }
 
 void user_loads_fini(struct user_loads *all)
@@ -75,6 +77,7 @@ void user_loads_fini(struct user_loads *all)
         must(u->calls == 0 && u->watches == 0);
         free_load(all, u);
     }
+    log_limit_fini(&all->memory_log);
     map_fini(&all->by_name);
 }
 
@@ -123,13 +126,17 @@ void user_load_refresh(struct user_load *u)
     const struct user_limits before = u->limits;
     u->generation = u->all->generation;
     u->limits = limits_of(u->all->state, u->name);
+    u->root = check_root(u->all->state, u->name) == ETCD_OK;
     u->rated = false;
     u->rewrites_paid = 0;
     for (size_t r = 0; r < RATE_COUNT; r++) {
         uint64_t rate = u->limits.max[PB_LIMIT_KIND_WRITES + r];
         u->rated = u->rated || rate != LIMIT_NONE;
-        if (rate != before.max[PB_LIMIT_KIND_WRITES + r] || u->limits.enforce != before.enforce)
-            u->buckets[r] = token_bucket_full(rate, env_now_ns(u->all->env));
+        if (rate == before.max[PB_LIMIT_KIND_WRITES + r] && u->limits.enforce == before.enforce)
+            continue;
+        u->buckets[r] = token_bucket_full(rate, env_now_ns(u->all->env));
+        if (r == RATE_READS)
+            u->visits = u->buckets[r];
     }
 }
 
@@ -205,6 +212,17 @@ void user_load_report(struct user_load *u, enum pb_limit_kind kind)
                                                         .kind = kind,
                                                         .limit = u->limits.max[kind],
                                                         .refused = u->limits.enforce});
+}
+
+void user_load_report_memory(struct user_load *u, uint64_t max)
+{
+    enum limit_outcome outcome = u->limits.enforce ? OUTCOME_REFUSED : OUTCOME_REPORTED;
+    u->outcomes[outcome]++;
+    u->all->outcomes[LIMIT_KINDS][outcome]++;
+    if (log_limit_first(&u->all->memory_log, u->name, USER_LOAD_MEMORY))
+        log_warn(u->all->env->log, u->all->memory_log.event, "user", BYTES(u->name), "limit",
+                 STR(USER_LOAD_MEMORY), "max", U64(max), "action",
+                 STR(u->limits.enforce ? "refused" : "allowed"));
 }
 
 void user_load_explain(const struct user_load *u, enum pb_limit_kind kind,

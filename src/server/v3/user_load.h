@@ -17,6 +17,8 @@
 /* Recent rates are measured over one to two periods of this length. */
 #define USER_LOAD_PERIOD_MS 5000u
 #define USER_LOAD_TEXT_MAX  400u /* buffer size for an explanation */
+/* The name of the share of memory in logs and metrics. It is not a setting. */
+#define USER_LOAD_MEMORY "memory"
 
 /* What happened to a request beyond a limit. A delayed request may also be refused later. */
 enum limit_outcome { OUTCOME_DELAYED, OUTCOME_REFUSED, OUTCOME_REPORTED, OUTCOME_COUNT };
@@ -30,15 +32,18 @@ struct user_load {
     struct user_loads *all;
     struct slice name;
     uint64_t origin; /* identifies the user in fair queues */
-    /* The struct is freed only while these three are 0. */
+    /* The struct is freed only while these four are 0. */
     uint64_t calls;
     uint64_t watches;
     uint64_t connections;
+    uint64_t held; /* bytes of memory (server/v3/user_share.h) */
 
     uint64_t generation; /* the value of limits_generation for which `limits` is current */
     struct user_limits limits;
+    bool root;
     bool rated;                              /* at least one rate is limited */
     struct token_bucket buckets[RATE_COUNT]; /* valid for the rates that are limited */
+    struct token_bucket visits;              /* like that of the reads, for visited keys only */
 
     uint64_t total[RATE_COUNT]; /* since the member started */
     uint64_t rewrites_paid;     /* request_cost.rewritten of the puts that were not applied yet */
@@ -84,7 +89,8 @@ struct user_loads {
     struct map by_name;
     size_t sweep_at; /* when the map has this size, the unused names without a user are removed */
     struct list conns;
-    uint64_t outcomes[LIMIT_KINDS][OUTCOME_COUNT];
+    uint64_t outcomes[LIMIT_KINDS + 1][OUTCOME_COUNT]; /* the last is for USER_LOAD_MEMORY */
+    struct log_limit memory_log;
 };
 
 static inline bool limit_is_rate(enum pb_limit_kind kind)
@@ -119,6 +125,7 @@ uint64_t user_load_recent(struct user_load *u, uint64_t now_ns, uint64_t out[RAT
 
 /* Report a request beyond one of the user's limits (limits_report). */
 void user_load_report(struct user_load *u, enum pb_limit_kind kind);
+void user_load_report_memory(struct user_load *u, uint64_t max);
 /* Write the explanation of a refusal, for the client. */
 void user_load_explain(const struct user_load *u, enum pb_limit_kind kind,
                        char out[USER_LOAD_TEXT_MAX]);

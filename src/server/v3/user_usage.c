@@ -178,11 +178,13 @@ void user_usage_metrics(const struct api *a, struct buf *out)
     uint64_t sum = 0;
     metric_family(out, requests, METRIC_COUNTER,
                   "Requests beyond a user's limit that were delayed, refused, or only reported.");
-    for (size_t kind = 0; kind < LIMIT_KINDS; kind++) {
+    for (size_t kind = 0; kind <= LIMIT_KINDS; kind++) {
         for (size_t o = 0; o < OUTCOME_COUNT; o++) {
             char labels[64];
             snprintf(labels, sizeof(labels), "limit=\"%s\",outcome=\"%s\"",
-                     limit_kind_name((enum pb_limit_kind)kind), outcomes[o]);
+                     kind < LIMIT_KINDS ? limit_kind_name((enum pb_limit_kind)kind)
+                                        : USER_LOAD_MEMORY,
+                     outcomes[o]);
             metric_sample(out, requests, labels, loads->outcomes[kind][o]);
         }
     }

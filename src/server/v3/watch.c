@@ -19,8 +19,9 @@ struct watch {
     struct user_load *user; /* the user for whom the watch counts; may be NULL */
     int64_t id;
     int64_t start; /* revision asked for */
-    size_t charged;
+    struct user_share_charge charged;
     uint64_t authorized; /* the limits_generation at which its user was last allowed to read */
+    bool denied; /* its user has lost the permission, and the watch is about to be canceled */
     bool progress_notify;
     bool told; /* it had events since progress was last due */
     bool fragment;
@@ -133,42 +134,41 @@ static struct watch *watch_of(struct watcher *w)
     return CONTAINER_OF(w, struct watch, watcher);
 }
 
-/* etcd checks the permission only when a watch is created. With `tenants`, it is checked again
- * after every change of users or roles. The same applies on a learner, which may have accepted the
- * watch with permissions that were revoked long before. */
+/* etcd checks the permission only when a watch is created. Here it is checked again after every
+ * change of users or roles. A learner may have accepted an anonymous watch long after
+ * authentication was enabled. */
 static bool is_authorized(struct watch *w)
 {
-    struct state *state = w->stream->api->state;
-    bool rechecked = limits_has_tenants(state) || w->stream->on_learner;
-    if (!rechecked || w->authorized == limits_generation(state))
-        return true;
+    struct watch_stream *s = w->stream;
+    uint64_t generation = limits_generation(s->api->state);
+    if (w->denied || w->authorized == generation)
+        return !w->denied;
     const struct interval *keys = w->watcher.interval;
-    const struct auth_who who = {buf_slice(&w->stream->user), auth_revision(state_auth(state))};
-    struct auth_denial why;
-    if (auth_may(state_auth(state), &who, AUTH_READ, keys->from,
-                 keys->open_end ? SLICE_LIT("\0") : keys->to, &why) != ETCD_OK)
-        return false;
-    w->authorized = limits_generation(state);
-    return true;
+    w->authorized = generation;
+    w->denied = (s->on_learner && s->user.n == 0 && access_has_users(s->api)) ||
+                !access_still_allows(s->api, buf_slice(&s->user), AUTH_READ, keys->from,
+                                     keys->open_end ? SLICE_LIT("\0") : keys->to);
+    if (w->denied) { /* a watcher cannot be closed from its callback */
+        s->stopped = true;
+        env_after(s->api->opt.env, &s->retry, 0);
+    }
+    return !w->denied;
 }
 
 static bool can_accept_events(struct watcher *watcher)
 {
     struct watch_stream *s = watch_of(watcher)->stream;
-    if (!is_authorized(watch_of(watcher))) { /* a watcher cannot be closed from its callback */
-        s->stopped = true;
-        if (!timer_active(&s->retry))
-            env_after(s->api->opt.env, &s->retry, 0);
+    if (!is_authorized(watch_of(watcher)))
         return false;
-    }
     const struct http_budget *budget = s->api->opt.budget;
     size_t max = API_WATCH_QUEUE_MAX;
     if (budget && budget->used > budget->max / 2)
-        max = budget->used > budget->max ? 0 : API_WATCH_QUEUE_MIN;
-    if (rpc_queued(s->call) <= max)
+        max = budget->used > http_budget_large_max(budget) ? 0 : API_WATCH_QUEUE_MIN;
+    bool has_share = user_share_room(s->api, s->call, SHARE_EVENTS) > 0;
+    if (has_share && rpc_queued(s->call) <= max)
         return true;
     s->stopped = true;
-    if (max == 0 && !timer_active(&s->retry))
+    if ((max == 0 || !has_share) && !timer_active(&s->retry))
         env_after(s->api->opt.env, &s->retry, (uint64_t)RETRY_MS * NS_PER_MS);
     return false;
 }
@@ -178,6 +178,8 @@ static void events(struct watcher *watcher, const struct watch_events *e)
     struct watch *w = watch_of(watcher);
     struct buf head = {0};
     size_t limit = w->stream->api->opt.request_bytes_max + RPC_MESSAGE_OVERHEAD;
+    if (!is_authorized(w)) /* reading past events can take longer than a revocation */
+        return;
     w->told = true;
     append_head(w, e->revision, false, &head);
     if (w->fragment && head.n + e->encoded->n >= limit)
@@ -282,7 +284,7 @@ static void drop(struct watch *w)
 {
     watcher_close(&w->watcher);
     throttle_watch_end(&w->user);
-    api_charge(w->stream->api, &w->charged, 0);
+    user_share_release(w->stream->api, &w->charged);
     free(w);
 }
 
@@ -314,15 +316,6 @@ static const char *describe_error(enum etcd_error e, char text[ERR_TEXT_MAX])
     snprintf(text, ERR_TEXT_MAX, "rpc error: code = %s desc = %s",
              grpc_code_name(etcd_error_code(e)), etcd_error_text(e));
     return text;
-}
-
-/* While authentication is off, a certificate's name is kept for the time after it is enabled. */
-static void note_user(struct watch_stream *s)
-{
-    struct auth_who who;
-    s->on_learner |= api_is_learner(s->api);
-    if (s->user.n == 0 && access_caller(s->api, s->call, &who) == ETCD_OK)
-        buf_append_slice(&s->user, s->call->token.p ? who.user : s->call->name);
 }
 
 /* Check a request in etcd's order: user, range, ID. NULL: the range may be watched; else the
@@ -375,14 +368,15 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
             s->next_id++;
         id = s->next_id++;
     }
-    note_user(s);
+    s->on_learner |= api_is_learner(s->api);
+    access_note_user(s->api, s->call, &s->user);
     struct watch *w = add(s, id);
     w->user = user;
     w->start = r->start_revision;
     w->progress_notify = r->progress_notify;
     w->fragment = r->fragment;
-    api_charge(s->api, &w->charged,
-               sizeof(*w) + sizeof(struct interval) + r->key.n + r->range_end.n);
+    user_share_hold(s->api, s->call, &w->charged,
+                    sizeof(*w) + sizeof(struct interval) + r->key.n + r->range_end.n);
     watcher_open(&w->watcher, state_kv(s->api->state), r->key, r->range_end, kind_of(r), w->start);
     respond(s, &(struct pb_watch_response){.watch_id = id, .created = true});
 }
@@ -404,7 +398,7 @@ static void cancel(struct watch_stream *s, int64_t id)
 /* Everything up to the current revision was told: no progress ahead of events (etcd#15220). */
 static bool is_current(const struct watch *w)
 {
-    return watcher_is_synced(&w->watcher) &&
+    return !w->denied && watcher_is_synced(&w->watcher) &&
            w->start <= kv_revision(state_kv(w->stream->api->state));
 }
 
@@ -478,6 +472,16 @@ static void resume_watches(struct watch_stream *s)
             revoke(s->v[i]);
         watcher_resume(&s->v[i]->watcher);
     }
+}
+
+void watch_recheck_user(struct rpc_call *call)
+{
+    struct watch_stream *s = call->user;
+    if (s->user.n == 0 || auth_has_user(state_auth(s->api->state), buf_slice(&s->user)))
+        return;
+    for (size_t i = 0; i < s->n; i++)
+        if (!is_over(s->v[i]))
+            (void)is_authorized(s->v[i]);
 }
 
 static void retry_due(struct timer *t)

@@ -24,5 +24,7 @@ struct watcher;
 /* Fill out with a description of the client's watch that owns the watcher w. The slices in out
  * point into that watch. */
 void watch_describe(struct watcher *w, struct pb_slow_watcher *out);
+/* Cancel the watches of a Watch call if its user no longer exists. */
+void watch_recheck_user(struct rpc_call *call);
 
 #endif

@@ -63,7 +63,7 @@ const char *api_explain_late(struct api *a, enum member_why why)
 static void write_begin(struct member_proposal *p, struct state_reply *reply)
 {
     const struct write *w = CONTAINER_OF(p, struct write, proposal);
-    reply->room = api_reply_room(w->api);
+    reply->room = api_call_room(w->api, w->call);
     reply->skip_body = rpc_gone(w->call);
     rpc_body_begin(&reply->body);
 }

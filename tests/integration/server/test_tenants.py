@@ -1,10 +1,12 @@
 """`tenants: true`: leases have owners, and a caller without a user gets nothing."""
 
 import json
+import re
 from pathlib import Path
 
+import h2
 import pb
-from harness import MOAT, Client, check, free_port, has, run, same, test
+from harness import MOAT, Client, check, free_port, has, run, same, test, wait_for
 from invited import Local
 from limits import set_limits
 from tenancy import AUTH, DENIED, FLAGS, KV, LEASE, User, add_user, set_up
@@ -124,6 +126,64 @@ def lost_rights(scratch):
         has(last.cancel_reason, DENIED[1])
         has(bobs.events(1)[0], "+/bob/a")
     same(list(values), [])
+
+
+def leave_unread(wire, token, as_json):
+    """Send 64 transactions that read all of ann's keys."""
+    for stream in range(1, 129, 2):
+        if as_json:
+            block = h2.header_block(
+                (b":method", b"POST"), (b":scheme", b"http"), (b":path", b"/v3/kv/txn"),
+                (b":authority", b"localhost"), (b"authorization", token))
+            body = b'{"success":[{"request_range":{"key":"L2Fubi8=","range_end":"L2FubjA="}}]}'
+            wire.send(h2.frame(h2.HEADERS, h2.END_HEADERS, stream, block) + h2.data(stream, body))
+        else:
+            body = pb.TXN.encode(success=[{"range": {"key": b"/ann/", "range_end": b"/ann0"}}])
+            wire.send(h2.request(stream, KV + "Txn", body, [(b"token", token)]))
+    for _ in range(64):
+        check(wire.until(h2.HEADERS, seconds=60))
+
+
+@test("a user who reads no responses holds only a share of the memory, and is named in the log")
+def unread_responses(scratch):
+    server = started(scratch)
+    set_up(server, tenants=True)
+    ann = User(server, "ann")
+    for i in range(9):
+        ann.put(b"/ann/%d" % i, bytes(1000000))
+
+    def metric(name):
+        page = run(["curl", "-s", "-uroot:root", f"http://{server.address}/metrics"])[1].decode()
+        return float(page.split(f"\n{name} ")[1].split()[0])
+
+    for as_json in (False, True):
+        with h2.Wire(server.address, window=0).settle() as wire:
+            leave_unread(wire, ann.metadata[0][1].encode(), as_json)
+            check(32 << 20 < metric("moat_connection_buffers_bytes") < 65 << 20)
+            User(server, "bob").put(b"/bob/a", bytes(1000000))
+            ann.put(b"/ann/small")
+            same(status_of(f"http://{server.address}/health"), "200")
+        wait_for(lambda: metric("moat_connection_buffers_bytes") < 1 << 20, 30, "released memory")
+    server.logs("limits.exceeded", "user=ann  limit=memory  max=67108864  action=refused")
+    check(metric('moat_limited_requests_total{limit="memory",outcome="refused"}') > 100)
+
+
+@test("denials, failed logins and invalid tokens are logged with the client's address")
+def logged_addresses(scratch):
+    server = started(scratch)
+    set_up(server)
+    ann = User(server, "ann")
+    ann.refused(KV + "Put", key=b"/bob/a")
+    ann.refused("/v3electionpb.Election/Campaign", name=b"/bob/e")
+    ann.refused(AUTH + "Authenticate", name="bob", password="wrong")
+    ann.refused(AUTH + "Authenticate", name="gone\n\x1b" + "x" * 5000, password="wrong")
+    ann.metadata = (("token", "outdated.1"),)
+    ann.refused(KV + "Range", key=b"/ann/a")
+    server.logs("auth.invalid_token")
+    log = server.log()
+    for line in ("denied.*Put", "denied.*Txn", "login_failed.*bob", "login_failed.*gone", "invalid_token"):
+        check(re.search(rf"auth\.{line}.* peer=127\.[\d.]+:\d+", log), f"{line} in {log}")
+    check("outdated" not in log and "\x1b" not in log and "x" * 300 not in log)
 
 
 def client_of(cluster):

@@ -232,6 +232,8 @@ def rights(scratch):
     for path in ("enable", "users", "users/a", "roles", "roles/r"):
         same(*[ask(ours, "GET", f"/v2/{name}/{path}", who=ROOT) for name in ("security", "auth")])
     ours.logs("auth.login_failed", "auth.denied")
+    for event in ("auth.login_failed", "auth.denied"):
+        same(any(event in line and "peer=127." in line for line in ours.log().splitlines()), True, event)
     ours.stop()
     for folder, _, names in os.walk(scratch.path):
         for path in [os.path.join(folder, name) for name in names]:
