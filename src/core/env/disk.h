@@ -22,6 +22,7 @@ enum disk_open {
     DISK_READ = 1,      /* read-only; the default is read and write */
     DISK_CREATE = 2,    /* create if absent, mode 0600 */
     DISK_EXCLUSIVE = 4, /* with DISK_CREATE: fail with RC_EXISTS if the file exists */
+    DISK_UNCACHED = 8,  /* read from the device if possible, and leave nothing in the page cache */
 };
 
 struct disk_ops {

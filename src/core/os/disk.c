@@ -21,6 +21,7 @@
 struct posix_file {
     struct file file;
     int fd;
+    bool uncached;
 };
 
 static int fd_of(struct file *f)
@@ -63,10 +64,19 @@ static enum rc fail(struct err *err, int errnum, const char *verb, const char *p
     return err_set(err, rc, "cannot %s %s: %s; %s", verb, path, reason, advice(rc));
 }
 
+/* The kernel drops only folios that lie wholly in the range, so the range begins at 0. Later pages
+ * stay, because a writer may be appending to them. */
+static void drop_if_uncached(struct file *f, uint64_t end)
+{
+    if (CONTAINER_OF(f, struct posix_file, file)->uncached)
+        (void)posix_fadvise(fd_of(f), 0, (off_t)end, POSIX_FADV_DONTNEED);
+}
+
 static enum rc posix_pread(struct file *f, void *p, size_t n, uint64_t at, size_t *got)
 {
     uint8_t *to = p;
     size_t done = 0;
+    drop_if_uncached(f, at + n);
     while (done < n) {
         ssize_t r = pread(fd_of(f), to + done, n - done, (off_t)(at + done));
         if (r < 0 && errno == EINTR)
@@ -77,6 +87,7 @@ static enum rc posix_pread(struct file *f, void *p, size_t n, uint64_t at, size_
             break;
         done += (size_t)r;
     }
+    drop_if_uncached(f, at + n);
     *got = done;
     return RC_OK;
 }
@@ -203,8 +214,11 @@ static enum rc posix_open(struct disk *d, const char *path, unsigned flags, stru
         return fail(err, errno, flags & DISK_EXCLUSIVE ? "create" : "open", path);
     if (flags & DISK_CREATE)
         write_in_place(fd);
+    if (flags & DISK_UNCACHED)
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); /* no read-ahead */
     struct posix_file *pf = mem_alloc(sizeof(*pf));
-    *pf = (struct posix_file){.file = {.ops = &posix_file_ops}, .fd = fd};
+    *pf = (struct posix_file){
+        .file = {.ops = &posix_file_ops}, .fd = fd, .uncached = flags & DISK_UNCACHED};
     *out = &pf->file;
     return RC_OK;
 }

@@ -251,6 +251,6 @@ void scrub_turn(struct scrub *s)
     }
     env_count(env, wal_damage, 1);
     log_error(env->log, "wal.damaged", "file", STR(path), "offset", U64(d.at), "do",
-              STR("check the disk, and do not restart this member until it logs wal.repaired"));
+              STR("check the disk, and keep this member running until it has removed the file"));
     env_after(env, &s->trim, 0);
 }

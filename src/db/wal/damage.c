@@ -42,7 +42,7 @@ static enum rc check_segment(struct segments *s, const struct segments_found *fo
 {
     AUTO(mem_free_at) char *path = segments_path_seq(s, found->segment->header.seq);
     struct file *file = NULL;
-    enum rc rc = disk_open(s->env->disk, path, DISK_READ, &file, NULL);
+    enum rc rc = disk_open(s->env->disk, path, DISK_READ | DISK_UNCACHED, &file, NULL);
     if (rc != RC_OK && rc != RC_NOT_FOUND)
         return rc; /* a lack of descriptors, for example, is no damage */
     if (rc == RC_OK) {

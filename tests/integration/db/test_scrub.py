@@ -1,6 +1,7 @@
 """The scrub finds damage that no client reads, a damaged WAL segment is trimmed, and doctor reports both."""
 
 import glob
+import mmap
 import os
 import re
 import signal
@@ -73,6 +74,57 @@ def newest_segment(scratch):
     Web(scratch, "--endpoints", server.url).shows("warnings", "damaged WAL segment")
     restarts(server)
     doctor.finds()
+
+
+@test("the scrub finds WAL damage that is on the device but not in the page cache")
+def below_the_cache(scratch):
+    scratch.image("disk", "ext4", 400)
+    server = single(scratch, OFTEN, megabytes=5, data="disk/data")
+    with open(scratch.sub("disk.img"), "r+b") as file, mmap.mmap(file.fileno(), 0) as device:
+        device[device.find(segment(server).read_bytes()[:PAGE]) + 200] ^= 1
+    server.logs("wal.damaged", "wal.repaired")
+
+
+@test("the scrub finds a damaged row, and doctor and the status page follow the repair")
+def database(scratch):
+    cluster = Cluster(scratch, 3, *FAST, OFTEN).start()
+    leader, member = cluster.leader(), cluster.follower()
+    fill(leader)
+    damage(segment(member))  # so that the repair needs a peer
+    member.logs("wal.repaired")
+    others = [m for m in cluster.members if m is not member]
+    for other in others:
+        other.stop()
+        other.flags += ["--snapshot-send-rate=1"]
+    cluster.start_member(*others)
+    cluster.caught_up(member)
+    damage(Path(member.data, "moat/db"))
+    member.logs("storage.damaged")
+    doctor, web = Doctor(scratch, "--endpoints", leader.url), Web(scratch, "--endpoints", leader.url)
+    same(doctor.finds("database-damaged")["where"], "member " + member.name)
+    Doctor(scratch, "--endpoints", member.url).finds("database-damaged")
+    web.shows("errors", "database is damaged")
+    web.shows("members", "repairing its database")
+    for other in others:
+        other.stop()
+        other.flags.pop()
+    cluster.start_member(*others)
+    member.logs("storage.repaired")
+    doctor.finds("database-set-aside", "wal-repaired")
+    os.remove(member.data + "/moat/db.damaged")
+    doctor.finds("wal-repaired")
+
+
+@test("doctor reports damage that its own hash request hits")
+def hash_request(scratch):
+    cluster = Cluster(scratch, 3, *FAST, NEVER).start()
+    member = cluster.follower()
+    fill(member)
+    member.stop()
+    cluster.start_member(member)
+    damage(Path(member.data, "moat/db"))
+    doctor = Doctor(scratch, "--endpoints", cluster.leader().url)
+    check({"database-damaged", "database-set-aside"} & set(doctor.findings()), doctor.report)
 
 
 @test("a follower gets a snapshot instead of the entries that the leader cannot read")
