@@ -90,8 +90,6 @@ static enum rc step_database(struct scrub *s)
 {
     struct storage *storage = s->m->storage;
     struct pass *p = &s->pass;
-    if (!storage->ops->check_open)
-        return RC_IO;
     enum rc rc = p->database ? RC_OK : storage->ops->check_open(storage, &p->database);
     if (rc == RC_OK)
         rc = storage->ops->check_step(p->database, SCRUB_STEP_BYTES);

@@ -32,8 +32,9 @@ def overwrite(path, at, data):
 def damage(path):
     """Flip a bit in each copy of VALUE, and return the offset of the first."""
     places = wait_for(lambda: [m.start() for m in re.finditer(VALUE, path.read_bytes())], 30, "the value")
-    for at in places:
-        overwrite(path, at, bytes([VALUE[0] ^ 1]))
+    with open(path, "r+b") as file:  # only once, because a repair renames the file
+        for at in places:
+            os.pwrite(file.fileno(), bytes([VALUE[0] ^ 1]), at)
     return places[0]
 
 
@@ -76,7 +77,7 @@ def newest_segment(scratch):
     doctor.finds()
 
 
-@test("the scrub finds WAL damage that is on the device but not in the page cache")
+@test("the scrub finds WAL damage that is on the device but not in the page cache", tier="ci")
 def below_the_cache(scratch):
     scratch.image("disk", "ext4", 400)
     server = single(scratch, OFTEN, megabytes=5, data="disk/data")

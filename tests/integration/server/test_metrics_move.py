@@ -3,6 +3,7 @@
 The series are read from the running program, so a new one fails here until a scenario changes it."""
 
 import contextlib
+import glob
 import os
 import re
 import signal
@@ -28,6 +29,7 @@ LEASE = "/etcdserverpb.Lease/Lease"
 MAINTENANCE = "/etcdserverpb.Maintenance/"
 MEMBER = "/etcdserverpb.Cluster/Member"
 QUICK = ["--heartbeat-interval=20", "--election-timeout=1000"]
+SCRUB = "--scrub-interval=100ms"
 APPLYING = "etcd_server_snapshot_apply_in_progress_total"
 QUOTA = 64 << 20
 MEGABYTE = os.urandom(1 << 20)
@@ -223,7 +225,7 @@ def pause(server):
 
 
 def promotion(seen, scratch):
-    cluster, leader, learner = with_learner(seen, scratch)
+    cluster, leader, learner = with_learner(seen, scratch, SCRUB)
     client = cluster.client(leader)
     (number,) = [m.id for m in client.call(MEMBER + "List").members if not m.client_urls]
     for refused in (number, 1, cluster.member_id(leader)):
@@ -255,11 +257,34 @@ def lose_quorum(seen, cluster):
     return left, calls
 
 
+def damaged_wal(seen, member):
+    """The member has an uncommitted entry, so the segment stays."""
+    with open(max(glob.glob(member.data + "/moat/wal/*.seg")), "r+b") as file:
+        file.write(b"damage")
+    seen.until(member, "moat_wal_damaged")
+
+
+def damaged_database(seen, scratch):
+    """Neither the WAL nor a peer has the data, so the repair waits."""
+    cluster, leader, learner = with_learner(seen, scratch, SCRUB)
+    cluster.start_member(learner)
+    name = "moat_scrub_last_completion_timestamp_seconds"
+    seen.until(learner, name, lambda _: name in seen.moved)
+    leader.kill()
+    with open(learner.data + "/moat/db", "r+b") as file:
+        for found in re.finditer(re.escape(MEGABYTE[:16]), file.read()):
+            os.pwrite(file.fileno(), bytes(16), found.start())
+    seen.until(learner, "moat_database_set_aside_bytes")
+    learner.kill()
+
+
 @test("every series of the server changes", tier="ci")
 def of_server(scratch):
     seen = Exported()
     left, calls = lose_quorum(seen, promotion(seen, scratch))
     state_in_transit(seen, scratch)
+    damaged_wal(seen, left)
+    damaged_database(seen, scratch)
     limited_user(seen, scratch)
     server = single_server(seen, scratch)
     for call in calls:
@@ -273,6 +298,7 @@ def of_server(scratch):
         'etcd_server_id{server_id="8e9e05c52164694d"}': 1,
         "etcd_server_quota_backend_bytes": QUOTA,
         "moat_connection_buffers_limit_bytes": 512 << 20,
+        "moat_scrub_interval_seconds": 86400,
     })
 
 
