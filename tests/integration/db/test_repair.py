@@ -30,7 +30,7 @@ def metrics(member):
 
 @test("a follower with a damaged, truncated, empty or missing database gets a peer's and keeps its ID")
 def follower(scratch):
-    cluster = Filled(scratch)
+    cluster = Filled(scratch, 3)
     member = cluster.follower()
     path, member_id = database(member), cluster.member_id(member)
     writer = Writer(cluster.client(cluster.leader()), "w")
@@ -84,7 +84,7 @@ def leader_sends(scratch):
 
 @test("two damaged members of three are repaired from the third, which is not a leader")
 def without_leader(scratch):
-    cluster = Filled(scratch)
+    cluster = Filled(scratch, 3)
     intact = cluster.follower()
     damage_stopped(*cluster.others(intact))
     intact.stop()
@@ -115,7 +115,7 @@ def outdated_peer(scratch):
 
 @test("an outdated page with valid row checksums is found and repaired")
 def outdated_page(scratch):
-    cluster = Filled(scratch)
+    cluster = Filled(scratch, 3)
     member, ctl = cluster.follower(), cluster.ctl(cluster.leader())
     ctl("role", "add", "reader")
     ctl("role", "grant-permission", "reader", "read", "old")
@@ -180,7 +180,7 @@ def salvage(scratch):
 
 @test("if every copy is damaged, the members keep them, report it, and name the backup and the salvage")
 def all_damaged(scratch):
-    cluster = Filled(scratch)
+    cluster = Filled(scratch, 3)
     damage_stopped(*cluster.members)
     before = [read(database(member)) for member in cluster.members]
     for member in cluster.members:
@@ -198,7 +198,7 @@ def all_damaged(scratch):
 
 @test("a member that was forced to continue alone takes no database from its former cluster", tier="ci")
 def former_cluster(scratch):
-    cluster = Filled(scratch)
+    cluster = Filled(scratch, 3)
     member = cluster.follower()
     cluster.kill()
     member.flags.append("--force-new-cluster")
@@ -212,7 +212,7 @@ def former_cluster(scratch):
 @test("without room for a repair, a member says so and stays out until there is room", tier="ci")
 def no_room(scratch):
     disk = scratch.tmpfs("disk", "size=400m")
-    cluster = Filled(scratch)
+    cluster = Filled(scratch, 3)
     member = cluster.follower()
     damage_stopped(member)
     member.data = shutil.move(member.data, disk + "/data")
@@ -236,7 +236,7 @@ class Mixed(Server):
 @test("a member is repaired from peers of release 0.3.0, and rejects the damaged database of one", tier="ci")
 def mixed_releases(scratch):
     require(LATEST)
-    cluster = Filled(scratch, kind=Mixed)
+    cluster = Filled(scratch, 3, kind=Mixed)
     member, bad, good = cluster.members
     damage_stopped(member, bad)
     good.stop()

@@ -58,7 +58,7 @@ def leaves(data, table):
 class Filled(Cluster):
     """Started members with 120 keys. With trimmed=True, no WAL can rebuild its database."""
 
-    def __init__(self, scratch, size=3, *flags, trimmed=True, **options):
+    def __init__(self, scratch, size, *flags, trimmed=True, **options):
         super().__init__(scratch, size, *(TRIMMING if trimmed else []), *flags, **options)
         self.values = {}  # key: (value, revision)
         self.events = []  # (key, value or None, revision)
