@@ -1,6 +1,8 @@
 #include "db/lmdb/btree.h"
 
 #include "core/base/crc32c.h"
+#include "core/base/mem.h"
+#include "core/base/text.h"
 #include "db/lmdb/row.h"
 
 #include <inttypes.h>
@@ -174,6 +176,15 @@ enum rc btree_next(struct btree_cursor *c)
 
 /* ---- Rows ---- */
 
+static enum rc report_row(const struct btree *t, uint64_t page, struct slice key)
+{
+    char name[TEXT_QUOTED_MAX];
+    AUTO(mem_free_at)
+    char *fault =
+        mem_printf("the row with key %s is damaged (checksum mismatch)", text_quote(key, name));
+    return btree_damage(t, page, fault);
+}
+
 enum rc btree_row(const struct btree_cursor *c, struct page_row *row)
 {
     const struct btree *t = c->tree;
@@ -187,7 +198,7 @@ enum rc btree_row(const struct btree_cursor *c, struct page_row *row)
         row->value = slice_skip(row->value, PAGE_HEAD);
     }
     if (t->kind == TREE_SEALED && !row_unseal(t->name, row->key, row->value, &row->value))
-        return btree_damage(t, leaf->number, "a row is damaged (checksum mismatch)");
+        return report_row(t, leaf->number, row->key);
     if (t->kind == TREE_FREE &&
         (row->key.n != sizeof(uint64_t) || !page_free_list(row->value, t->last_page, &row->value)))
         return btree_damage(t, leaf->number, "a list of free pages is malformed");
