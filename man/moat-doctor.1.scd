@@ -284,6 +284,9 @@ _srv-domain-not-covered_ (error)
 _key-exposed_ (error, CIS 1.1.21)
 	Every user can read a private key.
 
+_ca-trusts-issuer_ (warning)
+	A CA file also trusts an intermediate CA's issuer.
+
 _ca-key-readable_ (warning)
 	The server can read a CA's unencrypted key.
 

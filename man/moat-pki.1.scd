@@ -32,10 +32,11 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Create a CA, valid for 3650d by default. _TYPE_ is *ecdsa-256* (default), *ecdsa-384*,
 	*ecdsa-521*, *ed25519*, or *rsa-2048* to *rsa-8192*. *--name* sets the common name, and
 	*--passphrase* encrypts the key. *--permit* adds name constraints that limit the CA to these
-	domains and networks.
+	domains and networks. BoringSSL clients reject IP addresses below a permitted network.
 
 	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. An intermediate CA's file must
-	contain its whole chain. Before distributing crl.pem, run *pki revoke --serial* for each certificate that
+	contain its whole chain, but ca.pem includes its issuers only with *--trust-issuers*.
+	Before distributing crl.pem, run *pki revoke --serial* for each certificate that
 	the imported CA had revoked.
 
 *pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
@@ -111,10 +112,12 @@ profile *member*, have mode 0700, and belong to the server's user.
 
 Each member has an _issuer_: an intermediate CA, valid for 10 years and limited to the member's hosts and
 their subdomains. Each member signs its own 30-day certificates and renews them after 20 days, without
-restarting. Copy renewed issuers, crl.pem and members-crl.pem to the members. A member stopped for over 30
-days creates new certificates at startup.
+restarting. Copy renewed issuers, server-cert.pem, crl.pem and members-crl.pem to the members.
 
-*--pki* implies *--client-cert-auth*. To identify users by password only, set
+BoringSSL (Python's grpcio) and Java can reject issuers, so clients get server-cert.pem, which the CA signs for 825 days
+and renews yearly. Without a valid one, the member logs *tls.server_cert_missing* and uses its issuer.
+
+*--pki* implies *--client-cert-auth*, unless both *--cert-file* and *--trusted-ca-file* are set. To identify users by password only, set
 *--client-cert-auth=false*.
 
 By default, a server with *--pki* advertises port 2379 on the hosts in its issuer certificate, except the
@@ -133,7 +136,7 @@ the cluster as the user *moat-ca*, opens no port, and does the following:
 - It renews the certificates that *moat init* and *moat join* gave to clients when they are 90 days old. They have the
   profile *enrolled* and are valid for 825 days, unless policy.yaml defines that profile.
 - It renews its own certificate, even after it has expired. It renews the CRLs after 45 of their 90 days.
-- It publishes certificates below /\_moat/cert/ and CRLs below /\_moat/crl/, and restores these keys if they are changed.
+- It publishes certificates and CRLs below /\_moat/, and restores these keys if they are changed.
 
 *pki attend* runs on any machine that has the CA directory and reaches the members' client URLs. It waits for a cluster
 that is down. Several attendants can use one directory at the same time. The log goes to standard error, as JSON with

@@ -13,5 +13,7 @@
 #define MAILBOX_CRL_PREFIX  MAILBOX_PREFIX "crl/"
 #define MAILBOX_CRL_CLIENTS MAILBOX_CRL_PREFIX "clients" /* the CA directory's crl.pem */
 #define MAILBOX_CRL_MEMBERS MAILBOX_CRL_PREFIX "members" /* its members-crl.pem */
+/* the members' server certificates (core/x509/server_cert.h), as PEM */
+#define MAILBOX_SERVER_CERTS MAILBOX_PREFIX "certs-for-servers"
 
 #endif

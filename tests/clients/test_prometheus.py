@@ -280,7 +280,8 @@ def file_kinds(scratch):
     url = f"http://127.0.0.1:{free_port()}"
     clients = f"https://127.0.0.1:{free_port()}"
     member = ["--pki", pki + "/issued/m", "--listen-client-urls", clients, "--advertise-client-urls", clients]
-    for flags, wanted in ((member, {"issuer", "ca", "crl"}), (["--peer-auto-tls"], {"certificate"})):
+    for flags, wanted in ((member, {"issuer", "certificate", "ca", "crl"}),
+                          (["--peer-auto-tls"], {"certificate"})):
         peers = ["--listen-peer-urls", f"https://127.0.0.1:{free_port()}", "--listen-metrics-urls", url]
         with Live([MOAT, "server", "--name", flags[0][2:], *flags, *peers], cwd=scratch.path):
             wait_for(lambda: fetch(url + "/metrics"), 30, "the metrics")

@@ -56,6 +56,8 @@ const struct flag pki_init_flags[] = {
     {"passphrase", FLAG_BOOL, NULL, "prompt for a passphrase and encrypt the CA key with it"},
     {"permit", FLAG_STRINGS, NULL,
      "restrict the CA to these domains (with subdomains) and IP networks"},
+    {"trust-issuers", FLAG_BOOL, NULL,
+     "also admit clients of the CAs above an imported CA; can be changed in an existing directory"},
 };
 
 const char about_pki_issue[] =

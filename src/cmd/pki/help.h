@@ -10,7 +10,7 @@ extern const char about_pki_attend[];
 extern const char about_pki[];
 extern const struct flag pki_flags[3];
 extern const char about_pki_init[];
-extern const struct flag pki_init_flags[7];
+extern const struct flag pki_init_flags[8];
 extern const char about_pki_issue[];
 extern const struct flag pki_issue_flags[3];
 extern const struct flag pki_list_flags[1];

@@ -318,8 +318,14 @@ int moat_pki_init(struct cli *cli)
         names_permit(&permitted, hosts->list[i]);
     enum rc rc = rules_key_parse(flag_string(flags, "key"), &key, &p.err);
     opt.key = flag_changed(flags, "key") ? &key : NULL;
+    bool trust_issuers = flag_bool(flags, "trust-issuers");
+    opt.trust_issuers = flag_changed(flags, "trust-issuers") ? &trust_issuers : NULL;
     if (rc == RC_OK)
         rc = create(&p, &opt);
+    if (rc == RC_OK && pki_list_find(&permitted, PKI_IP))
+        fprintf(stderr, "moat: warning: BoringSSL clients, such as Python's grpcio, reject this "
+                        "CA's certificates that contain an IP address: give servers only DNS "
+                        "names, or create a CA without --permit\n");
     pki_list_fini(&permitted);
     return pki_end(&p, rc);
 }

@@ -9,8 +9,10 @@ lib = static_library(folder.underscorify(), files(
   'member.c',
   'path.c',
   'pkcs12.c',
+  'pkcs8.c',
   'request.c',
   'seal.c',
   'serial.c',
+  'server_cert.c',
   'template.c',
 ), kwargs: folder_options)

@@ -201,6 +201,14 @@ enum rc auto_tls_find(struct auto_tls *s, struct env *env, const struct auto_tls
     return rc;
 }
 
+enum rc auto_tls_read_issuer(const struct auto_tls_options *opt, struct pki_cert **out,
+                             struct err *err)
+{
+    AUTO(signer_fini) struct signer by = {0};
+    enum rc rc = read_signer(opt->issuer, &by, err);
+    return rc == RC_OK ? pki_cert_read(buf_slice(&by.pem), out, err) : rc;
+}
+
 void auto_tls_fini(struct auto_tls *s)
 {
     free(s->cert);

@@ -8,7 +8,7 @@
 
 #include "core/env/env.h"
 #include "core/text/url.h"
-#include "core/x509/template.h"
+#include "core/x509/cert.h"
 
 struct auto_tls {
     char *cert; /* path of the certificate file, which is the same as in etcd */
@@ -37,6 +37,9 @@ MUST_USE enum rc auto_tls_renew(struct auto_tls *s, struct env *env,
                                 const struct auto_tls_options *opt, struct err *err);
 /* Log a line if auto_tls_renew created a new certificate. */
 void auto_tls_log(const struct auto_tls *s, const struct auto_tls_options *opt, struct log *log);
+/* Read the issuer's certificate, and verify that its key is next to it. The caller frees *out. */
+MUST_USE enum rc auto_tls_read_issuer(const struct auto_tls_options *opt, struct pki_cert **out,
+                                      struct err *err);
 void auto_tls_fini(struct auto_tls *s);
 
 #endif

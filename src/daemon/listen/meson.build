@@ -2,6 +2,7 @@ lib = static_library(folder.underscorify(), files(
   'auto_tls.c',
   'cert_warnings.c',
   'deferred.c',
+  'kept_cert.c',
   'listeners.c',
   'mixed_port.c',
   'peer_san.c',

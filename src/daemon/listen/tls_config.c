@@ -4,7 +4,9 @@
 #include "core/base/metric.h"
 #include "core/base/must.h"
 #include "daemon/listen/cert_warnings.h"
+#include "daemon/listen/kept_cert.h"
 #include "net/tls/layer.h"
+#include "net/tls/own.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -102,7 +104,8 @@ static void record_expiry(struct tls_config *s)
     s->file_count = tls_expiries(s->tls, ends);
     for (size_t i = 0; i < s->file_count; i++) {
         struct tls_config_file *f = &s->files[i];
-        bool issued = ends[i].own && s->issuer && s->own.issuer_life.to_s && !s->renewal_failed;
+        bool issued = s->issuer && strcmp(ends[i].file, s->cert) == 0 && s->own.issuer_life.to_s &&
+                      !s->renewal_failed;
         struct tls_expiry end = issued ? issuer_end(s) : ends[i];
         bool known = i < before && f->end.at_s == end.at_s; /* this expiry time is already known */
         *f = (struct tls_config_file){end, known ? f->days : UINT_MAX};
@@ -161,6 +164,16 @@ void tls_config_reload(struct tls_config *s)
     tls_rescan_request(&s->rescan);
 }
 
+void tls_config_offer(struct tls_config *s, struct slice published)
+{
+    if (!s->both_certs)
+        return;
+    buf_clear(&s->published);
+    buf_append_slice(&s->published, published);
+    s->upkeep_wanted = true;
+    tls_rescan_request(&s->rescan);
+}
+
 void tls_config_check_expiry(struct tls_config *s)
 {
     record_expiry(s);
@@ -188,6 +201,56 @@ static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
     }
 }
 
+/* ---- The server certificate from the CA ---- */
+
+static void warn_of_fallback(const struct tls_config *s, const struct err *why)
+{
+    log_warn(s->env->log, "tls.server_cert_missing", "why", STR(why->text), "effect",
+             STR("the member presents a certificate from its own issuer, which BoringSSL (Python's "
+                 "grpcio) and Java may reject"));
+}
+
+/* The generated certificate remains for clients that do not support the issuer's type of key. */
+static void begin_kept(struct tls_config *s)
+{
+    AUTO(mem_free_at) char *path = kept_cert_path(&s->opt.auto_tls);
+    struct err why = {0};
+    s->both_certs = mem_printf("%s,%s", path, s->cert);
+    s->both_keys = mem_printf("%s/key.pem,%s", s->opt.auto_tls.issuer, s->key);
+    s->serves_both = kept_cert_update(&s->opt.auto_tls, (struct slice){0}, s->env, &why) == RC_OK;
+    if (!s->serves_both)
+        warn_of_fallback(s, &why);
+}
+
+static void switch_kept(struct tls_config *s)
+{
+    s->serves_both = !s->serves_both;
+    if (s->serves_both) {
+        tls_own_set_files(s->tls, s->both_certs, s->both_keys);
+        log_info(s->env->log, "tls.server_cert_found", "certificates", STR(s->both_certs));
+    } else {
+        tls_own_set_files(s->tls, s->cert, s->key);
+        warn_of_fallback(s, &s->scan.kept_err);
+    }
+}
+
+/* A replaced issuer's key no longer matches the kept certificate. Such a failure is reported only
+ * if it remains after that certificate has been updated or dropped. */
+static void adopt_with_kept(struct tls_config *s, struct tls_config_scan *scan)
+{
+    bool switches = scan->renews && s->serves_both != (scan->kept_rc == RC_OK);
+    bool retries = scan->served.rc != RC_OK && s->serves_both && (switches || !scan->renews);
+    buf_fini(&scan->published);
+    if (retries)
+        tls_reading_end(&scan->served);
+    else
+        adopt_served(s, &scan->served);
+    if (switches)
+        switch_kept(s);
+    if (switches || retries)
+        tls_config_reload(s);
+}
+
 /* ---- Scans ---- */
 
 static struct tls_config *of_rescan(struct tls_rescan *r)
@@ -203,6 +266,8 @@ static void prepare_scan(struct tls_rescan *r)
                                      .keys_due = env_now_ns(s->env) >= s->renew_ns,
                                      .outgoing_count = s->outgoing_count};
     scan->renews = scan->upkeep && s->own.cert;
+    if (scan->renews)
+        buf_append_slice(&scan->published, buf_slice(&s->published));
     if (s->tls)
         scan->served =
             tls_reading_begin(s->tls, s->reload_wanted || (scan->upkeep && scan->keys_due));
@@ -218,6 +283,9 @@ static void read_files(struct tls_rescan *r)
     struct tls_config_scan *scan = &s->scan;
     if (scan->renews)
         scan->own_rc = auto_tls_renew(&scan->own, s->env, &s->opt.auto_tls, &scan->own_err);
+    if (scan->renews && s->both_certs)
+        scan->kept_rc = kept_cert_update(&s->opt.auto_tls, buf_slice(&scan->published), s->env,
+                                         &scan->kept_err);
     if (scan->served.tls)
         tls_reading_run(&scan->served);
     for (size_t i = 0; i < scan->outgoing_count; i++)
@@ -233,7 +301,9 @@ static void apply_scan(struct tls_rescan *r)
     for (size_t i = 0; i < scan->outgoing_count; i++)
         if (adopt(s, &scan->outgoing[i]))
             end_untrusted(s, s->outgoing[i]);
-    if (scan->served.tls)
+    if (scan->served.tls && s->both_certs)
+        adopt_with_kept(s, scan);
+    else if (scan->served.tls)
         adopt_served(s, &scan->served);
 }
 
@@ -278,8 +348,8 @@ void tls_config_watch(struct tls_config *s, struct tls *outgoing)
 static enum rc load(struct tls_config *s, struct err *err)
 {
     struct tls_options tls = s->opt.tls;
-    tls.cert = s->cert;
-    tls.key = s->key;
+    tls.cert = s->serves_both ? s->both_certs : s->cert;
+    tls.key = s->serves_both ? s->both_keys : s->key;
     tls.server = true;
     tls.protocols = "h2,http/1.1";
     tls_guard_keys();
@@ -359,6 +429,8 @@ enum rc tls_config_begin(struct tls_config *s, struct err *err)
         return err_set(err, rc, "%s", why.text);
     if (s->renewal_failed) /* a half copied issuer, say, or a full disk */
         warn_not_renewed(s, &why);
+    if (s->issuer && !s->opt.peers)
+        begin_kept(s);
     return load(s, err);
 }
 
@@ -386,7 +458,10 @@ void tls_config_close(struct tls_config *s)
     tls_rescan_drain(&s->rescan);
     auto_tls_fini(&s->own);
     free(s->issuer);
-    s->issuer = NULL;
+    free(s->both_certs);
+    free(s->both_keys);
+    s->issuer = s->both_certs = s->both_keys = NULL;
+    buf_fini(&s->published);
     if (s->env) {
         timer_stop(s->env->timers, &s->check);
         timer_stop(s->env->timers, &s->outgoing_check);

@@ -66,12 +66,21 @@ struct tls_config {
         struct auto_tls own;
         enum rc own_rc;
         struct err own_err;
+        struct buf published;
+        enum rc kept_rc;
+        struct err kept_err;
         struct tls_reading served; /* served.tls is NULL if no listener uses TLS */
         struct tls_reading outgoing[TLS_CONFIG_OUTGOING_MAX];
         size_t outgoing_count;
     } scan;
     bool renewal_failed; /* the generated certificate could not be renewed */
     char *issuer;        /* path of the issuer's certificate with --pki; otherwise NULL */
+    /* For clients with --pki, the lists of files in which the CA's server certificate
+     * (daemon/listen/kept_cert.h) precedes the generated one; otherwise NULL. */
+    char *both_certs;
+    char *both_keys;
+    bool serves_both;
+    struct buf published; /* from tls_config_offer */
     struct tls_config_file {
         struct tls_expiry end;
         unsigned days; /* the threshold, in days, of the last expiry warning for this file */
@@ -98,6 +107,9 @@ void tls_config_watch(struct tls_config *s, struct tls *outgoing);
 /* Reload the listeners' TLS files on a worker thread, even if they appear unchanged. If loading
  * fails, the old settings stay in use and a warning is logged. */
 void tls_config_reload(struct tls_config *s);
+/* Offer the server certificates that are published in the cluster. The PEM text is copied, and
+ * verified on a worker thread. */
+void tls_config_offer(struct tls_config *s, struct slice published);
 /* Update the expiry times and warn about them, after the published revocation lists have been
  * loaded or have changed (net/tls/published.h). */
 void tls_config_check_expiry(struct tls_config *s);

@@ -178,12 +178,15 @@ static enum rc check_urls(const struct conf *conf, struct err *err)
     return rc;
 }
 
+static bool has_own_certificate(const struct conf_tls *tls)
+{
+    return *tls->cert || *tls->key;
+}
+
 /* The names are those of `moat pki` (pki/ca/ca.h). */
 static void take_pki(const char *dir, const char *ca, const char *crl, struct conf_tls *tls)
 {
-    if (*tls->cert || *tls->key)
-        return;
-    tls->automatic = true;
+    tls->automatic = tls->automatic || !has_own_certificate(tls);
     if (!*tls->ca) {
         free(tls->ca);
         tls->ca = mem_printf("%s/%s", dir, ca);
@@ -194,21 +197,27 @@ static void take_pki(const char *dir, const char *ca, const char *crl, struct co
     }
 }
 
-/* Where no certificate is given, it comes from --pki, with all that belongs to it. */
+/* Where no certificate is given, it comes from --pki, with all that belongs to it. --cert-file
+ * replaces only the certificate, unless other flags say how to verify clients. */
 static void resolve_pki(struct conf_values *values, struct conf *conf)
 {
+    struct conf_tls *clients = &conf->client_tls;
     if (!*conf->pki)
         return;
-    if (!*conf->client_tls.cert && !*conf->client_tls.key) {
+    bool implied = !conf_values_given(values, "client-cert-auth");
+    bool verifies = !has_own_certificate(clients) || (!*clients->ca && (implied || clients->ask));
+    conf->default_client_urls = !has_own_certificate(clients) &&
+                                !conf_values_given(values, "listen-client-urls") &&
+                                !conf_values_given(values, "advertise-client-urls");
+    if (verifies) {
         /* Otherwise `auth enable` would lock out a root user who has only a certificate. */
-        conf->implied_cert_auth = !conf_values_given(values, "client-cert-auth");
-        conf->client_tls.ask = conf->client_tls.ask || conf->implied_cert_auth;
-        conf->default_client_urls = !conf_values_given(values, "listen-client-urls") &&
-                                    !conf_values_given(values, "advertise-client-urls");
+        conf->implied_cert_auth = implied;
+        clients->ask = clients->ask || implied;
+        take_pki(conf->pki, "ca.pem", "crl.pem", clients);
     }
-    take_pki(conf->pki, "ca.pem", "crl.pem", &conf->client_tls);
-    take_pki(conf->pki, "members.pem", "members-crl.pem", &conf->peer_tls);
-    if (!conf->client_tls.automatic && !conf->peer_tls.automatic)
+    if (!has_own_certificate(&conf->peer_tls))
+        take_pki(conf->pki, "members.pem", "members-crl.pem", &conf->peer_tls);
+    else if (!verifies)
         conf_note(&values->notes, LOG_WARN,
                   "--pki has no effect when both --cert-file and --peer-cert-file are set");
 }

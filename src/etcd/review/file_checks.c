@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -202,4 +203,24 @@ bool file_is_empty(const void *subject, struct rule_values *w)
                         "pub-key must match it",
                         make, file);
     return true;
+}
+
+bool file_trusts_issuer(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const STACK_OF(X509) *cas = s->file->certs;
+    for (int i = 0; s->conf && i < sk_X509_num(cas); i++) {
+        X509 *ca = sk_X509_value(cas, i);
+        if (X509_self_signed(ca, 0) == 1 || !X509_check_ca(ca))
+            continue;
+        for (int k = 0; k < sk_X509_num(cas); k++) {
+            if (X509_check_issued(sk_X509_value(cas, k), ca) != X509_V_OK)
+                continue;
+            cert_text_name(X509_get_subject_name(ca), w->who, sizeof(w->who));
+            cert_text_name(X509_get_issuer_name(ca), w->got, sizeof(w->got));
+            w->fix = reissue_without_issuer(s, k);
+            return true;
+        }
+    }
+    return false;
 }

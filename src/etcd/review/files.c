@@ -181,7 +181,7 @@ static void examine_trust(struct files *all)
     load(all->s, tls->crl, ROLE_CRL, &all->crl);
     const struct subject ca = subject_of(all, &all->ca);
     struct subject crl = subject_of(all, &all->crl);
-    if (side_uses_pki(&crl))
+    if (crl.conf && *crl.conf->pki)
         consider_published(&crl);
     examine(&ca, &all->ca, NULL, ABOUT_CA);
     examine(&crl, &all->crl, NULL, ABOUT_CRL);

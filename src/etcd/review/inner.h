@@ -96,13 +96,15 @@ void files_review_plain(const struct subject *s, bool server);
 
 check_fn file_is_denied, file_is_not_an_issuer, file_has_expired, file_is_not_yet_valid,
     file_expires_soon, file_has_no_host, file_misses_url, file_misses_domain, file_key_is_exposed,
-    file_is_ca_key, file_is_empty;
+    file_is_ca_key, file_is_empty, file_trusts_issuer;
 
 /* Return the command that replaces the subject's file with a new one. host is a host to add to a
  * certificate, or NULL. The caller frees the result. */
 char *reissue_command(const struct subject *s, const char *host);
 /* Return the command that issues a member's directory in place of the subject's. */
 char *reissue_as_member(const struct subject *s);
+/* Return the command that removes the certificate at an index from the subject's CA file. */
+char *reissue_without_issuer(const struct subject *s, int index);
 
 /* ---- data.c ---- */
 

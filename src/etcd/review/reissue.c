@@ -165,3 +165,17 @@ char *reissue_command(const struct subject *s, const char *host)
                           name);
     return s->key_path ? request(s, host) : edit_shell("save a new certificate as %s", s->path);
 }
+
+char *reissue_without_issuer(const struct subject *s, int index)
+{
+    AUTO(mem_free_at) char *ca_dir = find_ca_dir(s->path);
+    AUTO(mem_free_at) char *dir = os_disk_parent(s->path);
+    AUTO(mem_free_at) char *servers = mem_printf("%s/servers.pem", dir);
+    AUTO(mem_free_at) char *script = mem_printf("/BEGIN.*CERTIFICATE/ { n++ } n != %d", index + 1);
+    struct buf out = {0};
+    if (strcmp(base_name(s->path), "ca.pem") != 0 || access(servers, F_OK) != 0)
+        return edit_shell("cp %s %s.old && awk %s %s.old >%s", s->path, s->path, script, s->path,
+                          s->path);
+    buf_append_str(&out, "moat pki init --trust-issuers=false");
+    return finish_pki(&out, s, ca_dir);
+}

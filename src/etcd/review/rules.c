@@ -103,6 +103,12 @@ static const struct diag_rule rules[] = {
      "a certificate is valid only until its notAfter time (RFC 5280 4.1.2.5)", "{fix}", ABOUT_CERT},
     {"ca-expired", file_has_expired, "the certificate of the CA {who} has expired: {got}",
      "a certificate is valid only until its notAfter time (RFC 5280 4.1.2.5)", "{fix}", ABOUT_CA},
+    {"ca-trusts-issuer", file_trusts_issuer,
+     "the file contains the CA {who} and its issuer {got}, so every other CA below that issuer can "
+     "also certify any user, including root",
+     "a server should trust only the CA that issues its clients' certificates; before the fix, "
+     "give new certificates to clients of the other CAs",
+     "{fix}", ABOUT_CA, .warning = true},
     {"cert-future", file_is_not_yet_valid, "the certificate of {who} is not valid yet: {got}",
      "a certificate is valid only from its notBefore time (RFC 5280 4.1.2.5)",
      "date -u  # compare with the clock of the CA's machine; if both are correct, wait",

@@ -1,5 +1,7 @@
 #include "net/tls/own.h"
 
+#include "core/base/mem.h"
+#include "core/base/must.h"
 #include "core/crypto/x509.h"
 #include "net/tls/inner.h"
 
@@ -35,4 +37,13 @@ bool tls_own_covers(const struct tls *t, const char *host)
         if (x509_is_for(t->credentials->pairs.v[i].cert, host))
             return true;
     return false;
+}
+
+void tls_own_set_files(struct tls *t, const char *cert, const char *key)
+{
+    must(!t->reading && t->opt.cert == t->words[1] && t->opt.key == t->words[2]);
+    free(t->words[1]);
+    free(t->words[2]);
+    t->opt.cert = t->words[1] = mem_strdup(cert);
+    t->opt.key = t->words[2] = mem_strdup(key);
 }

@@ -1,4 +1,4 @@
-/* own - information about this side's own certificates, for warnings. */
+/* own - describes and replaces this side's own certificates. */
 #ifndef MOAT_NET_TLS_OWN_H
 #define MOAT_NET_TLS_OWN_H
 
@@ -15,5 +15,7 @@ struct tls_own {
 bool tls_own_get(const struct tls *t, size_t i, struct tls_own *out);
 /* Return true if one of the certificates is valid for this host name or IP address. */
 bool tls_own_covers(const struct tls *t, const char *host);
+/* Change tls_options.cert and .key for the next reload. No reload may be in progress. */
+void tls_own_set_files(struct tls *t, const char *cert, const char *key);
 
 #endif

@@ -43,6 +43,11 @@ static struct ca *find_ca(const struct ca_dir *a, const char *id)
     return NULL;
 }
 
+static bool is_trusted_alone(const struct event *e)
+{
+    return e->trust && strcmp(e->trust, "self") == 0;
+}
+
 static enum rc add_ca(struct ca_dir *a, const struct event *e, struct err *err)
 {
     struct ca ca = {.id = e->ca,
@@ -50,6 +55,7 @@ static enum rc add_ca(struct ca_dir *a, const struct event *e, struct err *err)
                     .pem = e->cert,
                     .added_s = e->at_s,
                     .until_s = e->until_s,
+                    .alone = is_trusted_alone(e),
                     .signs = e->kind == EVENT_CA};
     enum rc rc = pki_chain_read(slice_str(e->cert ? e->cert : ""), &ca.chain, err);
     if (rc != RC_OK)
@@ -120,6 +126,7 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
                        "this line of the CA's record file refers to the unknown CA %s", e->ca);
     if (e->kind == EVENT_CA || e->kind == EVENT_TRUST || e->kind == EVENT_RETIRE) {
         ca->signs = ca->signs || e->kind == EVENT_CA;
+        ca->alone = is_trusted_alone(e);
         ca->retired = e->kind == EVENT_RETIRE;
         ca->crl_outdated = e->kind == EVENT_CA; /* its list has to have what others revoked, too */
         return RC_OK;

@@ -77,6 +77,7 @@ struct ca {
     uint64_t crl_number; /* number of the latest CRL; 0 if there is no CRL yet */
     int64_t crl_until_s;
     bool signs;          /* the CA signs certificates, or did before a rotation (pki/ca/rotate.h) */
+    bool alone;          /* ca.pem omits the issuers of this imported intermediate CA */
     bool retired;        /* a rotation has finished, and this CA must not be trusted */
     bool crl_outdated;   /* the latest CRL may lack a revocation that is in the CA's record file */
     struct pki_key *key; /* private key; NULL until ca_unlock has read it */
@@ -143,6 +144,8 @@ MUST_USE char *ca_path(const struct ca_dir *a, const char *fmt, ...) PRINTF(2, 3
 
 /* Append the certificates of all trusted CAs of a role to out, as PEM (files.c). */
 void ca_append_trusted(const struct ca_dir *a, enum ca_role role, struct buf *out);
+/* Append servers.pem. It has whole chains, because many clients trust only self-signed CAs. */
+void ca_append_servers(const struct ca_dir *a, struct buf *out);
 /* Append the CRLs of all trusted CAs of a role to out, as PEM. Returns RC_NOT_FOUND if a CRL file
  * is missing. */
 MUST_USE enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *out,

@@ -1,7 +1,9 @@
 #include "pki/ca/create.h"
 
+#include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/base/value.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/seal.h"
 #include "pki/ca/names.h"
@@ -17,14 +19,39 @@ struct pending_ca {
     struct pki_key *key;
     struct buf pem; /* its certificate, and those above it; for SSH its public key */
     int64_t until_s;
+    const char *trust; /* as in struct event */
 };
 
 /* ---- A new one ---- */
+
+/* Go matches no address with a network that has host bits. Other mistakes fail in the encoder. */
+static enum rc check_network(const char *text, struct err *err)
+{
+    int n = (int)strcspn(text, "/");
+    AUTO(mem_free_at) char *address = mem_printf("%.*s", n, text);
+    char network[IP_TEXT_MAX];
+    uint8_t bytes[16];
+    uint64_t bits = 0;
+    size_t length = ip_parse(address, bytes);
+    if (!text[n] ||
+        value_uint(slice_str(text + n + 1), VALUE_ONES, length * 8, &bits, NULL) != RC_OK)
+        return RC_OK;
+    for (size_t i = bits; i < length * 8; i++)
+        bytes[i / 8] &= (uint8_t) ~(0x80u >> i % 8);
+    if (!ip_write(slice_of(bytes, length), network) || ip_is_same_host(address, network))
+        return RC_OK;
+    return err_set(
+        err, RC_INVALID,
+        "--permit %s has host bits set: write %s%s for the network, or %s for one address", text,
+        network, text + n, address);
+}
 
 static enum rc check_permitted(const struct pki_list *permitted, struct err *err)
 {
     for (size_t i = 0; i < permitted->n; i++) {
         const struct pki_item *host = &permitted->v[i];
+        if (host->kind == PKI_IP && check_network(host->text, err) != RC_OK)
+            return RC_INVALID;
         if (host->kind != PKI_IP && !(host->kind == PKI_DNS && names_is_domain(host->text)))
             return err_set(err, RC_INVALID,
                            "\"%s\" is neither a domain such as example.org nor a network such as "
@@ -141,6 +168,8 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
         rc = check_ca(&chain, out->key, now_s, &out->until_s, &why);
     for (size_t i = 0; i < chain.n && rc == RC_OK; i++)
         pki_cert_write(chain.v[i], &out->pem);
+    if (chain.n > 1 && !(opt->trust_issuers && *opt->trust_issuers))
+        out->trust = "self";
     pki_chain_fini(&chain);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", opt->cert, why.text);
 }
@@ -185,8 +214,11 @@ static enum rc store_new_ca(struct ca_dir *a, const struct new_ca *new, const st
         rc = atomic_file_make_dir(dir, err);
     if (rc == RC_OK)
         rc = atomic_file_write(path, buf_slice(&key), ATOMIC_FILE_SECRET, err);
-    struct event e = {
-        .kind = new->event, .ca = new->id, .until_s = f->until_s, .cert = (const char *)pem.p};
+    struct event e = {.kind = new->event,
+                      .ca = new->id,
+                      .until_s = f->until_s,
+                      .trust = f->trust,
+                      .cert = (const char *)pem.p};
     return rc == RC_OK ? ca_log_event(a, &e, err) : rc;
 }
 
@@ -290,6 +322,20 @@ static enum rc check_matches_existing(struct ca_dir *a, const struct create_opti
     return rc;
 }
 
+/* Only the first CA can have been imported. */
+static enum rc set_trust(struct ca_dir *a, const struct create_options *opt, struct err *err)
+{
+    const struct ca *ca = &a->cas[0];
+    if (!opt->trust_issuers || ca->retired || ca->chain.n == 1 || ca->alone != *opt->trust_issuers)
+        return RC_OK;
+    struct event e = {.kind = EVENT_CA,
+                      .ca = ca->id,
+                      .until_s = ca->until_s,
+                      .trust = *opt->trust_issuers ? "chain" : "self"};
+    enum rc rc = ca_unlock(a, opt->passphrase, err); /* the event makes a new CRL due */
+    return rc == RC_OK ? ca_log_event(a, &e, err) : rc;
+}
+
 /* Its key gets the passphrase of the one that is there. */
 static enum rc add_members(struct ca_dir *a, const char *passphrase, struct err *err)
 {
@@ -325,6 +371,11 @@ enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
     struct pending_ca f = {0};
     *a = (struct ca_dir){.record.fd = -1};
     *made = false;
+    if (opt->trust_issuers && !opt->cert && access(dir, F_OK) != 0)
+        return err_set(err, RC_NOT_FOUND,
+                       "there is no CA in %s: --trust-issuers needs --ca, or the directory of an "
+                       "imported CA in --dir",
+                       dir);
     enum rc rc = check_directory(dir, err);
     if (rc == RC_OK)
         rc = opt->cert ? adopt(opt, now_s, &f, err) : check_permitted(opt->permitted, err);
@@ -343,6 +394,8 @@ enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
                 &f, err));
         *made = rc == RC_OK;
     }
+    if (rc == RC_OK)
+        rc = set_trust(a, opt, err);
     if (rc == RC_OK)
         rc = add_members(a, opt->passphrase, err);
     if (rc == RC_OK)

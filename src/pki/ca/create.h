@@ -18,6 +18,9 @@ struct create_options {
     /* PEM file of an existing CA to import, whose key is in cert_key; NULL creates a new CA */
     const char *cert;
     const char *cert_key;
+    /* Whether ca.pem also contains the issuers of an imported CA. NULL means no for a new
+     * directory, and leaves an existing directory unchanged. */
+    const bool *trust_issuers;
     /* The passphrase that decrypts the imported key and encrypts the stored keys; NULL means no
      * encryption. */
     const char *passphrase;

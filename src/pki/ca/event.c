@@ -24,6 +24,7 @@ static const struct field {
     {"serial", FIELD_TEXT, offsetof(struct event, serial)},
     {"until", FIELD_TIME, offsetof(struct event, until_s)},
     {"number", FIELD_NUMBER, offsetof(struct event, number)},
+    {"trust", FIELD_TEXT, offsetof(struct event, trust)},
     {"cert", FIELD_TEXT, offsetof(struct event, cert)},
 };
 

@@ -28,7 +28,8 @@ struct event { /* fields that an event does not use are NULL or 0 */
     const char *serial; /* hexadecimal, as openssl prints it */
     int64_t until_s;
     uint64_t number;
-    const char *cert; /* the certificate as PEM */
+    const char *cert;  /* the certificate as PEM */
+    const char *trust; /* for EVENT_CA, what ca.pem contains: "self", or by default "chain" */
 };
 
 void event_write(const struct event *e, struct buf *out); /* appends the event as JSON */

@@ -5,6 +5,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/pkcs12.h"
+#include "pki/ca/server_certs.h"
 #include "pki/ca/ssh.h"
 
 #include <dirent.h>
@@ -88,7 +89,20 @@ void ca_append_trusted(const struct ca_dir *a, enum ca_role role, struct buf *ou
 {
     for (size_t i = 0; i <= a->cas_n; i++) {
         const struct ca *ca = nth_trusted_ca(a, role, i);
-        buf_append_str(out, ca ? ca->pem : "");
+        if (ca && ca->alone)
+            pki_cert_write(ca->chain.v[0], out);
+        else if (ca)
+            buf_append_str(out, ca->pem);
+    }
+}
+
+void ca_append_servers(const struct ca_dir *a, struct buf *out)
+{
+    for (enum ca_role role = 0; role < CA_ROLE_COUNT; role++) {
+        for (size_t i = 0; i <= a->cas_n; i++) {
+            const struct ca *ca = nth_trusted_ca(a, role, i);
+            buf_append_str(out, ca ? ca->pem : "");
+        }
     }
 }
 
@@ -117,7 +131,12 @@ static enum rc write_member_files(const struct ca_dir *a, const struct issued *i
                                   const struct trusted *trusted, struct err *err)
 {
     AUTO(mem_free_at) char *members = ca_path(a, "issued/%s/members.pem", i->name);
+    AUTO(mem_free_at) char *server = ca_path(a, "issued/%s/" PKI_SERVER_CERT_FILE, i->name);
+    AUTO(buf_fini) struct buf pem = {0};
+    server_certs_append(a, i, &pem);
     enum rc rc = write_if_changed(members, buf_slice(&trusted->of[CA_ROLE_MEMBERS]), err);
+    if (rc == RC_OK && pem.n > 0)
+        rc = write_if_changed(server, buf_slice(&pem), err);
     for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
         AUTO(mem_free_at)
         char *to = ca_path(a, "issued/%s/%s", i->name, ca_names[r].revoked);
@@ -173,7 +192,6 @@ static enum rc publish(const struct ca_dir *a, enum ca_role role, struct trusted
     bool complete = listed == RC_OK && !signer->crl_outdated;
     if (!complete)
         buf_clear(&out->revoked[role]);
-    buf_append_slice(&out->servers, buf_slice(&out->of[role]));
     enum rc rc = first_error(listed, write_if_changed(certs, buf_slice(&out->of[role]), err));
     if (out->revoked[role].n > 0)
         rc = first_error(rc, write_if_changed(lists, buf_slice(&out->revoked[role]), err));
@@ -220,6 +238,7 @@ enum rc ca_update_files(const struct ca_dir *a, struct err *err)
     }
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++)
         rc = first_error(rc, publish(a, r, &trusted, err));
+    ca_append_servers(a, &trusted.servers);
     if (trusted.servers.n > 0)
         rc = first_error(rc, write_if_changed(servers, buf_slice(&trusted.servers), err));
     rc = first_error(rc, publish_ssh(a, err));

@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/member.h"
+#include "core/x509/pkcs8.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
 
@@ -250,7 +251,7 @@ static enum rc record_certificate(struct ca_dir *a, const char *name,
                      "directory elsewhere",
                      dir);
     if (rc == RC_OK && key) {
-        pki_key_write(key, &secret);
+        pki_key_write_pkcs8(key, &secret);
         rc = atomic_file_write(next, buf_slice(&secret), ATOMIC_FILE_SECRET, err);
     }
     struct event e = {.kind = EVENT_ISSUE,

@@ -4,13 +4,15 @@
 #include "core/x509/crl.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
+#include "pki/ca/server_certs.h"
 
 #include <stdlib.h>
 
 static const struct issued *find_serial(const struct ca_dir *a, const char *serial)
 {
     for (size_t i = 0; i < a->issued.n; i++)
-        if (strcmp(a->issued.v[i].serial, serial) == 0)
+        if (strcmp(a->issued.v[i].serial, serial) == 0 ||
+            server_certs_have_serial(a, &a->issued.v[i], serial))
             return &a->issued.v[i];
     return NULL;
 }
@@ -139,7 +141,7 @@ void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
             record(m, &(struct event){.kind = EVENT_REVOKE,
                                       .name = is ? is->name : NULL,
                                       .ca = is ? is->ca : signer->id,
-                                      .serial = serial,
+                                      .serial = is ? is->serial : serial,
                                       .until_s = is ? is->until_s : 0});
     }
     /* The directory's CRL file then has a lower number than the record, so it is generated again.

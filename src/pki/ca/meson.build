@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'revoke.c',
   'rotate.c',
   'rules.c',
+  'server_certs.c',
   'ssh.c',
   'verify.c',
 ), kwargs: folder_options)

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/crl.h"
+#include "pki/ca/server_certs.h"
 
 #include <stdlib.h>
 
@@ -162,20 +163,21 @@ enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_
 
 /* What has ended is not trusted anyway. Who signs lists what the others of its role have revoked,
  * too: etcd reads one list, and looks at serial numbers alone. */
-static size_t collect(const struct ca_dir *a, const struct ca *ca, struct pki_revoked *out)
+static void collect(const struct ca_dir *a, const struct ca *ca, struct buf *out)
 {
-    size_t n = 0;
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct issued *is = &a->issued.v[i];
         const struct ca *by = ca_issuer_of(a, is);
         bool listed =
             by == ca || (ca == ca_signer(a, ca->role) && by->role == ca->role && !by->retired);
         AUTO(mem_free_at) char *hex = mem_printf("0x%s", is->serial);
+        struct pki_revoked entry = {.when_s = is->revoked_s};
         if (is->revoked_s && listed && (is->until_s == 0 || is->until_s > a->now_s) &&
-            pki_serial_read(slice_str(hex), &out[n].serial) == RC_OK)
-            out[n++].when_s = is->revoked_s;
+            pki_serial_read(slice_str(hex), &entry.serial) == RC_OK) {
+            buf_append(out, &entry, sizeof(entry));
+            server_certs_list_revoked(a, is, out);
+        }
     }
-    return n;
 }
 
 enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *err)
@@ -206,9 +208,10 @@ static enum rc write_crl(const struct ca_dir *a, const struct ca *ca, const stru
 /* The files first: a list that is not in the record is none the worse, and is made again. */
 static enum rc renew_crl(struct ca_dir *a, const struct ca *ca, struct err *err)
 {
-    struct pki_revoked *v = mem_calloc(a->issued.n + 1, sizeof(*v));
-    struct pki_crl crl = {.v = v,
-                          .n = collect(a, ca, v),
+    AUTO(buf_fini) struct buf entries = {0};
+    collect(a, ca, &entries);
+    struct pki_crl crl = {.v = (const void *)entries.p,
+                          .n = entries.n / sizeof(*crl.v),
                           .life = {a->now_s - CA_BACKDATE_S, a->now_s + a->rules.crl_life_s},
                           .number = ca->crl_number + 1};
     struct event e = {
@@ -218,7 +221,6 @@ static enum rc renew_crl(struct ca_dir *a, const struct ca *ca, struct err *err)
         rc = write_crl(a, ca, &crl, true, err);
     if (rc == RC_OK)
         rc = ca_log_event(a, &e, err);
-    free(v);
     return rc;
 }
 
@@ -249,7 +251,7 @@ bool ca_crls_are_due(const struct ca_dir *a)
  * other. */
 static enum rc renew_crls(struct ca_dir *a, bool only_due, struct err *err)
 {
-    enum rc rc = RC_OK;
+    enum rc rc = server_certs_renew(a, err);
     for (size_t i = 0; i < a->cas_n; i++) {
         const struct ca *ca = &a->cas[i];
         enum rc one = RC_OK;

@@ -43,9 +43,10 @@ bool ca_crls_are_due(const struct ca_dir *a);
 /* Generate a new CRL for every CA now, and update all derived files. */
 MUST_USE enum rc ca_renew_crls(struct ca_dir *a, struct err *err);
 
-/* Renew the CRLs that are due, and update all derived files. Every command that has unlocked the
- * CAs' keys calls this last. A CRL is due if a certificate was revoked since it was generated, if
- * half of its lifetime has passed, or if its file is missing or is not the latest. */
+/* Renew the CRLs and server certificates that are due, and update all derived files. Every command
+ * that has unlocked the CAs' keys calls this last. A CRL is due if a certificate was revoked since
+ * it was generated, if half of its lifetime has passed, or if its file is missing or is not the
+ * latest. */
 MUST_USE enum rc ca_finish(struct ca_dir *a, struct err *err);
 
 #endif

@@ -124,10 +124,10 @@ static void check_trusted(const struct ca_dir *a, const char *dir, struct pki_li
         AUTO(mem_free_at) char *one = mem_printf("%s/%s", dir, ca_names[r].trusted);
         AUTO(buf_fini) struct buf of = {0};
         ca_append_trusted(a, r, &of);
-        buf_append_slice(&all, buf_slice(&of));
         if (of.n > 0 && (r == CA_ROLE_TLS || access(one, F_OK) == 0))
             check_text(one, buf_slice(&of), true, faults);
     }
+    ca_append_servers(a, &all);
     check_text(path, buf_slice(&all), true, faults);
 }
 

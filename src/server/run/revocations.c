@@ -162,12 +162,17 @@ static enum rc find_put(struct kv *kv, struct slice key, int64_t at, struct revi
     return exists ? RC_OK : RC_NOT_FOUND;
 }
 
-static size_t copy_value(struct revocation_feed *f, struct revision put)
+static bool read_put(struct kv *kv, struct revision put, struct pb_key_value *out)
 {
     struct slice encoded;
+    return kv_get_revision(kv, put, &encoded) == RC_OK &&
+           codec_key_value_parse(encoded, out) == RC_OK;
+}
+
+static size_t copy_value(struct revocation_feed *f, struct revision put)
+{
     struct pb_key_value pair;
-    if (kv_get_revision(f->owner->kv, put, &encoded) != RC_OK ||
-        codec_key_value_parse(encoded, &pair) != RC_OK)
+    if (!read_put(f->owner->kv, put, &pair))
         return 0;
     buf_append_slice(&f->values[f->values_n++], pair.value);
     return pair.value.n;
@@ -204,6 +209,17 @@ static void check_feed(struct revocation_feed *f)
         submit(f, merge, on_merged);
 }
 
+static void check_server_certs(struct revocations *r, struct tls_config *clients)
+{
+    struct revision put;
+    struct pb_key_value pair;
+    if (!clients || find_put(r->kv, SLICE_LIT(MAILBOX_SERVER_CERTS), 0, &put) != RC_OK ||
+        put.main == r->offered || !read_put(r->kv, put, &pair))
+        return;
+    r->offered = put.main;
+    tls_config_offer(clients, pair.value);
+}
+
 /* A busy feed is checked when its job is done. */
 static void on_check(struct timer *t)
 {
@@ -211,6 +227,7 @@ static void on_check(struct timer *t)
     for (size_t i = 0; i < ARRAY_LEN(r->feeds); i++)
         if (r->feeds[i].config && !r->feeds[i].busy)
             check_feed(&r->feeds[i]);
+    check_server_certs(r, r->feeds[0].config);
 }
 
 static void on_retry(struct timer *t)

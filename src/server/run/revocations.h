@@ -1,5 +1,6 @@
 /* revocations - applies the revocation lists (CRLs) that the CA publishes in the key space
- * (wire/mailbox.h) to a member that runs with --pki.
+ * (wire/mailbox.h) to a member that runs with --pki. It also passes the published server
+ * certificates to the client listeners.
  *
  * The keys are not trusted: a list counts only if a trusted CA has signed it and it is newer than
  * the list in use (net/tls/published.h). Accepted lists are stored in the data directory, so that
@@ -52,6 +53,7 @@ struct revocations { /* {0} is closed */
     struct env *env;
     struct kv *kv; /* NULL while there is no key space */
     int64_t revision;
+    int64_t offered; /* the revision of the server certificates that were last passed on */
     struct timer check;
     struct revocation_feed feeds[2];
 };

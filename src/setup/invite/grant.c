@@ -5,6 +5,7 @@
 #include "pki/ca/issue.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
+#include "pki/ca/server_certs.h"
 #include "setup/invite/inner.h"
 
 static const char *const loopback_hosts[] = {"localhost", "127.0.0.1", "::1"};
@@ -131,6 +132,8 @@ static enum rc describe_member(const struct ca_dir *ca, const struct issued *iss
     enum rc rc = RC_OK;
     grant_append_chain(ca, issuer, &text);
     out->issuer_cert = take_text(arena, &text);
+    server_certs_append(ca, issuer, &text);
+    out->server_cert = take_text(arena, &text);
     for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
         ca_append_trusted(ca, r, &text);
         *trusted[r] = take_text(arena, &text);
@@ -153,8 +156,7 @@ enum rc grant_describe(const struct ca_dir *ca, const struct grant *g, struct ar
     out->user = arena_string(arena, slice_str(g->user));
     grant_append_chain(ca, client, &text);
     out->client_cert = take_text(arena, &text);
-    for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++)
-        ca_append_trusted(ca, r, &text);
+    ca_append_servers(ca, &text);
     out->servers = take_text(arena, &text);
     return issuer ? describe_member(ca, issuer, arena, out, err) : RC_OK;
 }

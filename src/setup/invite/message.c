@@ -40,6 +40,7 @@ static const struct field answer_fields[] = {
     {"client_cert", FIELD_TEXT, ANSWER(client_cert)},
     {"servers", FIELD_TEXT, ANSWER(servers)},
     {"issuer_cert", FIELD_TEXT, ANSWER(issuer_cert)},
+    {"server_cert", FIELD_TEXT, ANSWER(server_cert)},
     {"ca", FIELD_TEXT, ANSWER(ca)},
     {"members", FIELD_TEXT, ANSWER(members)},
     {"crl", FIELD_TEXT, ANSWER(crl)},

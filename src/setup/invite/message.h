@@ -50,8 +50,9 @@ struct message_answer {
     const char *client_cert; /* the client directory's cert.pem */
     const char *servers;     /* servers.pem */
     struct texts endpoints;  /* the client URLs of the voters, without the newcomer's */
-    /* For a member. The first five are the files of its issuer's directory. */
+    /* For a member. The first six are the files of its issuer's directory. */
     const char *issuer_cert; /* cert.pem */
+    const char *server_cert; /* server-cert.pem; an attendant of 0.3.0 sends none */
     const char *ca;          /* ca.pem */
     const char *members;     /* members.pem */
     const char *crl;         /* crl.pem */

@@ -7,6 +7,7 @@
 #include "pki/ca/issue.h"
 #include "pki/ca/merge.h"
 #include "pki/ca/revoke.h"
+#include "pki/ca/server_certs.h"
 #include "setup/invite/inner.h"
 #include "setup/profile/renew.h"
 #include "wire/mailbox.h"
@@ -172,6 +173,17 @@ static void want_certificates(struct step *s, const struct ca_dir *ca,
     }
 }
 
+static void want_server_certs(struct step *s, const struct ca_dir *ca,
+                              const struct pb_range_response *keys, struct buf *changes)
+{
+    AUTO(buf_fini) struct buf pem = {0};
+    struct slice published = calls_find(keys, MAILBOX_SERVER_CERTS).value;
+    for (size_t k = 0; k < ca->issued.n; k++)
+        server_certs_append(ca, &ca->issued.v[k], &pem);
+    if (!slice_eq(published, buf_slice(&pem)) && !server_certs_suffice(ca, published))
+        want(s, keys, MAILBOX_SERVER_CERTS, buf_slice(&pem), changes);
+}
+
 static enum rc find_changes(struct step *s, const struct ca_dir *ca,
                             const struct pb_range_response *keys, struct buf *changes)
 {
@@ -183,6 +195,7 @@ static enum rc find_changes(struct step *s, const struct ca_dir *ca,
             want(s, keys, crl_keys[r], buf_slice(&pem), changes);
     }
     want_certificates(s, ca, keys, changes);
+    want_server_certs(s, ca, keys, changes);
     return rc;
 }
 
@@ -212,7 +225,7 @@ static enum rc plan(struct step *s, const struct pb_range_response *keys, struct
     enum rc rc = step_read_ca(s, &ca);
     if (rc == RC_OK)
         rc = merge(s, &ca, keys, false, &lacks);
-    if (rc == RC_OK && (lacks || ca_crls_are_due(&ca))) {
+    if (rc == RC_OK && (lacks || ca_crls_are_due(&ca) || server_certs_are_due(&ca))) {
         ca_close(&ca);
         rc = step_open_ca(s, &ca);
         if (rc == RC_OK)

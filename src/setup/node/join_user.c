@@ -9,6 +9,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
 #include "core/text/url_split.h"
+#include "core/x509/pkcs8.h"
 #include "setup/node/joining.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/places.h"
@@ -180,7 +181,7 @@ static enum rc store_answer(struct user_join *c, const struct message_answer *a)
     struct slice *endpoints = arena_alloc(&c->s->arena, a->endpoints.n * sizeof(*endpoints));
     for (size_t i = 0; i < a->endpoints.n; i++)
         endpoints[i] = slice_str(a->endpoints.v[i]);
-    pki_key_write(c->key, &key);
+    pki_key_write_pkcs8(c->key, &key);
     contents.settings.endpoints = endpoints;
     contents.settings.endpoints_n = a->endpoints.n;
     contents.cert = slice_str(a->client_cert);

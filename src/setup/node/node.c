@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
+#include "core/x509/pkcs8.h"
 #include "etcd/conf/value.h"
 #include "setup/invite/token.h"
 #include "setup/node/systemd.h"
@@ -195,7 +196,8 @@ static enum rc install_issuer(struct node *n, const struct message_answer *a)
     const char *const files[][2] = {
         {"cert.pem", a->issuer_cert},        {"ca.pem", a->ca},
         {"members.pem", a->members},         {"crl.pem", a->crl},
-        {"members-crl.pem", a->members_crl}, {"servers.pem", a->servers}};
+        {"members-crl.pem", a->members_crl}, {"servers.pem", a->servers},
+        {"server-cert.pem", a->server_cert}};
     struct atomic_file_set set = {0};
     enum rc rc = RC_OK;
     account_enter(&n->account);
@@ -220,7 +222,7 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
     struct slice *endpoints = arena_alloc(&s->arena, urls.n * sizeof(*endpoints));
     for (size_t i = 0; i < urls.n; i++)
         endpoints[i] = slice_str(urls.v[i]);
-    pki_key_write(n->client_key, &key);
+    pki_key_write_pkcs8(n->client_key, &key);
     const struct profile_contents contents = {.settings = {.cluster = n->plan.cluster,
                                                            .user = a->user,
                                                            .endpoints = endpoints,

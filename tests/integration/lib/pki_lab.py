@@ -5,6 +5,7 @@ import json
 import os
 import pty
 import termios
+from pathlib import Path
 
 from harness import MOAT, plain_environment, run, same, wait_for, without_sanitizers
 
@@ -57,6 +58,21 @@ def openssl(*words):
     status, out, err = run(["openssl", *words])
     same(status, 0, f"openssl {words}: {err.decode()}")
     return out.decode()
+
+
+def company(scratch):
+    """Create a root with the intermediates etcd and vpn. Return the flags that import each of them."""
+    new = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "900"]
+    root = scratch.sub("company")
+    openssl(*new, "-subj", "/CN=company", "-keyout", root + ".key", "-out", root + ".pem")
+    flags = []
+    for name in ("etcd", "vpn"):
+        cert, key = scratch.sub(name + ".pem"), scratch.sub(name + ".key")
+        pem = openssl(*new, "-subj", f"/CN={name}", "-keyout", key,
+                      "-CA", root + ".pem", "-CAkey", root + ".key")
+        Path(cert).write_text(pem + Path(root + ".pem").read_text("ascii"), "ascii")
+        flags.append(["--ca", cert, "--ca-key", key])
+    return flags
 
 
 def at_terminal(ca, words, answers, meanwhile=lambda: None):

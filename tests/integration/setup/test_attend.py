@@ -105,7 +105,8 @@ def revocation(scratch):
 def secret_of(path):
     """The private number of a P-256 key in a PEM file, and a line of the file."""
     lines = Path(path).read_text("ascii").splitlines()
-    return base64.b64decode("".join(lines[1:-1]))[7:39], lines[1].encode()
+    start = 7 if "BEGIN EC" in lines[0] else 36  # SEC 1 or PKCS#8
+    return base64.b64decode("".join(lines[1:-1]))[start:start + 32], lines[1].encode()
 
 
 def memory_of(pid):
@@ -126,7 +127,7 @@ def keys_stay(scratch):
     files = {path: contents(path) for path in Path("/home/ann").rglob("*") if path.is_file()}
     files["log"] = "".join(program.log() for program in cluster.programs).encode()
     check(b"BEGIN CERTIFICATE REQUEST" in files[Path("/home/ann/snapshot")], "the history of the mailboxes")
-    keys = [path for path in files if str(path).endswith("/key.pem") and b"BEGIN EC" in files[path]]
+    keys = [path for path in files if str(path).endswith("/key.pem") and b"PRIVATE KEY" in files[path]]
     check(len(keys) >= 8, keys)  # two CAs, the attendant, three members, root and app
     for key in keys:
         number, line = secret_of(key)
