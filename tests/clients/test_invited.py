@@ -1,0 +1,120 @@
+"""Client libraries, as their users install them, connect with the files that moat issues."""
+
+import base64
+import glob
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from harness import WAIT_S, LeftOut, has, same, test, wait_for
+from invited import Local
+from previous_release import LATEST, require
+from setting import CLIENTS, PROGRAM_S_MAX, go_program, program
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+ADDRESS = "10.77.0.1"
+RUNNING = "The server runs until"
+
+
+def installed(name):
+    path = os.path.join(CLIENTS, name)
+    if not os.path.exists(path):
+        raise LeftOut(f"{path} is missing; run: MOAT_TIER=soak tools/clients")
+    return path
+
+
+# Each function returns the command that puts a key. The words are URL CA CERT KEY NAME VALUE.
+
+
+def grpcio(*words):
+    return ["env", "PYTHONPATH=" + installed("pip"), sys.executable, f"{HERE}/grpcio_put.py", *words]
+
+
+def clientv3(*words):
+    return [go_program("clientv3"), "put", *words]
+
+
+def curl(url, ca, cert, key, *pair):
+    name, value = (base64.b64encode(text.encode()).decode() for text in pair)
+    return ["curl", "-sS", "--fail-with-body", "--cacert", ca, "--cert", cert, "--key", key,
+            url + "/v3/kv/put", "-d", json.dumps({"key": name, "value": value})]
+
+
+def jetcd(*words):
+    return [program("usr/bin/java"), "-XX:TieredStopAtLevel=1", "-cp", installed("java") + "/*",
+            f"{HERE}/java/Put.java", *words]
+
+
+def npm_etcd3(*words):
+    return ["env", "NODE_PATH=" + installed("node/node_modules"),
+            program("usr/bin/node", "usr/local/bin/node"), f"{HERE}/node/put.js", *words]
+
+
+def rustls(*words):
+    return [installed("rust/debug/invited"), *words]
+
+
+def machine(scratch):
+    if scratch.kind != "moat":
+        raise LeftOut("etcd issues no certificates")
+    cluster = Local(scratch)
+    cluster.lab.sh(f"ip address add {ADDRESS}/32 dev lo && echo {ADDRESS} etcd-1.test >>/etc/hosts")
+    cluster.lab.sh("echo nameserver 127.0.0.1 >/etc/resolv.conf")  # Netty defaults to public servers
+    for path in glob.glob("/run/lab/etc/java*"):
+        os.symlink(path, path.removeprefix("/run/lab"))
+    return cluster
+
+
+def put(client, host, directory="app"):
+    files = [f"/home/ann/{directory}/{name}.pem" for name in ("servers", "cert", "key")]
+    return subprocess.run(client(f"https://{host}:2379", *files, f"/app/{host}", "written"),
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                          timeout=PROGRAM_S_MAX, env={"PATH": os.defpath})
+
+
+def connects_after_init(client, host, scratch):
+    cluster = machine(scratch).form(1, f"--address {host}")
+    cluster.enrol("--user app --write '/app/*'", "--dir app")
+    has(cluster.sh("head -n 1 app/key.pem"), "BEGIN PRIVATE KEY")  # jetcd reads only PKCS#8
+    done = put(client, host)
+    same(done.returncode, 0, done.stdout)
+    has(cluster.sh(f"moat ctl get /app/{host}"), "written")
+
+
+def connects_to_member(client, scratch):
+    cluster = machine(scratch)
+    cluster.sh("moat pki init && moat pki issue app --profile client")
+    for name, hosts in (("a", [ADDRESS]), ("b", [ADDRESS, "etcd-1.test"])):
+        cluster.sh(f"moat pki issue {name} --profile member --host {','.join(hosts)}")
+        server = cluster.start(f"moat server --name {name} --pki pki/issued/{name}").logs("put hello world")
+        done = put(client, hosts[-1], "pki/issued/app")
+        same(done.returncode, 0, done.stdout)
+        server.process.terminate()
+        server.ends()
+
+
+for _client in (grpcio, clientv3, curl, jetcd, npm_etcd3, rustls):
+    _tier = "test" if _client in (grpcio, clientv3, curl) else "soak"
+    for _host in (ADDRESS, "etcd-1.test"):
+        test(f"{_client.__name__} writes to a cluster from moat init at {_host}", tier=_tier)(
+            lambda scratch, client=_client, host=_host: connects_after_init(client, host, scratch))
+    test(f"{_client.__name__} writes to a server with --pki, by address and by name", tier=_tier)(
+        lambda scratch, client=_client: connects_to_member(client, scratch))
+
+
+@test("grpcio cannot connect to a cluster of release 0.3.0 until it is upgraded")
+def upgrade(scratch):
+    old = Path(require(LATEST)).read_bytes()
+    cluster = machine(scratch)
+    cluster.lab.sh("install -D /dev/null /run/lab/old/moat")
+    Path("/run/lab/old/moat").write_bytes(old)
+    line = f"moat init --members 1 --address {ADDRESS}"
+    init = cluster.start(f"/run/lab/old/{line}").logs(RUNNING)
+    cluster.sh("PATH=/run/lab/old:$PATH; moat join --dir app "
+               "$(moat invite --user app --write '/app/*' --no-wait | grep -o 'moat1[.][^ ]*')")
+    has(put(grpcio, ADDRESS).stdout, "unsupported name constraint type")
+    cluster.stop(init)
+    cluster.start(line).logs(RUNNING)
+    wait_for(lambda: put(grpcio, ADDRESS).returncode == 0, WAIT_S, "a put by grpcio")
