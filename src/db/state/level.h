@@ -12,7 +12,7 @@
 
 #define LEVEL_BASE   3u /* moat 0.2; the feature level of a cluster until it is first raised */
 #define LEVEL_4      4u /* moat 0.3; adds token digests and renewals, a history ID, and limits */
-#define LEVEL_5      5u /* moat 0.4; adds more checksums, and repair from any peer */
+#define LEVEL_5      5u /* moat 0.4; adds checksums of revisions, and table digests */
 #define LEVEL_NEWEST LEVEL_5
 
 struct state;

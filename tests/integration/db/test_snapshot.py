@@ -321,7 +321,7 @@ def read_snapshot(client):
 
 @test("a snapshot that nobody reads holds up writes, reads and other snapshots in nothing", tier="ci")
 def slow_reader(scratch):
-    server = scratch.server()
+    server = scratch.server("--scrub-interval", "0")  # a scrub also keeps pages from being reused
     server.start()
     value = os.urandom(1 << 20)
     with server.client() as c:
