@@ -68,7 +68,6 @@ struct api {
     struct backup_reports *backups;
     /* Histograms of apply durations for each entry type: index 0 for failures, 1 for successes. */
     struct metric_histogram applies[APPLY_KINDS][2];
-    bool damaged; /* a read has found corrupt data in the database */
 };
 
 /* ---- reply.c ---- */

@@ -37,10 +37,7 @@ static struct lazy_range *lazy_of(struct range_cursor *a)
 
 static enum rc read_range(struct range_cursor *a, struct buf *out, size_t max)
 {
-    struct lazy_range *l = lazy_of(a);
-    enum rc rc = kv_range_read(&l->range, out, max);
-    l->api->damaged = l->api->damaged || (rc != RC_OK && rc != RC_END && rc != RC_AGAIN);
-    return rc;
+    return kv_range_read(&lazy_of(a)->range, out, max);
 }
 
 static void unpin_range(struct range_cursor *a)
@@ -159,7 +156,6 @@ static enum rc answer_range(struct api *a, struct rpc_call *call,
     }
     enum etcd_error e = kv_range_open(state_kv(a->state), request, &range);
     if (e != ETCD_OK) {
-        a->damaged = a->damaged || e == ETCD_CORRUPT;
         rpc_fail_etcd(call, e, NULL);
         return RC_INVALID;
     }
@@ -185,7 +181,6 @@ static enum rc answer_range(struct api *a, struct rpc_call *call,
     buf_fini(&body);
     if (rc == RC_AGAIN)
         return rc;
-    a->damaged = true;
     rpc_fail_etcd(call, ETCD_CORRUPT, "the stored data of a key in the range is damaged");
     return RC_INVALID;
 }
@@ -354,7 +349,6 @@ static void try_read_txn(struct api *a, struct rpc_call *call, void *request, st
                                 .skip_body = rpc_gone(call)};
     rpc_body_begin(&reply.body);
     state_read_txn(a->state, request, &reply);
-    a->damaged = a->damaged || reply.error == ETCD_CORRUPT;
     latency_read(a, &wire_methods[METHOD_TXN], begun_ns, reply.error == ETCD_OK);
     if (reply.error == ETCD_OK && !reply.too_large)
         rpc_reply(call, &reply.body);

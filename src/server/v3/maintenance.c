@@ -159,7 +159,6 @@ static void hash_done(struct kv_hash *hash, enum rc rc)
         reply_hash(h->api, h->call, &hash->value);
         return;
     }
-    h->api->damaged = true;
     rpc_fail_etcd(h->call, ETCD_CORRUPT, "the stored data is damaged");
 }
 

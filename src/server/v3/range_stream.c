@@ -94,7 +94,6 @@ static void send_more(struct range_stream *s)
             break;
         }
         if (rc != RC_OK) {
-            s->api->damaged = true;
             fail(s, ETCD_CORRUPT, "the stored data of a key in the range is damaged");
             break;
         }
@@ -146,7 +145,6 @@ static void open_range(struct range_stream *s)
     }
     enum etcd_error e = kv_range_open(state_kv(a->state), r, &s->range);
     if (e != ETCD_OK) {
-        a->damaged = a->damaged || e == ETCD_CORRUPT;
         fail(s, e, NULL);
         return;
     }

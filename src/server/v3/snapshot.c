@@ -110,7 +110,6 @@ static void submit(struct view_call *v, void (*run)(struct job *), void (*done)(
 
 static void fail(struct view_call *v)
 {
-    v->api->damaged = v->api->damaged || v->rc == RC_CORRUPT;
     if (v->rc == RC_CORRUPT)
         rpc_fail_etcd(v->call, ETCD_CORRUPT, "the stored data is damaged");
     else

@@ -214,7 +214,6 @@ static void failed(struct watcher *watcher, enum rc rc)
     const char *reason = rc == RC_LIMIT ? "etcdserver: too many events in one revision"
                                         : etcd_error_text(ETCD_CORRUPT);
     throttle_watch_end(&w->user);
-    w->stream->api->damaged = w->stream->api->damaged || rc != RC_LIMIT;
     respond(w->stream, &(struct pb_watch_response){.watch_id = w->id,
                                                    .canceled = true,
                                                    .cancel_reason = slice_str(reason)});

@@ -18,7 +18,7 @@ bool health_lacks_space(const struct api *a)
 
 static bool is_corrupt(const struct api *a)
 {
-    return a->damaged || state_has_alarm(a->state, PB_ALARM_TYPE_CORRUPT);
+    return state_has_alarm(a->state, PB_ALARM_TYPE_CORRUPT);
 }
 
 /* NULL: none. */
