@@ -75,8 +75,9 @@ void counts_handle(struct rpc_call *call, enum grpc_code code)
     uint64_t took_ns = env_now_ns(opt->env) - call->in.begun_ns;
     if (opt->method_seconds)
         metric_observe_ns(&m->seconds, took_ns);
-    /* A call that still has a ticket was canceled while the gate held it. */
-    if (opt->slow && took_ns > opt->slow_ns && !call->method->stream && !call->gated.ticket)
+    /* A client could fill the log with requests that it never completes, or that the gate holds. */
+    bool arrived = (call->in.served || call->in.deferred) && !call->gated.ticket;
+    if (opt->slow && took_ns > opt->slow_ns && !call->method->stream && arrived)
         opt->slow(opt->arg, call, took_ns);
 }
 

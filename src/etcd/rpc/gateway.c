@@ -196,6 +196,7 @@ static bool charge(struct gateway *g)
         return true;
     budget->used += n - g->text_charged;
     g->text_charged = n;
+    http_stream_buffered(g->exchange.stream, n);
     return budget->used <= (n > HTTP_WINDOW_FIRST ? http_budget_large_max(budget) : budget->max);
 }
 

@@ -40,6 +40,7 @@ static void charge(struct plain *p)
     if (budget && n != p->charged)
         budget->used += n - p->charged;
     p->charged = n;
+    http_stream_buffered(p->exchange.stream, n);
 }
 
 static void reject_request(struct plain *p, unsigned status, const char *text, const char *allow)

@@ -106,6 +106,7 @@ static void charge(struct grpc *g)
     if (budget && g->charged != held)
         budget->used += held - g->charged;
     g->charged = held;
+    http_stream_buffered(g->exchange.stream, held);
 }
 
 /* Is there memory for the received bytes? A stream is not ended for a small message, because

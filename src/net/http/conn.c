@@ -60,14 +60,23 @@ void http_conn_timer(struct http_conn *c, uint32_t ms)
         env_after(c->env, &c->timer, (uint64_t)ms * NS_PER_MS);
 }
 
+void http_conn_reweigh(struct http_conn *c, size_t old_bytes, size_t new_bytes)
+{
+    c->weight = c->weight - old_bytes + new_bytes;
+    if (c->conns)
+        c->conns->weight = c->conns->weight - old_bytes + new_bytes;
+}
+
 void http_conn_charge(struct http_conn *c, size_t n)
 {
+    http_conn_reweigh(c, 0, n);
     if (c->budget)
         c->budget->used += n;
 }
 
 void http_conn_uncharge(struct http_conn *c, size_t n)
 {
+    http_conn_reweigh(c, n, 0);
     if (!c->budget)
         return;
     must(c->budget->used >= n);
@@ -93,28 +102,51 @@ static void conn_timeout(struct timer *t)
     c->proto->timeout(c);
 }
 
+static void end_streams(struct http_conn *c)
+{
+    while (!list_empty(&c->streams))
+        http_stream_close(CONTAINER_OF(c->streams.next, struct http_stream, link), RC_CLOSED);
+}
+
+/* The streams end at once, because the socket of a client that reads nothing closes late. */
+static void evict_heaviest(struct http_conns *all)
+{
+    struct http_conn *heaviest = NULL;
+    list_each (item, &all->open) {
+        struct http_conn *c = CONTAINER_OF(item, struct http_conn, in_conns);
+        if (!heaviest || c->weight > heaviest->weight)
+            heaviest = c;
+    }
+    if (!heaviest)
+        return;
+    http_conn_limited(heaviest, "HTTP_BUDGET");
+    http_conn_finish(heaviest);
+    heaviest->state = HTTP_CONN_CLOSED;
+    list_remove(&heaviest->in_conns);
+    end_streams(heaviest);
+}
+
 static enum rc conn_feed(struct layer *l, struct slice in)
 {
     struct http_conn *c = conn_of(l);
+    const struct http_budget *b = c->budget;
+    /* Eviction helps only if the connections hold much of the memory. */
+    if (b && b->evicts && b->used > b->max / 4 * 3 && c->conns && c->conns->weight > b->max / 4)
+        evict_heaviest(c->conns);
     return c->state != HTTP_CONN_OPEN ? RC_CLOSED : c->proto->feed(c, in);
 }
 
 static enum rc conn_emit(struct layer *l, struct buf *out, size_t max)
 {
     struct http_conn *c = conn_of(l);
-    return c->conns && c->conns->muted ? RC_CLOSED : c->proto->emit(c, out, max);
+    bool silent = c->state == HTTP_CONN_CLOSED || (c->conns && c->conns->muted);
+    return silent ? RC_CLOSED : c->proto->emit(c, out, max);
 }
 
 static bool conn_pending(const struct layer *l)
 {
     const struct http_conn *c = conn_of_const(l);
-    return c->proto->pending(c);
-}
-
-static void end_streams(struct http_conn *c)
-{
-    while (!list_empty(&c->streams))
-        http_stream_close(CONTAINER_OF(c->streams.next, struct http_stream, link), RC_CLOSED);
+    return c->state != HTTP_CONN_CLOSED && c->proto->pending(c);
 }
 
 void http_conn_lose(struct http_conn *c, enum rc why, const char *text)

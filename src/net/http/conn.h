@@ -73,6 +73,7 @@ struct http_stream {
     size_t held;       /* bytes charged to the memory budget */
     uint64_t *account; /* see http_stream_account; may be NULL */
     size_t accounted;
+    size_t buffered; /* see http_stream_buffered */
     struct arena arena;
     struct h2_head head; /* HTTP/2: state of the request's validation */
     uint64_t begun_ns;   /* HTTP/2: when the stream was created */
@@ -120,7 +121,7 @@ struct http_proto {
 enum http_conn_state {
     HTTP_CONN_OPEN,
     HTTP_CONN_FINISHING, /* input is rejected; the connection closes when all output is sent */
-    HTTP_CONN_CLOSED,    /* the underlying connection has closed */
+    HTTP_CONN_CLOSED,    /* the underlying connection has closed, or was evicted */
 };
 
 struct http_conn {
@@ -140,6 +141,7 @@ struct http_conn {
     struct http_conn_user *user;
     struct list streams;
     size_t stream_count;
+    uint64_t weight; /* bytes that are charged, accounted or buffered; some count twice */
     enum http_conn_state state;
     bool shutdown_pending; /* shutdown was requested before the HTTP version was known */
     bool is_client;        /* this side is the client */
@@ -161,6 +163,7 @@ void http_conn_pause(struct http_conn *c, bool paused);
 /* Close the connection after all output has been sent. May be called more than once. */
 void http_conn_finish(struct http_conn *c);
 void http_conn_timer(struct http_conn *c, uint32_t ms); /* 0 stops the timer */
+void http_conn_reweigh(struct http_conn *c, size_t old_bytes, size_t new_bytes);
 void http_conn_charge(struct http_conn *c, size_t n);
 void http_conn_uncharge(struct http_conn *c, size_t n);
 bool http_conn_over_budget(const struct http_conn *c);

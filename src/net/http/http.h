@@ -167,9 +167,10 @@ bool http_same_authority(struct slice a, struct slice b, bool https);
 /* Return the reason phrase of a status, such as "Not Found" (RFC 9110 15), or "" if unknown. */
 const char *http_reason(unsigned status);
 
-/* Set the bytes that the stream adds to *account until it closes, besides those of its headers.
- * Every call for a stream must name the same account. */
+/* Set the bytes that the stream adds to *account until it closes, besides those of its headers. */
 void http_stream_account(struct http_stream *s, uint64_t *account, size_t bytes);
+/* Set the bytes that the handler buffers for the stream (see http_budget.evicts). */
+void http_stream_buffered(struct http_stream *s, size_t bytes);
 
 struct http_conn *http_stream_conn(struct http_stream *s);
 const struct http_peer *http_conn_peer(const struct http_conn *c);
@@ -250,6 +251,7 @@ struct http_limits {
 struct http_budget {
     _Atomic uint64_t used; /* bytes; updated from any thread */
     uint64_t max;          /* above this, new streams get REFUSED_STREAM or 503 */
+    bool evicts; /* above three quarters of max, close the connections that hold the most */
 };
 
 /* The last part of the budget, 1/HTTP_RESERVE_DIVISOR, is for small messages and health checks. */
@@ -262,6 +264,7 @@ static inline uint64_t http_budget_large_max(const struct http_budget *b)
 /* State shared by all connections of a server. Initialize it with {0}. */
 struct http_conns {
     struct list open;
+    uint64_t weight;           /* the sum of http_conn.weight */
     bool muted;                /* while set, a connection is closed instead of sending anything */
     struct log_window limited; /* rate limit for logging connections that exceeded a limit */
 };

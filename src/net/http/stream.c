@@ -128,6 +128,7 @@ void http_stream_close(struct http_stream *s, enum rc why)
     list_remove(&s->ready);
     c->stream_count--;
     http_conn_uncharge(c, s->held);
+    http_conn_reweigh(c, s->accounted + s->buffered, 0);
     if (s->account)
         *s->account -= s->accounted;
     buf_fini(&s->body);
@@ -325,9 +326,18 @@ void http_stream_consumed(struct http_stream *s, size_t n)
 void http_stream_account(struct http_stream *s, uint64_t *account, size_t bytes)
 {
     bytes += s->arena.total;
-    *account = *account - s->accounted + bytes;
+    http_conn_reweigh(s->conn, s->accounted, bytes);
+    if (s->account)
+        *s->account -= s->accounted;
+    *account += bytes;
     s->account = account;
     s->accounted = bytes;
+}
+
+void http_stream_buffered(struct http_stream *s, size_t bytes)
+{
+    http_conn_reweigh(s->conn, s->buffered, bytes);
+    s->buffered = bytes;
 }
 
 void http_stream_expect(struct http_stream *s)

@@ -5,6 +5,7 @@
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
 #include "server/v3/latency.h"
+#include "server/v3/lock_waiter.h"
 #include "server/v3/postpone.h"
 #include "server/v3/preload.h"
 #include "server/v3/token_cache.h"
@@ -12,8 +13,8 @@
 
 #include <stdlib.h>
 
-/* End a download whose user has lost the right to it. Watches and observers check their keys before
- * each event, but by then a deleted user's name may belong to somebody else. */
+/* End a download or a wait whose user has lost the right to it. Watches and observers check their
+ * keys before each event, but by then a deleted user's name may belong to somebody else. */
 static void recheck_stream(void *arg, struct rpc_call *call)
 {
     static const struct slice none = {0};
@@ -27,6 +28,10 @@ static void recheck_stream(void *arg, struct rpc_call *call)
     } else if (u && call_is_method(call, METHOD_RANGE_STREAM)) {
         const struct pb_range_request *r = api_range_stream_request(call);
         allowed = access_still_allows(a, u->name, AUTH_READ, r->key, r->range_end);
+    } else if (u && call->method->stream == &lock_ops) {
+        const struct lock_waiter *w = call->user;
+        allowed =
+            w->key.n == 0 || access_still_allows(a, u->name, AUTH_WRITE, buf_slice(&w->key), none);
     } else if (u && call->method->spec->guard == WIRE_SNAPSHOT) {
         allowed = access_still_allows(a, u->name, AUTH_SNAPSHOT, none, none);
     }

@@ -10,15 +10,9 @@
 
 /* ---- Campaign ---- */
 
-struct campaign {
-    struct lock_waiter waiter;
-    struct rpc_call *call;
-};
-
 static void campaign_done(struct lock_waiter *c, const char *error, const char *explain)
 {
-    struct campaign *p = CONTAINER_OF(c, struct campaign, waiter);
-    struct rpc_call *call = p->call;
+    struct rpc_call *call = c->client;
     if (error) {
         lock_refuse(call, error, explain);
     } else {
@@ -28,7 +22,7 @@ static void campaign_done(struct lock_waiter *c, const char *error, const char *
         api_reply(call, &wire_campaign_response, &out);
     }
     lock_waiter_end(c);
-    free(p);
+    free(c);
 }
 
 void serve_campaign(void *arg, struct rpc_call *call, struct slice message)
@@ -36,29 +30,17 @@ void serve_campaign(void *arg, struct rpc_call *call, struct slice message)
     struct pb_campaign_request r;
     if (!api_decode(call, &wire_campaign_request, message, &r))
         return;
-    struct campaign *p = mem_zalloc(sizeof(*p));
-    p->call = call;
-    p->waiter = (struct lock_waiter){.api = arg,
-                                     .client = call,
-                                     .name = r.name,
-                                     .value = r.value,
-                                     .lease = r.lease,
-                                     .proclaim = true,
-                                     .done = campaign_done};
-    call->user = p;
-    lock_waiter_begin(&p->waiter);
+    struct lock_waiter *c = mem_alloc(sizeof(*c));
+    *c = (struct lock_waiter){.api = arg,
+                              .client = call,
+                              .name = r.name,
+                              .value = r.value,
+                              .lease = r.lease,
+                              .proclaim = true,
+                              .done = campaign_done};
+    call->user = c;
+    lock_waiter_begin(c);
 }
-
-static void campaign_closed(void *arg, struct rpc_call *call)
-{
-    struct campaign *p = call->user;
-    (void)arg;
-    lock_waiter_withdraw(&p->waiter);
-    lock_waiter_end(&p->waiter);
-    free(p);
-}
-
-const struct rpc_stream_ops campaign_ops = {.closed = campaign_closed, .unary = true};
 
 /* ---- Proclaim, resign, leader: one call, after a lease for a session that has none ---- */
 

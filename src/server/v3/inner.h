@@ -190,7 +190,6 @@ void serve_lock(void *arg, struct rpc_call *call, struct slice message);
 extern const struct rpc_stream_ops lock_ops;
 void serve_unlock(void *arg, struct rpc_call *call, struct slice message);
 void serve_campaign(void *arg, struct rpc_call *call, struct slice message);
-extern const struct rpc_stream_ops campaign_ops;
 void serve_proclaim(void *arg, struct rpc_call *call, struct slice message);
 void serve_leader(void *arg, struct rpc_call *call, struct slice message);
 void serve_observe(void *arg, struct rpc_call *call, struct slice message);

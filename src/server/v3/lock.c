@@ -12,22 +12,9 @@ void lock_refuse(struct rpc_call *call, const char *text, const char *explain)
     rpc_fail(call, GRPC_UNKNOWN, text, explain);
 }
 
-struct locking {
-    struct lock_waiter waiter;
-    struct rpc_call *call;
-};
-
-static void forget(struct locking *l)
-{
-    l->call->user = NULL;
-    lock_waiter_end(&l->waiter);
-    free(l);
-}
-
 static void lock_done(struct lock_waiter *c, const char *error, const char *explain)
 {
-    struct locking *l = CONTAINER_OF(c, struct locking, waiter);
-    struct rpc_call *call = l->call;
+    struct rpc_call *call = c->client;
     if (error) {
         lock_refuse(call, error, explain);
     } else {
@@ -35,7 +22,7 @@ static void lock_done(struct lock_waiter *c, const char *error, const char *expl
         api_reply(call, &wire_lock_response, &out);
     }
     lock_waiter_end(c);
-    free(l);
+    free(c);
 }
 
 void serve_lock(void *arg, struct rpc_call *call, struct slice message)
@@ -43,20 +30,20 @@ void serve_lock(void *arg, struct rpc_call *call, struct slice message)
     struct pb_lock_request r;
     if (!api_decode(call, &wire_lock_request, message, &r))
         return;
-    struct locking *l = mem_zalloc(sizeof(*l));
-    l->call = call;
-    l->waiter = (struct lock_waiter){
+    struct lock_waiter *c = mem_alloc(sizeof(*c));
+    *c = (struct lock_waiter){
         .api = arg, .client = call, .name = r.name, .lease = r.lease, .done = lock_done};
-    call->user = l;
-    lock_waiter_begin(&l->waiter);
+    call->user = c;
+    lock_waiter_begin(c);
 }
 
 static void lock_closed(void *arg, struct rpc_call *call)
 {
-    struct locking *l = call->user;
+    struct lock_waiter *c = call->user;
     (void)arg;
-    lock_waiter_withdraw(&l->waiter);
-    forget(l);
+    lock_waiter_withdraw(c);
+    lock_waiter_end(c);
+    free(c);
 }
 
 const struct rpc_stream_ops lock_ops = {.closed = lock_closed, .unary = true};

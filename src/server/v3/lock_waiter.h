@@ -17,8 +17,8 @@
 
 struct lock_waiter {
     struct api *api;
-    const struct rpc_call *client;
-    struct slice name; /* `name` and `value` point into the client's call */
+    struct rpc_call *client; /* its field `user` points to the waiter */
+    struct slice name;       /* `name` and `value` point into the client's call */
     struct slice value;
     int64_t lease;
     bool proclaim; /* set the key's value even if this lease's key already exists */

@@ -66,7 +66,7 @@ const struct rpc_method api_methods[METHOD_COUNT] = {
     SERVE(LIMITS_GET, serve_limits_get),
     SERVE(LIMITS_SET, serve_limits_set),
     SERVE(LIMITS_USAGE, serve_limits_usage),
-    SERVE(CAMPAIGN, serve_campaign, &campaign_ops),
+    SERVE(CAMPAIGN, serve_campaign, &lock_ops),
     SERVE(LEADER, serve_leader),
     SERVE(OBSERVE, serve_observe, &observe_ops),
     SERVE(PROCLAIM, serve_proclaim),

@@ -515,6 +515,9 @@ static void read_settings(struct throttle *t)
     t->counting = auth_is_enabled(state_auth(s));
     t->by_user = t->counting && sets_limits(limits_document(s));
     t->gate.wants_sizes = t->by_user;
+    /* No share covers incomplete requests, or anonymous and exempt calls. */
+    if (t->api->opt.budget)
+        t->api->opt.budget->evicts = limits_has_tenants(s);
 }
 
 void throttle_init(struct throttle *t, struct api *a)

@@ -41,8 +41,9 @@ struct throttle {
     struct rpc_gate gate;
     struct api *api;
     struct user_loads users;
-    bool counting; /* authentication is enabled */
-    bool by_user;  /* limits or tenants are set, so the fair queues are keyed by user */
+    uint64_t anonymous_held; /* the account of calls without a user */
+    bool counting;           /* authentication is enabled */
+    bool by_user;            /* limits or tenants are set, so the fair queues are keyed by user */
 };
 
 void throttle_init(struct throttle *t, struct api *a);

@@ -136,7 +136,7 @@ void user_load_refresh(struct user_load *u)
             continue;
         u->buckets[r] = token_bucket_full(rate, env_now_ns(u->all->env));
         if (r == RATE_READS)
-            u->visits = u->buckets[r];
+            u->visits = u->replays = u->buckets[r];
     }
 }
 

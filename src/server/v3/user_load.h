@@ -44,6 +44,7 @@ struct user_load {
     bool rated;                              /* at least one rate is limited */
     struct token_bucket buckets[RATE_COUNT]; /* valid for the rates that are limited */
     struct token_bucket visits;              /* like that of the reads, for visited keys only */
+    struct token_bucket replays;             /* likewise, for the history that watches read */
 
     uint64_t total[RATE_COUNT]; /* since the member started */
     uint64_t rewrites_paid;     /* request_cost.rewritten of the puts that were not applied yet */

@@ -84,9 +84,8 @@ bool user_share_admit_bytes(struct api *a, struct rpc_call *call, size_t bytes)
 bool user_share_admit(struct api *a, struct rpc_call *call, struct slice message)
 {
     struct user_load *u = call->gated.owner;
-    if (!u)
-        return true;
-    call->gated.account = &u->held;
+    if (u || a->throttle.by_user)
+        call->gated.account = u ? &u->held : &a->throttle.anonymous_held;
     /* An internal call may be the one that releases a lock. */
     bool passes = !a->throttle.by_user || call->gated.internal ||
                   (call->method->serve ? request_cost_estimate(call->method->spec, 0).exempt
@@ -118,6 +117,21 @@ bool user_share_admit_visits(struct rpc_call *call, uint64_t visits)
             if (u->limits.enforce)
                 return refuse(call, explain);
         }
+    }
+    user_load_count(u, &(struct request_cost){.amount[RATE_READS] = reads}, now);
+    return true;
+}
+
+/* Other users' writes lengthen the history, so this debt must not cause refusals. */
+bool user_share_pay_replay(struct user_load *u, uint64_t reads)
+{
+    uint64_t now = env_now_ns(u->all->env);
+    user_load_refresh(u);
+    if (u->limits.enforce && u->limits.max[PB_LIMIT_KIND_READS] != LIMIT_NONE) {
+        token_bucket_refill(&u->replays, now);
+        if (u->replays.tokens < 0)
+            return false;
+        token_bucket_take(&u->replays, (double)reads);
     }
     user_load_count(u, &(struct request_cost){.amount[RATE_READS] = reads}, now);
     return true;

@@ -23,6 +23,7 @@
 enum user_share_use { SHARE_LARGE = 2, SHARE_EVENTS = 3, SHARE_SMALL = 4 };
 
 struct api;
+struct user_load;
 
 /* Memory that a method holds for a call. It may outlive the call. */
 struct user_share_charge {
@@ -40,6 +41,8 @@ size_t user_share_room(const struct api *a, const struct rpc_call *call, enum us
 bool user_share_allows(struct api *a, const struct rpc_call *call, enum user_share_use use,
                        size_t bytes);
 extern const char user_share_explanation[]; /* for the client, if user_share_allows returns false */
+/* Charge reads for a watch's past events, or return false if the watch must wait. */
+MUST_USE bool user_share_pay_replay(struct user_load *u, uint64_t reads);
 
 /* The following functions fail the call if they return false. */
 

@@ -18,7 +18,9 @@ struct watch {
     struct watch_stream *stream;
     struct user_load *user; /* the user for whom the watch counts; may be NULL */
     int64_t id;
-    int64_t start; /* revision asked for */
+    int64_t start;   /* revision asked for */
+    int64_t created; /* the revision at its creation */
+    bool scan_paid;
     struct user_share_charge charged;
     uint64_t authorized; /* the limits_generation at which its user was last allowed to read */
     bool denied; /* its user has lost the permission, and the watch is about to be canceled */
@@ -155,6 +157,18 @@ static bool is_authorized(struct watch *w)
     return !w->denied;
 }
 
+/* Each batch of past events counts as a read. The first one may scan all revisions. */
+static bool pay_for_history(struct watch *w)
+{
+    int64_t revisions = w->created + 1 - w->watcher.at.main;
+    if (revisions <= 0 || !w->user || watcher_is_synced(&w->watcher))
+        return true;
+    uint64_t scan = w->scan_paid ? 0 : (uint64_t)revisions / SHARE_READ_VISITS;
+    bool paid = user_share_pay_replay(w->user, 1 + scan);
+    w->scan_paid |= paid;
+    return paid;
+}
+
 static bool can_accept_events(struct watcher *watcher)
 {
     struct watch_stream *s = watch_of(watcher)->stream;
@@ -164,11 +178,12 @@ static bool can_accept_events(struct watcher *watcher)
     size_t max = API_WATCH_QUEUE_MAX;
     if (budget && budget->used > budget->max / 2)
         max = budget->used > http_budget_large_max(budget) ? 0 : API_WATCH_QUEUE_MIN;
-    bool has_share = user_share_room(s->api, s->call, SHARE_EVENTS) > 0;
-    if (has_share && rpc_queued(s->call) <= max)
+    bool fits = rpc_queued(s->call) <= max;
+    if (fits && user_share_room(s->api, s->call, SHARE_EVENTS) > 0 &&
+        pay_for_history(watch_of(watcher)))
         return true;
     s->stopped = true;
-    if ((max == 0 || !has_share) && !timer_active(&s->retry))
+    if ((max == 0 || fits) && !timer_active(&s->retry))
         env_after(s->api->opt.env, &s->retry, (uint64_t)RETRY_MS * NS_PER_MS);
     return false;
 }
@@ -372,6 +387,7 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
     struct watch *w = add(s, id);
     w->user = user;
     w->start = r->start_revision;
+    w->created = kv_revision(state_kv(s->api->state));
     w->progress_notify = r->progress_notify;
     w->fragment = r->fragment;
     user_share_hold(s->api, s->call, &w->charged,

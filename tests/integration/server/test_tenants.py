@@ -1,14 +1,17 @@
 """`tenants: true`: leases have owners, and a caller without a user gets nothing."""
 
+import contextlib
 import json
 import re
 from pathlib import Path
+from urllib.request import urlopen
 
 import h2
 import pb
 from harness import MOAT, Client, check, free_port, has, run, same, test, wait_for
 from invited import Local
 from limits import set_limits
+from status_page import Web
 from tenancy import AUTH, DENIED, FLAGS, KV, LEASE, User, add_user, set_up
 from watching import Stream
 
@@ -126,6 +129,88 @@ def lost_rights(scratch):
         has(last.cancel_reason, DENIED[1])
         has(bobs.events(1)[0], "+/bob/a")
     same(list(values), [])
+
+
+@test("the wait for a lock or an election ends when its user loses the right to write")
+def lost_waits(scratch):
+    server = started(scratch)
+    root = set_up(server)
+    ann = User(server, "ann")
+    keys = {"key": b"/ann/", "range_end": b"/ann0"}
+    paths = ("/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign")
+    root(paths[0], name=b"/ann/l")
+    waits = [ann.begin(path, name=b"/ann/l") for path in paths]
+    wait_for(lambda: root(KV + "Range", **keys).count == 3, 20, "the keys of the waiters")
+    add_user(root, "eve")
+    same(root(KV + "Range", **keys).count, 3)
+    root(AUTH + "RoleGrantPermission", name="ann", perm=keys)  # only to read
+    same([wait.exception().details() for wait in waits], [DENIED[1]] * 2)
+
+
+@test("a v2 watch ends when `tenants` takes its right away")
+def lost_v2_watch(scratch):
+    server = started(scratch, "--enable-v2")
+    root = set_up(server)
+    same(status_of(server.url + "/v2/auth/enable", "-XPUT", "-uroot:root"), "200")
+    guest = json.dumps({"role": "guest", "grant": {"kv": {"read": ["/*"]}}})
+    options = ("-XPUT", "-uroot:root", "-HContent-Type: application/json", "-d" + guest)
+    same(status_of(server.url + "/v2/auth/roles/guest", *options), "200")
+    with urlopen(server.url + "/v2/keys/a?wait=true", timeout=20) as watch:
+        set_limits(root, tenants=True)
+        same(status_of(server.url + "/v2/keys/a", "-XPUT", "-uroot:root", "-dvalue=secret"), "201")
+        same(watch.read(), b"")
+
+
+@test("a connection that fills the memory outside any share is closed, and the others are served")
+def eviction(scratch):
+    server = started(scratch)
+    set_up(server, tenants=True)
+    bob = User(server, "bob")
+    token = (b"token", User(server, "ann").metadata[0][1].encode())
+    as_json = h2.header_block(
+        (b":method", b"POST"), (b":scheme", b"http"), (b":path", b"/v3/kv/put"),
+        (b":authority", b"localhost"))
+    floods = (
+        (h2.grpc_headers(KV + "Put", token), h2.grpc_message(bytes(60000))[:16000]),
+        (as_json, b'{"key":"' + b"A" * 33000),
+        (h2.grpc_headers("/grpc.health.v1.Health/Watch", (b"x", b"x" * 15000)), h2.grpc_message(b"")),
+    )
+    with Stream(bob.client, metadata=bob.metadata) as bobs:
+        bobs.create(b"/bob/a")
+        for block, body in floods:
+            with h2.Wire(server.address, window=0, timeout=60).settle() as wire:
+                with contextlib.suppress(ConnectionError):
+                    for stream in range(1, 80000, 2):
+                        wire.send(h2.frame(h2.HEADERS, h2.END_HEADERS, stream, block))
+                        wire.send(h2.data(stream, body, flags=0))
+                bob.put(b"/bob/b", bytes(1000000))
+                same(status_of(server.url + "/health"), "200")
+                same(wire.ending(), "closed")
+        bob.put(b"/bob/a")
+        has(bobs.events(1)[0], "+/bob/a")
+    server.logs("http.limit", "limit=HTTP_BUDGET")
+    check(server.log().count("request stats") < 100, "incomplete requests are logged as slow")
+
+
+@test("a tenant's keys stay text in the log, the reports and the status page")
+def hostile_keys(scratch):
+    server = started(scratch, "--log-level=debug", "--warning-unary-request-duration=1ns")
+    set_up(server, tenants=True, default={"keys": 1})
+    ann = User(server, "ann")
+    text = "evil\x1b[2J\x9b\u202e<script>\nforged/".encode()
+    lease = ann.grant()
+    for _ in range(100):
+        ann.put(b"/ann/" + text, text, lease=lease)
+    ann.refused(KV + "Put", key=b"/ann/2" + text)
+    ann.refused(KV + "Put", key=text)
+    login = ("--endpoints", server.url, "--user=root:root")
+    page = Web(scratch, *login).shows(None, "evil")
+    check("<script>\\" not in page and "&lt;script" in page, page)
+    shown = {"page": page, "log": server.log()}
+    for command in ("ctl top", "ctl top -w table", "ctl du /ann/", "ctl du /ann/ -w table"):
+        shown[command] = run([MOAT, *command.split(), *login])[1].decode()
+    for where, output in shown.items():
+        check("evil" in output and not re.search("[\x1b\x9b\u202e]|\nforged", output), where, ascii(output))
 
 
 def leave_unread(wire, token, as_json):

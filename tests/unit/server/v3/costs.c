@@ -4,6 +4,7 @@
  * - A scan counts as further reads (user_share.c), and so does a large response (throttle.c).
  * - A call and its unread responses count towards the user's share of memory (user_share.c).
  * - EXEMPT calls count towards no rate, and pass when the share is used up.
+ * - With `tenants`, memory outside the shares is bounded by evicting connections (net/http/conn.c).
  * - ADMIN calls are denied to an ordinary user, who pays for the attempt. */
 #include "tenant.h"
 
@@ -69,8 +70,7 @@ static const struct {
     [METHOD_HASH_KV] = {READ, ADMIN, "all revisions (API_HASHES_MAX)"},
     [METHOD_MOVE_LEADER] = {WRITE, ADMIN, "an election"},
     [METHOD_STATUS] = {READ, USER, "constant"},
-    [METHOD_WATCH] = {READ, USER,
-                      "`watches`; events are not charged, and history is read in turns"},
+    [METHOD_WATCH] = {READ, USER, "`watches`; past events count as reads, new ones are free"},
     [METHOD_HEALTH_CHECK] = {EXEMPT, USER, "constant"},
     [METHOD_HEALTH_LIST] = {EXEMPT, USER, "constant"},
     [METHOD_HEALTH_WATCH] = {EXEMPT, USER, "constant"},

@@ -135,6 +135,30 @@ static void events_wait_for_the_share_and_are_not_lost(void **state)
     users_close(&l);
 }
 
+static void past_events_wait_for_the_rate_of_reads(void **state)
+{
+    struct pb_watch_create_request create = {PUBLIC, .start_revision = 1};
+    struct lab l;
+    (void)state;
+    tenant_open(&l, 2, PB_LIMIT_MODE_ENFORCE);
+    tenant_fill(&l, 600, 3000, 0); /* six batches */
+    struct caller_reply *live = watch(&l);
+    struct caller_reply *past =
+        tenant_call(&l, METHOD_WATCH,
+                    &(struct pb_watch_request){.request_union_case = PB_WATCH_CREATE,
+                                               .create_request = &create});
+    lab_allow(&l, past, 8 << 20);
+    for (int i = 0; i < 5; i++)
+        lab_pass_ms(&l, 100);
+    lab_put_ok(&l, "public/last");
+    assert_true(has_text(live, "public/last") && has_text(past, "public/e/99"));
+    assert_false(has_text(past, "public/e/599"));
+    for (int i = 0; i < 30; i++)
+        lab_pass_ms(&l, 100);
+    assert_true(has_text(past, "public/e/599") && has_text(past, "public/last"));
+    users_close(&l);
+}
+
 /* Send n nested transactions, each with the comparison 50 times. */
 static struct caller_reply *compare(struct lab *l, size_t n, struct pb_compare c)
 {
@@ -279,6 +303,7 @@ int main(void)
         cmocka_unit_test(small_responses_and_cursors_are_bounded_too),
         cmocka_unit_test(without_a_share_large_responses_leave_the_reserve),
         cmocka_unit_test(events_wait_for_the_share_and_are_not_lost),
+        cmocka_unit_test(past_events_wait_for_the_rate_of_reads),
         cmocka_unit_test(comparisons_of_ranges_count_as_reads),
         cmocka_unit_test(comparisons_of_large_values_are_charged_and_bounded),
         cmocka_unit_test(a_denied_request_reveals_no_number_of_keys),
