@@ -184,7 +184,7 @@ older logs, but altered ones only with *--verify*. These findings give status 1:
 	The backup or its current timeline has no usable base.
 
 *data-lost*
-	The revision went back without a snapshot restore. Until you restore the cluster or accept the loss, *restore*
+	The history was replaced without a snapshot restore. Until you restore the cluster or accept the loss, *restore*
 	needs *--timeline*, drills fail, and *prune* keeps the last lost revision.
 
 *stale*

@@ -5,9 +5,11 @@
 
 #include <inttypes.h>
 
+/* Clients can take an emptied cluster past its old revision before the writer reconnects. */
 bool backup_origin_is_loss(const struct backup_origin *o)
 {
-    return o->first_revision > 0 && o->first_revision < o->revision && o->restored_revisions == 0;
+    return o->first_revision > 0 && o->revision > 1 && o->restored_revisions == 0 &&
+           (o->first_revision < o->revision || o->cause == BACKUP_CAUSE_DIVERGED);
 }
 
 /* Add what the writer has not recorded. `older` is the next timeline in the summary, or NULL. */
@@ -24,7 +26,7 @@ static void complete_origin(struct backup_timeline_summary *t,
     if (o->first_revision == 0) {
         bool replaced = o->cause == BACKUP_CAUSE_DIVERGED || o->cause == BACKUP_CAUSE_OTHER_CLUSTER;
         o->first_revision = t->first_base.name.last;
-        o->restored_revisions = replaced && o->first_revision > o->revision;
+        o->restored_revisions = replaced && o->first_revision >= o->revision;
     }
 }
 

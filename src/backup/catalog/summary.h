@@ -85,7 +85,7 @@ MUST_USE enum rc backup_summarize(struct backup_catalog *c, struct backup_summar
                                   struct err *err);
 void backup_summary_fini(struct backup_summary *s);
 
-/* Return true if a timeline began because the cluster's revision went back without a restore. */
+/* Return true if a timeline began because the cluster lost its history without a restore. */
 bool backup_origin_is_loss(const struct backup_origin *o);
 
 /* Return the most recently active timeline before t that can be restored and has another cluster ID

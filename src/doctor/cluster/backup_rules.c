@@ -245,7 +245,7 @@ static const struct diag_rule restore_rules[] = {
      "only the writer may change the objects of a backup", "{fix}", THOROUGH},
     {"backup-data-lost", has_lost_data,
      "the cluster seems to have lost its data, which the backup has up to revision {got}",
-     "only a restore may set a cluster's revision back", "{fix}", THOROUGH},
+     "only a restore may replace a cluster's history", "{fix}", THOROUGH},
     {"backup-gap", has_gap, "the backup has {got}",
      "every revision within --keep should be restorable", "{fix}", THOROUGH, .warning = true},
     {"backup-drill-failed", has_failed_drill, "the last drill failed {who} ago{got}",

@@ -10,7 +10,7 @@ from backup_faults import in_mock, put_all, started
 from backuplab import Backup
 from buckets import error
 from diagnosis import Doctor
-from harness import MOAT, check, has, run, same, test
+from harness import MOAT, Client, check, has, peer, run, same, test
 
 
 def findings(backup, *flags):
@@ -120,6 +120,30 @@ def emptied_etcd(scratch):
         site.ctl("put", f"k{n}", "v")
     site.backup("run", "--once")
     has(site.read("restore", "--out=at.db", status=1), "lost its data", "began at revision 11")
+
+
+@test("an emptied cluster is reported although clients took it past its old revision; a rollback is not")
+def emptied_and_written(scratch):
+    for kind, etcdutl in (("moat", [MOAT, "etcdutl"]), ("3.7", [peer("etcd-3.7/etcdutl")])):
+        site = BackedUp(scratch, kind)
+        server = site.server
+        put_all(site.client, [b"old"] * 30)
+        site.save()
+        site.read("restore", "--out=old.db", "--revision=21")
+        server.kill()
+        shutil.rmtree(server.data)
+        server.start()
+        site.client.channel.close()
+        with Client(server.url.removeprefix("http://")) as client:
+            put_all(client, [b"new"] * 40)
+        site.backup("run", "--once")
+        has(site.read("restore", "--out=at.db", status=1), "lost its data", "began at revision 41")
+        server.kill()
+        shutil.rmtree(server.data)
+        same(run([*etcdutl, "snapshot", "restore", site.home + "/old.db", "--data-dir", server.data])[0], 0)
+        server.start()
+        site.backup("run", "--once")
+        has(site.read("restore", "--out=at.db"), "(20 keys, ", "note: the cluster was rolled back")
 
 
 @test("accepted gaps are listed but not reported, and later gaps are reported")

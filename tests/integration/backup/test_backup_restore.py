@@ -359,9 +359,9 @@ def damaged_timeline(scratch):
     backup = Backup(scratch, server.url)
     last = write(client, 1)
     backup.once()
-    other, other_client = started(scratch, "moat", "other")
-    for _ in range(last):  # a lower revision would be a loss of data
-        other_client.put(b"k", b"v")
+    other = scratch.server(data="other", log="other.log")
+    backup.restore("--data-dir", other.data)
+    other.start()
     older = set(backup.files("base/*"))
     backup.once("--endpoints", other.url)
     for path in set(backup.files("base/*")) - older:

@@ -174,12 +174,12 @@ class Writer(Logged):
         same(self.process.wait(STOP_S_MAX), status, "the writer's exit status, after:\n" + self.log()[-4000:])
 
 
-def restored(backup, revision):
+def restored(backup, revision, *flags):
     """Restore a revision, without bumping it, and return a server that runs on the result."""
     name = f"restored-{len(backup.scratch.servers)}"
     server = backup.scratch.server(data=name, log=name + ".log")
     backup("restore", "--key", backup.key, "--revision", str(revision), "--data-dir", server.data,
-           "--bump-revision", "0")
+           "--bump-revision", "0", *flags)
     server.start()
     return server
 
