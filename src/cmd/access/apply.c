@@ -125,10 +125,8 @@ static void print_advice(struct access_proposal *p)
 {
     const struct access_model *file = &p->file->model;
     bool created = false;
-    bool ssh = false;
     for (size_t i = 0; i < file->users_n; i++) {
         const struct access_user *u = &file->users[i];
-        ssh = ssh || u->ssh_n > 0;
         if (!access_model_find(&p->target.before, u->name) && !slice_eq(u->name, p->caller.name))
             created = true;
     }
@@ -137,8 +135,6 @@ static void print_advice(struct access_proposal *p)
             "New users can log in with a certificate. To give one a password, run: moat ctl user "
             "passwd NAME%s\n",
             p->connection.ctl_flags);
-    if (ssh && p->steps.n > 0)
-        puts("The cluster does not store SSH rights. Write them with `moat access ssh`.");
 }
 
 /* Leaving out a user keeps the user, so it can surprise that leaving out a setting turns it off. */
@@ -165,6 +161,8 @@ static void print_outcome(struct access_proposal *p, const struct outcome *o)
         access_proposal_print_summary(p, changed ? applied : NULL);
     if (o->status == 0 && changed)
         print_advice(p);
+    if (o->status == 0 && o->remains.n == 0) /* a removed `ssh` entry leaves no trace */
+        puts("The cluster does not store SSH rights. If they changed, run `moat access ssh`.");
     access_print_remarks(&o->remains, "", stdout);
     fflush(stdout);
     if (o->steps_done > 0) /* the limits are the first step */

@@ -55,3 +55,11 @@ def unusual_names(scratch):
     revoke, _, keys = map(shlex.split, suggested(said))
     same(revoke, ["moat", "pki", "revoke", "a; b"])
     same(run([MOAT, *keys[1:3], "--password", "pw", *keys[3:]])[1].strip(), b"-it's $x/1", keys)
+
+
+@test("apply mentions the SSH files even if the file has no ssh entry left and the cluster does not change")
+def last_ssh_entry(scratch):
+    store = Store(scratch, "moat").build({}, {})
+    words = ("apply", write(scratch, "users: {root: {may: [root]}, sales: {}}"), *ROOT)
+    for outcome in ("Applied in", "No changes."):
+        has(store.access(*words), outcome, "moat access ssh")
