@@ -16,11 +16,10 @@ moat-gateway - forward TCP connections to cluster members
 	the gateway's name. The gateway does not check membership or leadership, and logs to standard error.
 
 If connecting to an endpoint fails or takes 5 seconds, the gateway deactivates it and tries the next.
-An endpoint that ignores health checks for 4 seconds also loses its connections, if another is active.
 
 The gateway rejects or deactivates endpoints that lead back to itself. To detect loops, the gateway sends
 a plaintext *GET /version?moat-gateway=*_NUMBER_ to any endpoint that sent no data on 64 consecutive
-connections. A TLS member may log the gateway's loop check as a failed handshake.
+connections. A TLS member may log loop and health checks as failed handshakes.
 
 # OPTIONS
 
@@ -40,6 +39,9 @@ connections. A TLS member may log the gateway's loop check as a failed handshake
 
 *--insecure-discovery*
 	Do not verify discovered endpoints' certificates, and also read the \_etcd-client SRV records.
+
+*--health-checks*
+	Disconnect an endpoint that is silent for 4 seconds, if another is active (default: true).
 
 *--retry-delay* _DURATION_
 	How long an endpoint stays deactivated, unless no active endpoint remains (default: 1m).

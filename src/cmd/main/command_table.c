@@ -285,6 +285,7 @@ static const struct flag gateway_flags[] = {
     {"discovery-srv-name", FLAG_STRING, NULL,
      "suffix of the service name to look up in DNS SRV records"},
     {"endpoints", FLAG_STRINGS, "127.0.0.1:2379", "comma-separated member addresses (HOST:PORT)"},
+    {"health-checks", FLAG_BOOL, "true", "close the connections of an endpoint that is silent"},
     {"insecure-discovery", FLAG_BOOL, NULL,
      "accept endpoints from SRV records without verifying their certificates"},
     {"listen-addr", FLAG_STRING, "127.0.0.1:23790", "address to accept client connections on"},

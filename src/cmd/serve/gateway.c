@@ -1,5 +1,4 @@
-/* gateway - parses the command line of `moat gateway start`, which has the same flags as etcd's
- * gateway. */
+/* gateway - parses the command line of `moat gateway start`, which accepts etcd's flags. */
 #include "proxy/tcp/run.h"
 
 #include "cmd/common/cmd.h"
@@ -20,6 +19,7 @@ int moat_gateway_start(struct cli *cli)
                                         .service = flag_string(&cli->flags, "discovery-srv-name"),
                                         .ca = flag_string(&cli->flags, "trusted-ca-file"),
                                         .insecure = flag_bool(&cli->flags, "insecure-discovery"),
+                                        .health_checks = flag_bool(&cli->flags, "health-checks"),
                                         .retry_ns = flag_duration(&cli->flags, "retry-delay")};
     if (*flags.ca && (!*domain || flags.insecure)) /* CVE-2020-15136 */
         fprintf(stderr, "moat: warning: --trusted-ca-file has no effect here: it only verifies "

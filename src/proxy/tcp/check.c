@@ -1,5 +1,6 @@
 #include "proxy/tcp/check.h"
 
+#include <errno.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -30,7 +31,7 @@ static void on_close(struct layer *l, enum rc why)
     struct tcp_check *k = CONTAINER_OF(l, struct tcp_check, layer);
     k->conn = NULL;
     if (why != RC_CANCELED && why != RC_TIMEOUT)
-        k->answered(k);
+        k->answered(k->arg);
 }
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
@@ -42,10 +43,10 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 static void on_fail(void *arg, enum rc rc, const char *why)
 {
     struct tcp_check *k = arg;
-    (void)why;
     k->dial = NULL;
-    if (rc == RC_NO_FDS) /* a local limit must not count against the server */
-        k->answered(k);
+    /* A local limit proves nothing, and a draining load balancer still serves its connections. */
+    if (rc == RC_NO_FDS || strcmp(why, strerrordesc_np(ECONNREFUSED)) == 0)
+        k->answered(k->arg);
 }
 
 void tcp_check_begin(struct tcp_check *k, struct io_loop *loop, const struct io_conn *c)
@@ -65,8 +66,12 @@ void tcp_check_begin(struct tcp_check *k, struct io_loop *loop, const struct io_
 struct layer *tcp_check_attach(struct tcp_check *k, struct io_conn *c)
 {
     static const struct layer_ops ops = {on_data, emit, pending, on_close, NULL};
-    *k = (struct tcp_check){.answered = k->answered, .layer.ops = &ops, .conn = c};
-    (void)shutdown(io_conn_fd(c), SHUT_WR);
+    static const char request[] = "GET /version HTTP/1.0\r\n\r\n";
+    *k = (struct tcp_check){k->answered, k->arg, k->sends_request, .layer.ops = &ops, .conn = c};
+    if (k->sends_request)
+        (void)send(io_conn_fd(c), request, sizeof(request) - 1, MSG_NOSIGNAL);
+    else
+        (void)shutdown(io_conn_fd(c), SHUT_WR);
     return &k->layer;
 }
 
@@ -77,6 +82,14 @@ void tcp_check_cancel(struct tcp_check *k)
     k->dial = NULL;
     if (k->conn)
         io_conn_abort(k->conn);
+}
+
+void tcp_check_keep_alive(const struct io_conn *c, int seconds)
+{
+    const int one = 1;
+    (void)setsockopt(io_conn_fd(c), SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+    (void)setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+    (void)setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
 }
 
 /* Setting TCP_KEEPIDLE restarts the keepalive timer. The interval between unanswered probes stays

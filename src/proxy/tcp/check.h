@@ -5,9 +5,12 @@
 #include "net/io/dial.h"
 
 /* A check connects and half-closes. A running server then closes the connection or sends data,
- * while the kernel of a frozen server only accepts the connection. */
+ * while the kernel of a frozen server only accepts the connection. Some relays do not forward a
+ * half-close, so a check can send an HTTP request instead, which a TLS server rejects and logs. */
 struct tcp_check {
-    void (*answered)(struct tcp_check *k);
+    void (*answered)(void *arg);
+    void *arg;
+    bool sends_request;
     struct layer layer;
     struct io_dial *dial;
     struct io_conn *conn;
@@ -19,6 +22,8 @@ void tcp_check_begin(struct tcp_check *k, struct io_loop *loop, const struct io_
 struct layer *tcp_check_attach(struct tcp_check *k, struct io_conn *c);
 void tcp_check_cancel(struct tcp_check *k);
 
+/* Enable TCP keepalive, which closes c if its peer has vanished. */
+void tcp_check_keep_alive(const struct io_conn *c, int seconds);
 /* Request a TCP keepalive probe on c. Returns false if the previous probe is unanswered. */
 bool tcp_check_host(const struct io_conn *c);
 

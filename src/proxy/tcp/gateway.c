@@ -12,7 +12,6 @@
 #include "proxy/tcp/check.h"
 
 #include <inttypes.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -36,9 +35,10 @@ struct remote {
     uint64_t probe_ns;     /* not before then */
     struct list conns;     /* the clients' open connections to it */
     struct liveness liveness;
-    struct tcp_check check;
-    bool awaited; /* a client has sent data since the last answered check */
-    bool silent;  /* it was deactivated for silence, and must answer a check */
+    struct tcp_check half_close;
+    struct tcp_check check; /* sends a request, if half_close gets no answer */
+    bool awaited;           /* a client has sent data since the last answered check */
+    bool silent;            /* it was deactivated for silence, and must answer a check */
 };
 
 struct tcp_gateway {
@@ -101,16 +101,6 @@ bool tcp_gateway_is_own(const struct io_address *listen, const struct io_sockadd
     if (io_address_is_any(&to)) /* which the kernel connects to loopback */
         strcpy(to.host, strchr(to.host, ':') ? "::1" : "127.0.0.1"); /* NOLINT: it has the room */
     return io_address_covers(listen, &to);
-}
-
-/* Neither end has a deadline: this is how one is noticed that has vanished. */
-static void keep_alive(const struct io_conn *c)
-{
-    const int one = 1;
-    const int seconds = GATEWAY_KEEPALIVE_S;
-    (void)setsockopt(io_conn_fd(c), SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-    (void)setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
-    (void)setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
 }
 
 static void dial(const struct remote *r, struct io_dial_options opt)
@@ -244,20 +234,25 @@ static void on_timer(struct timer *t)
 static bool check_remote(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
-    if (list_empty(&r->conns))
+    if (list_empty(&r->conns) || !r->gateway->opt.health_checks)
         return false;
     const struct io_conn *c = CONTAINER_OF(r->conns.next, struct gateway_conn, in_remote)->server;
     bool replaceable = r->gateway->active & ~r->bit;
+    if (l->quiet_ms == LIVENESS_CHECK_MS) { /* an earlier check may never be answered */
+        tcp_check_cancel(&r->half_close);
+        tcp_check_cancel(&r->check);
+    }
     if (!replaceable || (!r->awaited && tcp_check_host(c)))
         liveness_heard(l);
     else
-        tcp_check_begin(&r->check, r->gateway->opt.loop, c);
+        tcp_check_begin(l->quiet_ms < 2 * LIVENESS_CHECK_MS ? &r->half_close : &r->check,
+                        r->gateway->opt.loop, c);
     return true;
 }
 
-static void on_check_answered(struct tcp_check *k)
+static void on_check_answered(void *arg)
 {
-    struct remote *r = CONTAINER_OF(k, struct remote, check);
+    struct remote *r = arg;
     r->awaited = false;
     liveness_heard(&r->liveness);
     if (r->silent && !r->at->unproven && !r->gateway->closing)
@@ -269,6 +264,7 @@ static void on_silent(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
     r->silent = true;
+    tcp_check_cancel(&r->half_close);
     tcp_check_cancel(&r->check);
     deactivate(r, LIVENESS_WHY);
     list_each (item, &r->conns)
@@ -417,7 +413,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     p->remote->awaited = true;
     list_add_tail(&p->remote->conns, &p->in_remote);
     liveness_watch(&p->remote->liveness);
-    keep_alive(c);
+    tcp_check_keep_alive(c, GATEWAY_KEEPALIVE_S);
     if (splice_end(p->splice, CLIENT)->below)
         io_splice_between(p->client, c, &p->gateway->pipe);
     return tap(p, SERVER, c, on_answer);
@@ -496,7 +492,7 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
         free(p);
         return NULL;
     }
-    keep_alive(c);
+    tcp_check_keep_alive(c, GATEWAY_KEEPALIVE_S);
     p->splice = splice_new(&(struct splice_options){
         .env = p->gateway->env, .pause_early = true, .arg = p, .done = on_done});
     dial_for(p);
@@ -511,7 +507,8 @@ static void add_remote(struct tcp_gateway *g, const struct tcp_gateway_endpoint 
     struct remote *r = &g->remotes[i];
     *r = (struct remote){.gateway = g, .at = at, .bit = (uint64_t)1 << i, .timer.fire = on_timer};
     r->liveness = (struct liveness){.env = g->env, .check = check_remote, .silent = on_silent};
-    r->check.answered = on_check_answered;
+    r->half_close = (struct tcp_check){on_check_answered, r};
+    r->check = (struct tcp_check){on_check_answered, r, .sends_request = true};
     list_init(&r->conns);
     snprintf(r->port, sizeof(r->port), "%u", at->port);
     snprintf(r->address, sizeof(r->address), strchr(at->host, ':') ? "[%s]:%u" : "%s:%u", at->host,

@@ -44,6 +44,7 @@ struct tcp_gateway_options { /* everything pointed to must outlive the gateway *
     uint64_t retry_ns;
     struct tls *tls;    /* trusted CAs for verifying endpoints that are known only from DNS */
     const char *domain; /* the name that those endpoints' certificates must be valid for */
+    bool health_checks;
 };
 
 struct tcp_gateway;

@@ -224,7 +224,8 @@ static enum rc start(void *arg, struct err *err)
     if (rc == RC_OK)
         rc = tcp_gateway_open(
             &(struct tcp_gateway_options){s->daemon.loop, s->address, s->endpoints, s->count,
-                                          retry_ns(s->flags->retry_ns), s->tls, s->flags->domain},
+                                          retry_ns(s->flags->retry_ns), s->tls, s->flags->domain,
+                                          s->flags->health_checks},
             &s->gateway, err);
     if (rc == RC_OK && !has_asked(s) && !s->daemon.stopping)
         io_loop_run_until(s->daemon.loop, 2 * GATEWAY_DIAL_MS, has_asked, s);

@@ -22,6 +22,7 @@ struct gateway_flags {
     const char *ca;
     bool insecure; /* trust the SRV records without checking certificates */
     int64_t retry_ns;
+    bool health_checks;
 };
 
 /* Run the gateway. For errors that etcd also reports, the message in err begins with etcd's

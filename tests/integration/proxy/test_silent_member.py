@@ -1,6 +1,7 @@
 """Each proxy leaves a member that has gone silent, and keeps one that only has nothing to say."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import queue
 import signal
@@ -12,10 +13,11 @@ import threading
 import pb
 from certificates import Certificates
 from cluster import Cluster
+from damaged import MARKED, Filled, database, flip_in
 from grpc_proxies import Proxy, started, stream_of
-from harness import check, has, same, test, wait_for
+from harness import MOAT, check, has, run, same, test, wait_for
 from network import Namespace, started_in, wait_until_ready
-from proxies import mocks
+from proxies import Mock, Proxy as V2Proxy, mocks
 from tcp_gateways import Gateway
 from watching import Stream
 
@@ -66,6 +68,7 @@ def waiting(scratch):
         started(Proxy(scratch, [server])),
         started(Proxy(scratch, [server, spare], "--dial-keepalive-time=0")),
         Gateway(scratch, "--endpoints", server.address).up(),
+        Gateway(scratch, "--endpoints", f"{server.address},{spare.address}", "--health-checks=false").up(),
     ]
     clients = [proxy.client() for proxy in staying]
     for c in clients:
@@ -77,7 +80,7 @@ def waiting(scratch):
         leaving.logs("grpc_proxy.endpoint_silent")
         watch.quiet(1)
     server.process.send_signal(signal.SIGCONT)
-    same(sorted(put.result(30).header.revision for put in puts), [5, 6, 7])
+    same(sorted(put.result(30).header.revision for put in puts), [6, 7, 8, 9])
 
 
 @test("proxies keep a member that answers health checks, however long a request waits", tier="ci")
@@ -147,6 +150,31 @@ def gateway_leaves(scratch):
     gateway.stop()
 
 
+@test("the gateway keeps its connection to a relay that ignores half-closes or has stopped listening")
+def gateway_relays(scratch):
+    with contextlib.ExitStack() as stack:
+        keep = stack.enter_context
+        relays = [keep(socket.create_server(("127.0.0.1", 0))) for _ in range(2)]
+        endpoints = ",".join(f"127.0.0.1:{relay.getsockname()[1]}" for relay in relays)
+        gateway = Gateway(scratch, "--endpoints", endpoints).up()
+        pairs = []
+        for relay in relays:
+            relay.settimeout(30)
+            client = keep(socket.create_connection(("127.0.0.1", gateway.port), 30))
+            pairs.append((client, keep(relay.accept()[0])))
+        relays[1].close()
+        for _ in range(3):  # together longer than the limit for silence
+            pairs[0][0].sendall(b"request")
+            while not (asking := keep(relays[0].accept()[0])).recv(100):
+                pass
+            asking.sendall(b"HTTP/1.0 200 OK\r\n\r\n")
+            same(asking.recv(1), b"")
+        for client, server in pairs:
+            server.sendall(b"late")
+            same(client.recv(4), b"late")
+    check(SILENT not in gateway.log(), gateway.log())
+
+
 @test("the gateway closes an idle connection to a member whose packets are dropped", tier="ci")
 def gateway_idle(scratch):
     host = Namespace(scratch)
@@ -169,3 +197,30 @@ def gateway_idle(scratch):
         same(client.wait(), 0)
     gateway.logs("deactivated endpoint", SILENT)
     gateway.stop()
+
+
+@test("the gRPC proxy, the v2 proxy and moat ctl leave a member that repairs its database", tier="ci")
+def repairing(scratch):
+    cluster = Filled(scratch, 3, "--scrub-interval=0")
+    member = cluster.follower()
+    spare = started(scratch.server(data="spare", log="spare.log"))
+    grpc = started(Proxy(scratch, [member, spare]))
+    peer = Mock(scratch)
+    peer.members = [member.url]
+    v2 = V2Proxy(scratch, [peer.url]).up()
+    wait_for(v2.endpoints, 30, "endpoints")
+    with grpc.client() as client:
+        same(client.value(b"k/marked"), MARKED)
+        for other in cluster.others(member):  # so that the repair cannot end
+            other.kill()
+        flip_in(database(member), MARKED)
+        with contextlib.suppress(client.grpc.RpcError):  # the read that finds the damage may fail
+            client.range(b"k/marked", serializable=True)
+        member.logs("storage.damaged")
+        same(client.value(b"k/marked"), None)
+        client.put(b"k", b"1")
+    peer.members.append(peer.url)
+    wait_for(lambda: v2.ask("/v2/keys/a").body == peer.url, 30, "the v2 proxy to move")
+    for words in (["put", "k", "2"], ["get", "k"]):
+        status, _, err = run([MOAT, "ctl", "--endpoints", f"{member.url},{spare.url}", *words])
+        same(status, 0, err)
