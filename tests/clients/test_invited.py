@@ -8,13 +8,15 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import WAIT_S, LeftOut, has, same, test, wait_for
-from invited import Local
+from harness import WAIT_S, LeftOut, check, has, same, test, wait_for
+from invited import Local, tokens_in, tokens_of
 from previous_release import LATEST, require
 from setting import CLIENTS, PROGRAM_S_MAX, go_program, program
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ADDRESS = "10.77.0.1"
+LOOPBACK = ("127.0.0.1", "localhost")
+OLD = "/run/lab/old/"
 RUNNING = "The server runs until"
 
 
@@ -67,9 +69,9 @@ def machine(scratch):
     return cluster
 
 
-def put(client, host, directory="app"):
+def put(client, host, directory="app", port=2379):
     files = [f"/home/ann/{directory}/{name}.pem" for name in ("servers", "cert", "key")]
-    return subprocess.run(client(f"https://{host}:2379", *files, f"/app/{host}", "written"),
+    return subprocess.run(client(f"https://{host}:{port}", *files, f"/app/{host}", "written"),
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
                           timeout=PROGRAM_S_MAX, env={"PATH": os.defpath})
 
@@ -104,17 +106,41 @@ for _client in (grpcio, clientv3, curl, jetcd, npm_etcd3, rustls):
         lambda scratch, client=_client: connects_to_member(client, scratch))
 
 
-@test("grpcio cannot connect to a cluster of release 0.3.0 until it is upgraded")
+def client_ports(cluster):
+    members = json.loads(cluster.sh("moat ctl member list -w json"))["members"]
+    return sorted(int(member["clientURLs"][0].rpartition(":")[2]) for member in members)
+
+
+@test("grpcio connects to a member as soon as it has joined")
+def joined(scratch):
+    cluster = machine(scratch).form(3)
+    for port in client_ports(cluster):
+        for host in LOOPBACK:
+            done = put(grpcio, host, ".config/moat", port)
+            same(done.returncode, 0, done.stdout)
+    check(not any("server_cert_missing" in member.log() for member in cluster.programs), cluster.log())
+
+
+@test("grpcio cannot connect to the members of release 0.3.0 until each is upgraded")
 def upgrade(scratch):
     old = Path(require(LATEST)).read_bytes()
     cluster = machine(scratch)
-    cluster.lab.sh("install -D /dev/null /run/lab/old/moat")
-    Path("/run/lab/old/moat").write_bytes(old)
-    line = f"moat init --members 1 --address {ADDRESS}"
-    init = cluster.start(f"/run/lab/old/{line}").logs(RUNNING)
-    cluster.sh("PATH=/run/lab/old:$PATH; moat join --dir app "
-               "$(moat invite --user app --write '/app/*' --no-wait | grep -o 'moat1[.][^ ]*')")
-    has(put(grpcio, ADDRESS).stdout, "unsupported name constraint type")
-    cluster.stop(init)
-    cluster.start(line).logs(RUNNING)
-    wait_for(lambda: put(grpcio, ADDRESS).returncode == 0, WAIT_S, "a put by grpcio")
+    cluster.lab.sh(f"install -D /dev/null {OLD}moat")
+    Path(OLD, "moat").write_bytes(old)
+    lines = ["moat init --members 3"]
+    members = [cluster.start(OLD + lines[0])]
+    lines += [f"moat join {token}" for token in tokens_of(members[0], 2)]
+    members += [cluster.start(OLD + line) for line in lines[1:]]
+    for member in members:
+        member.logs(RUNNING)
+    ports = client_ports(cluster)
+    has(put(grpcio, "localhost", ".config/moat").stdout, "unsupported name constraint type")
+    (token,) = tokens_in(cluster.sh(f"{OLD}moat invite --no-wait --user app --write '/app/*'"))
+    for i in (1, 0, 2):  # one member is upgraded before the attendant, and one after it
+        cluster.stop(members[i])
+        cluster.start(lines[i]).logs(RUNNING)
+    cluster.sh(f"{OLD}moat join --dir app {token}")
+    for port in ports:
+        for host in LOOPBACK:
+            wait_for(lambda host=host, port=port: put(grpcio, host, port=port).returncode == 0, WAIT_S,
+                     f"a put by grpcio at {host}:{port}")

@@ -8,15 +8,6 @@
 
 #include <stdlib.h>
 
-static const struct issued *find_serial(const struct ca_dir *a, const char *serial)
-{
-    for (size_t i = 0; i < a->issued.n; i++)
-        if (strcmp(a->issued.v[i].serial, serial) == 0 ||
-            server_certs_have_serial(a, &a->issued.v[i], serial))
-            return &a->issued.v[i];
-    return NULL;
-}
-
 static void record(struct merge *m, struct event *e)
 {
     m->lacks = true;
@@ -55,7 +46,7 @@ static void merge_certificate(struct merge *m, struct slice name, const struct p
     if (pki_cert_template(cert, &t, NULL) != RC_OK)
         return;
     event_serial(slice_of(t.serial, t.serial_n), serial);
-    const struct ca *by = is_published_kind(&t, name) && !find_serial(m->ca, serial)
+    const struct ca *by = is_published_kind(&t, name) && !server_certs_find_owner(m->ca, serial)
                               ? find_issuer(m->ca, cert, &t)
                               : NULL;
     if (by) {
@@ -136,7 +127,7 @@ void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
     for (size_t i = 0; i < crl.n; i++) {
         char serial[EVENT_SERIAL_LEN + 1];
         event_serial(slice_of(crl.v[i].serial.p, crl.v[i].serial.n), serial);
-        const struct issued *is = find_serial(m->ca, serial);
+        const struct issued *is = server_certs_find_owner(m->ca, serial);
         if (!is || !is->revoked_s)
             record(m, &(struct event){.kind = EVENT_REVOKE,
                                       .name = is ? is->name : NULL,

@@ -90,7 +90,7 @@ const struct issued *ca_find_serial(const struct ca_dir *a, const char *serial)
     char text[EVENT_SERIAL_LEN + 1];
     for (int decimal = 0; decimal < 2; decimal++) {
         const struct issued *i =
-            read_serial(serial, decimal, text) ? find_serial(&a->issued, text) : NULL;
+            read_serial(serial, decimal, text) ? server_certs_find_owner(a, text) : NULL;
         if (i && i->name)
             return i;
     }

@@ -96,8 +96,14 @@ void server_certs_list_revoked(const struct ca_dir *a, const struct issued *i, s
     pki_cert_free(issuer);
 }
 
-bool server_certs_have_serial(const struct ca_dir *a, const struct issued *i, const char *serial)
+const struct issued *server_certs_find_owner(const struct ca_dir *a, const char *serial)
 {
-    size_t n = strlen(i->serial);
-    return strlen(serial) == n + 2 && strncmp(serial, i->serial, n) == 0 && is_issuer(a, i);
+    for (size_t k = 0; k < a->issued.n; k++) {
+        const struct issued *i = &a->issued.v[k];
+        size_t n = strlen(i->serial);
+        if (strncmp(serial, i->serial, n) == 0 &&
+            (!serial[n] || (strlen(serial) == n + 2 && is_issuer(a, i))))
+            return i;
+    }
+    return NULL;
 }

@@ -20,7 +20,7 @@ bool server_certs_suffice(const struct ca_dir *a, struct slice pem);
 
 /* Append a struct pki_revoked for every server certificate that the revoked i can ever have. */
 void server_certs_list_revoked(const struct ca_dir *a, const struct issued *i, struct buf *out);
-/* Return true if the hexadecimal serial number is that of a server certificate of i. */
-bool server_certs_have_serial(const struct ca_dir *a, const struct issued *i, const char *serial);
+/* Find the certificate with this hexadecimal serial number, or a server certificate's issuer. */
+const struct issued *server_certs_find_owner(const struct ca_dir *a, const char *serial);
 
 #endif

@@ -1,7 +1,6 @@
 """moat pki revoke reports success only for what it has revoked, and names what stays valid."""
 
 import shlex
-import ssl
 from pathlib import Path
 
 from harness import MOAT, check, has, run, same, test
@@ -37,15 +36,14 @@ def decimal(scratch):
     same(warnings(ca, "revoke", "ann"), "")
 
 
-@test("revoke --serial refuses an unknown number, such as that of a member's certificate, without --force")
+@test("revoke --serial refuses an unknown number, such as one that a member assigned, without --force")
 def unknown(scratch):
     ca = with_ann(scratch)
     ca("issue", "etcd-1", "--profile", "member", "--host", "127.0.0.1")
     server = member(scratch, ca, "--client-cert-auth=false")
     server.start()
-    presented = Path(scratch.sub("presented.pem"))
-    presented.write_text(ssl.get_server_certificate(("127.0.0.1", int(server.url.split(":")[2]))), "ascii")
-    serial = openssl("x509", "-in", str(presented), "-noout", "-serial").strip()
+    own = Path(server.data, "fixtures/client/cert.pem")
+    serial = openssl("x509", "-in", str(own), "-noout", "-serial").strip()
     has(ca.refused("revoke", "--serial", serial), "is unknown", "revoke a member by its name", "--force")
     has(listed(ca), "No Revoked Certificates")
     for _ in range(2):

@@ -9,7 +9,7 @@ from crl_site import Site
 from harness import WAIT_S, check, has, run, same, test, wait_for
 from invited import STATE
 from mailbox_peer import MOVED, Unattended, clock, value_of
-from pki_lab import Pki, later, member
+from pki_lab import Pki, later, member, openssl
 
 KEY = "/_moat/certs-for-servers"
 FILE = "server-cert.pem"
@@ -105,7 +105,7 @@ def revoked(scratch):
     copy = Pki(scratch, "copy")
     shutil.copytree(ca.dir, copy.dir)
     copy("crl", env=later(3400))
-    ca("revoke", "etcd-1")
+    ca("revoke", "--serial", openssl("x509", "-in", path, "-noout", "-serial").strip())
     for file in (path, copy.file(f"issued/etcd-1/{FILE}"), ca.file("issued/etcd-1/cert.pem")):
         has(run([*verify, "any", file])[2].decode(), "certificate revoked")
 
