@@ -14,7 +14,7 @@ moat-etcdutl - work on snapshots and stopped members
 	Print a snapshot's hash, revision, key count and size.
 
 *snapshot restore* _FILE_ *--data-dir* _DIR_
-	Create a data directory from a snapshot. *--help* lists the options, which match etcdutl's.
+	Create a data directory from a snapshot. *--help* lists etcdutl's options.
 
 	With *--salvage*, _FILE_ is a damaged moat/db, which stays unchanged. Its intact rows are restored, except a key's versions before a lost one, and
 	lost or doubtful data is listed. Writes that are only in the WAL are not included. Authentication stays enabled unless a warning says otherwise.

@@ -336,8 +336,7 @@ static const struct flag restore_flags[] = {
     {"initial-advertise-peer-urls", FLAG_STRING, "http://localhost:2380",
      "List of this member's peer URLs to advertise to the rest of the cluster"},
     {"name", FLAG_STRING, "default", "Human-readable name for this member"},
-    {"salvage", FLAG_BOOL, NULL,
-     "Keep the intact data of a damaged moat database, and list the losses"},
+    {"salvage", FLAG_BOOL, NULL, NULL}, /* hidden, so that the help equals etcdutl's */
     {"skip-hash-check", FLAG_BOOL, NULL,
      "Ignore snapshot integrity hash value (required if copied from data directory)"},
     {"bump-revision", FLAG_UINT, NULL, "How much to increase the latest revision after restore"},

@@ -56,10 +56,10 @@ static void find_commit(struct search *s, struct remains *r, uint32_t page_bytes
     struct commit *c = &s->commit;
     struct dbfile_header h[HEADER_PAGES];
     for (uint64_t i = 0; i < HEADER_PAGES; i++)
-        r->header_damaged |=
+        r->outdated |=
             dbfile_parse_header(c->file.storage, r->copy + i * page_bytes, i, &h[i]) != RC_OK;
     unsigned newer = h[1].txn > h[0].txn;
-    r->header_damaged |= h[newer].txn - h[!newer].txn > 1;
+    r->outdated |= h[newer].txn - h[!newer].txn > 1;
     for (unsigned i = 0; i < HEADER_PAGES; i++) {
         struct dbfile_header *header = &h[i ^ newer];
         bool sane = header->last_page < r->copy_bytes; /* this limits the bitmap */
@@ -78,7 +78,7 @@ static void find_commit(struct search *s, struct remains *r, uint32_t page_bytes
             free(marks);
         if (has_tables || s->free)
             return;
-        r->header_damaged = true;
+        r->outdated = true;
     }
 }
 
@@ -203,6 +203,7 @@ static enum rc read_open_file(int fd, const char *path, const char *scratch, str
         return err_set(err, rc, "%s is not a moat database, so --salvage cannot read it", path);
     if (rc == RC_VERSION)
         return err_set(err, rc, "%s", why.text);
+    bool unexplained = rc != RC_OK; /* damage can lead to intact pages of an earlier commit */
     rc = map_copy(fd, scratch, r);
     if (rc != RC_OK)
         return err_set(err, rc, "cannot copy %s to %s: %s", path, scratch, rc_text(rc));
@@ -215,10 +216,16 @@ static enum rc read_open_file(int fd, const char *path, const char *scratch, str
                                        .map = {r->copy, r->copy_bytes},
                                        .pages = r->copy_bytes / page_bytes}};
     find_commit(&s, r, page_bytes);
-    for (s.table = 0; s.table < TABLE_COUNT; s.table++)
+    for (s.table = 0; s.table < TABLE_COUNT; s.table++) {
+        uint64_t root = s.commit.tables.records[s.table].root;
         find_rows(&s, &r->tables[s.table]);
+        unexplained &= !r->tables[s.table].damaged;
+        r->outdated |=
+            s.free && root <= s.commit.tables.header.last_page && page_is_marked(s.free, root);
+    }
+    r->outdated |= unexplained;
     free(s.free);
-    if (r->header_damaged && r->tables[TABLE_KEY].n + r->tables[TABLE_META].n == 0)
+    if (r->outdated && r->tables[TABLE_KEY].n + r->tables[TABLE_META].n == 0)
         return err_set(err, RC_CORRUPT, "%s has no readable revision: restore a backup", path);
     return RC_OK;
 }

@@ -23,7 +23,7 @@ struct remains {
         uint64_t expected; /* the recorded number of rows, or 0 if it is unknown */
         bool damaged;      /* rows may be missing or outdated */
     } tables[TABLE_COUNT];
-    bool header_damaged; /* the rows may be those of the commit before the last */
+    bool outdated; /* the rows of any table may be those of an earlier commit */
 };
 
 /* Read the file at path without changing it. `scratch` names a temporary file of the same size.

@@ -86,9 +86,8 @@ static void check_versions(struct salvage *s, struct remaining_table *t)
         const struct live_row *next = live_rows_find(&newer, key_of(row));
         if (row->damaged) {
             report_row(s, row,
-                       next ? "the row is damaged; the key has a later value"
-                            : "the row is damaged, possibly in the key's name; the key may be "
-                              "missing or outdated");
+                       "the row is damaged, possibly in the key's name; the key may be missing, "
+                       "outdated or no longer deleted");
         } else if (next && !can_precede(row, next->value)) {
             report_row(s, row, "it precedes a lost revision; the key has a later value");
             row->damaged = true;
@@ -173,8 +172,8 @@ static void salvage_table(struct salvage *s, enum table table)
         [TABLE_KEY] = "any key may be missing or outdated, and deleted keys may exist again",
         [TABLE_META] = "check the limits",
         [TABLE_LEASE] = "the keys of a lost lease no longer expire",
-        [TABLE_AUTH_USER] = "check the users",
-        [TABLE_AUTH_ROLE] = "check the roles",
+        [TABLE_AUTH_USER] = "users may be missing, or have old passwords and roles",
+        [TABLE_AUTH_ROLE] = "roles may be missing, or have revoked permissions",
         [TABLE_ALARM] = "alarms may be missing",
         [TABLE_V2] = "v2 keys may be missing, and v2 authentication may be DISABLED",
     };
@@ -211,14 +210,14 @@ static void salvage_auth(struct salvage *s)
     const struct remains *r = s->remains;
     const struct remaining_table *users = &r->tables[TABLE_AUTH_USER];
     bool was_enabled = get_number(s, META_AUTH_ENABLED, 0) == 1;
-    if (!was_enabled && !r->tables[TABLE_META].damaged && !r->header_damaged)
+    if (!was_enabled && !r->tables[TABLE_META].damaged && !r->outdated)
         return;
     bool enabled = has_root(s, users);
     put_number(s, META_AUTH_ENABLED, enabled);
     if (enabled && !was_enabled)
         buf_append_str(s->report,
                        "doubtful: whether authentication was enabled; it is enabled now\n");
-    if (!enabled && (was_enabled || users->damaged || r->header_damaged))
+    if (!enabled && (was_enabled || users->damaged || r->outdated))
         buf_append_str(
             s->report,
             "WARNING: authentication is DISABLED, because no user with the role root was found. "
@@ -230,9 +229,10 @@ enum rc salvage_rows(struct remains *r, struct rng *rng, struct storage *to,
                      struct import_keys *keys, struct buf *report)
 {
     struct salvage s = {.remains = r, .rng = rng, .report = report};
-    if (r->header_damaged)
-        buf_append_str(report, "doubtful: the last batch of writes may be missing, because its "
-                               "header page may be lost\n");
+    if (r->outdated)
+        buf_append_str(
+            report,
+            "doubtful: the latest writes may be missing, including deletions and revocations\n");
     for (enum table t = 0; t < TABLE_COUNT; t++)
         if (t != TABLE_MEMBER) /* a restore begins a new cluster */
             salvage_table(&s, t);

@@ -87,6 +87,7 @@ def damaged_rows(scratch):
     status, text = restore(scratch, scratch.sub("plain"), "--skip-hash-check")
     same(status, 1)
     has(text, "checksum mismatch", "--salvage")
+    has(run([MOAT, "ctl", "snapshot", "restore", "--help"])[1].decode(), "--salvage")
     report, server = salvage(scratch, data, "ctl")
     same(re.findall(r'lost: revision (\d+) of key "(\w+)"', report),
          [("63", "often"), ("62", "often"), ("9", "key007")])
@@ -138,6 +139,42 @@ def moved_tombstone(scratch):
         report, server = salvage(scratch, data.replace(bytes(7) + b"\x41_" + bytes(8), moved))
         has(report, f'lost: revision {main} of key "a"')
         same(server.client().status().header.revision, 66)
+        discard(server)
+
+
+@test("a salvage quotes the name in a damaged tombstone, and does not trust it")
+def renamed_tombstone(scratch):
+    data = database(scratch, "put \x1b[0 1", "del \x1b[0", "put \x1b[1 1")
+    tombstone = b"t\n\x03\x1b[0"
+    report, server = salvage(scratch, flip(data, tombstone))
+    same(server.client().value(b"\x1b[0"), b"1")
+    has(report, r'revision 63 of key "\x1b[1"', "possibly in the key's name", "no longer deleted")
+
+
+@test("a salvage warns if damage leads it to the intact tables of an earlier commit")
+def earlier_commit(scratch):
+    server = scratch.server()
+    for commands in (["role add r", "role add other-role", "role grant-permission r read a"],
+                     ["role revoke-permission r a"]):
+        server.start()
+        for command in commands:
+            Ctl(server.url)(*command.split())
+        server.stop()
+    data = Path(server.data, "moat/db").read_bytes()
+    root_at, txn_at = 128, 144  # in a header page
+
+    def number(at):
+        return int.from_bytes(data[at:at + 8], "little")
+
+    def changed(at, value):
+        return data[:at] + value.to_bytes(8, "little") + data[at + 8:]
+
+    old, new = sorted((0, PAGE), key=lambda header: number(header + txn_at))
+    wrong_txn = changed(old + txn_at, number(new + txn_at) + 1)
+    wrong_root = changed(new + root_at, number(old + root_at))
+    for contents in (data, wrong_txn, wrong_root, flip(wrong_root, b"other-role")):
+        report, server = salvage(scratch, contents)
+        same("doubtful: the latest writes" in report, contents != data, report)
         discard(server)
 
 

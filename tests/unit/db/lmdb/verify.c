@@ -295,7 +295,7 @@ static void a_salvage_loses_only_the_damaged_rows(void **state)
         assert_int_equal(remains_read(p->path, scratch, &r, &p->err), RC_OK);
         unsigned lost = lost_rows(&r, &s.model);
         if (lost > (kind == ZERO && rows > 0 ? rows : 1) &&
-            !(r.header_damaged && lost_rows(&r, &s.previous) == 0))
+            !(r.outdated && lost_rows(&r, &s.previous) == 0))
             fail_msg("seed %u, page %zu: %u rows are lost", (unsigned)seed, page, lost);
     }
     for (size_t i = 0; i < ARRAY_LEN(s.files); i++)
