@@ -15,6 +15,7 @@
 #define LAST_PAGE_AT 136
 
 #define PAGE_BYTES_MIN 512u
+#define PAGES_SEARCHED 1024u
 #define PAGES_MAX      (1ull << 47) /* no file has more, and products would overflow */
 
 static bool has_u32(int fd, uint64_t at, uint32_t value)
@@ -86,13 +87,24 @@ static enum rc check_foreign(const char *path, const uint8_t *head, struct err *
                    path, head[16], head[17], head[18], head[19]);
 }
 
+/* Without its header pages, a database is recognized by zeros in their place, or by a later page
+ * that begins with its own number. */
+static bool has_lost_headers(int fd)
+{
+    uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
+    bool found = has_u32(fd, 0, 0) && has_u32(fd, MAGIC_AT, 0);
+    for (uint32_t page = HEADER_PAGES; page < PAGES_SEARCHED && !found; page++)
+        found = has_u32(fd, page * page_bytes, page);
+    return found && !has_u32(fd, MAGIC_AT, BBOLT_MAGIC);
+}
+
 enum rc dbfile_check_type(int fd, const char *path, struct err *err)
 {
     uint8_t head[DBFILE_HEADER_BYTES];
     if (dbfile_read(fd, head, sizeof(head), 0) != RC_OK)
         return RC_OK;
     if (!dbfile_is_ours(fd))
-        return check_foreign(path, head, err);
+        return has_lost_headers(fd) ? RC_OK : check_foreign(path, head, err);
     uint32_t version = load_u32(head + VERSION_AT);
     if (version == LMDB_VERSION ||
         !has_u32(fd, dbfile_find_second_header(fd) + VERSION_AT, version))

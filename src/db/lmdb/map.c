@@ -70,9 +70,9 @@ static const char *path_at(const char *line, uintptr_t at)
     return at >= begin && at < end ? strchr(p, '/') : NULL;
 }
 
-static void print_file_at(uintptr_t at)
+static void report_file_at(uintptr_t at)
 {
-    char line[LINE_ROOM];
+    char line[LINE_ROOM + sizeof(MAP_SUSPECT_SUFFIX)];
     size_t n = 0;
     char c;
     int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
@@ -80,7 +80,7 @@ static void print_file_at(uintptr_t at)
     while (fd >= 0 && !path && read(fd, &c, 1) == 1) {
         if (c != '\n') {
             line[n] = c;
-            n += n < sizeof(line) - 1;
+            n += n < LINE_ROOM - 1;
             continue;
         }
         line[n] = 0;
@@ -88,6 +88,10 @@ static void print_file_at(uintptr_t at)
         path = path_at(line, at);
     }
     print_text(path ? path : "a mapped file");
+    if (!path || strcmp(strrchr(path, '/'), "/db") != 0)
+        return;
+    memcpy(line + strlen(line), MAP_SUSPECT_SUFFIX, sizeof(MAP_SUSPECT_SUFFIX));
+    (void)!open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 }
 
 static void on_sigbus(int number, siginfo_t *info, void *context)
@@ -99,12 +103,11 @@ static void on_sigbus(int number, siginfo_t *info, void *context)
         return;
     }
     print_text("moat: ");
-    print_file_at((uintptr_t)info->si_addr);
+    report_file_at((uintptr_t)info->si_addr);
     print_text(
         ": cannot access a page of this file (SIGBUS): the file was truncated while in use, or the "
         "disk is full or failing. The server stopped immediately and wrote nothing more. Check the "
-        "kernel log and the disk; if the file is damaged, replace this member or restore it from a "
-        "snapshot.\n");
+        "kernel log and the disk; the next start verifies the whole database.\n");
     _exit(1);
 }
 

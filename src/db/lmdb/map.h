@@ -15,7 +15,9 @@ struct map {
  * failure. */
 uint8_t *map_base(void *within, uint32_t page_bytes);
 
-/* Install a process-wide SIGBUS handler that prints the name of the unreadable file and exits. */
+#define MAP_SUSPECT_SUFFIX ".suspect"
+/* Install a process-wide SIGBUS handler that prints the name of the unreadable file, creates an
+ * empty file with that name and MAP_SUSPECT_SUFFIX, and exits. */
 void map_catch_sigbus(void);
 
 #define MAP_GROUP_PAGES 64u

@@ -66,7 +66,12 @@ static enum rc open_file(struct store *s, const struct store_options *opt, struc
         return rc;
     if (fstat(s->fd, &st) || !S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "%s is not a regular file", s->path);
-    rc = verify_file(s->fd, s->path, opt->verifies_all, err);
+    /* A bad sector would raise SIGBUS at every start. A plain read reports it as damage. */
+    AUTO(mem_free_at) char *suspect = mem_printf("%s" MAP_SUSPECT_SUFFIX, s->path);
+    bool is_suspect = access(suspect, F_OK) == 0;
+    rc = verify_file(s->fd, s->path, opt->verifies_all || is_suspect, err);
+    if (rc == RC_OK && is_suspect)
+        (void)unlink(suspect);
     if (rc == RC_OK && ftruncate(s->fd, st.st_size))
         rc = fail(s, errno, err, "release the database's reserved disk space");
     return rc;

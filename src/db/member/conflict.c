@@ -120,6 +120,17 @@ static void on_saved(struct runs *r, enum rc rc)
         report_to_all(c);
 }
 
+static bool is_listed(const struct member *m, uint64_t id)
+{
+    return members_find(state_members(m->state), id) || consensus_has_server(m->consensus, id);
+}
+
+/* Until this member has caught up, an unknown ID may be a member that was added meanwhile. */
+static bool is_outsider(const struct member *m, uint64_t id)
+{
+    return member_has_left(m, id) || (m->serving.all && !is_listed(m, id));
+}
+
 /* A leader also knows what the member has confirmed. Only committed entries count, because a later
  * leader may remove the others. */
 static void note_sighting(struct conflict *c, const struct contact *p)
@@ -127,7 +138,7 @@ static void note_sighting(struct conflict *c, const struct contact *p)
     const struct consensus *q = c->member->consensus;
     const struct run_list *runs = &p->report.runs;
     if (!p->reported || !is_sound(p) || p->report.unused || !has_current_run(runs) ||
-        member_has_left(c->member, p->id))
+        is_outsider(c->member, p->id))
         return;
     struct sighting was = runs_sighting(&c->runs.now, p->id);
     if (c->member->opt.repairs && was.number == 0) /* it may be a former member */
@@ -157,9 +168,9 @@ static bool has_unsaved_sightings(const struct conflict *c)
 /* Only a member may accuse this one. A joining member knows no members yet. */
 static bool has_seen_more(const struct conflict *c, const struct contact *p)
 {
-    const struct members *ms = state_members(c->member->state);
-    bool member =
-        ms->n == 0 || members_find(ms, p->id) || consensus_has_server(c->member->consensus, p->id);
+    bool member = state_members(c->member->state)->n == 0 || is_listed(c->member, p->id);
+    if (c->member->opt.repairs) /* the sightings take the place of the member list */
+        member = !p->lost && runs_sighting(&c->runs.now, p->id).number != 0;
     return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
 }
 
@@ -310,7 +321,7 @@ static void forget_former_members(struct conflict *c)
     const struct member *m = c->member;
     size_t seen_n = c->runs.now.seen_n;
     for (size_t i = seen_n; i-- > 0;)
-        if (member_has_left(m, c->runs.now.seen[i].member))
+        if (is_outsider(m, c->runs.now.seen[i].member))
             runs_note(&c->runs.now, (struct sighting){.member = c->runs.now.seen[i].member});
     if (c->runs.now.seen_n < seen_n) /* a repair must not trust them (repair.h) */
         save(c);

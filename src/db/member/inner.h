@@ -76,7 +76,6 @@ struct member {
     } expiry;              /* expiry of v2 nodes */
     struct {
         struct read_waiter read; /* the first linearizable read after startup */
-        bool rebuilds;           /* the log is being applied to an empty database */
         bool confirmed;          /* `read` has succeeded */
         bool all;                /* MEMBER_SERVES_ALL was reached */
         uint64_t leaderless_ns;  /* when a leader was last known, or the start time */

@@ -370,7 +370,6 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
         return storage_report_damage(
             m->storage, "the WAL begins at entry %llu, but the database ends at entry %llu",
             (unsigned long long)found.first_index, (unsigned long long)restored->index);
-    m->serving.rebuilds = restored->index == 0 && !restored->restored && !found.created;
     /* Term 1 is the term of the founding entries: the cluster has never had a leader. */
     if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins &&
         (restored->restored || found.hard.term <= 1))

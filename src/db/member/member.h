@@ -93,6 +93,9 @@ struct member_options {
     /* Open only the WAL, to repair the database (repair.h). open_storage must supply an empty
      * placeholder and the IDs of the WAL. */
     bool repairs;
+    /* The database comes from a repair, and may be much older than the one that it has replaced.
+     * The member serves no local reads until it has caught up. */
+    bool repaired;
     /* Called once when the database is found damaged (repair.h). If `midway` is true, an entry was
      * applied only in part, so no further response may reach a client. May be NULL. */
     void (*on_damage)(void *arg, bool midway);
@@ -315,6 +318,8 @@ bool member_has_room(const struct member *m);
 /* Return true if the `verify` option is set and this member's data has not yet been compared with
  * the other members'. */
 bool member_is_unproven(const struct member *m);
+/* Return the last entry that is known to be durable in the database, or 0. */
+uint64_t member_durable_index(const struct member *m);
 /* Return the number of proposals in the log that are not yet applied. */
 size_t member_pending(const struct member *m);
 /* Return the reason why the member can no longer write, or "" if it still can. */

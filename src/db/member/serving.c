@@ -73,8 +73,7 @@ static bool finds_no_leader(const struct member *m)
 
 enum member_service member_service(const struct member *m)
 {
-    /* A state that is being rebuilt may be much older than the one that clients have seen. */
-    if (storage_damage(m->storage) || (m->serving.rebuilds && !m->serving.all))
+    if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all))
         return MEMBER_SERVES_NOTHING;
     if (*member_conflict(m))
         return member_has_joined(m) ? MEMBER_SERVES_LOCAL_READS : MEMBER_SERVES_NOTHING;

@@ -16,6 +16,11 @@ const struct consensus *member_consensus(const struct member *m)
     return m->consensus;
 }
 
+uint64_t member_durable_index(const struct member *m)
+{
+    return m->safe_index;
+}
+
 size_t member_pending(const struct member *m)
 {
     size_t n = 0;

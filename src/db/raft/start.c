@@ -133,8 +133,8 @@ static void start_core(struct consensus *q, struct wal_hard_state hard,
     }
 }
 
-static enum rc check_log(const struct wal_recovered *found, const struct consensus_snapshot *snap,
-                         struct err *err)
+static enum rc check_log(const struct wal *wal, const struct wal_recovered *found,
+                         const struct consensus_snapshot *snap, struct err *err)
 {
     if (found->created && snap->index > 0)
         return err_set(err, RC_CORRUPT,
@@ -148,7 +148,9 @@ static enum rc check_log(const struct wal_recovered *found, const struct consens
                        "entries are missing; put the matching database back (moat/db under "
                        "--data-dir), or restore a snapshot into an empty data directory",
                        (unsigned long long)found->first_index, (unsigned long long)snap->index);
-    if (!found->created && found->next_index <= snap->index)
+    /* A lost batch may also have replaced older entries, which then reappear. */
+    if (!found->created && (found->next_index <= snap->index ||
+                            (snap->index > 0 && wal_term(wal, snap->index) < snap->term)))
         return err_set(
             err, RC_CORRUPT,
             "the WAL ends at entry %llu, but the database has applied entries up to %llu, so the "
@@ -255,7 +257,7 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
     if (rc == RC_OK)
         rc = check_restored(q, found, snap, err);
     if (rc == RC_OK)
-        rc = check_log(found, snap, err);
+        rc = check_log(wal, found, snap, err);
     if (rc == RC_OK)
         rc = check_beginning(q, snap, err);
     if (rc == RC_OK)

@@ -14,7 +14,8 @@
 #define WAL_HEAD_BYTES      24   /* size of a record header */
 #define WAL_ITEM_BYTES      24   /* size of an item, excluding its data */
 #define WAL_RECORD_BODY_MAX (256u << 10)
-#define WAL_ALIGN           8 /* alignment of records */
+#define WAL_PAGE_BYTES      4096u /* the unit in which disks lose data */
+#define WAL_ALIGN           8     /* alignment of records */
 
 /* Size of a segment's file name: 16 hex digits, ".seg" and the terminating zero. */
 #define WAL_NAME_BYTES 21

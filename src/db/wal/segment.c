@@ -1,5 +1,6 @@
 #include "db/wal/segment.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/wal/access.h"
@@ -286,9 +287,30 @@ enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_t
     return RC_OK;
 }
 
+/* A lost page can take several small batches with it, and would look like one torn write. A record
+ * of this batch in a later page proves to recovery that the batch before it was complete. One such
+ * witness is enough for all batches that begin in the same page. */
+static enum rc write_witness(struct segments *s, struct segment *seg, const struct batch *b)
+{
+    uint8_t record[WAL_HEAD_BYTES + WAL_ALIGN] = {0};
+    uint64_t after = seg->end + wal_batch_span(batch_body_bytes(b)) + WAL_HEAD_BYTES;
+    uint64_t at = max_u64(after, (seg->end / WAL_PAGE_BYTES + 1) * WAL_PAGE_BYTES);
+    bool begins_page = seg->end % WAL_PAGE_BYTES == 0;
+    if (begins_page || seg->witness_at >= at || at + sizeof(record) > seg->header.size)
+        return RC_OK;
+    struct wal_head head = {.batch = s->next_batch, .len = WAL_ALIGN, .part = INT32_MAX};
+    wal_head_encode(wal_seed(&seg->header, at), &head, record);
+    enum rc rc = wal_file_pwrite(s->env, seg->file, slice_of(record, sizeof(record)), at);
+    if (rc == RC_OK)
+        seg->witness_at = at;
+    return rc;
+}
+
 static enum rc append(struct segments *s, struct segment *seg, struct batch *b, struct err *err)
 {
     enum rc rc = batch_write(b, s->env, seg->file, &seg->header, s->next_batch, seg->end);
+    if (rc == RC_OK)
+        rc = write_witness(s, seg, b);
     if (rc == RC_OK)
         rc = sync_batch(s, seg->file);
     if (rc == RC_OK)
@@ -473,7 +495,7 @@ uint64_t segments_pin_from(struct segments *s, uint64_t seq, struct segments_fou
 {
     lock(s);
     uint64_t first = s->v[s->live]->header.seq;
-    uint64_t newest = segments_last(s)->header.seq;
+    uint64_t newest = s->v[s->n - 1]->header.seq;
     must(seq <= newest);
     struct segment *seg = s->v[s->live + (seq > first ? seq - first : 0)];
     seg->readers++;

@@ -20,7 +20,8 @@
 struct segment {
     struct wal_header header;
     struct file *file;
-    uint64_t end; /* end offset of the records, where the next batch is written */
+    uint64_t end;        /* end offset of the records, where the next batch is written */
+    uint64_t witness_at; /* offset of the last witness record; 0 if none was written in this run */
     /* Number of readers that pin the segment and prevent its removal. Protected by the lock. */
     unsigned readers;
     bool damaged; /* protected by the lock, as is damaged_at */

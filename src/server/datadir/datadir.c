@@ -38,6 +38,7 @@ static void set_paths(struct datadir *d, const char *data_dir, const char *wal_d
     d->part = mem_printf("%s/db.part", d->root);
     d->unused = mem_printf("%s/db.unused", d->root);
     d->damaged = mem_printf("%s/db.damaged", d->root);
+    d->repairing = mem_printf("%s/db.repairing", d->root);
     d->wal_apart = *wal_dir;
     d->wal = d->wal_apart ? mem_strdup(wal_dir) : mem_printf("%s/wal", d->home);
     d->index = mem_printf("%s/index", d->root);
@@ -203,6 +204,7 @@ void datadir_fini(struct datadir *d)
     free(d->part);
     free(d->unused);
     free(d->damaged);
+    free(d->repairing);
     free(d->wal);
     free(d->index);
     free(d->keys);

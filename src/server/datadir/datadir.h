@@ -16,7 +16,8 @@ struct datadir {
     char *db;
     char *part;   /* name of the database while a restore is writing it */
     char *unused; /* Name of the database while it is being discarded (server/datadir/inspect.h). */
-    char *damaged; /* name of a damaged database that a repair has set aside */
+    char *damaged;   /* name of a damaged database that a repair has set aside */
+    char *repairing; /* an empty file that exists until a repaired database has caught up */
     char *wal;
     char *index;    /* checkpoint of the index (db/state/checkpointer.h) */
     char *keys;     /* pinned keys of other members (server/peer/identity.h) */

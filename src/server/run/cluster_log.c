@@ -200,7 +200,7 @@ void cluster_log_follow(struct cluster_log *c, struct member *member, struct log
         log_members(c, ms);
     /* A member that was opened again has yet to hear from its leader, which is no loss. */
     c->leader = 0;
-    c->why_lost = first ? NULL : "this member has installed the leader's snapshot";
+    c->why_lost = first ? NULL : "this member has replaced its database";
     c->term = consensus_term(member_consensus(member));
     c->observer = (struct member_observer){.applied = on_applied};
     member_observe(member, &c->observer);

@@ -69,6 +69,7 @@ static void on_turn(void *arg)
     peers_turn(s->peer_transport.peers);
     cluster_log_turn(&s->cluster_log);
     revocations_turn(&s->revocations);
+    repair_turn(&s->repair, s->member);
     resident_turn(&s->resident, state_flushed(member_state(s->member)));
     server_announce(s);
 }
@@ -153,6 +154,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .log_dir = s->dir.wal,
                                  .checkpoints.path = s->dir.index,
                                  .alone = s->conf->force_new_cluster && !s->started,
+                                 .repaired = s->repair.outdated,
                                  .raises_new_cluster = true,
                                  .changes = audit_log_observer(s->audit),
                                  .storage_name = s->dir.db,
@@ -390,13 +392,13 @@ enum rc server_open_data(struct server *s, struct err *err)
 {
     repair_init(&s->repair, s->env, &s->dir, &s->peer_transport);
     if (s->dir.fresh && datadir_has_log(&s->dir, s->env->disk)) {
-        repair_begin(&s->repair, "the file is missing or empty");
+        repair_begin(&s->repair, s->storage, "the file is missing or empty");
         return replace_damaged(s, err);
     }
     enum rc rc = open_data(s, err);
     if (!s->member || !member_damage(s->member) || s->fatal != RC_OK)
         return rc;
-    repair_begin(&s->repair, member_damage(s->member));
+    repair_begin(&s->repair, s->storage, member_damage(s->member));
     *err = (struct err){0};
     return replace_damaged(s, err);
 }
@@ -415,7 +417,7 @@ void server_transfer_leadership(struct server *s)
 
 enum rc server_repair(struct server *s, struct err *err)
 {
-    repair_begin(&s->repair, member_damage(s->member));
+    repair_begin(&s->repair, s->storage, member_damage(s->member));
     s->conns.muted = true;
     server_transfer_leadership(s);
     return replace_damaged(s, err);

@@ -4,6 +4,8 @@
 #include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "core/text/shell_quote.h"
+#include "db/member/serving.h"
+#include "db/state/meta.h"
 #include "server/datadir/volume.h"
 
 #include <fcntl.h>
@@ -71,6 +73,16 @@ static enum rc set_aside(const struct repair *r, struct err *err)
     return disk_sync_dir(r->env->disk, d->root, err);
 }
 
+static enum rc mark_outdated(struct repair *r, struct err *err)
+{
+    struct file *file = NULL;
+    enum rc rc = disk_open(r->env->disk, r->dir->repairing, DISK_CREATE, &file, err);
+    file_close(file);
+    r->outdated = true;
+    r->caught_up_index = 0;
+    return rc == RC_OK ? disk_sync_dir(r->env->disk, r->dir->root, err) : rc;
+}
+
 /* The new database needs the space that the damaged one has reserved beyond its end. */
 static void release_reserve(const char *path)
 {
@@ -112,9 +124,8 @@ static void log_restore_commands(const struct repair *r, const char *why)
               STR(data_bytes(damaged_path(d)) > 0 ? salvage : "there is no file to salvage"));
 }
 
-static enum rc fail_without_source(const struct repair *r, struct err *err)
+static enum rc fail_without_source(const struct repair *r, const char *why, struct err *err)
 {
-    static const char why[] = "the WAL does not have all entries, and there is no other member";
     log_restore_commands(r, why);
     bool exists = data_bytes(r->dir->db) > 0;
     return err_set(err, RC_CORRUPT,
@@ -164,6 +175,7 @@ void repair_init(struct repair *r, struct env *env, const struct datadir *dir,
                  const struct peer_transport *transport)
 {
     *r = (struct repair){.env = env, .dir = dir, .transport = transport};
+    r->outdated = access(dir->repairing, F_OK) == 0;
     r->poll.fire = on_poll;
     r->measure.fire = on_measure;
     on_measure(&r->measure);
@@ -176,8 +188,14 @@ void repair_fini(struct repair *r)
         timer_stop(r->env->timers, &r->measure);
 }
 
-void repair_begin(struct repair *r, const char *what)
+void repair_begin(struct repair *r, struct storage *storage, const char *what)
 {
+    struct meta meta;
+    struct slice row;
+    /* Only a database that was just installed may be ahead of its WAL. */
+    bool known = storage && meta_load(storage, &meta, NULL) == RC_OK &&
+                 storage_get(storage, TABLE_META, SLICE_LIT(META_INSTALLED), &row) == RC_NOT_FOUND;
+    r->damaged_index = known ? meta.applied_index : 0;
     r->active = true;
     r->begun_ns = env_now_ns(r->env);
     env_count(r->env, db_damage, 1);
@@ -192,13 +210,18 @@ enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err
     /* If the damaged file stays, the next start must verify all rows instead of serving it. */
     (void)disk_unlink(r->env->disk, d->index, NULL);
     release_reserve(d->db);
-    enum repair_source source =
-        m ? member_repair_source(m, check_room(d, NULL) == RC_OK) : REPAIR_IMPOSSIBLE;
+    if (!m || consensus_last_index(member_consensus(m)) < r->damaged_index)
+        return fail_without_source(
+            r, "the WAL has lost entries (in a cluster, replace this member)", err);
+    enum repair_source source = member_repair_source(m, check_room(d, NULL) == RC_OK);
     if (source == REPAIR_IMPOSSIBLE)
-        return fail_without_source(r, err);
+        return fail_without_source(
+            r, "the WAL does not have all entries, and there is no other member", err);
     enum rc rc = source == REPAIR_FROM_WAL ? check_room(d, err) : RC_OK;
     if (rc == RC_OK)
         rc = set_aside(r, err);
+    if (rc == RC_OK)
+        rc = mark_outdated(r, err);
     if (rc != RC_OK)
         return rc;
     on_measure(&r->measure);
@@ -226,4 +249,18 @@ void repair_end(struct repair *r)
     AUTO(mem_free_at) char *todo = mem_printf("check the disk, then delete %s", r->dir->damaged);
     log_warn(r->env->log, "storage.repaired", "took", NS(env_now_ns(r->env) - r->begun_ns), "do",
              STR(data_bytes(r->dir->damaged) > 0 ? todo : "check the disk"));
+}
+
+void repair_turn(struct repair *r, struct member *m)
+{
+    if (!r->outdated || member_service(m) != MEMBER_SERVES_ALL)
+        return;
+    if (r->caught_up_index == 0) {
+        r->caught_up_index = state_applied(member_state(m));
+        state_request_sync(member_state(m));
+    }
+    if (member_durable_index(m) < r->caught_up_index)
+        return;
+    r->outdated = false;
+    (void)disk_unlink(r->env->disk, r->dir->repairing, NULL);
 }

@@ -20,8 +20,11 @@ struct repair {
     struct env *env;
     const struct datadir *dir;
     const struct peer_transport *transport;
-    bool active;   /* from repair_begin until repair_end */
-    bool fetching; /* the member is open without a database, and waits for a peer's */
+    bool active;              /* from repair_begin until repair_end */
+    bool fetching;            /* the member is open without a database, and waits for a peer's */
+    bool outdated;            /* the file db.repairing exists (member_options.repaired) */
+    uint64_t damaged_index;   /* last entry in the damaged database; 0 if unknown */
+    uint64_t caught_up_index; /* last applied entry when the repaired member began to serve */
     uint64_t begun_ns;
     uint64_t complain_ns; /* when to log that the repair cannot proceed */
     struct timer poll;
@@ -32,8 +35,8 @@ void repair_init(struct repair *r, struct env *env, const struct datadir *dir,
                  const struct peer_transport *transport);
 void repair_fini(struct repair *r);
 
-/* Log and count the damage, which `what` describes. */
-void repair_begin(struct repair *r, const char *what);
+/* Log and count the damage, which `what` describes. storage is NULL if it could not be opened. */
+void repair_begin(struct repair *r, struct storage *storage, const char *what);
 /* Choose the source of the new database and set the damaged one aside, which must be closed. m was
  * opened with member_options.repairs, or is NULL if there is no WAL. If r->fetching is set
  * afterwards, open the peer transport; otherwise open the member again with a new database. On
@@ -43,5 +46,7 @@ MUST_USE enum rc repair_prepare(struct repair *r, const struct member *m, struct
 void repair_stop_fetching(struct repair *r);
 /* Log that the member has a database again, if a repair was in progress. */
 void repair_end(struct repair *r);
+/* Call this in each event loop iteration of a member that has a database. */
+void repair_turn(struct repair *r, struct member *m);
 
 #endif

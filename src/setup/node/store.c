@@ -1,5 +1,6 @@
 #include "setup/node/store.h"
 
+#include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "net/io/loop.h"
 #include "server/datadir/inspect.h"
@@ -22,10 +23,18 @@ const char *store_home(struct node *n)
     return setup_text(n->s, "%s/moat", n->places.data);
 }
 
+/* During a repair, a member has a WAL but no database. */
+static bool is_in_use(const struct datadir *dir)
+{
+    AUTO(mem_free_at) char *wal_lock = mem_printf("%s/lock", dir->wal);
+    return store_path_is_locked(dir->db) || store_path_is_locked(wal_lock);
+}
+
 bool store_exists(struct node *n)
 {
     struct datadir dir = {0};
-    bool exists = datadir_find(n->places.data, "", &dir, &(struct err){0}) != RC_OK || !dir.fresh;
+    bool exists = datadir_find(n->places.data, "", &dir, &(struct err){0}) != RC_OK || !dir.fresh ||
+                  access(dir.repairing, F_OK) == 0;
     datadir_fini(&dir);
     return exists;
 }
@@ -34,12 +43,12 @@ static enum rc examine(const struct datadir *dir, struct env *env, enum store_st
                        struct err *err)
 {
     AUTO(inspect_close) struct inspection found = {0};
-    if (dir->fresh) {
-        *out = datadir_has_log(dir, env->disk) ? STORE_WRITTEN : STORE_NONE;
+    if (is_in_use(dir)) {
+        *out = STORE_RUNNING;
         return RC_OK;
     }
-    if (store_path_is_locked(dir->db)) {
-        *out = STORE_RUNNING;
+    if (dir->fresh) {
+        *out = datadir_has_log(dir, env->disk) ? STORE_WRITTEN : STORE_NONE;
         return RC_OK;
     }
     enum rc rc = inspect_open(&found, env, dir, dir->db, err);
@@ -95,14 +104,14 @@ const char *store_find_other_file(struct node *n)
 bool store_await_unlocked(struct node *n)
 {
     struct datadir dir = {0};
-    bool locked = datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK &&
-                  store_path_is_locked(dir.db);
+    bool locked =
+        datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && is_in_use(&dir);
     for (int i = 0; i < UNLOCK_TRIES && locked; i++) {
         if (i == UNLOCK_QUIET)
             setup_say("A server is running on %s. Waiting up to %d s for it to exit.",
                       n->places.data, UNLOCK_TRIES * UNLOCK_PAUSE_MS / 1000);
         setup_sleep_ms(UNLOCK_PAUSE_MS);
-        locked = store_path_is_locked(dir.db);
+        locked = is_in_use(&dir);
     }
     datadir_fini(&dir);
     return !locked;

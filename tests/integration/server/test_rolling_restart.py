@@ -146,7 +146,7 @@ def wrong_volume(scratch):
     check(OTHER_CLUSTER in pods.start(foreign))
 
     pods.stop(damaged)
-    with open(damaged.data + "/member/snap/db", "r+b") as db:
+    with open(damaged.data + "/member/snap/db", "wb") as db:
         db.write(b"\xff" * 65536)
     same(pods.start(damaged), [FATAL])
 

@@ -104,6 +104,7 @@ def damaged_database(scratch):
     again(lambda: os.truncate(database, 5000))
     again(lambda: os.truncate(database, os.path.getsize(whole) // 8192 * 4096))
     again(lambda: flip(database, 16, 100))
+    again(lambda: flip(database, 0, 8192))
     again(lambda: flip(database, 4096 + 30, 30))
     with open(database, "wb") as f:
         f.write(b"SQLite format 3\0" + bytes(100000))

@@ -69,6 +69,27 @@ static void cut_at_each_byte(void **state)
     }
 }
 
+static void a_zeroed_page_drops_at_most_the_last_batch(void **state)
+{
+    static const uint8_t zeros[4096];
+    (void)state;
+    for (size_t body = 200; body < 5000; body += 613)
+        for (uint64_t n = 2; n * (body + 56) < 12000; n++)
+            for (size_t page = 1; page < 5; page++) {
+                struct rig r;
+                rig_init(&r, 4);
+                r.opt.segment_bytes = 32u << 10;
+                assert_int_equal(rig_open(&r), RC_OK);
+                rig_fill(&r, 1, n, 1, body);
+                rig_close(&r);
+                assert_true(sim_disk_poke(r.disk, rig_segment(1), page * sizeof(zeros),
+                                          slice_of(zeros, sizeof(zeros))));
+                enum rc rc = rig_open(&r);
+                assert_true(rc == RC_CORRUPT || (rc == RC_OK && r.found.next_index >= n));
+                rig_fini(&r);
+            }
+}
+
 static void flip(struct rig *r, size_t at, unsigned bit)
 {
     uint8_t byte = sim_disk_peek(r->disk, rig_segment(1)).p[at] ^ (uint8_t)(1u << bit);
@@ -188,6 +209,7 @@ int main(void)
 {
 #define WITH_RIG(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_zeroed_page_drops_at_most_the_last_batch),
         WITH_RIG(cut_at_each_byte),
         WITH_RIG(a_flipped_bit_with_later_batches_behind_is_refused),
         WITH_RIG(a_flipped_bit_in_the_last_batch_is_a_torn_tail),
