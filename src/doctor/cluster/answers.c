@@ -258,8 +258,10 @@ void answers_describe_server(struct target *t, struct survey_server *out)
         take_clock(t, out->diagnosis->time_ns, 0, diagnosis->sent_ns, diagnosis->took_ns, out);
     take_reach(t, out);
     out->under_repair = metric_find_count(out->metrics, "moat_database_damaged") > 0;
-    if (out->under_repair && out->reach != SURVEY_ANSWERED)
+    if (out->under_repair && out->reach != SURVEY_ANSWERED) {
+        out->reach = SURVEY_NOT_READY;
         out->cause = "it is repairing its database";
+    }
     take_release(t, out);
     take_login(t, out);
     for (int i = 0; i < sk_X509_num(chain); i++) {

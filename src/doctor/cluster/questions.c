@@ -72,9 +72,7 @@ void questions_ask_server(struct target *t, enum survey_depth depth)
     const struct question *status = &t->questions[ASK_STATUS];
     target_ask(t, ASK_STATUS, METHOD_STATUS, &(struct pb_status_request){0});
     target_ask(t, ASK_MEMBERS, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0});
-    /* Only the metrics show that an unavailable member is repairing its database. */
-    if (depth >= SURVEY_METRICS || question_is_denied(status) ||
-        (status->status.code == GRPC_UNAVAILABLE && t->failure.rc == RC_OK))
+    if (depth >= SURVEY_METRICS || question_is_denied(status) || target_was_dropped(t))
         target_fetch_metrics(t);
     if (depth >= SURVEY_METRICS && (status->response || question_is_denied(status)))
         ask_read(t, status->response);

@@ -245,6 +245,11 @@ static struct fetch_request *fetch(struct target *t, const char *path, struct sl
                                                              .kept = &t->idle_pages});
 }
 
+bool target_was_dropped(const struct target *t)
+{
+    return t->failure.rc == RC_END || t->failure.rc == RC_CLOSED;
+}
+
 void target_fetch_metrics(struct target *t)
 {
     struct slice token = {0};
@@ -252,7 +257,7 @@ void target_fetch_metrics(struct target *t)
     if (t->page && t->page->rc == RC_OK && t->page->status == 401 && !t->page_with_token &&
         target_is_trusted(t))
         token = t->token.n > 0 ? buf_slice(&t->token) : t->shared->opt->connect.token;
-    if ((t->page && token.n == 0) || !t->connected)
+    if ((t->page && token.n == 0) || !(t->connected || target_was_dropped(t)))
         return;
     fetch_request_free(t->page);
     t->page_with_token = token.n > 0;

@@ -99,6 +99,9 @@ void target_fetch_v2(struct target *t); /* reads a key that does not exist */
 
 /* Return true if the password or token may be sent to this server. */
 bool target_is_trusted(const struct target *t);
+/* Return true if the server has closed the gRPC connection. A member that is repairing its database
+ * does that, and only its metrics show the reason. */
+bool target_was_dropped(const struct target *t);
 /* Return true if the server has refused the question because of who asked. */
 bool question_is_denied(const struct question *q);
 

@@ -140,13 +140,15 @@ static enum rc conn_emit(struct layer *l, struct buf *out, size_t max)
 {
     struct http_conn *c = conn_of(l);
     bool silent = c->state == HTTP_CONN_CLOSED || (c->conns && c->conns->muted);
-    return silent ? RC_CLOSED : c->proto->emit(c, out, max);
+    if (silent)
+        return RC_CLOSED;
+    return c->deters_grpc && c->h2 ? RC_OK : c->proto->emit(c, out, max);
 }
 
 static bool conn_pending(const struct layer *l)
 {
     const struct http_conn *c = conn_of_const(l);
-    return c->state != HTTP_CONN_CLOSED && c->proto->pending(c);
+    return c->state != HTTP_CONN_CLOSED && !(c->deters_grpc && c->h2) && c->proto->pending(c);
 }
 
 void http_conn_lose(struct http_conn *c, enum rc why, const char *text)
@@ -208,6 +210,7 @@ struct http_conn *http_conn_alloc(const struct http_options *opt)
     c->handler = opt->handler;
     c->budget = opt->budget;
     c->conns = opt->conns;
+    c->deters_grpc = opt->deters_grpc;
     c->limits = (struct http_limits){
         .streams = or_default(opt->limits.streams, HTTP_STREAMS_MAX),
         .header_list = or_default(opt->limits.header_list, HTTP_HEADER_LIST_MAX),

@@ -144,6 +144,7 @@ struct http_conn {
     uint64_t weight; /* bytes that are charged, accounted or buffered; some count twice */
     enum http_conn_state state;
     bool shutdown_pending; /* shutdown was requested before the HTTP version was known */
+    bool deters_grpc;      /* see http_options; cleared by the first request */
     bool is_client;        /* this side is the client */
     bool lost;             /* client: the connection is lost, and on_lost is the last callback */
     bool https;            /* client: requests use the scheme https */

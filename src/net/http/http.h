@@ -276,6 +276,9 @@ struct http_options {
     struct http_budget *budget; /* shared by the connections of a server; may be NULL */
     struct http_conns *conns;   /* shared by the connections of a server; may be NULL */
     struct http_peer peer;      /* the peer's address and identity; copied */
+    /* Send no HTTP/2 SETTINGS before the first request. gRPC clients wait for them, and use their
+     * other endpoints meanwhile. Other clients do not wait. */
+    bool deters_grpc;
 };
 
 /* Create the HTTP protocol layer for a new connection. The layer frees itself when it is closed. */

@@ -69,6 +69,7 @@ void http_stream_open(struct http_stream *s)
     stream_charge(s, s->arena.total);
     s->bodiless = slice_eq(s->request.method, SLICE_LIT("HEAD"));
     s->opened = true;
+    s->conn->deters_grpc = false;
     s->ctx = s->conn->handler->ops->on_request(s->conn->handler, s, &s->request);
 }
 

@@ -2,13 +2,20 @@
 #include "etcd/conf/options.h"
 #include "server/run/inner.h"
 
+#define REPAIR_IDLE_MS 200u
+
+/* etcd's client does not repeat a failed write, so it must not connect during a repair. */
 static struct layer *serve(struct server *s, struct http_handler *handler,
                            const struct http_peer *peer)
 {
+    struct http_limits limits = s->http_limits;
+    if (s->repair.active)
+        limits.idle_ms = REPAIR_IDLE_MS;
     return http_conn_new(
         &(struct http_options){.env = s->env,
                                .handler = handler ? handler : &s->installing.page.handler,
-                               .limits = s->http_limits,
+                               .limits = limits,
+                               .deters_grpc = s->repair.active,
                                .budget = &s->budget,
                                .conns = &s->conns,
                                .peer = *peer});

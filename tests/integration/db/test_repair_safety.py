@@ -5,7 +5,8 @@ import os
 from cluster import LEAD_S_MAX, Cluster
 from cluster_restore import restore_with_old_flags, seen_by_all
 from damaged import MARKED, Filled, database, flip_in, read
-from harness import check, has, same, test, wait_for
+from etcd import Ctl
+from harness import check, has, run, same, test, wait_for
 
 
 @test("a repaired member serves no local reads until it has caught up, also after a restart", tier="ci")
@@ -77,3 +78,19 @@ def unreadable(scratch):
     check(os.path.exists(database(server) + ".suspect"), server.log())
     cluster.are_repaired(server.spawn())
     check(not os.path.exists(database(server) + ".suspect"), "the next start would verify everything again")
+
+
+@test("etcdctl sends no write to a member under repair, and health checks over HTTP/2 are answered")
+def other_endpoints(scratch):
+    cluster = Filled(scratch, 3)
+    member = cluster.follower()
+    cluster.kill()  # so that the repair cannot end
+    os.remove(database(member))
+    cluster.comes_up(member.spawn())
+    healthy = scratch.server()
+    healthy.start()
+    for _ in range(12):
+        Ctl(f"{member.url},{healthy.url}")("put", "k", "v")
+    has(run(["curl", "-s", "--http2-prior-knowledge", member.url + "/health"])[1].decode(), "REPAIRS")
+    with member.client() as client:
+        same(client.refused(client.range, b"k")[0], "UNAVAILABLE")

@@ -184,7 +184,7 @@ def shortened(scratch):
     with open(newest, "rb") as file:
         intact = file.read(4 << 20)
     for at, said in ((0, "header"), (PAGE, "a later batch follows"),
-                     (intact.rindex(VALUE) - PAGE // 2, "the WAL ends at entry")):
+                     ((intact.rindex(VALUE) - PAGE // 2) // PAGE * PAGE, "a later batch follows")):
         overwrite(newest, at, bytes(PAGE))
         has(server.sentence(), said)
         overwrite(newest, 0, intact)

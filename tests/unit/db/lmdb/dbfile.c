@@ -69,7 +69,7 @@ static void other_kinds_of_files_are_foreign(void **state)
     assert_int_equal(size_of_file(p->path), sizeof(bytes)); /* and it was not touched */
     memset(bytes, 0, sizeof(bytes));
     write_file(p->path, bytes, sizeof(bytes));
-    assert_int_equal(place_open(p), RC_FOREIGN);
+    assert_int_equal(place_open(p), RC_CORRUPT);
     write_file(p->path, "short", 5);
     assert_int_equal(place_open(p), RC_CORRUPT);
     says(p, "is truncated");

@@ -144,6 +144,8 @@ static void a_file_cut_short_under_us_ends_with_a_sentence(void **state)
     assert_non_null(strstr(text, "SIGBUS"));
     assert_non_null(strstr(text, "truncated"));
     assert_ptr_equal(strchr(text, '\n'), text + strlen(text) - 1); /* one line */
+    snprintf(text, sizeof(text), "%s" MAP_SUSPECT_SUFFIX, p->path);
+    assert_int_equal(unlink(text), 0);
 }
 
 static void some_other_sigbus(struct place *p)

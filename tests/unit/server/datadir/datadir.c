@@ -95,6 +95,7 @@ static void data_is_found_again(void **state)
     assert_int_equal(open_dir(b, b->root, ""), RC_OK);
     assert_true(b->dir.fresh);
     assert_int_equal(disk_open(&b->disk, b->dir.db, DISK_CREATE, &f, NULL), RC_OK);
+    assert_int_equal(file_pwrite(f, "data", 4, 0), RC_OK);
     file_close(f);
     datadir_fini(&b->dir);
     assert_null(b->dir.root);
