@@ -15,7 +15,7 @@ ALONE = ["attack"]
 # CI runs these files under sanitizers. They test most of the code that has no unit test.
 SANITIZED = """
 hub doctor_cluster tunnel init grpc_proxy invite backup_run hub_login moatctl2 doctor_machine proxy
-backup_init pki probe_ssh access_apply audit v2_admin access_ssh cfssl probe connect
+backup_init pki probe_ssh access_apply audit v2_admin access_ssh cfssl probe connect repair
 """.split()
 
 
