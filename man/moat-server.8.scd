@@ -36,7 +36,8 @@ _DATA-DIR_/moat/db
 
 _DATA-DIR_/moat/wal/
 	The write-ahead log (WAL), in segments of up to 64 MiB. The server cannot start without its WAL, and can
-	rebuild a lost database only if the WAL still has all entries.
+	rebuild a lost database from it only if the WAL still has all entries. Otherwise the server copies a
+	healthy member's database.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 	The database and WAL, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
