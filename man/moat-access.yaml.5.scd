@@ -34,7 +34,7 @@ from *moat-invite*(1), who keeps the right to read its own public certificate, t
 	The default limits, and whether limits are enforced (see LIMITS).
 
 *tenants*
-	If *true*, a lease belongs to the user who granted it, and a certificate whose name is not a user gets nothing.
+	If *true*, users are separated as docs/reference/tenants.md describes.
 
 *audit*
 	If *true*, the changes of all callers, including root, go to the audit log.
@@ -59,10 +59,8 @@ An entry is a mapping with the following keys. Write *{}* for a user without rig
 	A list of patterns: the keys that the user may put and delete, but not read. This is etcd's permission type *write*.
 
 *may*
-	A list of administrative rights. *root* allows everything. *snapshot* allows downloading a snapshot, which contains
-	every key and all password hashes, asking for the hash of the keys, and reporting a backup's state.
-	*compact* allows compacting the history. *inspect* allows seeing load, usage by user
-	and the findings of *moat doctor*. etcd knows only *root*.
+	A list of administrative rights. *root* allows everything. For *snapshot*, *compact* and *inspect*, see
+	RESERVED ROLES in *moat-server*(8). etcd knows only *root*.
 
 *limits*
 	The user's own limits (see LIMITS).

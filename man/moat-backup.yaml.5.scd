@@ -25,17 +25,8 @@ Nothing in the file decrypts the backup. Only *signing-key* is secret.
 
 # THE WRITER
 
-*every*
-	How often new revisions are uploaded. The default is 10s.
-
-*base-every*
-	How often a full snapshot is uploaded. The default is 24h.
-
-*keep*
-	How long every revision stays restorable. The default is 14d.
-
-*no-prune*
-	If *true*, the writer does not delete old objects; run *moat backup prune* elsewhere.
+*every*, *base-every*, *keep*, *no-prune*
+	When the writer uploads and prunes; see RUN in *moat-backup*(1).
 
 *accept-gaps-before*, *accept-compaction-gaps*
 	Accepted losses.

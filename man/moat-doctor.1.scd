@@ -31,7 +31,7 @@ settings. System services, and the accounts moat and etcd, are trusted.
 # OPTIONS
 
 *moat doctor* accepts the connection options of *moat-ctl*(1), and reports where its settings came from
-(docs/reference/connecting.md). Members other than the endpoints receive a password or token only over verified TLS.
+(docs/reference/connecting.md). SECURITY.md says which members receive credentials.
 Fixes never contain the password.
 
 *--backup* _FILE_

@@ -48,8 +48,7 @@ connections. A TLS member may log loop and health checks as failed handshakes.
 
 # SERVICE
 
-The Debian package has the disabled unit *moat-gateway.service*, which reads /etc/moat/gateway.env. See
-docs/reference/services.md.
+docs/reference/services.md describes *moat-gateway.service*.
 
 # EXAMPLES
 

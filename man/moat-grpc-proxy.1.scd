@@ -111,8 +111,7 @@ to it.
 
 # SERVICE
 
-The Debian package has the disabled unit *moat-grpc-proxy.service*, which reads /etc/moat/grpc-proxy.env
-and listens on 127.0.0.1:23791. See docs/reference/services.md.
+docs/reference/services.md describes *moat-grpc-proxy.service*.
 
 # EXAMPLES
 

@@ -121,7 +121,7 @@ A directory of another cluster is never overwritten.
 
 # EXIT STATUS
 
-0 on success, 1 on failure, and 2 for an invalid command line. In the foreground, the exit status is the server's.
+As in *moat*(1). In the foreground, the exit status is the server's.
 
 # EXAMPLES
 

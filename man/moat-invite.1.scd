@@ -20,7 +20,7 @@ moat-invite - create a token with which a member or a client joins the cluster
 that has the CA, as the account that ran *moat init*. The cluster must be running.
 
 A token works once. Until then it is a secret: whoever has it gets what the invitation grants, and a member can read and
-change all data. The machine that joins generates its own keys, and sends only their public parts.
+change all data.
 
 While the command waits, it is the CA's _attendant_: it signs the newcomer's keys and adds the member or the user.
 Interrupting the wait loses nothing. The token then needs another attendant: moat-ca.service, a *moat init* in the
@@ -29,7 +29,7 @@ foreground, or *moat pki attend*.
 # MEMBERS
 
 *--member*
-	Invite a member. It is added as a learner, and promoted to a voter when it has caught up. If the cluster cannot reach
+	Invite a member. *moat-join*(1) describes how it becomes a voter. If the cluster cannot reach
 	its peer URL for 30 seconds, it is removed and its certificates are revoked; the token can then be used again.
 
 	The member's issuer covers the host of its peer URL and the loopback addresses. The member also gets the user
@@ -50,7 +50,7 @@ foreground, or *moat pki attend*.
 	directory no longer has that invitation, the command only warns.
 
 While the cluster has fewer members than *moat init* was asked for, a learner is promoted only if the number of voters
-then becomes odd. The second member of three therefore stays a learner until the third has caught up.
+then becomes odd.
 
 # USERS
 
@@ -73,7 +73,7 @@ then becomes odd. The second member of three therefore stays a learner until the
 	A snapshot contains every key and all password hashes, so *--read* does not limit a user with *--may snapshot*.
 
 *--root*
-	Give the user the role root. A new user without any rights can read only the metrics.
+	Give the user the role root.
 
 # OPTIONS
 

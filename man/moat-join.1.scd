@@ -59,8 +59,7 @@ while that user is logged in, unless *loginctl enable-linger* is set. Without a 
 ## Renewal
 
 *moat join --renew* fetches renewed certificates and the current members' URLs into the default client
-directory, and into those that the account has written with *--dir*. The attendant renews a certificate when it
-is 90 days old. The key does not change.
+directory, and into those that the account has written with *--dir*. *moat-pki*(1) gives the schedule. The key does not change.
 
 # OPTIONS
 
@@ -106,7 +105,7 @@ is 90 days old. The key does not change.
 
 # EXIT STATUS
 
-0 on success, 1 on failure, and 2 for an invalid command line. In the foreground, the exit status is the server's.
+As in *moat*(1). In the foreground, the exit status is the server's.
 
 # EXAMPLES
 

@@ -64,8 +64,7 @@ As in etcd, an existing data directory determines whether a proxy or a member st
 
 # SERVICE
 
-The Debian package has the disabled unit *moat-proxy.service*, which reads /etc/moat/proxy.yaml and
-listens on http://localhost:23792. See docs/reference/services.md.
+docs/reference/services.md describes *moat-proxy.service*.
 
 # SEE ALSO
 

@@ -40,15 +40,14 @@ _DATA-DIR_/moat/wal/
 	healthy member's database.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
-	The database and WAL, if the program was named *etcd*, *etcdctl* or *etcdutl* when it created them.
-	_DATA-DIR_/moat is then a symbolic link, and removing _DATA-DIR_/member erases the member.
+	The database and WAL in etcd's layout; see docs/internals/formats/datadir.md.
 
 _DATA-DIR_/fixtures/client/crl.pem, _DATA-DIR_/fixtures/peer/crl.pem
 	The revocation lists that the server has accepted from the cluster.
 
 _AUDIT-LOG_
 	The file that *--audit-log* names; under the packaged systemd unit, use /var/log/moat/audit.log. Each member needs
-	its own file, and stops if it cannot write to it. *moat-audit*(1) describes what is logged, and rotation.
+	its own file. *moat-audit*(1) describes what is logged, failures and rotation.
 
 Only the server's user can access the data files; stop the server before copying them. To
 convert etcd's data directory, use *moat-import*(1).
@@ -67,7 +66,7 @@ They are ordinary roles without key permissions. Create them with *moat ctl role
 	Compact the history of all keys.
 
 *moat:inspect*
-	See the load (*moat ctl top*) and the member's findings and backup reports (*moat doctor*). Prefixes and watchers are shown only for
+	See the load (*moat ctl top*), usage by user, and the member's findings and backup reports (*moat doctor*). Prefixes and watchers are shown only for
 	keys that the user may read.
 
 # REVOCATION LISTS
@@ -81,9 +80,8 @@ The server stores accepted lists, so changing or deleting the keys does not undo
 *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored* reports
 a rejected value.
 
-A member knows only the lists that it has read. A user who may write these keys can therefore delay a
-revocation by overwriting them continuously, or hide it from a new member until *moat pki attend* restores
-the key. Give ordinary users no write permission below /\_moat/.
+A member knows only the lists that it has read, so give ordinary users no write permission below /\_moat/.
+See "Invitations" in SECURITY.md.
 
 *moat proxy* and *moat grpc-proxy* do not read the keys. If a proxy verifies client certificates, copy
 crl.pem to its *--client-crl-file* after each revocation.
@@ -97,9 +95,8 @@ contacted directly.
 With *--ssh-url 'user@%h'* on all members, the member logs in at each peer's own host, so only the SSH port
 must be open between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, write *%%h*.
 
-- Peers arrive through this machine's SSH server, which hides their addresses. The member therefore does not
-  compare the source address of a connection from this machine with the peer's certificate. Connections
-  from other machines are still compared, and *--peer-identity* applies to all connections.
+- Peers arrive through this machine's SSH server, which hides their addresses; see "Peers" in SECURITY.md.
+  *--peer-identity* applies to all connections.
 - moat.service cannot read home directories. Keep the key and known\_hosts in /etc.
 - Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and
   *IdentitiesOnly yes*. Otherwise the server asks ssh-agent, if there is one, and pauses until the agent answers.
