@@ -94,7 +94,7 @@ A line with the operation *gap* says that the log may lack changes up to the lin
 	The cluster was restored from a snapshot, and the indexes begin again.
 
 *other-data*, *other-member*
-	The data directory was replaced, the database was repaired, or the earlier lines were written by another member or cluster.
+	The data directory was replaced, or the earlier lines were written by another member or cluster.
 
 # ROTATION
 

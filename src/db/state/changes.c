@@ -18,7 +18,7 @@
 #define OP(name) .op = SLICE_LIT(name)
 
 enum rc changes_observe(struct state *s, struct changes_observer *o,
-                        const struct state_restored *restored, struct err *err)
+                        const struct state_restored *restored, bool repaired, struct err *err)
 {
     s->changes.observer = o;
     const struct changes_start at = {.storage = s->opt.storage,
@@ -27,7 +27,8 @@ enum rc changes_observe(struct state *s, struct changes_observer *o,
                                      .index = restored->index,
                                      .revision = kv_revision(s->kv),
                                      .restored = restored->restored,
-                                     .installed = restored->installed};
+                                     .installed = restored->installed,
+                                     .repaired = repaired};
     return o->start(o, &at, err);
 }
 

@@ -42,6 +42,7 @@ struct changes_start {
     int64_t revision;
     bool restored;  /* see state_restored */
     bool installed; /* likewise */
+    bool repaired;  /* the database replaces a damaged one that had the same history */
 };
 
 /* All callbacks but `persist` run on the event loop. Slices are valid only during the call. */
@@ -67,7 +68,8 @@ struct changes_observer {
 /* Set the observer and call its `start`. Call this after state_restore, before any entry is
  * applied. */
 MUST_USE enum rc changes_observe(struct state *s, struct changes_observer *o,
-                                 const struct state_restored *restored, struct err *err);
+                                 const struct state_restored *restored, bool repaired,
+                                 struct err *err);
 /* Return true if the changes of at least one user are audited. */
 bool changes_audit_anybody(const struct state *s);
 /* Return the observer's message if the observer has stopped the state machine, or else NULL. */

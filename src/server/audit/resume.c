@@ -68,12 +68,17 @@ static struct audit_record marker_for_own_log(const struct audit_file *f,
     return f->end.size == 0 ? start : (struct audit_record){0};
 }
 
+static bool is_same_member(const struct audit_tail *t, const struct changes_start *at)
+{
+    return t->cluster == at->cluster_id && t->member == at->member_id;
+}
+
 /* The database has no record of this log, so no line may be skipped as already written. */
 static struct audit_record marker_for_other_log(const struct audit_tail *t,
                                                 const struct changes_start *at, bool had_log,
                                                 uint64_t covered)
 {
-    bool same_member = t->cluster == at->cluster_id && t->member == at->member_id;
+    bool same_member = is_same_member(t, at);
     uint64_t from = first_missing(t->end.at, covered);
     if (!had_log && same_member && t->is_marker && t->end.at.index == at->index)
         return (struct audit_record){0}; /* the last start ended before it stored a checkpoint */
@@ -118,6 +123,8 @@ enum rc audit_resume(struct audit_file *f, const struct changes_start *at, uint6
     /* If only the offset differs, no line is missing at the end; verification checks the rest. */
     if (rotated || tail.continues || (had_log && strcmp(tail.end.hash, known.end.hash) == 0))
         next = marker_for_own_log(f, at, known.index > covered ? known.index : covered);
+    else if (at->repaired && !had_log && is_same_member(&tail, at))
+        next = marker_for_own_log(f, at, covered); /* its checkpoint was in the damaged file */
     else
         next = marker_for_other_log(&tail, at, had_log, covered);
     if (audit_record_is_gap(&next))

@@ -49,7 +49,7 @@ static void a_batch_leaves_out_the_unfinished_entry(void **state)
     lab_open(&l);
     assert_int_equal(audit_log_open(&l.env, path, &a, &l.err), RC_OK);
     struct changes_observer *o = audit_log_observer(a);
-    assert_int_equal(changes_observe(l.state, o, &l.restored, &l.err), RC_OK);
+    assert_int_equal(changes_observe(l.state, o, &l.restored, false, &l.err), RC_OK);
     report(o, "a");
     o->applied(o, 1, 2, true);
     report(o, "b");
