@@ -30,11 +30,25 @@ static bool is_in_use(const struct datadir *dir)
     return store_path_is_locked(dir->db) || store_path_is_locked(wal_lock);
 }
 
+/* A member that has its WAL repairs a missing database. */
+static bool has_wal(const struct datadir *dir)
+{
+    struct log quiet = {.level = LOG_FATAL};
+    struct io_loop *loop = NULL;
+    if (access(dir->wal, F_OK) != 0)
+        return false;
+    if (io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, NULL) != RC_OK)
+        return true;
+    bool found = datadir_has_log(dir, io_loop_env(loop)->disk);
+    io_loop_free(loop);
+    return found;
+}
+
 bool store_exists(struct node *n)
 {
     struct datadir dir = {0};
     bool exists = datadir_find(n->places.data, "", &dir, &(struct err){0}) != RC_OK || !dir.fresh ||
-                  access(dir.repairing, F_OK) == 0;
+                  has_wal(&dir);
     datadir_fini(&dir);
     return exists;
 }

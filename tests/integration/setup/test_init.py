@@ -274,6 +274,19 @@ def etcd_data(scratch):
     same(cluster.sh("moat ctl --endpoints https://127.0.0.1:22379 get a"), "a\n1\n")
 
 
+@test("a member that has lost only its database is started by its usual command, and repairs it", tier="ci")
+def lost_database(scratch):
+    cluster = Local(scratch).form()
+    cluster.sh("moat ctl put a 1")
+    for lost in cluster.programs[1], cluster.programs[0]:
+        name = re.search(r"^(\S+) (is serving|has started)", lost.log(), re.M)[1]
+        cluster.stop(lost)
+        cluster.sh(f"rm {STATE}/{name}/data/moat/db")
+        cluster.start(lost.line).logs("is serving")
+    cluster.sh("moat ctl endpoint health --cluster")
+    same(cluster.sh("moat ctl get a"), "a\n1\n")
+
+
 @test("a member that has lost its data does not start empty, and is replaced in its own directory", tier="ci")
 def lost_data(scratch):
     cluster = Local(scratch).form()
