@@ -8,6 +8,7 @@
 #include "db/state/meta.h"
 #include "server/datadir/volume.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -251,8 +252,25 @@ void repair_end(struct repair *r)
              STR(data_bytes(r->dir->damaged) > 0 ? todo : "check the disk"));
 }
 
+/* A deleted file stays intact while it is open. It may be the only copy, because the same mistake
+ * can hit every member, so the server must not close it to begin a repair. */
+static void report_deleted_file(struct repair *r)
+{
+    uint64_t now = env_now_ns(r->env);
+    if (now < r->check_file_ns)
+        return;
+    bool deleted = access(r->dir->db, F_OK) != 0 && errno == ENOENT;
+    r->check_file_ns = now + (deleted ? REPAIR_REMIND_S : 1) * (uint64_t)NS_PER_S;
+    if (deleted)
+        log_error(
+            r->env->log, "storage.file_deleted", "file", STR(r->dir->db), "do",
+            STR("this server still has the file open. Run `moat ctl snapshot save` now, then "
+                "restart the server. If it cannot repair its database, restore the snapshot"));
+}
+
 void repair_turn(struct repair *r, struct member *m)
 {
+    report_deleted_file(r);
     if (!r->outdated || member_service(m) != MEMBER_SERVES_ALL)
         return;
     if (r->caught_up_index == 0) {

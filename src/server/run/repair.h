@@ -26,7 +26,8 @@ struct repair {
     uint64_t damaged_index;   /* last entry in the damaged database; 0 if unknown */
     uint64_t caught_up_index; /* last applied entry when the repaired member began to serve */
     uint64_t begun_ns;
-    uint64_t complain_ns; /* when to log that the repair cannot proceed */
+    uint64_t complain_ns;   /* when to log that the repair cannot proceed */
+    uint64_t check_file_ns; /* when to check that the database file still exists */
     struct timer poll;
     struct timer measure; /* keeps the metric of the set-aside file current */
 };

@@ -7,6 +7,7 @@ import shlex
 import shutil
 import struct
 
+from audited import everybody, gaps, keys_of
 from cluster import LEAD_S_MAX
 from cluster_writer import Writer
 from damaged import MARKED, PAGE, TRIMMING, Filled, database, flip_in, leaves, overwrite, read
@@ -157,6 +158,32 @@ def single(scratch):
     os.utime(path + ".damaged", (1000, 1000))
     cluster.are_repaired(server.spawn())
     same(read(path + ".damaged.1000"), first)
+
+
+@test("a database that is rebuilt from the WAL continues the audit log without a gap or a repeated line")
+def audit_log(scratch):
+    server, client, path = everybody(scratch)
+    client.put(b"before", MARKED)
+    damage_stopped(server)
+    server.spawn().logs("storage.repaired")
+    server.stop()
+    server.start()
+    server.client().put(b"after", b"v")
+    server.stop()
+    same((keys_of(path), gaps(path)), (["before", "after"], []))
+
+
+@test("a server whose database is deleted reports it, and can still save a complete snapshot")
+def deleted_while_running(scratch):
+    cluster = Filled(scratch, 1)
+    [server] = cluster.members
+    os.remove(database(server))
+    server.logs("storage.file_deleted", "snapshot save")
+    cluster.ctl(server)("snapshot", "save", scratch.sub("snapshot"))
+    server.stop()
+    server.data = scratch.sub("restored")
+    same(run([MOAT, "etcdutl", "snapshot", "restore", scratch.sub("snapshot"), "--data-dir", server.data])[0], 0)
+    cluster.serves_all(server.spawn())
 
 
 @test("a single server with a trimmed WAL keeps its damaged file, and prints a salvage command that works")
