@@ -152,7 +152,12 @@ def newest_segment(server):
     used = []
     for path in segments:
         with open(path, "rb") as f:
-            used.append((len(f.read(1 << 20).rstrip(b"\0")), path))
+            data = f.read(1 << 20)
+        # Follow the records: a witness record may lie beyond the end of the log.
+        end = 4096
+        while any(data[end:end + 24]):
+            end += (24 + int.from_bytes(data[end + 16:end + 20], "little") + 7) // 8 * 8
+        used.append((end, path))
     return max(used)
 
 
@@ -172,7 +177,7 @@ def damaged_log(scratch):
         f.write(half)
     os.rename(scratch.sub("db"), server.data + "/moat/db")
     with open(segment, "r+b") as f:
-        f.seek((end + 7) // 8 * 8)
+        f.seek(end)
         f.write(os.urandom(100))
     server.start()
     server.logs("wal.torn_tail")
