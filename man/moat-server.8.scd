@@ -74,7 +74,7 @@ They are ordinary roles without key permissions. Create them with *moat ctl role
 With *--pki*, the server takes revocation lists from the keys /\_moat/crl/clients and /\_moat/crl/members,
 which *moat-pki*(1) writes. The server accepts a list only if a trusted CA has signed it, and its CRL number
 is higher than that of the CA's list in use. Accepted lists apply in addition to the files in the *--pki*
-directory. The server rejects a revoked certificate at once, and closes its open connections.
+directory. The server then rejects a revoked certificate, and closes its open connections.
 
 The server stores accepted lists, so changing or deleting the keys does not undo a revocation. The event
 *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored* reports
