@@ -145,7 +145,8 @@ def deletes_and_compaction(scratch):
 @test("a log volume that others fill: the log makes do with the segments that it has", tier="ci")
 def log_volume(scratch):
     root = scratch.tmpfs("volume", "size=200m")
-    server = scratch.server("--wal-dir", root + "/wal")
+    # A segment is reused after a database sync. On a busy disk, a slow sync would raise the alarm.
+    server = scratch.server("--wal-dir", root + "/wal", data=scratch.tmpfs("disk", "size=2g") + "/data")
     server.start()
     value = os.urandom(1 << 20)
     with server.client() as c:
