@@ -178,6 +178,10 @@ enum rc btree_next(struct btree_cursor *c)
 
 static enum rc report_row(const struct btree *t, uint64_t page, struct slice key)
 {
+    /* A binary key would make the message invalid UTF-8. */
+    for (size_t i = 0; i < key.n; i++)
+        if (key.p[i] >= 0x80)
+            return btree_damage(t, page, "a row is damaged (checksum mismatch)");
     char name[TEXT_QUOTED_MAX];
     AUTO(mem_free_at)
     char *fault =

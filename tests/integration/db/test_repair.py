@@ -173,6 +173,19 @@ def audit_log(scratch):
     same((keys_of(path), gaps(path)), (["before", "after"], []))
 
 
+@test("the report of a damaged row is valid UTF-8 although the row's key is binary")
+def binary_key(scratch):
+    server = scratch.server()
+    server.start()
+    key = b"\x18" + b"\x98" * 7
+    same(ask(server.address, "POST", "/v3/lease/grant",
+             json.dumps({"TTL": 600, "ID": int.from_bytes(key, "big")}).encode()).status, 200)
+    server.stop()
+    flip_in(database(server), key)
+    server.spawn().logs("storage.repaired")
+    has(read(server.log_path).decode(), "table lease", "checksum mismatch")
+
+
 @test("a server whose database is deleted reports it, and can still save a complete snapshot")
 def deleted_while_running(scratch):
     cluster = Filled(scratch, 1)
