@@ -195,7 +195,8 @@ def deleted_while_running(scratch):
     cluster.ctl(server)("snapshot", "save", scratch.sub("snapshot"))
     server.stop()
     server.data = scratch.sub("restored")
-    same(run([MOAT, "etcdutl", "snapshot", "restore", scratch.sub("snapshot"), "--data-dir", server.data])[0], 0)
+    restore = [MOAT, "etcdutl", "snapshot", "restore", scratch.sub("snapshot"), "--data-dir", server.data]
+    same(run(restore)[0], 0)
     cluster.serves_all(server.spawn())
 
 
