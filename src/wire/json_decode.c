@@ -108,7 +108,7 @@ static uint64_t decode_varint(struct decoder *d, const struct wire_field *f)
         v = json_take_word(l, "true");
         good = v || json_take_word(l, "false");
     } else if (c == '"') {
-        struct slice text = json_string(l, &d->scratch);
+        struct slice text = json_text(l, &d->scratch);
         if (f->kind == WIRE_ENUM)
             good = enum_value(f->enumeration, text, &v);
         else
@@ -127,7 +127,7 @@ static uint64_t decode_varint(struct decoder *d, const struct wire_field *f)
 static struct slice decode_text(struct decoder *d, const struct wire_field *f)
 {
     if (json_peek(&d->lex) == '"')
-        return json_string(&d->lex, &d->scratch);
+        return json_text(&d->lex, &d->scratch);
     size_t pos = d->lex.at;
     json_skip(&d->lex, &d->scratch);
     fail_value(d, f, pos);

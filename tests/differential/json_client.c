@@ -110,7 +110,7 @@ static bool take_error(struct slice body, struct answer *a)
             if (json_number_whole(json_number(&l), &negative, &code))
                 a->code = (int)code;
         } else if (is_text) {
-            struct slice text = json_string(&l, &scratch);
+            struct slice text = json_text(&l, &scratch);
             a->has_text = true;
             snprintf(a->text, sizeof(a->text), "%.*s", (int)text.n, (const char *)text.p);
         } else {

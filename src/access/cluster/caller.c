@@ -20,7 +20,7 @@ static struct slice name_in_token(struct slice token, struct arena *a)
     struct json_lex l = {.all = buf_slice(&claims)};
     while (json_each(&l, "{}", &first)) {
         if (slice_is(json_name(&l, &scratch), "username"))
-            name = arena_copy(a, json_string(&l, &scratch));
+            name = arena_copy(a, json_text(&l, &scratch));
         else
             json_skip(&l, &scratch);
     }

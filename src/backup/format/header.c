@@ -199,7 +199,7 @@ static bool parse_value(struct json_lex *l, enum type type, void *field, struct 
         uint64_t max = type == UNSIGNED ? UINT64_MAX : INT64_MAX - 1;
         return value_digits(json_number(l), 10, max, field) == RC_OK;
     }
-    return parse_string(type, json_string(l, scratch), field);
+    return parse_string(type, json_text(l, scratch), field);
 }
 
 /* The name comes first, because its kind decides which members the header has. */

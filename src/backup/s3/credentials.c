@@ -47,7 +47,7 @@ static void parse_secret(struct json_lex *l, struct buf *scratch, struct secret 
 {
     secret_fini(out);
     if (!json_take_word(l, "null"))
-        *out = secret_copy(text_trim_blanks(json_string(l, scratch)));
+        *out = secret_copy(text_trim_blanks(json_text(l, scratch)));
 }
 
 static void parse_member(struct json_lex *l, struct buf *scratch, struct s3_credentials *out,
@@ -61,7 +61,7 @@ static void parse_member(struct json_lex *l, struct buf *scratch, struct s3_cred
     } else if (slice_is(name, "SessionToken") || slice_is(name, "Token")) {
         parse_secret(l, scratch, &out->token);
     } else if (slice_is(name, "Expiration") && json_peek(l) != 'n') {
-        struct slice text = text_trim_blanks(json_string(l, scratch));
+        struct slice text = text_trim_blanks(json_text(l, scratch));
         int64_t ms = 0;
         *bad_time = text.n > 0 && !time_arg_absolute(text, &ms);
         out->expires_s = ms / 1000;

@@ -246,7 +246,7 @@ static struct slice string_escaped(struct json_lex *l, struct slice head, struct
     return (struct slice){0};
 }
 
-struct slice json_string(struct json_lex *l, struct buf *scratch)
+struct slice json_text(struct json_lex *l, struct buf *scratch)
 {
     if (!json_take(l, '"')) {
         json_fail_unexpected(l, l->at);
@@ -267,7 +267,7 @@ struct slice json_string(struct json_lex *l, struct buf *scratch)
 
 struct slice json_name(struct json_lex *l, struct buf *scratch)
 {
-    struct slice name = json_string(l, scratch);
+    struct slice name = json_text(l, scratch);
     if (l->failed != RC_OK || json_take(l, ':'))
         return name;
     if (json_peek(l) == 0) {
@@ -412,7 +412,7 @@ static void open_nest(struct json_lex *l, struct nest *n, bool object)
 static void skip_scalar(struct json_lex *l, struct buf *scratch)
 {
     if (json_peek(l) == '"')
-        json_string(l, scratch);
+        json_text(l, scratch);
     else if (!json_take_word(l, "null") && !json_take_word(l, "true") &&
              !json_take_word(l, "false"))
         json_number(l);

@@ -47,7 +47,7 @@ void json_expect(struct json_lex *l, uint8_t c);
 bool json_take_word(struct json_lex *l, const char *word);
 /* Read a string, which must come next. The result is valid UTF-8. It points into the text, or into
  * scratch if the string has escapes. */
-struct slice json_string(struct json_lex *l, struct buf *scratch);
+struct slice json_text(struct json_lex *l, struct buf *scratch);
 /* Read a number, which must come next, and return its text. */
 struct slice json_number(struct json_lex *l);
 /* Skip the next value, of any type. */

@@ -177,7 +177,7 @@ static void note_explanation(struct client_v2 *c, const struct fetch_request *x)
         return;
     for (bool first = true; lex.failed == RC_OK && json_more(&lex, '}', &first);) {
         if (slice_eq(json_name(&lex, &scratch), SLICE_LIT("explain")) && json_peek(&lex) == '"') {
-            struct slice text = json_string(&lex, &scratch);
+            struct slice text = json_text(&lex, &scratch);
             err_set(&c->explanation, RC_INVALID, "%.*s", (int)text.n,
                     text.n ? (const char *)text.p : "");
             return;

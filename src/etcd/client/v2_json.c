@@ -26,7 +26,7 @@ static bool begins(struct client_v2_json *j, const char *bytes)
 
 struct slice client_v2_json_text(struct client_v2_json *j)
 {
-    struct slice text = begins(j, "\"") ? json_string(&j->lex, &j->scratch) : SLICE_LIT("");
+    struct slice text = begins(j, "\"") ? json_text(&j->lex, &j->scratch) : SLICE_LIT("");
     if (text.n == 0)
         return SLICE_LIT("");
     return slice_of(arena_string(j->arena, text), text.n);

@@ -87,7 +87,7 @@ static void read_field(const struct field *f, struct json_lex *l, struct arena *
         return;
     }
     size_t pos = l->at;
-    const char *text = arena_string(arena, json_string(l, scratch));
+    const char *text = arena_string(arena, json_text(l, scratch));
     if (f->kind == FIELD_TEXT) {
         memcpy(at, &text, sizeof(text));
         return;
@@ -102,7 +102,7 @@ static void read_field(const struct field *f, struct json_lex *l, struct arena *
 static void read_kind(struct json_lex *l, struct buf *scratch, struct event *out)
 {
     size_t pos = l->at;
-    struct slice word = json_string(l, scratch);
+    struct slice word = json_text(l, scratch);
     out->kind = 0;
     while (out->kind < EVENT_KINDS && !slice_eq(word, slice_str(kinds[out->kind])))
         out->kind++;

@@ -81,7 +81,7 @@ static struct node *read_node(struct reader *r, unsigned depth)
         }
     } else if (c == '"') {
         n->kind = NODE_STRING;
-        struct slice text = json_string(&r->lex, &r->scratch);
+        struct slice text = json_text(&r->lex, &r->scratch);
         if (slice_has_byte(text, 0))
             json_fail(&r->lex, RC_UNSUPPORTED, n->at, "a string contains a NUL byte");
         n->text = arena_string(&r->t->arena, text);

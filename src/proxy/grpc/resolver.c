@@ -142,7 +142,7 @@ static struct slice string_in(struct slice json, const char *name, struct arena 
         return (struct slice){0};
     while (l.failed == RC_OK && json_more(&l, '}', &first)) {
         if (slice_eq(json_name(&l, &scratch), slice_str(name)) && json_peek(&l) == '"')
-            return arena_copy(arena, json_string(&l, &scratch));
+            return arena_copy(arena, json_text(&l, &scratch));
         json_skip(&l, &scratch);
     }
     return (struct slice){0};

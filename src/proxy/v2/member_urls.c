@@ -92,7 +92,7 @@ static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
     char quoted[TEXT_QUOTED_MAX];
     for (bool first = true; json_each(l, "[]", &first);) {
         size_t at = l->at;
-        struct slice url = json_string(l, &scratch);
+        struct slice url = json_text(l, &scratch);
         if (l->failed == RC_OK && !url_set_add(out, url) && strict)
             json_fail(l, RC_MALFORMED, at, "%s is not a valid URL", text_quote(url, quoted));
     }

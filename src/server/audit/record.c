@@ -225,7 +225,7 @@ struct decoder {
 static bool take_bytes(struct decoder *d, bool is_base64, struct slice *out)
 {
     AUTO(buf_fini) struct buf bytes = {0};
-    struct slice text = json_string(&d->lex, &d->scratch);
+    struct slice text = json_text(&d->lex, &d->scratch);
     if (is_base64 && base64_decode(text, &bytes) != RC_OK)
         return false;
     *out = arena_copy(d->arena, is_base64 ? buf_slice(&bytes) : text);
@@ -241,7 +241,7 @@ static bool take_number(struct decoder *d, uint64_t max, uint64_t *out)
 
 static bool take_id(struct decoder *d, uint64_t *out)
 {
-    struct slice text = json_string(&d->lex, &d->scratch);
+    struct slice text = json_text(&d->lex, &d->scratch);
     for (size_t i = 0; i < text.n; i++) {
         if (hex_digit(text.p[i]) < 0)
             return false;

@@ -20,7 +20,7 @@ static struct slice *read_urls(struct json_lex *l, struct arena *a, size_t *n)
     bool first = true;
     json_expect(l, '[');
     while (json_more(l, ']', &first)) {
-        struct slice url = json_string(l, &scratch);
+        struct slice url = json_text(l, &scratch);
         if (*n < CONF_URLS_MAX && l->failed == RC_OK)
             urls[(*n)++] = arena_copy(a, url);
     }
@@ -39,12 +39,12 @@ static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m
     while (json_more(l, '}', &first)) {
         struct slice key = json_name(l, &name);
         if (slice_eq_fold(key, SLICE_LIT("id"))) {
-            struct slice id = json_peek(l) == '"' ? json_string(l, &scratch) : json_number(l);
+            struct slice id = json_peek(l) == '"' ? json_text(l, &scratch) : json_number(l);
             if (id.n == 0 || json_number_len(id) != id.n ||
                 !json_number_whole(id, &negative, &m->id))
                 json_fail_syntax(l, l->at, "a member ID in the member list is not a number");
         } else if (slice_eq(key, SLICE_LIT("name"))) {
-            m->name = arena_copy(a, json_string(l, &scratch));
+            m->name = arena_copy(a, json_text(l, &scratch));
         } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {
             m->peer_urls = read_urls(l, a, &m->peer_urls_n);
         } else if (slice_eq(key, SLICE_LIT("clientURLs"))) {

@@ -21,7 +21,7 @@ static void read_string(struct json_lex *l, struct arena *arena, struct slice *o
     struct buf scratch = {0}; /* perhaps of a password */
     if (json_take_word(l, "null"))
         return;
-    struct slice s = json_string(l, &scratch);
+    struct slice s = json_text(l, &scratch);
     *out = scratch.n > 0 ? arena_copy(arena, s) : s.n > 0 ? s : (struct slice){0};
     secret_buf_fini(&scratch);
 }

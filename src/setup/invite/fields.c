@@ -73,7 +73,7 @@ static void reject(struct reader *r)
 
 static const char *read_text(struct reader *r)
 {
-    struct slice text = json_string(&r->lex, &r->scratch);
+    struct slice text = json_text(&r->lex, &r->scratch);
     if (slice_has_byte(text, '\0'))
         reject(r);
     return arena_string(r->arena, text);
@@ -109,7 +109,7 @@ static int64_t read_number(struct reader *r)
 
 static uint64_t read_id(struct reader *r)
 {
-    struct slice text = json_string(&r->lex, &r->scratch);
+    struct slice text = json_text(&r->lex, &r->scratch);
     uint64_t id = 0;
     for (size_t i = 0; i < text.n; i++) {
         if (hex_digit(text.p[i]) < 0 || i >= 2 * sizeof(id))
@@ -130,7 +130,7 @@ static bool read_bool(struct reader *r)
 
 static unsigned read_word(struct reader *r, const char *const *words)
 {
-    struct slice text = json_string(&r->lex, &r->scratch);
+    struct slice text = json_text(&r->lex, &r->scratch);
     for (unsigned i = 0; words[i]; i++)
         if (slice_is(text, words[i]))
             return i;

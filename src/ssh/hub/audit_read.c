@@ -39,7 +39,7 @@ static void print_event(FILE *out, struct slice json)
             print_value(out, name);
             putc('=', out);
         }
-        print_value(out, json_peek(&l) == '"' ? json_string(&l, &scratch) : json_number(&l));
+        print_value(out, json_peek(&l) == '"' ? json_text(&l, &scratch) : json_number(&l));
     }
     putc('\n', out);
 }
@@ -59,7 +59,7 @@ static bool is_selected(const struct audit_reading *r, struct slice json)
                               : slice_is(name, "comment") ? &event.comment
                                                           : NULL;
         if (field)
-            *field = arena_copy(&arena, json_string(&l, &scratch));
+            *field = arena_copy(&arena, json_text(&l, &scratch));
         else
             json_skip(&l, &scratch);
     }

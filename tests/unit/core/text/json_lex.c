@@ -124,7 +124,7 @@ static void test_escapes_are_undone(void **state)
         .all = slice_str("\"\\\"\\\\\\/\\b\\f\\n\\r\\t\\u0041\\u00e4\\u20ac\\ud83d\\ude00.\"")};
     struct buf scratch = {0};
     (void)state;
-    struct slice s = json_string(&l, &scratch);
+    struct slice s = json_text(&l, &scratch);
     assert_true(slice_eq(s, slice_str("\"\\/\b\f\n\r\tA\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80.")));
     buf_fini(&scratch);
 }
