@@ -1,6 +1,6 @@
 #!/bin/sh
-# shellcheck disable=SC2154 # tests/deb/run sets $work
-# Small Debian machines for tests/deb/run. The machines a, b, c ... have the addresses 10.0.0.1,
+# shellcheck disable=SC2154 # the caller sets $work
+# Small Debian machines for checks.sh. The machines a, b, c ... have the addresses 10.0.0.1,
 # 10.0.0.2, 10.0.0.3 ... on a bridge that leads nowhere else. Only apt uses this machine's network.
 #
 # A process of its own holds each network namespace, so a machine has its address as soon as it boots.

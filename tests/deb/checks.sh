@@ -1,0 +1,132 @@
+#!/bin/sh
+# shellcheck disable=SC2154 # the caller sets $work
+# Checks on small Debian machines under systemd. A script sets $work to an absolute directory of its own,
+# sources this file from the top of the checkout, and calls begin, run_job for each job, and finish.
+passed=0
+failed=0
+. tests/deb/machines.sh
+
+begin()
+{
+    [ "$(id -u)" -eq 0 ] || die "booting a Debian system requires root. Run the command with sudo."
+    make_base
+    trap remove_machines EXIT
+    trap 'exit 1' HUP INT PIPE TERM
+}
+
+# run_job COMMAND... - the command creates machines and runs checks on them.
+run_job()
+{
+    broken=
+    "$@"
+    remove_machines
+}
+
+finish()
+{
+    echo "$passed passed, $failed failed"
+    [ $failed -eq 0 ]
+}
+
+die()
+{
+    echo "$0: $*" >&2
+    exit 1
+}
+
+# Make $work/base, of which each machine is a copy.
+make_base()
+{
+    mkdir -p "$work/archives/partial"
+    if [ ! -e "$work/bare.tar" ]; then
+        echo "Making a bare Debian ..."
+        # shellcheck source=/dev/null
+        . /etc/os-release
+        tools/debian-source deb "$VERSION_CODENAME" >"$work/sources"
+        mmdebstrap --quiet --variant=minbase --include=systemd-sysv,dbus "$VERSION_CODENAME" \
+            "$work/new.tar" "$work/sources" >"$work/log" 2>&1 ||
+            die "mmdebstrap failed: $(cat "$work/log")"
+        mv "$work/new.tar" "$work/bare.tar"
+    fi
+    rm -rf --one-file-system "$work/base"
+    mkdir "$work/base"
+    tar -xf "$work/bare.tar" -C "$work/base"
+    chroot "$work/base" apt-get -qq update
+}
+
+# check SENTENCE FUNCTION - all commands of the function must succeed. Each check builds on the ones
+# before it, so a failure ends the job. With ON_FAILURE=bash, a shell can examine the machines first.
+check()
+{
+    [ -z "$broken" ] || return 0
+    set +e # in a condition, nothing would end the function early
+    (set -ex && "$2") >"$work/log" 2>&1 </dev/null
+    status=$?
+    set -e
+    if [ $status -eq 0 ]; then
+        passed=$((passed + 1))
+        echo "ok       $1"
+    else
+        failed=$((failed + 1))
+        echo "FAILED   $1"
+        {
+            tail -n 30 "$work/log"
+            for machine in $machines; do
+                on "$machine" journalctl -q -u 'moat*' -u patroni -n 15 || true
+            done
+        } 2>&1 | sed 's/^/    /'
+        broken=yes
+        ${ON_FAILURE:-true} || true
+    fi
+}
+
+not()
+{
+    if "$@"; then return 1; fi
+}
+
+# Try a command until it succeeds, for about two minutes at most. The command runs in a condition,
+# so a function must join its own commands with &&.
+soon()
+(
+    { set +x; } 2>/dev/null
+    last=$(($(date +%s) + 120))
+    until "$@" >"$work/attempt" 2>&1; do
+        [ "$(date +%s)" -lt $last ] || not cat "$work/attempt" || return
+        sleep 0.5
+    done
+)
+
+# says TEXT COMMAND... - the command prints this text, whatever its exit status.
+says()
+(
+    { set +x; } 2>/dev/null
+    text=$1
+    shift
+    said=$("$@" 2>&1) || true
+    case $said in *"$text"*) ;; *) not echo "$said" >&2 ;; esac
+)
+
+# pid MACHINE UNIT
+pid()
+{
+    on "$1" systemctl show -P MainPID "$2"
+}
+
+# The sandboxes of moat's units have not blocked anything on this machine.
+nothing_forbidden()
+{
+    on "$1" journalctl -u 'moat*' >"$work/journal"
+    not grep -e 'not permitted' -e 'Permission denied$' -e 'Permission denied[^ ]' -e 'Read-only file' \
+        -e 'not supported by protocol' -e 'not implemented' "$work/journal"
+}
+
+# nothing_left MACHINE [PATH] - no account, process or file of moat remains, except PATH.
+nothing_left()
+{
+    not on "$1" grep moat /etc/passwd /etc/group
+    not on "$1" sh -c 'grep -s moat /proc/[0-9]*/comm | grep .'
+    on "$1" find / -xdev \( -path /opt -o -path /root -o -path /home -o -path "${2:-/opt}" \) -prune \
+        -o -name '*moat*' -print >"$work/left"
+    not grep . "$work/left"
+}
