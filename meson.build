@@ -15,7 +15,7 @@ add_project_arguments(cc.get_supported_arguments([
   '-Wjump-misses-init',
   # Event pairs and flag tables are flat initialisers on purpose; designated ones leave the rest zero.
   '-Wno-missing-braces', '-Wno-missing-field-initializers',
-  '-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection',
+  '-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection', '-mbranch-protection=standard',
   '-ftrivial-auto-var-init=zero', '-fno-strict-aliasing', '-fno-omit-frame-pointer',
 ]), language: 'c')
 add_project_arguments('-D_GNU_SOURCE', language: 'c')
@@ -82,6 +82,7 @@ folders_with_version = ['cmd/data', 'cmd/main', 'cmd/ssh', 'etcd/client', 'etcd/
 # Each folder in tools/layers.txt is a static library; folders['db/wal'] is the dependency on one.
 folders = {}
 every_folder = []
+every_object = []
 foreach line : fs.read('tools/layers.txt').split('\n')
   columns = line.split(':')
   if line.startswith('#') or columns.length() != 3
@@ -106,6 +107,7 @@ foreach line : fs.read('tools/layers.txt').split('\n')
   subdir('src' / folder) # sets lib
   folders += {folder: declare_dependency(link_with: lib, include_directories: src, dependencies: needs)}
   every_folder += folders[folder]
+  every_object += lib.extract_all_objects(recursive: false)
 endforeach
 all_folders = declare_dependency(dependencies: every_folder)
 subdir('src/cmd')

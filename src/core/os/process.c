@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <link.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -25,6 +26,21 @@ enum rc process_lock_memory(struct err *err)
         err, errno == EPERM ? RC_PERMISSION : RC_LIMIT,
         "--memory-mlock: this process is not allowed to lock its memory; raise the limit (ulimit "
         "-l unlimited, or LimitMEMLOCK=infinity in the systemd unit), or grant CAP_IPC_LOCK");
+}
+
+static int has_interpreter(struct dl_phdr_info *object, size_t size, void *arg)
+{
+    (void)size;
+    (void)arg;
+    for (size_t i = 0; i < object->dlpi_phnum; i++)
+        if (object->dlpi_phdr[i].p_type == PT_INTERP)
+            return true;
+    return false;
+}
+
+bool process_is_static(void)
+{
+    return !dl_iterate_phdr(has_interpreter, NULL);
 }
 
 bool process_has_terminal(void)

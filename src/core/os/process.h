@@ -16,6 +16,9 @@ uint64_t process_raise_fd_limit(void);
  * failure, sets err and returns RC_PERMISSION or RC_LIMIT. */
 MUST_USE enum rc process_lock_memory(struct err *err);
 
+/* Return true if the program is linked statically, as in the release files. */
+bool process_is_static(void);
+
 /* Return true if the process was started from a terminal, which may later be closed. */
 bool process_has_terminal(void);
 
