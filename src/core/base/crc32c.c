@@ -3,20 +3,46 @@
 #include "core/base/cc.h"
 #include "core/base/wr.h"
 
+#include <threads.h>
+
 #ifdef __x86_64__
 #    include <immintrin.h>
+#elif defined(__aarch64__)
+#    include <sys/auxv.h>
 #endif
 
 #define CRC32C_POLY 0x82f63b78u /* reflected */
+#define WORD        sizeof(uint64_t)
+
+/* "Slicing-by-8": tables[k][b] is the remainder of the byte b followed by k zero bytes. The tables
+ * are computed at their first use, because most CPUs never need them. */
+static uint32_t tables[WORD][256];
+static once_flag tables_once = ONCE_FLAG_INIT;
+
+static void fill_tables(void)
+{
+    for (uint32_t byte = 0; byte < 256; byte++) {
+        uint32_t crc = byte;
+        for (size_t k = 0; k < WORD; k++) {
+            for (int bit = 0; bit < 8; bit++)
+                crc = crc >> 1 ^ (CRC32C_POLY & -(crc & 1));
+            tables[k][byte] = crc;
+        }
+    }
+}
 
 uint32_t crc32c_portable(uint32_t crc, struct slice s)
 {
+    call_once(&tables_once, fill_tables);
     crc = ~crc;
-    for (size_t i = 0; i < s.n; i++) {
-        crc ^= s.p[i];
-        for (int bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (CRC32C_POLY & -(crc & 1));
+    for (; s.n >= WORD; s = slice_skip(s, WORD)) {
+        uint32_t first = load_u32(s.p) ^ crc;
+        crc = tables[7][first & 0xff] ^ tables[6][first >> 8 & 0xff] ^
+              tables[5][first >> 16 & 0xff] ^ tables[4][first >> 24] ^ tables[3][s.p[4]] ^
+              tables[2][s.p[5]] ^ tables[1][s.p[6]] ^ tables[0][s.p[7]];
     }
+    for (size_t i = 0; i < s.n; i++)
+        crc = crc >> 8 ^ tables[0][(crc ^ s.p[i]) & 0xff];
     return ~crc;
 }
 
@@ -30,7 +56,6 @@ uint32_t crc32c_portable(uint32_t crc, struct slice s)
 #    define SHORT_WORDS 8
 #    define SHORT_ONE   0x9e4addf8u
 #    define SHORT_TWO   0x0d3b6092u
-#    define WORD        sizeof(uint64_t)
 
 #    define ON_X86 __attribute__((target("sse4.2,pclmul"))) static inline
 
@@ -78,6 +103,20 @@ ON_X86 uint32_t crc32c_x86(uint32_t crc, struct slice s)
         tail = _mm_crc32_u8(tail, s.p[0]);
     return ~tail;
 }
+#elif defined(__aarch64__)
+/* The instructions are optional in ARMv8.0. They are written in assembly, because clang 14 declares
+ * their intrinsics only if the whole file may use them. */
+static uint32_t crc32c_arm(uint32_t crc, struct slice s)
+{
+    crc = ~crc;
+    for (; s.n >= WORD; s = slice_skip(s, WORD))
+        __asm__ volatile(".arch_extension crc\ncrc32cx %w0, %w0, %x1"
+                         : "+r"(crc)
+                         : "r"(load_u64(s.p)));
+    for (size_t i = 0; i < s.n; i++)
+        __asm__ volatile(".arch_extension crc\ncrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(s.p[i]));
+    return ~crc;
+}
 #endif
 
 uint32_t crc32c(uint32_t crc, struct slice s)
@@ -85,6 +124,9 @@ uint32_t crc32c(uint32_t crc, struct slice s)
 #ifdef __x86_64__
     if (__builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul"))
         return crc32c_x86(crc, s);
+#elif defined(__aarch64__)
+    if (getauxval(AT_HWCAP) & HWCAP_CRC32)
+        return crc32c_arm(crc, s);
 #endif
     return crc32c_portable(crc, s);
 }

@@ -27,7 +27,18 @@ static void gives_the_values_of_the_rfc(void **state)
     assert_int_equal(crc32c(0, (struct slice){0}), 0);
 }
 
-static void both_ways_are_equal(void **state)
+static uint32_t bit_by_bit(uint32_t crc, struct slice s)
+{
+    crc = ~crc;
+    for (size_t i = 0; i < s.n; i++) {
+        crc ^= s.p[i];
+        for (int bit = 0; bit < 8; bit++)
+            crc = crc & 1 ? crc >> 1 ^ 0x82f63b78 : crc >> 1;
+    }
+    return ~crc;
+}
+
+static void instructions_and_tables_match_the_definition(void **state)
 {
     (void)state;
     static uint8_t bytes[4000]; /* all lengths at which the work is cut another way */
@@ -39,7 +50,9 @@ static void both_ways_are_equal(void **state)
         for (size_t n = 0; n + at <= sizeof(bytes); n += n < 600 ? 1 : 37) {
             struct slice s = {bytes + at, n};
             uint32_t seed = (uint32_t)rng_u64(&rng);
-            assert_int_equal(crc32c(seed, s), crc32c_portable(seed, s));
+            uint32_t expected = bit_by_bit(seed, s);
+            assert_int_equal(crc32c(seed, s), expected);
+            assert_int_equal(crc32c_portable(seed, s), expected);
         }
 }
 
@@ -59,7 +72,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(gives_the_values_of_the_rfc),
-        cmocka_unit_test(both_ways_are_equal),
+        cmocka_unit_test(instructions_and_tables_match_the_definition),
         cmocka_unit_test(goes_on_where_it_was_cut),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
