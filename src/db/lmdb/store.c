@@ -236,6 +236,13 @@ static void revive(struct store *s)
     store_unlock(&s->lock);
 }
 
+/* LMDB releases a reader's pages with a plain store. Unlike x86, ARM may perform that store before
+ * the preceding reads, which could then see the pages of a later commit. */
+static void finish_reads(void)
+{
+    atomic_thread_fence(memory_order_release);
+}
+
 static void store_refresh(struct storage *base)
 {
     struct store *s = store_of(base);
@@ -244,6 +251,7 @@ static void store_refresh(struct storage *base)
     /* The view stays good, and shows the last commit; or there is none any more. */
     if (atomic_load(&s->ended) || !s->view)
         return;
+    finish_reads();
     mdb_txn_reset(s->view);
     s->view_rc = fault_hit(s->faults, "store.refresh") ? RC_IO : store_renew_view(s);
 }
@@ -355,8 +363,11 @@ static void store_view_close(struct storage_view *v)
 {
     if (!v)
         return;
-    mdb_txn_abort(v->txn);
+    finish_reads();
+    /* LMDB clears the reader's slot and marks it as free, without a barrier in between. The lock
+     * keeps a new view from taking the slot before it is cleared. */
     store_lock(&v->store->lock);
+    mdb_txn_abort(v->txn);
     v->store->views--;
     store_unlock(&v->store->lock);
     free(v);
