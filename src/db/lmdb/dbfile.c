@@ -1,5 +1,7 @@
 #include "db/lmdb/dbfile.h"
 
+#include "db/lmdb/map.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
@@ -36,6 +38,22 @@ uint32_t dbfile_find_second_header(int fd)
         if (has_u32(fd, at, 1) && has_u32(fd, at + MAGIC_AT, LMDB_MAGIC))
             return at;
     return 0;
+}
+
+uint32_t dbfile_guess_page_bytes(int fd, uint64_t pages)
+{
+    uint32_t best = 0;
+    uint64_t most = 0;
+    for (uint32_t bytes = MAP_PAGE_BYTES_MIN; bytes <= DBFILE_PAGE_BYTES_MAX; bytes *= 2) {
+        uint64_t matches = 0;
+        for (uint64_t page = HEADER_PAGES; page < pages; page++)
+            matches += has_u32(fd, page * bytes, (uint32_t)page);
+        if (matches > most) {
+            most = matches;
+            best = bytes;
+        }
+    }
+    return best;
 }
 
 static const char *header_fault(const uint8_t *page, const struct dbfile_header *h, uint64_t i)
@@ -91,10 +109,8 @@ static enum rc check_foreign(const char *path, const uint8_t *head, struct err *
  * that begins with its own number. */
 static bool has_lost_headers(int fd)
 {
-    uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
-    bool found = has_u32(fd, 0, 0) && has_u32(fd, MAGIC_AT, 0);
-    for (uint32_t page = HEADER_PAGES; page < PAGES_SEARCHED && !found; page++)
-        found = has_u32(fd, page * page_bytes, page);
+    bool found = (has_u32(fd, 0, 0) && has_u32(fd, MAGIC_AT, 0)) ||
+                 dbfile_guess_page_bytes(fd, PAGES_SEARCHED) > 0;
     return found && !has_u32(fd, MAGIC_AT, BBOLT_MAGIC);
 }
 

@@ -24,6 +24,10 @@ bool dbfile_is_ours(int fd);
 /* Return the offset of header page 1, which is the page size, or 0 if that page is not found. */
 uint32_t dbfile_find_second_header(int fd);
 
+/* For a file that has lost both header pages: return the page size with which the most of its first
+ * `pages` pages begin with their own number, or 0 if no page does. */
+uint32_t dbfile_guess_page_bytes(int fd, uint64_t pages);
+
 /* Parse header page i. *out is set even if damage is reported. */
 MUST_USE enum rc dbfile_parse_header(struct storage *storage, const uint8_t *page, uint64_t i,
                                      struct dbfile_header *out);

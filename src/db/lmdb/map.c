@@ -8,38 +8,20 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-/* The smallest page size of any machine; a map begins at a multiple of it. */
-#define PAGE_LEAST 4096u
 #define LMDB_MAGIC 0xBEEFC0DEu
 #define LINE_ROOM  4608 /* of /proc/self/maps: PATH_MAX and what stands before it */
 #define TRIM_BYTES (4u << 20)
 
-/* Is the first header page of an LMDB file mapped there? Check that the address is mapped before
- * reading it, with a system call that services may use (mincore is not in systemd's
- * @system-service). */
-static bool begins_at(uintptr_t at)
-{
-    union {
-        uintptr_t number;
-        void *p;
-    } u = {.number = at};
-    if (msync(u.p, 1, MS_ASYNC)) /* also when it is no multiple of the machine's page */
-        return false;
-    const uint8_t *page = u.p;
-    return load_u64(page) == 0 && load_u32(page + 16) == LMDB_MAGIC;
-}
-
-uint8_t *map_base(void *within, uint32_t page_bytes)
+uint8_t *map_base(void *row, uint32_t page_bytes)
 {
     must(page_bytes > 0 && (page_bytes & (page_bytes - 1)) == 0);
-    uint32_t step = page_bytes < PAGE_LEAST ? page_bytes : PAGE_LEAST;
-    uint8_t *page = (uint8_t *)within - ((uintptr_t)within & (step - 1));
-    for (uint32_t n = 0; n < page_bytes; n += step, page -= step) {
-        uint64_t before = load_u64(page) * page_bytes;
-        if (before <= (uintptr_t)page && begins_at((uintptr_t)page - before))
-            return page - before;
-    }
-    return NULL;
+    /* The map is aligned only to the machine's pages, which may be smaller than the file's. */
+    uint32_t alignment = page_bytes < MAP_PAGE_BYTES_MIN ? page_bytes : MAP_PAGE_BYTES_MIN;
+    uint8_t *end = (uint8_t *)row + (alignment - (uintptr_t)row % alignment);
+    uint8_t *page = end - page_bytes;
+    uint8_t *base = page - load_u64(page) * page_bytes;
+    must(load_u64(base) == 0 && load_u32(base + 16) == LMDB_MAGIC);
+    return base;
 }
 
 /* ---- SIGBUS. All of it async-signal-safe (signal-safety(7)) ---- */

@@ -10,10 +10,11 @@ struct map {
     uint64_t n;    /* size of the mapping in bytes */
 };
 
-/* Find the start of the mapping from any address in one of its tree pages, using the page number at
- * the start of each page. The file's pages may be larger than the machine's. Returns NULL on
- * failure. */
-uint8_t *map_base(void *within, uint32_t page_bytes);
+#define MAP_PAGE_BYTES_MIN 4096u /* the smallest page size of any machine */
+
+/* Find the start of the mapping from an address in the last MAP_PAGE_BYTES_MIN bytes of a verified
+ * tree page. LMDB fills pages from the end, so every row of a small table has such an address. */
+uint8_t *map_base(void *row, uint32_t page_bytes);
 
 #define MAP_SUSPECT_SUFFIX ".suspect"
 /* Install a process-wide SIGBUS handler that prints the name of the unreadable file, creates an

@@ -350,7 +350,6 @@ static enum rc open_views(struct store *s, struct err *err)
         return fail(s, code, err, "read the database");
     s->page_bytes = root.ms_psize; /* of the machine that made the file */
     s->map = (struct map){map_base(v.mv_data, s->page_bytes), info.me_mapsize};
-    must(s->map.base);
     s->last = (struct commit){0};
     mdb_txn_reset(s->view);
     mdb_txn_reset(s->count_txn);

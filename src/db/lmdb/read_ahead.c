@@ -80,10 +80,10 @@ size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t 
     return bytes >= ahead ? rows / 2 + 1 : rows;
 }
 
-static void touch(struct slice s, size_t page_bytes)
+static void touch(struct slice s)
 {
     const volatile uint8_t *p = s.p;
-    for (size_t i = 0; i < s.n; i += page_bytes)
+    for (size_t i = 0; i < s.n; i += MAP_PAGE_BYTES_MIN)
         (void)p[i];
     if (s.n > 0)
         (void)p[s.n - 1];
@@ -104,5 +104,5 @@ void read_ahead_keys(const struct btree *t, int fd, const struct slice *keys, si
     request(&e);
     for (size_t i = 0; i < n; i++)
         if (btree_get(t, keys[i], &s) == RC_OK)
-            touch(s, t->page_bytes);
+            touch(s);
 }

@@ -211,7 +211,9 @@ static enum rc read_open_file(int fd, const char *path, const char *scratch, str
     if (page_bytes == 0)
         page_bytes = dbfile_parse_header(&ignored, head, 0, &first) == RC_OK
                          ? (uint32_t)first.page_bytes
-                         : BLOCK_BYTES;
+                         : dbfile_guess_page_bytes(fd, r->copy_bytes / BLOCK_BYTES);
+    if (page_bytes == 0)
+        page_bytes = BLOCK_BYTES;
     struct search s = {.commit.file = {.storage = &ignored,
                                        .map = {r->copy, r->copy_bytes},
                                        .pages = r->copy_bytes / page_bytes}};
