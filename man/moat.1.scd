@@ -89,8 +89,8 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *relay*
 	Forward connections through a command's pipes: *moat-relay*(1).
 
-*version*, *--version*
-	Print moat's version.
+*version* [*--libraries*], *--version*
+	Print moat's version, and optionally each library's.
 
 *help* [_COMMAND_], *--help*, *-h*
 	Print help.

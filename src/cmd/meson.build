@@ -9,12 +9,13 @@ endif
 executable('moat', cmd_main, dependencies: all_folders, link_args: packed_relocations)
 
 # The program of the release files. It takes the folders' objects, because their libraries would bring
-# the shared third-party libraries along. tools/dist/sbom reads the linker's map.
+# the shared third-party libraries along. tools/dist/sbom reads the linker's map. The linker's warnings
+# about getpwnam and similar functions do not apply: see core/os/nss.h.
 archives = [cc.find_library('uv_a', required: false).found() ? '-luv_a' : '-luv']
 foreach name : ['lmdb', 'nghttp2', 'ssl', 'crypto', 'crypt', 'jansson', 'yaml', 'z', 'zstd', 'expat',
                 'resolv', 'm']
   archives += '-l' + name
 endforeach
-executable('moat-static', cmd_main, objects: every_object, include_directories: src, pie: false,
-  c_args: '-fPIE', override_options: ['b_pie=false'], dependencies: raft, build_by_default: false,
+executable('moat-static', cmd_main, objects: every_object, include_directories: src,
+  dependencies: raft, build_by_default: false,
   link_args: ['-static-pie', '-Wl,--gc-sections,-Map=moat-static.map', packed_relocations, archives])

@@ -294,6 +294,10 @@ static const struct flag gateway_flags[] = {
      "CA bundle used to verify the endpoints found in SRV records"},
 };
 
+static const struct flag version_flags[] = {
+    {"libraries", FLAG_BOOL, NULL, "also print how moat is linked, and each library's version"},
+};
+
 static const struct cmd commands[] = {
     {"access", NULL, "manage and test users' rights with one access file", .is.text = access_about},
     {"access apply", "<file>", "give a cluster the users and rights of an access file",
@@ -461,7 +465,7 @@ static const struct cmd commands[] = {
      COMMAND_FLAGS(tunnel_flags), .is.reads = READS_NOTHING, .run = moat_tunnel},
     {"verify", "--against URL", "compare the keys of two moat or etcd servers",
      .is.text = about_verify, COMMAND_FLAGS(verify_flags), .run = moat_verify},
-    {"version", NULL, "print moat's version", .run = moat_version},
+    {"version", NULL, "print moat's version", COMMAND_FLAGS(version_flags), .run = moat_version},
 };
 
 const struct program moat_program = {

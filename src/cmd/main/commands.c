@@ -1,4 +1,4 @@
-/* commands - `moat version`, `moat help`, and the commands that pass their arguments on to another
+/* commands - `moat help`, and the commands that pass their arguments on to another
  * program's parser, such as `moat ctl`. */
 #include "cmd/common/cmd.h"
 #include "cmd/common/complete.h"
@@ -6,8 +6,6 @@
 #include "cmd/ctl2/ctl2.h"
 #include "pki/cfssl/cfssl.h"
 #include "pki/etcdca/etcdca.h"
-
-#include <stdio.h>
 
 int moat_ctl(struct cli *cli)
 {
@@ -32,13 +30,6 @@ int moat_cfssljson(struct cli *cli)
 int moat_etcd_ca(struct cli *cli)
 {
     return etcdca_main(cli->program ? "moat etcd-ca" : cli->name, (int)cli->args.n, cli->args.v);
-}
-
-int moat_version(struct cli *cli)
-{
-    (void)cli;
-    printf("moat %s\n", MOAT_VERSION);
-    return 0;
 }
 
 /* `moat help ctl get` is `moat ctl get --help`. */

@@ -1,4 +1,7 @@
 #include "cmd/common/cmd.h"
+#include "core/crypto/system.h"
+#include "core/os/nss.h"
+#include "core/os/process.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -19,6 +22,10 @@ static void fill_standard_streams(void)
 int main(int argc, char **argv)
 {
     fill_standard_streams();
+    if (process_is_static()) {
+        nss_restrict();
+        system_ignore_openssl_config();
+    }
     const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
     const char *name = slash ? slash + 1 : argc > 0 ? argv[0] : "moat";
     struct cli cli = {.name = name, .args = {.v = argv + 1, .n = (size_t)argc - 1}};

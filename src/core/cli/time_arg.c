@@ -3,6 +3,7 @@
 #include "core/base/text.h"
 #include "core/base/value.h"
 #include "core/os/clock.h"
+#include "core/os/time_zone.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -135,7 +136,7 @@ static void print_meaning(const char *flag, int64_t time_ms, int64_t now_ms)
     char utc[UTC_TEXT_MAX];
     char local[96] = "";
     tzset();
-    if (localtime_r(&seconds, &tm) && tm.tm_gmtoff != 0)
+    if (time_zone_local(&seconds, &tm) && tm.tm_gmtoff != 0)
         strftime(local, sizeof(local), " (local time: %F %T %z)", &tm);
     fprintf(stderr, "note: --%s means %s%s%s\n", flag, utc_text(time_ms, utc), local,
             time_ms > now_ms ? ", which is in the future" : "");

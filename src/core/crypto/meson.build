@@ -5,5 +5,6 @@ lib = static_library(folder.underscorify(), files(
   'jwt_key.c',
   'paths.c',
   'pem_text.c',
+  'system.c',
   'x509.c',
 ), kwargs: folder_options)

@@ -3,6 +3,7 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
+#include "core/crypto/system.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -202,8 +203,7 @@ X509_STORE *pem_file_system_cas_new(void)
 {
     X509_STORE *system = X509_STORE_new();
     must(system);
-    (void)X509_STORE_set_default_paths(system); /* none there: nobody is trusted */
-    ERR_clear_error();
+    system_load_cas(system);
     return system;
 }
 

@@ -46,7 +46,7 @@ void pem_file_read(struct pem_file *f, const char *path, enum file_role role);
 void pem_file_parse(struct pem_file *f, struct slice text);
 void pem_file_fini(struct pem_file *f);
 
-/* Load the system's trusted CAs, from SSL_CERT_FILE and SSL_CERT_DIR or OpenSSL's default paths. */
+/* Load the system's trusted CAs (core/crypto/system.h). */
 X509_STORE *pem_file_system_cas_new(void);
 void pem_file_system_cas_free(X509_STORE *system);
 

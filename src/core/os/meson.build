@@ -5,6 +5,8 @@ lib = static_library(folder.underscorify(), files(
   'disk.c',
   'journal.c',
   'notify.c',
+  'nss.c',
   'process.c',
   'random.c',
+  'time_zone.c',
 ), kwargs: folder_options)

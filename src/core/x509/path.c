@@ -32,11 +32,6 @@ bool pki_path_same(const struct pki_cert *a, const struct pki_cert *b)
     return X509_cmp(pki_x509(a), pki_x509(b)) == 0;
 }
 
-const char *pki_path_system_file(void)
-{
-    return X509_get_default_cert_file();
-}
-
 /* The fault of a complete path says more than a missing issuer, so it replaces that. */
 static void note(struct walk *w, enum pki_path_result result, const X509_NAME *name,
                  const char *reason)

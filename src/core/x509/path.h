@@ -42,8 +42,4 @@ enum pki_path_result pki_path_find(const struct pki_path_search *s, const struct
 bool pki_path_is_link(const struct pki_cert *cert, const struct pki_cert *issuer);
 bool pki_path_same(const struct pki_cert *a, const struct pki_cert *b);
 
-/* Return the default path of the system's CA bundle, which SSL_CERT_FILE overrides. The string is
- * static. */
-const char *pki_path_system_file(void);
-
 #endif

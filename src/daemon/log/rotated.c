@@ -1,6 +1,7 @@
 #include "daemon/log/rotated.h"
 
 #include "core/base/mem.h"
+#include "core/os/time_zone.h"
 #include "daemon/log/gzip.h"
 
 #include <dirent.h>
@@ -26,7 +27,7 @@ static void write_stamp(const struct rotated *b, struct timespec now, char out[S
     struct tm tm;
     char text[32];
     if (b->local_time)
-        localtime_r(&now.tv_sec, &tm);
+        time_zone_local(&now.tv_sec, &tm);
     else
         gmtime_r(&now.tv_sec, &tm);
     strftime(text, sizeof(text), "%Y-%m-%dT%H-%M-%S", &tm);

@@ -1,5 +1,6 @@
 #include "doctor/status/html.h"
 
+#include "core/os/time_zone.h"
 #include "core/text/utf8.h"
 
 #include <inttypes.h>
@@ -152,7 +153,7 @@ void html_time(int64_t unix_s, enum html_time_form form, struct buf *out)
     char text[64];
     struct tm tm;
     size_t n = 0;
-    if (localtime_r(&(time_t){(time_t)unix_s}, &tm))
+    if (time_zone_local(&(time_t){(time_t)unix_s}, &tm))
         n = form == HTML_TIME_OF_DAY ? strftime(text, sizeof(text), "%T", &tm)
 
                                      : strftime(text, sizeof(text), "%F %T %Z", &tm);

@@ -2,6 +2,7 @@
 
 #include "core/base/ip.h"
 #include "core/base/mem.h"
+#include "core/os/nss.h"
 #include "net/dns/dns.h"
 
 #include <arpa/inet.h>
@@ -27,7 +28,7 @@ static struct named *host_check_of(struct lookup *l)
 
 static void note(struct named *n, const char *what, int error)
 {
-    snprintf(n->why, sizeof(n->why), "lookup %s: %s", what, gai_strerror(error));
+    snprintf(n->why, sizeof(n->why), "lookup %s: %s%s", what, gai_strerror(error), nss_host_hint());
 }
 
 /* ---- The names of an address. The C library returns only the first. ---- */

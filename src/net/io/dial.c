@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/os/nss.h"
 #include "net/io/conn_private.h"
 
 #include <errno.h>
@@ -93,12 +94,14 @@ static void on_deadline(struct timer *t)
 static void nobody_answers(struct io_dial *d)
 {
     char why[128];
-    if (d->name_error == EAI_SERVICE)
+    if (d->name_error == EAI_SERVICE) {
         fail(d, RC_NOT_FOUND, "Invalid port");
-    else if (d->name_error)
-        fail(d, RC_NOT_FOUND, gai_strerror(d->name_error));
-    else
+    } else if (d->name_error) {
+        snprintf(why, sizeof(why), "%s%s", gai_strerror(d->name_error), nss_host_hint());
+        fail(d, RC_NOT_FOUND, why);
+    } else {
         fail(d, rc_of_errno(d->errnum), strerror_r(d->errnum, why, sizeof(why)));
+    }
 }
 
 /* ---- the addresses ---- */
@@ -261,6 +264,10 @@ static void on_found(void *arg, int error, struct addrinfo *all)
 {
     struct io_dial *d = arg;
     d->lookup = NULL;
+    /* A minimal system may have no /etc/hosts. Without a name, getaddrinfo does not block. */
+    if (error && error != EAI_SERVICE && io_host_is_localhost(d->opt.host))
+        error =
+            getaddrinfo(NULL, d->opt.port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
     d->name_error = error;
     if (all) {
         take_addresses(d, all);

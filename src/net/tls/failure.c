@@ -2,6 +2,8 @@
 
 #include "core/base/ip.h"
 #include "core/base/must.h"
+#include "core/base/text.h"
+#include "core/crypto/system.h"
 #include "core/crypto/x509.h"
 #include "net/tls/inner.h"
 
@@ -177,6 +179,9 @@ static void explain_server(const struct handshake *s, const struct tls_cert_info
         buf_printf(text, "trusted: %s", X509_verify_cert_error_string(v->error));
     if (v->cause == TLS_CAUSE_OTHER_CA_KEY)
         buf_append_str(text, " (a trusted CA has the issuer's name, but a different key)");
+    if (v->cause == TLS_CAUSE_UNKNOWN_CA && !text_is_set(s->opt->cacert) && !system_ca_file())
+        buf_append_str(
+            text, " (this system has no CA bundle; install ca-certificates, or set SSL_CERT_FILE)");
     if (v->depth > 0)
         buf_printf(text, " (the problem is in the certificate of the CA %s)", shown->subject);
 }

@@ -2,6 +2,7 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
+#include "core/crypto/system.h"
 #include "net/tls/inner.h"
 #include "net/tls/published.h"
 
@@ -26,7 +27,7 @@ static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct 
     if (!text_is_set(opt->cacert) && opt->skip_verify)
         return RC_OK; /* the system's CAs take long to load, and would not be used */
     if (!text_is_set(opt->cacert)) {
-        SSL_CTX_set_default_verify_paths(ctx); /* none there: nobody is trusted, which is told */
+        system_load_cas(SSL_CTX_get_cert_store(ctx));
         return RC_OK;
     }
     return files_load_cas(opt->cacert, opt->server, ctx, err);

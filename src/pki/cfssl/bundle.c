@@ -2,7 +2,7 @@
 
 #include "core/base/secret.h"
 #include "core/base/text.h"
-#include "core/cli/environment.h"
+#include "core/crypto/system.h"
 #include "core/os/atomic_file.h"
 #include "pki/cfssl/bundle_json.h"
 #include "pki/cfssl/commands.h"
@@ -40,10 +40,10 @@ enum rc bundler_open(struct cfssl *c, struct bundler *out)
     if (roots) {
         rc = read_pool(c, roots, "root", &out->roots);
     } else { /* a system without trusted CAs is no error: no path will be found */
-        const char *chosen = environment_get("SSL_CERT_FILE");
+        const char *file = system_ca_file();
         struct cfssl quiet = *c;
-        (void)read_pool(&quiet, chosen && *chosen ? chosen : pki_path_system_file(), "root",
-                        &out->roots);
+        if (file)
+            (void)read_pool(&quiet, file, "root", &out->roots);
     }
     if (rc == RC_OK && intermediates)
         rc = read_pool(c, intermediates, "intermediate", &out->intermediates);

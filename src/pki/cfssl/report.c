@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/os/time_zone.h"
 #include "core/text/json_write.h"
 
 #include <stdarg.h>
@@ -27,7 +28,7 @@ void cfssl_log(const struct cfssl *c, enum cfssl_level level, const char *fmt, .
     AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
     va_end(args);
     AUTO(mem_free_at) char *shown = escape_text(text);
-    localtime_r(&now, &local);
+    time_zone_local(&now, &local);
     strftime(when, sizeof(when), "%Y/%m/%d %H:%M:%S", &local);
     fflush(stdout);
     fprintf(stderr, "%s [%s] %s\n", when, names[level], shown);

@@ -2,6 +2,7 @@
 
 #include "core/base/ip.h"
 #include "core/base/text.h"
+#include "core/os/nss.h"
 #include "net/io/address.h"
 #include "pki/ca/names.h"
 #include "setup/invite/authority.h"
@@ -225,8 +226,8 @@ static enum rc check_address(struct setup *s, const char *host, bool forwarded)
                        host);
     int error = resolves_to_own(host, &own);
     if (error)
-        return err_set(&s->err, RC_NOT_FOUND, "cannot resolve --address %s: %s", host,
-                       gai_strerror(error));
+        return err_set(&s->err, RC_NOT_FOUND, "cannot resolve --address %s: %s%s", host,
+                       gai_strerror(error), nss_host_hint());
     if (own || forwarded)
         return RC_OK;
     setup_advise(s,

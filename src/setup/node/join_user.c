@@ -7,6 +7,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/nss.h"
 #include "core/text/json_write.h"
 #include "core/text/url_split.h"
 #include "core/x509/pkcs8.h"
@@ -46,9 +47,10 @@ static enum rc find_owner(struct user_join *c, const char *name)
     if (!name)
         return RC_OK;
     if (!account_look_up(s, name, &found))
-        return err_set(&s->err, RC_NOT_FOUND,
-                       "there is no account \"%s\" on this machine; create it, or correct --owner",
-                       name);
+        return err_set(
+            &s->err, RC_NOT_FOUND,
+            "there is no account \"%s\" on this machine%s; create it, or correct --owner", name,
+            nss_account_hint());
     if (found.uid == geteuid())
         return RC_OK;
     if (geteuid() != 0) {

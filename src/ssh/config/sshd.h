@@ -114,6 +114,10 @@ enum sshd_fit { SSHD_FITS_NOT, SSHD_MAY_FIT, SSHD_FITS };
 MUST_USE enum rc sshd_match_parse(const struct sshconf_setting *setting,
                                   const struct sshd_match *outer, struct arena *arena,
                                   const struct sshd_match **out, struct err *err);
+/* Fail for a group that the static program may not see, because a restriction on that group would
+ * silently apply to nobody. */
+MUST_USE enum rc sshd_check_group(struct slice pattern, struct err *err);
+MUST_USE enum rc sshd_match_check_groups(const struct sshd_match *m, struct err *err);
 enum sshd_fit sshd_match_fit(const struct sshd_match *m, const struct sshconf_connection *c);
 /* Return true if the block applies to every connection, as "Match all" and NULL do. */
 bool sshd_match_is_all(const struct sshd_match *m);

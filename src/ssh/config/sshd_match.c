@@ -1,4 +1,6 @@
 /* Parses the conditions of sshd_config's Match lines and tests connections against them. */
+#include "core/base/mem.h"
+#include "core/os/nss.h"
 #include "ssh/config/sshd.h"
 #include "ssh/proto/pattern.h"
 
@@ -75,6 +77,27 @@ enum rc sshd_match_parse(const struct sshconf_setting *setting, const struct ssh
             return RC_INVALID;
         }
     }
+    return RC_OK;
+}
+
+enum rc sshd_check_group(struct slice pattern, struct err *err)
+{
+    AUTO(mem_free_at) char *name = mem_printf("%.*s", (int)pattern.n, (const char *)pattern.p);
+    const char *group = name + (*name == '!');
+    if (strcmp(group, "*") == 0 || !nss_may_hide_group(group))
+        return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "cannot find the members of %.100s; name a group from /etc/group%s", group,
+                   nss_account_hint());
+}
+
+enum rc sshd_match_check_groups(const struct sshd_match *m, struct err *err)
+{
+    for (; m; m = m->also)
+        for (struct slice one, list = m->patterns;
+             m->attribute == GROUP && ssh_names_next(&list, &one);)
+            if (sshd_check_group(one, err) != RC_OK)
+                return RC_INVALID;
     return RC_OK;
 }
 

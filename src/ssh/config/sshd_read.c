@@ -119,6 +119,10 @@ static enum rc take_keyword(struct reader *r, const struct sshd_keyword *k,
             return why->rc;
     if (parse_value(r->s, line, why) != RC_OK)
         return why->rc;
+    if (strcmp(k->name, "DenyGroups") == 0 && !r->s->for_sshd)
+        for (size_t i = 0; i < setting->n; i++)
+            if (sshd_check_group(slice_str(setting->words[i]), why) != RC_OK)
+                return why->rc;
     if (k->type == &sshd_ports && r->args->n_ports > 0 && at.line > 0)
         return RC_OK;
     if (strcmp(k->name, "Banner") == 0 && line->value.string.value)
@@ -153,6 +157,8 @@ static enum rc take_match(struct reader *r, const struct sshconf_setting *settin
     const struct sshd_match *match;
     enum rc rc = sshd_match_parse(setting, r->outer, &r->s->arena, &match, why);
     begin_block(r, match);
+    if (rc == RC_OK && !r->s->for_sshd)
+        rc = sshd_match_check_groups(match, why);
     if (rc == RC_OK && strcasestr(setting->rest, "fe80:") && !strpbrk(setting->rest, "%*"))
         (void)err_set(why, RC_INVALID,
                       "a link-local address without a zone never matches; use fe80::1%%eth0, or "

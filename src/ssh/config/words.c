@@ -1,6 +1,7 @@
 #include "ssh/config/words.h"
 
 #include "core/base/value.h"
+#include "core/os/time_zone.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,11 +70,11 @@ static int two_digits(const char *at)
     return (at[0] - '0') * 10 + at[1] - '0';
 }
 
-/* Unlike mktime, localtime_r reads the zone's file only once. */
+/* Unlike mktime, time_zone_local reads the zone's file only once. */
 static long zone_offset_s(time_t when)
 {
     struct tm tm;
-    return localtime_r(&when, &tm) ? tm.tm_gmtoff : 0;
+    return time_zone_local(&when, &tm) ? tm.tm_gmtoff : 0;
 }
 
 bool sshconf_date(const char *word, uint64_t *out)
@@ -102,7 +103,7 @@ bool sshconf_date(const char *word, uint64_t *out)
 const char *sshconf_date_text(uint64_t seconds, char out[SSHCONF_DATE_MAX])
 {
     struct tm tm;
-    if (!localtime_r(&(time_t){(time_t)seconds}, &tm) ||
+    if (!time_zone_local(&(time_t){(time_t)seconds}, &tm) ||
         strftime(out, SSHCONF_DATE_MAX, "%Y-%m-%dT%H:%M:%S", &tm) == 0)
         snprintf(out, SSHCONF_DATE_MAX, "a date too far in the future");
     return out;

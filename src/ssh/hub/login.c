@@ -1,6 +1,7 @@
 /* Authorizes a client's login, and rechecks it when the account's files change. An unauthenticated
  * client gets the same responses whether or not the account exists. */
 #include "core/base/mem.h"
+#include "core/os/nss.h"
 #include "ssh/hub/inner.h"
 #include "ssh/hub/penalty.h"
 #include "ssh/proto/cert.h"
@@ -219,7 +220,7 @@ static void on_looked_up(void *arg, int fd, const struct err *err)
         HUB_INFO(&hub->log, "Invalid user %s from %s port %u%s", cc->account->name, cc->from.name,
                  cc->from.port,
                  hub->serves_all
-                     ? ""
+                     ? nss_account_hint()
                      : ": a hub that was not started by root serves only its own account");
     work_add(cc->account, check_new(cc, false, greet));
 }

@@ -1,6 +1,7 @@
 #include "ssh/policy/account.h"
 
 #include "core/base/mem.h"
+#include "core/os/nss.h"
 #include "ssh/config/words.h"
 #include "ssh/policy/keys.h"
 #include "ssh/proto/pattern.h"
@@ -58,11 +59,13 @@ enum rc permit_account_find(const char *name, struct permit_account *out, struct
     int errnum = name ? getpwnam_r(name, &entry, room, ENTRY_MAX, &found)
                       : getpwuid_r(geteuid(), &entry, room, ENTRY_MAX, &found);
     if (errnum != 0)
-        return err_set(err, rc_of_errno(errnum), "cannot look up accounts: %s",
+        return err_set(err, rc_of_errno(errnum), "cannot look up accounts in /etc/passwd: %s",
                        strerrordesc_np(errnum));
     if (!found)
-        return name ? err_set(err, RC_NOT_FOUND, "there is no account %s", name)
-                    : err_set(err, RC_NOT_FOUND, "no account has the uid %u", geteuid());
+        return name ? err_set(err, RC_NOT_FOUND, "there is no account %s%s", name,
+                              nss_account_hint())
+                    : err_set(err, RC_NOT_FOUND, "no account has the uid %u%s", geteuid(),
+                              nss_account_hint());
     struct permit_account a = {.uid = entry.pw_uid, .gid = entry.pw_gid};
     a.name = arena_string(&a.arena, slice_str(entry.pw_name));
     a.home = arena_string(&a.arena, slice_str(entry.pw_dir));

@@ -16,6 +16,7 @@ from cluster import Cluster
 from full_disk import fill_disk
 from harness import Failure, LeftOut, Server, by_tier, check, knob, run, same, test, wait_for
 from network import Switch
+from preload import needs_preload
 
 SEEDS = by_tier(1, soak=10)
 SECONDS = by_tier(5, ci=8, soak=300)
@@ -267,6 +268,7 @@ class Disk:
     """Makes the syncs of members hang or fail, each by a file of its own."""
 
     def __init__(self, scratch, cluster):
+        needs_preload()
         if not shutil.which("cc"):
             raise LeftOut("there is no C compiler")
         library = scratch.sub("slow.so")

@@ -1,6 +1,5 @@
 """The scrub finds damage that no client reads, a damaged WAL segment is trimmed, and doctor reports both."""
 
-import glob
 import mmap
 import os
 import re
@@ -9,8 +8,9 @@ from pathlib import Path
 
 from cluster import Cluster
 from diagnosis import FAST, Doctor
-from harness import LeftOut, check, has, same, test, wait_for, without_sanitizers
+from harness import check, has, same, test, wait_for
 from metrics_page import scrape
+from preload import faketime_library
 from status_page import Web
 
 OFTEN = "--scrub-interval=100ms"
@@ -197,10 +197,7 @@ def shortened(scratch):
 
 @test("doctor reports a scrub that is a day late, unless the scrub is disabled")
 def overdue(scratch):
-    without_sanitizers("fake the clock")
-    libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-    if not libraries:
-        raise LeftOut("there is no libfaketime")
+    library = faketime_library("libfaketimeMT")
     clock = Path(scratch.sub("clock"))
 
     def advance(hours):
@@ -208,7 +205,7 @@ def overdue(scratch):
         os.rename(scratch.sub("next"), clock)
 
     advance(0)
-    faked = {"LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1",
+    faked = {"LD_PRELOAD": library, "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1",
              "DONT_FAKE_MONOTONIC": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
     disabled = single(scratch, NEVER, environment=faked, data="disabled", log="disabled.log")
     server = single(scratch, environment=faked)

@@ -1,7 +1,6 @@
 """moat doctor on running clusters of moat and etcd. Each fault is made for real, and where a fix is a
 command, pasting it makes the finding disappear."""
 
-import glob
 import json
 import os
 import re
@@ -13,9 +12,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, Etcd
 from diagnosis import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
-from harness import (MOAT, LeftOut, Server, check, free_port, has, peer, run, same, test, wait_for,
-                     without_sanitizers)
+from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
 from network import Switch
+from preload import faketime_library
 from previous_release import PREVIOUS, require
 
 
@@ -332,11 +331,8 @@ def wrong_url(scratch):
 
 @test("a wrong clock is blamed on the member, or on this machine if all members agree")
 def clocks(scratch):
-    without_sanitizers("fake the clock")
-    libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
-    if not libraries:
-        raise LeftOut("there is no libfaketime")
-    ahead = {"LD_PRELOAD": libraries[0], "FAKETIME": "+90s", "DONT_FAKE_MONOTONIC": "1",
+    library = faketime_library()
+    ahead = {"LD_PRELOAD": library, "FAKETIME": "+90s", "DONT_FAKE_MONOTONIC": "1",
              "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
     cluster = Cluster(scratch, 3, *FAST)
     cluster.members[1].environment = ahead

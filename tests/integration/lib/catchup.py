@@ -5,6 +5,7 @@ import re
 
 from cluster import LEAD_S_MAX, Cluster
 from harness import run, same, wait_for
+from preload import needs_preload
 
 KEYS, VALUE_BYTES = 100, 30000
 # An install begins when the received file is locked, to be made this member's.
@@ -79,6 +80,7 @@ class Grown(Cluster):
         if steps and not os.path.exists(library):
             same(run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=STEPS)[0], 0)
         if steps:
+            needs_preload()
             member.environment.update(steps, LD_PRELOAD=library, ASAN_OPTIONS="verify_asan_link_order=0")
         return member.spawn()
 

@@ -4,7 +4,6 @@ Newcomer follows docs/internals/formats/invitations.md, so that a test can stop 
 """
 
 import base64
-import glob
 import hashlib
 import hmac
 import io
@@ -12,8 +11,9 @@ import json
 import os
 import ssl
 
-from harness import LeftOut, wait_for, without_sanitizers
+from harness import wait_for
 from invited import CA, Local, tokens_in
+from preload import faketime_library
 from sshlab import WAIT_S
 
 MOVED = "/home/ann/ca"
@@ -22,11 +22,8 @@ PKCS8_ED25519 = bytes.fromhex("302e020100300506032b657004220420")
 
 def clock(offset):
     """The environment of a command whose clock is off, such as by "+100d"."""
-    without_sanitizers("fake the clock")
-    libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
-    if not libraries:
-        raise LeftOut("there is no libfaketime")
-    return {"LD_PRELOAD": libraries[0], "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+    library = faketime_library()
+    return {"LD_PRELOAD": library, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
             "ASAN_OPTIONS": "verify_asan_link_order=0"}
 
 

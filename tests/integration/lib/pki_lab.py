@@ -1,13 +1,13 @@
 """Runs `moat pki` and openssl, also at a terminal or with a clock that is ahead."""
 
-import glob
 import json
 import os
 import pty
 import termios
 from pathlib import Path
 
-from harness import MOAT, plain_environment, run, same, wait_for, without_sanitizers
+from harness import MOAT, plain_environment, run, same, wait_for
+from preload import faketime_library
 
 
 class Pki:
@@ -102,6 +102,5 @@ def member(scratch, ca, *flags, **options):
 
 def later(days):
     """The environment of programs whose clock is ahead."""
-    without_sanitizers("fake the clock")
-    (library,) = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
+    library = faketime_library()
     return {"LD_PRELOAD": library, "FAKETIME": f"+{days}d", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}

@@ -3,6 +3,7 @@
 import shutil
 
 from harness import LeftOut, run, same
+from preload import needs_preload
 
 SOURCE = b"""
 #define _GNU_SOURCE
@@ -35,6 +36,7 @@ int fdatasync(int fd)
 
 def environment(directory):
     """Build the library in that directory, and return the variables that load it."""
+    needs_preload()
     if not shutil.which("cc"):
         raise LeftOut("there is no C compiler")
     library = directory + "/slow-syncs.so"

@@ -28,6 +28,7 @@ from pathlib import Path
 
 from harness import (MOAT, PEERS, TESTS, WAIT_S, LeftOut, Logged, check, peer, root_or_leave_out, run, same,
                      wait_for, without_sanitizers)
+from preload import needs_preload
 from processes import kill_group
 from sshd import newer_sshd_settings
 
@@ -291,6 +292,8 @@ class Lab:
         for name in programs:
             if name in ("faketime", "strace"):
                 without_sanitizers("run " + name)
+            if name == "faketime":
+                needs_preload()
             if not shutil.which(name, path=self.environment["PATH"]):
                 raise LeftOut(f"there is no {name}: see tools/peers")
 

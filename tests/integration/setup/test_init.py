@@ -7,8 +7,9 @@ import socket
 from pathlib import Path
 
 from data_files import contents
-from harness import check, has, same, test, wait_for, without_sanitizers
+from harness import check, has, optional, same, test, wait_for, without_sanitizers
 from invited import CA, STATE, Local, suggested, tokens_of
+from preload import needs_preload
 
 RUNNING = "The server runs until"
 
@@ -188,6 +189,8 @@ def bad_tokens(scratch):
                         (f"moat join --dir new --address https://a:1 {member}", "without a scheme"),
                         (f"moat join --dir new --peer-port 70000 {member}", "between 1 and 65535"),
                         (f"faketime -f +1h moat join --dir new {user}", "clock")):
+        if cause == "clock" and not optional(needs_preload):
+            continue
         has(cluster.fails(line), cause)
         check(not os.path.exists("/home/ann/new"), line)
 
