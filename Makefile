@@ -25,7 +25,7 @@ ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
 	ninja -C build $$(test -t 1 || echo --quiet) $(1)
 
 .PHONY: build run quick test test-clients test-deb test-bare bench check fuzz soak install uninstall \
-	deb setup unsetup format clean help
+	deb dist test-dist setup unsetup format clean help
 
 build: setup ## install missing build dependencies and build build/moat
 	@$(configure)
@@ -45,7 +45,7 @@ quick: setup ## build, then check the layers and run the unit tests with a few s
 test: packages := test
 test: setup ## build and run every suite; ONLY=lease selects by word or suite; TIER=ci or soak adds slow tests and etcd 3.7
 	@$(configure)
-	@$(call ninja,all)
+	@$(call ninja,all $(if $(filter test,$(TIER)),,$(program)-static))
 	@ln -sf $(program) build/moat
 	@MOAT_TIER=$(TIER) tools/peers $(if $(filter test,$(TIER)),--debian)
 	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
@@ -78,6 +78,7 @@ soak: setup ## run the long tests: every tier with many seeds, all proofs, sanit
 	@tests/differential/ssh/run --cases 2000
 	@tests/planted/run
 	@tools/check format deb tidy asan sanitized tsan
+	@$(MAKE) --no-print-directory test-dist TIER=ci
 	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
 	@tools/clients
 	@tests/clients/run
@@ -102,6 +103,17 @@ test-deb: packages := test-deb
 test-deb: setup ## test the Debian packages on minimal Debian machines under systemd; requires root
 	@tools/deb
 	@tests/deb/run
+
+dist: packages := dist
+dist: setup ## write the release files for amd64 and arm64 to build/dist: tarballs, packages and images
+	@tools/dist/build
+
+test-dist: packages := test-dist
+test-dist: build dist ## test the release files; requires root: make test-dist ONLY='image packages'
+	@$(call ninja,all)
+	@MOAT_TIER=$(TIER) tools/peers $(if $(filter test,$(TIER)),--debian)
+	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
+	@MOAT_TIER=$(TIER) tests/dist/run $(ONLY)
 
 test-bare: packages := test-deb
 test-bare: setup ## try make run and make test on a minimal Debian; requires root: make test-bare ARGS='--release trixie --user'
