@@ -89,7 +89,7 @@ enum rc probe_link_open(struct probe_link *l, struct err *err)
 void probe_link_close(struct probe_link *l)
 {
     client_conn_free(l->conn);
-    tls_free(l->context);
+    tls_destroy(l->context);
     secret_buf_fini(&l->token);
     l->conn = NULL;
     l->context = NULL;
@@ -257,6 +257,6 @@ struct probe_answer probe_link_fetch(struct probe_link *l, const char *path, con
         a = fetch_once(l, &opt, deadline_ns, body);
     while (a.error == ETCD_REQUEST_TOO_MANY_REQUESTS &&
            pause_before_retry(l, &backoff, deadline_ns));
-    tls_free(opt.tls);
+    tls_destroy(opt.tls);
     return a;
 }

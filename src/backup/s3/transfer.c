@@ -127,7 +127,7 @@ void s3_link_close(struct s3_link *link)
     disconnect(link);
     if (link->loop.io)
         blocking_loop_fini(&link->loop);
-    tls_free(link->tls);
+    tls_destroy(link->tls);
     *link = (struct s3_link){0};
 }
 

@@ -326,7 +326,7 @@ static void add_endpoints(struct reporter *r)
         if (l)
             l->given = true;
     }
-    tls_free(opt.tls);
+    tls_destroy(opt.tls);
 }
 
 struct reporter *reporter_new(const struct reporter_options *opt)

@@ -124,7 +124,7 @@ int backup_cluster_check(const struct connection *c)
             "the password is empty; give --user NAME:PASSWORD, or add --password-file");
     if (connect_client_options(s, &opt, &err) != RC_OK)
         return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
-    tls_free(opt.tls);
+    tls_destroy(opt.tls);
     return 0;
 }
 

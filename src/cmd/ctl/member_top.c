@@ -392,7 +392,7 @@ static void cluster_view_fini(struct cluster_view *r)
         client_free(r->views[i].client);
     free(r->views);
     arena_fini(&r->arena);
-    tls_free(r->tls);
+    tls_destroy(r->tls);
 }
 
 int cmd_member_top(struct ctl *ctl)

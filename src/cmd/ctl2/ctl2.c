@@ -339,7 +339,7 @@ int ctl2_main(int argc, char **argv, const char *name)
     int code = run(&c);
     client_v2_free(c.client);
     blocking_loop_fini(&c.loop);
-    tls_free(c.options.tls);
+    tls_destroy(c.options.tls);
     client_v2_failure_fini(&c.failure);
     arena_wipe(&c.arena); /* passwords */
     arena_fini(&c.arena);

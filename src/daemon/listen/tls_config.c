@@ -467,7 +467,7 @@ void tls_config_close(struct tls_config *s)
         timer_stop(s->env->timers, &s->outgoing_check);
     }
     s->outgoing_count = 0;
-    tls_free(s->tls);
+    tls_destroy(s->tls);
     s->tls = NULL;
 }
 

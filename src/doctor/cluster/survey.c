@@ -160,8 +160,8 @@ void survey_free(struct survey *s)
     for (size_t i = 0; i < s->targets_n; i++)
         target_free(s->targets[i]);
     forget_run(s);
-    tls_free(s->shared.grpc_tls);
-    tls_free(s->shared.page_tls);
+    tls_destroy(s->shared.grpc_tls);
+    tls_destroy(s->shared.page_tls);
     buf_fini(&s->known);
     arena_wipe(&s->settings);
     arena_fini(&s->settings);

@@ -64,7 +64,7 @@ void client_free(struct client *c)
         return;
     client_unary_free(c->login);
     connector_fini(&c->connector);
-    tls_free(c->opt.tls);
+    tls_destroy(c->opt.tls);
     buf_fini(&c->user);
     secret_buf_fini(&c->password);
     secret_buf_fini(&c->token);

@@ -128,7 +128,7 @@ static void free_v2(struct registry *r)
     struct v2 *v = v2_of(r);
     client_v2_free(v->client);
     client_v2_failure_fini(&v->failure);
-    tls_free(v->tls);
+    tls_destroy(v->tls);
     arena_wipe(&v->arena);
     arena_fini(&v->arena);
     free(v);

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -252,7 +253,7 @@ static void poll_sockets(struct io_listener *l, bool on)
 
 static int open_reserve(void)
 {
-    return open("/dev/null", O_RDONLY | O_CLOEXEC);
+    return eventfd(0, EFD_CLOEXEC); /* needs no file, unlike /dev/null */
 }
 
 static void on_rested(struct timer *t)

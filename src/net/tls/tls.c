@@ -220,7 +220,7 @@ struct tls *tls_new(const struct tls_options *opt, struct err *err)
     list_init(&t->layers);
     if (tls_reload(t, err) == RC_OK)
         return t;
-    tls_free(t);
+    tls_destroy(t);
     return NULL;
 }
 
@@ -240,7 +240,7 @@ void tls_unref(struct tls *t)
     free(t);
 }
 
-void tls_free(struct tls *t)
+void tls_destroy(struct tls *t)
 {
     if (t)
         tls_unref(t);

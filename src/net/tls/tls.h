@@ -109,6 +109,7 @@ struct tls_expiry {
 };
 /* List when the loaded files expire, and return the count. Files that never expire are omitted. */
 size_t tls_expiries(const struct tls *t, struct tls_expiry out[TLS_EXPIRIES_MAX]);
-void tls_free(struct tls *t); /* accepts NULL; open connections keep working */
+/* Accepts NULL. Open connections keep working. OpenSSL 3.2 has a function named tls_free. */
+void tls_destroy(struct tls *t);
 
 #endif

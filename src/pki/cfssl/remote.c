@@ -50,7 +50,7 @@ static enum rc post(struct cfssl *c, const struct remote *r, const char *path, s
     }
     if (rc == RC_OK)
         rc = ask_at(c, &at, &page, out);
-    tls_free(page.tls);
+    tls_destroy(page.tls);
     fetch_endpoint_fini(&at);
     return rc;
 }

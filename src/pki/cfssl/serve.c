@@ -281,7 +281,7 @@ enum rc cfssl_serve(struct cfssl *c)
         rc = open_tls(&s);
     if (rc == RC_OK && daemon_run(&s.daemon, &opt, &err) != RC_OK)
         rc = cfssl_fail(c, CFSSL_PLAIN, "%s", err.text);
-    tls_free(s.tls);
+    tls_destroy(s.tls);
     whitelist_free(s.clients);
     handlers_free(s.handlers);
     cfssl_signer_close(&signer);

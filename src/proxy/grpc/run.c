@@ -195,8 +195,8 @@ static enum rc stop(void *arg, enum rc rc)
     io_loop_close_conns(d->daemon.loop);
     grpcproxy_free(d->proxy);
     tls_config_close(&d->clients);
-    tls_free(d->opt.cluster.tls);
-    tls_free(d->opt.page_tls);
+    tls_destroy(d->opt.cluster.tls);
+    tls_destroy(d->opt.page_tls);
     free(d->name);
     return rc;
 }

@@ -238,7 +238,7 @@ static enum rc stop(void *arg, enum rc rc)
 {
     struct gateway_daemon *s = arg;
     tcp_gateway_close(s->gateway);
-    tls_free(s->tls);
+    tls_destroy(s->tls);
     return rc;
 }
 

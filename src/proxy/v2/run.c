@@ -395,8 +395,8 @@ static enum rc stop(void *arg, enum rc rc)
     proxy_free(d->proxy);
     tls_config_close(&d->clients);
     tls_config_close(&d->peers);
-    tls_free(d->to_endpoints);
-    tls_free(d->to_peers);
+    tls_destroy(d->to_endpoints);
+    tls_destroy(d->to_peers);
     url_set_fini(&d->first);
     buf_fini(&d->stored);
     free(d->origin);

@@ -136,7 +136,7 @@ static enum rc stop(void *arg, enum rc rc)
     revocations_close(&s->revocations);
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);
-    tls_free(s->peer_transport.tls);
+    tls_destroy(s->peer_transport.tls);
     member_free(s->member);
     audit_log_close(s->audit);
     cluster_log_fini(&s->cluster_log);

@@ -77,7 +77,7 @@ static void close_side(struct side *s)
 {
     client_v2_free(s->client);
     blocking_loop_fini(&s->loop);
-    tls_free(s->tls);
+    tls_destroy(s->tls);
     client_v2_failure_fini(&s->failure);
     arena_fini(&s->arena);
     free(s->nodes);

@@ -80,7 +80,7 @@ static enum rc greet(struct newcomer *n, size_t *answered, struct err *err)
 {
     struct tls *tls = new_tls(n, "http/1.1", err);
     enum rc rc = tls ? greeting_send(n->loop, n->token, tls, answered, err) : RC_MALFORMED;
-    tls_free(tls);
+    tls_destroy(tls);
     return rc;
 }
 

@@ -101,14 +101,15 @@ def alone(scratch):
         server.stop()
 
 
-@test("init and two joins create a cluster with only /proc and /dev/null", tier="ci")
+@test("init and two joins create a cluster with only /proc, /dev/null and /tmp", tier="ci")
 def cluster(scratch):
     root = Root(scratch)
     root.add_kernel_files()
+    root.file("/tmp").mkdir()
     first = root.start("init --dir /a --address 127.0.0.1", "moat join ")
     first.logs_exactly(2, "moat join ")
     for name, token in zip("bc", tokens_in(first.log())):
-        root.start(f"join --dir /{name} --address 127.0.0.1 {token}", "Ctrl-C")
+        root.start(f"join --dir /{name} --address 127.0.0.1 {token}", "The server runs until")
     same(root.run("ctl member list", MOAT_CLIENT_DIR="/c/client").count(", started, "), 3)
 
 
@@ -128,7 +129,7 @@ def names(scratch):
     for name in ("file.example", "dns.example"):
         root.run(f"ctl --endpoints {name}:{server.port} put a b", uid=4711)
     root.run("ctl --discovery-srv example put a b")
-    has(root.run("tunnel -o Reconnect=no -N absent.example", fails=True), "uses only /etc/hosts and DNS")
+    has(root.run("tunnel --reconnect=false -N absent.example", fails=True), "uses only /etc/hosts and DNS")
     root.write("/etc/services", "custom 4712/tcp\n")
     has(root.run("tunnel -G -L custom:a:1 host"), "localforward 4712")
 
@@ -161,7 +162,7 @@ def system_cas(scratch):
 def time_zones(scratch):
     root = Root(scratch)
     root.write("/audit.log", "")
-    line = "audit --file /audit.log --since 00:00"
+    line = "audit show /audit.log --since 00:00"
     has(root.run(line, TZ="Asia/Tokyo"), "cannot find the time zone Asia/Tokyo")
     for zone in ("Etc/UTC", "UTC", "GMT0BST,M3.5.0/1,M10.5.0"):
         check("warning" not in root.run(line, TZ=zone), zone)
@@ -192,8 +193,8 @@ def hub(scratch):
     root.write("/etc/resolv.conf", f"nameserver {dns.address}\n")
     port, local = free_port(), free_port()
     daemon = root.start(f"hub -De -f /etc/hub.conf --state-dir /state --strict-openssh -p {port}", "listening")
-    daemon.logs("seccomp=true")
-    tunnel = f"tunnel -v -N -i /etc/key -o UserKnownHostsFile=/etc/known_hosts -o Reconnect=no -p {port}"
+    daemon.logs("seccomp=1")
+    tunnel = f"tunnel -v -N -i /etc/key -o UserKnownHostsFile=/etc/known_hosts --reconnect=false -p {port}"
     root.start(f"{tunnel} -L {local}:dns.example:{port} tenant@localhost", "listening")
     with socket.create_connection(("127.0.0.1", local)) as connection:
         same(connection.recv(8), b"SSH-2.0-")

@@ -116,10 +116,10 @@ static void each_end_knows_the_other(void **state)
     assert_true(slice_eq(buf_slice(&answer), SLICE_LIT("common.example")));
     client_call_free(call);
     client_conn_free(c);
-    tls_free(opt.tls);
+    tls_destroy(opt.tls);
     io_listener_close(s.listener);
     blocking_loop_fini(&s.loop);
-    tls_free(s.tls);
+    tls_destroy(s.tls);
     fetch_endpoint_fini(&s.at);
     lab_close(&l);
 }

@@ -18,7 +18,7 @@ static void ends_are_read(void **state)
     assert_int_equal(ends[0].life_s, 7200);
     assert_string_equal(ends[0].file, lab.cert);
     assert_true(ends[0].own);
-    tls_free(tls);
+    tls_destroy(tls);
     char *list = lab_revoke(&lab, 7, false);
     opt.cacert = lab.cert; /* one file is told of once */
     opt.clients.crl = list;
@@ -28,7 +28,7 @@ static void ends_are_read(void **state)
     assert_string_equal(ends[1].file, list);
     assert_false(ends[1].own);
     assert_in_range(ends[1].at_s, hour - 3600 - 86400 - 60, hour - 3600 - 86400 + 60);
-    tls_free(tls);
+    tls_destroy(tls);
     lab_close(&lab);
 }
 

@@ -261,7 +261,7 @@ void lab_hang_up(struct lab *l)
         buf_fini(&l->ends[i].heard);
         buf_fini(&l->ends[i].kept);
         l->ends[i] = (struct end){0};
-        tls_free(l->tls[i]);
+        tls_destroy(l->tls[i]);
         l->tls[i] = NULL;
     }
 }

@@ -97,7 +97,7 @@ static int end(void **state)
             unlink(file);
     }
     rmdir(s->dir);
-    tls_free(s->tls);
+    tls_destroy(s->tls);
     buf_fini(&s->certs);
     buf_fini(&s->keys);
     free(s);
