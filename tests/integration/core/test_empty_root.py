@@ -13,6 +13,8 @@ from invited import tokens_in
 from names import Names
 from preload import is_static
 
+# The Makefile links the static program from the tier "ci" on.
+TIER = "test" if is_static() else "ci"
 # A module that ends any program that loads it.
 POISON = b"__attribute__((constructor)) void poison(void) { __builtin_trap(); }"
 
@@ -86,7 +88,7 @@ def libraries(_):
     same((versions["raft"], versions["lmdb"][:4], versions["openssl"][:2]), ("0.22.1", "0.9.", "3."))
 
 
-@test("the server, logins and snapshots need no file and no account", tier="ci")
+@test("the server, logins and snapshots need no file and no account", tier=TIER)
 def alone(scratch):
     root = Root(scratch)
     os.chown(root.path, 4711, 4711)
@@ -101,7 +103,7 @@ def alone(scratch):
         server.stop()
 
 
-@test("init and two joins create a cluster with only /proc, /dev/null and /tmp", tier="ci")
+@test("init and two joins create a cluster with only /proc, /dev/null and /tmp", tier=TIER)
 def cluster(scratch):
     root = Root(scratch)
     root.add_kernel_files()
@@ -113,7 +115,7 @@ def cluster(scratch):
     same(root.run("ctl member list", MOAT_CLIENT_DIR="/c/client").count(", started, "), 3)
 
 
-@test("names come from /etc/hosts and DNS, and no NSS module is loaded", tier="ci")
+@test("names come from /etc/hosts and DNS, and no NSS module is loaded", tier=TIER)
 def names(scratch):
     root = Root(scratch)
     server = scratch.server()
@@ -134,7 +136,7 @@ def names(scratch):
     has(root.run("tunnel -G -L custom:a:1 host"), "localforward 4712")
 
 
-@test("each distribution's CA bundle is trusted, and its OpenSSL configuration is ignored", tier="ci")
+@test("each distribution's CA bundle is trusted, and its OpenSSL configuration is ignored", tier=TIER)
 def system_cas(scratch):
     root = Root(scratch)
     certificates = Certificates(scratch)
@@ -158,18 +160,18 @@ def system_cas(scratch):
     has(root.run(put, fails=True, SSL_CERT_FILE="/chosen.pem"), "not trusted")
 
 
-@test("local time comes from TZ or /etc/localtime, and a missing zone is reported", tier="ci")
+@test("local time comes from TZ or /etc/localtime, and a missing zone is reported", tier=TIER)
 def time_zones(scratch):
     root = Root(scratch)
     root.write("/audit.log", "")
-    line = "audit show /audit.log --since 00:00"
-    has(root.run(line, TZ="Asia/Tokyo"), "cannot find the time zone Asia/Tokyo")
+    line = "audit show /audit.log --since 00:00"  # prints the time before it rejects the empty log
+    has(root.run(line, fails=True, TZ="Asia/Tokyo"), "cannot find the time zone Asia/Tokyo")
     for zone in ("Etc/UTC", "UTC", "GMT0BST,M3.5.0/1,M10.5.0"):
-        check("warning" not in root.run(line, TZ=zone), zone)
-    has(root.run(line, TZ="JST-9"), "09:00:00 +0900")
+        check("warning" not in root.run(line, fails=True, TZ=zone), zone)
+    has(root.run(line, fails=True, TZ="JST-9"), "09:00:00 +0900")
     for name, variables in (("/usr/share/zoneinfo/Asia/Tokyo", {"TZ": "Asia/Tokyo"}), ("/etc/localtime", {})):
         shutil.copy("/usr/share/zoneinfo/Asia/Tokyo", root.file(name))
-        said = root.run(line, **variables)
+        said = root.run(line, fails=True, **variables)
         check("09:00:00 +0900" in said and "warning" not in said, said)
 
 
@@ -186,7 +188,7 @@ def prepare_hub(scratch):
     return root
 
 
-@test("the hub enters its sandbox, finds a local account, and resolves a name for a tunnel", tier="ci")
+@test("the hub enters its sandbox, finds a local account, and resolves a name for a tunnel", tier=TIER)
 def hub(scratch):
     root = prepare_hub(scratch)
     dns = Names(scratch, {"dns.example": {"A": ["127.0.0.1"]}})
@@ -202,7 +204,7 @@ def hub(scratch):
     daemon.logs("Invalid user in-ldap", "reads only /etc/passwd")
 
 
-@test("the hub refuses a restriction on a group that only LDAP could have", tier="ci")
+@test("the hub refuses a restriction on a group that only LDAP could have", tier=TIER)
 def hidden_groups(scratch):
     root = prepare_hub(scratch)
     for rule in ("DenyGroups tenant {}", "Match User a Group *,!{}\nAllowTcpForwarding no"):
