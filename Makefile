@@ -1,6 +1,6 @@
 # "make help" lists the targets. All build output goes to build/.
 
-# Where "make setup" puts a libraft of our own, on a Debian 12 without a backports suite.
+# Where "make setup" puts a libraft of our own, if no Debian package provides it.
 export PKG_CONFIG_PATH := $(CURDIR)/build/raft/lib/pkgconfig:$(PKG_CONFIG_PATH)
 
 # Where ccache is there: what was compiled in another clone is good here, too.

@@ -27,41 +27,60 @@ if get_option('checks')
 endif
 add_project_link_arguments(cc.get_supported_link_arguments(['-Wl,-z,relro', '-Wl,-z,now']), language: 'c')
 
+use_tarball = 'The static program in moat\'s release tarball needs no build: see docs/howto/install.md.'
+glibc_minor = cc.get_define('__GLIBC_MINOR__', prefix: '#include <stdlib.h>')
+if glibc_minor == '' or glibc_minor.to_int() < 34
+  error('moat needs glibc 2.34 or later, and cannot be built with musl.', use_tarball)
+endif
+
 threads = dependency('threads')
 resolv = cc.find_library('resolv') # of the C library
 
-# Each library under the name the folders know it by: pkg-config's name, version, Debian's package.
+# Each library under the name the folders know it by: pkg-config's name, versions, Debian's package.
+# LMDB 1.0, whose prereleases are numbered 0.9.90, has another file format.
 libraries = {
   'uv': ['libuv', '>=1.40', 'libuv1-dev'],
-  'lmdb': ['lmdb', '>=0.9.24', 'liblmdb-dev'],
+  'lmdb': ['lmdb', '>=0.9.24 and <0.9.90', 'liblmdb-dev'],
   'nghttp2': ['libnghttp2', '>=1.52', 'libnghttp2-dev'],
   'openssl': ['openssl', '>=3.0', 'libssl-dev'],
   'crypt': ['libcrypt', '>=4.4', 'libcrypt-dev'],
   'jansson': ['jansson', '>=2.13', 'libjansson-dev'],
   'yaml': ['yaml-0.1', '>=0.2', 'libyaml-dev'],
-  'zlib': ['zlib', '>=1.2', 'zlib1g-dev'],
+  'zlib': ['zlib', '>=1.2.6', 'zlib1g-dev'],
   'zstd': ['libzstd', '>=1.4', 'libzstd-dev'],
   'expat': ['expat', '>=2.4', 'libexpat1-dev'],
 }
 if get_option('tests')
-  libraries += {'cmocka': ['cmocka', '>=1.1', 'libcmocka-dev']}
+  libraries += {'cmocka': ['cmocka', '>=1.1.5', 'libcmocka-dev']}
 endif
+other_version = 'Install such a version, and add its pkgconfig directory to PKG_CONFIG_PATH. ' + use_tarball
 foreach name, library : libraries
-  found = dependency(library[0], version: library[1], required: false)
+  found = dependency(library[0], required: false)
   if not found.found()
     error('moat needs @0@ @1@. Run "make setup" (by hand: the package @2@).'.format(
             library[0], library[1], library[2]))
   endif
+  foreach condition : library[1].split(' and ')
+    if not found.version().version_compare(condition)
+      error('moat needs @0@ @1@, but found @2@.'.format(library[0], library[1], found.version()), other_version)
+    endif
+  endforeach
   set_variable(name, found)
+endforeach
+
+# Distributions backport these security fixes to older versions, so the version does not decide.
+foreach function : ['nghttp2_option_set_stream_reset_rate_limit', 'nghttp2_option_set_max_continuations']
+  if not cc.has_header_symbol('nghttp2/nghttp2.h', function, dependencies: nghttp2)
+    error('moat needs libnghttp2 >=1.61, but found @0@, which lacks @1@.'.format(nghttp2.version(), function),
+          other_version)
+  endif
 endforeach
 
 # Every other libraft loses data in one way or another (docs/internals/architecture.md, Consensus).
 raft = dependency('raft', static: true, required: false)
 if not raft.found() or raft.version() != '0.22.1'
-  error('moat needs libraft 0.22.1 exactly, and found @0@. Run "make setup": it takes '.format(
-          raft.found() ? raft.version() : 'none') +
-        'libraft-dev from Debian 13, or on Debian 12 from the backports suite of this ' +
-        'machine\'s own package source.')
+  error('moat needs libraft 0.22.1 exactly, and found @0@. Run "make", which installs or builds it.'.format(
+          raft.found() ? raft.version() : 'none'))
 endif
 
 src = include_directories('src')

@@ -433,6 +433,22 @@ enum rc store_reopen(struct store *s, struct err *err)
     return s->view_rc;
 }
 
+/* The shared library may have been replaced since the build. LMDB 1.0 and its prereleases (0.9.90)
+ * have another file format, and would report an intact database as invalid. */
+static enum rc check_library(const struct store *s, struct err *err)
+{
+    int major;
+    int minor;
+    int patch;
+    mdb_version(&major, &minor, &patch);
+    if (major == 0 && minor == 9 && patch >= 24 && patch < 90)
+        return RC_OK;
+    return err_set(err, RC_UNSUPPORTED,
+                   "cannot open %s with LMDB %d.%d.%d: install LMDB 0.9 (0.9.24 to 0.9.89), or use "
+                   "the static program in moat's release tarball",
+                   s->path, major, minor, patch);
+}
+
 enum rc store_open(const struct store_options *opt, struct storage **out, struct err *err)
 {
     must(opt->path && opt->path[0]);
@@ -447,7 +463,9 @@ enum rc store_open(const struct store_options *opt, struct storage **out, struct
     must(mtx_init(&s->lock, mtx_plain) == thrd_success);
     must(mtx_init(&s->commit_lock, mtx_plain) == thrd_success);
     must(mtx_init(&s->last_lock, mtx_plain) == thrd_success);
-    enum rc rc = is_made(s->path) ? RC_OK : make_file(s, opt, err);
+    enum rc rc = check_library(s, err);
+    if (rc == RC_OK && !is_made(s->path))
+        rc = make_file(s, opt, err);
     if (rc == RC_OK)
         rc = open_file(s, opt, err);
     if (rc == RC_OK)

@@ -62,7 +62,7 @@ struct store_options {
  * - RC_FOREIGN: not a moat database, for example etcd's bbolt file;
  * - RC_VERSION: the format is too new;
  * - RC_CORRUPT: the file is truncated or damaged;
- * - RC_UNSUPPORTED: the file system does not support locks;
+ * - RC_UNSUPPORTED: the file system does not support locks, or LMDB is not version 0.9;
  * - RC_LIMIT: not enough address space;
  * - RC_NO_SPACE, RC_PERMISSION, RC_IO. */
 MUST_USE enum rc store_open(const struct store_options *opt, struct storage **out, struct err *err);
