@@ -119,6 +119,17 @@ test-bare: packages := test-deb
 test-bare: setup ## try make run and make test on a minimal Debian; requires root: make test-bare ARGS='--release trixie --user'
 	@tests/deb/bare $(ARGS)
 
+.PHONY: check-tag publish outdated
+check-tag: ## check a release's tag against meson.build and the changelog: make check-tag TAG=v1.2.3
+	@tools/dist/check-tag >/dev/null
+
+publish outdated: packages := publish
+publish: setup ## sign and upload build/dist; tools/dist/publish lists the required variables
+	@tools/dist/publish
+
+outdated: setup ## list the libraries of the latest release, or of SBOM=FILE, that Debian has updated
+	@tools/dist/outdated $(SBOM)
+
 setup: ## list and install missing packages
 	@tools/setup $(packages)
 
