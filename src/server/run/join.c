@@ -210,10 +210,11 @@ enum rc join_check_restored(const struct conf *conf, struct tls *tls, const stru
     struct err why = {0};
     enum rc rc = remote_members_fetch(
         &(struct remote_members_query){conf, tls, ASK_MS, conflicts_with_restored, &s}, &r, &why);
-    if (rc == RC_FOREIGN && conf->initial_cluster_state == CONF_CLUSTER_NEW)
+    if (rc == RC_FOREIGN)
         return err_set(err, RC_FOREIGN,
                        "cannot start a cluster from the data in %s: etcd is running at %s. Stop "
-                       "etcd first, or use other peer ports in --initial-cluster",
+                       "etcd first, on all members, because moat cannot join an etcd cluster. For "
+                       "a separate cluster, use other peer ports in --initial-cluster",
                        conf->data_dir, r.url);
     if (rc != RC_OK)
         return RC_OK;

@@ -2,6 +2,7 @@
 
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 from etcd import ENVIRONMENT, Ctl, Etcd, ctl_versions
 from harness import (MOAT, check, free_port, has, optional, peer, plain_environment, root_or_leave_out, run,
@@ -60,6 +61,27 @@ def used(scratch):
         real.data += "/etcd-backup"
         real.start()
         has(Ctl(real.url)("get", "k"), "v")
+
+
+@test("a converted member of an etcd cluster does not start while another member runs")
+def one_member(scratch):
+    first, second = (Etcd(scratch, "3.4", name, f"http://127.0.0.1:{free_port()}") for name in "ab")
+    cluster = f"--initial-cluster=a={first.peer_url},b={second.peer_url}"
+    for name, real in zip("ab", (first, second)):
+        real.flags = ["--name", name, cluster, "--heartbeat-interval=50", "--election-timeout=500"]
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(Etcd.start, (first, second)))
+    Ctl(first.url)("put", "k", "v")
+    first.process.terminate()
+    first.process.wait()
+    flags = ["--name=a", cluster, "--initial-advertise-peer-urls", first.peer_url]
+    paste(etcd(scratch, *flags, data="a"))
+    for state in ("new", "existing"):
+        server = etcd(scratch, *flags, "--initial-cluster-state", state, data="a")
+        os.truncate(server.log_path, 0)
+        has(server.refused(), f"etcd is running at {second.peer_url}", "Stop etcd")
+    second.kill()
+    same(stored(server), b"v")
 
 
 @test("the printed command also works in the environment that configures the server")
