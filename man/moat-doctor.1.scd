@@ -8,7 +8,7 @@ moat-doctor - find the problems of a machine and a cluster, and suggest fixes
 
 *moat doctor* [_OPTION_ ...]
 
-*moat doctor* *tls*|*ssh* [_OPTION_ ...]
+*moat doctor* *tls*|*ssh*|*etcd* [_OPTION_ ...]
 
 # DESCRIPTION
 
@@ -78,6 +78,10 @@ Fixes never contain the password.
 
 	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Account-specific
 	login rules are checked only with *--user*, or for a file in its owner's ~/.ssh.
+
+*doctor etcd*
+	Exit with status 1 if moat.service would serve an empty store on port 2379, although this machine has etcd's data or
+	another server uses that port. The service then cancels its start. To start anyway, create /etc/moat/ignore-etcd.
 
 # RULES
 

@@ -34,7 +34,7 @@ die()
     exit 1
 }
 
-# Make $work/base, of which each machine is a copy.
+# Make $work/base, of which each machine is a copy. $release selects another Debian than this machine's.
 make_base()
 {
     mkdir -p "$work/archives/partial"
@@ -42,8 +42,8 @@ make_base()
         echo "Making a bare Debian ..."
         # shellcheck source=/dev/null
         . /etc/os-release
-        tools/debian-source deb "$VERSION_CODENAME" >"$work/sources"
-        mmdebstrap --quiet --variant=minbase --include=systemd-sysv,dbus "$VERSION_CODENAME" \
+        tools/debian-source deb "${release:-$VERSION_CODENAME}" >"$work/sources"
+        mmdebstrap --quiet --variant=minbase --include=systemd-sysv,dbus "${release:-$VERSION_CODENAME}" \
             "$work/new.tar" "$work/sources" >"$work/log" 2>&1 ||
             die "mmdebstrap failed: $(cat "$work/log")"
         mv "$work/new.tar" "$work/bare.tar"

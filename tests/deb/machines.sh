@@ -129,6 +129,6 @@ install()
     cp -aln "$work/archives/." "$archives"
     target=$1
     shift
-    online "$target" apt-get -qq -y --no-install-recommends -o Dpkg::Use-Pty=0 install "$@" </dev/null
+    online "$target" apt-get -qq -y --no-install-recommends -o Dpkg::Use-Pty=0 install "$@" </dev/null || return
     find "$archives" -name '*.deb' ! -name 'moat*' -exec cp -ln -t "$work/archives" {} +
 }

@@ -43,6 +43,7 @@ int moat_cfssl(struct cli *cli);
 int moat_cfssljson(struct cli *cli);
 int moat_ctl(struct cli *cli);
 int moat_doctor(struct cli *cli);
+int moat_doctor_etcd(struct cli *cli);
 int moat_doctor_ssh(struct cli *cli);
 int moat_doctor_tls(struct cli *cli);
 int moat_etcd_ca(struct cli *cli);

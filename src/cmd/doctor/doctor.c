@@ -7,6 +7,7 @@
 #include "core/os/clock.h"
 #include "doctor/cluster/backups.h"
 #include "doctor/cluster/options.h"
+#include "doctor/machine/takeover.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
 #include "setup/connect/connection.h"
@@ -285,4 +286,15 @@ int moat_doctor(struct cli *cli)
     machine_fini(&d.machine);
     rule_report_fini(&d.report);
     return status;
+}
+
+int moat_doctor_etcd(struct cli *cli)
+{
+    struct err err = {0};
+    (void)cli;
+    if (geteuid() != 0)
+        return cli_fail(2, "only root can find etcd's data: run `sudo moat doctor etcd`");
+    if (takeover_check_service(&err) == RC_OK)
+        return 0;
+    return cli_fail(1, "%s\nThen run: systemctl enable --now moat", err.text);
 }

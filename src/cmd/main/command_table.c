@@ -351,6 +351,8 @@ static const struct cmd commands[] = {
     {"doctor", NULL, "examine this machine and the cluster, and suggest fixes",
      .is.text = doctor_about, COMMAND_FLAGS(doctor_flags), .is.runs_alone = true,
      .run = moat_doctor},
+    {"doctor etcd", NULL, "check that the service would not start empty in place of an etcd",
+     .run = moat_doctor_etcd},
     {"doctor ssh", "[FILE ...] [-- ssh ARGUMENT ...]",
      "find broken lines and overly permissive tunnel keys in OpenSSH files",
      .is.text = about_doctor_ssh, COMMAND_FLAGS(doctor_ssh_flags), .run = moat_doctor_ssh},

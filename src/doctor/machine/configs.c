@@ -132,7 +132,7 @@ static void append_items(struct origin *o, const struct yml_node *list)
 }
 
 /* kubeadm mounts the host's directories at the same paths in the container. */
-static void add_manifest(struct scan *s)
+void configs_add_manifest(struct scan *s)
 {
     AUTO(buf_fini) struct buf text = {0};
     const struct yml_node *root = NULL;
@@ -168,5 +168,5 @@ void configs_add_usual(struct scan *s)
             return;
     add_moat(s);
     add_debians_etcd(s);
-    add_manifest(s);
+    configs_add_manifest(s);
 }

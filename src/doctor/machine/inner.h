@@ -75,6 +75,7 @@ bool unit_read(const char *name, struct program *out);
 /* ---- configs.c ---- */
 
 void configs_add_file(struct scan *s, const char *path, bool expected);
+void configs_add_manifest(struct scan *s); /* kubeadm's */
 /* Add this account's members, and the system's configurations if no server has been found. */
 void configs_add_usual(struct scan *s);
 

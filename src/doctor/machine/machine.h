@@ -9,6 +9,7 @@
 #define MOAT_DOCTOR_MACHINE_MACHINE_H
 
 #include "core/diag/rule.h"
+#include "etcd/conf/conf.h"
 
 struct machine_options {
     const char *config_file; /* examine only the server that this file configures; may be NULL */
@@ -48,5 +49,10 @@ struct machine {
 void machine_examine(const struct machine_options *opt, struct machine *out,
                      struct rule_report *report);
 void machine_fini(struct machine *m);
+
+/* Read the settings with which moat.service would start. Returns false if that fails. */
+bool machine_read_service(struct conf *out);
+/* Set `found` if an etcd has data in a usual or a configured place. Only root sees all places. */
+void machine_find_etcd_data(struct err *found);
 
 #endif

@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'configs.c',
   'enrolment.c',
+  'etcd_data.c',
   'hub.c',
   'machine.c',
   'programs.c',
@@ -9,5 +10,6 @@ lib = static_library(folder.underscorify(), files(
   'settings.c',
   'ssh.c',
   'stranger.c',
+  'takeover.c',
   'units.c',
 ), kwargs: folder_options)

@@ -140,3 +140,11 @@ enum rc settings_load(const struct program *p, struct conf *out, struct err *err
         replace(&out->config_file, mem_strdup(named));
     return rc;
 }
+
+bool machine_read_service(struct conf *out)
+{
+    struct program p;
+    bool read = unit_read("moat.service", &p) && settings_load(&p, out, &(struct err){0}) == RC_OK;
+    origin_fini(&p.origin);
+    return read;
+}

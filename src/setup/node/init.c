@@ -165,6 +165,9 @@ static enum rc plan_new_cluster(struct init *c)
     n->plan.adopt = n->plan.adopt && store_exists(n);
     if (rc == RC_OK)
         rc = preflight_check_ports(n);
+    if (rc == RC_OK && n->places.system && !n->plan.adopt &&
+        n->plan.client_port == PLAN_CLIENT_PORT)
+        rc = c->opt->check_no_etcd(&c->s.err);
     if (rc == RC_OK && n->plan.adopt)
         rc = first_store_open(&c->store, n);
     bool had_ca_dir = rc != RC_OK || access(n->plan.ca_dir, F_OK) == 0;

@@ -13,6 +13,8 @@ struct init_options {
     bool has_members, has_passphrase, adopt, no_wait;
     /* Append the CA's passphrase and a NUL to out, or set s->err. `fresh` means a new CA. */
     enum rc (*read_passphrase)(struct setup *s, bool fresh, struct buf *out);
+    /* Fail if an empty store on the default port would take the place of an etcd. */
+    enum rc (*check_no_etcd)(struct err *err);
 };
 
 /* Run or resume `moat init`, and return the exit status. s has only its options and cli set. */

@@ -73,12 +73,17 @@ static enum rc examine(const struct datadir *dir, struct env *env, enum store_st
 
 enum rc store_examine(struct node *n, enum store_state *out)
 {
-    struct err *err = &n->s->err;
+    return store_examine_dir(n->places.data, "", out, &n->s->err);
+}
+
+enum rc store_examine_dir(const char *data, const char *wal, enum store_state *out, struct err *err)
+{
+    AUTO(mem_free_at) char *home = mem_printf("%s/moat", data);
     struct log quiet = {.level = LOG_FATAL};
     struct io_loop *loop = NULL;
     struct datadir dir = {0};
-    const struct account owner = account_owning(store_home(n));
-    enum rc rc = datadir_find(n->places.data, "", &dir, err);
+    const struct account owner = account_owning(home);
+    enum rc rc = datadir_find(data, wal, &dir, err);
     if (rc == RC_OK)
         rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
     if (rc == RC_OK) {

@@ -17,6 +17,8 @@ bool store_exists(struct node *n);
 
 /* Examine the data directory without changing it. Fails for data that cannot be read. */
 MUST_USE enum rc store_examine(struct node *n, enum store_state *out);
+MUST_USE enum rc store_examine_dir(const char *data, const char *wal, enum store_state *out,
+                                   struct err *err);
 
 /* Return the path of a file in store_home that a server has not created for a new store, or NULL.
  */

@@ -5,6 +5,7 @@
   systemctl enable|disable [--now] UNIT      notes it in /run/host/UNIT.enabled; a timer never fires
   systemctl cat|is-active|is-enabled UNIT    only sets the exit status
   systemctl disable --now etcd               stops the process that /run/host/etcd.pid names
+  systemctl mask UNIT                        only disables it
   systemctl reload ssh                       reloads sshd, the first process of the host
   journalctl ...                             prints the end of the host's journal
   dpkg --install --force-confold FILE        installs FILE, a moat program, and restarts the service
@@ -91,7 +92,7 @@ def systemctl(*words):
             os.close(os.open(enabled, os.O_CREAT, 0o666))
             if "--now" in words:
                 start(unit)
-        case ["disable"] | ["disable", "--now"]:
+        case ["disable"] | ["disable", "--now"] | ["mask"]:
             if os.path.exists(enabled):
                 os.unlink(enabled)
             if "--now" in words:

@@ -236,6 +236,6 @@ def migrate(scratch):
     etcd_cluster(site)
     copy_running_etcd(site)
     Shell(site.lab).follow(MIGRATE, "Replace etcd on the same hosts")
-    site.on(MEMBERS, "test -e /run/host/moat.pid -a ! -e /run/host/etcd.pid")
+    site.on(MEMBERS, "test -e /run/host/moat.pid -a -e /run/host/moat.enabled -a ! -e /run/host/etcd.pid")
     same([value(site, host, "greeting") for host in MEMBERS], ["hello"] * 3)
     same(voters(site), list(MEMBERS))

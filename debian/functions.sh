@@ -1,0 +1,53 @@
+# Functions for the scripts of both the deb and the rpm package.
+# shellcheck shell=sh
+
+# The caller defines "account NAME HOME [GROUP]". By default, an account gets a group of its own.
+create_accounts()
+{
+    account moat /var/lib/moat
+    [ -d /var/lib/moat ] || install -d -o moat -g moat -m 0700 /var/lib/moat
+    account moat-backup /var/lib/moat-backup
+    # The drill shares only the writer's group, because the drill gets the restore key.
+    account moat-backup-drill /var/lib/moat-backup-drill moat-backup
+    # Each account's client directory is in its home directory.
+    for name in moat-backup moat-backup-drill; do
+        [ -d /var/lib/$name ] || install -d -o $name -g moat-backup -m 0700 /var/lib/$name
+    done
+    account moat-ca /var/lib/moat-ca
+    # "moat hub" switches to this user when root starts it.
+    account moat-hub /nonexistent
+    account moat-proxy /var/lib/moat-proxy
+    # Tunnels run as this user, and log in to a hub as this user. An earlier manual told
+    # administrators to create it.
+    getent passwd moat-tunnel >/dev/null || account moat-tunnel /var/lib/moat-tunnel
+}
+
+# The check prints the reason. An earlier package may have left the service waiting for etcd's port.
+disable_beside_etcd()
+{
+    PATH=/usr/bin moat doctor etcd || [ $? != 1 ] || {
+        rm -f /etc/systemd/system/multi-user.target.wants/moat.service
+        [ ! -d /run/systemd/system ] || systemctl --quiet stop moat.service || true
+    }
+}
+
+# The names of moat's units that start at boot, including template instances.
+enabled_units()
+{
+    find /etc/systemd/system -path '*.wants/*' \
+        \( -name moat.service -o -lname '*/lib/systemd/system/moat-*' \) -printf '%f\n'
+}
+
+running_services()
+{
+    systemctl list-units --state=active --plain --no-legend --full moat.service moat-ca.service \
+        moat-backup.service moat-gateway.service moat-grpc-proxy.service moat-hub.service \
+        moat-proxy.service 'moat-tunnel@*.service' | cut -d ' ' -f 1
+}
+
+loaded_units()
+{
+    systemctl list-units --all --plain --no-legend --full moat.service moat-ca.service \
+        moat-gateway.service moat-grpc-proxy.service moat-hub.service moat-proxy.service \
+        'moat-backup*' 'moat-tunnel@*.service' 'moat-renew@*' | sed -n 's/  *loaded .*//p'
+}

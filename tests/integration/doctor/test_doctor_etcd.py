@@ -1,0 +1,80 @@
+"""`moat doctor etcd` keeps the service from starting empty in place of an etcd."""
+
+import os
+
+from examined import Machine
+from harness import has, peer, same, test
+
+CHECK = "moat doctor etcd"
+CONFIG = "/etc/moat/moat.yaml"
+ELSEWHERE = "/home/etcd/data"
+SETTINGS = (
+    ("/etc/default/etcd", f'ETCD_DATA_DIR="{ELSEWHERE}"\n'),
+    ("/etc/etcd/etcd.conf", f'#[Member]\nETCD_DATA_DIR="{ELSEWHERE}"\n'),
+    ("/etc/etcd/etcd.conf.yml", f"data-dir: {ELSEWHERE}\n"),
+    ("/etc/systemd/system/etcd3.service", f"[Service]\nExecStart=/opt/etcd \\\n --data-dir {ELSEWHERE}\n"),
+    ("/etc/systemd/system/etcd.service",
+     f'[Service]\nEnvironment=ETCD_DATA_DIR={ELSEWHERE}\nExecStart=/bin/bash -c "GOMAXPROCS=2 etcd"\n'),
+    ("/etc/kubernetes/manifests/etcd.yaml",
+     f"spec:\n  containers:\n  - command: [etcd, --data-dir={ELSEWHERE}]\n"),
+)
+
+
+def installed(scratch):
+    machine = Machine(scratch)
+    machine.sh("""mkdir -p /etc/systemd/system /etc/moat && install -d -m 700 -o moat /var/lib/moat &&
+        cd /run/lab/checkout/debian && cp moat.service /etc/systemd/system && cp moat.yaml /etc/moat""")
+    return machine
+
+
+def refuses(machine, reason):
+    status, _, said = machine.lab.run(CHECK, "root")
+    same(status, 1, reason)
+    has(said, reason, "migrate-from-etcd.md")
+    return said
+
+
+@test("etcd's data is found in the usual places and wherever its settings say")
+def places(scratch):
+    machine = installed(scratch)
+    for data in ("/var/lib/etcd", "/var/lib/etcd/default", "/var/lib/etcd/default.etcd"):
+        machine.sh(f"mkdir -p {data} && {CHECK} && mkdir {data}/member")
+        refuses(machine, f"{data}/member")
+        os.rmdir(f"{data}/member")
+    for path, text in SETTINGS:
+        machine.lab.write(path, text)
+        machine.sh(f"{CHECK} && mkdir -p {ELSEWHERE}/member")
+        refuses(machine, ELSEWHERE)
+        machine.sh(f"rm -r {path} {ELSEWHERE}")
+    same(machine.lab.run(CHECK, "ann")[0], 2)
+
+
+@test("a running etcd is found by its process, or else by its port")
+def running(scratch):
+    peer("etcd-3.4/etcd")
+    machine = installed(scratch)
+    line = "/run/lab/peers/etcd-3.4/etcd --heartbeat-interval=10 --election-timeout=100"
+    server = machine.serve(line, "etcd")
+    refuses(machine, "/home/etcd/default.etcd")
+    server.kill()
+    machine.serve(line, "ann")
+    refuses(machine, "port 2379")
+
+
+@test("beside etcd's data, the service may start only with data, a cluster to join, another port or consent")
+def exceptions(scratch):
+    machine = installed(scratch)
+    machine.sh("mkdir -p /var/lib/etcd/member")
+    has(machine.lab.run("moat init --members 1", "root")[2], "etcd has data in /var/lib/etcd/member")
+    for edit in ("s/:2379/:22379/", "$a initial-cluster-state: existing"):
+        machine.sh(f"sed -i.old '{edit}' {CONFIG} && {CHECK} && mv {CONFIG}.old {CONFIG}")
+    consent = refuses(machine, "/var/lib/etcd").split("run: ")[1].splitlines()[0]
+    machine.sh(f"{consent} && {CHECK} && rm /etc/moat/ignore-etcd")
+
+    machine.serve(f"moat server --config-file {CONFIG}", "moat").kill()
+    refuses(machine, "/var/lib/etcd")
+    server = machine.serve(f"moat server --config-file {CONFIG}", "moat")
+    machine.sh(f"moat ctl put k v && {CHECK}")
+    server.kill()
+    machine.sh(CHECK)
+    same(machine.sh("find /var/lib/moat ! -user moat"), "")
