@@ -38,11 +38,12 @@ resolv = cc.find_library('resolv') # of the C library
 
 # Each library under the name the folders know it by: pkg-config's name, versions, Debian's package.
 # LMDB 1.0, whose prereleases are numbered 0.9.90, has another file format.
+# OpenSSL 4 hides fields of ASN.1 strings that moat reads.
 libraries = {
   'uv': ['libuv', '>=1.40', 'libuv1-dev'],
   'lmdb': ['lmdb', '>=0.9.24 and <0.9.90', 'liblmdb-dev'],
   'nghttp2': ['libnghttp2', '>=1.52', 'libnghttp2-dev'],
-  'openssl': ['openssl', '>=3.0', 'libssl-dev'],
+  'openssl': ['openssl', '>=3.0 and <4', 'libssl-dev'],
   'crypt': ['libcrypt', '>=4.4', 'libcrypt-dev'],
   'jansson': ['jansson', '>=2.13', 'libjansson-dev'],
   'yaml': ['yaml-0.1', '>=0.2', 'libyaml-dev'],
