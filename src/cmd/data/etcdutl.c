@@ -11,6 +11,7 @@
 #include "daemon/log/logger.h"
 #include "db/lmdb/store.h"
 #include "db/snapshot/status.h"
+#include "etcd/conf/source.h"
 #include "server/datadir/datadir.h"
 #include "server/run/announce.h"
 
@@ -159,7 +160,7 @@ static int run_hashkv(struct cli *cli)
 /* ---- snapshot restore ---- */
 
 /* Of these the server has flags of the same name; what is not given is as there. */
-static const char *const conf_flags[] = {
+static const char *const server_flags[] = {
     "name",
     "data-dir",
     "wal-dir",
@@ -174,7 +175,7 @@ static enum rc log_members(int argc, char *const *argv, struct err *err)
     AUTO(logger_fini) struct logger logger;
     enum conf_action action;
     open_log(&logger);
-    enum rc rc = conf_load(argc, argv, environ, &conf, &action, err);
+    enum rc rc = conf_load_import(argc, argv, environ, &conf, &action, err);
     if (rc == RC_OK)
         announce_restored(&conf, &logger.log);
     return rc;
@@ -186,7 +187,7 @@ static int run_restore(struct cli *cli)
     struct import_result r;
     AUTO(buf_fini) struct buf losses = {0};
     struct err err = {0};
-    char *words[ARRAY_LEN(conf_flags) + 1] = {0};
+    char *words[ARRAY_LEN(server_flags) + 1] = {0};
     int n = 0;
     if (cli->args.n != 1)
         return cli_fail(EXIT_BAD_ARGS, "snapshot restore requires exactly one argument");
@@ -195,10 +196,10 @@ static int run_restore(struct cli *cli)
     opt.skip_hash_check = flag_bool(&cli->flags, "skip-hash-check");
     opt.salvage = flag_bool(&cli->flags, "salvage") ? &losses : NULL;
     enum rc rc = import_bump(&cli->flags, &opt, &err);
-    for (size_t i = 0; i < ARRAY_LEN(conf_flags); i++)
-        if (flag_changed(&cli->flags, conf_flags[i]))
+    for (size_t i = 0; i < ARRAY_LEN(server_flags); i++)
+        if (flag_changed(&cli->flags, server_flags[i]))
             words[n++] =
-                mem_printf("--%s=%s", conf_flags[i], flag_string(&cli->flags, conf_flags[i]));
+                mem_printf("--%s=%s", server_flags[i], flag_string(&cli->flags, server_flags[i]));
     if (rc == RC_OK)
         rc = import_with_flags(n, words, &opt, &r, &err);
     if (rc == RC_OK)

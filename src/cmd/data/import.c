@@ -1,6 +1,7 @@
 #include "cmd/data/import.h"
 
 #include "cmd/common/cmd.h"
+#include "etcd/conf/source.h"
 #include "server/datadir/convert.h"
 #include "setup/import/import_live.h"
 #include "setup/import/import_v2.h"
@@ -34,7 +35,7 @@ enum rc import_bump(const struct flag_values *flags, struct restore_options *opt
 static enum rc load_conf(int argc, char *const *argv, struct conf *conf, struct err *err)
 {
     enum conf_action action = CONF_RUN;
-    enum rc rc = conf_load(argc, argv, environ, conf, &action, err);
+    enum rc rc = conf_load_import(argc, argv, environ, conf, &action, err);
     if (rc == RC_OK && action != CONF_RUN)
         rc = err_set(err, RC_MALFORMED,
                      "a server flag such as --help or --version cannot be used with moat import");

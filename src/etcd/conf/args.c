@@ -233,12 +233,12 @@ static enum rc set_variable(const struct variable *var, struct conf_values *valu
 enum rc conf_read_env(char *const *envp, struct conf_values *values, struct err *err)
 {
     struct variable var;
-    enum rc rc = check_conflicts(envp, values, err);
+    enum rc rc = values->import ? RC_OK : check_conflicts(envp, values, err);
     for (; rc == RC_OK && *envp; envp++) {
-        if (variable_parse(*envp, &var))
-            rc = set_variable(&var, values, err);
-        else
+        if (!variable_parse(*envp, &var))
             check_foreign_variable(*envp, values);
+        else if (!var.flag || conf_values_at(values, var.flag)->origin != CONF_FROM_FLAG)
+            rc = set_variable(&var, values, err);
     }
     return rc == RC_OK ? conf_values_check_misspelled(values, err) : rc;
 }

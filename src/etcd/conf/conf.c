@@ -70,7 +70,8 @@ static enum rc load(struct conf_values *values, char *const *envp, struct conf *
 {
     const struct conf_flag *flag = conf_flag_find(SLICE_LIT("config-file"));
     const char *given = conf_values_text(values, flag->name);
-    AUTO(mem_free_at) char *path = mem_strdup(*given ? given : conf_env_text(envp, flag));
+    bool overridden = *given || (values->import && conf_values_given(values, "data-dir"));
+    AUTO(mem_free_at) char *path = mem_strdup(overridden ? given : conf_env_text(envp, flag));
     struct err why = {0};
     char quoted[TEXT_QUOTED_MAX];
     if (conf_value_check(flag, path, &why) != RC_OK)
@@ -98,6 +99,7 @@ struct command_line {
     char *const *envp;
     bool proxy;
     bool as_etcd;
+    bool import;
 };
 
 static enum rc load_line(const struct command_line *line, struct conf *out,
@@ -110,6 +112,7 @@ static enum rc load_line(const struct command_line *line, struct conf *out,
     bool version = false;
     values->proxy = line->proxy;
     values->as_etcd = line->as_etcd;
+    values->import = line->import;
     enum rc rc = conf_read_args(line->argc, line->argv, values, &help, err);
     if (rc == RC_OK && help) {
         what = CONF_HELP;
@@ -144,6 +147,12 @@ enum rc conf_load_etcd(int argc, char *const *argv, char *const *envp, struct co
                        enum conf_action *action, struct err *err)
 {
     return load_line(&(struct command_line){argc, argv, envp, .as_etcd = true}, out, action, err);
+}
+
+enum rc conf_load_import(int argc, char *const *argv, char *const *envp, struct conf *out,
+                         enum conf_action *action, struct err *err)
+{
+    return load_line(&(struct command_line){argc, argv, envp, .import = true}, out, action, err);
 }
 
 static void tls_fini(struct conf_tls *tls)

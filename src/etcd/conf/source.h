@@ -28,6 +28,7 @@ struct conf_values {
     struct conf_notes notes;
     bool proxy;   /* the command is `moat proxy` */
     bool as_etcd; /* the program was started under the name etcd */
+    bool import;  /* see conf_load_import */
     /* If not NULL, a message that explains why the configuration gives no data directory although
      * the user apparently tried to set one. */
     char *unclear;
@@ -69,6 +70,11 @@ MUST_USE enum rc conf_read_args(int argc, char *const *argv, struct conf_values 
 
 /* Read the ETCD_* variables of the flags that the command line did not set. */
 MUST_USE enum rc conf_read_env(char *const *envp, struct conf_values *values, struct err *err);
+
+/* Like conf_load, for an import or a restore, which may run in a server's container. Flags override
+ * variables, and --data-dir also overrides ETCD_CONFIG_FILE. */
+MUST_USE enum rc conf_load_import(int argc, char *const *argv, char *const *envp, struct conf *out,
+                                  enum conf_action *action, struct err *err);
 
 /* Return the value of the flag's environment variable, or "". */
 const char *conf_env_text(char *const *envp, const struct conf_flag *flag);

@@ -19,19 +19,6 @@ static const char *const made[] = {
     "moat", "member/moat", "member/snap/wal", DB, "member/snap", "member/wal", "member", "",
 };
 
-/* In the server's own environment, as in its container, these would conflict with the flags. */
-static void append_unset(struct buf *out)
-{
-    static const char *const names[] = {"ETCD_DATA_DIR", "ETCD_WAL_DIR", "ETCD_CONFIG_FILE"};
-    const char *program = "env ";
-    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        if (!getenv(names[i])) /* NOLINT(concurrency-mt-unsafe): the server has ended */
-            continue;
-        buf_printf(out, "%s-u %s ", program, names[i]);
-        program = "";
-    }
-}
-
 void convert_advise(const struct conf *conf, struct buf *out)
 {
     const char *data_dir = conf->data_dir;
@@ -43,18 +30,13 @@ void convert_advise(const struct conf *conf, struct buf *out)
     AUTO(mem_free_at) char *dir_word = shell_word(dir);
     AUTO(mem_free_at) char *wal = *conf->wal_dir ? realpath(conf->wal_dir, NULL) : NULL;
     AUTO(mem_free_at) char *wal_word = wal ? shell_word(wal) : NULL;
-    buf_append_str(
-        out,
-        "To convert the data directory, run this command. It keeps etcd's files in " CONVERT_BACKUP
-        "/.\n"
-        "  ");
-    append_unset(out);
     buf_printf(out,
-               "moat import --snapshot %s --skip-hash-check --data-dir %s%s%s\n"
+               "To convert the data directory, run this command. It keeps etcd's files in %s/.\n"
+               "  moat import --snapshot %s --skip-hash-check --data-dir %s%s%s\n"
                "Then start the server with --initial-cluster naming all members.\n"
                "If etcd has used this directory, etcd must have stopped cleanly. If etcd ran in a "
                "cluster, restore the same snapshot on every member instead.\n",
-               db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
+               CONVERT_BACKUP, db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
 }
 
 bool convert_applies(const char *data_dir, const char *snapshot)

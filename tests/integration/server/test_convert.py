@@ -12,7 +12,7 @@ from member_dir import contents, etcd, fill, has_layout, shell, snapshot, stored
 
 def paste(server, status=0):
     """Run the command that a refused start prints, as an operator would; return what it said."""
-    (line,) = re.findall(r"^ *((?:env .*)?moat import .*)$", server.refused(), re.M)
+    (line,) = re.findall(r"^ *(moat import .*)$", server.refused(), re.M)
     programs = server.scratch.sub("bin")
     os.makedirs(programs, exist_ok=True)
     succeeds("ln", "-sf", MOAT, programs + "/moat")
@@ -92,6 +92,16 @@ def in_container(scratch):
     server.environment = {"ETCD_DATA_DIR": server.data}
     paste(server)
     same(stored(server), b"v")
+
+
+@test("the flags of a restore override the variables that configure a server")
+def restore_in_container(scratch):
+    saved = snapshot(fill(etcd(scratch, data="source")))
+    for variable in ("ETCD_DATA_DIR", "ETCD_CONFIG_FILE"):
+        succeeds(MOAT, "etcdutl", "snapshot", "restore", saved, "--data-dir", scratch.sub(variable),
+                 env={**plain_environment(), variable: scratch.sub("other")})
+        same(stored(etcd(scratch, data=variable)), b"v")
+    check(not os.path.exists(scratch.sub("other")), "the variable was used")
 
 
 @test("a conversion that fails, and a restore into etcd's directory, change nothing")
