@@ -1,4 +1,4 @@
-# A container of moat:
+# A container of moat on Debian. "make dist" builds a smaller image with the same settings.
 #
 #     podman build --tag moat .
 #     podman run --publish 127.0.0.1:2379:2379 --volume moat:/var/lib/moat moat
@@ -14,6 +14,10 @@ COPY . /src
 RUN make -C /src deb
 
 FROM debian:12-slim
+# Existing volumes belong to these IDs.
+RUN groupadd --system --gid 101 moat && \
+    useradd --system --uid 100 --gid 101 --key SYS_UID_MIN=100 \
+        --home-dir /var/lib/moat --shell /usr/sbin/nologin moat
 RUN --mount=from=build,source=/src/build/deb,target=/deb \
     apt-get update && \
     apt-get install --yes --no-install-recommends /deb/moat_*.deb && \
@@ -22,8 +26,9 @@ RUN --mount=from=build,source=/src/build/deb,target=/deb \
 # Who may reach it is up to --publish and the container's network.
 ENV ETCD_DATA_DIR=/var/lib/moat \
     ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
-    ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379
-USER moat
+    ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379 \
+    MOAT_IMAGE=moat
+USER 100:101
 VOLUME /var/lib/moat
 EXPOSE 2379
 CMD ["moat", "server"]

@@ -29,7 +29,7 @@ Otherwise the command stays in the foreground, and runs the server as its child.
 and renews certificates, as *moat pki attend* and *moat join --renew* do. SIGINT and SIGTERM stop the server.
 As root without *--dir*, the server runs as the account _moat_ if that account exists.
 
-The command can be the first process of a container. In the image that the _Containerfile_ builds, the default
+The command can be the first process of a container. In the image _moat_, the default
 directories are on the volume _/var/lib/moat_, and *moat server* refuses to create a new server on a volume that
 holds a member. In another image, give *--dir* a volume that the container's account can write to.
 

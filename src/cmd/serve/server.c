@@ -6,6 +6,7 @@
 #include "server/datadir/convert.h"
 #include "server/run/pki_dir.h"
 #include "server/run/server.h"
+#include "setup/node/image.h"
 #include "setup/node/siblings.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@
 static int fail(enum rc rc, const struct err *err)
 {
     struct buf usage = {0};
-    fprintf(stderr, "moat: %s\n", err->text[0] ? err->text : rc_text(rc));
+    fprintf(stderr, "moat: %s\n%s", err->text[0] ? err->text : rc_text(rc), image_advice(err));
     if (rc == RC_MALFORMED)
         conf_usage(&usage);
     cli_print(&usage, stderr);
@@ -52,6 +53,8 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
     if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
         return proxy_run(conf, called, err);
     rc = dir == PROXY_DIR_NEW ? siblings_check_new_data_dir(conf->data_dir, err) : RC_OK;
+    if (rc == RC_OK)
+        rc = image_check_volumes(conf->data_dir, dir == PROXY_DIR_NEW, err);
     if (rc == RC_OK)
         rc = pki_dir_apply(conf, err);
     if (rc != RC_OK)

@@ -8,6 +8,7 @@
 #include "setup/node/config.h"
 #include "setup/node/first_store.h"
 #include "setup/node/host.h"
+#include "setup/node/image.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -163,6 +164,8 @@ static enum rc plan_new_cluster(struct init *c)
     if (rc == RC_OK && untouched)
         rc = preflight_check_existing(n);
     n->plan.adopt = n->plan.adopt && store_exists(n);
+    if (rc == RC_OK)
+        rc = image_check_volumes(n->places.data, !n->plan.adopt, &c->s.err);
     if (rc == RC_OK)
         rc = preflight_check_ports(n);
     if (rc == RC_OK && n->places.system && !n->plan.adopt &&

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'config.c',
   'first_store.c',
   'host.c',
+  'image.c',
   'init.c',
   'join_again.c',
   'join_member.c',

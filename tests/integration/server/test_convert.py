@@ -104,6 +104,22 @@ def restore_in_container(scratch):
     check(not os.path.exists(scratch.sub("other")), "the variable was used")
 
 
+@test("in a container image, no new default data directory is created beside etcd's volume")
+def beside_volume(scratch):
+    root_or_leave_out()
+    os.mkdir(scratch.tmpfs("lib", "size=500m") + "/etcd")
+    restore(scratch, "3.4", "lib/etcd/default.etcd")
+    server = scratch.server()
+    words = ["/var/lib/moat" if word == server.data else word for word in server.command()]
+    server.command = lambda: ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /var/lib && exec "$@"',
+                              scratch.sub("lib"), *words]
+    server.environment = {"MOAT_IMAGE": "moat"}
+    has(server.refused(), "/var/lib/etcd/default.etcd has data", "MOAT_IGNORE_ETCD=1")
+    same(os.listdir(scratch.sub("lib")), ["etcd"])
+    server.environment["MOAT_IGNORE_ETCD"] = "1"
+    server.start()
+
+
 @test("a conversion that fails, and a restore into etcd's directory, change nothing")
 def failed(scratch):
     server = restore(scratch, "3.4", "data")
