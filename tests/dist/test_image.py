@@ -307,8 +307,10 @@ def overlooked(host):
     for path in ("/var/lib/etcd", "/var/lib/etcd/one.etcd", "/default.etcd", "/bitnami/etcd/data"):
         for image in (ETCD, MOAT):
             has(host.refused(f"-v data:{path} {image}"), "in place of etcd", path)
-    for words in (f"{ETCD} etcd --data-dir etcd-data", f"{MOAT} moat init --members 1"):
-        has(host.refused(f"-v data:/etcd-data {words}"), "in place of etcd", "/etcd-data")
+    for path, words in (("/etcd-data", f"{ETCD} etcd --data-dir etcd-data"),
+                        ("/var/lib/etcd", f"{MOAT} moat init --members 1"),
+                        ("/var/lib/moat", ETCD), ("/var/lib/moat/default.etcd", MOAT)):
+        has(host.refused(f"-v data:{path} {words}"), "in place of etcd", path)
     for choice in ("MOAT_IGNORE_ETCD=1", "ETCD_DATA_DIR=/tmp/new"):
         same(host.start(f"-v data:/var/lib/etcd -e {choice} {MOAT}").exec(GET), "")
     same(host.contents("data"), before)

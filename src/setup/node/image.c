@@ -9,9 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
-/* etcd's default is NAME.etcd in the working directory, which differs between its images. */
-#define USUAL_DIRS "/{*etcd*,data,var/etcd,var/lib/{etcd,moat},bitnami/etcd}{,/*.etcd,/data}"
-#define REFUSAL    "refusing to start an empty store in place of etcd: "
+/* etcd's default is NAME.etcd in the working directory, which differs between its images.
+ * Every container has /var/lib/moat, so "." matches that directory only if it is accessible. */
+#define USUAL_DIRS                                                                                 \
+    "/{{*etcd*,data,{var,var/lib,bitnami}/etcd}{,/*.etcd,/data},var/lib/moat/{.,*.etcd,data}}"
+#define REFUSAL "refusing to start an empty store in place of etcd: "
 
 static enum rc check_dir(const char *dir, bool is_own, struct err *err)
 {
