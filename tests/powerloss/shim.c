@@ -295,7 +295,7 @@ EXPORT int close(int fd)
 static int duplicate(int fd, int to)
 {
     enter();
-    int r = (int)(to < 0 ? syscall(SYS_dup, fd) : syscall(SYS_dup2, fd, to));
+    int r = (int)(to < 0 ? syscall(SYS_dup, fd) : syscall(SYS_dup3, fd, to, 0));
     if (r >= 0 && r < FDS_MAX && r != fd && shim.out >= 0)
         shim.fds[r] = shim.fds[fd];
     leave();
@@ -309,6 +309,8 @@ EXPORT int dup(int fd)
 
 EXPORT int dup2(int fd, int to)
 {
+    if (fd == to) /* dup3 refuses this */
+        return syscall(SYS_fcntl, fd, F_GETFD) < 0 ? -1 : to;
     return duplicate(fd, to);
 }
 
@@ -502,9 +504,9 @@ EXPORT int rename(const char *from, const char *to)
     if (from_in != to_in)
         give_up("a rename across the border:", from);
     if (!from_in)
-        return (int)syscall(SYS_rename, from, to);
+        return (int)syscall(SYS_renameat, AT_FDCWD, from, AT_FDCWD, to);
     enter();
-    int r = (int)syscall(SYS_rename, from, to);
+    int r = (int)syscall(SYS_renameat, AT_FDCWD, from, AT_FDCWD, to);
     size_t n = strlen(names) + 1;
     strcpy(names + n, target);
     if (r == 0)
@@ -517,9 +519,9 @@ EXPORT int unlink(const char *path)
 {
     char name[TRACE_PATH_MAX];
     if (!inside(path, name))
-        return (int)syscall(SYS_unlink, path);
+        return (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0);
     enter();
-    int r = (int)syscall(SYS_unlink, path);
+    int r = (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0);
     if (r == 0)
         put_path(TRACE_UNLINK, 0, name);
     leave();
@@ -530,9 +532,9 @@ EXPORT int mkdir(const char *path, mode_t mode)
 {
     char name[TRACE_PATH_MAX];
     if (!inside(path, name))
-        return (int)syscall(SYS_mkdir, path, mode);
+        return (int)syscall(SYS_mkdirat, AT_FDCWD, path, mode);
     enter();
-    int r = (int)syscall(SYS_mkdir, path, mode);
+    int r = (int)syscall(SYS_mkdirat, AT_FDCWD, path, mode);
     if (r == 0)
         put_path(TRACE_MKDIR, 0, name);
     leave();
@@ -551,13 +553,13 @@ static void refuse_path(const char *what, const char *path)
 EXPORT int link(const char *from, const char *to)
 {
     refuse_path("link", to);
-    return (int)syscall(SYS_link, from, to);
+    return (int)syscall(SYS_linkat, AT_FDCWD, from, AT_FDCWD, to, 0);
 }
 
 EXPORT int symlink(const char *from, const char *to)
 {
     refuse_path("symlink", to);
-    return (int)syscall(SYS_symlink, from, to);
+    return (int)syscall(SYS_symlinkat, from, AT_FDCWD, to);
 }
 
 EXPORT int truncate(const char *path, off_t size)
@@ -569,7 +571,7 @@ EXPORT int truncate(const char *path, off_t size)
 EXPORT int rmdir(const char *path)
 {
     refuse_path("rmdir", path);
-    return (int)syscall(SYS_rmdir, path);
+    return (int)syscall(SYS_unlinkat, AT_FDCWD, path, AT_REMOVEDIR);
 }
 
 EXPORT int renameat(int from_dir, const char *from, int to_dir, const char *to)
