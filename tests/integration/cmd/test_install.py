@@ -239,7 +239,7 @@ def with_services(scratch):
     same(files_below(units), {"moat.service", *files_below(debian / "system")})
     has((units / "moat-hub.service").read_text("utf-8"), "ExecStart=/usr/local/bin/moat hub")
     accounts = re.findall(r"(?m)^u (\S+)", (stage / "usr/local/lib/sysusers.d/moat.conf").read_text("ascii"))
-    same(accounts, re.findall(r"account (moat\S*) /", (debian / "moat.postinst").read_text("utf-8")))
+    same(accounts, re.findall(r"account (moat\S*) /", (debian / "functions.sh").read_text("utf-8")))
     homes = (stage / "usr/local/lib/tmpfiles.d/moat.conf").read_text("ascii")
     has(homes, "d /var/lib/moat-backup 0700 moat-backup ", "d /var/lib/moat-backup-drill 0700 ")
     same(install("--remove", **places)[0], 0)

@@ -51,7 +51,7 @@ def other_mistakes(_scratch):
         (["pki", "--dir", "x", "revoek", "--help"], "\trevoke\n"),
         (["pki", "revoek", "--serial", "01"], "\trevoke\n"),
         (["revoke", "root"], "\tpki revoke\n\tpki ssh revoke\n"),
-        (["doctor", "cluster"], "Available commands:\n\tssh\n\ttls\n"),
+        (["doctor", "cluster"], "Available commands:\n\tetcd\n\tssh\n\ttls\n"),
         (["pki", "", "--dir", "x"], 'unknown command ""'),
         (["pki", "--", "revoke", "root"], "the command must come before --"),
         (["help", "recover", "tak"], "\ttake\n"),
