@@ -22,8 +22,9 @@ command only starts the server, and needs no option but *--dir*.
 
 ## With and without systemd
 
-If root runs the command without *--dir*, and systemd has the Debian package's units, *moat init* enables and
+If root runs the command without *--dir*, and systemd has moat's units, *moat init* enables and
 starts _moat.service_, _moat-ca.service_ and _moat-renew@root.timer_. It exits when the cluster is complete.
+If the units are missing, the static program first does what *--install-only* does.
 
 Otherwise the command stays in the foreground, and runs the server as its child. It also serves invitations
 and renews certificates, as *moat pki attend* and *moat join --renew* do. SIGINT and SIGTERM stop the server.
@@ -83,6 +84,10 @@ the next command to run.
 *--no-wait*
 	Under systemd, exit after printing the tokens. _moat-ca.service_ then admits the other members.
 
+*--install-only*
+	Install or upgrade the static program as _/usr/local/bin/moat_, with its units, accounts and sample
+	configurations, and start nothing. Needs root and systemd 239.
+
 *--ssh-url* _URL_, *--ssh-id* _FILE_
 	Connect to the other members through SSH, for example *--ssh-url 'moat-peer@%h'*. Both options are written to
 	_moat.yaml_; see *moat-server*(8). The account that runs the server needs the key and the known hosts.
@@ -138,6 +143,22 @@ A single server in a container:
 ```
 podman run --volume moat:/var/lib/moat --hostname etcd moat \\
     moat init --members 1 --address etcd
+```
+
+Upgrade from a new tarball, one machine at a time:
+
+```
+./moat init --install-only
+systemctl try-restart moat 'moat-*.service'
+```
+
+Remove that installation, keeping data, configuration and accounts:
+
+```
+systemctl stop moat 'moat-*'
+cd /usr/local && rm bin/moat lib/*.d/moat.conf lib/systemd/*/*moat[-.]*
+find /etc/systemd -name 'moat*' -xtype l -delete
+systemctl daemon-reload
 ```
 
 # SEE ALSO

@@ -54,7 +54,7 @@ another user or cluster is never overwritten.
 
 Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only
 while that user is logged in, unless *loginctl enable-linger* is set. Without a timer, the command prints a line for
-*crontab*(5).
+*crontab*(5). Missing units are installed as in *moat-init*(1).
 
 ## Renewal
 

@@ -3,7 +3,7 @@
 const char setup_init_about[] =
     "Creates a cluster with mutual TLS and authentication, and starts its first member. Prints a\n"
     "`moat join` command for each other member, and waits until they have joined.\n\n"
-    "With the Debian package, as root, systemd runs the server. Otherwise the server runs until\n"
+    "As root, with a package or the tarball, systemd runs the server. Otherwise it runs until\n"
     "this command is stopped. Repeat the command to continue after an interruption, or to start\n"
     "the same member again. See moat-init(1).";
 
@@ -30,6 +30,7 @@ const struct flag setup_init_flags[] = {
     {"adopt", FLAG_BOOL, NULL, "keep the data of the single server that ran here before"},
     {"ca-dir", FLAG_STRING, NULL, "directory in which to create the CA"},
     {"dir", FLAG_STRING, NULL, "keep all files in this directory, and use no system service"},
+    {"install-only", FLAG_BOOL, NULL, "only install or upgrade the static program and its units"},
     {"members", FLAG_UINT, "3", "number of members, including this one"},
     {"no-wait", FLAG_BOOL, NULL, "under systemd, exit after printing the tokens"},
     {"passphrase", FLAG_BOOL, NULL, "prompt for a passphrase and encrypt the CA's keys with it"},

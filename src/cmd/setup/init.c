@@ -4,6 +4,7 @@
 #include "cmd/setup/commands.h"
 #include "doctor/machine/takeover.h"
 #include "setup/invite/invitation.h"
+#include "setup/node/install.h"
 
 static enum rc read_passphrase(struct setup *s, bool fresh, struct buf *out)
 {
@@ -12,12 +13,23 @@ static enum rc read_passphrase(struct setup *s, bool fresh, struct buf *out)
     return rc == RC_OK ? RC_OK : err_set(&s->err, rc, "%s", p.err.text);
 }
 
+static int install_only(struct cli *cli)
+{
+    struct setup s = {.cli = cli};
+    for (size_t i = 0; i < cli->flags.n; i++)
+        if (cli->flags.v[i].changed && strcmp(cli->flags.v[i].flag->name, "install-only") != 0)
+            return cli_usage_error(cli, "--install-only accepts no other option");
+    return setup_end(&s, install_services(&s));
+}
+
 int moat_init(struct cli *cli)
 {
     uint64_t members = flag_uint(&cli->flags, "members");
     int64_t valid_s = pki_seconds(cli, "valid");
     if (cli->args.n > 0)
         return cli_usage_error(cli, "init accepts no arguments; to use a token, run `moat join`");
+    if (flag_bool(&cli->flags, "install-only"))
+        return install_only(cli);
     if (members < 1 || members > INIT_MEMBERS_MAX)
         return cli_usage_error(cli, "--members must be between 1 and %d", INIT_MEMBERS_MAX);
     if (valid_s < 1 || valid_s > INVITATION_VALID_S_MAX)

@@ -1,5 +1,6 @@
 #include "core/os/process.h"
 
+#include "core/base/fd.h"
 #include "core/base/metric.h"
 #include "core/base/must.h"
 
@@ -14,6 +15,7 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum rc process_lock_memory(struct err *err)
@@ -41,6 +43,30 @@ static int has_interpreter(struct dl_phdr_info *object, size_t size, void *arg)
 bool process_is_static(void)
 {
     return !dl_iterate_phdr(has_interpreter, NULL);
+}
+
+static bool read_exactly(const char *path, size_t size, struct buf *out)
+{
+    AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    buf_reserve(out, size);
+    out->n = fd >= 0 && read(fd, out->p, size) == (ssize_t)size ? size : 0;
+    return out->n > 0;
+}
+
+bool process_read_program(struct buf *out)
+{
+    struct stat st;
+    return stat("/proc/self/exe", &st) == 0 &&
+           read_exactly("/proc/self/exe", (size_t)st.st_size, out);
+}
+
+bool process_is_own_program(const char *path)
+{
+    AUTO(buf_fini) struct buf own = {0};
+    AUTO(buf_fini) struct buf other = {0};
+    struct stat st;
+    return stat(path, &st) == 0 && process_read_program(&own) && (size_t)st.st_size == own.n &&
+           read_exactly(path, own.n, &other) && slice_eq(buf_slice(&own), buf_slice(&other));
 }
 
 bool process_has_terminal(void)

@@ -18,6 +18,9 @@ MUST_USE enum rc process_lock_memory(struct err *err);
 
 /* Return true if the program is linked statically, as in the release files. */
 bool process_is_static(void);
+/* Read the running program's file into an empty buffer. Returns false and sets errno on failure. */
+bool process_read_program(struct buf *out);
+bool process_is_own_program(const char *path); /* the running program's file, or a copy of it */
 
 /* Return true if the process was started from a terminal, which may later be closed. */
 bool process_has_terminal(void);

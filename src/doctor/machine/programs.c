@@ -1,6 +1,7 @@
 /* Recognizes moat's and etcd's programs, and finds those that are running. */
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "core/os/process.h"
 #include "doctor/machine/inner.h"
 
 #include <dirent.h>
@@ -139,9 +140,8 @@ static bool runs_moat(const struct program *p)
 {
     AUTO(mem_free_at) char *exe = mem_printf("/proc/%d/exe", (int)p->origin.pid);
     char target[PATH_MAX] = "";
-    return os_disk_is_same_file(exe, "/proc/self/exe") ||
-           (readlink(exe, target, sizeof(target) - 1) > 0 &&
-            !strncmp(base_name(target), "moat", 4));
+    return process_is_own_program(exe) || (readlink(exe, target, sizeof(target) - 1) > 0 &&
+                                           !strncmp(base_name(target), "moat", 4));
 }
 
 /* Any user can start such a program under the name etcd, and it then runs as root. */

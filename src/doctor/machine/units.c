@@ -2,6 +2,7 @@
  * settings that the packages of moat and etcd use are understood. */
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/os/process.h"
 #include "doctor/machine/inner.h"
 
 #include <glob.h>
@@ -157,10 +158,10 @@ static void finish(struct unit *u)
     free(words.v);
 }
 
-static bool is_link_to_moat(const char *program)
+static bool is_moat(const char *program)
 {
     AUTO(mem_free_at) char *real = realpath(program, NULL);
-    return real && strcmp(strrchr(real, '/'), "/moat") == 0;
+    return real && (strcmp(strrchr(real, '/'), "/moat") == 0 || process_is_own_program(real));
 }
 
 bool unit_read(const char *name, struct program *out)
@@ -190,7 +191,7 @@ bool unit_read(const char *name, struct program *out)
     finish(&u);
     free(u.env_files.v);
     program_classify(out);
-    o->real_etcd = out->as_etcd && !is_link_to_moat(o->args.v[0]);
+    o->real_etcd = out->as_etcd && !is_moat(o->args.v[0]);
     if (!found)
         origin_fini(o);
     return found;

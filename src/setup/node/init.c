@@ -171,6 +171,8 @@ static enum rc plan_new_cluster(struct init *c)
     if (rc == RC_OK && n->places.system && !n->plan.adopt &&
         n->plan.client_port == PLAN_CLIENT_PORT)
         rc = c->opt->check_no_etcd(&c->s.err);
+    if (rc == RC_OK && n->plan.adopt) /* the service's account opens the data */
+        rc = preflight_install(n);
     if (rc == RC_OK && n->plan.adopt)
         rc = first_store_open(&c->store, n);
     bool had_ca_dir = rc != RC_OK || access(n->plan.ca_dir, F_OK) == 0;
@@ -178,6 +180,8 @@ static enum rc plan_new_cluster(struct init *c)
         rc = make_ca_dir(c);
     if (rc == RC_OK)
         rc = preflight_commit(n);
+    if (rc == RC_OK) /* again, because the CA's account may be new */
+        rc = make_ca_dir(c);
     if (rc != RC_OK && !had_ca_dir)
         (void)rmdir(n->plan.ca_dir);
     if (rc != RC_OK) {

@@ -11,6 +11,7 @@
 #include "core/text/json_write.h"
 #include "core/text/url_split.h"
 #include "core/x509/pkcs8.h"
+#include "setup/node/install.h"
 #include "setup/node/joining.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/places.h"
@@ -46,11 +47,15 @@ static enum rc find_owner(struct user_join *c, const char *name)
     struct account found;
     if (!name)
         return RC_OK;
-    if (!account_look_up(s, name, &found))
+    if (!account_look_up(s, name, &found)) {
+        if (strncmp(name, "moat", 4) == 0 && install_is_needed(s))
+            setup_advise(s, "To create moat's accounts, run: %s init --install-only",
+                         setup_word(s, setup_program(s)));
         return err_set(
             &s->err, RC_NOT_FOUND,
             "there is no account \"%s\" on this machine%s; create it, or correct --owner", name,
             nss_account_hint());
+    }
     if (found.uid == geteuid())
         return RC_OK;
     if (geteuid() != 0) {
@@ -232,6 +237,8 @@ static void keep_renewed(struct user_join *c)
     account_enter(&c->owner);
     (void)!renew_remember(c->dir, &(struct err){0});
     account_leave(&c->owner);
+    if (install_is_needed(c->s) && install_services(c->s) != RC_OK)
+        setup_say("Warning: %s", c->s->err.text);
     systemd_keep_renewed(c->s, c->owner.name ? &c->owner : NULL, c->dir);
 }
 

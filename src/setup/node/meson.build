@@ -1,4 +1,6 @@
-lib = static_library(folder.underscorify(), files(
+install_files = custom_target(output: 'install_files.c', depfile: 'install_files.d',
+  command: [files('../../../tools/embed-services'), '@OUTPUT@', '@DEPFILE@'])
+lib = static_library(folder.underscorify(), install_files, files(
   'account.c',
   'child.c',
   'config.c',
@@ -6,6 +8,7 @@ lib = static_library(folder.underscorify(), files(
   'host.c',
   'image.c',
   'init.c',
+  'install.c',
   'join_again.c',
   'join_member.c',
   'join_user.c',

@@ -6,6 +6,7 @@
 #include "setup/connect/connection.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
+#include "setup/node/install.h"
 #include "setup/node/ports.h"
 #include "setup/node/service.h"
 #include "setup/node/store.h"
@@ -290,6 +291,20 @@ enum rc preflight_require_data(struct node *n)
                    n->plan.name, n->dir, n->places.data);
 }
 
+enum rc preflight_install(struct node *n)
+{
+    if (!install_is_needed(n->s))
+        return RC_OK;
+    if (install_services(n->s) != RC_OK) {
+        setup_advise(n->s, "To run the member in the foreground instead, without a service:");
+        setup_advise(n->s, "  %s", setup_command(n->s, "dir", "/var/lib/moat-member"));
+        return n->s->err.rc;
+    }
+    n->account = account_for_service(n->s, "moat");
+    n->managed = n->account.uid != 0;
+    return check_ssh(n); /* the new account must be able to read the key */
+}
+
 enum rc preflight_commit(struct node *n)
 {
     struct setup *s = n->s;
@@ -300,6 +315,8 @@ enum rc preflight_commit(struct node *n)
         setup_advise(s, "Free some space and repeat the command, or use --dir on another disk.");
         return RC_NO_SPACE;
     }
+    if (preflight_install(n) != RC_OK)
+        return s->err.rc;
     enum rc rc = account_make_dir(&n->account, data, &s->err);
     if (rc == RC_OK && access(data, W_OK | X_OK) != 0)
         rc = err_set(&s->err, rc_of_errno(errno), "cannot write to %s: %s; use another --dir", data,

@@ -24,6 +24,8 @@ MUST_USE enum rc preflight_clear_data(struct node *n);
 /* Fail if a member that has been set up has no data. It must not start again without it. */
 MUST_USE enum rc preflight_require_data(struct node *n);
 
+/* Install the services if they are needed and missing. preflight_commit includes this. */
+MUST_USE enum rc preflight_install(struct node *n);
 /* Check the SSH settings and the free space, create the data directory, and store the plan as
  * PLAN_BEGUN. Unless the plan adopts the data, this includes preflight_clear_data. */
 MUST_USE enum rc preflight_commit(struct node *n);

@@ -1,6 +1,7 @@
 #include "setup/node/service.h"
 
 #include "core/os/notify.h"
+#include "core/os/process.h"
 #include "setup/node/child.h"
 #include "setup/node/ports.h"
 #include "setup/node/removal.h"
@@ -150,6 +151,9 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
 {
     if (n->managed)
         return RC_OK;
+    if (process_is_static() && !*n->s->options.dir && getpid() != 1)
+        setup_say("Nothing starts this member after a reboot: only a setup by root under systemd "
+                  "creates a service. Add the command below to your init system.");
     setup_say("The server runs until you stop this command. To start it again, run: %s",
               plan_start_command(n->s, &n->plan, n->places.dir));
     (void)!notify_send(NOTIFY_READY);

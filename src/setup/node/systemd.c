@@ -5,12 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define ARGUMENTS_MAX    12
 #define OUTPUT_BYTES_MAX 16384 /* further output of a program is dropped */
+#define OLDEST_SYSTEMD   239 /* introduced @system-service, without which the units allow no call */
 #define RENEW_ENV_DIR    "/etc/moat/renew"
 
 static void read_output(int fd, struct buf *out)
@@ -41,24 +43,27 @@ static bool run(struct setup *s, const char *line, struct buf *out)
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&files, ends[1], STDERR_FILENO);
-    bool started = posix_spawnp(&pid, argv[0], &files, NULL, argv, environ) == 0;
+    int error = posix_spawnp(&pid, argv[0], &files, NULL, argv, environ);
+    if (error)
+        buf_append_str(out,
+                       error == ENOENT ? "the program is not installed" : strerrordesc_np(error));
     posix_spawn_file_actions_destroy(&files);
     close(ends[1]);
     read_output(ends[0], out);
     close(ends[0]);
-    while (started && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+    while (!error && waitpid(pid, &status, 0) < 0 && errno == EINTR)
         ;
     return status == 0;
 }
 
-static bool is_booted(void)
+bool systemd_is_booted(void)
 {
     return access("/run/systemd/system", F_OK) == 0; /* sd_booted(3) */
 }
 
 bool systemd_has_unit(struct setup *s, const char *unit)
 {
-    return is_booted() && systemd_try(s, setup_text(s, "cat %s", unit));
+    return systemd_is_booted() && systemd_try(s, setup_text(s, "cat %s", unit));
 }
 
 bool systemd_try(struct setup *s, const char *arguments)
@@ -69,11 +74,29 @@ bool systemd_try(struct setup *s, const char *arguments)
 
 enum rc systemd_run(struct setup *s, const char *arguments)
 {
+    return systemd_run_tool(s, setup_text(s, "systemctl %s", arguments));
+}
+
+enum rc systemd_run_tool(struct setup *s, const char *line)
+{
     AUTO(buf_fini) struct buf out = {0};
-    if (run(s, setup_text(s, "systemctl %s", arguments), &out))
+    if (run(s, line, &out))
         return RC_OK;
-    return err_set(&s->err, RC_IO, "`systemctl %s` failed: %s", arguments,
+    return err_set(&s->err, RC_IO, "`%s` failed: %s", line,
                    arena_string(&s->arena, slice_before(buf_slice(&out), '\n')));
+}
+
+enum rc systemd_check_requirements(struct setup *s)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    if (!run(s, "systemctl show -p Version", &out))
+        return err_set(&s->err, RC_IO, "cannot reach systemd; check `systemctl status`");
+    const char *text = arena_string(&s->arena, buf_slice(&out));
+    long version = strtol(text + strcspn(text, "0123456789"), NULL, 10);
+    if (version < OLDEST_SYSTEMD)
+        return err_set(&s->err, RC_UNSUPPORTED, "the services need systemd %d or later, not %ld",
+                       OLDEST_SYSTEMD, version);
+    return systemd_run_tool(s, "systemd-sysusers --version");
 }
 
 void systemd_advise_log(struct setup *s, const char *unit)
@@ -118,8 +141,9 @@ void systemd_keep_renewed(struct setup *s, const struct account *owner, const ch
     struct account root;
     if (!owner && geteuid() == 0 && account_look_up(s, "0", &root))
         owner = &root;
-    if (geteuid() == 0 ? owner && enable_system_timer(s, owner, dir)
-                       : is_booted() && systemd_try(s, "--user enable --now moat-renew.timer"))
+    if (geteuid() == 0
+            ? owner && enable_system_timer(s, owner, dir)
+            : systemd_is_booted() && systemd_try(s, "--user enable --now moat-renew.timer"))
         return;
     bool other = owner && owner->uid != geteuid();
     setup_say("To renew the certificate automatically, add this line with `crontab %s-e`:",

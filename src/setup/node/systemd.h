@@ -1,9 +1,10 @@
-/* systemd - starts and stops the package's units with systemctl. */
+/* systemd - starts and stops moat's units with systemctl. */
 #ifndef MOAT_SETUP_NODE_SYSTEMD_H
 #define MOAT_SETUP_NODE_SYSTEMD_H
 
 #include "setup/node/account.h"
 
+bool systemd_is_booted(void);
 /* Return true if systemd runs this machine and the system unit is installed. */
 bool systemd_has_unit(struct setup *s, const char *unit);
 
@@ -11,6 +12,9 @@ bool systemd_has_unit(struct setup *s, const char *unit);
 bool systemd_try(struct setup *s, const char *arguments);
 /* The same, but a failure sets s->err, with systemctl's own message. */
 MUST_USE enum rc systemd_run(struct setup *s, const char *arguments);
+MUST_USE enum rc systemd_run_tool(struct setup *s, const char *line); /* for any other program */
+/* Fail unless this machine's systemd can run the units and create their accounts. */
+MUST_USE enum rc systemd_check_requirements(struct setup *s);
 
 /* Add the last lines of a unit's journal to the advice. */
 void systemd_advise_log(struct setup *s, const char *unit);

@@ -1,5 +1,6 @@
 foreach name : [
   'host',
+  'install',
   'plan',
 ]
   test(folder / name,
