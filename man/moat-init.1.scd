@@ -86,7 +86,7 @@ the next command to run.
 
 *--install-only*
 	Install or upgrade the static program as _/usr/local/bin/moat_, with its units, accounts and sample
-	configurations, and start nothing. Needs root and systemd 239.
+	configurations (except _moat.yaml_), and start nothing. Needs root and systemd 239.
 
 *--ssh-url* _URL_, *--ssh-id* _FILE_
 	Connect to the other members through SSH, for example *--ssh-url 'moat-peer@%h'*. Both options are written to

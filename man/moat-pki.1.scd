@@ -141,7 +141,7 @@ the cluster as the user *moat-ca*, opens no port, and does the following:
 *pki attend* runs on any machine that has the CA directory and reaches the members' client URLs. It waits for a cluster
 that is down. Several attendants can use one directory at the same time. The log goes to standard error, as JSON with
 *-w json*. Its events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
-The Debian package runs it as moat-ca.service.
+systemd runs it as moat-ca.service.
 
 *pki revoke*, *pki crl* and *pki renew* publish their result themselves. If the cluster cannot be reached, they say so and
 exit with 1; the change is stored, and the next attendant publishes it. Revoking a member also revokes its user

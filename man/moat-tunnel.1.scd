@@ -221,7 +221,7 @@ The remote command's status, 255 on error, or 0 when SIGTERM, SIGINT or SIGHUP e
 
 # SERVICE
 
-The Debian package has the template unit *moat-tunnel@*_NAME_*.service*, which runs *moat tunnel -N* with
+moat has the template unit *moat-tunnel@*_NAME_*.service*, which runs *moat tunnel -N* with
 the destination _NAME_. Root's *tunnel status* also lists these tunnels. See docs/howto/hub.md.
 
 /etc/moat/tunnels/_NAME_.conf
