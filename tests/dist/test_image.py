@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 from containers import ADDRESS
-from harness import WAIT_S, LeftOut, check, has, peer, run, same, test, wait_for
+from harness import WAIT_S, LeftOut, check, has, optional, peer, run, same, test, wait_for
 from previous_release import LATEST, PREVIOUS, require
 
 VERSION = re.search(r"^  version: '(.*)',", Path("meson.build").read_text("utf-8"), re.M)[1]
@@ -45,7 +45,8 @@ def make_image(host, name, programs, setup="", instructions=()):
 
 
 def real_etcd(host):
-    return make_image(host, "real-etcd", [peer("etcd-3.7/etcd"), peer("etcd-3.7/etcdctl")], "",
+    programs = [peer(f"etcd-3.7/{name}", f"etcd-3.4/{name}") for name in ("etcd", "etcdctl")]
+    return make_image(host, "real-etcd", programs, "",
                       ['CMD ["etcd"]', "ENV ETCD_HEARTBEAT_INTERVAL=10 ETCD_ELECTION_TIMEOUT=100"])
 
 
@@ -254,7 +255,7 @@ def init_and_join(host):
 
 @test("the volumes of moat server 0.2.0 and 0.3.0 keep working")
 def old_server(host):
-    for program in (PREVIOUS, LATEST):
+    for program in filter(None, (optional(require, PREVIOUS), LATEST)):
         old = containerfile_image(host, program)
         fill(host.start(f"-v {old}:/var/lib/moat {old}"), "moat ctl")
         expect_value(host.start(f"-v {old}:/var/lib/moat {MOAT}"))
