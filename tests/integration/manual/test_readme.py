@@ -8,7 +8,7 @@ from invited import Local, tokens_of
 @test("the README's three commands give an ordinary user a cluster that requires a certificate")
 def readme(scratch):
     cluster = Local(scratch)
-    first, *others = blocks("README.md", "moat")[0].text.splitlines()
+    first, *others = blocks("README.md", "Create a cluster")[0].text.splitlines()
     same(len(others), 2)
     for line, token in zip(others, tokens_of(cluster.start(first), 2)):
         cluster.start(line.replace("TOKEN", token))
