@@ -91,7 +91,7 @@ static void test_cached_reads_find_what_lmdb_finds(void **state)
     assert_int_equal(fill(p, ROWS, 200, 9000), RC_OK);
     for (unsigned first = 0; first < ROWS; first += 1000)
         assert_int_equal(unfill(p, first, 1 + first / 50), RC_OK);
-    assert_true(store_in(p)->keys.record.depth >= 3);
+    assert_true(store_in(p)->keys.record.depth >= (lmdb_page_bytes() == 4096 ? 3 : 2));
     same_as_lmdb(p, 499);
 }
 

@@ -45,7 +45,7 @@ static void a_healthy_file_passes(void **state)
     struct dbfile f = {0};
     made(p);
     assert_int_equal(judge(p, &f), RC_OK);
-    assert_int_equal(f.page_bytes, sysconf(_SC_PAGESIZE));
+    assert_int_equal(f.page_bytes, lmdb_page_bytes());
     assert_int_equal(f.size, size_of_file(p->path));
     assert_true((f.last_page + 1) * f.page_bytes >= 2000 * 300);
 }
@@ -89,7 +89,7 @@ static void a_file_cut_short_is_refused(void **state)
         says(p, "is truncated");
     }
     assert_int_equal(place_open(p), RC_CORRUPT);
-    uint64_t header = 2 * (uint64_t)sysconf(_SC_PAGESIZE);
+    uint64_t header = 2 * lmdb_page_bytes();
     for (uint64_t n = header - 1; n > 0; n -= n > 4096 ? 97 : 1) {
         assert_int_equal(truncate(p->path, (off_t)n), 0);
         assert_int_equal(judge(p, &f), RC_CORRUPT);
@@ -191,7 +191,7 @@ static void damaged_header_pages_are_named(void **state)
     uint8_t before[8];
     uint8_t after[8];
     made(p);
-    uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    uint64_t page = lmdb_page_bytes();
     for (uint64_t which = 0; which < 2; which++) {
         for (size_t i = 0; i < ARRAY_LEN(damages); i++) {
             const struct damage *d = &damages[i];

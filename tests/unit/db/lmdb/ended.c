@@ -19,7 +19,7 @@ ssize_t write_at(int fd, const void *bytes, size_t n, off_t at)
     static ssize_t (*real)(int, const void *, size_t, off_t);
     if (!real)
         *(void **)&real = dlsym(RTLD_NEXT, "pwrite");
-    if (!full || at >= 2 * sysconf(_SC_PAGESIZE))
+    if (!full || at >= 2 * (off_t)lmdb_page_bytes())
         return real(fd, bytes, n, at);
     errno = ENOSPC;
     return -1;

@@ -279,3 +279,9 @@ uint64_t size_of_file(const char *path)
     assert_int_equal(stat(path, &st), 0);
     return (uint64_t)st.st_size;
 }
+
+size_t lmdb_page_bytes(void)
+{
+    size_t machine = (size_t)sysconf(_SC_PAGESIZE);
+    return machine < DBFILE_PAGE_BYTES_MAX ? machine : DBFILE_PAGE_BYTES_MAX;
+}

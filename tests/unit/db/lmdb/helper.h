@@ -71,5 +71,7 @@ void says(const struct place *p, const char *part);
 void write_file(const char *path, const void *bytes, size_t n);
 void poke_file(const char *path, uint64_t at, const void *bytes, size_t n);
 uint64_t size_of_file(const char *path);
+/* The page size of a database that is created on this machine. */
+size_t lmdb_page_bytes(void);
 
 #endif

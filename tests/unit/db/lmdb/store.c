@@ -361,7 +361,7 @@ static void used_bytes_are_exact(void **state)
     uint64_t free_n;
     uint64_t last;
     free_pages(p->path, &free_n, &last);
-    assert_int_equal(st.used_bytes / (uint64_t)sysconf(_SC_PAGESIZE), last + 1 - free_n);
+    assert_int_equal(st.used_bytes / lmdb_page_bytes(), last + 1 - free_n);
     assert_int_equal(place_open(p), RC_OK);
     struct storage_stats again;
     storage_stats(p->s, &again);

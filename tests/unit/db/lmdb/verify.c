@@ -147,7 +147,7 @@ struct sample {
 static void make_sample(struct place *p, struct sample *s, struct rng *rng, bool digests)
 {
     s->model = (struct model){0};
-    s->page = (size_t)sysconf(_SC_PAGESIZE);
+    s->page = lmdb_page_bytes();
     (void)unlink(p->path);
     place_reopen(p);
     if (digests)
