@@ -51,6 +51,10 @@ make_base()
     rm -rf --one-file-system "$work/base"
     mkdir "$work/base"
     tar -xf "$work/bare.tar" -C "$work/base"
+    # The machines share this kernel, and must not configure it.
+    for unit in binfmt modules-load sysctl; do
+        ln -s /dev/null "$work/base/etc/systemd/system/systemd-$unit.service"
+    done
     chroot "$work/base" apt-get -qq update
 }
 
