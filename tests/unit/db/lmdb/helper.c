@@ -285,3 +285,8 @@ size_t lmdb_page_bytes(void)
     size_t machine = (size_t)sysconf(_SC_PAGESIZE);
     return machine < DBFILE_PAGE_BYTES_MAX ? machine : DBFILE_PAGE_BYTES_MAX;
 }
+
+size_t scaled(size_t bytes)
+{
+    return bytes * (lmdb_page_bytes() / 4096);
+}

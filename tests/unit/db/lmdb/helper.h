@@ -73,5 +73,7 @@ void poke_file(const char *path, uint64_t at, const void *bytes, size_t n);
 uint64_t size_of_file(const char *path);
 /* The page size of a database that is created on this machine. */
 size_t lmdb_page_bytes(void);
+/* The size that fills as many of those pages as `bytes` fills pages of 4 KiB. */
+size_t scaled(size_t bytes);
 
 #endif

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define ROWS  600u
-#define VALUE 9000u
+#define VALUE scaled(9000)
 
 static uint64_t blocks_of(const char *path)
 {
@@ -57,7 +57,7 @@ static void what_is_deleted_takes_no_disk(void **state)
     assert_true(st.file_bytes > 5 * st.used_bytes);
     shrink(p);
     storage_stats(p->s, &st);
-    assert_true(st.file_bytes < st.used_bytes + st.used_bytes / 10 + 65536);
+    assert_true(st.file_bytes < st.used_bytes + st.used_bytes / 10 + scaled(65536));
     assert_true(blocks_of(p->path) < before / 2);
     has_from(p->s, ROWS - 50);
 }

@@ -6,6 +6,7 @@
 #include "db/lmdb/impl.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
@@ -20,14 +21,17 @@ static bool set_disk(struct place *p, const char *options, bool again)
 static void a_full_disk_is_no_space_and_passes(void **state)
 {
     struct place *p = *state;
-    if (!set_disk(p, "size=8m", false))
+    char size[32];
+    (void)snprintf(size, sizeof(size), "size=%zum", scaled(8));
+    p->opt.room_bytes = scaled(p->opt.room_bytes);
+    if (!set_disk(p, size, false))
         skip(); /* needs the right to mount */
     assert_int_equal(place_open(p), RC_OK);
     struct storage_stats st;
     unsigned n = 0;
     unsigned warned_at = 0;
     enum rc rc;
-    while ((rc = fill(p, n, 100, 1000)) == RC_OK) {
+    while ((rc = fill(p, n, 100, scaled(1000))) == RC_OK) {
         n += 100;
         storage_stats(p->s, &st);
         if (st.room_low && !warned_at)
@@ -36,14 +40,14 @@ static void a_full_disk_is_no_space_and_passes(void **state)
     assert_int_equal(rc, RC_NO_SPACE);
     assert_true(n > 4000);
     assert_in_range(warned_at, 100, n - 500); /* the warning came with room still in hand */
-    assert_int_equal(fill(p, n, 100, 1000), RC_NO_SPACE);
+    assert_int_equal(fill(p, n, 100, scaled(1000)), RC_NO_SPACE);
     for (unsigned i = 0; i < n / 2; i += 4) /* a small batch still fits into what is in hand */
         assert_int_equal(unfill(p, i, 4), RC_OK);
     for (unsigned i = 0; i < 1000; i++) /* pages set free are used again, the disk being full */
-        assert_int_equal(fill(p, n + i, 1, 1000), RC_OK);
+        assert_int_equal(fill(p, n + i, 1, scaled(1000)), RC_OK);
     n += 1000;
-    assert_true(set_disk(p, "size=64m", true));
-    assert_int_equal(fill(p, n, 1000, 1000), RC_OK);
+    assert_true(set_disk(p, "size=512m", true));
+    assert_int_equal(fill(p, n, 1000, scaled(1000)), RC_OK);
     storage_stats(p->s, &st);
     assert_false(st.room_low);
     place_reopen(p);

@@ -268,15 +268,15 @@ static void a_sync_without_room_is_final(void **state)
 static void a_full_map_leaves_all_as_it_was_and_deleting_cures_it(void **state)
 {
     struct place *p = *state;
-    p->opt.map_bytes = 1u << 20;
+    p->opt.map_bytes = scaled(1u << 20);
     p->opt.room_bytes = 4096;
     assert_int_equal(place_open(p), RC_OK);
     struct storage_stats st;
     storage_stats(p->s, &st);
-    assert_int_equal(st.map_bytes, 1u << 20);
+    assert_int_equal(st.map_bytes, scaled(1u << 20));
     unsigned n = 0;
     enum rc rc;
-    while ((rc = fill(p, n, 100, 1000)) == RC_OK)
+    while ((rc = fill(p, n, 100, scaled(1000))) == RC_OK)
         n += 100;
     assert_int_equal(rc, RC_NO_SPACE);
     assert_true(n >= 500); /* most of the map was put to use */
@@ -284,10 +284,10 @@ static void a_full_map_leaves_all_as_it_was_and_deleting_cures_it(void **state)
     struct slice got;
     assert_int_equal(storage_get(p->s, TABLE_KEY, filled_key(n - 1, key), &got), RC_OK);
     assert_int_equal(storage_get(p->s, TABLE_KEY, filled_key(n, key), &got), RC_NOT_FOUND);
-    assert_int_equal(fill(p, n, 100, 1000), RC_NO_SPACE); /* and may be tried again */
+    assert_int_equal(fill(p, n, 100, scaled(1000)), RC_NO_SPACE); /* and may be tried again */
     for (unsigned i = 0; i < n / 2; i += 50)
         assert_int_equal(unfill(p, i, 50), RC_OK);
-    assert_int_equal(fill(p, n, 100, 1000), RC_OK);
+    assert_int_equal(fill(p, n, 100, scaled(1000)), RC_OK);
     place_reopen(p);
     assert_int_equal(storage_get(p->s, TABLE_KEY, filled_key(n + 99, key), &got), RC_OK);
     assert_int_equal(storage_get(p->s, TABLE_KEY, filled_key(0, key), &got), RC_NOT_FOUND);
