@@ -11,7 +11,7 @@ moat-import - create a data directory from etcd's data
 # DESCRIPTION
 
 *moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from
-moat. Give *moat import* the *moat-server*(8) flags with which you will start the server; they override *ETCD\_* variables. A damaged
+moat. Give *moat import* the *moat-server*(8) flags with which you will start the server. With *--data-dir*, they override *ETCD\_* variables. A damaged
 snapshot is rejected. Except with *--v2*, the data directory must not already contain moat's data.
 
 # OPTIONS

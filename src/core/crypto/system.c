@@ -5,6 +5,7 @@
 
 #include <openssl/err.h>
 #include <openssl/x509.h>
+#include <string.h>
 #include <unistd.h>
 
 void system_ignore_openssl_config(void)
@@ -33,12 +34,10 @@ const char *system_ca_file(void)
 
 void system_load_cas(X509_STORE *store)
 {
-    const char *file = system_ca_file();
-    X509_LOOKUP *directory = X509_STORE_add_lookup(store, X509_LOOKUP_hash_dir());
-    must(directory);
+    const char *file = secure_getenv("SSL_CERT_FILE") ? NULL : system_ca_file();
     /* If these fail, no CA is trusted, and the verification reports that. */
-    (void)X509_LOOKUP_add_dir(directory, NULL, X509_FILETYPE_DEFAULT);
-    if (file)
+    (void)X509_STORE_set_default_paths(store);
+    if (file && strcmp(file, X509_get_default_cert_file()) != 0)
         (void)X509_STORE_load_file(store, file);
     ERR_clear_error();
 }

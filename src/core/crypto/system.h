@@ -12,7 +12,8 @@ void system_ignore_openssl_config(void);
  * that is readable. Returns NULL if there is none. */
 const char *system_ca_file(void);
 
-/* Trust that bundle, and the CAs in SSL_CERT_DIR or OpenSSL's default directory. */
+/* Trust that bundle, and the CAs in SSL_CERT_DIR or OpenSSL's default directory. As in OpenSSL, an
+ * empty SSL_CERT_FILE means no bundle. */
 void system_load_cas(struct x509_store_st *store);
 
 #endif

@@ -230,14 +230,25 @@ static enum rc set_variable(const struct variable *var, struct conf_values *valu
     return RC_OK;
 }
 
+/* An import into another directory than the server's must not use the server's WAL directory. */
+static bool is_overridden(const struct conf_flag *flag, char *const *envp,
+                          struct conf_values *values)
+{
+    const char *servers = conf_env_text(envp, conf_flag_find(SLICE_LIT("data-dir")));
+    return conf_values_at(values, flag)->origin == CONF_FROM_FLAG ||
+           (strcmp(flag->name, "wal-dir") == 0 && *servers &&
+            conf_values_given(values, "data-dir") &&
+            strcmp(servers, conf_values_text(values, "data-dir")) != 0);
+}
+
 enum rc conf_read_env(char *const *envp, struct conf_values *values, struct err *err)
 {
     struct variable var;
     enum rc rc = values->import ? RC_OK : check_conflicts(envp, values, err);
-    for (; rc == RC_OK && *envp; envp++) {
-        if (!variable_parse(*envp, &var))
-            check_foreign_variable(*envp, values);
-        else if (!var.flag || conf_values_at(values, var.flag)->origin != CONF_FROM_FLAG)
+    for (char *const *at = envp; rc == RC_OK && *at; at++) {
+        if (!variable_parse(*at, &var))
+            check_foreign_variable(*at, values);
+        else if (!values->import || !var.flag || !is_overridden(var.flag, envp, values))
             rc = set_variable(&var, values, err);
     }
     return rc == RC_OK ? conf_values_check_misspelled(values, err) : rc;

@@ -11,19 +11,20 @@
 
 /* etcd's default is NAME.etcd in the working directory, which differs between its images.
  * Every container has /var/lib/moat, so "." matches that directory only if it is accessible. */
-#define USUAL_DIRS                                                                                 \
-    "/{{*etcd*,data,{var,var/lib,bitnami}/etcd}{,/*.etcd,/data},var/lib/moat/{.,*.etcd,data}}"
-#define REFUSAL "refusing to start an empty store in place of etcd: "
+#define USUAL_DIRS "/{{*etcd*,data,{var,var/lib,bitnami}/etcd}{,/*},var/lib/moat/{.,*.etcd,data}}"
+#define REFUSAL    "refusing to start an empty store in place of etcd: "
 
 static enum rc check_dir(const char *dir, bool is_own, struct err *err)
 {
     AUTO(mem_free_at) char *store = mem_printf("%s/member/snap", dir);
     bool has_data = access(store, F_OK) == 0;
-    if (!has_data && errno == EACCES)
-        return err_set(err, RC_PERMISSION,
-                       REFUSAL "%s may have etcd's data, and user %u has no permission to read it. "
-                               "Run the container as the owner of the files (--user)",
-                       dir, geteuid());
+    if (!has_data && errno == EACCES && !strstr(dir, "/lost+found"))
+        return err_set(
+            err, RC_PERMISSION,
+            REFUSAL
+            "%s may have etcd's data, and user %u has no permission to read it. "
+            "Run the container as the owner of the files (--user), or set MOAT_IGNORE_ETCD=1",
+            dir, geteuid());
     if (!has_data || is_own)
         return RC_OK;
     return err_set(err, RC_EXISTS,

@@ -148,8 +148,8 @@ def system_cas(scratch):
                "openssl_conf=a\n[a]\nproviders=b\n[b]\nc=c\n[c]\nmodule=/module.so\nactivate=1\n")
     has(root.run(put, fails=True), "this system has no CA bundle")
     shutil.copy(certificates.file("server.pem"), root.path)
-    for name in ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem",
-                 "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem"):
+    for name in ("/etc/ssl/certs/ca-certificates.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
+                 "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"):
         shutil.copy(certificates.file("ca.pem"), root.file(name))
         root.run(put)
         root.run(f"doctor tls --endpoint {server.url}")
@@ -157,7 +157,7 @@ def system_cas(scratch):
         root.file(name).rename(root.file("/chosen.pem"))
     root.run(put, SSL_CERT_FILE="/chosen.pem")
     root.file("/chosen.pem").rename(root.file("/etc/ssl/cert.pem"))
-    has(root.run(put, fails=True, SSL_CERT_FILE="/chosen.pem"), "not trusted")
+    has(root.run(put, fails=True, SSL_CERT_FILE=""), "not trusted")
 
 
 @test("local time comes from TZ or /etc/localtime, and a missing zone is reported", tier=TIER)
@@ -194,7 +194,7 @@ def hub(scratch):
     dns = Names(scratch, {"dns.example": {"A": ["127.0.0.1"]}})
     root.write("/etc/resolv.conf", f"nameserver {dns.address}\n")
     port, local = free_port(), free_port()
-    daemon = root.start(f"hub -De -f /etc/hub.conf --state-dir /state --strict-openssh -p {port}", "listening")
+    daemon = root.start(f"hub -De -f /etc/hub.conf --state-dir /hub --strict-openssh -p {port}", "listening")
     daemon.logs("seccomp=1")
     tunnel = f"tunnel -v -N -i /etc/key -o UserKnownHostsFile=/etc/known_hosts --reconnect=false -p {port}"
     root.start(f"{tunnel} -L {local}:dns.example:{port} tenant@localhost", "listening")

@@ -99,7 +99,8 @@ def restore_in_container(scratch):
     saved = snapshot(fill(etcd(scratch, data="source")))
     for variable in ("ETCD_DATA_DIR", "ETCD_CONFIG_FILE"):
         succeeds(MOAT, "etcdutl", "snapshot", "restore", saved, "--data-dir", scratch.sub(variable),
-                 env={**plain_environment(), variable: scratch.sub("other")})
+                 env={**plain_environment(), variable: scratch.sub("other"),
+                      "ETCD_DATA_DIR": scratch.sub("other"), "ETCD_WAL_DIR": scratch.sub("other/wal")})
         same(stored(etcd(scratch, data=variable)), b"v")
     check(not os.path.exists(scratch.sub("other")), "the variable was used")
 
