@@ -78,7 +78,6 @@ soak: setup ## run the long tests: every tier with many seeds, all proofs, sanit
 	@tests/differential/ssh/run --cases 2000
 	@tests/planted/run
 	@tools/check format deb tidy asan sanitized tsan
-	@$(MAKE) --no-print-directory test-dist TIER=ci
 	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
 	@tools/clients
 	@tests/clients/run
@@ -87,6 +86,7 @@ soak: setup ## run the long tests: every tier with many seeds, all proofs, sanit
 	@MOAT_TIER=ci tests/integration/run --under-load 10
 	@MOAT_TIER=ci tests/integration/run --slow-disk
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
+	@$(MAKE) --no-print-directory test-dist TIER=ci
 
 install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
 	@$(call ninja,$(program) $(if $(wildcard man/*.scd),man))
@@ -104,12 +104,15 @@ test-deb: setup ## test the Debian packages on minimal Debian machines under sys
 	@tools/deb
 	@tests/deb/run
 
-dist: packages := dist
-dist: setup ## write the release files for amd64 and arm64 to build/dist: tarballs, packages and images
+# These two call tools/setup themselves, because make runs the target "setup" for only one set of packages.
+dist: ## write the release files for amd64 and arm64 to build/dist: tarballs, packages and images
+	@tools/setup dist
 	@tools/dist/build
 
-test-dist: packages := test-dist
-test-dist: build dist ## test the release files; requires root: make test-dist ONLY='image packages'
+test-dist: ## test the release files; requires root: make test-dist ONLY='image packages'
+	@test "$$(id -u)" -eq 0 || { echo "These tests require root. Run: sudo make test-dist"; exit 1; }
+	@tools/setup test-dist
+	@$(MAKE) --no-print-directory build dist
 	@$(call ninja,all)
 	@MOAT_TIER=$(TIER) tools/peers $(if $(filter test,$(TIER)),--debian)
 	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))

@@ -19,4 +19,4 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       runner: ubuntu-24.04-arm
-      command: make test
+      command: make test && make test TIER=ci ONLY=empty_root
