@@ -22,12 +22,17 @@ create_accounts()
     getent passwd moat-tunnel >/dev/null || account moat-tunnel /var/lib/moat-tunnel
 }
 
-# The check prints the reason. An earlier package may have left the service waiting for etcd's port.
+# An earlier package may have left the service waiting for etcd's port. An active service owns that port.
 disable_beside_etcd()
 {
-    PATH=/usr/bin moat doctor etcd || [ $? != 1 ] || {
-        rm -f /etc/systemd/system/multi-user.target.wants/moat.service
+    if [ -d /run/systemd/system ] && systemctl --quiet is-active moat.service; then return; fi
+    reason=$(PATH=/usr/bin moat doctor etcd 2>&1) || [ $? != 1 ] || {
+        rm -fv /etc/systemd/system/multi-user.target.wants/moat.service
         [ ! -d /run/systemd/system ] || systemctl --quiet stop moat.service || true
+        echo "moat is installed, but moat.service is disabled and stopped."
+        sed 's/^Error:/moat is/; s, docs/, /usr/share/doc/moat/docs/,' <<END
+$reason
+END
     }
 }
 

@@ -13,6 +13,7 @@ job()
     check "$format: the service starts empty if the operator asks for that" deliberate
     check "$format: with etcd's data, the service starts, and the masked etcd does not" migrated
     check "$format: moat-etcd installs once etcd is removed, and etcd's data remains" replaced_etcd
+    check "$format: an upgrade does not mistake the running service for etcd" own_port
 }
 
 # add PACKAGE - install or upgrade to a package in /opt of the machine a.
@@ -40,6 +41,9 @@ beside()
     install a etcd-server etcd-client
     said=$(add moat 2>&1)
     says "$refusal" echo "$said"
+    says "moat is installed, but moat.service is disabled" echo "$said"
+    not says Error echo "$said"
+    on a test -f "$(echo "$said" | grep -o '/usr/[^ ]*etcd.md')"
     says disabled on a systemctl is-enabled moat
     is_down
     on a moat ctl put greeting hello
@@ -91,7 +95,9 @@ deliberate()
 
 migrated()
 {
-    on a systemctl mask etcd
+    on a cp /lib/systemd/system/etcd.service /etc/systemd/system
+    sed -n '/ UNIT=/p; /"systemctl disable --now etcd/,/mask etcd"/p' docs/howto/migrate-from-etcd.md |
+        sed 's/ssh [^ ]*/sh -c/' | on a sh -e
     on a mv /var/lib/moat/moat /var/lib/moat/moat.old
     on a moat import --snapshot /root/etcd.db --data-dir /var/lib/moat
     on a chown -R moat: /var/lib/moat/moat
@@ -111,5 +117,22 @@ replaced_etcd()
     add moat-etcd
     [ "$(on a readlink -f /usr/bin/etcd)" = /usr/bin/moat ]
     on a test -s /var/lib/etcd/default/member/snap/db
+    has_greeting
+}
+
+# The check cannot see the data, which is mounted only for the service.
+own_port()
+{
+    on a systemctl stop moat
+    on a sh -ec 'rm -r /var/lib/etcd; mkdir /srv/data /etc/systemd/system/moat.service.d
+        sed -i "s,^data-dir:.*,data-dir: /srv/data," /etc/moat/moat.yaml'
+    printf '[Service]\nBindPaths=/var/lib/moat:/srv/data\n' | on a tee /etc/systemd/system/moat.service.d/a.conf
+    on a systemctl daemon-reload
+    on a systemctl start moat
+    case $format in
+    deb) on a dpkg --install /opt/next.deb ;;
+    rpm) on a rpm --upgrade --replacepkgs /opt/next.rpm ;;
+    esac
+    on a systemctl is-enabled moat
     has_greeting
 }

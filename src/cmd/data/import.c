@@ -3,6 +3,7 @@
 #include "cmd/common/cmd.h"
 #include "etcd/conf/source.h"
 #include "server/datadir/convert.h"
+#include "server/run/etcd_peers.h"
 #include "setup/import/import_live.h"
 #include "setup/import/import_v2.h"
 
@@ -51,6 +52,8 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
     if (talk)
         opt->import.progress = show_progress;
     bool converts = rc == RC_OK && opt->may_convert && convert_applies(conf.data_dir, opt->path);
+    if (converts)
+        rc = etcd_peers_check_stopped(opt->path, err);
     if (rc == RC_OK)
         rc = (converts ? convert_run : restore_snapshot)(&conf, opt, out, err);
     if (talk && rc == RC_OK)
@@ -146,7 +149,8 @@ int moat_import(struct cli *cli)
     }
     printf("imported %s: revision %" PRId64 ", %" PRIu64 " stored revisions, %" PRIu64
            " leases, %" PRIu64 " users, %" PRIu64 " roles, %" PRIu64 " alarms; authentication is "
-           "%s\nnow start moat server with the same flags\n",
+           "%s\nnow start moat server on this data directory; in a cluster, --initial-cluster must "
+           "name all members\n",
            opt.path ? opt.path : live.from, r.revision, r.revisions, r.leases, r.users, r.roles,
            r.alarms, r.auth_enabled ? "on" : "off");
     return 0;

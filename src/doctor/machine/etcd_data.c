@@ -3,6 +3,7 @@
 #include "doctor/machine/settings.h"
 
 #include <glob.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -64,7 +65,9 @@ void machine_find_etcd_data(struct err *found)
     configs_add_manifest(&s);
     programs_add_running(&s);
     for (size_t i = 0; i < s.program_count; i++) {
-        if (s.programs[i].as_etcd && !stranger_runs(&s.programs[i]))
+        char account[LOGIN_NAME_MAX]; /* moat's account must not choose files for root to parse */
+        origin_account(&s.programs[i].origin, account, sizeof(account));
+        if (s.programs[i].as_etcd && !stranger_runs(&s.programs[i]) && strcmp(account, "moat") != 0)
             check_program(&s.programs[i], found);
         origin_fini(&s.programs[i].origin);
     }

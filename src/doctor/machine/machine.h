@@ -50,8 +50,9 @@ void machine_examine(const struct machine_options *opt, struct machine *out,
                      struct rule_report *report);
 void machine_fini(struct machine *m);
 
-/* Read the settings with which moat.service would start. Returns false if that fails. */
-bool machine_read_service(struct conf *out);
+/* Permanently take moat.service's user and working directory, and read the settings with which the
+ * service would start. Returns false if that fails. */
+bool machine_become_service(struct conf *out);
 /* Set `found` if an etcd has data in a usual or a configured place. Only root sees all places. */
 void machine_find_etcd_data(struct err *found);
 

@@ -4,8 +4,10 @@
 #include "etcd/conf/resolve.h"
 #include "etcd/conf/source.h"
 #include "server/run/pki_dir.h"
+#include "setup/node/account.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 static void replace(char **text, char *with)
 {
@@ -141,10 +143,16 @@ enum rc settings_load(const struct program *p, struct conf *out, struct err *err
     return rc;
 }
 
-bool machine_read_service(struct conf *out)
+/* The service's account can write its store and its certificates, so root must not parse them. */
+bool machine_become_service(struct conf *out)
 {
     struct program p;
-    bool read = unit_read("moat.service", &p) && settings_load(&p, out, &(struct err){0}) == RC_OK;
+    const struct origin *o = &p.origin;
+    bool read =
+        unit_read("moat.service", &p) &&
+        account_become(&(struct account){o->uid, o->groups[0]}, o->groups, o->group_count) &&
+        (chdir(o->cwd) == 0 || chdir("/") == 0) &&
+        settings_load(&p, out, &(struct err){0}) == RC_OK;
     origin_fini(&p.origin);
     return read;
 }

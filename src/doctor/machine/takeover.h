@@ -6,7 +6,8 @@
 
 /* Return RC_FOREIGN if this machine has an etcd that the operator has not chosen to ignore. */
 MUST_USE enum rc takeover_check_machine(struct err *err);
-/* The same, but only if moat.service would serve an empty store on etcd's port. */
+/* The same, but only if moat.service would serve an empty store on etcd's port. The process may
+ * become the service's user permanently. */
 MUST_USE enum rc takeover_check_service(struct err *err);
 
 #endif

@@ -28,7 +28,7 @@ bool units_are_managed(void)
     return access("/run/systemd/system", F_OK) == 0;
 }
 
-/* Replace the specifiers %i, %I, %p, %H and %%. */
+/* Replace the specifiers %i, %I, %p, %H, %S and %%. */
 static const char *expand(const struct unit *u, struct slice text)
 {
     AUTO(buf_fini) struct buf out = {0};
@@ -40,6 +40,8 @@ static const char *expand(const struct unit *u, struct slice text)
             buf_append_slice(&out, u->instance);
         else if (c == 'p' || c == 'H')
             buf_append_slice(&out, c == 'p' ? u->prefix : slice_str(host));
+        else if (c == 'S')
+            buf_append_str(&out, "/var/lib");
         else
             buf_append_u8(&out, text.p[i]);
     }

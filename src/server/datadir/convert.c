@@ -30,13 +30,14 @@ void convert_advise(const struct conf *conf, struct buf *out)
     AUTO(mem_free_at) char *dir_word = shell_word(dir);
     AUTO(mem_free_at) char *wal = *conf->wal_dir ? realpath(conf->wal_dir, NULL) : NULL;
     AUTO(mem_free_at) char *wal_word = wal ? shell_word(wal) : NULL;
-    buf_printf(out,
-               "To convert the data directory, run this command. It keeps etcd's files in %s/.\n"
-               "  moat import --snapshot %s --skip-hash-check --data-dir %s%s%s\n"
-               "Then start the server with --initial-cluster naming all members.\n"
-               "If etcd has used this directory, etcd must have stopped cleanly. If etcd ran in a "
-               "cluster, restore the same snapshot on every member instead.\n",
-               CONVERT_BACKUP, db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
+    buf_printf(
+        out,
+        "If etcd ran on this directory in a cluster, do not convert it: stop all members, and "
+        "restore the same snapshot on each. A single etcd must have stopped cleanly.\n"
+        "To convert the data directory, run this command. It keeps etcd's files in %s/.\n"
+        "  moat import --snapshot %s --skip-hash-check --data-dir %s%s%s\n"
+        "Then start the server with --initial-cluster naming all members.\n",
+        CONVERT_BACKUP, db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
 }
 
 bool convert_applies(const char *data_dir, const char *snapshot)

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'cluster_log.c',
   'conflict.c',
   'data.c',
+  'etcd_peers.c',
   'examiner.c',
   'first_start.c',
   'installing.c',

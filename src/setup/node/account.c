@@ -2,8 +2,10 @@
 
 #include "core/base/must.h"
 #include "core/os/atomic_file.h"
+#include "setup/node/setup.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -58,6 +60,11 @@ void account_enter(const struct account *a)
 void account_leave(const struct account *a)
 {
     must(a->uid == 0 || (seteuid(0) == 0 && setegid(getgid()) == 0));
+}
+
+bool account_become(const struct account *a, const gid_t *groups, size_t n)
+{
+    return a->uid == 0 || (setgroups(n, groups) == 0 && setgid(a->gid) == 0 && setuid(a->uid) == 0);
 }
 
 enum rc account_make_dir(const struct account *a, const char *path, struct err *err)

@@ -5,9 +5,12 @@
 #ifndef MOAT_SETUP_NODE_ACCOUNT_H
 #define MOAT_SETUP_NODE_ACCOUNT_H
 
-#include "setup/node/setup.h"
+#include "core/base/err.h"
 
+#include <stdbool.h>
 #include <sys/types.h>
+
+struct setup;
 
 struct account { /* {0} is the caller's own account, for which nothing is switched */
     uid_t uid;
@@ -26,6 +29,8 @@ struct account account_owning(const char *path);
 /* Make the account the effective user, until account_leave. */
 void account_enter(const struct account *a);
 void account_leave(const struct account *a);
+/* Switch to the account permanently, with these supplementary groups. */
+MUST_USE bool account_become(const struct account *a, const gid_t *groups, size_t n);
 
 /* Create a directory with mode 0700 if it is missing, and give it to the account. */
 MUST_USE enum rc account_make_dir(const struct account *a, const char *path, struct err *err);

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -148,8 +147,7 @@ static NORETURN void become_server(const struct node *n, const struct launch *l)
     if (log >= 0)
         (void)dup2(log, STDERR_FILENO);
     /* A change of user would clear the death signal, so that is set afterwards. */
-    bool ready = (a->uid == 0 || (setgroups(0, NULL) == 0 && setgid(a->gid) == 0 &&
-                                  setuid(a->uid) == 0 && chdir("/") == 0)) &&
+    bool ready = account_become(a, NULL, 0) && (a->uid == 0 || chdir("/") == 0) &&
                  prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == l->parent;
     sigemptyset(&none);
     (void)pthread_sigmask(SIG_SETMASK, &none, NULL);

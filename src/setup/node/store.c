@@ -11,6 +11,7 @@
 #include <ftw.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define UNLOCK_TRIES    200
@@ -71,29 +72,62 @@ static enum rc examine(const struct datadir *dir, struct env *env, enum store_st
     return rc;
 }
 
+static enum rc examine_dir(const char *data, const char *wal, enum store_state *out,
+                           struct err *err)
+{
+    struct log quiet = {.level = LOG_FATAL};
+    struct io_loop *loop = NULL;
+    struct datadir dir = {0};
+    enum rc rc = datadir_find(data, wal, &dir, err);
+    if (rc == RC_OK)
+        rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
+    if (rc == RC_OK) {
+        rc = examine(&dir, io_loop_env(loop), out, err);
+        io_loop_free(loop);
+    }
+    datadir_fini(&dir);
+    return rc;
+}
+
 enum rc store_examine(struct node *n, enum store_state *out)
 {
     return store_examine_dir(n->places.data, "", out, &n->s->err);
 }
 
+/* LMDB trusts its files, so root opens another account's store in a process of that account. */
 enum rc store_examine_dir(const char *data, const char *wal, enum store_state *out, struct err *err)
 {
-    AUTO(mem_free_at) char *home = mem_printf("%s/moat", data);
-    struct log quiet = {.level = LOG_FATAL};
-    struct io_loop *loop = NULL;
-    struct datadir dir = {0};
-    const struct account owner = account_owning(home);
-    enum rc rc = datadir_find(data, wal, &dir, err);
-    if (rc == RC_OK)
-        rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
-    if (rc == RC_OK) {
-        account_enter(&owner);
-        rc = examine(&dir, io_loop_env(loop), out, err);
-        account_leave(&owner);
-        io_loop_free(loop);
+    static const char *const below[] = {".", "moat", "member", "moat/."};
+    struct account owner = {0};
+    for (size_t i = 0; i < ARRAY_LEN(below) && owner.uid == 0; i++) {
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", data, below[i]);
+        owner = account_owning(path);
     }
-    datadir_fini(&dir);
-    return rc;
+    if (owner.uid == 0)
+        return examine_dir(data, wal, out, err);
+    struct {
+        enum rc rc;
+        enum store_state state;
+        struct err why;
+    } r = {0};
+    int ends[2] = {-1, -1};
+    pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+    if (pid == 0) {
+        r.rc = account_become(&owner, NULL, 0) ? examine_dir(data, wal, &r.state, &r.why)
+                                               : RC_PERMISSION;
+        _exit(write(ends[1], &r, sizeof(r)) < 0);
+    }
+    close(ends[1]);
+    bool answered = pid > 0 && TEMP_FAILURE_RETRY(read(ends[0], &r, sizeof(r))) == sizeof(r);
+    close(ends[0]);
+    if (pid > 0)
+        (void)waitpid(pid, NULL, 0);
+    if (!answered || (r.rc != RC_OK && !*r.why.text))
+        return err_set(err, RC_IO, "cannot examine the data in %s as its owner", data);
+    if (r.rc != RC_OK && r.rc != RC_PERMISSION)
+        return err_set(err, r.rc, "%.*s", ERR_TEXT_MAX - 1, r.why.text);
+    *out = r.rc == RC_OK ? r.state : STORE_WRITTEN; /* files that root has left may have data */
+    return RC_OK;
 }
 
 static int is_other_file(const struct dirent *e)

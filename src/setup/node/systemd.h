@@ -3,6 +3,7 @@
 #define MOAT_SETUP_NODE_SYSTEMD_H
 
 #include "setup/node/account.h"
+#include "setup/node/setup.h"
 
 bool systemd_is_booted(void);
 /* Return true if systemd runs this machine and the system unit is installed. */

@@ -66,15 +66,42 @@ def exceptions(scratch):
     machine = installed(scratch)
     machine.sh("mkdir -p /var/lib/etcd/member")
     has(machine.lab.run("moat init --members 1", "root")[2], "etcd has data in /var/lib/etcd/member")
-    for edit in ("s/:2379/:22379/", "$a initial-cluster-state: existing"):
+    for edit in ("s/:2379/:22379/", "$a initial-cluster-state: existing", '$a proxy: "on"'):
         machine.sh(f"sed -i.old '{edit}' {CONFIG} && {CHECK} && mv {CONFIG}.old {CONFIG}")
     consent = refuses(machine, "/var/lib/etcd").split("run: ")[1].splitlines()[0]
     machine.sh(f"{consent} && {CHECK} && rm /etc/moat/ignore-etcd")
 
     machine.serve(f"moat server --config-file {CONFIG}", "moat").kill()
-    refuses(machine, "/var/lib/etcd")
+    has(refuses(machine, "/var/lib/etcd"), "no data in /var/lib/moat.", "volume")
+    for line in ("initial-cluster-state: existing", 'proxy: "on"'):
+        machine.sh(f"sed -i.old '$a {line}' {CONFIG}")
+        refuses(machine, "move away the empty store /var/lib/moat/moat")
+        os.rename(CONFIG + ".old", CONFIG)
     server = machine.serve(f"moat server --config-file {CONFIG}", "moat")
     machine.sh(f"moat ctl put k v && {CHECK}")
     server.kill()
     machine.sh(CHECK)
     same(machine.sh("find /var/lib/moat ! -user moat"), "")
+
+
+@test("the service's store is found through WorkingDirectory= and %S")
+def drop_ins(scratch):
+    machine = installed(scratch)
+    machine.serve("moat server --data-dir /var/lib/moat/a", "moat")
+    for data in ("a\nWorkingDirectory=/var/lib/moat", "%S/moat/a"):
+        machine.lab.write("/etc/systemd/system/moat.service.d/a.conf",
+                          f"[Service]\nExecStart=\nExecStart=/usr/bin/moat server --data-dir {data}\n")
+        machine.sh(CHECK)
+
+
+@test("neither the check nor moat init opens the service's database as root")
+def unprivileged(scratch):
+    machine = installed(scratch)
+    machine.sh("mkdir /var/lib/moat/member", "moat")
+    machine.serve(f"moat server --config-file {CONFIG}", "moat").kill()
+    lock = "/var/lib/moat/member/snap/db-lock"
+    machine.sh("rm /var/lib/moat/moat && mkdir -p /var/lib/etcd/member")
+    for command in (CHECK, "touch /etc/moat/ignore-etcd; moat init --members 1"):
+        os.unlink(lock)
+        machine.lab.run(command, "root")
+        same(os.stat(lock).st_uid, machine.lab.uids["moat"], command)

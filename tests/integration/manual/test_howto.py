@@ -235,6 +235,10 @@ def migrate(scratch):
     site = Site(scratch, *MEMBERS, "new")
     etcd_cluster(site)
     copy_running_etcd(site)
+    stop, copy = blocks(MIGRATE, "Replace etcd on the same hosts")[2:4]
+    has(site.shell.fails(f"ETCD_YAML=/missing\n{stop.text}"), "/missing")
+    has(site.shell.sh(f"(ETCD_YAML=/missing\n{copy.text})"), "/missing")
+    site.on(MEMBERS, "test -e /run/host/etcd.pid && grep listen-client-urls /etc/moat/moat.yaml")
     Shell(site.lab).follow(MIGRATE, "Replace etcd on the same hosts")
     site.on(MEMBERS, "test -e /run/host/moat.pid -a -e /run/host/moat.enabled -a ! -e /run/host/etcd.pid")
     same([value(site, host, "greeting") for host in MEMBERS], ["hello"] * 3)

@@ -13,6 +13,7 @@ from member_dir import contents, etcd, fill, has_layout, shell, snapshot, stored
 def paste(server, status=0):
     """Run the command that a refused start prints, as an operator would; return what it said."""
     (line,) = re.findall(r"^ *(moat import .*)$", server.refused(), re.M)
+    check(server.log().index("stopped cleanly") < server.log().index(line), "the conditions must come first")
     programs = server.scratch.sub("bin")
     os.makedirs(programs, exist_ok=True)
     succeeds("ln", "-sf", MOAT, programs + "/moat")
@@ -63,19 +64,50 @@ def used(scratch):
         has(Ctl(real.url)("get", "k"), "v")
 
 
-@test("a converted member of an etcd cluster does not start while another member runs")
-def one_member(scratch):
-    first, second = (Etcd(scratch, "3.4", name, f"http://127.0.0.1:{free_port()}") for name in "ab")
+def half_stopped(scratch, version, scheme="http", flags=()):
+    """Two members of an etcd cluster, of which the first has stopped, and their --initial-cluster."""
+    first, second = (Etcd(scratch, version, name, f"{scheme}://127.0.0.1:{free_port()}") for name in "ab")
     cluster = f"--initial-cluster=a={first.peer_url},b={second.peer_url}"
     for name, real in zip("ab", (first, second)):
-        real.flags = ["--name", name, cluster, "--heartbeat-interval=50", "--election-timeout=500"]
+        real.flags = ["--name", name, cluster, "--heartbeat-interval=50", "--election-timeout=500", *flags]
     with ThreadPoolExecutor() as pool:
         list(pool.map(Etcd.start, (first, second)))
     Ctl(first.url)("put", "k", "v")
-    first.process.terminate()
-    first.process.wait()
+    for real in (first, second):
+        Ctl(real.url)("get", "k")
+        Ctl(real.url)("defrag")  # commits the database
+    first.kill()
+    return first, second, cluster
+
+
+@test("no member is converted while another runs etcd, but the others may already run moat")
+def running_cluster(scratch):
+    for version, scheme in [("3.4", "http"), *((version, "https") for version in ctl_versions())]:
+        tls = ["--peer-auto-tls"] if scheme == "https" else []
+        first, second, _ = half_stopped(scratch, version, scheme, tls)
+        before = contents(first.data)
+        has(paste(etcd(scratch, data="a"), status=1), f"etcd is running at {second.peer_url}")
+        same(contents(first.data), before)
+        second.kill()
+        servers = [etcd(scratch, "--name", name, "--listen-peer-urls", real.peer_url, *tls,
+                        "--initial-advertise-peer-urls", real.peer_url, data=name)
+                   for name, real in zip("ab", (first, second))]
+        os.truncate(servers[0].log_path, 0)
+        for server in servers:
+            paste(server)
+            server.start()
+        for server in servers:
+            server.stop()
+            succeeds("rm", "-r", server.data, server.log_path)
+
+
+@test("an imported member of an etcd cluster does not start while another member runs")
+def one_member(scratch):
+    first, second, cluster = half_stopped(scratch, "3.4")
     flags = ["--name=a", cluster, "--initial-advertise-peer-urls", first.peer_url]
-    paste(etcd(scratch, *flags, data="a"))
+    os.rename(first.data, scratch.sub("old"))
+    succeeds(MOAT, "import", "--snapshot", scratch.sub("old/member/snap/db"), "--skip-hash-check",
+             "--data-dir", first.data)
     for state in ("new", "existing"):
         server = etcd(scratch, *flags, "--initial-cluster-state", state, data="a")
         os.truncate(server.log_path, 0)
