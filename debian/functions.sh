@@ -56,3 +56,56 @@ loaded_units()
         moat-gateway.service moat-grpc-proxy.service moat-hub.service moat-proxy.service \
         'moat-backup*' 'moat-tunnel@*.service' 'moat-renew@*' | sed -n 's/  *loaded .*//p'
 }
+
+# The dot distinguishes the package's link in /usr/local/bin from an administrator's.
+program_link=/usr/bin/./moat
+
+# The files that the tarball's program has installed begin with INSTALL_MARK of src/setup/node/install.h.
+self_installed_files()
+{
+    for file in /usr/local/lib/*.d/moat.conf /usr/local/lib/systemd/*/*moat[-.]*; do
+        [ ! -f "$file" ] || case $(head -n 1 "$file") in "# Installed by moat. "*) echo "$file" ;; esac
+    done
+}
+
+# Files in /usr/local take precedence over the package's. This can be repeated after an interruption.
+replace_self_installation()
+{
+    # Scripts and edited units may use the old path. With the manual, the program is that of "make install".
+    if [ ! -d /usr/local/share/doc/moat ]; then
+        ln -sf $program_link /usr/local/bin/moat
+        echo "moat: replaced the tarball's /usr/local/bin/moat with a link to /usr/bin/moat."
+    fi
+    self_installed_files | while read -r old; do
+        new=/usr${old#/usr/local}
+        [ -e "$new" ] || new=${new#/usr}
+        [ ! -e "$new" ] || find /etc/systemd -lname "$old" -exec ln -sf "$new" {} \;
+        rm "$old"
+    done
+    echo "moat: removed the files that moat had installed in /usr/local/lib. Enabled units stay enabled."
+}
+
+remove_program_link()
+{
+    [ "$(readlink /usr/local/bin/moat)" != $program_link ] || rm /usr/local/bin/moat || true
+}
+
+warn_of_other_installation()
+{
+    for file in /usr/local/bin/moat /usr/local/lib/systemd/*/moat[-.]*; do
+        if [ -f "$file" ] && [ "$(readlink -f "$file")" != /usr/bin/moat ]; then
+            echo "moat: warning: $file overrides the package. Remove it, or run \"make uninstall\"." >&2
+        fi
+    done
+}
+
+# Removing the tarball's installation disables a member's units, and its certificates would then expire.
+warn_of_disabled_member()
+{
+    if [ -e /etc/moat/setup.json ] && [ ! -L /etc/systemd/system/timers.target.wants/moat-renew@root.timer ]; then
+        wanted="moat moat-renew@root.timer"
+        # The service cannot use a CA that has a passphrase.
+        ! grep -rqsE 'BEGIN (EC |RSA )?PRIVATE' /var/lib/moat-ca/ca || wanted="$wanted moat-ca"
+        echo "moat: warning: some of this member's units are disabled. Run: systemctl enable --now $wanted" >&2
+    fi
+}

@@ -30,7 +30,7 @@ Otherwise the command stays in the foreground, and runs the server as its child.
 and renews certificates, as *moat pki attend* and *moat join --renew* do. SIGINT and SIGTERM stop the server.
 As root without *--dir*, the server runs as the account _moat_ if that account exists.
 
-The command can be the first process of a container. In the image _moat_, the default
+The command can be the first process of a container. In the image _localhost/moat_, the default
 directories are on the volume _/var/lib/moat_, and *moat server* refuses to create a new server on a volume that
 holds a member. In another image, give *--dir* a volume that the container's account can write to.
 
@@ -141,18 +141,11 @@ moat join moat1.Ag9x...
 A single server in a container:
 
 ```
-podman run --volume moat:/var/lib/moat --hostname etcd moat \\
+podman run --volume moat:/var/lib/moat --hostname etcd localhost/moat:VERSION \\
     moat init --members 1 --address etcd
 ```
 
-Upgrade from a new tarball, one machine at a time:
-
-```
-./moat init --install-only
-systemctl try-restart moat 'moat-*.service'
-```
-
-Remove that installation, keeping data, configuration and accounts:
+Remove the tarball's installation, keeping data, configuration and accounts:
 
 ```
 systemctl stop moat 'moat-*'

@@ -4,6 +4,7 @@
 # sources this file from the top of the checkout, and calls begin, run_job for each job, and finish.
 passed=0
 failed=0
+skipped=
 . tests/deb/machines.sh
 
 begin()
@@ -24,7 +25,7 @@ run_job()
 
 finish()
 {
-    echo "$passed passed, $failed failed"
+    echo "$passed passed, $failed failed${skipped:+, $skipped skipped}"
     [ $failed -eq 0 ]
 }
 
@@ -110,6 +111,12 @@ says()
     said=$("$@" 2>&1) || true
     case $said in *"$text"*) ;; *) not echo "$said" >&2 ;; esac
 )
+
+# example TITLE FILE - print the commands that follow this text in the manual.
+example()
+{
+    awk -v title="$1" 'index($0, title) == 1 { found = 1 } found && /^```/ { fences++; next } fences == 1' "$2"
+}
 
 # pid MACHINE UNIT
 pid()

@@ -13,10 +13,10 @@ Name: moat
 Version: %{getenv:MOAT_PACKAGE_VERSION}
 Release: 1
 Summary: %(cat moat.summary)
-License: Apache-2.0
+License: %(cat moat.licence)
 AutoReqProv: no
 Requires(post): /usr/sbin/useradd coreutils findutils
-Requires(preun): findutils sed
+Requires(preun): coreutils findutils sed
 Recommends: ca-certificates
 
 %description
@@ -24,6 +24,7 @@ Recommends: ca-certificates
 
 %package etcd
 Summary: %(cat moat-etcd.summary)
+License: Apache-2.0
 BuildArch: noarch
 Requires: moat >= %{version}-%{release}
 # Not Obsoletes, which would remove a running etcd.
@@ -34,6 +35,7 @@ Conflicts: etcd etcdctl etcdutl
 
 %package cfssl
 Summary: %(cat moat-cfssl.summary)
+License: Apache-2.0
 BuildArch: noarch
 Requires: moat >= %{version}-%{release}
 Conflicts: cfssl golang-github-cloudflare-cfssl
@@ -56,6 +58,13 @@ account()
 }
 
 set -e
+[ "$1" != 1 ] || warn_of_disabled_member
+# Replacing the tarball's installation is an upgrade, so it enables and starts nothing.
+if [ -n "$(self_installed_files)" ]; then
+    replace_self_installation
+    set -- 2
+fi
+warn_of_other_installation
 # Only the first installation enables the server.
 if [ "$1" = 1 ] && [ ! -d /var/lib/moat ]; then
     mkdir -p /etc/systemd/system/multi-user.target.wants
@@ -75,6 +84,8 @@ fi
 %preun
 %include functions.sh
 
+[ "$1" != 0 ] || remove_program_link
+# As after "apt remove", the links that enable units remain, so that a later installation starts the same units.
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     loaded_units | xargs -r -d '\n' systemctl stop || true
 fi

@@ -65,8 +65,12 @@ bool process_is_own_program(const char *path)
     AUTO(buf_fini) struct buf own = {0};
     AUTO(buf_fini) struct buf other = {0};
     struct stat st;
-    return stat(path, &st) == 0 && process_read_program(&own) && (size_t)st.st_size == own.n &&
-           read_exactly(path, own.n, &other) && slice_eq(buf_slice(&own), buf_slice(&other));
+    struct stat self;
+    if (stat(path, &st) != 0 || stat("/proc/self/exe", &self) != 0 || st.st_size != self.st_size)
+        return false;
+    return (st.st_dev == self.st_dev && st.st_ino == self.st_ino) ||
+           (process_read_program(&own) && read_exactly(path, own.n, &other) &&
+            slice_eq(buf_slice(&own), buf_slice(&other)));
 }
 
 bool process_has_terminal(void)

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/os/process.h"
 #include "core/os/random.h"
 #include "setup/invite/authority.h"
 #include "setup/node/child.h"
@@ -363,6 +364,8 @@ static void print_tokens(struct init *c, const struct invitations *list)
     for (size_t i = 0; i < list->n; i++)
         if (list->v[i].state == INVITATION_OPEN)
             setup_say("  moat join %s%s%s", list->v[i].token, ssh, id);
+    if (process_is_static() && strcmp(setup_program(&c->s), "/usr/bin/moat") != 0)
+        setup_say("Where moat is not installed, type ./moat instead, in the unpacked tarball.");
 }
 
 static enum rc await_founders(struct init *c, const struct invitations *list)

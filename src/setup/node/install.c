@@ -63,14 +63,13 @@ bool install_is_needed(struct setup *s)
     return !*s->options.dir && is_possible() && !systemd_has_unit(s, "moat.service");
 }
 
-static enum rc check_machine(struct setup *s)
+static enum rc check_machine(struct setup *s, bool upgrades)
 {
     struct stat st;
     if (!is_possible())
         return err_set(&s->err, RC_UNSUPPORTED, "installing the services needs %s",
                        process_is_static() ? "root, on a machine that runs systemd"
                                            : "the static program, or `make install SERVICES=yes`");
-    bool upgrades = is_marked(MAIN_UNIT);
     if (!upgrades && systemd_has_unit(s, "moat.service"))
         return err_set(&s->err, RC_EXISTS,
                        "a package or an administrator has installed moat.service; upgrade or "
@@ -116,10 +115,13 @@ enum rc install_services(struct setup *s)
     const char *path = environment_get("PATH");
     AUTO(fd_close_at) int lock = open("/usr/local", O_RDONLY | O_CLOEXEC);
     (void)flock(lock, LOCK_EX); /* two commands would write the same temporary files */
-    if (check_machine(s) != RC_OK || put_program(s) != RC_OK || put_services(s) != RC_OK)
+    bool upgrades = is_marked(MAIN_UNIT);
+    if (check_machine(s, upgrades) != RC_OK || put_program(s) != RC_OK || put_services(s) != RC_OK)
         return s->err.rc;
     setup_say("Installed " PROGRAM ", its units in " LIB "/systemd, and their accounts.");
     if (!path || !strstr(path, BIN))
         setup_say(BIN " is not in PATH, which sudo may have reset. Run moat as " PROGRAM ".");
+    if (upgrades)
+        setup_say("To finish the upgrade, run: systemctl try-restart moat 'moat-*.service'");
     return RC_OK;
 }
