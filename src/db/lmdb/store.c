@@ -105,6 +105,7 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
     if (n == 0)
         return RC_OK;
     store_lock(&s->commit_lock);
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): it assumes that an array is NULL */
     enum rc rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, batch_need(s, ops, n));
     if (rc == RC_OK)
         rc = commit_batch(s, ops, n, &unwritten);
