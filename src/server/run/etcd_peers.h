@@ -4,8 +4,7 @@
 
 #include "core/base/err.h"
 
-/* Return RC_FOREIGN if an etcd runs at a peer URL of the cluster in etcd's database `db`. Blocks.
- */
+/* Return RC_FOREIGN if an etcd runs at a peer URL that etcd's database `db` lists. Blocks. */
 MUST_USE enum rc etcd_peers_check_stopped(const char *db, struct err *err);
 
 #endif
