@@ -33,6 +33,13 @@ void writer_clock_pass(struct writer *w, int64_t time_ms)
         set_time(w, time_ms + 1);
 }
 
+int64_t writer_clock_unique(struct writer *w, int64_t previous_ms)
+{
+    if (previous_ms == w->now_ms)
+        set_time(w, previous_ms + 1);
+    return w->now_ms;
+}
+
 void writer_clock_outrank(struct writer *w, int64_t rank_ms)
 {
     if (rank_ms >= w->clock.rank_ms)

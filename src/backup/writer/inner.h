@@ -74,6 +74,8 @@ struct writer_clock {
 void writer_clock_read(struct writer *w);
 /* Make now_ms later than the time of an object in the writer's timeline. */
 void writer_clock_pass(struct writer *w, int64_t time_ms);
+/* Return a time for an object whose name may differ from the previous one's only in its time. */
+int64_t writer_clock_unique(struct writer *w, int64_t previous_ms);
 /* Make the writer's next objects rank above another timeline. */
 void writer_clock_outrank(struct writer *w, int64_t rank_ms);
 /* Convert a time of the writer to the system clock. 0 stays 0. */
@@ -232,6 +234,7 @@ struct writer_logs {
     /* The names of this run's last two marks, oldest first. A reader that has listed the older one
      * still finds it while the newer one is written. */
     char marks[2][BACKUP_NAME_MAX];
+    int64_t mark_ms;       /* the time of the last mark */
     int64_t named_meta_ms; /* the time of the meta object that the last log or mark names */
     bool keeps_marks;      /* the bucket does not allow deleting */
 };

@@ -210,13 +210,14 @@ static void add_mark_if_due(struct writer *w)
     int64_t news_ms = w->session.caught.time_ms - l->stored_ms;
     int64_t every_ms =
         l->keeps_marks ? MARK_MS_MAX : writer_clamp(w->config->every_ms, MARK_MS_MIN, MARK_MS_MAX);
-    const struct backup_header h = writer_logs_header(w, BACKUP_MARK);
+    struct backup_header h = writer_logs_header(w, BACKUP_MARK);
     bool has_news = news_ms != 0 || h.meta.time_ms > l->named_meta_ms;
     if (!w->bases.usable || w->session.caught.revision == 0 || !has_news)
         return;
     /* The probes are not exactly periodic. */
     if (news_ms > 0 && news_ms < every_ms - every_ms / 8 && w->phase != WRITER_FLUSHING)
         return;
+    h.name.time_ms = l->mark_ms = writer_clock_unique(w, l->mark_ms);
     struct upload *u = enqueue(w, &h, (struct buf){0});
     if (!l->keeps_marks)
         memcpy(u->obsolete, l->marks[0], BACKUP_NAME_MAX);

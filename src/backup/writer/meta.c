@@ -29,6 +29,7 @@ static void begin_upload(struct writer *w, const struct meta_fetch_result *r)
 {
     struct writer_meta *m = &w->meta;
     m->keys = &w->config->keys;
+    (void)writer_clock_unique(w, m->header.name.time_ms);
     m->header = writer_logs_header(w, BACKUP_META);
     m->header.name.last = r->revision;
     m->snapshot = r->snapshot;

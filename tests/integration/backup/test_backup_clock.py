@@ -7,8 +7,23 @@ from pathlib import Path
 from backup_faults import add_compacted_base
 from backup_format import Reader
 from backuplab import Backup, contents, restored
-from harness import MOAT, check, has, run, same, test, wait_for
+from harness import MOAT, check, has, run, same, test, wait_for, without_sanitizers
 from mailbox_peer import clock
+from preload import needs_preload
+
+# Every clock advances in steps of 100 ms.
+COARSE_CLOCK = b"""
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t id, struct timespec *now)
+{
+    int result = syscall(SYS_clock_gettime, id, now);
+    now->tv_nsec -= now->tv_nsec % 100000000;
+    return result;
+}
+"""
 
 
 class Clocked(Backup):
@@ -41,6 +56,20 @@ class Clocked(Backup):
 
     def status(self):
         return json.loads(self.run("status", "-w", "json")[1])
+
+
+@test("marks that are written within one millisecond get different names")
+def same_millisecond(scratch):
+    server = scratch.server()
+    server.start()
+    library = scratch.sub("coarse.so")
+    needs_preload()
+    without_sanitizers("fake the clock")
+    same(run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=COARSE_CLOCK)[0], 0)
+    backup = Backup(scratch, server.url, environment={"LD_PRELOAD": library})
+    for number in range(5):
+        same(run([MOAT, "ctl", "--endpoints", server.url, "role", "add", f"role{number}"])[0], 0)
+        backup.once()
 
 
 @test("after the clock is set back a little, the timeline continues, and a deleted user stays deleted")
