@@ -286,13 +286,15 @@ def many(scratch):
     server = scratch.server()
     server.start()
     with server.client() as client:
-        began = time.monotonic()
-        for _ in range(100):
-            client.put(b"warm")
-        ttl = 5 + int((time.monotonic() - began) / 100 * 2 * number * 3)
-        for lease in range(1, number + 1):
-            client.call(LEASE + "LeaseGrant", id=lease, ttl=ttl)
-            client.put(b"k%d" % lease, b"v", lease=lease)
+        # The first lease must outlast the granting of all, which takes longer on a busy machine.
+        ttl, took = 0, 2
+        while 2 * took > ttl:
+            wait_for(lambda: not leases(client), ttl + 60, "the previous leases to expire")
+            ttl, began = int(3 * took), time.monotonic()
+            for lease in range(1, number + 1):
+                client.call(LEASE + "LeaseGrant", id=lease, ttl=ttl)
+                client.put(b"k%d" % lease, b"v", lease=lease)
+            took = time.monotonic() - began
     server.stop()
     began = time.monotonic()
     server.start()  # now all of them have the same time left
