@@ -53,11 +53,17 @@ static bool read_exactly(const char *path, size_t size, struct buf *out)
     return out->n > 0;
 }
 
+/* Under qemu-user, stat(2) of this path would describe the emulator. */
+static bool stat_program(struct stat *out)
+{
+    AUTO(fd_close_at) int fd = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && fstat(fd, out) == 0;
+}
+
 bool process_read_program(struct buf *out)
 {
     struct stat st;
-    return stat("/proc/self/exe", &st) == 0 &&
-           read_exactly("/proc/self/exe", (size_t)st.st_size, out);
+    return stat_program(&st) && read_exactly("/proc/self/exe", (size_t)st.st_size, out);
 }
 
 bool process_is_own_program(const char *path)
@@ -66,7 +72,7 @@ bool process_is_own_program(const char *path)
     AUTO(buf_fini) struct buf other = {0};
     struct stat st;
     struct stat self;
-    if (stat(path, &st) != 0 || stat("/proc/self/exe", &self) != 0 || st.st_size != self.st_size)
+    if (stat(path, &st) != 0 || !stat_program(&self) || st.st_size != self.st_size)
         return false;
     return (st.st_dev == self.st_dev && st.st_ino == self.st_ino) ||
            (process_read_program(&own) && read_exactly(path, own.n, &other) &&
