@@ -110,6 +110,7 @@ def _(scratch):
     writer.until(lambda: len(backup.manifests()) == 2 and writer.health()[0], "a second base")
     writer.logs("backup.objects_lost")
     writer.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, writer.process.pid, os.WSTOPPED)  # a thread may still be deleting a mark
     for name in backup.objects():
         os.remove(backup.path(name))
     writer.process.send_signal(signal.SIGCONT)
