@@ -31,6 +31,8 @@ struct disk_ops {
     /* Create a directory with mode 0700. Returns RC_EXISTS if it exists. */
     enum rc (*mkdir)(struct disk *d, const char *path, struct err *err);
     enum rc (*rename)(struct disk *d, const char *from, const char *to, struct err *err);
+    /* Give a file a second name. Returns RC_EXISTS if `to` exists. */
+    enum rc (*link)(struct disk *d, const char *from, const char *to, struct err *err);
     enum rc (*unlink)(struct disk *d, const char *path, struct err *err);
     enum rc (*sync_dir)(struct disk *d, const char *path, struct err *err);
     /* Call fn for each name except . and .., in no particular order; fn must not change the
@@ -75,6 +77,11 @@ static inline enum rc disk_mkdir(struct disk *d, const char *path, struct err *e
 static inline enum rc disk_rename(struct disk *d, const char *from, const char *to, struct err *err)
 {
     return d->ops->rename(d, from, to, err);
+}
+
+static inline enum rc disk_link(struct disk *d, const char *from, const char *to, struct err *err)
+{
+    return d->ops->link(d, from, to, err);
 }
 
 static inline enum rc disk_unlink(struct disk *d, const char *path, struct err *err)

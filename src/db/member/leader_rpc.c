@@ -134,6 +134,21 @@ void leader_rpc_cancel(struct leader_rpc *a)
     lessor_cancel(&a->renewal);
 }
 
+void member_leader_answer(struct member *m, uint64_t from, uint64_t number, enum rc rc,
+                          int64_t value)
+{
+    list_each (item, &m->leader_rpcs) {
+        struct leader_rpc *a = CONTAINER_OF(item, struct leader_rpc, link);
+        if (a->number != number || a->asked != from)
+            continue;
+        if (rc == RC_NOT_LEADER)
+            a->asked = 0;
+        else
+            finish_rpc(a, rc, value);
+        break;
+    }
+}
+
 static void give_up(struct member *m, enum rc rc)
 {
     struct leader_rpc *a = CONTAINER_OF(m->leader_rpcs.next, struct leader_rpc, link);
@@ -201,13 +216,7 @@ static enum rc receive_answer(struct member *m, uint64_t from, struct rd *r)
     int64_t value = (int64_t)rd_u64(r);
     if (rd_done(r) != RC_OK || code >= ARRAY_LEN(codes))
         return RC_MALFORMED;
-    list_each (item, &m->leader_rpcs) {
-        struct leader_rpc *a = CONTAINER_OF(item, struct leader_rpc, link);
-        if (a->number != number || a->asked != from)
-            continue;
-        finish_rpc(a, codes[code], value);
-        break;
-    }
+    member_leader_answer(m, from, number, codes[code], value);
     return RC_OK;
 }
 

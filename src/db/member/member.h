@@ -19,6 +19,7 @@
 
 struct changes_observer;
 struct member;
+struct member_delegate;
 struct member_observer;
 
 struct member_identity {
@@ -62,6 +63,7 @@ struct member_options {
     struct checkpointer_options checkpoints; /* of the index */
     struct member_observer *observer;        /* sees all entries from startup on; may be NULL */
     struct changes_observer *changes;        /* see db/state/changes.h; may be NULL */
+    struct member_delegate *delegate;        /* see delegate.h; may be NULL */
 
     const char *storage_name; /* the database's name in error messages */
     void *arg;
@@ -257,6 +259,10 @@ struct leader_rpc {
  * this call. */
 void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, struct leader_rpc *a);
 void leader_rpc_cancel(struct leader_rpc *a); /* does nothing if the request is not pending */
+/* Pass on the answer of member `from` to request `number`. RC_NOT_LEADER means that no answer will
+ * come, so the request is sent again in the next event loop iteration. */
+void member_leader_answer(struct member *m, uint64_t from, uint64_t number, enum rc rc,
+                          int64_t value);
 
 /* ---- Other members ---- */
 

@@ -40,6 +40,7 @@ struct state {
         struct level_mark first;
         unsigned founding;
     } level;
+    unsigned etcd_version; /* see etcd_version.h */
     struct changes changes;
     struct v2_store *v2;
     /* Index of the first entry that wrote to the v2 store, if that happened since startup. */

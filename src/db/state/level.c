@@ -1,6 +1,7 @@
 #include "db/state/level.h"
 
 #include "core/base/rd.h"
+#include "db/state/etcd_version.h"
 #include "db/state/inner.h"
 #include "db/state/meta.h"
 
@@ -32,6 +33,11 @@ const char *level_release(unsigned level)
 unsigned state_level(const struct state *s)
 {
     return s->level.current ? s->level.current : LEVEL_BASE;
+}
+
+unsigned state_etcd_version(const struct state *s)
+{
+    return s->etcd_version;
 }
 
 struct level_mark state_level_mark(const struct state *s)
@@ -76,6 +82,9 @@ enum rc level_dispatch(struct state *s, const struct raft_request *r)
     if (rc != RC_OK || raise.level <= state_level(s))
         return rc;
     set_level(s, raise.level);
+    if (s->etcd_version != 0)
+        pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_ETCD_VERSION));
+    s->etcd_version = 0;
     if (s->level.first.mark == 0)
         s->level.first = (struct level_mark){raise.mark, s->applied};
     level_row_encode(raise.level, s->level.first, &row);
@@ -109,11 +118,23 @@ static enum rc restore_founding(struct state *s)
     return rd_done(&r) == RC_OK ? RC_OK : RC_CORRUPT;
 }
 
+static enum rc restore_etcd_version(struct state *s)
+{
+    struct rd r = {0};
+    enum rc rc = storage_get(s->opt.storage, TABLE_META, SLICE_LIT(META_ETCD_VERSION), &r.in);
+    if (rc != RC_OK)
+        return rc == RC_NOT_FOUND ? RC_OK : rc;
+    s->etcd_version = rd_u32(&r);
+    return rd_done(&r) == RC_OK ? RC_OK : RC_CORRUPT;
+}
+
 enum rc level_restore(struct state *s, struct err *err)
 {
     enum rc rc = restore_current(s);
     if (rc == RC_OK)
         rc = restore_founding(s);
+    if (rc == RC_OK)
+        rc = restore_etcd_version(s);
     if (rc == RC_OK)
         return RC_OK;
     return err_set(err, rc, "the stored feature level is damaged (%s)", rc_text(rc));

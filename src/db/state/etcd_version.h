@@ -1,0 +1,15 @@
+/* etcd_version - the version of the etcd cluster whose log this member applies during a switch
+ * (src/switch/README.md). */
+#ifndef MOAT_DB_STATE_ETCD_VERSION_H
+#define MOAT_DB_STATE_ETCD_VERSION_H
+
+/* The key in TABLE_META of the minor version (u32). The takeover entry deletes the row. */
+#define META_ETCD_VERSION "etcdVersion"
+
+struct state;
+
+/* Return the minor cluster version, such as 5 for etcd 3.5. Returns 0 after the takeover, and in a
+ * cluster that has never been etcd. */
+unsigned state_etcd_version(const struct state *s);
+
+#endif

@@ -1,0 +1,54 @@
+/* datadir - etcd's data directory during the switch.
+ *
+ * etcd's files are authoritative, and moat's database is a cache, until the lock-out puts that
+ * database in the place of etcd's. A crash at any point leaves a directory that can be opened. */
+#ifndef MOAT_SWITCH_DATADIR_DATADIR_H
+#define MOAT_SWITCH_DATADIR_DATADIR_H
+
+#include "db/mvcc/storage.h"
+#include "switch/wal/wal.h"
+
+enum switch_dir_kind {
+    SWITCH_DIR_NONE,  /* empty, or only moat's data */
+    SWITCH_DIR_ETCD,  /* etcd can start on it */
+    SWITCH_DIR_LOCKED /* only moat can, and the clean-up is not complete */
+};
+
+struct switch_dir_options {
+    struct env *env;
+    const char *data_dir;
+    const char *wal_dir; /* "" means member/wal */
+    uint64_t quota_bytes;
+    void *arg;
+    void (*yield)(void *arg); /* called often during an import; may be NULL */
+};
+
+struct switch_dir;
+
+enum switch_dir_kind switch_dir_kind(const char *data_dir, const char *wal_dir);
+
+/* Take etcd's locks, read its files, and check that this member can be switched. Changes nothing
+ * that etcd could still start on. If a clean-up was interrupted, finish it and set *out to NULL. */
+MUST_USE enum rc switch_dir_open(const struct switch_dir_options *opt, struct switch_dir **out,
+                                 struct err *err);
+void switch_dir_close(struct switch_dir *d);
+
+/* Build moat's database, unless it is current. It has the member's IDs, the member list, the cluster
+ * version, and an applied index and term from which the WAL continues. */
+MUST_USE enum rc switch_dir_prepare(struct switch_dir *d, struct err *err);
+/* Return the current path of moat's database. */
+const char *switch_dir_database(const struct switch_dir *d);
+/* Return the WAL, which belongs to d. */
+struct etcd_wal *switch_dir_wal(struct switch_dir *d);
+bool switch_dir_is_locked(const struct switch_dir *d);
+/* Make the next switch_dir_prepare rebuild a damaged database. Only before the lock-out. */
+MUST_USE enum rc switch_dir_discard(struct switch_dir *d, struct err *err);
+
+/* Keep etcd's database in etcd-backup, and move moat's open, synced database to its place. The time
+ * does not depend on the size of the data. May be repeated after a failure. */
+MUST_USE enum rc switch_dir_lock_out(struct switch_dir *d, struct storage *storage,
+                                     struct err *err);
+/* Close the WAL, and move etcd's remaining files to etcd-backup. */
+MUST_USE enum rc switch_dir_clean_up(struct switch_dir *d, struct err *err);
+
+#endif

@@ -1,0 +1,2 @@
+lib = static_library(folder.underscorify(), files(
+), kwargs: folder_options)

@@ -1,0 +1,43 @@
+/* rafthttp - etcd's peer protocol over HTTP/1.1, and the route /moat/switch.
+ *
+ * The transport connects to the members in the member's list, and passes what it receives to the
+ * engine, never from within a call that the engine has made. After the takeover, it carries only
+ * takeover messages. Sending never fails, but a message may be lost. */
+#ifndef MOAT_SWITCH_TRANSPORT_RAFTHTTP_H
+#define MOAT_SWITCH_TRANSPORT_RAFTHTTP_H
+
+#include "net/http/http.h"
+#include "switch/engine/engine.h"
+
+struct io_loop;
+struct rafthttp;
+struct tls;
+
+struct rafthttp_options {
+    struct io_loop *loop;
+    struct switch_engine *engine;
+    struct member *member;
+    struct tls *tls;      /* for outgoing connections */
+    bool tls_only;        /* peers must present certificates */
+    const char *snap_dir; /* member/snap, which receives INDEX.snap.db */
+    void *arg;
+    void (*on_removed)(void *arg); /* a peer has answered that this member was removed */
+};
+
+struct rafthttp *rafthttp_new(const struct rafthttp_options *opt);
+/* Ends its own connections and requests, while the server may keep running. */
+void rafthttp_free(struct rafthttp *t);
+/* Call this in each event loop iteration, after member_turn. */
+void rafthttp_turn(struct rafthttp *t);
+
+/* These implement the callbacks of struct switch_options. */
+void rafthttp_send(struct rafthttp *t, const struct raftpb_message *m);
+void rafthttp_send_takeover(struct rafthttp *t, uint64_t to, struct slice message);
+void rafthttp_ask_leader(struct rafthttp *t, uint64_t leader, enum leader_rpc_kind kind,
+                         int64_t lease, uint64_t number);
+
+/* Return the applied index at the last hash comparison that matched an etcd member's, or UINT64_MAX
+ * if there is no etcd member to compare with. */
+uint64_t rafthttp_verified(const struct rafthttp *t);
+
+#endif
