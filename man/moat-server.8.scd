@@ -29,6 +29,12 @@ the name *etcd* or with kubeadm's flags.
 
 ; server-options
 
+# ENVIRONMENT
+
+*MOAT\_HOLD\_TAKEOVER*
+	While *true* on any member, holds the takeover, so that etcd can be put back. Also applies with *--config-file*.
+	An invalid or empty value prevents startup.
+
 # FILES
 
 _DATA-DIR_/moat/db
@@ -49,8 +55,8 @@ _AUDIT-LOG_
 	The file that *--audit-log* names; under the packaged systemd unit, use /var/log/moat/audit.log. Each member needs
 	its own file. *moat-audit*(1) describes what is logged, failures and rotation.
 
-Only the server's user can access the data files; stop the server before copying them. To
-convert etcd's data directory, use *moat-import*(1).
+Only the server's user can access the data files; stop the server before copying them. For
+etcd's data directory, see docs/howto/migrate-from-etcd.md.
 
 # RESERVED ROLES
 

@@ -5,6 +5,7 @@
 #include "core/base/value.h"
 #include "etcd/conf/auth_token.h"
 #include "etcd/conf/cluster.h"
+#include "etcd/conf/hold.h"
 #include "etcd/conf/resolve.h"
 #include "etcd/conf/source.h"
 #include "etcd/conf/value.h"
@@ -28,9 +29,11 @@ static char *find_unclear(const char *path, const struct conf_values *values, ch
 static enum rc read_file_alone(const char *path, char *const *envp, struct conf_values *values,
                                struct err *err)
 {
+    /* This flag still applies, so that etcd's file can be used unchanged. */
+    const struct conf_value *kept = conf_values_given(values, "switch-from-etcd");
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_value *value = &values->v[i];
-        if (value->origin == CONF_FROM_FLAG && conf_flags[i].state != CONF_COMMAND)
+        if (value->origin == CONF_FROM_FLAG && conf_flags[i].state != CONF_COMMAND && value != kept)
             conf_note(&values->notes, LOG_WARN,
                       "%s is ignored because the configuration file %s is used instead",
                       value->where, path);
@@ -45,6 +48,9 @@ static enum rc read_file_alone(const char *path, char *const *envp, struct conf_
               path);
     conf_values_set(&fresh, conf_flag_find(SLICE_LIT("config-file")), CONF_FROM_FLAG, path,
                     mem_strdup("flag --config-file"));
+    if (kept)
+        conf_values_set(&fresh, &conf_flags[kept - values->v], CONF_FROM_FLAG, kept->text,
+                        mem_strdup(kept->where));
     fresh.proxy = values->proxy;
     fresh.as_etcd = values->as_etcd;
     conf_values_fini(values);
@@ -84,6 +90,8 @@ static enum rc load(struct conf_values *values, char *const *envp, struct conf *
         if (rc != RC_OK)
             add_file_line(values, err);
     }
+    if (rc == RC_OK)
+        rc = conf_read_hold(envp, &out->hold_takeover, err);
     if (rc != RC_OK) {
         conf_fini(out);
         return rc;

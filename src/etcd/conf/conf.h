@@ -189,6 +189,8 @@ struct conf {
     bool ssh_try_names;
     bool strict_reconfig_check;
     bool force_new_cluster;
+    bool switch_from_etcd; /* start on etcd's data directory; the default under the name etcd */
+    bool hold_takeover;    /* see etcd/conf/hold.h */
 
     int64_t quota_backend_bytes; /* never 0; CONF_QUOTA_NONE means no limit */
     uint64_t max_request_bytes;  /* at most CONF_REQUEST_BYTES_MAX */

@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'durations.c',
   'gates.c',
   'help.c',
+  'hold.c',
   'names.c',
   'options.c',
   'peers.c',

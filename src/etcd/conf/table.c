@@ -245,6 +245,9 @@ const struct conf_flag conf_flags[] = {
     {"strict-reconfig-check", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "true",
      FIELD(strict_reconfig_check), "reject membership changes that would cause a loss of quorum",
      .since = "3.4"},
+    {"switch-from-etcd", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "false", FIELD(switch_from_etcd),
+     "replace the etcd member whose data is in --data-dir; the default under the name etcd; also "
+     "applies with --config-file", .since = "moat"},
 
     {"allow-loose-key-permissions", CONF_SECURITY, CONF_BOOL, CONF_WORKS, "false",
      FIELD(allow_loose_keys), "accept private key files that every user of this machine can read",
