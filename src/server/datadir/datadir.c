@@ -65,6 +65,12 @@ enum rc datadir_find(const char *data_dir, const char *wal_dir, struct datadir *
     return datadir_find_as(data_dir, wal_dir, false, out, err);
 }
 
+void datadir_for_switch(const char *data_dir, const char *wal_dir, struct datadir *out)
+{
+    *out = (struct datadir){.layout = LAYOUT_ETCD};
+    set_paths(out, data_dir, wal_dir);
+}
+
 static bool is_segment(const char *name)
 {
     size_t n = strlen(name);

@@ -36,6 +36,8 @@ MUST_USE enum rc datadir_find(const char *data_dir, const char *wal_dir, struct 
  * layout. */
 MUST_USE enum rc datadir_find_as(const char *data_dir, const char *wal_dir, bool as_etcd,
                                  struct datadir *out, struct err *err);
+/* Set the paths of etcd's layout without checks, for a directory that src/switch has accepted. */
+void datadir_for_switch(const char *data_dir, const char *wal_dir, struct datadir *out);
 /* Return true if a WAL exists at the expected path. */
 bool datadir_has_log(const struct datadir *d, struct disk *disk);
 /* Check that it is safe to create a new database. Fails if the data directory has a WAL but
