@@ -1,2 +1,4 @@
 lib = static_library(folder.underscorify(), files(
+  'decode.c',
+  'encode.c',
 ), kwargs: folder_options)

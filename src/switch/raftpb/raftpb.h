@@ -10,6 +10,7 @@
 #include "core/base/rc.h"
 
 #define RAFTPB_MEMBERS_MAX 64u
+#define RAFTPB_ENTRIES_MAX 262144u /* in one message; etcd sends 1 MiB of entries at a time */
 
 enum raftpb_entry_type {
     RAFTPB_ENTRY_NORMAL,
