@@ -56,6 +56,16 @@ enum rc peer_transport_load_tls(struct peer_transport *o, struct tls_config *pee
     return rc == RC_OK && !o->tls ? tls_config_outgoing(peers, &to, &o->tls, err) : rc;
 }
 
+enum rc peer_transport_check_switch(const struct conf *conf, struct err *err)
+{
+    if (identity_kind(conf) == PEERS_IDENTITY_OFF)
+        return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "cannot switch from etcd: etcd's peer protocol does not match certificates to "
+                   "members, as --peer-identity and --pki require. Set --peer-identity=off until "
+                   "all members have taken over");
+}
+
 /* ---- Connections to peer URLs ---- */
 
 /* Who has connected, until it is known whether it is a member. */

@@ -43,6 +43,8 @@ MUST_USE enum rc peer_transport_init(struct peer_transport *o, struct io_loop *l
  * is safe to call this again. */
 MUST_USE enum rc peer_transport_load_tls(struct peer_transport *o, struct tls_config *peers,
                                          struct err *err);
+/* Refuse settings that etcd's peer protocol cannot enforce. Call this before a switch from etcd. */
+MUST_USE enum rc peer_transport_check_switch(const struct conf *conf, struct err *err);
 /* Start the connections to the other members. First set all fields of o except `peers` and
  * `received`. o must not move while o->peers exists. */
 void peer_transport_open(struct peer_transport *o);

@@ -13,8 +13,17 @@ struct io_loop;
 struct rafthttp;
 struct tls;
 
+/* The handler of connections to the peer URLs. Initialize it with {0}, and keep it until they have
+ * all closed, which may be after rafthttp_free. The fields are private. */
+struct rafthttp_port {
+    struct http_handler handler;
+    struct http_handler *fallback;
+    struct rafthttp *transport;
+};
+
 struct rafthttp_options {
     struct io_loop *loop;
+    struct rafthttp_port *port;
     struct switch_engine *engine;
     struct member *member;
     struct tls *tls;      /* for outgoing connections */
@@ -29,6 +38,15 @@ struct rafthttp *rafthttp_new(const struct rafthttp_options *opt);
 void rafthttp_free(struct rafthttp *t);
 /* Call this in each event loop iteration, after member_turn. */
 void rafthttp_turn(struct rafthttp *t);
+/* Return true if no message waits for a connected peer. A stopping member waits briefly for this
+ * before rafthttp_free. */
+bool rafthttp_is_flushed(const struct rafthttp *t);
+
+/* Return the HTTP layer for a connection to a peer URL. `fallback` serves the other routes, and all
+ * routes after rafthttp_free. The connection is not among the server's http_conns, so its stream
+ * keeps working while the server waits for its clients to finish. */
+struct layer *rafthttp_accept(struct rafthttp *t, struct http_handler *fallback,
+                              const struct http_peer *peer);
 
 /* These implement the callbacks of struct switch_options. */
 void rafthttp_send(struct rafthttp *t, const struct raftpb_message *m);
@@ -39,5 +57,7 @@ void rafthttp_ask_leader(struct rafthttp *t, uint64_t leader, enum leader_rpc_ki
 /* Return the applied index at the last hash comparison that matched an etcd member's, or UINT64_MAX
  * if there is no etcd member to compare with. */
 uint64_t rafthttp_verified(const struct rafthttp *t);
+/* Append etcd's metrics of the connections to peers. Appends nothing after the takeover. */
+void rafthttp_metrics(const struct rafthttp *t, struct buf *out);
 
 #endif
