@@ -31,7 +31,7 @@ if TIER not in TIERS:
 os.environ["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
 _NEEDS_GO = "with Go 1.26 or newer (from go.dev), run: make test TIER=ci"
 # The peers that Debian does not package.
-_PEER_HINTS = {"etcd-3.7": _NEEDS_GO, "cfssl-1.6": _NEEDS_GO, "ssh-go": _NEEDS_GO,
+_PEER_HINTS = {**dict.fromkeys(("etcd-3.5", "etcd-3.6", "etcd-3.7", "cfssl-1.6", "ssh-go"), _NEEDS_GO),
                "s3": "with micromamba installed, run: make test TIER=ci (for weed, TIER=soak)"}
 
 
@@ -377,7 +377,8 @@ class Server(Logged):
 class Client:
     """etcd's API over Google's gRPC library."""
 
-    def __init__(self, target, **options):
+    def __init__(self, target, tls=None, **options):
+        """tls is the CA's certificate, the client's key and the client's certificate, as PEM bytes."""
         # After a failed connection, calls fail at once, and only gRPC's background poller advances the
         # next handshake. By default it runs every 5 s, so each handshake would time out before that.
         os.environ["GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS"] = "100"
@@ -393,7 +394,11 @@ class Client:
             "grpc.max_reconnect_backoff_ms": 200,
             **options,
         }
-        self.channel = grpc.insecure_channel(target, options=list(settings.items()))
+        pairs = list(settings.items())
+        if tls:
+            self.channel = grpc.secure_channel(target, grpc.ssl_channel_credentials(*tls), pairs)
+        else:
+            self.channel = grpc.insecure_channel(target, pairs)
         self.methods = {}
 
     def __enter__(self):
