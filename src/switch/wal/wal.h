@@ -76,4 +76,14 @@ bool etcd_wal_vote_is_durable(const struct etcd_wal *w);
 /* Return the number of appended bytes that are not yet durable. */
 size_t etcd_wal_pending_bytes(const struct etcd_wal *w);
 
+/* ---- Deleting ---- */
+
+/* Return the size of the records that follow an entry. */
+uint64_t etcd_wal_bytes_after(const struct etcd_wal *w, uint64_t index);
+/* Forget the segments that etcd does not need to start from the durable snapshot at index, and
+ * their entries. Returns the sequence number of the first segment that remains. */
+uint64_t etcd_wal_release(struct etcd_wal *w, uint64_t index);
+/* Delete the files of the segments before seq. This function may run on any thread. */
+MUST_USE enum rc etcd_wal_purge(const struct etcd_wal *w, uint64_t seq, struct err *err);
+
 #endif

@@ -9,6 +9,10 @@ lib = static_library('sim_disk', 'disk.c', 'image.c', 'workers.c', dependencies:
   override_options: sim_options)
 sim_disk = declare_dependency(link_with: lib, dependencies: needs)
 
+needs = [sim_disk, folders['switch/wal']]
+lib = static_library('sim_etcd_wal', 'etcd_wal.c', dependencies: needs)
+sim_etcd_wal = declare_dependency(link_with: lib, dependencies: needs)
+
 needs = [sim_disk, folders['db/member']]
 lib = static_library('sim', files(
   'auth_model.c',
