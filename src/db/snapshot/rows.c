@@ -169,6 +169,8 @@ static void list_members(struct walk *w, struct listing *l)
     enum rc rc = w->src->storage->ops->view_scan(w->src->view, TABLE_MEMBER, (struct slice){0},
                                                  note_member, l);
     w->rc = w->rc == RC_OK ? rc : w->rc;
+    if (w->src->etcd_minor)
+        return;
     while (at < l->n && l->v[at].id < own->id)
         at++;
     if (at == l->n || l->v[at].id != own->id) { /* not noted yet: as it was started */
@@ -251,6 +253,12 @@ static void put_compaction(struct walk *w, const char *key)
     put(w, slice_str(key), slice_of(bytes, REVISION_KEY_LEN));
 }
 
+/* etcd infers the version of a database from its rows, and refuses a newer one. */
+static bool has_rows_of(const struct walk *w, unsigned minor)
+{
+    return w->src->etcd_minor == 0 || w->src->etcd_minor >= minor;
+}
+
 /* Sorted, as everywhere. */
 static void put_meta(struct walk *w)
 {
@@ -262,12 +270,15 @@ static void put_meta(struct walk *w)
     buf_append_u64_big(&numbers, rd_u64(&r));
     buf_append_u64_big(&numbers, rd_u64(&r));
     append_conf_state(w, &conf);
-    put(w, SLICE_LIT("confState"), buf_slice(&conf));
+    if (has_rows_of(w, 5))
+        put(w, SLICE_LIT("confState"), buf_slice(&conf));
     put(w, SLICE_LIT("consistent_index"), slice_of(numbers.p, 8));
     put_compaction(w, META_SWEPT);
     put_compaction(w, META_COMPACTED);
-    put(w, SLICE_LIT("storageVersion"), slice_str(w->src->storage_version));
-    put(w, SLICE_LIT("term"), slice_of(numbers.p + 8, 8));
+    if (has_rows_of(w, 6))
+        put(w, SLICE_LIT("storageVersion"), slice_str(w->src->storage_version));
+    if (has_rows_of(w, 5))
+        put(w, SLICE_LIT("term"), slice_of(numbers.p + 8, 8));
     buf_fini(&conf);
     buf_fini(&numbers);
 }
@@ -305,9 +316,12 @@ static void put_former_members(struct walk *w)
     buf_fini(&ids);
 }
 
-static void put_nothing(struct walk *w)
+/* An ordinary snapshot has no cluster version. The server that starts on the snapshot sets it
+ * again, and an older etcd does not refuse it as a downgrade. */
+static void put_cluster(struct walk *w)
 {
-    (void)w;
+    if (w->src->etcd_minor)
+        put(w, SLICE_LIT("clusterVersion"), slice_str(w->src->storage_version));
 }
 
 static void put_alarms(struct walk *w)
@@ -336,6 +350,13 @@ enum rc snapshot_row_scan(const struct snapshot_source *src, struct row_scan *ou
     return w.rc;
 }
 
+uint64_t snapshot_applied_index(const struct snapshot_source *src)
+{
+    struct walk w = {.src = src};
+    struct rd r = {0};
+    return meta(&w, META_APPLIED, &r.in) == RC_OK ? rd_u64(&r) : 0;
+}
+
 static void put_keys(struct walk *w)
 {
     w->rc = snapshot_row_scan(w->src, &w->keys);
@@ -349,14 +370,12 @@ static void put_leases(struct walk *w)
     scan(w, TABLE_LEASE, copy_row);
 }
 
-/* The cluster version is left out. The server that starts on the snapshot sets it again, and an
- * older etcd does not refuse it as a downgrade. */
 static const struct {
     const char *name;
     void (*rows)(struct walk *w);
 } buckets[] = {
     {"alarm", put_alarms},    {"auth", put_auth},       {"authRoles", put_roles},
-    {"authUsers", put_users}, {"cluster", put_nothing}, {SNAPSHOT_KEYS, put_keys},
+    {"authUsers", put_users}, {"cluster", put_cluster}, {SNAPSHOT_KEYS, put_keys},
     {"lease", put_leases},    {"members", put_members}, {"members_removed", put_former_members},
     {"meta", put_meta},
 };

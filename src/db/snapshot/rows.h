@@ -35,6 +35,9 @@ struct snapshot_source {
     struct storage_view *view;
     struct snapshot_member member;
     const char *storage_version; /* for example "3.7.0" */
+    /* If not 0, produce the database of a member of an etcd 3.N cluster: with storage_version as
+     * the cluster version, only the stored members, and only the rows that etcd 3.N has. */
+    unsigned etcd_minor;
 };
 
 /* Receives the rows: buckets in order of their names, rows in order of their keys. */
@@ -55,6 +58,9 @@ MUST_USE enum rc snapshot_rows_but_keys(const struct snapshot_source *src,
 
 /* Prepare to verify a scan of table `key`. out->imported_max is the revision of the view. */
 MUST_USE enum rc snapshot_row_scan(const struct snapshot_source *src, struct row_scan *out);
+
+/* Return the index of the last entry that the view contains. */
+uint64_t snapshot_applied_index(const struct snapshot_source *src);
 
 /* Compute the result of etcd's Hash call: a CRC32C over all rows except those that differ between
  * members. */

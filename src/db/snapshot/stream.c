@@ -21,6 +21,7 @@ struct snapshot_stream {
     struct buf parts;           /* each a struct part_head and its bytes; empty: not copied yet */
 
     int64_t revision;
+    uint64_t index;
     bool omit_keys;
     uint8_t digest[DIGEST_SHA256_LEN];
 
@@ -73,6 +74,11 @@ uint64_t snapshot_stream_size(const struct snapshot_stream *s)
 int64_t snapshot_stream_revision(const struct snapshot_stream *s)
 {
     return s->revision;
+}
+
+uint64_t snapshot_stream_index(const struct snapshot_stream *s)
+{
+    return s->index;
 }
 
 struct slice snapshot_stream_digest(const struct snapshot_stream *s)
@@ -172,6 +178,7 @@ static enum rc copy(struct snapshot_stream *s)
     struct snapshot_sink sink = {s, copy_begin, copy_row, copy_end};
     enum rc rc = snapshot_row_scan(&s->src, &s->keys);
     s->revision = s->keys.imported_max;
+    s->index = snapshot_applied_index(&s->src);
     if (rc == RC_OK)
         rc = snapshot_rows_but_keys(&s->src, &sink);
     if (rc == RC_OK && s->omit_keys)

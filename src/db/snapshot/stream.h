@@ -39,8 +39,9 @@ MUST_USE enum rc snapshot_stream_step(struct snapshot_stream *s, struct err *err
 /* Return the size of the whole file in bytes, or 0 while the rows are still being counted. */
 uint64_t snapshot_stream_size(const struct snapshot_stream *s);
 
-/* Return the snapshot's revision. It is known after the first step. */
+/* Return the snapshot's revision, or its applied index. They are known after the first step. */
 int64_t snapshot_stream_revision(const struct snapshot_stream *s);
+uint64_t snapshot_stream_index(const struct snapshot_stream *s);
 /* Return a SHA-256 of the users, roles, leases, limits, alarms and the v2 store. It does not depend
  * on the member, the keys, or the remaining TTL of a lease. It is known after the first step, and
  * only with snapshot_stream_omit_keys. */

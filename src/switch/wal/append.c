@@ -89,7 +89,7 @@ void etcd_wal_add_snapshot(struct etcd_wal *w, const struct raftpb_snapshot *sna
         w->hard = (struct raftpb_hard_state){.term = snapshot->term, .commit = w->hard.commit};
     w->hard.commit = max_u64(w->hard.commit, snapshot->index);
     etcd_tail_put_state(w);
-    w->sync_end = w->end;
+    w->snapshot_end = w->sync_end = w->end;
     if (resets)
         w->reset_end = w->vote_end = w->end;
 }

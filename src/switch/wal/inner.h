@@ -57,8 +57,8 @@ struct etcd_wal {
 
     /* Positions, with durable <= written <= end. */
     uint64_t durable, written, end;
-    uint64_t sync_end, vote_end, reset_end; /* after the last record of each kind */
-    uint32_t crc;                           /* at `end` */
+    uint64_t sync_end, vote_end, snapshot_end, reset_end; /* after the last record of each kind */
+    uint32_t crc;                                         /* at `end` */
     struct buf tail; /* the newest records, including all that are not yet written */
 
     struct file *read_file;

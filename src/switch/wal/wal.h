@@ -73,6 +73,8 @@ MUST_USE enum rc etcd_wal_sync(struct etcd_wal *w);
 uint64_t etcd_wal_durable_index(const struct etcd_wal *w);
 /* Return true if the newest term and vote are durable. */
 bool etcd_wal_vote_is_durable(const struct etcd_wal *w);
+/* Return true if the newest snapshot record and its commit index are durable. */
+bool etcd_wal_snapshot_is_durable(const struct etcd_wal *w);
 /* Return the number of appended bytes that are not yet durable. */
 size_t etcd_wal_pending_bytes(const struct etcd_wal *w);
 

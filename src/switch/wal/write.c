@@ -189,6 +189,11 @@ bool etcd_wal_vote_is_durable(const struct etcd_wal *w)
     return w->durable >= w->vote_end;
 }
 
+bool etcd_wal_snapshot_is_durable(const struct etcd_wal *w)
+{
+    return w->durable >= w->snapshot_end;
+}
+
 size_t etcd_wal_pending_bytes(const struct etcd_wal *w)
 {
     return w->sync_end - min_u64(w->sync_end, w->durable);
