@@ -245,6 +245,7 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
                                                  .configuration = configuration,
                                                  .on_flushed = on_flushed,
                                                  .on_storage = on_storage});
+    *state_etcd_flags(m->state) = m->opt.etcd_flags;
     rc = state_restore(m->state, restored, err);
     if (rc == RC_OK && state_level(m->state) > m->opt.level_max)
         rc = err_set(err, RC_VERSION,

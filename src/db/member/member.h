@@ -11,6 +11,7 @@
 #include "core/base/map.h"
 #include "db/member/waiting.h"
 #include "db/raft/consensus.h"
+#include "db/state/etcd_version.h"
 #include "db/state/lessor.h"
 #include "db/state/state.h"
 
@@ -40,11 +41,12 @@ struct member_options {
     const struct waiting_limits *waiting; /* NULL means waiting_defaults */
     int64_t quota_bytes;                  /* 0 or less means no quota */
     bool verify;                          /* verify every stored value at startup */
-    uint64_t token_ttl_ns;                /* see state_options */
-    size_t keys_at_once;                  /* see state_options; 0 means STATE_KEYS_AT_ONCE */
-    uint32_t election_ms;                 /* 0 means CONSENSUS_ELECTION_MS */
-    uint32_t heartbeat_ms;                /* 0 means CONSENSUS_HEARTBEAT_MS */
-    bool alone;                           /* remove all other members (--force-new-cluster) */
+    struct etcd_flags etcd_flags;
+    uint64_t token_ttl_ns; /* see state_options */
+    size_t keys_at_once;   /* see state_options; 0 means STATE_KEYS_AT_ONCE */
+    uint32_t election_ms;  /* 0 means CONSENSUS_ELECTION_MS */
+    uint32_t heartbeat_ms; /* 0 means CONSENSUS_HEARTBEAT_MS */
+    bool alone;            /* remove all other members (--force-new-cluster) */
     bool compact_by_revision;
     /* In revisions or nanoseconds; 0 disables automatic compaction. */
     int64_t compact_retention;
@@ -187,7 +189,8 @@ enum member_why {
     MEMBER_WHY_USER_BYTES,
     MEMBER_WHY_USER_KEYS,
     MEMBER_WHY_USER_LEASES,
-    MEMBER_WHY_RESERVE /* the rest of the quota is kept for other users */
+    MEMBER_WHY_RESERVE, /* the rest of the quota is kept for other users */
+    MEMBER_WHY_SWITCH   /* the request must not enter etcd's log; never sent to a peer */
 };
 
 struct member_proposal_ops {

@@ -21,6 +21,8 @@ static void finish_refused(struct member_proposal *p, struct state_reply *reply,
     list_remove(&p->link);
     forward_forget(p->member, p);
     buf_fini(&p->waiter.entry);
+    if (reply->error == ETCD_NOT_CAPABLE && state_etcd_version(p->member->state) != 0)
+        why = MEMBER_WHY_SWITCH;
     p->ops->done(p, reply, why);
 }
 

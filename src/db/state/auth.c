@@ -77,6 +77,16 @@ bool auth_has_user(const struct auth *a, struct slice name)
     return auth_table_find(&a->users, name) != NULL;
 }
 
+const struct auth_table *auth_users(const struct auth *a)
+{
+    return &a->users;
+}
+
+const struct auth_table *auth_roles(const struct auth *a)
+{
+    return &a->roles;
+}
+
 size_t auth_bytes(const struct auth *a)
 {
     return a->users.bytes + a->roles.bytes;
@@ -243,7 +253,13 @@ static enum etcd_error authenticate(struct applying *p, const void *request)
         return ETCD_AUTH_FAILED;
     if (p->a->tokens && r->simple_token.n > 0) { /* empty: the proposer issues JSON Web Tokens */
         struct simple_token made = {.index = state_applied(p->s), .user = r->name};
-        if (simple_token_digest(r->simple_token, made.digest))
+        bool has_letters = simple_token_digest(r->simple_token, made.digest);
+        /* Since 3.5.3, etcd's token names the preceding entry. For 3.5, accept both forms. */
+        if (p->s->etcd_version == 5)
+            simple_tokens_add(p->a->tokens, &made);
+        if (p->s->etcd_version >= 5)
+            made.index--;
+        if (has_letters)
             simple_token_text(r->simple_token, made.index, &token);
         simple_tokens_add(p->a->tokens, &made);
     }
@@ -436,12 +452,13 @@ static enum etcd_error role_list(struct applying *p, const void *request)
     return ETCD_OK;
 }
 
-static bool is_range(const struct pb_permission *perm)
+enum etcd_error auth_check_permission(const struct pb_permission *perm)
 {
-    if (perm->key.n == 0)
-        return false;
-    return perm->range_end.n == 0 || slice_cmp(perm->key, perm->range_end) < 0 ||
-           slice_eq(perm->range_end, SLICE_LIT("\0"));
+    if (!perm)
+        return ETCD_PERMISSION_NOT_GIVEN;
+    bool ordered = perm->range_end.n == 0 || slice_cmp(perm->key, perm->range_end) < 0 ||
+                   slice_eq(perm->range_end, SLICE_LIT("\0"));
+    return perm->key.n > 0 && ordered ? ETCD_OK : ETCD_INVALID_AUTH_MGMT;
 }
 
 /* etcd replaces a permission if it is the *first* one with that key; otherwise it adds one after
@@ -449,10 +466,9 @@ static bool is_range(const struct pb_permission *perm)
 static enum etcd_error role_grant_permission(struct applying *p, const void *request)
 {
     const struct pb_auth_role_grant_permission_request *r = request;
-    if (!r->perm)
-        return ETCD_PERMISSION_NOT_GIVEN;
-    if (!is_range(r->perm))
-        return ETCD_INVALID_AUTH_MGMT;
+    enum etcd_error e = auth_check_permission(r->perm);
+    if (e != ETCD_OK)
+        return e;
     const struct auth_record *role = auth_table_find(&p->a->roles, r->name);
     if (!role)
         return ETCD_ROLE_NOT_FOUND;

@@ -10,6 +10,7 @@
 
 #include "db/authz/range_set.h"
 #include "db/state/account.h"
+#include "db/state/auth.h"
 #include "db/state/pending.h"
 #include "wire/etcd.h"
 
@@ -40,6 +41,11 @@ struct auth_table {
     uint64_t last_id;
     size_t recent; /* where auth_table_find_again looks first; may be out of date */
 };
+
+const struct auth_table *auth_users(const struct auth *a);
+const struct auth_table *auth_roles(const struct auth *a);
+/* Check that a permission, which may be NULL, can be granted. */
+enum etcd_error auth_check_permission(const struct pb_permission *perm);
 
 void auth_table_fini(struct auth_table *t);
 /* Load the table from the database. Returns RC_CORRUPT if the stored rows are damaged. */

@@ -140,6 +140,11 @@ enum rc entry_check(struct slice body, unsigned level, struct err *err)
                                  rc_text(rc));
 }
 
+const struct wire_message *entry_message(uint32_t field)
+{
+    return kind_of(field).message;
+}
+
 unsigned entry_level(uint32_t field)
 {
     return kind_of(field).since;

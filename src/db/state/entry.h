@@ -14,6 +14,9 @@
  * err begins with a verb, because the caller prints it after words such as "entry 12 ". */
 MUST_USE enum rc entry_check(struct slice body, unsigned level, struct err *err);
 
+/* Return the message of a kind of entry, or NULL if the kind is unknown or not protobuf. */
+const struct wire_message *entry_message(uint32_t field);
+
 /* Return the feature level that a kind of entry (RAFT_REQUEST_*) requires. */
 unsigned entry_level(uint32_t field);
 

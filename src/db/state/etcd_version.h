@@ -3,6 +3,8 @@
 #ifndef MOAT_DB_STATE_ETCD_VERSION_H
 #define MOAT_DB_STATE_ETCD_VERSION_H
 
+#include <stdint.h>
+
 /* The key in TABLE_META of the minor version (u32). The takeover entry deletes the row. */
 #define META_ETCD_VERSION "etcdVersion"
 
@@ -11,5 +13,14 @@ struct state;
 /* Return the minor cluster version, such as 5 for etcd 3.5. Returns 0 after the takeover, and in a
  * cluster that has never been etcd. */
 unsigned state_etcd_version(const struct state *s);
+
+/* The flags that etcd uses when it applies an entry, whereas moat uses them before proposing. */
+struct etcd_flags {
+    unsigned bcrypt_cost;
+    int64_t lease_ttl_min;
+    uint64_t max_learners;
+};
+
+struct etcd_flags *state_etcd_flags(struct state *s);
 
 #endif

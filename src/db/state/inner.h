@@ -7,6 +7,7 @@
 #include "db/state/alarm.h"
 #include "db/state/changes.h"
 #include "db/state/downgrade.h"
+#include "db/state/etcd_version.h"
 #include "db/state/lease_deferred.h"
 #include "db/state/lessor.h"
 #include "db/state/level.h"
@@ -41,6 +42,7 @@ struct state {
         unsigned founding;
     } level;
     unsigned etcd_version; /* see etcd_version.h */
+    struct etcd_flags etcd_flags;
     struct changes changes;
     struct v2_store *v2;
     /* Index of the first entry that wrote to the v2 store, if that happened since startup. */
@@ -114,6 +116,8 @@ MUST_USE enum rc txn_decide(struct state *s, const struct pb_txn_request *r, str
 /* Decode and apply a lease entry. */
 MUST_USE enum rc lease_dispatch(struct state *s, const struct raft_request *r,
                                 struct state_reply *reply);
+/* Clear the checkpoints from etcd, which may differ between members. */
+void lease_take_over(struct state *s);
 void lease_init(struct state *s);
 void lease_fini(struct state *s);
 /* Load the leases. Call this before loading the keys, which are attached to them. */

@@ -94,11 +94,22 @@ enum rc lease_restore(struct state *s, struct err *err)
     struct loading ld = {.leases = &s->leases};
     enum rc rc = storage_scan(s->opt.storage, TABLE_LEASE, (struct slice){0}, load_one, &ld);
     arena_fini(&ld.arena);
+    s->lessor.in_etcd = s->etcd_version != 0;
     if (rc == RC_OK && ld.damaged)
         rc = RC_CORRUPT;
     if (rc != RC_OK)
         return err_set(err, rc, "the stored leases are damaged (%s)", rc_text(rc));
     return RC_OK;
+}
+
+void lease_take_over(struct state *s)
+{
+    s->lessor.in_etcd = false;
+    for (struct lease *l = leases_after(&s->leases, NULL); l; l = leases_after(&s->leases, l))
+        if (l->remaining != 0) {
+            l->remaining = 0;
+            store(s, l);
+        }
 }
 
 /* ---- Entries ---- */
@@ -114,7 +125,9 @@ static void apply_grant(struct state *s, const struct pb_lease_grant_request *r,
         reply->error = ETCD_LEASE_EXIST;
     if (reply->error != ETCD_OK || !account_admit_grant(s, reply))
         return;
-    struct lease *l = leases_add(&s->leases, r->id, r->ttl > 0 ? r->ttl : 1, s->applied);
+    /* A member that still runs etcd imports this lease later, without its index. */
+    uint64_t granted = s->etcd_version != 0 ? 0 : s->applied;
+    struct lease *l = leases_add(&s->leases, r->id, r->ttl > 0 ? r->ttl : 1, granted);
     if (limits_are_active(s))
         leases_set_owner(&s->leases, l, s->author);
     store(s, l);

@@ -63,7 +63,7 @@ static void schedule(struct lessor *l, struct lease *lease)
 {
     uint64_t now = env_now_ns(l->env);
     uint64_t due = lease->term.deadline_ns;
-    if (due > now + l->ops.checkpoint_ns)
+    if (!l->in_etcd && due > now + l->ops.checkpoint_ns)
         due = now + l->ops.checkpoint_ns;
     timer_start(&l->terms, &lease->term.timer, due);
 }
@@ -83,7 +83,8 @@ void lessor_lead(struct lessor *l, const struct lessor_ops *ops)
         l->ops.checkpoint_ns = (uint64_t)LESSOR_CHECKPOINT_S * NS_PER_S;
     l->leading = true;
     for (struct lease *i = leases_after(l->leases, NULL); i; i = leases_after(l->leases, i))
-        begin_term(l, i, i->remaining > 0 ? i->remaining : i->ttl, ops->extension_ns);
+        begin_term(l, i, i->remaining > 0 && !l->in_etcd ? i->remaining : i->ttl,
+                   ops->extension_ns);
 }
 
 void lessor_granted(struct lessor *l, struct lease *lease)
@@ -239,7 +240,8 @@ static void gather(struct lessor *l, uint64_t now)
             timer_start(&l->terms, t, now + RETRY_NS);
             continue;
         }
-        if (!batch_takes(&l->batch, lease, ends, keys)) {
+        if ((l->in_etcd && batch_count(&l->batch) > 0) ||
+            !batch_takes(&l->batch, lease, ends, keys)) {
             timer_start(&l->terms, t, t->due_ns);
             break;
         }

@@ -53,6 +53,7 @@ struct lessor {
     struct leases *leases;
     struct lessor_ops ops;
     bool leading;
+    bool in_etcd; /* in etcd's log, an entry expires one lease, and checkpoints are only cleared */
     struct timers terms;
     struct timer wake; /* in env's timers; fires with the earliest timer in `terms` */
     bool excused;      /* the grace period after a late timer is running */

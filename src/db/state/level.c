@@ -40,6 +40,11 @@ unsigned state_etcd_version(const struct state *s)
     return s->etcd_version;
 }
 
+struct etcd_flags *state_etcd_flags(struct state *s)
+{
+    return &s->etcd_flags;
+}
+
 struct level_mark state_level_mark(const struct state *s)
 {
     return s->level.first;
@@ -82,8 +87,10 @@ enum rc level_dispatch(struct state *s, const struct raft_request *r)
     if (rc != RC_OK || raise.level <= state_level(s))
         return rc;
     set_level(s, raise.level);
-    if (s->etcd_version != 0)
+    if (s->etcd_version != 0) {
         pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_ETCD_VERSION));
+        lease_take_over(s);
+    }
     s->etcd_version = 0;
     if (s->level.first.mark == 0)
         s->level.first = (struct level_mark){raise.mark, s->applied};

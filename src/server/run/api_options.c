@@ -48,6 +48,8 @@ void member_options_from_conf(const struct conf *c, struct member_options *out)
     out->quota_bytes = c->quota_backend_bytes;
     out->verify = c->initial_corrupt_check;
     out->token_ttl_ns = durations_token_ttl_ns(c);
+    out->etcd_flags = (struct etcd_flags){(unsigned)c->bcrypt_cost, durations_lease_ttl_min(c),
+                                          (uint64_t)(c->max_learners > 0 ? c->max_learners : 0)};
     out->election_ms = (uint32_t)c->election_timeout_ms;
     out->heartbeat_ms = (uint32_t)c->heartbeat_interval_ms;
     out->no_pre_vote = !c->pre_vote;

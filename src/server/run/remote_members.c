@@ -1,6 +1,6 @@
 #include "server/run/remote_members.h"
 
-#include "core/text/json_lex.h"
+#include "db/snapshot/member_json.h"
 #include "etcd/conf/cluster.h"
 #include "etcd/conf/peers.h"
 #include "etcd/discovery/peer_route.h"
@@ -12,50 +12,6 @@
 #include <stdlib.h>
 
 /* ---- Parsing ---- */
-
-static struct slice *read_urls(struct json_lex *l, struct arena *a, size_t *n)
-{
-    struct slice *urls = arena_alloc(a, CONF_URLS_MAX * sizeof(*urls));
-    struct buf scratch = {0};
-    bool first = true;
-    json_expect(l, '[');
-    while (json_more(l, ']', &first)) {
-        struct slice url = json_text(l, &scratch);
-        if (*n < CONF_URLS_MAX && l->failed == RC_OK)
-            urls[(*n)++] = arena_copy(a, url);
-    }
-    buf_fini(&scratch);
-    return urls;
-}
-
-/* A member as etcd has it there (db/snapshot/member_json.h). */
-static void read_member(struct json_lex *l, struct arena *a, struct pb_member *m)
-{
-    struct buf name = {0};
-    struct buf scratch = {0};
-    bool first = true;
-    bool negative;
-    json_expect(l, '{');
-    while (json_more(l, '}', &first)) {
-        struct slice key = json_name(l, &name);
-        if (slice_eq_fold(key, SLICE_LIT("id"))) {
-            struct slice id = json_peek(l) == '"' ? json_text(l, &scratch) : json_number(l);
-            if (id.n == 0 || json_number_len(id) != id.n ||
-                !json_number_whole(id, &negative, &m->id))
-                json_fail_syntax(l, l->at, "a member ID in the member list is not a number");
-        } else if (slice_eq(key, SLICE_LIT("name"))) {
-            m->name = arena_copy(a, json_text(l, &scratch));
-        } else if (slice_eq(key, SLICE_LIT("peerURLs"))) {
-            m->peer_urls = read_urls(l, a, &m->peer_urls_n);
-        } else if (slice_eq(key, SLICE_LIT("clientURLs"))) {
-            m->client_urls = read_urls(l, a, &m->client_urls_n);
-        } else {
-            json_skip(l, &scratch);
-        }
-    }
-    buf_fini(&name);
-    buf_fini(&scratch);
-}
 
 /* In the answer to a client the list is one field of several. */
 static void skip_to_members(struct json_lex *l)
@@ -77,7 +33,7 @@ bool remote_members_parse(struct slice page, struct remote_members *out)
     if (!json_take(&l, '['))
         return false;
     while (json_more(&l, ']', &first) && out->n < CONF_MEMBERS_MAX)
-        read_member(&l, &out->arena, &out->v[out->n++]);
+        member_json_read(&l, &out->arena, &out->v[out->n++], NULL);
     return l.failed == RC_OK && out->n > 0;
 }
 

@@ -36,7 +36,14 @@ enum etcd_error access_caller(struct api *a, struct rpc_call *call, struct auth_
 
 bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t waited_ns)
 {
-    return call->token.p && simple_token_index(call->token) > state_applied(a->state) &&
+    if (!call->token.p)
+        return false;
+    uint64_t login = simple_token_index(call->token);
+    /* etcd's token may name the entry before the login. */
+    if (login == state_applied(a->state) && state_etcd_version(a->state) >= 5 &&
+        !auth_find_token(state_auth(a->state), call->token, &(struct auth_who){0}))
+        login++;
+    return login > state_applied(a->state) &&
            waited_ns < (uint64_t)ACCESS_LOGIN_WAIT_MS * NS_PER_MS &&
            state_members(a->state)->n > 1 &&
            call->method->spec != &wire_methods[METHOD_AUTHENTICATE];

@@ -2,7 +2,7 @@
  *
  * Passwords are queued and hashed on worker threads (server/v3/passwords.h). A plaintext password
  * exists only in its request and in the copy that waits for a worker; both are wiped. The Raft log
- * contains only hashes. */
+ * contains only hashes, except during a switch from etcd 3.4, which needs the plain text. */
 #include "core/base/base64.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
@@ -209,15 +209,19 @@ static void propose_hashed(struct pool_work *w)
     struct pb_user_add_options options = {.no_password = w->no_password};
     struct buf hash = {0};
     struct buf request = {0};
+    struct slice plain = {0};
+    if (state_etcd_version(w->job.api->state) == 4)
+        plain = secret_slice(&w->password);
     base64_encode(slice_str(w->made), &hash);
     if (w->field == RAFT_REQUEST_AUTH_USER_ADD) {
         struct pb_auth_user_add_request r = {.name = secret_slice(&w->name),
+                                             .password = plain,
                                              .options = &options,
                                              .hashed_password = buf_slice(&hash)};
         wire_encode(&wire_auth_user_add_request, &r, &request);
     } else {
-        struct pb_auth_user_change_password_request r = {.name = secret_slice(&w->name),
-                                                         .hashed_password = buf_slice(&hash)};
+        struct pb_auth_user_change_password_request r = {
+            .name = secret_slice(&w->name), .password = plain, .hashed_password = buf_slice(&hash)};
         wire_encode(&wire_auth_user_change_password_request, &r, &request);
     }
     api_propose(w->job.api, w->call, w->field, buf_slice(&request), 0);
@@ -307,7 +311,7 @@ void serve_user_add(void *arg, struct rpc_call *call, struct slice message)
         !has_room(a, call, RAFT_REQUEST_AUTH_USER_ADD))
         return;
     if (!r.options || !r.options->no_password) {
-        if (slice_is(r.hashed_password, UNSET_PASSWORD_MARK))
+        if (slice_is(r.hashed_password, UNSET_PASSWORD_MARK) && state_etcd_version(a->state) != 4)
             add_with_unset_password(a, call, r.name);
         else
             take_password(a, call, RAFT_REQUEST_AUTH_USER_ADD, r.name, r.password);

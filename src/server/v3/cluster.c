@@ -143,8 +143,11 @@ static void changed(void *arg, struct state_reply *reply)
     if (reply->error != ETCD_OK) {
         if (c->field == RAFT_REQUEST_MEMBER_PROMOTE)
             count_promotion_failure(c->api, reply->error);
-        rpc_fail_etcd(c->call, reply->error,
-                      reply->error == ETCD_NOT_PROPOSED ? api_explain_voters(c->api) : NULL);
+        enum member_why why =
+            reply->error == ETCD_NOT_PROPOSED ? MEMBER_WHY_VOTERS : MEMBER_WHY_ERROR;
+        if (reply->error == ETCD_NOT_CAPABLE && state_etcd_version(c->api->state) != 0)
+            why = MEMBER_WHY_SWITCH;
+        rpc_fail_etcd(c->call, reply->error, api_explain_refusal(c->api, c->call, why));
         return;
     }
     struct pb_response_header header = cluster_header(c->api);
@@ -429,7 +432,11 @@ static void promote_now(struct api *a, struct rpc_call *call, void *request)
     }
     struct promotion *p = arena_alloc(&call->arena, sizeof(*p));
     *p = (struct promotion){.ask.done = on_progress, .api = a, .call = call, .id = r->id};
-    leader_rpc(a->member, MEMBER_PROGRESS, (int64_t)r->id, &p->ask);
+    if (state_etcd_version(a->state) != 0)
+        refuse_promotion(a, call, ETCD_NOT_CAPABLE,
+                         api_explain_refusal(a, call, MEMBER_WHY_SWITCH));
+    else
+        leader_rpc(a->member, MEMBER_PROGRESS, (int64_t)r->id, &p->ask);
 }
 
 void serve_member_promote(void *arg, struct rpc_call *call, struct slice message)

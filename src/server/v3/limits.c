@@ -96,6 +96,8 @@ static void set_now(struct api *a, struct rpc_call *call, void *request)
         refuse_version(call);
     else if (r->version == 0 && limits_document_is_empty(r->document))
         reply_limits(a, call, NULL);
+    else if (state_etcd_version(a->state) != 0)
+        rpc_fail_etcd(call, ETCD_NOT_CAPABLE, api_explain_refusal(a, call, MEMBER_WHY_SWITCH));
     else if (state_level(a->state) < LEVEL_4)
         refuse_level(a, call);
     else

@@ -12,7 +12,11 @@
 
 const char *api_cluster_version(const struct api *a)
 {
+    static const char *const switching[] = {[4] = "3.4.0", "3.5.0", "3.6.0", "3.7.0"};
+    unsigned minor = state_etcd_version(a->state);
     const char *target = state_downgrade(a->state);
+    if (minor < ARRAY_LEN(switching) && switching[minor])
+        return switching[minor];
     return target[0] ? target : a->opt.etcd_version;
 }
 

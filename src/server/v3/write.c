@@ -49,6 +49,10 @@ const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum membe
         return "the database has nearly reached --quota-backend-bytes, and the rest is kept for "
                "users who have written little since the last compaction; no alarm was raised; ask "
                "the operator to compact";
+    case MEMBER_WHY_SWITCH:
+        return "the cluster is switching from etcd to moat, and this request must wait for the "
+               "takeover (see `moat ctl level`); to add, update or promote a member now, use a "
+               "member that runs etcd";
     }
     return NULL;
 }

@@ -1,0 +1,143 @@
+/* Recognizes the entries whose outcome depends on etcd's patch release, or differs between members.
+ */
+#include "db/state/alarm.h"
+#include "db/state/auth_table.h"
+#include "db/state/check.h"
+#include "db/state/leases.h"
+#include "db/state/path.h"
+#include "switch/entries/inner.h"
+
+#define GO_STABLE_SORT_MAX 12u /* in a longer list, Go's sort may reorder equal elements */
+
+/* Before 3.6, a member that applies an alarm stops checking permissions until it restarts. */
+static bool may_skip_auth(const struct state *s)
+{
+    return state_etcd_version(s) < 6 &&
+           (state_has_alarm(s, PB_ALARM_TYPE_NOSPACE) || state_has_alarm(s, PB_ALARM_TYPE_CORRUPT));
+}
+
+/* Remove what early releases neither authorize nor count: nested operations, and a put's options.
+ */
+static void strip(struct pb_request_op *ops, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (ops[i].request_txn)
+            *ops[i].request_txn = (struct pb_txn_request){0};
+        if (ops[i].request_put)
+            *ops[i].request_put = (struct pb_put_request){.key = ops[i].request_put->key};
+    }
+}
+
+static bool reads_missing_revision(struct state *s, struct branch b)
+{
+    for (size_t i = 0; i < b.n; i++) {
+        int64_t at = b.ops[i].request_range ? b.ops[i].request_range->revision : 0;
+        if (at != 0 && (at > kv_revision(state_kv(s)) || at < kv_compacted(state_kv(s))))
+            return true;
+    }
+    return false;
+}
+
+static struct branch taken_branch(struct state *s, const struct pb_txn_request *txn,
+                                  struct arena *arena)
+{
+    const struct pb_txn_request test = {.compare = txn->compare, .compare_n = txn->compare_n};
+    struct state_reply reply = {0};
+    struct pb_txn_response response;
+    state_read_txn(s, &test, &reply);
+    enum rc rc = wire_decode(&wire_txn_response, buf_slice(&reply.body), arena, &response);
+    buf_fini(&reply.body);
+    return branch_of(txn, rc == RC_OK && response.succeeded);
+}
+
+static const char *doubt_txn(struct state *s, const struct raft_request *r, struct arena *arena)
+{
+    struct pb_txn_request *txn = request_decode(r, arena);
+    const struct auth_who who = {r->username, r->auth_revision};
+    struct auth_denial denial;
+    if (!envelope_is_needed(s, txn) && !may_skip_auth(s))
+        return NULL;
+    bool denied = auth_authorize_txn(s, &who, txn, &denial) != ETCD_OK;
+    bool capped = alarm_refusal(s, r->field, txn_cost(txn)) != ETCD_OK;
+    if (state_etcd_version(s) >= 7 && (denied || !capped))
+        return NULL;
+    strip(txn->success, txn->success_n);
+    strip(txn->failure, txn->failure_n);
+    if (alarm_refusal(s, r->field, txn_cost(txn)) != ETCD_OK ||
+        (denied && !may_skip_auth(s) && auth_authorize_txn(s, &who, txn, &denial) != ETCD_OK))
+        return NULL;
+    struct branch b = taken_branch(s, txn, arena);
+    bool writes = false;
+    for (size_t i = 0; i < b.n; i++)
+        writes = writes || !b.ops[i].request_range;
+    if (writes && denied)
+        return "is a transaction that lacks a permission that etcd does not always check";
+    if (writes && capped)
+        return "is a nested put during a NOSPACE alarm, which only some etcd releases reject";
+    if (writes && reads_missing_revision(s, b))
+        return "is a transaction that writes and reads a compacted or future revision, which fails "
+               "only on the etcd member that received it";
+    return NULL;
+}
+
+static const char *doubt_alarm(const struct state *s, const struct pb_alarm_request *r)
+{
+    enum pb_alarm_type other =
+        r->alarm == PB_ALARM_TYPE_NOSPACE ? PB_ALARM_TYPE_CORRUPT : PB_ALARM_TYPE_NOSPACE;
+    if (r->action == PB_ALARM_ACTION_GET || r->alarm == PB_ALARM_TYPE_NONE)
+        return NULL;
+    if (r->action == PB_ALARM_ACTION_ACTIVATE && state_alarms(s)->n == STATE_ALARMS_MAX)
+        return "raises more alarms than moat can store";
+    if (state_etcd_version(s) < 6 && state_has_alarm(s, other))
+        return "changes an alarm while another type is active, which etcd then may not enforce";
+    return NULL;
+}
+
+static const char *doubt_grant(struct state *s,
+                               const struct pb_auth_role_grant_permission_request *r)
+{
+    const struct auth_record *role = auth_table_find(auth_roles(state_auth(s)), r->name);
+    if (!role)
+        return NULL;
+    if (auth_check_permission(r->perm) != ETCD_OK)
+        return state_etcd_version(s) < 6 ? "grants a permission with an invalid range, which only "
+                                           "some etcd releases accept"
+                                         : NULL;
+    /* The order decides which permission a later grant replaces. */
+    const struct pb_permission *p = role->role.key_permission;
+    size_t n = role->role.key_permission_n;
+    for (size_t i = 0; n >= GO_STABLE_SORT_MAX && i < n; i++)
+        if ((i > 0 && slice_eq(p[i].key, p[i - 1].key)) ||
+            (slice_eq(p[i].key, r->perm->key) && !slice_eq(p[i].range_end, r->perm->range_end)))
+            return "changes a large role in which several permissions have the same start key, and "
+                   "etcd's order of those is undefined";
+    return NULL;
+}
+
+/* Only root can be authorized with an old auth revision. */
+static const char *doubt_revoke(struct state *s, const struct raft_request *r, struct arena *arena)
+{
+    const struct pb_lease_revoke_request *revoke = request_decode(r, arena);
+    const struct lease *lease = leases_find(state_leases(s), revoke->id);
+    if (state_etcd_version(s) < 6 && auth_is_enabled(state_auth(s)) && lease && lease->key_n > 0 &&
+        r->auth_revision < auth_revision(state_auth(s)))
+        return "revokes a lease as root with an old auth revision, which only some etcd releases "
+               "accept";
+    return NULL;
+}
+
+const char *doubt_about(struct state *s, const struct raft_request *r, struct arena *arena)
+{
+    if (r->field == RAFT_REQUEST_PUT || alarm_refusal(s, r->field, 0) != ETCD_OK)
+        return NULL;
+    if (r->field == RAFT_REQUEST_TXN)
+        return doubt_txn(s, r, arena);
+    if (!request_is_authorized(s, r))
+        return may_skip_auth(s) ? "lacks a permission, which etcd may not check during an alarm"
+                                : NULL;
+    if (r->field == RAFT_REQUEST_ALARM)
+        return doubt_alarm(s, request_decode(r, arena));
+    if (r->field == RAFT_REQUEST_AUTH_ROLE_GRANT_PERMISSION)
+        return doubt_grant(s, request_decode(r, arena));
+    return r->field == RAFT_REQUEST_LEASE_REVOKE ? doubt_revoke(s, r, arena) : NULL;
+}
