@@ -75,12 +75,13 @@ class Caller(threading.Thread):
             self.calls.append(call)
 
     @staticmethod
-    def make(client, call):
+    def make(client, call, timeout=5):
+        """Send the request, record its result in the call, and return the response's header."""
         if call.kind == "put":
-            call.revision = client.put(call.key, call.value, timeout=5).header.revision
-            return
-        if call.kind == "read":
-            reply = client.range(call.key, timeout=5)
+            reply = client.put(call.key, call.value, timeout=timeout)
+            kvs = []
+        elif call.kind == "read":
+            reply = client.range(call.key, timeout=timeout)
             kvs = reply.kvs
         else:
             compare = {"key": call.key, "target": VALUE, "value": call.expected}
@@ -88,11 +89,12 @@ class Caller(threading.Thread):
                 compare = {"key": call.key, "target": 0, "version": 0}
             put = [{"put": {"key": call.key, "value": call.value}}]
             read = [{"range": {"key": call.key}}]
-            reply = client.call(TXN, timeout=5, compare=[compare], success=put, failure=read)
+            reply = client.call(TXN, timeout, compare=[compare], success=put, failure=read)
             call.won = reply.succeeded
             kvs = [] if call.won else reply.responses[0].range.kvs
         call.found = kvs[0].value if kvs else None
         call.revision = reply.header.revision
+        return reply.header
 
     def end(self):
         self.over = True

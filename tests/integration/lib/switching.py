@@ -10,7 +10,6 @@ Methods take a member's index. cluster.members[i] is a harness.Server, with data
 refused() and so on. Each run of a member has its own log file.
 """
 
-import contextlib
 import os
 import re
 import shutil
@@ -40,8 +39,9 @@ class RootClient(Client):
     """A client that uses TLS and logs in as root, if the cluster requires that."""
 
     def __init__(self, cluster, member):
+        # With retries, Debian 12's gRPC can crash when a stopping etcd 3.4 ends a TLS stream.
         super().__init__(member.address, cluster.client_files(),
-                         **{"grpc.initial_reconnect_backoff_ms": 100})
+                         **{"grpc.initial_reconnect_backoff_ms": 100, "grpc.enable_retries": 0})
         self.cluster = cluster
         self.token = None
 
@@ -78,6 +78,7 @@ class Member(Server):
         self.is_moat = False
         self.is_learner = False
         self.runs = 0
+        self.is_stopping = False
         self.peer_port = int(self.peer_url.rsplit(":", 1)[1])
         self.secure = cluster.certificates is not None
         if self.secure:
@@ -101,6 +102,7 @@ class Member(Server):
 
     def spawn(self):
         self.runs += 1
+        self.is_stopping = False
         self.log_path = f"{self.data}.{self.runs}-{'moat' if self.is_moat else 'etcd'}.log"
         return super().spawn()
 
@@ -109,10 +111,19 @@ class Member(Server):
 
     def stop(self, number=signal.SIGTERM):
         self.must_live()
+        self.is_stopping = True
         self.process.send_signal(number)
         # etcd shuts down, and then raises the signal again. So early in a start, moat has no handler.
         status = self.process.wait(2 * WAIT_S)
         check(status in (0, -number), f"{self.name} exited with status {status}:\n{self.log()[-4000:]}")
+
+    def kill(self):
+        self.is_stopping |= self.alive()
+        super().kill()
+
+    def must_not_have_crashed(self):
+        if not self.is_stopping:
+            self.must_live()
 
     def client(self, target=None):
         return RootClient(self.cluster, self)
@@ -221,6 +232,11 @@ class Switching:
         self.members[i].use_etcd()
         self.start_member(i, wait=wait)
 
+    def swap_all(self):
+        for i in self.leader_last():
+            self.swap(i)
+        self.wait_for_takeover()
+
     def caught_up(self, *indexes):
         """Wait until each member answers a linearizable read. A learner only has to be ready."""
         for i in indexes:
@@ -258,6 +274,17 @@ class Switching:
                         done="member not found")
         self.removed.add(i)
 
+    def promote(self, i, through):
+        self.eventually(through, lambda client: client.call(CLUSTER + "MemberPromote", id=self.members[i].id),
+                        done="can only promote a learner member$")
+        self.members[i].is_learner = False
+        self.caught_up(i)
+
+    def listed(self, i):
+        """Member i's list of members, as {name: "voter" or "learner"}."""
+        members = self.eventually(i, lambda client: client.call(CLUSTER + "MemberList")).members
+        return {member.name: "learner" if member.is_learner else "voter" for member in members}
+
     def present(self):
         return [i for i in range(len(self.members)) if i not in self.removed]
 
@@ -277,6 +304,11 @@ class Switching:
             return [i for i in among if named == {self.members[i].id}]
 
         return wait_for(agreed, WAIT_S, "a leader")[0]
+
+    def etcd_leader(self):
+        """Wait until a member that runs etcd leads."""
+        return wait_for(lambda: [i for i in [self.leader()] if not self.members[i].is_moat], WAIT_S,
+                        "etcd to lead")[0]
 
     def leader_last(self):
         """The members in the recommended order of swapping."""
@@ -338,9 +370,10 @@ class Switching:
             replies = [self.eventually(i, lambda c: c.call(MAINTENANCE + "HashKV")) for i in self.voters()]
             return {(reply.header.revision, reply.hash) for reply in replies}
 
-        with contextlib.suppress(Failure):
-            wait_for(lambda: len(hashes()) == 1, WAIT_S, "")
-        check(len(hashes()) == 1, "the members' revisions and hashes differ:", hashes())
+        try:
+            wait_for(lambda: len(hashes()) == 1, WAIT_S, "equal revisions and hashes")
+        except Failure as failure:
+            raise Failure(f"{failure}: {hashes()}") from None
         for i in self.voters():
             same(self.eventually(i, lambda c: c.call(MAINTENANCE + "Alarm")).alarms, [], f"alarms of m{i}")
 
