@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'lineage.c',
   'member.c',
   'messages.c',
+  'peer_stats.c',
   'propose.c',
   'publish.c',
   'read.c',

@@ -5,13 +5,13 @@
 
 #include "core/base/backoff.h"
 #include "core/base/frames.h"
+#include "db/member/peer_stats.h"
 #include "server/peer/hello.h"
 #include "server/peer/peers.h"
 #include "server/peer/removal.h"
 #include "server/peer/sender.h"
 #include "server/peer/snapshot_recv.h"
 #include "server/peer/snapshot_send.h"
-#include "server/peer/stats.h"
 #include "server/peer/transfer.h"
 
 #define PEERS_MAX            64u

@@ -19,6 +19,7 @@ struct rafthttp_port {
     struct http_handler handler;
     struct http_handler *fallback;
     struct rafthttp *transport;
+    struct http_budget budget;
 };
 
 struct rafthttp_options {
@@ -34,7 +35,8 @@ struct rafthttp_options {
 };
 
 struct rafthttp *rafthttp_new(const struct rafthttp_options *opt);
-/* Ends its own connections and requests, while the server may keep running. */
+/* Ends its own connections and requests, while the server may keep running. Call this before
+ * member_free. Accepts NULL. */
 void rafthttp_free(struct rafthttp *t);
 /* Call this in each event loop iteration, after member_turn. */
 void rafthttp_turn(struct rafthttp *t);

@@ -9,6 +9,7 @@ foreach name : [
   'level',
   'lineage',
   'member',
+  'peer_stats',
   'propose',
   'publish',
   'read',

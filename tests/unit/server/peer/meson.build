@@ -7,7 +7,6 @@ foreach name : [
   'sender',
   'snapshot_recv',
   'sniff',
-  'stats',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

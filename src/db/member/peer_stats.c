@@ -1,4 +1,4 @@
-#include "server/peer/stats.h"
+#include "db/member/peer_stats.h"
 
 #include <inttypes.h>
 #include <stddef.h>

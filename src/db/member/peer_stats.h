@@ -1,6 +1,6 @@
-/* stats - per-peer counters, exported as metrics with etcd's names. Private to this folder. */
-#ifndef MOAT_SERVER_PEER_STATS_H
-#define MOAT_SERVER_PEER_STATS_H
+/* peer_stats - per-peer counters, exported as metrics with etcd's names. */
+#ifndef MOAT_DB_MEMBER_PEER_STATS_H
+#define MOAT_DB_MEMBER_PEER_STATS_H
 
 #include "core/base/metric.h"
 

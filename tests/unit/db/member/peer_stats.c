@@ -1,6 +1,6 @@
 /* What is counted of members is told by member, and of more members than there is room for, too,
  * something can be counted. */
-#include "server/peer/stats.h"
+#include "db/member/peer_stats.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
