@@ -1,7 +1,8 @@
 /* entries - translates between the entries of etcd's log and the commands of moat's state machine.
  *
- * The rules depend on the cluster version (db/state/etcd_version.h). A translation keeps the request
- * ID, by which the proposer recognizes its entry. Results borrow from the input or the arena. */
+ * The rules depend on the cluster version (db/state/etcd_version.h). A translation keeps the
+ * request ID, by which the proposer recognizes its entry. Results borrow from the input or the
+ * arena. */
 #ifndef MOAT_SWITCH_ENTRIES_ENTRIES_H
 #define MOAT_SWITCH_ENTRIES_ENTRIES_H
 
@@ -9,8 +10,8 @@
 #include "switch/raftpb/raftpb.h"
 
 /* Translate the committed entry that s applies next. *command is empty if the entry changes
- * nothing; otherwise it passes entry_check. Fails if it is uncertain how etcd has applied the entry.
- * The text in err begins with a verb, because the caller prints it after "entry 12 ". A
+ * nothing; otherwise it passes entry_check. Fails if it is uncertain how etcd has applied the
+ * entry. The text in err begins with a verb, because the caller prints it after "entry 12 ". A
  * configuration change depends only on the member list. */
 MUST_USE enum rc entries_from_etcd(struct state *s, const struct raftpb_entry *e,
                                    struct arena *arena, struct slice *command, struct err *err);

@@ -67,7 +67,10 @@ bool envelope_unwrap(struct state *s, struct slice data, struct raft_request *r,
                      struct arena *arena)
 {
     enum { TXN_SUCCESS = 2 };
-    struct slice first, second, op, txn;
+    struct slice first;
+    struct slice second;
+    struct slice op;
+    struct slice txn;
     struct slice body = r->body;
     struct pb_request_header header;
     if (r->field != RAFT_REQUEST_TXN || !take_field(&data, RAFT_REQUEST_HEADER, &first) ||

@@ -1,0 +1,3 @@
+test(folder / 'entries',
+  executable('test_entries', 'entries.c', dependencies: [fixtures['db/state'], folders[folder]]),
+  kwargs: tap)
