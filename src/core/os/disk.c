@@ -241,6 +241,12 @@ static enum rc posix_rename(struct disk *d, const char *from, const char *to, st
     return rc;
 }
 
+static enum rc posix_link(struct disk *d, const char *from, const char *to, struct err *err)
+{
+    (void)d;
+    return link(from, to) < 0 ? fail(err, errno, "create the hard link", to) : RC_OK;
+}
+
 static enum rc posix_unlink(struct disk *d, const char *path, struct err *err)
 {
     (void)d;
@@ -286,6 +292,7 @@ void os_disk_init(struct disk *d)
         .open = posix_open,
         .mkdir = posix_mkdir,
         .rename = posix_rename,
+        .link = posix_link,
         .unlink = posix_unlink,
         .sync_dir = posix_sync_dir,
         .list = posix_list,

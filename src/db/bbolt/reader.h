@@ -12,6 +12,7 @@ struct bbolt {
     uint32_t page_bytes;
     uint64_t pages; /* number of pages; any bytes after them are not part of the database */
     uint64_t root;
+    uint64_t txid; /* the number of the last transaction */
 };
 
 /* Open a mapped file. Returns RC_MALFORMED if neither meta page is valid, RC_VERSION for another

@@ -238,6 +238,19 @@ static enum rc sim_rename(struct disk *disk, const char *from, const char *to, s
     return RC_OK;
 }
 
+static enum rc sim_link(struct disk *disk, const char *from, const char *to, struct err *err)
+{
+    struct sim_disk *d = disk_of(disk);
+    struct node *n = image_find(&d->image, from);
+    if (!n || !image_parent_exists(&d->image, to))
+        return refuse(err, sim_disk_dead(d) ? RC_IO : RC_NOT_FOUND, "link", from);
+    enum rc rc = image_find(&d->image, to) ? RC_EXISTS : effect(d);
+    if (rc != RC_OK)
+        return refuse(err, rc, "link", to);
+    image_link(&d->image, n, to);
+    return RC_OK;
+}
+
 static enum rc sim_unlink(struct disk *disk, const char *path, struct err *err)
 {
     struct sim_disk *d = disk_of(disk);
@@ -281,6 +294,7 @@ static const struct disk_ops disk_ops = {
     .open = sim_open,
     .mkdir = sim_mkdir,
     .rename = sim_rename,
+    .link = sim_link,
     .unlink = sim_unlink,
     .sync_dir = sim_sync_dir,
     .list = sim_list,

@@ -142,6 +142,11 @@ struct node *image_add(struct image *im, const char *path, bool dir)
     return n;
 }
 
+void image_link(struct image *im, struct node *n, const char *path)
+{
+    change_add(im, NULL, path, n);
+}
+
 void image_rename(struct image *im, const char *from, const char *to)
 {
     struct node *n = image_find(im, from);

@@ -38,6 +38,7 @@ void image_copy(struct image *to, const struct image *from);
 struct node *image_find(const struct image *im, const char *path); /* NULL if not found */
 bool image_parent_exists(const struct image *im, const char *path);
 struct node *image_add(struct image *im, const char *path, bool dir);
+void image_link(struct image *im, struct node *n, const char *path);
 /* A NULL `to` unlinks the file. */
 void image_rename(struct image *im, const char *from, const char *to);
 void image_sync_dir(struct image *im, const char *dir);
