@@ -67,8 +67,11 @@ enum rc bbolt_open(struct slice file, struct bbolt *out)
     }
     if (first.pages < 2 || first.pages > file.n / first.page_bytes || first.root < 2)
         return RC_CORRUPT;
-    *out = (struct bbolt){
-        .file = file, .page_bytes = first.page_bytes, .pages = first.pages, .root = first.root, .txid = first.txid};
+    *out = (struct bbolt){.file = file,
+                          .page_bytes = first.page_bytes,
+                          .pages = first.pages,
+                          .root = first.root,
+                          .txid = first.txid};
     return RC_OK;
 }
 

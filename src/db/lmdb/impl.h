@@ -39,7 +39,8 @@ struct store {
     struct storage storage; /* the generic interface; must be the first field */
     struct log *log;
     struct faults *faults;
-    char *path;
+    _Atomic(char *) path;
+    char *former_path; /* before store_renamed; a check on another thread may still use it */
     bool read_ahead_deferred;
     bool bulk_load;
     /* A descriptor separate from LMDB's, used to lock the file, reserve space and read the size. */

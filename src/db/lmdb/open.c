@@ -433,6 +433,16 @@ enum rc store_reopen(struct store *s, struct err *err)
     return s->view_rc;
 }
 
+void store_renamed(struct storage *storage, const char *path)
+{
+    struct store *s = CONTAINER_OF(storage, struct store, storage);
+    AUTO(mem_free_at) char *from = mem_printf("%s-lock", s->path);
+    AUTO(mem_free_at) char *to = mem_printf("%s-lock", path);
+    must(!s->former_path);
+    (void)rename(from, to); /* it only keeps LMDB's tools out */
+    s->former_path = atomic_exchange(&s->path, mem_strdup(path));
+}
+
 /* The shared library may have been replaced since the build. LMDB 1.0 and its prereleases (0.9.90)
  * have another file format, and would report an intact database as invalid. */
 static enum rc check_library(const struct store *s, struct err *err)

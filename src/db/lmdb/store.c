@@ -426,6 +426,7 @@ static void store_close(struct storage *base)
     mtx_destroy(&s->commit_lock);
     mtx_destroy(&s->last_lock);
     free(s->path);
+    free(s->former_path);
     free(s);
 }
 

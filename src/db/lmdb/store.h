@@ -71,7 +71,7 @@ MUST_USE enum rc store_open(const struct store_options *opt, struct storage **ou
  * yet. */
 void store_owner(const struct storage *storage, uint64_t *cluster_id, uint64_t *member_id);
 
-/* Report that the open file has been renamed. No commit may be running. */
+/* Report that the open file has been renamed, at most once. Moves "<path>-lock" too. */
 void store_renamed(struct storage *storage, const char *path);
 
 /* store_trim_resident requires a storage from store_open. */

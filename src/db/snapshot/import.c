@@ -267,6 +267,8 @@ static enum rc import_bucket(struct import *im, size_t which)
 {
     struct bbolt_bucket bucket;
     im->bucket = buckets[which].name;
+    if (im->opt->omits_moat && slice_has_prefix(slice_str(im->bucket), SLICE_LIT("moat_")))
+        return RC_OK;
     enum rc rc = bbolt_find(im->file, slice_str(im->bucket), &bucket);
     if (rc == RC_NOT_FOUND && !buckets[which].needed)
         return RC_OK;

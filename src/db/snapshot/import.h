@@ -30,6 +30,9 @@ struct import_options {
      * left out. 0 changes nothing. */
     uint64_t bump_revision;
     struct import_keys keys; /* if keys.each is set, these replace the file's keys */
+    /* Ignore the limits and the v2 store, which etcd keeps unused after restoring moat's snapshot.
+     */
+    bool omits_moat;
     void *arg;
     void (*progress)(void *arg, uint64_t done, uint64_t bytes); /* may be NULL */
 };

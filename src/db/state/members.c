@@ -341,6 +341,22 @@ void members_fini(struct state *s)
     free(s->members.removed);
 }
 
+struct storage_op members_row(const struct pb_member *m, struct arena *arena)
+{
+    AUTO(buf_fini) struct buf row = {0};
+    uint8_t *key = arena_alloc(arena, KEY_LEN);
+    wire_encode(&wire_member, m, &row);
+    store_u64_big(key, m->id);
+    return (struct storage_op){TABLE_MEMBER, STORAGE_PUT, slice_of(key, KEY_LEN),
+                               arena_copy(arena, buf_slice(&row))};
+}
+
+struct storage_op members_removed_row(uint64_t id, struct arena *arena)
+{
+    struct slice key = removed_key(id, arena_alloc(arena, KEY_LEN + 1));
+    return (struct storage_op){TABLE_MEMBER, STORAGE_PUT, key, SLICE_LIT("removed")};
+}
+
 uint64_t members_hash(const struct members *ms, uint64_t h)
 {
     for (size_t i = 0; i < ms->n; i++)

@@ -41,6 +41,10 @@ bool members_was_removed(const struct members *ms, uint64_t id);
  * still empty; the log's initial voters then apply. */
 size_t members_voters(const struct members *ms, uint64_t ids[MEMBERS_MAX]);
 
+/* Return the operation that stores a member, or the ID of a removed member. */
+struct storage_op members_row(const struct pb_member *m, struct arena *arena);
+struct storage_op members_removed_row(uint64_t id, struct arena *arena);
+
 uint64_t members_hash(const struct members *ms, uint64_t h);
 
 #endif

@@ -1,8 +1,8 @@
 #include "server/datadir/bootstrap.h"
 
 #include "core/base/mem.h"
-#include "core/base/wr.h"
 #include "db/member/address.h"
+#include "db/state/members.h"
 #include "etcd/conf/cluster.h"
 #include "etcd/discovery/discovery.h"
 #include "server/datadir/ids.h"
@@ -73,24 +73,13 @@ static bool delete_row(void *arg, struct slice key, struct slice value)
     return ops->n < CONF_MEMBERS_MAX;
 }
 
-static void put_row(struct member_ops *ops, const struct pb_member *m)
-{
-    AUTO(buf_fini) struct buf row = {0};
-    uint8_t key[sizeof(m->id)];
-    wire_encode(&wire_member, m, &row);
-    store_u64_big(key, m->id);
-    ops->v[ops->n++] = (struct storage_op){TABLE_MEMBER, STORAGE_PUT,
-                                           arena_copy(&ops->arena, slice_of(key, sizeof(key))),
-                                           arena_copy(&ops->arena, buf_slice(&row))};
-}
-
 enum rc bootstrap_store_members(const struct conf *conf, struct storage *storage, struct err *err)
 {
     struct member_ops ops = {0};
     enum rc rc = storage_scan(storage, TABLE_MEMBER, (struct slice){0}, delete_row, &ops);
     const struct pb_member *members = conf ? bootstrap_members(conf, &ops.arena) : NULL;
     for (size_t i = 0; conf && i < conf->member_count; i++)
-        put_row(&ops, &members[i]);
+        ops.v[ops.n++] = members_row(&members[i], &ops.arena);
     if (rc == RC_OK && ops.n > 0)
         rc = storage_commit(storage, ops.v, ops.n);
     if (rc == RC_OK && ops.n > 0)

@@ -19,6 +19,7 @@ struct switch_dir_options {
     const char *data_dir;
     const char *wal_dir; /* "" means member/wal */
     uint64_t quota_bytes;
+    bool holds; /* the operator holds the takeover */
     void *arg;
     void (*yield)(void *arg); /* called often during an import; may be NULL */
 };
@@ -33,19 +34,19 @@ MUST_USE enum rc switch_dir_open(const struct switch_dir_options *opt, struct sw
                                  struct err *err);
 void switch_dir_close(struct switch_dir *d);
 
-/* Build moat's database, unless it is current. It has the member's IDs, the member list, the cluster
- * version, and an applied index and term from which the WAL continues. */
+/* Build moat's database, unless it is current. It has the member's IDs, the member list, the
+ * cluster version, and an applied index and term from which the WAL continues. Call this once. */
 MUST_USE enum rc switch_dir_prepare(struct switch_dir *d, struct err *err);
 /* Return the current path of moat's database. */
 const char *switch_dir_database(const struct switch_dir *d);
 /* Return the WAL, which belongs to d. */
 struct etcd_wal *switch_dir_wal(struct switch_dir *d);
 bool switch_dir_is_locked(const struct switch_dir *d);
-/* Make the next switch_dir_prepare rebuild a damaged database. Only before the lock-out. */
+/* Delete a damaged database; then close d and open it again. Only before the lock-out. */
 MUST_USE enum rc switch_dir_discard(struct switch_dir *d, struct err *err);
 
-/* Keep etcd's database in etcd-backup, and move moat's open, synced database to its place. The time
- * does not depend on the size of the data. May be repeated after a failure. */
+/* Keep etcd's database under another name, and move moat's open, synced database to its place. The
+ * time does not depend on the size of the data. May be repeated after a failure. */
 MUST_USE enum rc switch_dir_lock_out(struct switch_dir *d, struct storage *storage,
                                      struct err *err);
 /* Close the WAL, and move etcd's remaining files to etcd-backup. */

@@ -9,6 +9,8 @@
 #include "db/state/state.h"
 #include "switch/raftpb/raftpb.h"
 
+/* Return true for a type of request that etcd logs although it changes nothing. */
+bool entries_is_read(uint32_t field);
 /* Translate the committed entry that s applies next. *command is empty if the entry changes
  * nothing; otherwise it passes entry_check. Fails if it is uncertain how etcd has applied the
  * entry. The text in err begins with a verb, because the caller prints it after "entry 12 ". A

@@ -156,6 +156,14 @@ static enum rc from_write(struct translation *t, struct raft_request *r)
     return denied ? RC_OK : adjust(t, r);
 }
 
+bool entries_is_read(uint32_t field)
+{
+    return field == RAFT_REQUEST_RANGE || field == RAFT_REQUEST_AUTH_STATUS ||
+           field == RAFT_REQUEST_AUTH_USER_GET || field == RAFT_REQUEST_AUTH_USER_LIST ||
+           field == RAFT_REQUEST_AUTH_ROLE_GET || field == RAFT_REQUEST_AUTH_ROLE_LIST ||
+           field == RAFT_REQUEST_DOWNGRADE_VERSION_TEST;
+}
+
 static enum rc from_request(struct translation *t)
 {
     struct entries_v2 v2;
@@ -166,15 +174,9 @@ static enum rc from_request(struct translation *t)
         return from_v2(t, kind, &v2);
     if (raft_request_parse(t->entry->data, &r) != RC_OK)
         return unsure(t, "contains no request");
-    switch (r.field) {
-    case RAFT_REQUEST_RANGE:
-    case RAFT_REQUEST_AUTH_STATUS:
-    case RAFT_REQUEST_AUTH_USER_GET:
-    case RAFT_REQUEST_AUTH_USER_LIST:
-    case RAFT_REQUEST_AUTH_ROLE_GET:
-    case RAFT_REQUEST_AUTH_ROLE_LIST:
-    case RAFT_REQUEST_DOWNGRADE_VERSION_TEST:
+    if (entries_is_read(r.field))
         return RC_OK;
+    switch (r.field) {
     case RAFT_REQUEST_CLUSTER_VERSION_SET:
         if (wire_decode(&wire_cluster_version_set_request, r.body, t->arena, &version) != RC_OK)
             return unsure(t, "contains a malformed cluster version");

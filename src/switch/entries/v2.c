@@ -12,6 +12,7 @@
 #define MEMBERS_PATH "/0/members/"
 
 enum { FIELD_ID = 1, FIELD_METHOD, FIELD_PATH, FIELD_VALUE };
+enum { FIELD_DIR = 5, FIELD_PREV_VALUE, FIELD_PREV_INDEX, FIELD_RECURSIVE = 12 };
 
 static bool scan(struct slice data, struct entries_v2 *out)
 {
@@ -27,6 +28,10 @@ static bool scan(struct slice data, struct entries_v2 *out)
             out->path = f.bytes;
         else if (f.tag == TAG_BYTES(FIELD_VALUE))
             out->value = f.bytes;
+        out->is_dir |= f.tag == TAG_VARINT(FIELD_DIR) && f.value;
+        out->is_recursive |= f.tag == TAG_VARINT(FIELD_RECURSIVE) && f.value;
+        out->is_conditional |= (f.tag == TAG_BYTES(FIELD_PREV_VALUE) && f.bytes.n > 0) ||
+                               (f.tag == TAG_VARINT(FIELD_PREV_INDEX) && f.value);
     }
     return rc == RC_END && out->method.n > 0;
 }

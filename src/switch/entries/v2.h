@@ -19,6 +19,9 @@ struct entries_v2 {
     struct slice method;
     struct slice path;
     struct slice value;
+    bool is_dir;
+    bool is_recursive;
+    bool is_conditional;     /* has prevValue or prevIndex */
     struct pb_member member; /* for ENTRIES_V2_ATTRIBUTES: the ID, name and client URLs */
 };
 

@@ -53,7 +53,8 @@ struct etcd_wal_writer {
     void (*on_error)(void *arg, enum rc rc, const char *sentence);
 };
 
-/* Zero a torn last record, make everything that was read durable, and allow the calls below. */
+/* Zero a torn last record, make everything that was read durable, and allow the calls below.
+ * A second call only replaces the writer. */
 MUST_USE enum rc etcd_wal_begin_writing(struct etcd_wal *w, const struct etcd_wal_writer *writer,
                                         struct err *err);
 /* Append a copy of e, which replaces all entries from e->index on. */

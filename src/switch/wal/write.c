@@ -128,6 +128,8 @@ enum rc etcd_wal_begin_writing(struct etcd_wal *w, const struct etcd_wal_writer 
     w->writer = *writer;
     if (writer->segment_bytes == 0)
         w->writer.segment_bytes = ETCD_WAL_SEGMENT_BYTES;
+    if (w->retry.fire)
+        return RC_OK;
     w->retry.fire = retry_fire;
     w->write.job = (struct job){.run = write_run, .done = write_done};
     w->write.file_start = last->start;
