@@ -19,7 +19,11 @@ void background_propose(struct member *m, uint32_t field, const struct wire_mess
     wire_encode(type, request, &body);
     raft_request_begin(&entry, ++m->next_id);
     raft_request_embed(&entry, field, buf_slice(&body));
-    consensus_propose(m->consensus, &entry, NULL);
+    if (!m->delegate)
+        consensus_propose(m->consensus, &entry, NULL);
+    else if (m->delegate->refusal(m->delegate, buf_slice(&entry)) == ETCD_OK)
+        m->delegate->propose(m->delegate, buf_slice(&entry), true);
+    buf_fini(&entry);
     buf_fini(&body);
 }
 

@@ -365,7 +365,9 @@ static struct contact *meet(struct conflict *c, uint64_t id)
 void conflict_applied(struct conflict *c, const struct wal_entry *e)
 {
     uint64_t nonce = consensus_mark_of(e);
-    bool founding = e->index == 1 && e->term == 1; /* a restored log begins in term 2 */
+    /* A restored log begins in a later term. The takeover from etcd also begins a history. */
+    bool founding = c->member->delegate ? e->index == state_level_mark(c->member->state).index
+                                        : e->index == 1 && e->term == 1;
     if (nonce == 0 && !founding)
         return;
     if (founding)
@@ -531,12 +533,14 @@ void conflict_free(struct conflict *c)
 
 const char *member_conflict(const struct member *m)
 {
+    if (m->delegate)
+        return m->delegate->suspension;
     return m->conflict->blocked ? m->conflict->warning.text : "";
 }
 
 const char *member_warning(const struct member *m)
 {
-    return m->conflict->warning.text;
+    return m->delegate ? m->delegate->suspension : m->conflict->warning.text;
 }
 
 void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS])

@@ -264,7 +264,7 @@ static void own_hash_done(struct kv_hash *hash, enum rc rc)
 /* One comparison at a time, and that of our own data first. */
 static bool can_check_all(const struct corrupt_check *c)
 {
-    return !c->unproven && !c->hashing && c->number == 0 &&
+    return !c->unproven && !c->hashing && c->number == 0 && !c->member->delegate &&
            consensus_is_leader(c->member->consensus);
 }
 
@@ -347,17 +347,18 @@ struct corrupt_check *corrupt_check_new(struct member *m,
                                         void (*on_differs)(void *member, const char *sentence))
 {
     struct corrupt_check *c = mem_zalloc(sizeof(*c));
+    bool verifies = m->opt.verify && !m->delegate; /* the switch has its own comparison */
     *c = (struct corrupt_check){.member = m,
                                 .all = {.fire = on_all},
                                 .compactions = {.fire = on_compactions},
                                 .first = {.fire = on_first},
                                 .round = {.fire = on_round},
-                                .unproven = m->opt.verify,
+                                .unproven = verifies,
                                 .on_differs = on_differs};
     list_init(&c->foreign);
     start(c, &c->all, m->opt.compare_ns);
     start(c, &c->compactions, m->opt.compare_compactions_ns);
-    start(c, &c->first, m->opt.verify ? (uint64_t)FIRST_MS * NS_PER_MS : 0);
+    start(c, &c->first, verifies ? (uint64_t)FIRST_MS * NS_PER_MS : 0);
     return c;
 }
 

@@ -52,6 +52,10 @@ void forward_send(struct member *m, struct member_proposal *p)
     struct buf message = {0};
     const struct buf *entry = &p->waiter.entry;
     forward_keep(m, p, consensus_term(m->consensus));
+    if (m->delegate) {
+        m->delegate->propose(m->delegate, buf_slice(entry), p->stays);
+        return;
+    }
     buf_reserve(&message, 33 + entry->n);
     buf_append_u8(&message, MEMBER_MESSAGE_FORWARD);
     buf_append_u64(&message, p->term);
@@ -78,18 +82,30 @@ void forward_forget(struct member *m, struct member_proposal *p)
     buf_fini(&p->waiter.entry);
 }
 
+static void resend_before(struct member *m, uint64_t term)
+{
+    list_each (item, &m->proposed) {
+        struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
+        if (!p->forwarded || p->term >= term)
+            continue;
+        if (m->delegate && !p->stays) /* etcd does not bind a proposal to a term */
+            continue;
+        take_back(m, p);
+        propose_again(m, p);
+    }
+}
+
 void forward_resolve_term(struct member *m, uint64_t term)
 {
     if (term <= m->resolved_term)
         return;
     m->resolved_term = term;
-    list_each (item, &m->proposed) {
-        struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
-        if (!p->forwarded || p->term >= term)
-            continue;
-        take_back(m, p);
-        propose_again(m, p);
-    }
+    resend_before(m, term);
+}
+
+void forward_resend_all(struct member *m)
+{
+    resend_before(m, UINT64_MAX);
 }
 
 struct member_proposal *forward_find(struct member *m, const struct wal_entry *e)

@@ -5,6 +5,7 @@
 
 #include "core/base/err.h"
 #include "db/member/compactor.h"
+#include "db/member/delegate.h"
 #include "db/member/level.h"
 #include "db/member/member.h"
 #include "db/member/unmarked.h"
@@ -27,7 +28,8 @@ struct member {
     struct storage *storage;
     struct state *state;
     struct consensus *consensus;
-    struct wal *wal;
+    struct member_delegate *delegate; /* usually NULL */
+    struct wal *wal;                  /* NULL while there is a delegate */
     struct compactor *compactor;
     struct corrupt_check *corrupt_check;
     struct scrub *scrub;
@@ -126,6 +128,20 @@ static inline uint64_t member_due(struct member *m)
     return env_now_ns(m->env) + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
 }
 
+static inline bool member_is_suspended(const struct member *m)
+{
+    return m->delegate && *m->delegate->suspension;
+}
+
+/* member.c */
+/* Open the WAL that continues the database, and start libraft. See consensus_snapshot.term_min. */
+MUST_USE enum rc member_open_log(struct member *m, const struct state_restored *restored,
+                                 uint64_t term_min, struct err *err);
+
+/* delegate.c */
+/* Pass consensus to the delegate of the options. Returns false if libraft must start instead. */
+bool delegate_begin(struct member *m, const struct state_restored *restored);
+
 /* propose.c */
 /* Apply an entry (consensus_options.on_apply). Returns false if the entry needs another event loop
  * iteration. */
@@ -171,6 +187,8 @@ void forward_keep(struct member *m, struct member_proposal *p, uint64_t term);
 /* Report that an entry of `term` was applied. Proposals of earlier terms can no longer be
  * committed, so they are resolved. */
 void forward_resolve_term(struct member *m, uint64_t term);
+/* Propose all forwarded proposals again, because none of them can be committed any more. */
+void forward_resend_all(struct member *m);
 /* After a reconnect, ask the leader whether proposals were lost with the old connection. */
 void forward_check_lost(struct member *m);
 /* Propose again the proposals that are known to be lost. Call this after each applied entry. */

@@ -35,7 +35,7 @@ static void answer_time_left(struct member *m, struct leader_rpc *a)
 static void answer_progress(struct member *m, struct leader_rpc *a)
 {
     uint64_t id = (uint64_t)a->id;
-    uint64_t last = wal_next_index(m->wal) - 1;
+    uint64_t last = consensus_last_index(m->consensus);
     bool there = consensus_address(m->consensus, id);
     uint64_t has = id == m->id.member ? last : consensus_match(m->consensus, id);
     finish_rpc(a, there ? RC_OK : RC_NOT_FOUND, last > 0 ? (int64_t)(has * 1000 / last) : 0);
@@ -92,6 +92,8 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
     a->asked = leader;
     if (leader == m->id.member)
         answer_here(m, a);
+    else if (m->delegate)
+        m->delegate->ask_leader(m->delegate, a);
     else
         put_question(m, a);
 }

@@ -78,19 +78,22 @@ static void on_log_tight(void *arg)
     state_request_sync(m->state); /* on_flushed trims */
 }
 
-static void on_log_error(void *arg, enum rc rc, const char *sentence)
+void member_report_log(struct member *m, enum rc rc, const char *sentence)
 {
-    struct member *m = arg;
-    if (rc == RC_NO_SPACE)
+    if (rc == RC_OK || rc == RC_NO_SPACE)
         note_space(m, &m->log_full, sentence);
     else
         stop_for(m, rc, sentence);
 }
 
+static void on_log_error(void *arg, enum rc rc, const char *sentence)
+{
+    member_report_log(arg, rc, sentence);
+}
+
 static void on_log_room(void *arg)
 {
-    struct member *m = arg;
-    note_space(m, &m->log_full, NULL);
+    member_report_log(arg, RC_OK, NULL);
 }
 
 static void load_entry(void *arg, const struct wal_entry *e)
@@ -154,9 +157,8 @@ static void count_snapshot(struct env *env, uint64_t trim_ns)
     env_observe_ns(env, snap_save, env->metrics->last_commit_ns + trim_ns);
 }
 
-static void on_flushed(void *arg, uint64_t safe_index)
+static void trim_log(struct member *m, uint64_t safe_index)
 {
-    struct member *m = arg;
     bool tight = wal_is_tight(m->wal) || state_is_tight(m->state); /* keep but what is lacking */
     wal_set_lean(m->wal, state_is_tight(m->state));
     bool due = safe_index >= m->trimmed + m->opt.trim_step && env_now_ns(m->env) >= m->log_kept_ns;
@@ -169,6 +171,13 @@ static void on_flushed(void *arg, uint64_t safe_index)
         if (due)
             count_snapshot(m->env, env_now_ns(m->env) - begun_ns);
     }
+}
+
+static void on_flushed(void *arg, uint64_t safe_index)
+{
+    struct member *m = arg;
+    if (m->wal)
+        trim_log(m, safe_index);
     propose_swept(m);
     m->safe_index = safe_index;
     m->stored_ns = env_now_ns(m->env);
@@ -345,6 +354,7 @@ static enum rc open_wal(struct member *m, const struct state_restored *restored,
                                                 .segment_bytes = m->opt.segment_bytes,
                                                 .skip_index = first_trim_index(m, from - 1),
                                                 .stored_index = from - 1,
+                                                .beside_etcd = m->opt.delegate,
                                                 .arg = m,
                                                 .on_durable = on_durable,
                                                 .on_error = on_log_error,
@@ -358,7 +368,8 @@ static enum rc open_wal(struct member *m, const struct state_restored *restored,
     return rc;
 }
 
-static enum rc open_log(struct member *m, const struct state_restored *restored, struct err *err)
+enum rc member_open_log(struct member *m, const struct state_restored *restored, uint64_t term_min,
+                        struct err *err)
 {
     struct wal_recovered found = {0};
     enum rc rc = open_wal(m, restored, &found, err);
@@ -372,7 +383,7 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
             m->storage, "the WAL begins at entry %llu, but the database ends at entry %llu",
             (unsigned long long)found.first_index, (unsigned long long)restored->index);
     /* Term 1 is the term of the founding entries: the cluster has never had a leader. */
-    if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins &&
+    if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins && !m->opt.delegate &&
         (restored->restored || found.hard.term <= 1))
         state_set_founding_level(m->state, m->opt.level_max);
     if (rc == RC_OK)
@@ -382,7 +393,8 @@ static enum rc open_log(struct member *m, const struct state_restored *restored,
                                                           .conf_index = restored->conf_index,
                                                           .conf = buf_slice(&restored->conf),
                                                           .restored = restored->restored,
-                                                          .installed = restored->installed},
+                                                          .installed = restored->installed,
+                                                          .term_min = term_min},
                              err);
     if (rc == RC_OK)
         rc = conflict_start(m->conflict, err);
@@ -413,7 +425,7 @@ static void note_leader(struct member *m)
 /* An earlier leader may have renewed leases with entries that we have not applied yet. */
 static void update_lessor_role(struct member *m)
 {
-    bool leads = consensus_is_caught_up_leader(m->consensus);
+    bool leads = consensus_is_caught_up_leader(m->consensus) && !member_is_suspended(m);
     if (leads == m->expires_leases)
         return;
     m->expires_leases = leads;
@@ -439,6 +451,8 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     struct member *m = mem_zalloc(sizeof(*m));
     struct state_restored restored = {0};
     *m = (struct member){.opt = *opt, .env = opt->env, .leader = NOBODY_TOLD};
+    if (opt->delegate) /* the takeover moves the database */
+        m->opt.storage_name = "moat's database";
     m->opt.level_max = opt->level_max ? opt->level_max : LEVEL_NEWEST;
     take_address(m, mem_strdup(opt->address));
     m->overdue.fire = time_out_overdue;
@@ -456,6 +470,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         list_add_tail(&m->observers, &opt->observer->link);
     *out = m;
     enum rc rc = open_state(m, &restored, err);
+    restored.restored = restored.restored && !opt->delegate; /* it continues etcd's log */
     if (rc == RC_CORRUPT)
         err_set(&m->repair.open_failure, rc, "%s", err ? err->text : rc_text(rc));
     if (rc == RC_OK && opt->changes)
@@ -466,7 +481,8 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
             take_beginning(m);
         m->conflict = conflict_new(m, restored.restored, stop_for);
         m->consensus = make_consensus(m);
-        rc = open_log(m, &restored, err);
+        if (!delegate_begin(m, &restored))
+            rc = member_open_log(m, &restored, 0, err);
     }
     buf_fini(&restored.conf);
     if (member_damage(m))
@@ -538,7 +554,7 @@ void member_refuse_all(struct member *m)
 
 void member_stop(struct member *m)
 {
-    if (m->wal && !m->stopped[0] && !m->opt.repairs && !member_damage(m)) {
+    if ((m->wal || m->delegate) && !m->stopped[0] && !m->opt.repairs && !member_damage(m)) {
         propose_waiting(m); /* clients that went may have left proposals: keys of locks, leases */
         consensus_flush(m->consensus);
         conflict_flush(m->conflict);

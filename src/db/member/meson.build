@@ -5,6 +5,7 @@ lib = static_library(folder.underscorify(), files(
   'compactor.c',
   'conflict.c',
   'corrupt_check.c',
+  'delegate.c',
   'forward.c',
   'leader_rpc.c',
   'level.c',

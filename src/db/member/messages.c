@@ -84,6 +84,8 @@ void member_keep_log(struct member *m, uint64_t ns)
 
 uint64_t member_peers_version(const struct member *m)
 {
+    if (m->delegate)
+        return state_members(m->state)->changes;
     uint64_t configured =
         consensus_configuration_index(m->consensus) * 2 + consensus_is_changing(m->consensus);
     return state_members(m->state)->changes << 40 ^ configured;

@@ -141,9 +141,12 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         *why = MEMBER_WHY_STOPPED;
         return ETCD_STOPPED;
     }
-    if (!level_allows(m, p)) {
+    enum etcd_error unsupported = level_allows(m, p) ? ETCD_OK : ETCD_NOT_CAPABLE;
+    if (unsupported == ETCD_OK && m->delegate)
+        unsupported = m->delegate->refusal(m->delegate, buf_slice(&p->waiter.entry));
+    if (unsupported != ETCD_OK) {
         *why = MEMBER_WHY_ERROR;
-        return ETCD_NOT_CAPABLE;
+        return unsupported;
     }
     if (new_bytes > 0 && !member_has_room(m)) {
         *why = MEMBER_WHY_DISK_FULL;
@@ -205,7 +208,7 @@ static void propose(struct member *m, struct member_proposal *p)
     m->new_bytes += p->new_bytes;
     if (p->field == RAFT_REQUEST_LEVEL_RAISE)
         level_note_entry(m, buf_slice(&p->waiter.entry));
-    if (consensus_is_leader(m->consensus))
+    if (consensus_is_leader(m->consensus) && !m->delegate)
         consensus_propose(m->consensus, &p->waiter.entry, p);
     else
         forward_send(m, p);

@@ -128,7 +128,7 @@ static void step_done(struct job *job)
 {
     struct scrub *s = CONTAINER_OF(job, struct scrub, job);
     s->busy = false;
-    if (s->pass.rc == RC_OK)
+    if (s->pass.rc == RC_OK || (s->pass.in_wal && !s->m->wal))
         complete(s);
     else if (s->pass.rc != RC_AGAIN)
         abandon(s, rc_text(s->pass.rc));
@@ -234,7 +234,7 @@ void scrub_turn(struct scrub *s)
     struct env *env = s->m->env;
     if (s->pass.begun && state_is_shrinking(s->m->state))
         s->shrink_hindered = true;
-    struct wal_damage d = wal_damage(s->m->wal);
+    struct wal_damage d = s->m->wal ? wal_damage(s->m->wal) : (struct wal_damage){0};
     if (d.seq == s->damaged_seq)
         return;
     char name[WAL_NAME_BYTES];

@@ -73,7 +73,8 @@ static bool finds_no_leader(const struct member *m)
 
 enum member_service member_service(const struct member *m)
 {
-    if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all))
+    if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all) ||
+        member_is_suspended(m))
         return MEMBER_SERVES_NOTHING;
     if (*member_conflict(m))
         return member_has_joined(m) ? MEMBER_SERVES_LOCAL_READS : MEMBER_SERVES_NOTHING;

@@ -55,12 +55,17 @@ enum etcd_error kv_hash_begin(struct kv *kv, int64_t rev, struct kv_hash *h, boo
         return ETCD_COMPACTED;
     if (rev > kv->revision)
         return ETCD_FUTURE_REV;
-    row_hash_init(&h->rows, kv->compacted, rev != 0 ? rev : kv->revision);
+    kv_hash_queue(kv, rev != 0 ? rev : kv->revision, h);
+    return ETCD_OK;
+}
+
+void kv_hash_queue(struct kv *kv, int64_t rev, struct kv_hash *h)
+{
+    row_hash_init(&h->rows, kv->compacted, rev);
     h->scan = (struct row_scan){kv->storage, {0}, kv->compacted, kv->revision};
     h->ended = false;
     h->rc = RC_OK;
     list_add_tail(&kv->hashing, &h->link);
-    return ETCD_OK;
 }
 
 int64_t kv_hashed_compaction(const struct kv *kv)

@@ -65,6 +65,8 @@ struct kv_hash {
  * h->value are set and h->done is not called. Otherwise h->done is called after this function has
  * returned. */
 MUST_USE enum etcd_error kv_hash_begin(struct kv *kv, int64_t rev, struct kv_hash *h, bool *known);
+/* Like kv_hash_begin for a revision that is known to be valid, but always compute the hash. */
+void kv_hash_queue(struct kv *kv, int64_t rev, struct kv_hash *h);
 void kv_hash_cancel(struct kv_hash *h);
 /* Work on the oldest hash request for one time slice. Returns true if it should be called again
  * soon. */

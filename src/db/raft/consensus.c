@@ -60,8 +60,6 @@ void consensus_free(struct consensus *q)
     election_fini(q);
     reads_fini(q);
     progress_free_all(q);
-    if (q->phase == CONSENSUS_LOADING)
-        raft_configuration_close(&q->raft.configuration);
     raft_close(&q->raft, NULL);
     entry_cache_fini(&q->entry_cache);
     for (size_t i = 0; i < q->proposal_n; i++)
@@ -120,6 +118,8 @@ static void submit(struct consensus *q, size_t from, size_t n)
 
 void consensus_flush(struct consensus *q)
 {
+    if (q->delegate)
+        q->delegate->flush(q->delegate);
     if (q->phase == CONSENSUS_LOADING)
         return;
     size_t n = q->proposal_n;
@@ -151,6 +151,10 @@ bool consensus_is_applying(const struct consensus *q)
 
 void consensus_finish(struct consensus *q)
 {
+    if (q->delegate) {
+        q->delegate->finish(q->delegate);
+        return;
+    }
     while (consensus_is_applying(q) && !q->failed)
         apply_entries(q);
     driver_apply(q);
@@ -408,6 +412,8 @@ static uint64_t furthest(const struct consensus *q)
 
 enum rc consensus_transfer(struct consensus *q, uint64_t to)
 {
+    if (q->delegate)
+        return q->delegate->transfer(q->delegate, to);
     if (!consensus_is_leader(q) || raft_transferee(&q->raft))
         return RC_NOT_LEADER;
     to = to ? to : furthest(q);

@@ -8,6 +8,7 @@
 
 #include "db/raft/configuration.h"
 #include "db/raft/consensus.h"
+#include "db/raft/delegate.h"
 #include "db/raft/election.h"
 #include "db/raft/entry_cache.h"
 #include "db/raft/traffic.h"
@@ -45,10 +46,11 @@ struct consensus {
     struct wal *wal;
     struct raft raft;
     enum consensus_phase phase;
-    bool applying;   /* driver_apply is running */
-    bool unfinished; /* on_apply has not finished the entry after `applied` */
-    bool halted;     /* consensus_stop_applying was called */
-    bool failed;     /* on_fatal was called, and consensus has stopped (rule R11) */
+    struct consensus_delegate *delegate; /* usually NULL */
+    bool applying;                       /* driver_apply is running */
+    bool unfinished;                     /* on_apply has not finished the entry after `applied` */
+    bool halted;                         /* consensus_stop_applying was called */
+    bool failed; /* on_fatal was called, and consensus has stopped (rule R11) */
     /* This member is a new leader and has not yet appended the first entry of its term. */
     bool lacks_barrier;
     enum answer answer; /* applies to the message being received */

@@ -42,6 +42,8 @@ bool consensus_is_voter(const struct consensus *q, uint64_t id)
 
 uint64_t consensus_last_index(const struct consensus *q)
 {
+    if (q->delegate)
+        return q->delegate->view(q->delegate).last_index;
     return entry_cache_next(&q->entry_cache) - 1;
 }
 

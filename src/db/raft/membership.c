@@ -117,15 +117,20 @@ static void add_server(struct raft_configuration *c, raft_id id, const char *add
     must(rv == 0); /* neither is there yet; only memory can be missing */
 }
 
-/* The configuration with this server as the members have it: gone, added, or with another role. The
- * address of one that is added is just its ID: a member's URLs may change, and are found in the
- * state. */
+/* The address is just the ID: a member's URLs may change, and are found in the state. */
+static void add_member(struct raft_configuration *c, const struct consensus_member *m)
+{
+    char address[24];
+    snprintf(address, sizeof(address), "%" PRIx64, m->id);
+    add_server(c, m->id, address, role_of(m));
+}
+
+/* The configuration with this server as the members have it: gone, added, or with another role. */
 static void change(const struct consensus *q, raft_id id, struct buf *out)
 {
     const struct raft_configuration *c = &q->raft.configuration;
     const struct consensus_member *wanted = find_wanted(q, id);
     struct raft_configuration next;
-    char address[24];
     raft_configuration_init(&next);
     for (unsigned i = 0; i < c->n; i++) {
         const struct raft_server *s = &c->servers[i];
@@ -134,10 +139,8 @@ static void change(const struct consensus *q, raft_id id, struct buf *out)
         else if (wanted)
             add_server(&next, s->id, s->address, role_of(wanted));
     }
-    if (wanted && !find_configured(c, id)) {
-        snprintf(address, sizeof(address), "%" PRIx64, (uint64_t)id);
-        add_server(&next, id, address, role_of(wanted));
-    }
+    if (wanted && !find_configured(c, id))
+        add_member(&next, wanted);
     configuration_encode(&next, out);
     raft_configuration_close(&next);
 }
@@ -178,9 +181,21 @@ void membership_follow(struct consensus *q)
     driver_submit(q, WAL_CHANGE, &body);
 }
 
+static void replace_all(struct raft_configuration *c, const struct consensus_member *v, size_t n)
+{
+    raft_configuration_close(c);
+    raft_configuration_init(c);
+    for (size_t i = 0; i < n; i++)
+        add_member(c, &v[i]);
+}
+
 void consensus_set_members(struct consensus *q, const struct consensus_member *v, size_t n)
 {
     must(n <= CONFIGURATION_SERVERS_MAX);
+    if (q->delegate) { /* in etcd, the member list is the configuration */
+        replace_all(&q->raft.configuration, v, n);
+        replace_all(&q->raft.configuration_committed, v, n);
+    }
     if (q->phase != CONSENSUS_RUNNING)
         return;
     memcpy(q->wanted, v, n * sizeof(*v));

@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'configuration.c',
   'consensus.c',
+  'delegate.c',
   'driver.c',
   'election.c',
   'entry_cache.c',

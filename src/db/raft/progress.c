@@ -397,13 +397,15 @@ void progress_connected(struct consensus *q, uint64_t to, bool up)
 
 bool consensus_is_connected(const struct consensus *q, uint64_t to)
 {
+    if (q->delegate)
+        return q->delegate->is_connected(q->delegate, to);
     return progress_is_connected(q, to);
 }
 
 uint64_t consensus_connected_leader(const struct consensus *q)
 {
     uint64_t leader = consensus_leader(q);
-    return leader == q->opt.member_id || progress_is_connected(q, leader) ? leader : 0;
+    return leader == q->opt.member_id || consensus_is_connected(q, leader) ? leader : 0;
 }
 
 void progress_wake_all(struct consensus *q)

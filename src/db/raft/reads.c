@@ -27,7 +27,7 @@ static void step_rounds(struct consensus *q)
         read_index_restart(&q->reads);
         return;
     }
-    if (leader != q->opt.member_id) {
+    if (leader != q->opt.member_id || q->delegate) {
         read_index_follow(&q->reads, leader, q->applied);
         return;
     }
@@ -77,7 +77,10 @@ void consensus_read_cancel(struct read_waiter *w)
 static void send_read_request(struct consensus *q, uint64_t to, enum message_kind kind,
                               struct message_pair pair)
 {
-    progress_send_pair(q, to, kind, pair);
+    if (q->delegate)
+        q->delegate->read(q->delegate, pair.number);
+    else
+        progress_send_pair(q, to, kind, pair);
     timer_stop(q->env->timers, &q->overlap);
     if (!timer_active(&q->ask_again))
         env_after(q->env, &q->ask_again, ASK_AGAIN_MS * (uint64_t)NS_PER_MS);

@@ -1,5 +1,6 @@
 /* Starts consensus: checks that the WAL and the database match, passes their positions to libraft,
  * and writes the first entries of a new log. */
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/raft/membership.h"
@@ -229,8 +230,9 @@ static enum rc take_installed(struct consensus *q, struct wal_recovered *found,
         return RC_OK;
     if (snap->index < found->next_index && wal_term(q->wal, snap->index) == snap->term)
         return RC_OK;
-    if (found->hard.term < snap->term) { /* during a repair, the member hears of no new term */
-        found->hard = (struct wal_hard_state){.term = snap->term};
+    uint64_t term = max_u64(snap->term, snap->term_min);
+    if (found->hard.term < term) { /* during a repair, the member hears of no new term */
+        found->hard = (struct wal_hard_state){.term = term};
         wal_set_hard_state(q->wal, found->hard);
         rc = wal_sync(q->wal);
     }

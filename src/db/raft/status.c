@@ -83,6 +83,8 @@ bool consensus_has_server(const struct consensus *q, uint64_t id)
 
 uint64_t consensus_match(const struct consensus *q, uint64_t id)
 {
+    if (q->delegate)
+        return q->delegate->match(q->delegate, id);
     raft_index index = 0;
     if (q->phase == CONSENSUS_LOADING || raft_match_index(&q->raft, id, &index) != 0)
         return 0;
@@ -91,6 +93,8 @@ uint64_t consensus_match(const struct consensus *q, uint64_t id)
 
 uint64_t consensus_transferee(const struct consensus *q)
 {
+    if (q->delegate)
+        return q->delegate->view(q->delegate).transferee;
     return consensus_is_leader(q) ? raft_transferee(&q->raft) : 0;
 }
 
@@ -108,16 +112,21 @@ struct consensus_quorum consensus_quorum(const struct consensus *q)
 
 bool consensus_is_leader(const struct consensus *q)
 {
+    if (q->delegate)
+        return consensus_leader(q) == q->opt.member_id;
     return q->phase != CONSENSUS_LOADING && !q->failed && q->raft.state == RAFT_LEADER;
 }
 
 bool consensus_is_caught_up_leader(const struct consensus *q)
 {
-    return consensus_is_leader(q) && q->applied >= q->leader_since;
+    uint64_t since = q->delegate ? q->delegate->view(q->delegate).term_start : q->leader_since;
+    return consensus_is_leader(q) && q->applied >= since;
 }
 
 uint64_t consensus_leader(const struct consensus *q)
 {
+    if (q->delegate)
+        return q->delegate->view(q->delegate).leader;
     if (q->raft.state == RAFT_FOLLOWER) /* the core still names the one before an election */
         return q->led_term == q->raft.current_term ? q->raft.follower_state.current_leader.id : 0;
     return consensus_is_leader(q) ? q->opt.member_id : 0;
@@ -125,6 +134,8 @@ uint64_t consensus_leader(const struct consensus *q)
 
 uint64_t consensus_term(const struct consensus *q)
 {
+    if (q->delegate)
+        return q->delegate->view(q->delegate).term;
     return q->raft.current_term;
 }
 
@@ -135,6 +146,8 @@ uint64_t consensus_applied(const struct consensus *q)
 
 uint64_t consensus_committed(const struct consensus *q)
 {
+    if (q->delegate)
+        return q->delegate->view(q->delegate).committed;
     return q->raft.commit_index;
 }
 

@@ -58,7 +58,7 @@ static enum rc list_dir(struct segments *s, struct listing *l, struct err *err)
     enum rc rc = disk_list(s->env->disk, s->dir, list_name, l, err);
     if (rc != RC_OK)
         return rc;
-    if (l->etcds[0])
+    if (l->etcds[0] && !s->beside_etcd)
         return err_set(err, RC_FOREIGN,
                        "%s/%s is an etcd WAL file, which moat cannot open directly: save a "
                        "snapshot from etcd, load it with \"moat import\" into an empty data "

@@ -43,9 +43,10 @@ struct segments {
     uint64_t member_id;
     uint64_t stored_index; /* see wal_options */
     struct file *lock_file;
-    bool unlocked;  /* do not take the lock */
-    bool read_only; /* never change anything on disk */
-    struct rng rng; /* generates salts; used only by QUEUE_WAL */
+    bool beside_etcd; /* see wal_options */
+    bool unlocked;    /* do not take the lock */
+    bool read_only;   /* never change anything on disk */
+    struct rng rng;   /* generates salts; used only by QUEUE_WAL */
 
     uint64_t next_batch;
     struct wal_hard_state hard; /* hard state as of the last batch */

@@ -186,6 +186,7 @@ enum rc wal_open(const struct wal_options *opt, uint64_t from,
     w->retry.fire = retry_fire;
     w->removal.fire = removal_fire;
     segments_init(&w->segments, opt->env, opt->dir, opt->segment_bytes);
+    w->segments.beside_etcd = opt->beside_etcd;
     struct recovered rec = {0};
     enum rc rc = recover(&w->segments, opt, &rec, found, err);
     w->terms = rec.terms;

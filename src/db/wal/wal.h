@@ -72,6 +72,7 @@ struct wal_options {
     /* For wal_inspect: do not take the lock, so that a server can start meanwhile. The result may
      * then be an error, or out of date. */
     bool unlocked;
+    bool beside_etcd; /* the directory may still contain etcd's WAL, after a takeover */
     void *arg;
     /* Called on the event loop thread when all entries up to index are durable. If index was
      * already reported, the call means that the hard state is durable. */

@@ -1,0 +1,45 @@
+#include "switch/engine/report.h"
+
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "db/state/level.h"
+
+enum { FLAG_HOLDS = 1, FLAG_SUSPENDED = 2, FLAG_LOCKED = 4 };
+
+void takeover_report_encode(const struct takeover_report *r, struct buf *out)
+{
+    buf_append_u8(out, TAKEOVER_REPORT);
+    buf_append_u8(out, (uint8_t)((r->holds ? FLAG_HOLDS : 0) | (r->suspended ? FLAG_SUSPENDED : 0) |
+                                 (r->locked ? FLAG_LOCKED : 0)));
+    buf_append_u32(out, r->level);
+    buf_append_u64(out, r->applied);
+    buf_append_u64(out, r->marker);
+    buf_append_u64(out, r->digest);
+    buf_append_u64(out, r->agreed);
+    buf_append_u64(out, r->differing);
+    buf_append_u64(out, r->end);
+    buf_append_u64(out, r->end_term);
+    buf_append_u64(out, r->wanted);
+}
+
+enum rc takeover_report_decode(struct slice in, struct takeover_report *out)
+{
+    struct rd rd = {.in = in};
+    unsigned flags = rd_u8(&rd);
+    struct takeover_report r = {.holds = flags & FLAG_HOLDS,
+                                .suspended = flags & FLAG_SUSPENDED,
+                                .locked = flags & FLAG_LOCKED};
+    r.level = rd_u32(&rd);
+    r.applied = rd_u64(&rd);
+    r.marker = rd_u64(&rd);
+    r.digest = rd_u64(&rd);
+    r.agreed = rd_u64(&rd);
+    r.differing = rd_u64(&rd);
+    r.end = rd_u64(&rd);
+    r.end_term = rd_u64(&rd);
+    r.wanted = rd_u64(&rd);
+    if (rd.failed || r.level <= LEVEL_BASE || (r.end == 0) != (r.end_term == 0))
+        return RC_MALFORMED;
+    *out = r;
+    return RC_OK;
+}

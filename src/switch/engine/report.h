@@ -1,0 +1,36 @@
+/* report - the message in which a moat member describes its part in the takeover.
+ *
+ * A report is a complete status that is sent repeatedly, so reports may be lost, duplicated and
+ * reordered. docs/internals/formats/peer.md has the layout. */
+#ifndef MOAT_SWITCH_ENGINE_REPORT_H
+#define MOAT_SWITCH_ENGINE_REPORT_H
+
+#include "core/base/buf.h"
+#include "core/base/rc.h"
+
+/* The first byte of a takeover message. */
+enum takeover_message {
+    TAKEOVER_REPORT = 1,
+    TAKEOVER_ENTRIES /* committed entries, in a raftpb message */
+};
+
+struct takeover_report {
+    bool holds;
+    bool suspended;
+    bool locked;
+    unsigned level; /* the highest feature level that the sender supports */
+    uint64_t applied;
+    uint64_t marker;    /* the index at which the sender computes its digest, or 0 */
+    uint64_t digest;    /* 0 until it is computed */
+    uint64_t agreed;    /* from the leader: the marker at which all digests are equal, or 0 */
+    uint64_t differing; /* from the leader: a member whose digest differs, or 0 */
+    uint64_t end;       /* the index of the takeover entry, if it is known to be committed */
+    uint64_t end_term;
+    uint64_t wanted; /* the first entry up to `end` that the sender lacks, or 0 */
+};
+
+void takeover_report_encode(const struct takeover_report *r, struct buf *out);
+/* Decode the bytes after the first one. Fields that a later release appends are ignored. */
+MUST_USE enum rc takeover_report_decode(struct slice in, struct takeover_report *out);
+
+#endif

@@ -1,0 +1,120 @@
+/* Decides whether the takeover may proceed, and tells the operator what it waits for. */
+#include "db/state/alarm.h"
+#include "switch/engine/inner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define NAME_BYTES_SHOWN 64
+
+/* Ordered by how early the operator must deal with them. */
+enum obstacle {
+    OBSTACLE_NONE,
+    OBSTACLE_HOLDS,
+    OBSTACLE_ETCD,
+    OBSTACLE_UNREACHABLE,
+    OBSTACLE_SUSPENDED
+};
+
+static const char *const obstacle_texts[] = {
+    [OBSTACLE_HOLDS] = "holds the takeover; to continue, restart it without " SWITCH_HOLD_VARIABLE,
+    [OBSTACLE_ETCD] = "still runs etcd",
+    [OBSTACLE_UNREACHABLE] = "is not connected; start it, or remove it from the cluster",
+    [OBSTACLE_SUSPENDED] = "is suspended; its log has the reason and the fix"};
+
+static enum switch_program program_of(const struct switch_engine *e, uint64_t id)
+{
+    enum switch_program program = id == e->self ? SWITCH_MOAT : switch_peer(e, id)->program;
+    return program == SWITCH_MOAT && !switch_report_of(e, id) ? SWITCH_UNREACHABLE : program;
+}
+
+static enum obstacle obstacle_of(const struct switch_engine *e, uint64_t id)
+{
+    enum switch_program program = program_of(e, id);
+    if (program != SWITCH_MOAT)
+        return program == SWITCH_ETCD ? OBSTACLE_ETCD : OBSTACLE_UNREACHABLE;
+    const struct takeover_report *r = switch_report_of(e, id);
+    return r->suspended ? OBSTACLE_SUSPENDED : r->holds ? OBSTACLE_HOLDS : OBSTACLE_NONE;
+}
+
+static void describe(const struct switch_engine *e, uint64_t id, const char *text, struct err *out)
+{
+    const struct pb_member *m = members_find(state_members(e->state), id);
+    if (m && m->name.n > 0)
+        err_set(out, RC_AGAIN, "member %.*s (%" PRIx64 ") %s",
+                m->name.n < NAME_BYTES_SHOWN ? (int)m->name.n : NAME_BYTES_SHOWN,
+                (const char *)m->name.p, id, text);
+    else
+        err_set(out, RC_AGAIN, "member %" PRIx64 " %s", id, text);
+}
+
+bool switch_is_blocked(const struct switch_engine *e, struct err *why)
+{
+    const struct members *ms = state_members(e->state);
+    enum obstacle worst = OBSTACLE_NONE;
+    uint64_t id = 0;
+    if (state_has_alarm(e->state, PB_ALARM_TYPE_CORRUPT)) {
+        err_set(why, RC_AGAIN,
+                "the CORRUPT alarm is active; replace the damaged member, then run: etcdctl alarm "
+                "disarm");
+        return true;
+    }
+    for (size_t i = 0; i < ms->n; i++) {
+        enum obstacle obstacle = obstacle_of(e, ms->v[i]->m.id);
+        if (obstacle > worst) {
+            worst = obstacle;
+            id = ms->v[i]->m.id;
+        }
+    }
+    if (worst != OBSTACLE_NONE && why)
+        describe(e, id, obstacle_texts[worst], why);
+    return worst != OBSTACLE_NONE;
+}
+
+/* Add the reasons for which an attempt has failed, and will be repeated. */
+static void find_blocker(const struct switch_engine *e, struct err *why)
+{
+    const struct takeover_report *leader = switch_report_of(e, consensus_leader(e->consensus));
+    if (!e->raft || switch_is_blocked(e, why))
+        return;
+    if (e->lock_failure.rc != RC_OK)
+        *why = e->lock_failure;
+    else if (leader && leader->differing != 0)
+        describe(
+            e, leader->differing,
+            "has different data than the other members; remove it from the cluster, and add it "
+            "again with an empty data directory after the takeover",
+            why);
+}
+
+void switch_log_blocker(struct switch_engine *e)
+{
+    struct err why = {0};
+    find_blocker(e, &why);
+    if (why.rc != RC_OK && strcmp(why.text, e->logged_blocker.text) != 0)
+        log_info(e->env->log, "switch.waiting", "why", STR(why.text));
+    e->logged_blocker = why;
+}
+
+bool switch_status(const struct member *m, struct switch_status *out)
+{
+    struct err why = {0};
+    if (!member_delegate(m))
+        return false;
+    const struct switch_engine *e =
+        CONTAINER_OF(member_delegate(m), struct switch_engine, delegate);
+    const struct members *ms = state_members(e->state);
+    *out = (struct switch_status){.member_n = ms->n, .suspension = e->suspension.text};
+    for (size_t i = 0; i < ms->n; i++) {
+        uint64_t id = ms->v[i]->m.id;
+        const struct takeover_report *r = switch_report_of(e, id);
+        out->members[i] = (struct switch_member){.id = id,
+                                                 .program = program_of(e, id),
+                                                 .holds = r && r->holds,
+                                                 .suspended = r && r->suspended,
+                                                 .locked = r && r->locked};
+    }
+    find_blocker(e, &why);
+    snprintf(out->blocker, sizeof(out->blocker), "%s", why.text);
+    return true;
+}
