@@ -23,7 +23,8 @@ static enum rc serve(struct daemon *d, struct err *err)
     logger_workers(&d->logger, d->env->workers);
     enum rc rc = opt->start(opt->arg, err);
     if (rc == RC_OK && !d->stopping) {
-        notify(d, NOTIFY_READY);
+        if (!d->defers_ready)
+            notify(d, NOTIFY_READY);
         if (opt->run)
             rc = opt->run(opt->arg, err);
         else
@@ -86,6 +87,13 @@ enum rc daemon_catch_signals(struct daemon *d, struct err *err)
     enum rc rc = io_loop_on_signal(d->loop, on_signal, d, err);
     process_mask_signal(SIG_UNBLOCK, SIGHUP);
     return rc;
+}
+
+void daemon_notify_ready(struct daemon *d)
+{
+    if (d->defers_ready)
+        notify(d, NOTIFY_READY);
+    d->defers_ready = false;
 }
 
 void daemon_stop(struct daemon *d)

@@ -47,7 +47,8 @@ struct daemon {
     struct env *env;      /* the event loop's environment */
     uint64_t fd_limit;    /* the maximum number of open files; 0 if the daemon is unmanaged */
     bool has_terminal;
-    bool stopping; /* daemon_stop has been called */
+    bool defers_ready; /* the start callback sets it, and calls daemon_notify_ready later */
+    bool stopping;     /* daemon_stop has been called */
 };
 
 /* Run the daemon until it stops. If daemon_stop is called during the start, the daemon never
@@ -56,6 +57,8 @@ MUST_USE enum rc daemon_run(struct daemon *d, const struct daemon_options *opt, 
 /* Start handling signals on the event loop. Before this call, a signal kills the process. The
  * exception is SIGHUP in a daemon without a terminal, which is delayed until this call. */
 MUST_USE enum rc daemon_catch_signals(struct daemon *d, struct err *err);
+/* Notify the service manager now, if `defers_ready` is set. */
+void daemon_notify_ready(struct daemon *d);
 /* Ask the daemon to stop: set d->stopping and interrupt the event loop. */
 void daemon_stop(struct daemon *d);
 

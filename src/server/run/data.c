@@ -4,6 +4,7 @@
 #include "core/os/process.h"
 #include "core/os/random.h"
 #include "db/lmdb/store.h"
+#include "db/member/delegate.h"
 #include "db/member/serving.h"
 #include "db/mvcc/map_storage.h"
 #include "db/state/members.h"
@@ -21,8 +22,7 @@
 
 #define REMOVED_MS 500u /* for the answer to who has removed this member */
 
-/* Nothing can be written safely any more: log why, and stop. What was acknowledged is on disk. */
-static void on_stop(void *arg, enum rc rc, const char *sentence)
+void server_fail(void *arg, enum rc rc, const char *sentence)
 {
     struct server *s = arg;
     s->fatal = rc;
@@ -64,9 +64,12 @@ static void on_turn(void *arg)
 {
     struct server *s = arg;
     services_turn(&s->services);
+    switching_before_turn(s);
     if (member_turn(s->member))
         io_loop_again(s->loop);
-    peers_turn(s->peer_transport.peers);
+    switching_after_turn(s);
+    if (s->peer_transport.peers)
+        peers_turn(s->peer_transport.peers);
     cluster_log_turn(&s->cluster_log);
     revocations_turn(&s->revocations);
     repair_turn(&s->repair, s->member);
@@ -100,7 +103,7 @@ static void stop_removed(struct timer *t)
     io_loop_stop(s->loop);
 }
 
-static void on_removed(void *arg)
+void server_on_removed(void *arg)
 {
     struct server *s = arg;
     s->removed.fire = stop_removed;
@@ -132,6 +135,8 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
     if (rc != RC_OK)
         return rc;
     store_owner(s->storage, &id->cluster, &id->member);
+    if (s->switching.dir) /* the first start after the switch pairs the database with its WAL */
+        return RC_OK;
     return pairing_check(s->env, &s->dir, s->storage, &s->pairing, err);
 }
 
@@ -142,7 +147,8 @@ static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
     /* Loading the revisions has mapped their pages. */
     if (rc == RC_OK && !s->conf->memory_mlock)
         store_trim_resident(s->storage);
-    return rc == RC_OK ? datadir_check_log(&s->dir, s->env->disk, index, err) : rc;
+    return rc == RC_OK && !s->switching.dir ? datadir_check_log(&s->dir, s->env->disk, index, err)
+                                            : rc;
 }
 
 static enum rc open_member(struct server *s, struct err *err)
@@ -157,6 +163,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .repaired = s->repair.outdated,
                                  .raises_new_cluster = true,
                                  .changes = audit_log_observer(s->audit),
+                                 .delegate = switching_new_delegate(s),
                                  .storage_name = s->dir.db,
                                  .client_urls = s->client_urls,
                                  .beginning = plan.servers ? &plan.beginning : NULL,
@@ -166,9 +173,9 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .loaded = loaded,
                                  .wake = on_peer_output,
                                  .on_snapshot = on_snapshot,
-                                 .on_removed = on_removed,
+                                 .on_removed = server_on_removed,
                                  .on_damage = on_damage,
-                                 .on_stop = on_stop};
+                                 .on_stop = server_fail};
     member_options_from_conf(s->conf, &opt);
     enum rc rc = member_open(&opt, &s->member, err);
     bootstrap_fini(&plan);
@@ -197,6 +204,8 @@ static void write_metrics(void *arg, struct buf *out)
     revocations_metrics(&s->revocations, out);
     if (s->peer_transport.peers)
         peers_metrics(s->peer_transport.peers, out);
+    if (s->switching.transport)
+        rafthttp_metrics(s->switching.transport, out);
     learner_lag_metrics(&s->services.lag, out);
     process_write_metrics(out);
 }
@@ -250,7 +259,7 @@ static enum rc reopen_member(struct server *s, struct err *err)
     return rc == RC_OK ? open_member(s, err) : rc;
 }
 
-static void open_others(struct server *s)
+void server_open_peers(struct server *s)
 {
     s->peer_transport.id = &s->id;
     s->peer_transport.dir = &s->dir;
@@ -258,14 +267,14 @@ static void open_others(struct server *s)
     s->peer_transport.member = s->member;
     s->peer_transport.arg = s;
     s->peer_transport.repairs = s->repair.fetching;
-    s->peer_transport.on_removed = on_removed;
-    s->peer_transport.on_stop = on_stop;
+    s->peer_transport.on_removed = server_on_removed;
+    s->peer_transport.on_stop = server_fail;
     peer_transport_open(&s->peer_transport);
 }
 
 static enum rc open_data(struct server *s, struct err *err)
 {
-    enum rc rc = datadir_make(&s->dir, s->env->disk, err);
+    enum rc rc = s->switching.dir ? RC_OK : datadir_make(&s->dir, s->env->disk, err);
     /* After the data directory exists, because the audit log may be in it. */
     if (rc == RC_OK && !s->audit && s->conf->audit_log[0] &&
         (rc = audit_log_open(s->env, s->conf->audit_log, &s->audit, err)) != RC_OK)
@@ -278,7 +287,8 @@ static enum rc open_data(struct server *s, struct err *err)
         datadir_advise(err);
         return rc;
     }
-    pairing_mark_log(s->env, &s->dir, s->pairing);
+    if (!s->switching.dir)
+        pairing_mark_log(s->env, &s->dir, s->pairing);
     resolve_identity(s);
     make_api(s);
     rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
@@ -288,10 +298,13 @@ static enum rc open_data(struct server *s, struct err *err)
         rc = audit_log_opened(s->audit, s->member, err);
     if (rc == RC_OK)
         rc = tls_config_begin(&s->clients, err);
+    if (rc == RC_OK)
+        rc = switching_start(s, err);
     if (rc != RC_OK)
         return rc;
     revocations_follow(&s->revocations, state_kv(member_state(s->member)), &s->clients, &s->peers);
-    open_others(s);
+    if (!member_delegate(s->member))
+        server_open_peers(s);
     cluster_log_follow(&s->cluster_log, s->member, s->env->log);
     io_loop_on_turn(s->loop, on_turn, s);
     if (!s->conf->memory_mlock)
@@ -304,6 +317,7 @@ void server_disconnect(struct server *s)
 {
     repair_stop_fetching(&s->repair);
     standalone_end(&s->first_start.standalone);
+    switching_disconnect(&s->switching);
     peers_free(s->peer_transport.peers);
     s->peer_transport.peers = NULL; /* the member may still have something to say */
     io_loop_close_conns(s->loop);   /* a client that leaves the queue for a lock deletes its key */
@@ -321,6 +335,7 @@ static void close_member(struct server *s)
         services_close(&s->services);
         audit_log_pause(s->audit, consensus_applied(member_consensus(s->member)));
     }
+    switching_release_member(&s->switching);
     member_free(s->member);
     s->member = NULL;
     s->conns.muted = false;
@@ -356,7 +371,7 @@ static enum rc open_without_database(struct server *s, struct err *err)
                                        .arg = s,
                                        .open_storage = open_placeholder,
                                        .wake = on_peer_output,
-                                       .on_stop = on_stop};
+                                       .on_stop = server_fail};
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
     return rc == RC_OK ? member_open(&opt, &s->member, err) : rc;
 }
@@ -383,9 +398,28 @@ static enum rc replace_damaged(struct server *s, struct err *err)
         rc = tls_config_begin(&s->clients, err);
     if (rc != RC_OK)
         return rc;
-    open_others(s);
+    server_open_peers(s);
     io_loop_on_turn(s->loop, on_fetching_turn, s);
     return RC_OK;
+}
+
+enum rc server_reopen_switching(struct server *s, struct err *err)
+{
+    const char *found = member_damage(s->member);
+    AUTO(mem_free_at) char *damage = found ? mem_strdup(found) : NULL;
+    s->conns.muted = damage;
+    server_disconnect(s);
+    member_stop(s->member);
+    close_data(s);
+    enum rc rc = switching_reopen(s, damage, err);
+    if (rc == RC_OK && damage && !s->switching.dir) {
+        repair_begin(&s->repair, s->storage, damage);
+        return replace_damaged(s, err);
+    }
+    if (rc == RC_OK)
+        rc = open_data(s, err);
+    http_conns_shutdown(&s->conns); /* opened meanwhile */
+    return rc;
 }
 
 enum rc server_open_data(struct server *s, struct err *err)
@@ -398,8 +432,10 @@ enum rc server_open_data(struct server *s, struct err *err)
     enum rc rc = open_data(s, err);
     if (!s->member || !member_damage(s->member) || s->fatal != RC_OK)
         return rc;
-    repair_begin(&s->repair, s->storage, member_damage(s->member));
     *err = (struct err){0};
+    if (s->switching.dir)
+        return server_reopen_switching(s, err);
+    repair_begin(&s->repair, s->storage, member_damage(s->member));
     return replace_damaged(s, err);
 }
 

@@ -13,6 +13,7 @@
 #include "server/run/peer_transport.h"
 #include "server/run/repair.h"
 #include "server/run/revocations.h"
+#include "server/run/switching.h"
 
 struct server {
     struct conf *conf;
@@ -32,6 +33,7 @@ struct server {
     struct services services;     /* closed while a snapshot is installed */
     struct installing installing; /* answers clients while the services are closed */
     struct repair repair;
+    struct switching switching;
     struct jwt *jwt; /* NULL: tokens are simple ones */
     struct http_budget budget;
     struct http_conns conns;
@@ -56,12 +58,23 @@ struct server {
 /* Bind the server's addresses, and choose the handler for each kind of listener (listen.c). */
 MUST_USE enum rc server_listen(struct server *s, struct err *err);
 
-/* The functions below are in data.c. They may run the event loop, except server_announce. */
+/* The functions below are in data.c. */
+
+/* Log why nothing can be written safely any more, and stop. Acknowledged writes are on disk. */
+void server_fail(void *arg, enum rc rc, const char *sentence);
+/* Stop soon, because this member was removed from the cluster. */
+void server_on_removed(void *arg);
+/* Connect to the other members in moat's peer protocol. */
+void server_open_peers(struct server *s);
+
+/* The following functions may run the event loop, except server_announce. */
 
 /* Open the member and its services. If the database is damaged or missing, begin its repair. */
 MUST_USE enum rc server_open_data(struct server *s, struct err *err);
 /* Begin the repair of damage that the running member has found. */
 MUST_USE enum rc server_repair(struct server *s, struct err *err);
+/* During the switch from etcd, close the member and open it again. */
+MUST_USE enum rc server_reopen_switching(struct server *s, struct err *err);
 /* Replace the database with the received snapshot, and open the member again. */
 MUST_USE enum rc server_install(struct server *s, struct err *err);
 /* Log that the server is ready, once it is. */

@@ -50,6 +50,8 @@ static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
+    if (s->switching.transport)
+        return rafthttp_accept(s->switching.transport, web_peer_handler(&s->services.web), peer);
     return serve(s, s->services.api ? web_peer_handler(&s->services.web) : NULL, peer);
 }
 

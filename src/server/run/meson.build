@@ -20,5 +20,6 @@ lib = static_library(folder.underscorify(), files(
   'server.c',
   'services.c',
   'standalone.c',
+  'switching.c',
   'temp_server.c',
 ), kwargs: folder_options)

@@ -49,7 +49,9 @@ static enum rc start(void *arg, struct err *err)
         rc = peer_transport_init(&s->peer_transport, s->loop, s->conf, err);
     if (rc == RC_OK)
         examiner_start(&s->examiner, s->env, &s->peer_transport, &s->peers, &s->services);
-    if (rc == RC_OK)
+    if (rc == RC_OK) /* before the ports are open, so that clients use other members meanwhile */
+        rc = switching_begin(s, err);
+    if (rc == RC_OK && !s->switching.dir)
         rc = first_start_inspect(&s->first_start, err);
     if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */
         rc = server_listen(s, err);
@@ -87,9 +89,13 @@ static enum rc run(void *arg, struct err *err)
             io_loop_run(s->loop);
         s->looping = false;
         bool damaged = member_damage(s->member);
-        if (!(damaged || s->peer_transport.received) || s->fatal != RC_OK || s->daemon.stopping)
+        bool reopens = s->switching.reopens || (damaged && s->switching.dir);
+        if (!(reopens || damaged || s->peer_transport.received) || s->fatal != RC_OK ||
+            s->daemon.stopping)
             break;
-        if (damaged)
+        if (reopens)
+            rc = server_reopen_switching(s, err);
+        else if (damaged)
             rc = server_repair(s, err);
         else if (needs_snapshot(s, s->peer_transport.received_index))
             rc = server_install(s, err);
@@ -116,6 +122,7 @@ static void drain_clients(struct server *s)
     api_end_streams(s->services.api);
     http_conns_shutdown(&s->conns);
     io_loop_run_until(s->loop, IO_DRAIN_MS, has_no_clients, s);
+    switching_flush(s);
 }
 
 /* Finish what is in flight, so that the next start has nothing to replay. */
@@ -137,10 +144,12 @@ static enum rc stop(void *arg, enum rc rc)
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);
     tls_destroy(s->peer_transport.tls);
+    switching_release_member(&s->switching);
     member_free(s->member);
     audit_log_close(s->audit);
     cluster_log_fini(&s->cluster_log);
     storage_close(s->storage);
+    switching_fini(&s->switching);
     first_start_fini(&s->first_start);
     datadir_fini(&s->dir);
     identity_fini(&s->id);

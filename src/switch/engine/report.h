@@ -1,7 +1,7 @@
 /* report - the message in which a moat member describes its part in the takeover.
  *
  * A report is a complete status that is sent repeatedly, so reports may be lost, duplicated and
- * reordered. docs/internals/formats/peer.md has the layout. */
+ * reordered. */
 #ifndef MOAT_SWITCH_ENGINE_REPORT_H
 #define MOAT_SWITCH_ENGINE_REPORT_H
 

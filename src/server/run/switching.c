@@ -1,0 +1,285 @@
+#include "server/run/switching.h"
+
+#include "core/base/mem.h"
+#include "db/member/conflict.h"
+#include "db/member/delegate.h"
+#include "db/member/serving.h"
+#include "etcd/conf/peers.h"
+#include "server/run/inner.h"
+#include "switch/datadir/checkpoint.h"
+#include "switch/datadir/datadir.h"
+
+#include <stdlib.h>
+
+#define FLUSH_MS 100u
+
+/* ---- The data directory ---- */
+
+static void update_database_path(struct server *s)
+{
+    free(s->dir.db);
+    s->dir.db = mem_strdup(switch_dir_database(s->switching.dir));
+}
+
+static enum rc open_dir(struct server *s, struct err *err)
+{
+    int64_t quota = s->conf->quota_backend_bytes;
+    const struct switch_dir_options opt = {.env = s->env,
+                                           .data_dir = s->conf->data_dir,
+                                           .wal_dir = s->conf->wal_dir,
+                                           .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
+                                           .holds = s->conf->hold_takeover,
+                                           .arg = &s->installing,
+                                           .yield = s->started ? installing_yield : NULL};
+    return switch_dir_open(&opt, &s->switching.dir, err);
+}
+
+static enum rc check_flags(const struct server *s, struct err *err)
+{
+    if (!s->conf->force_new_cluster || datadir_has_log(&s->dir, s->env->disk))
+        return RC_OK;
+    if (switch_dir_is_locked(s->switching.dir))
+        return err_set(err, RC_INVALID,
+                       "--force-new-cluster cannot be used during the takeover from etcd; start "
+                       "without it, or restore a snapshot into an empty data directory");
+    return err_set(err, RC_INVALID,
+                   "--force-new-cluster cannot be used on etcd's data directory %s; run etcd with "
+                   "that flag first, then start moat without it",
+                   s->conf->data_dir);
+}
+
+enum rc switching_begin(struct server *s, struct err *err)
+{
+    const struct conf *c = s->conf;
+    enum switch_dir_kind kind = switch_dir_kind(c->data_dir, c->wal_dir);
+    if (kind == SWITCH_DIR_NONE || (kind == SWITCH_DIR_ETCD && !c->switch_from_etcd))
+        return RC_OK;
+    enum rc rc = open_dir(s, err);
+    if (rc != RC_OK || !s->switching.dir)
+        return rc;
+    struct etcd_wal_owner owner = etcd_wal_owner(switch_dir_wal(s->switching.dir));
+    identity_of_flags(c, &s->id);
+    s->id.cluster_id = owner.cluster;
+    s->id.member_id = owner.member;
+    datadir_for_switch(c->data_dir, c->wal_dir, &s->dir);
+    update_database_path(s);
+    s->dir.fresh = false;
+    s->daemon.defers_ready = true; /* a rolling update must wait until the member has caught up */
+    rc = check_flags(s, err);
+    if (rc == RC_OK)
+        rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
+    if (rc == RC_OK)
+        rc = tls_config_begin(&s->clients, err);
+    return rc == RC_OK ? switch_dir_prepare(s->switching.dir, err) : rc;
+}
+
+void switching_fini(struct switching *w)
+{
+    switch_dir_close(w->dir);
+    w->dir = NULL;
+}
+
+static enum rc clean_up(struct server *s, struct err *err)
+{
+    enum rc rc = switch_dir_clean_up(s->switching.dir, err);
+    switching_fini(&s->switching);
+    daemon_notify_ready(&s->daemon);
+    if (rc == RC_OK)
+        rc = datadir_make(&s->dir, s->env->disk, err);
+    if (rc != RC_OK)
+        return rc;
+    AUTO(mem_free_at) char *backup = mem_printf("%s/etcd-backup", s->dir.data);
+    log_info(s->env->log, "switch.finished", "etcd-files", STR(backup), "what",
+             STR("the switch from etcd is complete"));
+    return RC_OK;
+}
+
+static enum rc discard_database(struct server *s, const char *damage, struct err *err)
+{
+    struct switching *w = &s->switching;
+    bool locked = switch_dir_is_locked(w->dir);
+    if (locked || w->rebuilt)
+        return err_set(err, RC_CORRUPT, "%s is damaged: %s; check the disk, and %s", s->dir.db,
+                       damage, locked ? "replace this member" : "start moat or etcd again");
+    w->rebuilt = true;
+    log_warn(s->env->log, "switch.rebuilding", "file", STR(s->dir.db), "why", STR(damage));
+    return switch_dir_discard(w->dir, err);
+}
+
+enum rc switching_reopen(struct server *s, const char *damage, struct err *err)
+{
+    struct switching *w = &s->switching;
+    w->reopens = false;
+    if (switch_dir_is_locked(w->dir) && datadir_has_log(&s->dir, s->env->disk))
+        return clean_up(s, err);
+    enum rc rc = damage ? discard_database(s, damage, err) : RC_OK;
+    switching_fini(w);
+    if (rc == RC_OK)
+        rc = open_dir(s, err);
+    return rc == RC_OK && w->dir ? switch_dir_prepare(w->dir, err) : rc;
+}
+
+/* ---- The engine's callbacks ---- */
+
+static struct rafthttp *transport_of(const struct server *s)
+{
+    return s->switching.transport;
+}
+
+static void send_message(void *s, const struct raftpb_message *m)
+{
+    if (transport_of(s))
+        rafthttp_send(transport_of(s), m);
+}
+
+static void send_takeover(void *s, uint64_t to, struct slice message)
+{
+    if (transport_of(s))
+        rafthttp_send_takeover(transport_of(s), to, message);
+}
+
+static void ask_leader(void *s, uint64_t leader, enum leader_rpc_kind kind, int64_t lease,
+                       uint64_t number)
+{
+    if (transport_of(s))
+        rafthttp_ask_leader(transport_of(s), leader, kind, lease, number);
+}
+
+static void end_checkpoints(struct switching *w)
+{
+    switch_checkpoints_free(w->checkpoints);
+    w->checkpoints = NULL;
+}
+
+static enum rc lock_out(void *arg, struct err *err)
+{
+    struct server *s = arg;
+    end_checkpoints(&s->switching);
+    enum rc rc = switch_dir_lock_out(s->switching.dir, s->storage, err);
+    update_database_path(s);
+    return rc;
+}
+
+static void request_reopen(struct server *s)
+{
+    s->switching.reopens = true;
+    io_loop_stop(s->loop);
+}
+
+static void on_snapshot(void *arg, const struct raftpb_snapshot *snapshot)
+{
+    struct server *s = arg;
+    struct err err = {0};
+    end_checkpoints(&s->switching);
+    enum rc rc = switch_store_snapshot(s->env, s->dir.root, switch_dir_wal(s->switching.dir),
+                                       snapshot, &err);
+    if (rc == RC_OK)
+        request_reopen(s);
+    else
+        server_fail(s, rc, err.text);
+}
+
+/* ---- The member ---- */
+
+struct member_delegate *switching_new_delegate(struct server *s)
+{
+    struct switching *w = &s->switching;
+    if (!w->dir)
+        return NULL;
+    w->engine = switch_new(&(struct switch_options){.env = s->env,
+                                                    .wal = switch_dir_wal(w->dir),
+                                                    .holds = s->conf->hold_takeover,
+                                                    .locked = switch_dir_is_locked(w->dir),
+                                                    .arg = s,
+                                                    .send = send_message,
+                                                    .send_takeover = send_takeover,
+                                                    .ask_leader = ask_leader,
+                                                    .lock_out = lock_out,
+                                                    .on_snapshot = on_snapshot});
+    return switch_delegate(w->engine);
+}
+
+enum rc switching_start(struct server *s, struct err *err)
+{
+    struct switching *w = &s->switching;
+    enum rc rc = w->engine ? switch_start(w->engine, s->member, err) : RC_OK;
+    if (rc != RC_OK || !w->engine)
+        return rc;
+    s->peer_transport.member = s->member; /* for conflict_check */
+    w->suspended = *member_conflict(s->member);
+    w->transport =
+        rafthttp_new(&(struct rafthttp_options){.loop = s->loop,
+                                                .port = &w->port,
+                                                .engine = w->engine,
+                                                .member = s->member,
+                                                .tls = s->peer_transport.tls,
+                                                .tls_only = conf_peers_need_certificates(s->conf),
+                                                .snap_dir = s->dir.root,
+                                                .arg = s,
+                                                .on_removed = server_on_removed});
+    if (!switch_dir_is_locked(w->dir))
+        w->checkpoints = switch_checkpoints_new(
+            &(struct switch_checkpoints_options){s->env, s->dir.root, switch_dir_wal(w->dir),
+                                                 s->member, s->storage, s->conf->snapshot_count});
+    return RC_OK;
+}
+
+void switching_before_turn(struct server *s)
+{
+    struct switching *w = &s->switching;
+    if (!w->engine)
+        return;
+    switch_turn(w->engine);
+    if (!member_delegate(s->member) && !s->peer_transport.peers && s->fatal == RC_OK)
+        server_open_peers(s);
+    if (switch_phase(w->engine) != SWITCH_FINISHED)
+        return;
+    struct err err = {0};
+    switching_disconnect(w);
+    switching_release_member(w);
+    if (clean_up(s, &err) != RC_OK)
+        log_warn(s->env->log, "switch.clean_up_failed", "why", STR(err.text), "note",
+                 STR("the next start of this member moves etcd's remaining files"));
+}
+
+void switching_after_turn(struct server *s)
+{
+    struct switching *w = &s->switching;
+    if (!w->transport)
+        return;
+    bool suspended = member_delegate(s->member) && *member_conflict(s->member);
+    rafthttp_turn(w->transport);
+    if (w->checkpoints)
+        switch_checkpoints_turn(w->checkpoints, suspended ? 0 : rafthttp_verified(w->transport));
+    if (suspended || member_service(s->member) != MEMBER_SERVES_NOTHING)
+        daemon_notify_ready(&s->daemon);
+    /* Open watches would silently miss all later events. */
+    if (suspended && !w->suspended)
+        request_reopen(s);
+    w->suspended = suspended;
+}
+
+static bool is_flushed(void *s)
+{
+    return !transport_of(s) || rafthttp_is_flushed(transport_of(s));
+}
+
+void switching_flush(struct server *s)
+{
+    if (transport_of(s))
+        io_loop_run_until(s->loop, FLUSH_MS, is_flushed, s);
+}
+
+void switching_disconnect(struct switching *w)
+{
+    struct rafthttp *transport = w->transport;
+    w->transport = NULL;
+    rafthttp_free(transport);
+    end_checkpoints(w);
+}
+
+void switching_release_member(struct switching *w)
+{
+    switch_free(w->engine);
+    w->engine = NULL;
+}
