@@ -265,7 +265,6 @@ void server_open_peers(struct server *s)
     s->peer_transport.dir = &s->dir;
     s->peer_transport.storage = s->storage;
     s->peer_transport.member = s->member;
-    s->peer_transport.arg = s;
     s->peer_transport.repairs = s->repair.fetching;
     s->peer_transport.on_removed = server_on_removed;
     s->peer_transport.on_stop = server_fail;

@@ -70,6 +70,7 @@ enum rc server_listen(struct server *s, struct err *err)
     opt.roles[LISTENERS_METRICS].serve = on_metrics;
     opt.roles[LISTENERS_CLIENT_HTTP].serve = on_http_client;
     opt.roles[LISTENERS_CLIENT].serve = apart ? on_grpc_client : on_client;
+    s->peer_transport.arg = s;
     s->peer_transport.serve = on_peer_client;
     return listeners_open(&s->listeners, &opt, err);
 }
