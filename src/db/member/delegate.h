@@ -11,6 +11,7 @@
 struct member_delegate {
     struct consensus_delegate consensus;
     uint64_t first_request_id;
+    bool ended;             /* the takeover entry is committed, so the log has no leader any more */
     const char *suspension; /* why the member must serve no clients, or "" */
     /* Return the error for a command that must not be proposed, or ETCD_OK. */
     enum etcd_error (*refusal)(struct member_delegate *d, struct slice command);

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "db/member/address.h"
+#include "db/member/delegate.h"
 #include "wire/raft_request.h"
 
 #include <inttypes.h>
@@ -96,8 +97,13 @@ static void on_applied(struct member_observer *o, struct state *s, const struct 
 
 /* ---- Leaders ---- */
 
+static const char why_takeover[] = "the takeover from etcd needs a new election";
+
 static const char *why_lost(const struct cluster_log *c, const struct consensus *q)
 {
+    const struct member_delegate *delegate = member_delegate(c->member);
+    if (c->led_etcd_log && (!delegate || delegate->ended))
+        return why_takeover;
     if (c->transferee != 0 || consensus_transfer_term(q) > c->term)
         return why_transfer;
     if (members_was_removed(state_members(member_state(c->member)), c->leader))
@@ -117,7 +123,8 @@ static void log_lost(struct cluster_log *c, const struct consensus *q)
     c->why_lost = why_lost(c, q);
     snprintf(what, sizeof(what), "raft.node: %" PRIx64 " lost leader %" PRIx64 " at term %" PRIu64,
              self(c), c->leader, consensus_term(q));
-    LOG_AT(c->log, c->why_lost == why_transfer ? LOG_INFO : LOG_WARN, "cluster.leader_lost", "term",
+    bool planned = c->why_lost == why_transfer || c->why_lost == why_takeover;
+    LOG_AT(c->log, planned ? LOG_INFO : LOG_WARN, "cluster.leader_lost", "term",
            U64(consensus_term(q)), "old-leader", HEX64(c->leader), "old-leader-name",
            BYTES(name_of(c, c->leader)), "why", STR(c->why_lost), "what", STR(what), );
 }
@@ -180,6 +187,7 @@ void cluster_log_turn(struct cluster_log *c)
             log_elected(c, q);
             c->last_leader = leader;
             c->led_term = term;
+            c->led_etcd_log = member_delegate(c->member);
             c->why_lost = NULL;
         }
         c->leader = leader;

@@ -17,6 +17,7 @@ struct cluster_log { /* zeroed before the first cluster_log_follow */
     uint64_t leader;      /* 0 if there is no leader */
     uint64_t last_leader; /* most recent known leader; 0 if there was none since startup */
     uint64_t led_term;    /* the term in which last_leader was the leader */
+    bool led_etcd_log;    /* last_leader was elected before the takeover from etcd */
     /* Why last_leader was lost; NULL if it was not lost or the reason is unknown. */
     const char *why_lost;
     uint64_t transferee; /* target of this member's leadership transfer; 0 if there is none */

@@ -28,6 +28,7 @@ void ending_learn(struct switch_engine *e, uint64_t index, uint64_t term)
     e->learned = min_u64(switch_committed(e), index);
     interim_free(e->raft);
     e->raft = NULL;
+    e->delegate.ended = true;
     takeover_cancel_digest(e);
     e->own.end = index;
     e->own.end_term = term;
