@@ -7,7 +7,7 @@
 #include "core/os/clock.h"
 #include "doctor/cluster/backups.h"
 #include "doctor/cluster/options.h"
-#include "doctor/machine/takeover.h"
+#include "doctor/machine/empty_store.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
 #include "setup/connect/connection.h"
@@ -294,7 +294,8 @@ int moat_doctor_etcd(struct cli *cli)
     (void)cli;
     if (geteuid() != 0)
         return cli_fail(2, "only root can find etcd's data: run `sudo moat doctor etcd`");
-    if (takeover_check_service(&err) == RC_OK)
+    if (empty_store_check_service(&err) == RC_OK)
         return 0;
-    return cli_fail(1, "%s\nThen run: systemctl enable --now moat", err.text);
+    return cli_fail(1, "%s\nTo start moat.service after that, run: systemctl enable --now moat",
+                    err.text);
 }

@@ -2,7 +2,7 @@
 #include "setup/node/init.h"
 #include "cmd/pki/pki.h"
 #include "cmd/setup/commands.h"
-#include "doctor/machine/takeover.h"
+#include "doctor/machine/empty_store.h"
 #include "setup/invite/invitation.h"
 #include "setup/node/install.h"
 
@@ -43,7 +43,7 @@ int moat_init(struct cli *cli)
                                                        flag_given(f, "passphrase-file"),
                                      .adopt = flag_bool(f, "adopt"),
                                      .no_wait = flag_bool(f, "no-wait"),
-                                     .check_no_etcd = takeover_check_machine,
+                                     .check_no_etcd = empty_store_check_machine,
                                      .read_passphrase = read_passphrase};
     return init_cluster(&(struct setup){.options = setup_options_of(f), .cli = cli}, &opt);
 }

@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'configs.c',
+  'empty_store.c',
   'enrolment.c',
   'etcd_data.c',
   'hub.c',
@@ -10,6 +11,5 @@ lib = static_library(folder.underscorify(), files(
   'settings.c',
   'ssh.c',
   'stranger.c',
-  'takeover.c',
   'units.c',
 ), kwargs: folder_options)

@@ -410,7 +410,13 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
                        "error parsing CompactionRetention: \"%s\" is neither a number nor a "
                        "duration such as 1h30m (--auto-compaction-retention)",
                        conf->auto_compaction_retention);
-    if (!number && !periodic && value > 0)
+    bool mismatched = !number && !periodic && value > 0;
+    if (mismatched && conf->switch_from_etcd) /* etcd has run with these settings */
+        conf_note(&values->notes, LOG_WARN,
+                  "--auto-compaction-retention=%s keeps %lld revisions, as in etcd; for a "
+                  "duration, set --auto-compaction-mode=periodic",
+                  conf->auto_compaction_retention, (long long)value);
+    else if (mismatched)
         return err_set(err, RC_INVALID,
                        "--auto-compaction-retention=%s is a duration, but "
                        "--auto-compaction-mode=revision needs a number of revisions, such as "
@@ -420,8 +426,9 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
     return RC_OK;
 }
 
-/* Refuse flags that ask for something that this version does not support. */
-static enum rc check_states(struct conf_values *values, struct err *err)
+/* Refuse flags that ask for something that this version does not support. Clients do not
+ * depend on traces, so tracing does not prevent a switch from etcd. */
+static enum rc check_states(struct conf_values *values, const struct conf *conf, struct err *err)
 {
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_flag *flag = &conf_flags[i];
@@ -429,9 +436,10 @@ static enum rc check_states(struct conf_values *values, struct err *err)
         if (!value->text || *value->text == '\0' ||
             conf_value_same(flag, value->text, flag->initial))
             continue;
-        if (flag->state == CONF_UNSUPPORTED)
+        bool tolerated = conf->switch_from_etcd && flag->group == CONF_TRACING;
+        if (flag->state == CONF_UNSUPPORTED && !tolerated)
             return err_set(err, RC_UNSUPPORTED, "%s is not supported: %s", value->where, flag->why);
-        if (flag->state == CONF_NO_EFFECT)
+        if (flag->state == CONF_NO_EFFECT || flag->state == CONF_UNSUPPORTED)
             conf_note(&values->notes, LOG_WARN, "%s has no effect in moat: %s", value->where,
                       flag->why);
     }
@@ -505,7 +513,7 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
     if (rc == RC_OK)
         rc = resolve_auth(values, out, err);
     if (rc == RC_OK)
-        rc = check_states(values, err);
+        rc = check_states(values, out, err);
     if (rc == RC_OK)
         conf_resolve_cluster(values, out);
     if (rc == RC_OK)

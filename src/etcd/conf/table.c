@@ -219,6 +219,8 @@ const struct conf_flag conf_flags[] = {
      .since = "3.4"},
     {"max-learners", CONF_CLUSTER, CONF_INT, CONF_WORKS, "1", FIELD(max_learners),
      "maximum number of learners (non-voting members) in the cluster", .since = "3.6"},
+    {"next-cluster-version-compatible", CONF_CLUSTER, CONF_BOOL, CONF_NO_EFFECT, "false", NONE,
+     "let etcd 3.4 join a 3.5 cluster", .since = "3.4", .why = "moat supports both versions"},
     {"pre-vote", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "true", FIELD(pre_vote),
      "use Raft pre-vote, so that a member that cannot win an election does not disrupt the leader",
      .since = "3.4"},
@@ -420,7 +422,7 @@ const struct conf_flag conf_flags[] = {
     {"distributed-tracing-service-name", CONF_TRACING, CONF_STRING, CONF_NO_EFFECT, "etcd", NONE,
      "service name of the cluster in traces", .why = unused_tracing, .since = "3.5"},
     {"enable-distributed-tracing", CONF_TRACING, CONF_BOOL, CONF_UNSUPPORTED, "false", NONE,
-     "send traces to a collector", .why = no_tracing, .since = "3.5"},
+     "send traces to a collector; ignored with --switch-from-etcd", .why = no_tracing, .since = "3.5"},
 
     {"bootstrap-defrag-threshold-megabytes", CONF_FEATURES, CONF_UINT, CONF_NO_EFFECT, "0", NONE,
      "defragment at startup if that frees at least this many megabytes",

@@ -442,10 +442,49 @@ static void test_an_old_name_is_named_as_it_was_given(void **state)
                   "send traces");
 }
 
+static void test_the_hold_is_never_misread(void **state)
+{
+    static const struct {
+        char *entry;
+        enum rc rc;
+        bool holds;
+    } cases[] = {
+        {"MOAT_HOLD_TAKEOVER=true", RC_OK, true}, {"MOAT_HOLD_TAKEOVER=1", RC_OK, true},
+        {"MOAT_HOLD_TAKEOVER=Yes", RC_OK, true},  {"MOAT_HOLD_TAKEOVER=off", RC_OK, false},
+        {"MOAT_IMAGE=1", RC_OK, false},           {"MOAT_HOLD_TAKEOVER=ture", RC_INVALID},
+        {"MOAT_HOLD_TAKEOVER=", RC_INVALID},      {"MOAT_HOLD_TAKE_OVER=1", RC_INVALID},
+        {"moat_hold_takeover=1", RC_INVALID},     {"ETCD_HOLD_TAKEOVER=1", RC_INVALID},
+    };
+    struct check check;
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        check_load(&check, "", (char *[]){cases[i].entry, NULL});
+        assert_int_equal(check.rc, cases[i].rc);
+        assert_int_equal(check.conf.hold_takeover, cases[i].holds);
+        check_fini(&check);
+    }
+}
+
+static void test_a_switch_accepts_settings_that_etcd_ran_with(void **state)
+{
+    struct check check;
+    (void)state;
+    check_load_file(&check,
+                    "data-dir: d\nauto-compaction-mode: revision\nauto-compaction-retention: 5m\n"
+                    "experimental-enable-distributed-tracing: true\n",
+                    "--switch-from-etcd");
+    check_ok(&check);
+    assert_true(check.conf.switch_from_etcd);
+    assert_int_equal(check.conf.auto_compaction, 300000000000);
+    check_fini(&check);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_defaults),
+        cmocka_unit_test(test_the_hold_is_never_misread),
+        cmocka_unit_test(test_a_switch_accepts_settings_that_etcd_ran_with),
         cmocka_unit_test(test_the_cluster_follows_name_and_peer_urls),
         cmocka_unit_test(test_bootstrap_wants_the_own_urls),
         cmocka_unit_test(test_retention_is_hours_a_duration_or_revisions),

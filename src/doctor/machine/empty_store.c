@@ -1,4 +1,4 @@
-#include "doctor/machine/takeover.h"
+#include "doctor/machine/empty_store.h"
 
 #include "core/base/mem.h"
 #include "doctor/machine/machine.h"
@@ -25,12 +25,12 @@ static enum rc refuse(const struct err *found, const char *detail, struct err *e
 {
     return err_set(err, RC_FOREIGN,
                    "refusing to start an empty store in place of etcd: %s.\n%s"
-                   "To copy etcd's data, follow docs/howto/migrate-from-etcd.md.\n"
-                   "To start without that data, first run: touch " IGNORE_FILE,
+                   "To switch etcd to moat, follow docs/howto/migrate-from-etcd.md.\n"
+                   "To start without etcd's data, first run: touch " IGNORE_FILE,
                    found->text, detail);
 }
 
-enum rc takeover_check_machine(struct err *err)
+enum rc empty_store_check_machine(struct err *err)
 {
     struct err found = {0};
     return find_etcd(&found) ? refuse(&found, "", err) : RC_OK;
@@ -44,7 +44,7 @@ static bool uses_etcds_port(const struct conf *conf)
     return false;
 }
 
-enum rc takeover_check_service(struct err *err)
+enum rc empty_store_check_service(struct err *err)
 {
     struct err found = {0};
     AUTO(conf_fini) struct conf conf = {0};
