@@ -265,7 +265,7 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	Prints or raises the cluster's feature level.
 	*level* lists each member's highest supported level, and the protections that need a higher one. Raising the level permanently
 	excludes older releases. It requires that all members, including learners, are connected and support the new level, and
-	with authentication the root role.
+	with authentication the root role. During a switch from etcd, a swapped member reports the switch instead.
 
 *downgrade validate* <TARGET\_VERSION>
 	Checks whether the cluster can report an older etcd version.

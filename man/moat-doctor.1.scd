@@ -28,6 +28,9 @@ Any user can start a process that is named etcd. So root examines another user's
 the suggested commands run as that user. *moat doctor* sends no password or token to endpoints that it found in such a process's
 settings. System services, and the accounts moat and etcd, are trusted.
 
+The section _Switch from etcd_ says whether moat accepts an etcd's settings, TLS files and data, and what would differ.
+During a switch, it lists each member's program, what blocks the takeover, and whether going back is possible.
+
 # OPTIONS
 
 *moat doctor* accepts the connection options of *moat-ctl*(1), and reports where its settings came from
@@ -41,6 +44,9 @@ Fixes never contain the password.
 *--config-file* _FILE_
 	Examine only the server that _FILE_ configures, and its cluster.
 
+*--data-dir* _DIR_ [*--wal-dir* _DIR_]
+	Examine only this etcd data directory, its server and its cluster.
+
 *--command-timeout* _TIME_
 	Wait this long for the members. The default is 1.4 s, or up to four times that if connecting is slow.
 
@@ -48,6 +54,8 @@ Fixes never contain the password.
 	Print one object with the list _findings_. Each finding has _id_, _severity_ (_error_ or _warning_), _where_, _cause_,
 	_rule_, _fix_, and possibly _cis_. Without a subcommand, the object also has the lists _checked_ and _not\_checked_
 	(_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
+
+	The object _switch_ has _details_ and a _state_: _unchecked_, _possible_, _refused_, _reversible_, _irreversible_ or _finished_.
 
 	Each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
 	_earlier\_timelines_, _age\_seconds_,
@@ -158,6 +166,15 @@ _clock-skew_ (warning)
 
 _releases-mixed_, _level-not-raised_ (warning)
 	An upgrade is unfinished.
+
+_switch-refused_ (error)
+	The member in *--data-dir* cannot be switched.
+
+_switch-suspended_ (error)
+	A swapped member has stopped serving clients.
+
+_switch-last-etcd_ (warning)
+	One etcd member remains, and no member holds the takeover.
 
 _auth-off_ (warning)
 	Authentication is off.

@@ -1,5 +1,6 @@
 /* level - the command level, which shows or raises the cluster's feature level. */
 #include "cmd/ctl/print.h"
+#include "doctor/cluster/switch_summary.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,11 +19,24 @@ static void print_member(const struct pb_level_member *m)
     printf("\n");
 }
 
+static void print_switch(const struct pb_level_response *r)
+{
+    AUTO(switch_summary_fini) struct switch_summary summary = {0};
+    struct buf out = {0};
+    switch_summarize_level(r, &summary);
+    switch_summary_print(&summary, &out);
+    cli_print(&out, stdout);
+}
+
 static void print_level(const struct ctl *ctl, const void *reply)
 {
     const struct pb_level_response *r = reply;
     uint64_t common = UINT64_MAX;
     (void)ctl;
+    if (r->switching) {
+        print_switch(r);
+        return;
+    }
     printf("Feature level %" PRIu64 ": moat %.*s and later can run this cluster.\n", r->level,
            (int)r->release.n, (const char *)r->release.p);
     for (size_t i = 0; i < r->members_n; i++) {
@@ -61,7 +75,8 @@ static int call_and_print(struct ctl *ctl, enum wire_method_id method, const voi
         return cli_fail(
             EXIT_ERROR,
             "the endpoint does not report a cluster level (feature level): the server is etcd, or "
-            "moat 0.2 or older (feature level 3); use --endpoints to select an upgraded member");
+            "moat 0.2 or older (feature level 3); use --endpoints to select an upgraded member, or "
+            "run `moat doctor` for the state of a switch from etcd");
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 

@@ -7,6 +7,7 @@
 #include "core/os/clock.h"
 #include "doctor/cluster/backups.h"
 #include "doctor/cluster/options.h"
+#include "doctor/cluster/switch_summary.h"
 #include "doctor/machine/empty_store.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
@@ -23,7 +24,9 @@
 
 const char doctor_about[] =
     "Examines this machine and the whole cluster, which may be moat's or etcd's, and prints the\n"
-    "cause, place and fix of each problem. Nothing is changed.\n\n"
+    "cause, place and fix of each problem. It also says whether an etcd cluster can be switched "
+    "to\n"
+    "moat, or how far its switch has come. Nothing is changed.\n\n"
     "The cluster is found as by `moat ctl`: from the flags, the ETCDCTL_ variables or the client\n"
     "directory. Without those, the settings of the server on this machine are used.\n\n"
     "Exit status: 0 no problems, 1 problems found, 2 invalid command line.";
@@ -34,6 +37,8 @@ const struct flag doctor_flags[] = {
     {"backup", FLAG_STRING, NULL, "also read the backup that this backup.yaml describes"},
     {"command-timeout", FLAG_DURATION, NULL, "how long to wait for the members (default 1.4s)"},
     {"config-file", FLAG_STRING, NULL, "examine the server that this file configures"},
+    {"data-dir", FLAG_STRING, NULL, "check whether etcd's data in this directory can be switched"},
+    {"wal-dir", FLAG_STRING, "", "etcd's separate WAL directory, for --data-dir"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
@@ -48,6 +53,8 @@ struct doctor {
     struct survey *survey; /* `backups` points into its result */
     struct bucket *bucket; /* may be NULL */
     struct backups backups;
+    struct switch_summary summary;
+    const char *data_dir; /* may be NULL */
     int64_t now_s;
     bool unexamined;
 };
@@ -69,13 +76,13 @@ static bool prepare_connection(struct doctor *d, const struct cli *cli)
     struct connection *c = &d->connection;
     struct connect_sources sources = {.flags = &cli->flags};
     if (server)
-        sources.fallback =
-            (struct connect_fallback){.endpoints = server->client_urls,
-                                      .cacert = server->cacert,
-                                      .cert = server->cert,
-                                      .key = server->key,
-                                      .preferred = flag_changed(&cli->flags, "config-file"),
-                                      .stranger = server->stranger};
+        sources.fallback = (struct connect_fallback){
+            .endpoints = server->client_urls,
+            .cacert = server->cacert,
+            .cert = server->cert,
+            .key = server->key,
+            .preferred = d->data_dir || flag_changed(&cli->flags, "config-file"),
+            .stranger = server->stranger};
     enum rc rc = connect_prepare(c, &sources, &connect_policy_ctl, &d->failure);
     cli_print(&c->choice.warnings, stderr);
     if (rc == RC_INVALID) {
@@ -215,6 +222,19 @@ static void examine_backups(struct doctor *d, const struct survey_result *r)
     backups_examine(&d->backups, trusted, context, &d->report);
 }
 
+/* --data-dir asks about the switch, so the exit status gives the answer. */
+static void report_refused_switch(struct doctor *d)
+{
+    static const struct diag_rule rule = {
+        "switch-refused", .rule = "moat replaces an etcd only if it accepts its data and settings"};
+    if (d->machine.switch_count == 0)
+        rule_report_add(&d->report, &rule, d->data_dir, "this user finds no data of etcd here",
+                        "pass the directory that contains member/snap/db, and use sudo");
+    else if (d->summary.obstacles > 0)
+        rule_report_add(&d->report, &rule, d->data_dir, "this member cannot be switched",
+                        "remove the obstacles that are listed under \"Switch from etcd\"");
+}
+
 static void examine(struct doctor *d)
 {
     const struct survey_result *r = NULL;
@@ -222,9 +242,14 @@ static void examine(struct doctor *d)
         bucket_begin(d->bucket);
     if (d->failure.rc != RC_OK)
         report_unusable_settings(d);
+    else if (d->data_dir && connect_is_guess(&d->connection.choice))
+        d->options.connect.endpoints_n = 0; /* the default may be another cluster */
     else
         r = examine_cluster(d);
     examine_backups(d, r);
+    switch_summarize(r, &d->machine, &d->summary);
+    if (d->data_dir)
+        report_refused_switch(d);
 }
 
 static void print_report(const struct cli *cli, const struct doctor *d)
@@ -238,11 +263,13 @@ static void print_report(const struct cli *cli, const struct doctor *d)
         struct json_writer w = json_begin(&out, JSON_PROTO);
         doctor_write_summary_json(&d->report, &used, &w);
         backups_write_json(&d->backups, &w);
+        switch_summary_write_json(&d->summary, &w);
         json_finish_line(&w);
     } else {
-        AUTO(buf_fini) struct buf backups = {0};
-        backups_print(&d->backups, &backups);
-        doctor_print_summary(&d->report, &used, buf_slice(&backups), &out);
+        AUTO(buf_fini) struct buf facts = {0};
+        backups_print(&d->backups, &facts);
+        switch_summary_print(&d->summary, &facts);
+        doctor_print_summary(&d->report, &used, buf_slice(&facts), &out);
     }
     cli_print(&out, stdout);
 }
@@ -260,27 +287,34 @@ int moat_doctor(struct cli *cli)
 {
     const char *config = flag_given(&cli->flags, "config-file");
     const char *backup = flag_given(&cli->flags, "backup");
-    struct doctor d = {.now_s = os_clock_wall_ms() / 1000};
+    struct doctor d = {.data_dir = flag_given(&cli->flags, "data-dir"),
+                       .now_s = os_clock_wall_ms() / 1000};
     int status = 2;
     if (!cmd_wants_json(cli, &(bool){0}))
         return 2;
     if (has_empty_endpoint(&cli->flags))
         return cli_usage_error(cli, "--endpoints has an empty entry: use URL[,URL...]");
+    if (d.data_dir ? config != NULL : flag_changed(&cli->flags, "wal-dir"))
+        return cli_usage_error(cli, "use either --config-file, or --data-dir [--wal-dir]");
     d.bucket = backup ? bucket_new(backup, false) : bucket_new_default();
     if (backup && bucket_settings_error(d.bucket)) {
         status = cli_fail(status, "--backup: %s", bucket_settings_error(d.bucket));
         bucket_free(d.bucket);
         return status;
     }
-    machine_examine(
-        &(struct machine_options){.config_file = config, .envp = environ, .now_s = d.now_s},
-        &d.machine, &d.report);
+    machine_examine(&(struct machine_options){.config_file = config,
+                                              .data_dir = d.data_dir,
+                                              .wal_dir = flag_string(&cli->flags, "wal-dir"),
+                                              .envp = environ,
+                                              .now_s = d.now_s},
+                    &d.machine, &d.report);
     if (prepare_connection(&d, cli)) {
         examine(&d);
         print_report(cli, &d);
         status = d.report.n > 0;
     }
     bucket_free(d.bucket);
+    switch_summary_fini(&d.summary);
     survey_free(d.survey);
     connect_close(&d.connection);
     machine_fini(&d.machine);

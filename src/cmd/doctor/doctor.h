@@ -5,6 +5,6 @@
 #include "core/cli/flags.h"
 
 extern const char doctor_about[];
-extern const struct flag doctor_flags[26];
+extern const struct flag doctor_flags[28];
 
 #endif

@@ -8,6 +8,7 @@
 #include "server/run/server.h"
 #include "setup/node/image.h"
 #include "setup/node/siblings.h"
+#include "switch/datadir/datadir.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -98,7 +99,9 @@ static int serve(struct cli *cli, bool proxy)
     if (rc != RC_OK) {
         const char *sentence = err.text[0] ? err.text : rc_text(rc);
         const struct logger_options log = conf_options_log(&conf);
-        logger_fatal(&log, sentence);
+        /* Bitnami's script deletes the data after a fatal line, but etcd's data is still needed. */
+        bool etcds = switch_dir_kind(conf.data_dir, conf.wal_dir) != SWITCH_DIR_NONE;
+        logger_failure(&log, etcds ? LOG_ERROR : LOG_FATAL, sentence);
         fprintf(stderr, "moat: %s\n", sentence);
         if (rc == RC_FOREIGN && !proxy)
             convert_advise(&conf, &text);

@@ -184,22 +184,22 @@ enum rc logger_open(struct logger *l, const struct logger_options *opt, struct e
     return RC_OK;
 }
 
-void logger_fatal(const struct logger_options *opt, const char *sentence)
+void logger_failure(const struct logger_options *opt, enum log_level level, const char *sentence)
 {
-    const struct logger_options fatal = {.level = LOG_FATAL,
-                                         .json = true,
-                                         .as_etcd = opt->as_etcd,
-                                         .outputs = opt->outputs,
-                                         .output_n = opt->output_n};
+    const struct logger_options json = {.level = level,
+                                        .json = true,
+                                        .as_etcd = opt->as_etcd,
+                                        .outputs = opt->outputs,
+                                        .output_n = opt->output_n};
     struct logger l;
-    if ((!opt->as_etcd && !opt->json) || logger_open(&l, &fatal, &(struct err){0}) != RC_OK)
+    if ((!opt->as_etcd && !opt->json) || logger_open(&l, &json, &(struct err){0}) != RC_OK)
         return;
     struct log_pair pairs[3] = {{"error", STR(sentence)}};
     if (strncmp(sentence, CLUSTER_MISMATCH, strlen(CLUSTER_MISMATCH)) == 0) {
         pairs[0].value = STR(CLUSTER_MISMATCH);
         pairs[1] = (struct log_pair){"why", STR(sentence)};
     }
-    log_event(&l.log, LOG_FATAL, "server.failed", pairs);
+    log_event(&l.log, level, "server.failed", pairs);
     logger_fini(&l);
 }
 

@@ -43,9 +43,9 @@ struct logger {
 bool logger_is_file(const char *output);
 /* Open the log outputs. A line that the journal does not accept goes to standard error instead. */
 MUST_USE enum rc logger_open(struct logger *l, const struct logger_options *opt, struct err *err);
-/* Open the outputs once more and log the error that stopped the server, as a JSON line of level
- * "fatal". Does nothing unless opt->json or opt->as_etcd is set. */
-void logger_fatal(const struct logger_options *opt, const char *sentence);
+/* Open the outputs once more and log the error that stopped the server, as a JSON line of this
+ * level. Does nothing unless opt->json or opt->as_etcd is set. */
+void logger_failure(const struct logger_options *opt, enum log_level level, const char *sentence);
 /* Set the worker threads that delete and compress rotated files. Pass NULL before the workers are
  * freed. The logger must not move while it has workers. */
 void logger_workers(struct logger *l, struct workers *workers);

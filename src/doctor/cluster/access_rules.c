@@ -297,7 +297,7 @@ static bool is_not_ready(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     return s->server->reach == SURVEY_NOT_READY && !s->server->status_denied &&
-           !s->server->under_repair && is_stray(s, w);
+           !s->server->under_repair && !s->server->suspended && is_stray(s, w);
 }
 
 static bool has_dead_url(const void *subject, struct rule_values *w)

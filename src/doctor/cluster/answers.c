@@ -3,6 +3,7 @@
 #include "core/crypto/x509.h"
 #include "doctor/cluster/metric.h"
 #include "doctor/cluster/questions.h"
+#include "wire/suspension.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -227,6 +228,15 @@ static void take_login(struct target *t, struct survey_server *out)
                          (opt->connect.token.n > 0 && target_is_trusted(t) && *out->login_error);
 }
 
+static void take_suspension(struct target *t, struct slice error, struct survey_server *out)
+{
+    if (!slice_has_prefix(error, SLICE_LIT(SUSPENSION_PREFIX)))
+        return;
+    out->suspended = true;
+    out->reach = SURVEY_NOT_READY;
+    out->cause = arena_string(&t->shared->arena, slice_skip(error, strlen("moat: ")));
+}
+
 void answers_describe_server(struct target *t, struct survey_server *out)
 {
     const struct question *diagnosis = &t->questions[ASK_DIAGNOSIS];
@@ -248,6 +258,7 @@ void answers_describe_server(struct target *t, struct survey_server *out)
         .hash = t->questions[ASK_HASH].response,
         .hash_error = explain(&t->shared->arena, &t->questions[ASK_HASH].status),
         .hash_found_damage = client_status_is(&t->questions[ASK_HASH].status, ETCD_CORRUPT),
+        .level = t->questions[ASK_LEVEL].response,
         .diagnosis = diagnosis->response};
     if (list)
         out->list = *list;
@@ -262,6 +273,9 @@ void answers_describe_server(struct target *t, struct survey_server *out)
         out->reach = SURVEY_NOT_READY;
         out->cause = "it is repairing its database";
     }
+    take_suspension(t, buf_slice(&t->questions[ASK_READ].status.text), out); /* needs no login */
+    for (size_t i = 0; i < out->status.errors_n; i++)
+        take_suspension(t, out->status.errors[i], out);
     take_release(t, out);
     take_login(t, out);
     for (int i = 0; i < sk_X509_num(chain); i++) {
@@ -355,6 +369,30 @@ static void find_leader(struct survey_result *r)
     }
 }
 
+/* The leader knows best what the takeover waits for. Without a login, the metrics have to do. */
+static void find_switch(struct arena *arena, struct survey_result *r)
+{
+    struct pb_level_response *seen = arena_zalloc(arena, sizeof(*seen));
+    seen->members = arena_zalloc(arena, r->members_n * sizeof(*seen->members));
+    for (size_t i = 0; i < r->members_n; i++) {
+        const struct survey_server *s = r->members[i].server;
+        struct pb_level_member *m = &seen->members[seen->members_n++];
+        m->id = r->members[i].listed->id;
+        m->name = r->members[i].listed->name;
+        if (!s || s->id != m->id)
+            continue;
+        if (s->level && s->level->switching && (!r->switching || s->is_leader))
+            r->switching = s->level;
+        seen->switching |= metric_find_count(s->metrics, "moat_switch_in_progress") > 0;
+        m->program = slice_before(slice_str(s->release), ' ');
+        m->holds = metric_find_count(s->metrics, "moat_switch_holds") > 0;
+        m->locked = metric_find_count(s->metrics, "moat_switch_locked") > 0;
+        m->suspended = s->suspended;
+    }
+    if (!r->switching && seen->switching)
+        r->switching = seen;
+}
+
 struct survey_member *answers_describe_cluster(const struct pb_member_list_response *known,
                                                struct arena *arena, struct survey_result *out)
 {
@@ -379,5 +417,6 @@ struct survey_member *answers_describe_cluster(const struct pb_member_list_respo
     out->members_n = n;
     out->cluster_id = list->header ? list->header->cluster_id : 0;
     find_leader(out);
+    find_switch(arena, out);
     return members;
 }

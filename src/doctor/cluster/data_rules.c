@@ -347,7 +347,9 @@ void examine_data(struct exam *e)
     if (!e->split)
         (void)rule_apply(consistency_rules, ARRAY_LEN(consistency_rules), e->about, &cluster, where,
                          e->report);
-    (void)rule_apply(release_rules, ARRAY_LEN(release_rules), e->about, &cluster, where, e->report);
+    if (!e->r->switching)
+        (void)rule_apply(release_rules, ARRAY_LEN(release_rules), e->about, &cluster, where,
+                         e->report);
     if (e->about & THOROUGH)
         examine_clocks(e);
 }

@@ -115,6 +115,8 @@ bool exam_is_stopped(const struct exam *e, const char *url)
 
 bool exam_is_etcd(const struct exam *e)
 {
+    if (e->r->switching) /* a swapped member keeps etcd's service */
+        return true;
     for (size_t i = 0; i < e->r->servers_n; i++)
         if (*e->r->servers[i].release)
             return !e->r->servers[i].is_moat;

@@ -45,12 +45,16 @@ static inline const struct exam *exam_of(const void *subject)
 
 void examine_access(struct exam *e);       /* access_rules.c */
 void examine_damage(struct exam *e);       /* damage_rules.c */
+void examine_switch(struct exam *e);       /* switch_rules.c */
 void examine_availability(struct exam *e); /* quorum_rules.c */
 void examine_members(struct exam *e);      /* member_rules.c; part of examine_availability */
 void examine_endpoints(struct exam *e);    /* access_rules.c */
 void examine_learners(struct exam *e);     /* learner_rules.c */
 void examine_data(struct exam *e);         /* data_rules.c */
 void examine_security(struct exam *e);     /* security_rules.c */
+
+/* Return the member whose swap would start the takeover, or NULL. level may be NULL. */
+const struct pb_level_member *switch_last_etcd(const struct pb_level_response *level);
 
 /* ---- peer_refusal.c ---- */
 

@@ -305,7 +305,8 @@ static bool is_exempt(const struct exam *e, const struct survey_member *m)
 {
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
-    return exam_refuses_client(e, m) || unmarked || (m->server && m->server->under_repair) ||
+    return exam_refuses_client(e, m) || unmarked ||
+           (m->server && (m->server->under_repair || m->server->suspended)) ||
            (slice_is(survey_learner_mark(e->r, m->listed), "waiting") &&
             (m->answered || m->listed->client_urls_n == 0)) ||
            (local && !local->running && !m->answered && exam_has_finding(e, "server-stopped"));

@@ -19,6 +19,8 @@ lib = static_library(folder.underscorify(), files(
   'rules.c',
   'security_rules.c',
   'survey.c',
+  'switch_rules.c',
+  'switch_summary.c',
   'target.c',
   'words.c',
 ), kwargs: folder_options)

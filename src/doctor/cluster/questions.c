@@ -83,6 +83,9 @@ void questions_ask_server(struct target *t, enum survey_depth depth)
         (is_etcd(t) || question_is_denied(status) ||
          (is_over(t, ASK_DIAGNOSIS) && !t->questions[ASK_DIAGNOSIS].response)))
         target_fetch_v2(t);
+    if (depth == SURVEY_THOROUGH && status->response && !is_logging_in(t) && has_page(t) &&
+        metric_find_count(buf_slice(&t->page->body), "moat_switch_in_progress") > 0)
+        target_ask(t, ASK_LEVEL, METHOD_LEVEL_GET, &(struct pb_level_request){0});
     if (depth >= SURVEY_METRICS)
         ask_backups(t, depth);
 }

@@ -177,6 +177,7 @@ void cluster_examine(const struct survey_result *r, const struct cluster_context
         return;
     examine_access(&e);
     examine_damage(&e);
+    examine_switch(&e);
     examine_availability(&e);
     examine_endpoints(&e);
     examine_learners(&e);

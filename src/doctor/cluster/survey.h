@@ -55,6 +55,7 @@ struct survey_server {
     enum survey_reach reach;
     const char *cause; /* why reach is not SURVEY_ANSWERED; otherwise "" */
     bool under_repair; /* its database is damaged or missing */
+    bool suspended;    /* during a switch from etcd; `cause` has the reason */
 
     /* If the user may not call Status, `status` is filled in from /metrics and `status_denied` is
      * set: term, errors and possibly leader are then 0. status.header is never NULL. */
@@ -100,6 +101,7 @@ struct survey_server {
     const char *hash_error;                 /* why the request for the hash failed; otherwise "" */
     bool hash_found_damage;
     const struct pb_diagnose_response *diagnosis;
+    const struct pb_level_response *level;
     bool serves_v2; /* asked only if the server does not report its own findings */
     bool idle;      /* two status responses had the same applied index and revision */
 };
@@ -134,6 +136,9 @@ struct survey_result {
     size_t voters_answering;
     int64_t now_s;      /* this machine's clock, as Unix time */
     uint64_t waited_ms; /* the time limit that applied */
+
+    /* The state of a switch from etcd that is in progress, or NULL. Needs SURVEY_METRICS. */
+    const struct pb_level_response *switching;
 
     /* The client's own files. Each is NULL if the options do not name it. */
     const struct pem_file *cacert;

@@ -95,6 +95,12 @@ void ssh_examine_tunnel(struct scan *s, const struct program *p);
 void hub_examine(struct scan *s, const struct program *p);
 void enrolment_examine(struct scan *s);
 
+/* ---- switch_check.c ---- */
+
+/* Add an entry to s->out->switches and return it, or return NULL if etcd has no files there. */
+struct machine_switch *switch_check_dir(struct scan *s, const char *data_dir, const char *wal_dir);
+void switch_check_server(struct scan *s, const struct program *p, const struct conf *conf);
+
 static inline char *finish_text(struct buf *text) /* the caller frees the string */
 {
     buf_append_u8(text, '\0');

@@ -2,7 +2,9 @@
 
 #include "core/base/mem.h"
 #include "doctor/machine/inner.h"
+#include "etcd/conf/source.h"
 
+#include <glob.h>
 #include <stdlib.h>
 
 static void examine_program(struct scan *s, const struct program *p)
@@ -41,6 +43,30 @@ static void examine_file(struct scan *s, const char *path)
         server_examine(s, &s->programs[at]);
 }
 
+static void examine_data_dir(struct scan *s)
+{
+    configs_add_usual(s);
+    for (size_t i = 0; i < s->program_count; i++)
+        if (s->programs[i].kind == PROGRAM_SERVER)
+            stranger_examine(s, &s->programs[i], server_examine);
+    if (s->out->switch_count == 0)
+        (void)switch_check_dir(s, s->opt->data_dir, s->opt->wal_dir);
+}
+
+/* An etcd that was started by hand and has stopped leaves only its data. */
+static void examine_usual_data_dirs(struct scan *s)
+{
+    glob_t found = {0};
+    for (size_t i = 0; i < s->out->server_count; i++)
+        if (s->out->servers[i].running)
+            return;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread */
+    (void)glob("/var/lib/etcd{,/*}", GLOB_BRACE, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc && s->out->switch_count == 0; i++)
+        (void)switch_check_dir(s, found.gl_pathv[i], "");
+    globfree(&found);
+}
+
 void machine_examine(const struct machine_options *opt, struct machine *out,
                      struct rule_report *report)
 {
@@ -50,10 +76,13 @@ void machine_examine(const struct machine_options *opt, struct machine *out,
     units_add_enabled(&s);
     if (opt->config_file) {
         examine_file(&s, opt->config_file);
+    } else if (opt->data_dir) {
+        examine_data_dir(&s);
     } else {
         configs_add_usual(&s);
         for (size_t i = 0; i < s.program_count; i++)
             stranger_examine(&s, &s.programs[i], examine_program);
+        examine_usual_data_dirs(&s);
         enrolment_examine(&s);
     }
     for (size_t i = 0; i < s.program_count; i++)
@@ -75,6 +104,11 @@ void machine_fini(struct machine *m)
         free(s->cert);
         free(s->key);
     }
+    for (size_t i = 0; i < m->switch_count; i++) {
+        free(m->switches[i].data_dir);
+        conf_notes_fini(&m->switches[i].differences);
+    }
+    free(m->switches);
     free(m->servers);
     *m = (struct machine){0};
 }

@@ -13,6 +13,8 @@
 
 struct machine_options {
     const char *config_file; /* examine only the server that this file configures; may be NULL */
+    const char *data_dir;    /* examine only this directory and its server; may be NULL */
+    const char *wal_dir;     /* used with data_dir; "" if the WAL is inside it */
     char *const *envp;       /* the caller's environment, for HOME and the XDG variables */
     int64_t now_s;           /* Unix time */
 };
@@ -38,7 +40,25 @@ struct machine_server {
     int64_t quota_bytes; /* negative: no limit */
 };
 
+/* A data directory that etcd uses, or used before a switch to moat. */
+struct machine_switch {
+    char *data_dir;
+    bool locked;   /* the takeover has begun */
+    bool finished; /* etcd's files are in etcd-backup */
+    /* The other fields are set only before the takeover. */
+    uint64_t cluster_id;
+    uint64_t member_id;
+    size_t member_count;
+    bool swapped; /* moat is running on it */
+    bool settings_checked;
+    struct err settings_refusal;
+    struct err data_refusal;
+    struct conf_notes differences;
+};
+
 struct machine {
+    struct machine_switch *switches;
+    size_t switch_count;
     struct machine_server *servers;
     size_t server_count;
     size_t service_count; /* hubs, tunnels and proxies */

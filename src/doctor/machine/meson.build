@@ -11,5 +11,6 @@ lib = static_library(folder.underscorify(), files(
   'settings.c',
   'ssh.c',
   'stranger.c',
+  'switch_check.c',
   'units.c',
 ), kwargs: folder_options)

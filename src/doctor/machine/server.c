@@ -124,6 +124,8 @@ static void review_settings(struct scan *s, const struct program *p, const struc
     review_server(&(struct review){conf, &p->origin, seen ? &data : NULL, s->opt->now_s},
                   s->report);
     ssh_examine_route(s, p, conf);
+    if (seen)
+        switch_check_server(s, p, conf);
 }
 
 static void report_unreadable(struct scan *s, const struct program *p, const char *where,
@@ -160,6 +162,9 @@ void server_examine(struct scan *s, const struct program *p)
         return;
     }
     enum rc rc = settings_load(p, &conf, &why);
+    AUTO(mem_free_at) char *data_dir = rc == RC_OK ? origin_path(o, conf.data_dir) : NULL;
+    if (s->opt->data_dir && !os_disk_is_same_file(data_dir, s->opt->data_dir))
+        return;
     service_examine_file(s, p, file ? file : o->manifest ? NULL : o->env_file);
     if (rc != RC_OK)
         report_unreadable(s, p, where, rc, &why);

@@ -243,6 +243,7 @@ static void append_member(const struct view_member *m, int64_t now_s, struct buf
     } roles[] = {
         [VIEW_UNREACHABLE] = {"Unreachable", VERDICT_BAD},
         [VIEW_NOT_STARTED] = {"Not started", VERDICT_WARNING},
+        [VIEW_SUSPENDED] = {"Suspended", VERDICT_BAD},
         [VIEW_NO_LEADER] = {"No leader", VERDICT_WARNING},
         [VIEW_LEADER] = {"<b>Leader</b>", VERDICT_GOOD},
         [VIEW_FOLLOWER] = {"Follower", VERDICT_GOOD},
@@ -262,7 +263,7 @@ static void append_member(const struct view_member *m, int64_t now_s, struct buf
         append_label(level, roles[m->role].name, out);
     }
     buf_append_str(out, "</td>");
-    if (m->role == VIEW_UNREACHABLE || m->role == VIEW_NOT_STARTED)
+    if (m->role == VIEW_UNREACHABLE || m->role == VIEW_NOT_STARTED || m->role == VIEW_SUSPENDED)
         append_cause(m, now_s, out);
     else
         append_measurements(m, out);

@@ -173,6 +173,8 @@ static void add_member(struct tracker *t, const struct survey_result *r,
                                 .seen_s = slot->seen_s};
     if (r->learner_marks)
         slot->standby = slice_is(survey_learner_mark(r, m->listed), "standby");
+    if (s && s->suspended)
+        row->role = VIEW_SUSPENDED;
     if (!s || !m->answered)
         return;
     slot->seen_s = r->now_s;

@@ -20,6 +20,7 @@
 enum view_role {
     VIEW_UNREACHABLE,
     VIEW_NOT_STARTED, /* added to the cluster, but never started */
+    VIEW_SUSPENDED,   /* during a switch from etcd */
     VIEW_NO_LEADER,   /* answers, but knows no leader */
     VIEW_LEADER,
     VIEW_FOLLOWER,

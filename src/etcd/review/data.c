@@ -12,18 +12,8 @@
 bool data_is_etcds(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
-    const char *wal_dir = s->conf->wal_dir;
-    if (!s->r->data->convertible)
-        return false;
-    AUTO(mem_free_at) char *db = mem_printf("%s/member/snap/db", s->path);
-    AUTO(mem_free_at) char *wal = *wal_dir ? origin_path(s->r->origin, wal_dir) : NULL;
-    AUTO(mem_free_at) char *more = wal ? edit_shell(" --wal-dir %s", wal) : NULL;
-    AUTO(mem_free_at)
-    char *import =
-        edit_shell("moat import --snapshot %s --skip-hash-check --data-dir %s", db, s->path);
-    w->fix = mem_printf("%s%s  # for a cluster, restore one snapshot on every member instead",
-                        import, more ? more : "");
-    return true;
+    return s->r->data->convertible &&
+           settings_fix(s, w, (const struct edit[]){{"switch-from-etcd", "true"}, {0}});
 }
 
 bool data_is_foreign(const void *subject, struct rule_values *w)

@@ -150,8 +150,9 @@ static const struct diag_rule rules[] = {
 
     /* ---- The data directory ---- */
     {"data-dir-etcd", data_is_etcds,
-     "the data directory was written by etcd, and moat cannot open it directly",
-     "etcd's data must be converted once", "{fix}", ABOUT_DATA, .last = true},
+     "the data directory was written by etcd, and switch-from-etcd is not set",
+     "moat replaces etcd only on request; first read docs/howto/migrate-from-etcd.md", "{fix}",
+     ABOUT_DATA, .last = true},
     {"data-dir-foreign", data_is_foreign, "{got}", "a data directory must hold one database",
      "ls -lR {path}  # move away the data that you do not want", ABOUT_DATA, .last = true},
     {"data-dir-owner", data_is_denied, "the server's account {who} cannot write to {got}",

@@ -6,6 +6,7 @@
 #include "etcd/conf/cluster.h"
 #include "server/datadir/datadir.h"
 #include "server/datadir/ids.h"
+#include "switch/datadir/datadir.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -74,7 +75,9 @@ bool facts_gather(const struct conf *conf, const struct origin *o, struct review
     out->home = mem_strdup(dir.home);
     out->db = mem_strdup(dir.db);
     out->exists = access(dir.db, F_OK) == 0;
-    if (o->real_etcd)
+    enum switch_dir_kind kind = switch_dir_kind(data, wal);
+    if (o->real_etcd || kind == SWITCH_DIR_LOCKED ||
+        (kind == SWITCH_DIR_ETCD && conf->switch_from_etcd))
         return true;
     if (rc != RC_OK) {
         out->foreign = why;

@@ -3,6 +3,7 @@
 #include "db/member/level.h"
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
+#include "switch/engine/engine.h"
 
 #include <inttypes.h>
 
@@ -20,6 +21,28 @@ static struct slice release_of(unsigned level)
 {
     const char *release = level_release(level);
     return slice_str(release ? release : "");
+}
+
+static void describe_switch(const struct switch_status *status, struct pb_level_response *out)
+{
+    static const char *const programs[] = {
+        [SWITCH_UNREACHABLE] = "", [SWITCH_ETCD] = "etcd", [SWITCH_MOAT] = "moat"};
+    out->switching = true;
+    out->blocker = slice_str(status->blocker);
+    out->suspension = slice_str(status->suspension);
+    out->waiting_n = 0; /* the takeover raises the level */
+    for (size_t i = 0; i < out->members_n; i++) {
+        struct pb_level_member *m = &out->members[i];
+        for (size_t k = 0; k < status->member_n; k++) {
+            const struct switch_member *known = &status->members[k];
+            if (known->id != m->id)
+                continue;
+            m->program = slice_str(programs[known->program]);
+            m->holds = known->program == SWITCH_MOAT && known->holds;
+            m->suspended = known->program == SWITCH_MOAT && known->suspended;
+            m->locked = known->program == SWITCH_MOAT && known->locked;
+        }
+    }
 }
 
 static void reply_level(struct api *a, struct rpc_call *call, void *request)
@@ -42,14 +65,22 @@ static void reply_level(struct api *a, struct rpc_call *call, void *request)
     for (size_t i = 0; i < ARRAY_LEN(features); i++)
         if (features[i].level > level)
             waiting[out.waiting_n++] = features[i];
+    struct switch_status status;
+    if (switch_status(a->member, &status))
+        describe_switch(&status, &out);
     api_reply(call, &wire_level_response, &out);
 }
 
 void serve_level_get(void *arg, struct rpc_call *call, struct slice message)
 {
+    struct api *a = arg;
     struct pb_level_request r;
-    if (api_decode(call, &wire_level_request, message, &r))
-        api_read(arg, call, false, reply_level, NULL);
+    if (!api_decode(call, &wire_level_request, message, &r))
+        return;
+    if (state_etcd_version(a->state) != 0) /* the state of a switch matters most without a quorum */
+        reply_level(a, call, NULL);
+    else
+        api_read(a, call, false, reply_level, NULL);
 }
 
 /* ---- Raise ---- */
@@ -96,7 +127,11 @@ static void raise_now(struct api *a, struct rpc_call *call, void *request)
     const struct pb_level_raise_request *wanted = request;
     unsigned level = state_level(a->state);
     struct err why = {0};
-    if (wanted->level < level)
+    if (state_etcd_version(a->state) != 0)
+        err_set(&why, RC_AGAIN,
+                "cannot raise the feature level during a switch from etcd: the takeover raises it; "
+                "run `moat ctl level` to see what the takeover waits for");
+    else if (wanted->level < level)
         err_set(&why, RC_INVALID,
                 "the cluster is at feature level %u, which cannot be lowered; to go back to an "
                 "older release, restore a snapshot with that release",

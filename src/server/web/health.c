@@ -1,4 +1,5 @@
 /* Serves /health, /livez and /readyz. The parts that tools parse match etcd 3.7 byte for byte. */
+#include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "core/text/json_write.h"
 #include "db/member/conflict.h"
@@ -58,12 +59,16 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     struct api *a = w->api;
     AUTO(buf_fini) struct buf reason = {0};
     const char *known = known_reason(w, req);
-    if (known)
+    AUTO(mem_free_at) char *suspension = readiness_suspension(a);
+    if (known && suspension)
+        buf_append_str(&reason, suspension);
+    else if (known)
         buf_append_str(&reason, known);
     else if (read != ETCD_OK)
         buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
     bool healthy = reason.n == 0;
-    if (*member_warning(a->member)) /* also on the side that has a quorum, and stays healthy */
+    /* The side of a conflict that has a quorum also warns, and stays healthy. */
+    if (*member_warning(a->member) && !suspension)
         buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
     JSON_WRITE(&out.body, JSON_PROTO, "health", STR(healthy ? "true" : "false"), "reason",

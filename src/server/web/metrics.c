@@ -8,6 +8,7 @@
 #include "server/v3/latency.h"
 #include "server/v3/user_usage.h"
 #include "server/web/inner.h"
+#include "switch/engine/engine.h"
 
 #include <stdio.h>
 
@@ -135,6 +136,28 @@ static void write_promotion_failures(const struct metrics *m, struct buf *out)
             metric_sample(out, name, reasons[i], m->promotion_failures[i]);
 }
 
+static void write_flag(struct buf *out, const char *name, bool value, const char *help)
+{
+    metric_family(out, name, METRIC_GAUGE, help);
+    metric_sample(out, name, "", value);
+}
+
+/* These exist only until the takeover. `moat doctor` reads them, because they need no login. */
+static void write_switch(const struct api *a, struct buf *out)
+{
+    struct switch_status status;
+    if (!switch_status(a->member, &status))
+        return;
+    write_flag(out, "moat_switch_in_progress", true, "1 during a switch from etcd.");
+    for (size_t i = 0; i < status.member_n; i++) {
+        const struct switch_member *m = &status.members[i];
+        if (m->id != a->opt.self.id)
+            continue;
+        write_flag(out, "moat_switch_holds", m->holds, "1 if this member holds the takeover.");
+        write_flag(out, "moat_switch_locked", m->locked, "1 if etcd cannot be put back here.");
+    }
+}
+
 void serve_metrics(void *arg, struct rpc_http_request *req)
 {
     const struct web *w = arg;
@@ -153,6 +176,7 @@ void serve_metrics(void *arg, struct rpc_http_request *req)
     }
     write_words(a, &out.body);
     write_known_peers(a, &out.body);
+    write_switch(a, &out.body);
     latency_apply_metrics(a, &out.body);
     user_usage_metrics(a, &out.body);
     backup_reports_metrics(a->backups, &out.body);

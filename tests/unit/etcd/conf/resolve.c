@@ -444,8 +444,8 @@ static void test_an_old_name_is_named_as_it_was_given(void **state)
 
 static void test_the_hold_is_never_misread(void **state)
 {
-    static const struct {
-        char *entry;
+    struct {
+        char entry[32];
         enum rc rc;
         bool holds;
     } cases[] = {

@@ -1,0 +1,193 @@
+#include "doctor/cluster/switch_summary.h"
+
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "doctor/cluster/inner.h"
+#include "etcd/conf/hold.h"
+
+#include <inttypes.h>
+
+#define TEXT(s) (int)(s).n, (const char *)(s).p
+
+static const struct {
+    const char *name;
+    const char *sentence;
+} verdicts[] = {
+    [SWITCH_IS_FINISHED] = {"finished", "finished; going back requires restoring a snapshot"},
+    [SWITCH_IS_UNCHECKED] = {"unchecked", "no obstacle found, but etcd's files were not checked"},
+    [SWITCH_IS_POSSIBLE] = {"possible", "this cluster can be switched to moat"},
+    [SWITCH_IS_REFUSED] = {"refused", "this cluster cannot be switched to moat yet"},
+    [SWITCH_IS_REVERSIBLE] = {"reversible", "in progress; going back to etcd is possible"},
+    [SWITCH_IS_IRREVERSIBLE] = {"irreversible",
+                                "the takeover has begun; going back requires restoring a snapshot"},
+};
+
+static void conclude(struct switch_summary *s, enum switch_verdict verdict)
+{
+    if (verdict > s->verdict)
+        s->verdict = verdict;
+}
+
+PRINTF(2, 3) static void add_line(struct switch_summary *s, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    AUTO(mem_free_at) char *text = mem_vprintf(format, args);
+    va_end(args);
+    text_append_shown(slice_str(text), &s->details);
+    buf_append_u8(&s->details, '\n');
+}
+
+static void add_obstacle(struct switch_summary *s, const char *where, const char *why)
+{
+    if (!*why)
+        return;
+    s->obstacles++;
+    conclude(s, SWITCH_IS_REFUSED);
+    add_line(s, "obstacle: %s: %s", where, why);
+}
+
+/* ---- Before a member's swap ---- */
+
+/* Return "" if the status of an etcd member shows no obstacle. */
+static const char *find_obstacle(const struct survey_server *s, const struct survey_server *other)
+{
+    const size_t minor_n = strlen("3.x.");
+    char version[32];
+    WORD(version, "%.*s", TEXT(s->status.version));
+    if (strverscmp(version, "3.4") < 0 || strverscmp(version, "3.8") >= 0)
+        return "only etcd 3.4 to 3.7 can be switched: use one of these versions, or `moat import`";
+    if (!slice_has_prefix(other->status.version, slice_of(version, minor_n)) ||
+        (s->status.downgrade_info && s->status.downgrade_info->enabled))
+        return "an upgrade or downgrade of etcd is in progress: finish it";
+    for (size_t i = 0; i < s->alarms_n; i++)
+        if (s->alarms[i].alarm == PB_ALARM_TYPE_CORRUPT)
+            return "the CORRUPT alarm is active: replace the damaged member, and disarm the alarm";
+    return "";
+}
+
+static void add_etcd_members(const struct survey_result *r, struct switch_summary *out)
+{
+    const struct survey_server *first = NULL;
+    for (size_t i = 0; i < r->members_n; i++) {
+        const struct survey_server *s = r->members[i].server;
+        if (!r->members[i].answered || !*s->release || s->is_moat)
+            continue;
+        first = first ? first : s;
+        conclude(out, SWITCH_IS_UNCHECKED);
+        add_obstacle(out, s->url, find_obstacle(s, first));
+    }
+    if (first && r->voters_answering < r->voters)
+        add_line(out, "warning: a member does not answer, so a swap may cost the quorum");
+    if (first && r->auth == SURVEY_YES)
+        add_line(out, "would differ: clients with simple tokens log in again after each swap");
+}
+
+static void add_etcd_dir(const struct machine_switch *d, struct switch_summary *out)
+{
+    conclude(out, SWITCH_IS_POSSIBLE);
+    add_line(out, "checked: the data in %s, %s member's settings and TLS files", d->data_dir,
+             d->settings_checked ? "and the" : "but not the");
+    add_obstacle(out, "the settings", d->settings_refusal.text);
+    add_obstacle(out, "the data", d->data_refusal.text);
+    for (size_t i = 0; i < d->differences.n; i++)
+        add_line(out, "would differ: %s", d->differences.v[i].text);
+    if (d->member_count == 1)
+        add_line(out, "warning: a single member takes over at its first start; to be able to put "
+                      "etcd back, set " CONF_HOLD_VARIABLE "=true");
+}
+
+static bool is_swapped(const struct survey_result *r, uint64_t id)
+{
+    for (size_t i = 0; r && i < r->servers_n; i++)
+        if (r->servers[i].id == id && r->servers[i].is_moat)
+            return true;
+    return false;
+}
+
+/* ---- The summary ---- */
+
+void switch_summarize(const struct survey_result *r, const struct machine *machine,
+                      struct switch_summary *out)
+{
+    size_t members = r ? r->members_n : 0;
+    size_t checked = 0;
+    if (r && r->switching)
+        switch_summarize_level(r->switching, out);
+    else if (r)
+        add_etcd_members(r, out);
+    for (size_t i = 0; i < machine->switch_count; i++) {
+        const struct machine_switch *d = &machine->switches[i];
+        if (r && r->cluster_id && d->cluster_id && r->cluster_id != d->cluster_id)
+            continue;
+        members = d->member_count > members ? d->member_count : members;
+        checked++;
+        if (d->finished) {
+            conclude(out, SWITCH_IS_FINISHED);
+            add_line(out, "etcd's old files are in %s/etcd-backup; moat does not need them",
+                     d->data_dir);
+        } else if (d->locked) {
+            conclude(out, SWITCH_IS_IRREVERSIBLE);
+            add_line(out, "only moat can start on %s", d->data_dir);
+        } else if (d->swapped) {
+            conclude(out, SWITCH_IS_REVERSIBLE);
+        } else if (!is_swapped(r, d->member_id)) {
+            add_etcd_dir(d, out);
+        }
+    }
+    if (out->verdict < SWITCH_IS_UNCHECKED || out->verdict > SWITCH_IS_REFUSED)
+        return;
+    if (checked < members)
+        add_line(out, "run `sudo moat doctor` on each member's host; for a container with its own "
+                      "network, run `sudo nsenter -n -t PID moat doctor`");
+    add_line(out, "see docs/howto/migrate-from-etcd.md and docs/reference/differences.md");
+}
+
+void switch_summarize_level(const struct pb_level_response *level, struct switch_summary *out)
+{
+    for (size_t i = 0; i < level->members_n; i++) {
+        const struct pb_level_member *m = &level->members[i];
+        conclude(out, m->locked ? SWITCH_IS_IRREVERSIBLE : SWITCH_IS_REVERSIBLE);
+        add_line(out, "%16" PRIx64 "  %.*s  %s%s%s%s", m->id, TEXT(m->name),
+                 slice_is(m->program, "etcd") ? "still runs etcd"
+                 : m->program.n > 0           ? "runs moat"
+                                              : "not connected",
+                 m->holds ? ", holds the takeover (" CONF_HOLD_VARIABLE ")" : "",
+                 m->suspended ? ", is suspended" : "", m->locked ? ", has locked etcd out" : "");
+    }
+    if (level->suspension.n > 0 && level->header)
+        add_line(out, "member %" PRIx64 " reports: %.*s", level->header->member_id,
+                 TEXT(level->suspension));
+    if (level->blocker.n > 0)
+        add_line(out, "the takeover waits: %.*s", TEXT(level->blocker));
+    if (switch_last_etcd(level))
+        add_line(out, "warning: after the next swap, etcd cannot be put back");
+}
+
+void switch_summary_fini(struct switch_summary *s)
+{
+    buf_fini(&s->details);
+}
+
+void switch_summary_print(const struct switch_summary *s, struct buf *out)
+{
+    if (s->verdict != SWITCH_IS_IRRELEVANT)
+        buf_printf(out, "Switch from etcd: %s.\n", verdicts[s->verdict].sentence);
+    for (struct slice rest = buf_slice(&s->details); rest.n > 0;) {
+        struct slice line = slice_take_until(&rest, '\n');
+        buf_printf(out, "  %.*s\n", TEXT(line));
+    }
+}
+
+void switch_summary_write_json(const struct switch_summary *s, struct json_writer *w)
+{
+    if (s->verdict == SWITCH_IS_IRRELEVANT)
+        return;
+    json_begin_object(w, "switch");
+    JSON_PUT(w, "state", STR(verdicts[s->verdict].name));
+    json_begin_array(w, "details");
+    for (struct slice rest = buf_slice(&s->details); rest.n > 0;)
+        json_put_value(w, NULL, BYTES(slice_take_until(&rest, '\n')));
+    json_end(w);
+    json_end(w);
+}

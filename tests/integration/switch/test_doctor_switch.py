@@ -1,0 +1,133 @@
+"""`moat doctor` and `moat ctl level` show whether etcd can be switched, and how far a switch has come."""
+
+import json
+import subprocess
+
+from diagnosis import Doctor, moat
+from examined import Machine
+from harness import MOAT, WAIT_S, Failure, check, has, peer, run, same, test, wait_for
+from status_page import Web
+from switching import AUTH, Switching
+
+ETCD = "/run/lab/peers/etcd-3.4/etcd --heartbeat-interval=10 --election-timeout=100"
+FINGERPRINT = "find /var/lib/etcd -printf '%p %s %T@\\n'"
+
+
+def etcd_host(scratch):
+    peer("etcd-3.4/etcd")
+    machine = Machine(scratch)
+    machine.sh("install -d -o ann /var/lib/etcd && ln -s $(command -v moat) /run/ca/etcd")
+    return machine
+
+
+def verdict(machine, state, *parts, flags=""):
+    found = machine.findings(flags, "root")
+    summary = machine.report["switch"]
+    same(summary["state"], state, str(summary))
+    has("\n".join(summary["details"]), *parts)
+    return found
+
+
+def says(doctor, *parts):
+    try:
+        wait_for(lambda: all(map(doctor.run()[1].__contains__, parts)), WAIT_S, str(parts))
+    except Failure as failure:
+        raise Failure(f"{failure}:\n{doctor.run()[1]}") from None
+
+
+@test("the doctor checks a running or stopped etcd, and the server refuses the same data without `fatal`")
+def before(scratch):
+    machine = etcd_host(scratch)
+    flags = "--data-dir /var/lib/etcd/default --enable-v2"
+    etcd = machine.serve(f"{ETCD} {flags}", ETCD_MAX_WALS="9").logs("enabled capabilities")
+    verdict(machine, "possible", "ETCD_MAX_WALS has no effect", "single member", "MOAT_HOLD_TAKEOVER")
+    machine.sh("curl -sf -X PUT -d value=1 http://127.0.0.1:2379/v2/keys/a")
+    check("switch-refused" not in verdict(machine, "refused", "v2", "moat import"))
+    etcd.kill()
+    files = machine.sh(FINGERPRINT)
+    same(list(verdict(machine, "refused", flags="--data-dir /var/lib/etcd/default")), ["switch-refused"])
+    verdict(machine, "refused", "not the member's settings")
+    machine.lab.write("/etc/default/etcd", "ETCD_MAX_SNAPSHOTS=9\n")
+    verdict(machine, "refused", "ETCD_MAX_SNAPSHOTS")
+    machine.finds("switch-refused", "no data of etcd", flags="--data-dir /home")
+    for command, reason in (("/run/ca/etcd", "v2"), ("moat server --log-format json", "--switch-from-etcd")):
+        status, _, said = machine.lab.run(f"{command} {flags}", "ann")
+        has(said, '"level":"error"', reason)
+        check(status == 1 and "fatal" not in said, said)
+    same(machine.sh(FINGERPRINT), files)
+
+
+@test("a setting or TLS file that etcd accepts and moat does not is an obstacle")
+def settings(scratch):
+    machine = etcd_host(scratch)
+    machine.sh("openssl req -x509 -newkey rsa:1024 -nodes -subj /CN=a -keyout weak.key -out weak.pem", "ann")
+    weak = "--listen-peer-urls https://127.0.0.1:2380 --peer-cert-file weak.pem --peer-key-file weak.key"
+    for flags, reason in (("--max-request-bytes 99999999", "max-request-bytes"), (weak, "weak."),
+                          ("--force-new-cluster", "force-new-cluster")):
+        etcd = machine.serve(f"{ETCD} {flags}")
+        verdict(machine, "refused", "obstacle: the settings", reason)
+        etcd.kill()
+        has(machine.lab.run(f"/run/ca/etcd {flags}", "ann")[2], reason)
+
+
+@test("the hold applies with a configuration file, a stale --discovery is ignored, and etcd-backup is named")
+def single(scratch):
+    machine = etcd_host(scratch)
+    machine.lab.write("/home/ann/etcd.yml", "data-dir: data\nheartbeat-interval: 10\nelection-timeout: 100\n")
+    machine.serve(f"{ETCD} --config-file etcd.yml").logs("enabled capabilities").kill()
+    machine.cures("data-dir-etcd", "switch-from-etcd", flags="--config-file etcd.yml")
+    server = machine.serve("moat server --config-file etcd.yml", MOAT_HOLD_TAKEOVER="yes")
+    same(set(verdict(machine, "reversible", "holds the takeover")), {"auth-off", "compaction-off"})
+    server.kill()
+    stale = "/run/ca/etcd --data-dir data --discovery http://127.0.0.1:1/gone"
+    machine.serve(stale).logs("switch.finished").kill()
+    machine.serve(stale)
+    verdict(machine, "finished", "/home/ann/data/etcd-backup")
+
+
+@test("each step of a switch is reported with or without a login, and the last swap gets a warning")
+def during(scratch):
+    cluster = Switching(scratch, auth=True).start()
+    doctor = Doctor(scratch, *cluster.ctl_flags(2))
+    anonymous = Doctor(scratch, "--endpoints", cluster.members[2].url)
+    level = ("ctl", *cluster.ctl_flags(0), "level")
+    says(doctor, "can be switched")
+    cluster.swap(0)
+    says(doctor, "m0  runs moat", "m1  still runs etcd", "going back to etcd is possible", "takeover waits")
+    doctor.finds()
+    cluster.swap(1)
+    for each in (doctor, anonymous):
+        has(each.finds("switch-last-etcd")["cause"], "m2")
+    cluster.swap(2, hold=True)
+    for each in (doctor, anonymous):
+        says(each, "m2  runs moat, holds the takeover", "going back to etcd is possible")
+        each.finds()
+    wait_for(lambda: "m2  runs moat, holds" in moat(*level), WAIT_S, "the hold")
+    check("raise" not in moat(*level))
+    has(moat(*level, "raise", "4", status=1), "during a switch")
+    cluster.swap(2)
+    cluster.wait_for_takeover()
+    doctor.finds()
+    has(moat(*level), "Feature level")
+
+
+@test("a suspended member ends its watches, and gives its reason to clients, /health and the doctor")
+def suspended(scratch):
+    cluster = Switching(scratch).start()
+    cluster.swap(0)
+    url = cluster.members[0].url
+    watch = ["curl", "-sN", "-m", str(WAIT_S), "-d", '{"create_request":{"key":"YQ=="}}', url + "/v3/watch"]
+    with subprocess.Popen(watch, stdout=subprocess.PIPE, text=True) as watcher:
+        has(watcher.stdout.readline(), "created")
+        cluster.eventually(1, lambda client: client.call(AUTH + "RoleAdd", name="r"), done="already exists")
+        # etcd releases disagree about a range that ends before its start.
+        run([MOAT, "ctl", *cluster.ctl_flags(1), "role", "grant-permission", "r", "read", "b", "a"])
+        has(watcher.stdout.read(), "server stopped")
+    reason = json.loads(moat("ctl", "--endpoints", url, "level", "-w", "json"))["suspension"]
+    has(json.loads(run(["curl", "-s", url + "/health"])[1])["reason"], reason)
+    has(moat("ctl", "--endpoints", url, "put", "a", "1", status=1), reason)
+    for i in (0, 1):
+        doctor = Doctor(scratch, *cluster.ctl_flags(i))
+        has(doctor.finds("switch-suspended")["cause"], reason)
+        says(doctor, "m0  runs moat, is suspended")
+    Web(scratch, *cluster.ctl_flags(1)).shows("members", "Suspended")
