@@ -73,6 +73,8 @@ soak: export MOAT_TIER := soak
 soak: setup ## run the long tests: every tier with many seeds, all proofs, sanitizers, FUZZ_SECONDS (1800) per target
 	@MOAT_SSH_BITS=all MOAT_TIMEOUT_FACTOR=100 $(MAKE) --no-print-directory test TIER=soak
 	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
+	@build/tests/sim/moat-switch --once --seeds 20000
+	@build/tests/sim/moat-switch --once --seeds 30 --crashes
 	@tools/isolated tests/powerloss/run prove
 	@tools/isolated tests/differential/run --programs 1000 --form json
 	@tests/differential/ssh/run --cases 2000

@@ -2,3 +2,15 @@ moat_sim = executable('moat-sim', files('main.c'), dependencies: [sim])
 test('sim/seeds', moat_sim, timeout: 300, suite: 'sim')
 moat_cluster = executable('moat-cluster', files('cluster.c'), dependencies: [sim])
 test('sim/cluster', moat_cluster, timeout: 300, suite: 'sim')
+moat_switch = executable('moat-switch', files(
+  'switch/checks.c',
+  'switch/clients.c',
+  'switch/host.c',
+  'switch/main.c',
+  'switch/net.c',
+  'switch/operator.c',
+  'switch/run.c',
+), dependencies: [sim, sim_etcd, folders['switch/engine']], override_options: sim_options)
+test('sim/switch', moat_switch, timeout: 300, suite: 'sim')
+test('sim/switch-crashes', moat_switch, args: ['--crashes', '--once', '--seeds', '1'], timeout: 300,
+  suite: 'unsanitized')

@@ -67,7 +67,7 @@ static const struct storage_ops map_storage_ops;
 
 static struct map_storage *map_storage_of(struct storage *s)
 {
-    must(s->ops == &map_storage_ops);
+    must(s->ops->close == map_storage_ops.close); /* a test may wrap the other operations */
     return CONTAINER_OF(s, struct map_storage, storage);
 }
 

@@ -53,3 +53,7 @@ lib = static_library('sim', files(
   'world_flights.c',
 ), dependencies: needs, override_options: sim_options)
 sim = declare_dependency(link_with: lib, dependencies: needs)
+
+needs = [sim_etcd_wal, folders['switch/raft']]
+lib = static_library('sim_etcd', 'etcd.c', 'etcd_peer.c', dependencies: needs, override_options: sim_options)
+sim_etcd = declare_dependency(link_with: lib, dependencies: needs)

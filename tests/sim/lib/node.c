@@ -101,12 +101,11 @@ static struct checkpointer_options checkpoints(const struct node_place *place)
                                          .step = 1 + place->seed % 23};
 }
 
-enum rc node_start(struct node *n, const struct node_place *place, struct err *err)
+void node_init(struct node *n, const struct node_place *place)
 {
-    const struct node_links *links = place->links;
     *n = (struct node){.now_ns = place->now_ns,
                        .storage = place->storage,
-                       .links = links,
+                       .links = place->links,
                        .client_url = place->client_url};
     n->clock = (struct clock){.mono_ns = sim_now, .wall_ns = sim_wall};
     n->log.level = LOG_FATAL;
@@ -118,6 +117,11 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
                           .disk = sim_disk_env(place->disk),
                           .workers = &n->workers.workers,
                           .log = &n->log};
+}
+
+enum rc node_open(struct node *n, const struct node_place *place, struct err *err)
+{
+    const struct node_links *links = place->links;
     enum rc rc = member_open(
         &(struct member_options){.env = &n->env,
                                  .address = links ? links->address : NODE_URL,
@@ -143,6 +147,7 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
                                  .on_damage = on_damage,
                                  .lease_checkpoint_ns = NODE_CHECKPOINT,
                                  .observer = place->observer,
+                                 .delegate = place->delegate,
                                  .name = place->name,
                                  .client_urls = &n->client_url,
                                  .client_url_count = place->name ? 1 : 0,
@@ -157,6 +162,13 @@ enum rc node_start(struct node *n, const struct node_place *place, struct err *e
     n->consensus = member_consensus(n->member);
     if (member_damage(n->member))
         on_damage(n, false);
+    return rc;
+}
+
+enum rc node_start(struct node *n, const struct node_place *place, struct err *err)
+{
+    node_init(n, place);
+    enum rc rc = node_open(n, place, err);
     if (rc != RC_OK)
         node_crash(n);
     return rc;

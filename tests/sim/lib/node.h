@@ -64,11 +64,16 @@ struct node_place {
     bool usual_limits;
     bool checkpoints;                 /* write checkpoints of the index, often and in tiny steps */
     struct member_observer *observer; /* may be NULL */
+    struct member_delegate *delegate; /* may be NULL */
     const struct node_links *links;   /* NULL for a standalone node */
     const char *name;                 /* the name that the member publishes; NULL for none */
     const char *client_url;
 };
 
+/* The two steps of node_start, for a caller that needs n->env first. After a failure, call
+ * node_crash. */
+void node_init(struct node *n, const struct node_place *place);
+MUST_USE enum rc node_open(struct node *n, const struct node_place *place, struct err *err);
 /* Start a node. On failure, n is left as if it had never been started, and err has the reason. */
 MUST_USE enum rc node_start(struct node *n, const struct node_place *place, struct err *err);
 /* Finish one turn of the event loop. Returns true if more work is pending. */
