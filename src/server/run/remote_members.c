@@ -85,7 +85,8 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
         return err_set(err, RC_FOREIGN,
                        "%s is an etcd server, or a moat member that has not yet taken over from "
                        "etcd, and an empty moat member cannot join an etcd cluster: start this "
-                       "member with etcd, and replace etcd with moat when it has caught up",
+                       "member with etcd, and replace etcd with moat when it has caught up. For a "
+                       "separate cluster, use `moat import --from`",
                        url);
     rc = get(a, url, (struct fetch_get_options){"/members"}, &page, err);
     if (rc != RC_OK || remote_members_parse(buf_slice(&page), out))
