@@ -67,6 +67,8 @@ enum rc switching_begin(struct server *s, struct err *err)
     s->daemon.defers_ready = true; /* a rolling update must wait until the member has caught up */
     rc = check_flags(s, err);
     if (rc == RC_OK)
+        rc = peer_transport_check_switch(c, err);
+    if (rc == RC_OK)
         rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
     if (rc == RC_OK)
         rc = tls_config_begin(&s->clients, err);

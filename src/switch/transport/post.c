@@ -3,6 +3,8 @@
 #include "core/base/wr.h"
 #include "switch/transport/inner.h"
 
+#define POSTED_QUEUE_MAX (2u << 20) /* bytes; posting is too slow for a longer queue */
+
 /* Return the size of the queued message at `at`, with its length. */
 static size_t size_at(const struct buf *queue, size_t at)
 {
@@ -48,7 +50,7 @@ void rafthttp_send(struct rafthttp *t, const struct raftpb_message *m)
     if (!p)
         return;
     size_t at = p->queue.n;
-    if (at > RAFTHTTP_QUEUE_MAX) {
+    if (at > (p->writers[STREAM_MESSAGE] ? RAFTHTTP_QUEUE_MAX : POSTED_QUEUE_MAX)) {
         p->stats->send_failures++;
         return;
     }
