@@ -3,6 +3,6 @@
 #define MOAT_WIRE_SUSPENSION_H
 
 /* Precedes the reason in the member's gRPC errors, in Status.errors and in /health. */
-#define SUSPENSION_PREFIX "moat: suspended: "
+#define SUSPENSION_PREFIX "this member is suspended and serves no clients: "
 
 #endif

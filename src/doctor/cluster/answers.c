@@ -234,7 +234,7 @@ static void take_suspension(struct target *t, struct slice error, struct survey_
         return;
     out->suspended = true;
     out->reach = SURVEY_NOT_READY;
-    out->cause = arena_string(&t->shared->arena, slice_skip(error, strlen("moat: ")));
+    out->cause = arena_string(&t->shared->arena, error);
 }
 
 void answers_describe_server(struct target *t, struct survey_server *out)

@@ -1,10 +1,10 @@
 /* Finds out whether moat would start in place of an etcd on this machine, and what would differ.
  * The settings, TLS files and data are loaded by the functions that the server uses. */
 #include "core/base/mem.h"
-#include "core/os/disk.h"
 #include "doctor/machine/settings.h"
 #include "etcd/conf/options.h"
 #include "etcd/conf/source.h"
+#include "net/io/blocking.h"
 #include "server/run/jwt_load.h"
 #include "switch/datadir/datadir.h"
 #include "switch/datadir/inspect.h"
@@ -91,11 +91,13 @@ static void check_settings(const struct program *p, struct machine_switch *out)
 static void check_data(const char *wal_dir, struct machine_switch *out)
 {
     AUTO(switch_inspection_fini) struct switch_inspection found = {0};
-    struct disk disk;
-    os_disk_init(&disk);
-    if (switch_inspect(&(struct env){.disk = &disk}, out->data_dir, wal_dir, &found,
-                       &out->data_refusal) == RC_OK)
+    struct blocking_loop loop;
+    if (blocking_loop_init(&loop, &out->data_refusal) != RC_OK)
+        return;
+    if (switch_inspect(io_loop_env(loop.io), out->data_dir, wal_dir, &found, &out->data_refusal) ==
+        RC_OK)
         out->data_refusal = found.refusal;
+    blocking_loop_fini(&loop);
     out->cluster_id = found.cluster_id;
     out->member_id = found.member_id;
     out->member_count = found.member_n;

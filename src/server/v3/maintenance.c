@@ -1,5 +1,4 @@
 /* The Maintenance service (etcd's rpc.proto), except Snapshot and Hash, which are in snapshot.c. */
-#include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"
 #include "db/member/scrub.h"
@@ -50,10 +49,7 @@ static void status_errors(const struct api *a, struct rpc_call *call,
         out->errors[out->errors_n++] = alarm_text(call, &alarms->v[i]);
     if (!member_has_room(a->member))
         out->errors[out->errors_n++] = slice_str(etcd_error_text(ETCD_NO_SPACE));
-    AUTO(mem_free_at) char *suspension = readiness_suspension(a);
-    if (suspension)
-        out->errors[out->errors_n++] = arena_copy(&call->arena, slice_str(suspension));
-    else if (*member_warning(a->member))
+    if (*member_warning(a->member))
         out->errors[out->errors_n++] = slice_str(member_warning(a->member));
 }
 

@@ -1,11 +1,9 @@
 #include "server/v3/readiness.h"
 
-#include "core/base/mem.h"
 #include "db/member/conflict.h"
 #include "db/state/check.h"
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
-#include "wire/suspension.h"
 
 #define WAIT_NS_MAX ((uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS)
 /* Every founder writes them itself: the first configuration, and the first members. */
@@ -26,14 +24,9 @@ bool readiness_is_founding(const struct api *a)
            consensus_configuration_index(q) == 1 && consensus_address(q, a->opt.self.id);
 }
 
-static bool is_suspended(const struct api *a)
+bool readiness_is_suspended(const struct api *a)
 {
     return state_etcd_version(a->state) != 0 && *member_conflict(a->member);
-}
-
-char *readiness_suspension(const struct api *a)
-{
-    return is_suspended(a) ? mem_printf(SUSPENSION_PREFIX "%s", member_conflict(a->member)) : NULL;
 }
 
 /* A watch is not a local read. It is authorized once, and would go on to deliver the changes that
@@ -81,7 +74,7 @@ static bool is_exempt(const struct api *a, const struct rpc_call *call)
 static bool allows_call(const struct api *a, const struct rpc_call *call, struct slice message)
 {
     enum member_service service = member_service(a->member);
-    if (is_suspended(a) &&
+    if (readiness_is_suspended(a) &&
         call_is_method(call, METHOD_MEMBER_LIST)) /* leads to the other members */
         service = MEMBER_SERVES_LOCAL_READS;
     return service == MEMBER_SERVES_ALL || is_exempt(a, call) ||
@@ -138,11 +131,10 @@ bool readiness_admit(struct api *a, struct rpc_call *call, struct slice message)
 {
     if (a->readiness.all || allows_call(a, call, message))
         return true;
-    AUTO(mem_free_at) char *suspension = readiness_suspension(a);
     if (a->readiness.stopping)
         rpc_fail_etcd(call, ETCD_STOPPED, NULL);
-    else if (suspension) /* etcd's clients do not show the explanation in the trailer */
-        rpc_fail(call, GRPC_UNAVAILABLE, suspension, NULL);
+    else if (readiness_is_suspended(a)) /* etcd's clients do not show the trailer */
+        rpc_fail(call, GRPC_UNAVAILABLE, member_conflict(a->member), NULL);
     else
         rpc_fail_etcd(call, error_for(a, call, message), readiness_explain(a));
     return false;
@@ -203,7 +195,8 @@ void readiness_turn(struct api *a)
     a->readiness.all = member_service(a->member) == MEMBER_SERVES_ALL;
     if (a->readiness.all && !before)
         retry_all(a);
-    if (before && is_suspended(a)) /* otherwise its watches would silently miss all events */
+    if (before &&
+        readiness_is_suspended(a)) /* otherwise its watches would silently miss all events */
         rpc_end_streams(a->rpc, ETCD_STOPPED);
 }
 

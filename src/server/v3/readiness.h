@@ -57,7 +57,6 @@ const char *readiness_explain(struct api *a);
  * entry from a leader. The responses to MemberList and Status then come from the flags, not from a
  * partly replayed log. */
 bool readiness_is_founding(const struct api *a);
-/* Return the error of a member that is suspended in a switch from etcd, or NULL. Free it. */
-char *readiness_suspension(const struct api *a);
+bool readiness_is_suspended(const struct api *a); /* during a switch from etcd */
 
 #endif

@@ -1,5 +1,4 @@
 /* Serves /health, /livez and /readyz. The parts that tools parse match etcd 3.7 byte for byte. */
-#include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "core/text/json_write.h"
 #include "db/member/conflict.h"
@@ -48,7 +47,7 @@ static const char *known_reason(const struct web *w, const struct rpc_http_reque
     if (is_serializable(req))
         return NULL;
     if (*member_conflict(a->member))
-        return "DATA CONFLICT";
+        return readiness_is_suspended(a) ? "SUSPENDED" : "DATA CONFLICT";
     return has_leader(a) ? moat_reason(w) : "RAFT NO LEADER";
 }
 
@@ -59,16 +58,12 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     struct api *a = w->api;
     AUTO(buf_fini) struct buf reason = {0};
     const char *known = known_reason(w, req);
-    AUTO(mem_free_at) char *suspension = readiness_suspension(a);
-    if (known && suspension)
-        buf_append_str(&reason, suspension);
-    else if (known)
+    if (known)
         buf_append_str(&reason, known);
     else if (read != ETCD_OK)
         buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
     bool healthy = reason.n == 0;
-    /* The side of a conflict that has a quorum also warns, and stays healthy. */
-    if (*member_warning(a->member) && !suspension)
+    if (*member_warning(a->member)) /* also on the side that has a quorum, and stays healthy */
         buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
     JSON_WRITE(&out.body, JSON_PROTO, "health", STR(healthy ? "true" : "false"), "reason",

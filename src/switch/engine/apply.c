@@ -5,6 +5,7 @@
 #include "db/state/meta.h"
 #include "switch/engine/inner.h"
 #include "switch/entries/entries.h"
+#include "wire/suspension.h"
 
 #include <inttypes.h>
 
@@ -21,8 +22,7 @@ void switch_suspend(struct switch_engine *e, const char *why)
     e->own.suspended = e->report_due = true;
     takeover_cancel_digest(e);
     state_put_meta(e->state, SLICE_LIT(SWITCH_META_SUSPENDED), slice_str(why));
-    err_set(&e->suspension, RC_FOREIGN, "this member is suspended and serves no clients: %s; %s",
-            why,
+    err_set(&e->suspension, RC_FOREIGN, SUSPENSION_PREFIX "%s; %s", why,
             e->own.locked ? REPLACE_MEMBER
                           : "run etcd on this member until it has caught up, then swap it again");
     log_error(e->env->log, "switch.suspended", "why", STR(e->suspension.text));
