@@ -74,11 +74,16 @@ static enum rc load_next(struct etcd_wal *w, const struct etcd_segment *s, struc
     uint64_t offset = w->end - s->start;
     struct slice in;
     struct etcd_record record;
-    enum rc rc = etcd_segment_read(w, s, offset, ETCD_RECORD_LENGTH_BYTES, &in, err);
+    enum rc rc = etcd_segment_read(w, s, offset, ETCD_RECORD_LENGTH_BYTES + 1, &in, err);
     if (rc != RC_OK)
         return rc;
-    if (in.n < ETCD_RECORD_LENGTH_BYTES || load_u64(in.p) == 0)
+    if (in.n <= ETCD_RECORD_LENGTH_BYTES)
         return RC_END;
+    if (load_u64(in.p) == 0) {
+        /* Unused space is zero at least to the end of its sector. */
+        bool sector_ends = (offset + ETCD_RECORD_LENGTH_BYTES) % ETCD_RECORD_SECTOR_BYTES == 0;
+        return sector_ends || in.p[ETCD_RECORD_LENGTH_BYTES] == 0 ? RC_END : RC_CORRUPT;
+    }
     rc = etcd_segment_read(w, s, offset, etcd_record_size(load_u64(in.p)), &in, err);
     if (rc != RC_OK)
         return rc;

@@ -5,9 +5,8 @@
 #include "core/base/rd.h"
 #include "wire/field.h"
 
-#define SECTOR_BYTES 512u
-#define HEAD_BYTES   24u /* a record's data begins within these bytes */
-#define LENGTH_MASK  (UINT64_MAX >> 8)
+#define HEAD_BYTES  24u /* a record's data begins within these bytes */
+#define LENGTH_MASK (UINT64_MAX >> 8)
 
 /* The highest byte announces the padding. */
 static uint64_t length_field(uint64_t message_bytes)
@@ -86,10 +85,8 @@ enum rc etcd_record_decode(struct slice in, uint32_t crc, struct etcd_record *ou
 /* etcd's rule: the file ends within the record, or the record's part of some sector is all zero. */
 bool etcd_record_is_torn(struct slice in, uint64_t offset)
 {
-    static const uint8_t zeros[SECTOR_BYTES];
+    static const uint8_t zeros[ETCD_RECORD_SECTOR_BYTES];
     struct etcd_record record;
-    if (in.n < ETCD_RECORD_LENGTH_BYTES)
-        return true;
     uint64_t end = etcd_record_size(load_u64(in.p));
     /* A damaged length can reach into the unused space, and must not hide the records before it. */
     if (!decode_head(in, &record))
@@ -97,7 +94,7 @@ bool etcd_record_is_torn(struct slice in, uint64_t offset)
     if (in.n < end)
         return true;
     for (size_t at = ETCD_RECORD_LENGTH_BYTES; at < end;) {
-        size_t n = min_u64(SECTOR_BYTES - (offset + at) % SECTOR_BYTES, in.n - at);
+        size_t n = min_u64(sizeof(zeros) - (offset + at) % sizeof(zeros), in.n - at);
         if (memcmp(in.p + at, zeros, n) == 0)
             return true;
         at += n;

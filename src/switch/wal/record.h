@@ -9,6 +9,7 @@
 #include "core/base/rc.h"
 
 #define ETCD_RECORD_LENGTH_BYTES 8u
+#define ETCD_RECORD_SECTOR_BYTES 512u
 
 enum etcd_record_type {
     ETCD_RECORD_METADATA = 1,
@@ -36,7 +37,8 @@ uint64_t etcd_record_size(uint64_t length);
 /* Decode and verify a record that follows one with the checksum crc. A CRC record is not verified.
  * Returns RC_CORRUPT if the record is incomplete or damaged. */
 MUST_USE enum rc etcd_record_decode(struct slice in, uint32_t crc, struct etcd_record *out);
-/* Return true if an interrupted write explains why the record at this file offset is invalid. */
+/* Return true if an interrupted write explains why the record at this file offset is invalid.
+ * `in` holds at least the record's length. */
 bool etcd_record_is_torn(struct slice in, uint64_t offset);
 
 #endif
