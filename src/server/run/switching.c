@@ -251,8 +251,10 @@ void switching_after_turn(struct server *s)
         return;
     bool suspended = member_delegate(s->member) && *member_conflict(s->member);
     rafthttp_turn(w->transport);
-    if (w->checkpoints)
+    if (w->checkpoints) {
         switch_checkpoints_turn(w->checkpoints, suspended ? 0 : rafthttp_verified(w->transport));
+        rafthttp_verify(w->transport, switch_checkpoints_waiting(w->checkpoints));
+    }
     if (suspended || member_service(s->member) != MEMBER_SERVES_NOTHING)
         daemon_notify_ready(&s->daemon);
     /* Open watches would silently miss all later events. */

@@ -10,9 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define TEMPORARY_NAME "db.tmp.checkpoint" /* a returning etcd deletes db.tmp* */
-#define SYNC_BYTES     (8u << 20)          /* one large sync would delay those of the WAL */
-#define RETRY_NS       (60 * (uint64_t)NS_PER_S)
+#define TEMPORARY_NAME    "db.tmp.checkpoint" /* a returning etcd deletes db.tmp* */
+#define SYNC_BYTES        (8u << 20)          /* one large sync would delay those of the WAL */
+#define AMPLIFICATION_MAX 16u
+#define RETRY_NS          (60 * (uint64_t)NS_PER_S)
 
 /* A checkpoint passes through these steps in order. */
 enum step {
@@ -147,8 +148,11 @@ static bool is_due(const struct switch_checkpoints *c)
         return false;
     uint64_t entries = applied - previous;
     uint64_t bytes = etcd_wal_bytes_after(wal, previous) - etcd_wal_bytes_after(wal, applied);
-    return bytes >= SWITCH_CHECKPOINT_BYTES || entries >= SWITCH_CHECKPOINT_ENTRIES ||
-           (c->opt.snapshot_count && entries / SWITCH_CHECKPOINT_FACTOR >= c->opt.snapshot_count);
+    if (bytes >= SWITCH_CHECKPOINT_BYTES || entries >= SWITCH_CHECKPOINT_ENTRIES)
+        return true;
+    /* A low --snapshot-count must not make the member copy a large database continuously. */
+    return entries / SWITCH_CHECKPOINT_FACTOR >= c->opt.snapshot_count &&
+           bytes >= c->size / AMPLIFICATION_MAX;
 }
 
 static void begin(struct switch_checkpoints *c)

@@ -20,7 +20,7 @@ struct switch_checkpoints_options {
     struct etcd_wal *wal;
     struct member *member;
     struct storage *storage;
-    uint64_t snapshot_count; /* --snapshot-count, or 0 */
+    uint64_t snapshot_count; /* --snapshot-count */
 };
 
 struct switch_checkpoints *switch_checkpoints_new(const struct switch_checkpoints_options *opt);

@@ -168,3 +168,11 @@ uint64_t rafthttp_verified(const struct rafthttp *t)
         only_moat = only_moat && (t->peers[i]->runs_moat || t->peers[i]->forget_ns != 0);
     return only_moat ? UINT64_MAX : t->comparison->verified;
 }
+
+void rafthttp_verify(struct rafthttp *t, uint64_t index)
+{
+    struct comparison *c = t->comparison;
+    if (index > c->verified && c->goal == 0 &&
+        c->timer.due_ns > env_now_ns(t->env) + POLL_MS * (uint64_t)NS_PER_MS)
+        start_timer_ms(t, &c->timer, 0);
+}

@@ -59,6 +59,8 @@ void rafthttp_ask_leader(struct rafthttp *t, uint64_t leader, enum leader_rpc_ki
 /* Return the applied index at the last hash comparison that matched an etcd member's, or UINT64_MAX
  * if there is no etcd member to compare with. */
 uint64_t rafthttp_verified(const struct rafthttp *t);
+/* Begin the next comparison now, unless this index is verified or a comparison is under way. */
+void rafthttp_verify(struct rafthttp *t, uint64_t index);
 /* Append etcd's metrics of the connections to peers. Appends nothing after the takeover. */
 void rafthttp_metrics(const struct rafthttp *t, struct buf *out);
 

@@ -158,7 +158,9 @@ def deletion(scratch, version):
     member.flags.append("--snapshot-count=1")
     cluster.swap(0, hold=True)
     member.flags.pop()
-    put(cluster, 0, 66, MEGABYTE)
+    cluster.client(0).put(b"key")
+    for _ in range(66):
+        cluster.client(0).delete(MEGABYTE)
     checkpoint(cluster, 0, 0)
     checkpoint(cluster, 0, 0)
     check(not first.exists(), "the first segment remains")

@@ -179,6 +179,23 @@ static void start(struct rig *r)
     assert_int_equal(rig_open_for_writing(r), RC_OK);
 }
 
+static void test_what_a_killed_process_wrote_is_synced_before_it_counts(void **state)
+{
+    AUTO(rig_fini) struct rig r;
+    (void)state;
+    start(&r);
+    for (uint64_t index = 1; index <= 10; index++) {
+        rig_append(&r, index, index, 1);
+        sim_disk_die_at(r.disk, sim_disk_effects(r.disk) + 1); /* between write and sync */
+        rig_run(&r);
+        sim_disk_restart(r.disk);
+        assert_int_equal(rig_open_for_writing(&r), RC_OK);
+        assert_int_equal(etcd_wal_durable_index(r.wal), index);
+        rig_lose_power(&r);
+        rig_expect(&r, 1, index);
+    }
+}
+
 static void test_a_full_disk_delays_writes_until_there_is_space(void **state)
 {
     AUTO(rig_fini) struct rig r;
@@ -266,6 +283,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_power_failure_at_any_operation_keeps_what_was_durable),
+        cmocka_unit_test(test_what_a_killed_process_wrote_is_synced_before_it_counts),
         cmocka_unit_test(test_a_full_disk_delays_writes_until_there_is_space),
         cmocka_unit_test(test_no_space_at_any_operation_is_retried_unless_it_is_a_sync),
         cmocka_unit_test(test_a_commit_index_costs_one_write_and_no_sync),
