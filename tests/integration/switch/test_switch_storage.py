@@ -7,7 +7,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 import pb
-from harness import WAIT_S, check, free_port, has, same, test, wait_for
+from harness import WAIT_S, by_tier, check, free_port, has, same, test, wait_for
 from switching import AUTH, CLUSTER, MAINTENANCE, VERSIONS, Switching
 
 LEASE = "/etcdserverpb.Lease/"
@@ -17,7 +17,7 @@ CATCH_UP_ENTRIES = 5000  # etcd keeps these for lagging followers
 NOSPACE = 1
 
 
-def for_each_version(title, quick):
+def for_each_version(title, quick=()):
     """Register a test for each version. Those that are not in `quick` run only in soak."""
 
     def register(function):
@@ -50,7 +50,7 @@ def call(cluster, i, path, **fields):
     return cluster.eventually(i, lambda client: client.call(path, **fields), done="exists|not found")
 
 
-@for_each_version("etcd {} starts on a WAL that moat extended across segments until SIGKILL", quick=["3.4"])
+@for_each_version("etcd {} starts on a WAL that moat extended across segments until SIGKILL")
 def segments(scratch, version):
     cluster = Switching(scratch, version, size=1).start()
     cluster.swap(0, hold=True)
@@ -63,7 +63,7 @@ def segments(scratch, version):
     same((after.header.revision, after.hash), (before.header.revision, before.hash))
 
 
-@for_each_version("etcd {} repairs a torn write of moat, and moat starts after the repair", quick=["3.7"])
+@for_each_version("etcd {} repairs a torn write of moat, and moat starts after the repair")
 def torn(scratch, version):
     cluster = Switching(scratch, version, size=1).start()
     cluster.swap(0, hold=True)
@@ -96,7 +96,7 @@ def checkpoint(cluster, i, through):
     wait_for(exists, WAIT_S, "a checkpoint")
 
 
-@for_each_version("etcd {} rejoins from a checkpoint, with its keys, users, leases, members and alarms", VERSIONS)
+@for_each_version("etcd {} rejoins from a checkpoint, with users, leases, members and alarms", ["3.4", "3.7"])
 def from_checkpoint(scratch, version):
     cluster = Switching(scratch, version, auth=True).start()
     i, _, leader = cluster.leader_last()
@@ -131,7 +131,8 @@ def from_checkpoint(scratch, version):
     same(peer_status(cluster, i, removed), 410, "the answer to a removed member")
     check(call(cluster, i, AUTH + "Authenticate", name="alice", password="hers").token)
     client = cluster.client(i)
-    has(client.refused(client.call, AUTH + "Authenticate", name="alice", password="")[1], "authentication failed")
+    _, error = client.refused(client.call, AUTH + "Authenticate", name="alice", password="")
+    has(error, "authentication failed")
     cluster.same_data()
     call(cluster, i, LEASE + "LeaseRevoke", id=7)
     same(client.value(b"leased"), None)
@@ -143,10 +144,10 @@ def peer_status(cluster, i, sender):
     """Ask the member for a Raft stream, as the member `sender` would."""
     member = cluster.members[i]
     cluster_id = call(cluster, i, MAINTENANCE + "Status").header.cluster_id
-    headers = {"X-Etcd-Cluster-ID": f"{cluster_id:x}", "X-Server-Version": cluster.version + ".0",
+    headers = {"X-Etcd-Cluster-ID": f"{cluster_id % 2**64:x}", "X-Server-Version": cluster.version + ".0",
                "X-Min-Cluster-Version": "3.0.0"}
     with contextlib.closing(HTTPConnection("127.0.0.1", member.peer_port, timeout=WAIT_S)) as connection:
-        connection.request("GET", f"/raft/stream/message/{sender:x}", headers=headers)
+        connection.request("GET", f"/raft/stream/message/{sender % 2**64:x}", headers=headers)
         return connection.getresponse().status
 
 
@@ -186,14 +187,14 @@ def interval(scratch):
 
 @for_each_version("a lagging swapped member catches up by snapshot, from which etcd {} starts", quick=["3.7"])
 def leader_snapshot(scratch, version):
-    flag = {"3.4": None, "3.5": None}.get(version, "--snapshot-catchup-entries=10")
-    cluster = Switching(scratch, version, flags=["--snapshot-count=100", *([flag] if flag else [])]).start()
+    flags = ["--snapshot-catchup-entries=10"] if version >= "3.6" else []
+    cluster = Switching(scratch, version, flags=["--snapshot-count=100", *flags]).start()
     i, _, leader = cluster.leader_last()
     cluster.swap(i)
-    for _ in range(2):
+    for _ in range(by_tier(1, soak=2)):
         earlier = files(cluster.members[i], "snap/*.snap.db")
         cluster.kill(i)
-        put(cluster, leader, 400 if flag else CATCH_UP_ENTRIES + 400)
+        put(cluster, leader, 400 if flags else CATCH_UP_ENTRIES + 400)
         if earlier:  # etcd keeps its log for 30 s after it has sent a snapshot
             for k in cluster.running():
                 cluster.swap_back(k)
@@ -247,7 +248,7 @@ def full_disk(scratch):
     cluster.same_data()
 
 
-@test("a checkpoint that does not fit on the disk is dropped with a warning, and writes continue")
+@test("a checkpoint that does not fit on the disk is dropped with a warning, and writes continue", tier="soak")
 def no_room_for_checkpoint(scratch):
     cluster = Switching(scratch, size=1)
     member = cluster.members[0]
