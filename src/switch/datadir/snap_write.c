@@ -24,7 +24,10 @@ static void end_dir(struct json_writer *w)
 static void put_key(struct json_writer *w, const char *dir, const char *name, struct slice value)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
-    JSON_PUT_OBJECT(w, name, "Path", STR(path), "Value", BYTES(value));
+    json_begin_object(w, name);
+    JSON_PUT(w, "Path", STR(path), "Value", BYTES(value));
+    JSON_PUT_RAW(w, "Children", "null");
+    json_end(w);
 }
 
 static void put_member(struct json_writer *w, const struct pb_member *m)

@@ -3,7 +3,7 @@
 #define MOAT_SWITCH_DATADIR_SNAP_WRITE_H
 
 #include "db/state/members.h"
-#include "switch/raftpb/raftpb.h"
+#include "switch/wal/wal.h"
 
 /* Append the v2 store from which etcd 3.4 and 3.5 load the members and the cluster version. */
 void snap_encode_store(const struct members *members, const char *version, struct buf *out);

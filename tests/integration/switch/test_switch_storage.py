@@ -81,6 +81,13 @@ def torn(scratch, version):
     same([cluster.client(0).value(key) for key in (b"key", b"other")], [b"kept", b"new"])
 
 
+def swap_with_checkpoints(cluster, i):
+    """For this run of moat, a checkpoint is due every 100 entries."""
+    cluster.members[i].flags.append("--snapshot-count=1")
+    cluster.swap(i, hold=True)
+    cluster.members[i].flags.pop()
+
+
 def checkpoint(cluster, i, through):
     """Write until the member has a checkpoint that contains all earlier writes."""
     member = cluster.members[i]
@@ -101,9 +108,7 @@ def from_checkpoint(scratch, version):
     cluster = Switching(scratch, version, auth=True).start()
     i, _, leader = cluster.leader_last()
     member = cluster.members[i]
-    member.flags.append("--snapshot-count=1")
-    cluster.swap(i)
-    member.flags.pop()
+    swap_with_checkpoints(cluster, i)
     call(cluster, leader, AUTH + "UserAdd", name="alice", password="hers", options={})
     call(cluster, leader, LEASE + "LeaseGrant", id=7, ttl=3600)
     call(cluster, leader, PUT, key=b"leased", lease=7)
@@ -114,7 +119,7 @@ def from_checkpoint(scratch, version):
     learner["peer_urls"] = [f"http://127.0.0.1:{free_port()}"]
     call(cluster, leader, CLUSTER + "MemberAdd", **learner)
     for _ in range(3):
-        revision = call(cluster, leader, PUT, key=b"key").header.revision
+        revision = call(cluster, leader, PUT, key=b"key", value=MEGABYTE).header.revision
     cluster.client(leader).compact(revision - 1)
     alarm = {"member": cluster.members[leader].id, "alarm": NOSPACE}
     call(cluster, leader, MAINTENANCE + "Alarm", action=1, **alarm)
@@ -156,9 +161,7 @@ def deletion(scratch, version):
     cluster = Switching(scratch, version, size=1).start()
     member = cluster.members[0]
     first = files(member, "wal/*.wal")[0]
-    member.flags.append("--snapshot-count=1")
-    cluster.swap(0, hold=True)
-    member.flags.pop()
+    swap_with_checkpoints(cluster, 0)
     cluster.client(0).put(b"key")
     for _ in range(66):
         cluster.client(0).delete(MEGABYTE)
@@ -171,6 +174,26 @@ def deletion(scratch, version):
         cluster.kill(0)
         swap(0)
         same(call(cluster, 0, MAINTENANCE + "HashKV").hash, before)
+
+
+@for_each_version("etcd {} rejoins from checkpoints that were written during puts and compactions")
+def under_load(scratch, version):
+    cluster = Switching(scratch, version).start()
+    i, _, leader = cluster.leader_last()
+    member = cluster.members[i]
+
+    def has_checkpoints():
+        revision = call(cluster, leader, PUT, key=os.urandom(8), value=MEGABYTE[:100000]).header.revision
+        put(cluster, leader, 200, b"v" * 900)
+        cluster.client(leader).compact(revision)
+        return member.must_live() or member.log().count("switch.checkpoint ") >= 2
+
+    for _ in range(3):
+        swap_with_checkpoints(cluster, i)
+        wait_for(has_checkpoints, WAIT_S, "two checkpoints")
+        cluster.kill(i)
+        cluster.swap_back(i)
+        cluster.same_data()
 
 
 @test("a swapped member writes a checkpoint after 512 MiB of WAL", tier="soak")
@@ -248,14 +271,13 @@ def full_disk(scratch):
     cluster.same_data()
 
 
-@test("a checkpoint that does not fit on the disk is dropped with a warning, and writes continue", tier="soak")
+@test("a checkpoint that does not fit on the disk is dropped, and writes continue", tier="soak")
 def no_room_for_checkpoint(scratch):
     cluster = Switching(scratch, size=1)
     member = cluster.members[0]
     disk = small_disk(scratch, member)
     cluster.start()
-    member.flags.append("--snapshot-count=1")
-    cluster.swap(0, hold=True)
+    swap_with_checkpoints(cluster, 0)
     ballast = fill(disk)
     put(cluster, 0, 100)
     member.logs("switch.checkpoint_failed", "no space left")
