@@ -256,7 +256,7 @@ class Switching:
 
     # ---- Membership ----
 
-    def add(self, through, learner=False, moat=False):
+    def add(self, through, learner=False, moat=False, start=True):
         """Add a member through another one, start it and return its index."""
         member = self._make()
         member.is_learner, member.is_moat = learner, moat
@@ -266,7 +266,8 @@ class Switching:
         self.caught_up(*self.running())  # the new member may ask any of them for the member list
         listed = self.eventually(through, lambda client: client.call(CLUSTER + "MemberList")).members
         member.id = next(m.id for m in listed if m.peer_urls == [member.peer_url])
-        member.start()
+        if start:
+            member.start()
         return len(self.members) - 1
 
     def remove(self, i, through):

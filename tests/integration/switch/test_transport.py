@@ -12,8 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pb
-from harness import (WAIT_S, Client, Failure, check, free_port, has, same, test, tls_client_context,
-                     wait_for)
+from harness import WAIT_S, Client, check, free_port, has, same, test, tls_client_context, wait_for
 from switching import CLUSTER, MAINTENANCE, Switching
 
 LEASE = "/etcdserverpb.Lease/"
@@ -81,9 +80,12 @@ def mock_peer(status):
             server.shutdown()
 
 
-def add_absent_learner(cluster, url=None):
-    urls = [url or f"http://127.0.0.1:{free_port()}"]
-    return cluster.client(0).call(CLUSTER + "MemberAdd", peer_urls=urls, is_learner=True).member.id
+def add_absent_learner(cluster):
+    urls = [f"http://127.0.0.1:{free_port()}"]
+    client = cluster.client(0)
+    cluster.eventually(0, lambda c: c.call(CLUSTER + "MemberAdd", timeout=1, peer_urls=urls, is_learner=True),
+                       done="already exists")
+    return next(m.id for m in client.call(CLUSTER + "MemberList").members if m.peer_urls == urls)
 
 
 def metric(member, name):
@@ -97,7 +99,7 @@ def observe_routes(cluster, learner, removed):
     port, to = Port(cluster, 0, learner), cluster.members[0].id
     stream = "/raft/stream/message/"
     foreign = {"X-Etcd-Cluster-ID": "1"}
-    reply, late = (MESSAGE.encode(type=HEARTBEAT_RESP, to=to, sender=s, term=1) for s in (learner, removed))
+    reply = MESSAGE.encode(type=HEARTBEAT_RESP, to=to, sender=learner, term=1)
     query = QUERY_REPLY.decode(port.ask("/leases/internal", QUERY.encode(inner={"id": 7, "keys": True}))[1])
     check(0 < query.inner.ttl <= 601, query)
     query.inner.ttl = 0
@@ -110,8 +112,7 @@ def observe_routes(cluster, learner, removed):
         ("/leases",), ("/leases", b"\x08\x08"), ("/leases", b"\x08"),
         ("/leases/internal", QUERY.encode(inner={"id": 8})))]
     seen += [port.ask(*request)[0] for request in (
-        ("/raft", b"\x08"), ("/raft", late, {"X-Server-From": hexadecimal(removed)}),
-        ("/raft/snapshot", framed(reply)), (f"/members/promote/{learner % 2**64}", b""))]
+        ("/raft", b"\x08"), ("/raft/snapshot", framed(reply)), (f"/members/promote/{learner % 2**64}", b""))]
     version, members, probe = (json.loads(port.ask(p)[1]) for p in ("/version", "/members", "/raft/probing"))
     return [*seen, version["etcdcluster"], members, probe["OK"], sorted(probe)]
 
@@ -119,7 +120,7 @@ def observe_routes(cluster, learner, removed):
 def routes(scratch, version):
     cluster = Switching(scratch, version, 1).start()
     removed = add_absent_learner(cluster)
-    cluster.client(0).call(CLUSTER + "MemberRemove", id=removed)
+    cluster.eventually(0, lambda c: c.call(CLUSTER + "MemberRemove", timeout=1, id=removed), done="not found")
     learner = add_absent_learner(cluster)
     cluster.client(0).call(LEASE + "LeaseGrant", id=7, ttl=600)
     cluster.client(0).put(b"leased", lease=7)
@@ -131,6 +132,7 @@ def routes(scratch, version):
     same(json.loads(port.ask("/version")[1])["etcdserver"], version + ".0")
     same(port.ask("/downgrade/enabled"), (200, b"false"))
     same(port.ask("/members/hashkv")[0], 404)
+    same(Port(cluster, 0, removed).ask("/moat/switch", b"\1")[0], 403)
 
 
 def mixed(scratch, version):
@@ -307,10 +309,8 @@ def compactions(scratch):
 @test("an empty moat member cannot join before the takeover, and creates no files", tier="ci")
 def joining(scratch):
     cluster = Switching(scratch, size=1).start()
-    with contextlib.suppress(Failure):
-        cluster.add(0, learner=True, moat=True)
-    new = cluster.members[1]
-    has(new.log(), "start this member with etcd")
+    new = cluster.members[cluster.add(0, learner=True, moat=True, start=False)]
+    has(new.sentence(), "start this member with etcd")
     cluster.swap(0, hold=True)
     has(new.sentence(), "start this member with etcd")
     check(not os.path.exists(new.data), "the data directory was created")
