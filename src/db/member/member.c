@@ -67,7 +67,8 @@ static void note_space(struct member *m, bool *full, const char *sentence)
     *full = sentence;
     m->filled = m->filled || sentence;
     if (sentence)
-        log_warn(m->env->log, "server.no_space", "what", STR(sentence), "do", STR("delete keys"));
+        log_warn(m->env->log, "server.no_space", "what", STR(sentence), "do",
+                 STR(m->delegate ? "free disk space" : "delete keys"));
     else
         log_info(m->env->log, "server.room_again");
 }

@@ -1,0 +1,3 @@
+test(folder / 'report',
+  executable('test_report', 'decode.c', dependencies: [folders['switch/raftpb'], cmocka]),
+  kwargs: tap)
