@@ -21,6 +21,8 @@ static bool may_skip_auth(const struct state *s)
 static void strip(struct pb_request_op *ops, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
+        if (ops[i].request_range)
+            ops[i].request_case = 0;
         if (ops[i].request_txn)
             *ops[i].request_txn = (struct pb_txn_request){0};
         if (ops[i].request_put)
@@ -55,11 +57,11 @@ static const char *doubt_txn(struct state *s, const struct raft_request *r, stru
     struct pb_txn_request *txn = request_decode(r, arena);
     const struct auth_who who = {r->username, r->auth_revision};
     struct auth_denial denial;
-    if (!envelope_is_needed(s, txn) && !may_skip_auth(s))
-        return NULL;
     bool denied = auth_authorize_txn(s, &who, txn, &denial) != ETCD_OK;
     bool capped = alarm_refusal(s, r->field, txn_cost(txn)) != ETCD_OK;
-    if (state_etcd_version(s) >= 7 && (denied || !capped))
+    bool missing = reads_missing_revision(s, branch_of(txn, true)) ||
+                   reads_missing_revision(s, branch_of(txn, false));
+    if (state_etcd_version(s) >= 7 ? denied || !capped : !denied && !capped && !missing)
         return NULL;
     strip(txn->success, txn->success_n);
     strip(txn->failure, txn->failure_n);

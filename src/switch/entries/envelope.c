@@ -29,8 +29,12 @@ static bool has_affected_op(const struct pb_request_op *ops, size_t n, struct st
     return false;
 }
 
-bool envelope_is_needed(struct state *s, const struct pb_txn_request *txn)
+bool envelope_is_needed(struct state *s, const struct raft_request *r,
+                        const struct pb_txn_request *txn)
 {
+    /* With a future auth revision, a request survives the loss of the permission for its ranges. */
+    if (state_etcd_version(s) < 7 && r->auth_revision > auth_revision(state_auth(s)))
+        return true;
     return has_affected_op(txn->success, txn->success_n, s) ||
            has_affected_op(txn->failure, txn->failure_n, s);
 }

@@ -40,7 +40,8 @@ static inline bool request_is_authorized(struct state *s, const struct raft_requ
 /* Return why etcd's releases differ in how they apply r to s, or NULL if they agree with moat. */
 const char *doubt_about(struct state *s, const struct raft_request *r, struct arena *arena);
 
-bool envelope_is_needed(struct state *s, const struct pb_txn_request *txn);
+bool envelope_is_needed(struct state *s, const struct raft_request *r,
+                        const struct pb_txn_request *txn);
 struct slice envelope_wrap(struct state *s, const struct raft_request *r,
                            struct pb_txn_request *txn, struct arena *arena);
 /* If the entry `data`, which was parsed into r, is an envelope, replace r with its content. */

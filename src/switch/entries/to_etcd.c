@@ -123,7 +123,7 @@ static struct slice to_request(struct state *s, struct raft_request r, void *mes
                                struct arena *arena)
 {
     struct pb_lease_revoke_request revoke;
-    if (r.field == RAFT_REQUEST_TXN && envelope_is_needed(s, message))
+    if (r.field == RAFT_REQUEST_TXN && envelope_is_needed(s, &r, message))
         return envelope_wrap(s, &r, message, arena);
     if (r.field == RAFT_REQUEST_LEASE_REMAINING) { /* the lessor's own bytes, with as_of 0 */
         r.field = RAFT_REQUEST_LEASE_CHECKPOINT;

@@ -208,6 +208,7 @@ static void test_changed_permissions_cannot_make_a_proposal_uncertain(void **unu
     const struct slice own[] = {propose(lock), propose(nested), propose(revoke)};
     COMMITS(REQUEST("root", PUT, put, S("secret"), .lease = 1), ETCD_OK);
     COMMITS(lock, UNSURE);
+    COMMITS(TXN("alice", PUT(S("inbox/a")), OP(RANGE, range, S("secret"))), UNSURE);
     COMMITS(own[0], ETCD_OK);
     COMMITS(propose(lock), ETCD_PERMISSION_DENIED);
     COMMITS(TXN("alice", PUT(S("secret"), .lease = 1)), ETCD_PERMISSION_DENIED);
