@@ -19,6 +19,7 @@ struct etcd_flags {
     unsigned bcrypt_cost;
     int64_t lease_ttl_min;
     uint64_t max_learners;
+    unsigned releases; /* not a flag: the kinds of etcd release that peers have reported */
 };
 
 struct etcd_flags *state_etcd_flags(struct state *s);

@@ -27,8 +27,10 @@ void examine_switch(struct exam *e)
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *m = &e->r->members[i];
         if (m->server && m->server->suspended)
-            rule_report_add(e->report, &suspended, say_place(e, m), m->server->cause,
-                            "run etcd on this member until it has caught up, then swap it again");
+            rule_report_add(
+                e->report, &suspended, say_place(e, m), m->server->cause,
+                "run etcd on this member until it has caught up and stored a new write, "
+                "then swap it again");
     }
     const struct pb_level_member *last = switch_last_etcd(e->r->switching);
     if (last && e->about & THOROUGH)

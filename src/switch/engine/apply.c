@@ -23,8 +23,10 @@ void switch_suspend(struct switch_engine *e, const char *why)
     takeover_cancel_digest(e);
     state_put_meta(e->state, SLICE_LIT(SWITCH_META_SUSPENDED), slice_str(why));
     err_set(&e->suspension, RC_FOREIGN, SUSPENSION_PREFIX "%s; %s", why,
-            e->own.locked ? REPLACE_MEMBER
-                          : "run etcd on this member until it has caught up, then swap it again");
+            e->own.locked
+                ? REPLACE_MEMBER
+                : "run etcd on this member until it has caught up and stored a new write, "
+                  "then swap it again");
     log_error(e->env->log, "switch.suspended", "why", STR(e->suspension.text));
 }
 

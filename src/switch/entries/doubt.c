@@ -1,13 +1,17 @@
 /* Recognizes the entries whose outcome depends on etcd's patch release, or differs between members.
  */
+#include "core/text/gotext.h"
 #include "db/state/alarm.h"
 #include "db/state/auth_table.h"
 #include "db/state/check.h"
 #include "db/state/leases.h"
 #include "db/state/path.h"
 #include "switch/entries/inner.h"
+#include "switch/entries/v2.h"
 
 #define GO_STABLE_SORT_MAX 12u /* in a longer list, Go's sort may reorder equal elements */
+
+enum { RELEASE_EARLY = 1, RELEASE_LATE = 2 }; /* see is_outdated_revoke */
 
 /* Before 3.6, a member that applies an alarm stops checking permissions until it restarts. */
 static bool may_skip_auth(const struct state *s)
@@ -17,7 +21,7 @@ static bool may_skip_auth(const struct state *s)
 }
 
 /* Remove what early releases neither authorize nor count: nested operations, and a put's options.
- */
+ * Before 3.7, every member except the proposer also drops the ranges. */
 static void strip(struct pb_request_op *ops, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -116,16 +120,39 @@ static const char *doubt_grant(struct state *s,
     return NULL;
 }
 
-/* Only root can be authorized with an old auth revision. */
-static const char *doubt_revoke(struct state *s, const struct raft_request *r, struct arena *arena)
+/* Root may revoke a lease with an old auth revision only since 3.4.27 and 3.5.10. etcd proposes
+ * such an entry when a lease expires while users or roles change, which is too common for a
+ * suspension. */
+static bool is_outdated_revoke(struct state *s, const struct raft_request *r, struct arena *arena)
 {
+    if (r->field != RAFT_REQUEST_LEASE_REVOKE || state_etcd_version(s) >= 6 ||
+        !auth_is_enabled(state_auth(s)) || r->auth_revision >= auth_revision(state_auth(s)))
+        return false;
     const struct pb_lease_revoke_request *revoke = request_decode(r, arena);
     const struct lease *lease = leases_find(state_leases(s), revoke->id);
-    if (state_etcd_version(s) < 6 && auth_is_enabled(state_auth(s)) && lease && lease->key_n > 0 &&
-        r->auth_revision < auth_revision(state_auth(s)))
-        return "revokes a lease as root with an old auth revision, which only some etcd releases "
-               "accept";
-    return NULL;
+    return lease && lease->key_n > 0;
+}
+
+void entries_note_release(struct state *s, struct slice version)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    int minor = entries_minor_version(version);
+    uint64_t patch;
+    if (minor < 0)
+        return;
+    (void)slice_take_until(&version, '.');
+    (void)slice_take_until(&version, '.');
+    const char *text = arena_string(&arena, slice_before(version, '-'));
+    if (go_uint_parse(text, 10, &patch, &(struct err){0}) != RC_OK)
+        return;
+    bool early = (minor == 4 && patch < 27) || (minor == 5 && patch < 10);
+    state_etcd_flags(s)->releases |= early ? RELEASE_EARLY : RELEASE_LATE;
+}
+
+bool only_etcd_rejects(struct state *s, const struct raft_request *r, struct arena *arena)
+{
+    return state_etcd_flags(s)->releases == RELEASE_EARLY && !may_skip_auth(s) &&
+           is_outdated_revoke(s, r, arena);
 }
 
 const char *doubt_about(struct state *s, const struct raft_request *r, struct arena *arena)
@@ -141,5 +168,8 @@ const char *doubt_about(struct state *s, const struct raft_request *r, struct ar
         return doubt_alarm(s, request_decode(r, arena));
     if (r->field == RAFT_REQUEST_AUTH_ROLE_GRANT_PERMISSION)
         return doubt_grant(s, request_decode(r, arena));
-    return r->field == RAFT_REQUEST_LEASE_REVOKE ? doubt_revoke(s, r, arena) : NULL;
+    if (is_outdated_revoke(s, r, arena) && state_etcd_flags(s)->releases != RELEASE_LATE)
+        return "revokes a lease as root with an old auth revision, which only some etcd releases "
+               "accept";
+    return NULL;
 }

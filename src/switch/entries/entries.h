@@ -18,6 +18,9 @@ bool entries_is_read(uint32_t field);
 MUST_USE enum rc entries_from_etcd(struct state *s, const struct raftpb_entry *e,
                                    struct arena *arena, struct slice *command, struct err *err);
 
+/* Report the X-Server-Version of a peer that runs etcd. It decides one otherwise uncertain case. */
+void entries_note_release(struct state *s, struct slice version);
+
 /* The allowlist: return the error for a command that must not enter etcd's log, or ETCD_OK. */
 enum etcd_error entries_check_proposal(struct state *s, struct slice command);
 /* Return the type and data of the entry for a command that entries_check_proposal has allowed. */

@@ -150,6 +150,10 @@ static enum rc from_write(struct translation *t, struct raft_request *r)
     enum rc rc = denied ? emit(t, r, NULL) : entry_check(t->command, LEVEL_BASE, t->err);
     if (rc != RC_OK)
         return rc;
+    if (only_etcd_rejects(t->state, r, t->arena)) {
+        t->command = (struct slice){0};
+        return RC_OK;
+    }
     const char *doubt = doubt_about(t->state, r, t->arena);
     if (doubt)
         return unsure(t, doubt);

@@ -1,6 +1,7 @@
 /* Requests to a peer: the choice of the URL, etcd's headers, and the timeout. No request is ever
  * sent twice. */
 #include "db/member/address.h"
+#include "switch/entries/entries.h"
 #include "switch/transport/inner.h"
 
 #include <inttypes.h>
@@ -64,6 +65,8 @@ static void on_response(struct fetch_pool_call *fetch, const struct http_respons
     /* A proxy or another program on the peer's port must not stop this member. */
     c->from_cluster = slice_is(http_request_header(&head, HEADER_CLUSTER), t->cluster_text);
     c->from_moat = http_request_header(&head, HEADER_MOAT).p;
+    if (c->from_cluster && !c->from_moat && uses_etcd_protocol(t))
+        entries_note_release(t->state, http_request_header(&head, "x-server-version"));
     c->status = r->status;
     if (c->from_cluster && (r->status == 403 || r->status == 410))
         t->opt.on_removed(t->opt.arg);

@@ -221,6 +221,27 @@ static void test_changed_permissions_cannot_make_a_proposal_uncertain(void **unu
     COMMITS(own[2], ETCD_OK);
 }
 
+static void test_the_peers_release_decides_an_outdated_revocation(void **unused)
+{
+    static const char *const releases[] = {"3.4.26", "3.4.27", "3.5.9", "3.5.10"};
+    (void)unused;
+    for (size_t i = 0; i < ARRAY_LEN(releases); i++) {
+        begin(i < 2 ? 4 : 5);
+        struct slice revoke = REQUEST("root", LEASE_REVOKE, lease_revoke, 1);
+        struct slice second = REQUEST("root", LEASE_REVOKE, lease_revoke, 2);
+        users_role(&l, "root", "other");
+        grant(1);
+        grant(2);
+        COMMITS(TXN("root", PUT(S("a"), .lease = 1), PUT(S("b"), .lease = 2)), ETCD_OK);
+        entries_note_release(l.state, (struct slice){0});
+        entries_note_release(l.state, slice_str(releases[i]));
+        COMMITS(revoke, ETCD_OK);
+        assert_int_equal(leases_count(state_leases(l.state)), 2 - i % 2);
+        entries_note_release(l.state, slice_str(releases[i ^ 1]));
+        COMMITS(second, UNSURE);
+    }
+}
+
 static void test_an_alarm_is_uncertain_only_where_releases_differ(void **unused)
 {
     (void)unused;
@@ -403,6 +424,7 @@ int main(void)
         cmocka_unit_test(test_membership_is_replayed_from_an_empty_list),
         cmocka_unit_test(test_a_compaction_cannot_make_a_proposal_uncertain),
         cmocka_unit_test(test_changed_permissions_cannot_make_a_proposal_uncertain),
+        cmocka_unit_test(test_the_peers_release_decides_an_outdated_revocation),
         cmocka_unit_test(test_an_alarm_is_uncertain_only_where_releases_differ),
         cmocka_unit_test(test_uncertain_permissions_are_not_proposed),
         cmocka_unit_test(test_passwords_are_hashed_and_never_weakened),
