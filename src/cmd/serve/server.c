@@ -3,7 +3,6 @@
 #include "etcd/conf/options.h"
 #include "etcd/conf/source.h"
 #include "proxy/v2/run.h"
-#include "server/datadir/convert.h"
 #include "server/run/pki_dir.h"
 #include "server/run/server.h"
 #include "setup/node/image.h"
@@ -103,9 +102,6 @@ static int serve(struct cli *cli, bool proxy)
         bool etcds = switch_dir_kind(conf.data_dir, conf.wal_dir) != SWITCH_DIR_NONE;
         logger_failure(&log, etcds ? LOG_ERROR : LOG_FATAL, sentence);
         fprintf(stderr, "moat: %s\n", sentence);
-        if (rc == RC_FOREIGN && !proxy)
-            convert_advise(&conf, &text);
-        cli_print(&text, stderr);
     }
     conf_fini(&conf);
     return rc != RC_OK;

@@ -2,7 +2,6 @@
 
 #include "core/base/mem.h"
 #include "core/os/disk.h"
-#include "core/text/shell_quote.h"
 #include "server/datadir/layout.h"
 
 #include <errno.h>
@@ -18,27 +17,6 @@
 static const char *const made[] = {
     "moat", "member/moat", "member/snap/wal", DB, "member/snap", "member/wal", "member", "",
 };
-
-void convert_advise(const struct conf *conf, struct buf *out)
-{
-    const char *data_dir = conf->data_dir;
-    AUTO(mem_free_at) char *dir = layout_is_convertible(data_dir) ? realpath(data_dir, NULL) : NULL;
-    if (!dir)
-        return;
-    AUTO(mem_free_at) char *db = mem_printf("%s/" DB, dir);
-    AUTO(mem_free_at) char *db_word = shell_word(db);
-    AUTO(mem_free_at) char *dir_word = shell_word(dir);
-    AUTO(mem_free_at) char *wal = *conf->wal_dir ? realpath(conf->wal_dir, NULL) : NULL;
-    AUTO(mem_free_at) char *wal_word = wal ? shell_word(wal) : NULL;
-    buf_printf(
-        out,
-        "If etcd ran on this directory in a cluster, do not convert it: stop all members, and "
-        "restore the same snapshot on each. A single etcd must have stopped cleanly.\n"
-        "To convert the data directory, run this command. It keeps etcd's files in %s/.\n"
-        "  moat import --snapshot %s --skip-hash-check --data-dir %s%s%s\n"
-        "Then start the server with --initial-cluster naming all members.\n",
-        CONVERT_BACKUP, db_word, dir_word, wal ? " --wal-dir " : "", wal ? wal_word : "");
-}
 
 bool convert_applies(const char *data_dir, const char *snapshot)
 {

@@ -10,10 +10,6 @@
 
 #define CONVERT_BACKUP "etcd-backup"
 
-/* If the data directory can be converted, append human-readable instructions, including the command
- * to run. */
-void convert_advise(const struct conf *conf, struct buf *out);
-
 /* Return true if `snapshot` is the path of etcd's database inside data_dir, so that a restore means
  * an in-place conversion. */
 bool convert_applies(const char *data_dir, const char *snapshot);

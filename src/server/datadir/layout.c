@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "db/lmdb/dbfile.h"
+#include "switch/datadir/datadir.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -104,16 +105,22 @@ static bool moat_has_data(const char *data_dir)
             has_suffix_in(data_dir, "moat/wal", ".seg"));
 }
 
-static enum rc refuse_etcd(const char *data_dir, struct err *err)
+static enum rc refuse_etcd(const char *data_dir, enum switch_dir_kind kind, struct err *err)
 {
     if (moat_has_data(data_dir))
         return err_set(err, RC_FOREIGN,
                        "%s contains both moat's data (moat/) and etcd's data (member/). Move away "
                        "the one that you do not want, or use another --data-dir",
                        data_dir);
+    if (kind == SWITCH_DIR_ETCD)
+        return err_set(err, RC_FOREIGN,
+                       "%s is an etcd data directory (it has member/): to switch it to moat, run "
+                       "`moat server --switch-from-etcd` with etcd's flags, or use another "
+                       "--data-dir",
+                       data_dir);
     return err_set(err, RC_FOREIGN,
-                   "%s is an etcd data directory (it has member/), which moat cannot open "
-                   "directly: convert it, or use another --data-dir",
+                   "%s is an etcd data directory, but member/ is incomplete or also has moat's "
+                   "files: move member/ away, or use another --data-dir",
                    data_dir);
 }
 
@@ -126,8 +133,14 @@ enum rc layout_find(const char *data_dir, const char *wal_dir, enum layout *out,
         *out = LAYOUT_MOAT;
     else
         *out = has(data_dir, "member") || has(data_dir, "moat") ? LAYOUT_ETCD : LAYOUT_NONE;
+    enum switch_dir_kind kind = switch_dir_kind(data_dir, wal_dir);
+    if (kind == SWITCH_DIR_LOCKED)
+        return err_set(err, RC_FOREIGN,
+                       "the switch from etcd is not finished in %s: run moat on all members until "
+                       "this one logs switch.finished",
+                       data_dir);
     if (member_is_etcds(data_dir))
-        return refuse_etcd(data_dir, err);
+        return refuse_etcd(data_dir, kind, err);
     if (member_has_data && moat_has_data(data_dir))
         return err_set(err, RC_FOREIGN,
                        "%s has two sets of data, one in moat/ and one in member/. Move away the "

@@ -18,8 +18,8 @@ enum layout {
 };
 
 /* Detect the layout without changing anything. wal_dir is "" if the WAL is in the data directory.
- * Returns RC_FOREIGN if etcd has written into DATA/member, or if both layouts hold data. *out is
- * set even after a failure. */
+ * Returns RC_FOREIGN if etcd has written into DATA/member, during a switch, or if both layouts hold
+ * data. *out is set even after a failure. */
 MUST_USE enum rc layout_find(const char *data_dir, const char *wal_dir, enum layout *out,
                              struct err *err);
 

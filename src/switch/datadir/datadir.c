@@ -60,7 +60,7 @@ static enum rc read_files(struct switch_dir *d, struct err *err)
     struct etcd_source *s = &d->source;
     /* A process that was killed during the lock-out may not have made it durable. */
     enum rc rc = d->locked ? disk_sync_dir(s->env->disk, s->paths.snap, err)
-                           : switch_check_leftovers(&s->paths, err);
+                           : switch_check_backup(&s->paths, err);
     if (rc == RC_OK)
         rc = etcd_wal_open(s->env, s->paths.wal, &s->wal, err);
     return rc == RC_OK ? switch_cache_check(d, err) : rc;

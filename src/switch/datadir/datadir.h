@@ -9,7 +9,7 @@
 #include "switch/wal/wal.h"
 
 enum switch_dir_kind {
-    SWITCH_DIR_NONE,  /* empty, or only moat's data */
+    SWITCH_DIR_NONE,  /* empty, or with moat's own data */
     SWITCH_DIR_ETCD,  /* etcd can start on it */
     SWITCH_DIR_LOCKED /* only moat can, and the clean-up is not complete */
 };

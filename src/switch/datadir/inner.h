@@ -14,7 +14,7 @@
 
 /* docs/internals/formats/datadir.md describes these files. */
 struct switch_paths {
-    const char *member, *snap, *db, *wal, *moat_db;
+    const char *member, *snap, *db, *wal;
     const char *work, *cache, *kept_db, *finished;
     const char *backup, *backup_snap, *backup_wal;
 };
@@ -106,7 +106,7 @@ void etcd_source_fini(struct etcd_source *s);
 
 /* inspect.c */
 MUST_USE enum rc switch_check_source(const struct etcd_source *s, bool holds, struct err *err);
-MUST_USE enum rc switch_check_leftovers(const struct switch_paths *p, struct err *err);
+MUST_USE enum rc switch_check_backup(const struct switch_paths *p, struct err *err);
 
 /* cache.c */
 /* Set d->current, and check that the database can be built otherwise. */

@@ -95,7 +95,7 @@ enum rc switch_check_source(const struct etcd_source *s, bool holds, struct err 
     return rc == RC_OK ? check_room(s, err) : rc;
 }
 
-enum rc switch_check_leftovers(const struct switch_paths *p, struct err *err)
+enum rc switch_check_backup(const struct switch_paths *p, struct err *err)
 {
     const char *backup = switch_path_exists(p->backup) ? p->backup : p->backup_wal;
     if (switch_path_exists(backup))
@@ -103,12 +103,6 @@ enum rc switch_check_leftovers(const struct switch_paths *p, struct err *err)
                        "%s already exists, and the switch needs that name for etcd's files; move "
                        "it away",
                        backup);
-    bool has_database = switch_path_exists(p->moat_db) && !os_disk_is_same_file(p->moat_db, p->db);
-    if (has_database || switch_has_file(p->wal, ".seg"))
-        return err_set(err, RC_FOREIGN,
-                       "the data directory contains both moat's data (%s%s) and etcd's data (%s); "
-                       "move away the one that you do not want",
-                       has_database ? p->moat_db : p->wal, has_database ? "" : "/*.seg", p->member);
     return RC_OK;
 }
 
@@ -140,7 +134,7 @@ static void describe(struct etcd_source *s, struct switch_inspection *out)
                                       .has_v2_users = has_v2(s, "/2/")};
     memcpy(out->members, s->committed.v, sizeof(s->committed.v));
     if (switch_check_source(s, false, &out->refusal) == RC_OK)
-        out->refusal.rc = switch_check_leftovers(&s->paths, &out->refusal);
+        out->refusal.rc = switch_check_backup(&s->paths, &out->refusal);
     out->arena = s->arena;
     s->arena = (struct arena){0};
 }

@@ -56,7 +56,7 @@ static enum rc replace_database(struct switch_dir *d, struct storage *storage, s
 {
     struct disk *disk = d->opt.env->disk;
     const struct switch_paths *p = &d->source.paths;
-    enum rc rc = switch_check_leftovers(p, err);
+    enum rc rc = switch_check_backup(p, err);
     if (rc == RC_OK)
         rc = switch_keep_database(d, err);
     if (rc == RC_OK)

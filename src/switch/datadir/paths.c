@@ -27,7 +27,6 @@ struct switch_paths switch_paths(const char *data_dir, const char *wal_dir, stru
     p.snap = arena_printf(arena, "%s/snap", p.member);
     p.db = arena_printf(arena, "%s/db", p.snap);
     p.wal = *wal_dir ? arena_printf(arena, "%s", wal_dir) : arena_printf(arena, "%s/wal", p.member);
-    p.moat_db = arena_printf(arena, "%s/moat/db", data_dir);
     p.work = arena_printf(arena, "%s/moat-switch", p.member);
     p.cache = arena_printf(arena, "%s/db", p.work);
     p.kept_db = arena_printf(arena, "%s/etcd.db", p.work);
@@ -72,17 +71,26 @@ bool switch_has_file(const char *dir, const char *suffix)
     return switch_list(&disk, dir, suffix, &names, NULL) == RC_OK && names.n > 0;
 }
 
+static bool is_other_file(const char *path, const char *other)
+{
+    return switch_path_exists(path) && !os_disk_is_same_file(path, other);
+}
+
 enum switch_dir_kind switch_dir_kind(const char *data_dir, const char *wal_dir)
 {
     AUTO(arena_fini) struct arena arena = {0};
     const struct switch_paths p = switch_paths(data_dir, wal_dir, &arena);
     AUTO(fd_close_at) int fd = open(p.db, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     uint32_t magic = 0;
-    if (pread(fd, &magic, sizeof(magic), BBOLT_PAGE_HEADER) > 0 && magic == BBOLT_MAGIC)
-        return SWITCH_DIR_ETCD;
-    /* Beside a database of moat, a cache is only left from an abandoned switch. */
-    bool has_cache = switch_path_exists(p.cache) && !os_disk_is_same_file(p.cache, p.db);
-    if ((fd >= 0 && dbfile_is_ours(fd)) || switch_has_file(p.wal, ".seg"))
-        return switch_path_exists(p.work) && !has_cache ? SWITCH_DIR_LOCKED : SWITCH_DIR_NONE;
-    return switch_has_file(p.wal, ".wal") ? SWITCH_DIR_ETCD : SWITCH_DIR_NONE;
+    bool is_bbolt = pread(fd, &magic, sizeof(magic), BBOLT_PAGE_HEADER) > 0 && magic == BBOLT_MAGIC;
+    if ((fd >= 0 && !is_bbolt && dbfile_is_ours(fd)) || switch_has_file(p.wal, ".seg")) {
+        /* Beside moat's data, a cache is left from an abandoned switch. */
+        bool locked = !is_bbolt && switch_path_exists(p.work) && !is_other_file(p.cache, p.db);
+        return locked ? SWITCH_DIR_LOCKED : SWITCH_DIR_NONE;
+    }
+    if (is_other_file(arena_printf(&arena, "%s/moat/db", data_dir), p.db) ||
+        switch_has_file(arena_printf(&arena, "%s/moat/wal", data_dir), ".seg"))
+        return SWITCH_DIR_NONE;
+    bool has_wal = switch_path_exists(p.member) && switch_has_file(p.wal, ".wal");
+    return is_bbolt || has_wal ? SWITCH_DIR_ETCD : SWITCH_DIR_NONE;
 }
