@@ -2,8 +2,9 @@
 
 import functools
 import glob
+import shutil
 
-from harness import MOAT, LeftOut, run, without_sanitizers
+from harness import MOAT, LeftOut, run, same, without_sanitizers
 
 
 @functools.cache
@@ -16,6 +17,16 @@ def needs_preload():
     if is_static():
         raise LeftOut("the static program cannot preload a library; make test runs these tests")
     return True
+
+
+def environment(library, source):
+    """Build a library from C source, and return the variables that load it."""
+    needs_preload()
+    if not shutil.which("cc"):
+        raise LeftOut("there is no C compiler")
+    status, _, said = run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-"], input=source)
+    same(status, 0, said.decode())
+    return {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
 
 
 def faketime_library(name="libfaketime"):

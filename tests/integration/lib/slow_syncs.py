@@ -1,9 +1,6 @@
 """A library for LD_PRELOAD that delays moat's syncs, as a disk does that other programs keep busy."""
 
-import shutil
-
-from harness import LeftOut, run, same
-from preload import needs_preload
+import preload
 
 SOURCE = b"""
 #define _GNU_SOURCE
@@ -36,10 +33,4 @@ int fdatasync(int fd)
 
 def environment(directory):
     """Build the library in that directory, and return the variables that load it."""
-    needs_preload()
-    if not shutil.which("cc"):
-        raise LeftOut("there is no C compiler")
-    library = directory + "/slow-syncs.so"
-    status, _, said = run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-"], input=SOURCE)
-    same(status, 0, said.decode())
-    return {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+    return preload.environment(directory + "/slow-syncs.so", SOURCE)

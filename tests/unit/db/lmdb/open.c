@@ -4,6 +4,7 @@
 #include "core/base/cc.h"
 #include "core/base/mem.h"
 #include "core/base/wr.h"
+#include "db/lmdb/impl.h"
 #include "db/lmdb/row.h"
 
 #include <fcntl.h>
@@ -485,11 +486,26 @@ static void failures_while_opening_leave_nothing_open(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, place_setup, place_teardown)
 
+static void a_renamed_database_is_reopened_under_its_new_name(void **state)
+{
+    struct place *p = *state;
+    char former[sizeof(p->path)];
+    place_reopen(p);
+    put(p, "k", "v");
+    memcpy(former, p->path, sizeof(former));
+    p->path[strlen(p->path) - 1]++;
+    assert_int_equal(rename(former, p->path), 0);
+    store_renamed(p->s, p->path);
+    assert_int_equal(store_reopen(CONTAINER_OF(p->s, struct store, storage), NULL), RC_OK);
+    holds(p, TABLE_META, "k", "v");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(it_makes_a_private_file_and_finds_it_again),
         TEST(a_missing_directory_is_named),
+        TEST(a_renamed_database_is_reopened_under_its_new_name),
         TEST(it_stays_its_owners_whoever_opens_it),
         TEST(what_nobody_served_belongs_to_who_comes_first),
         TEST(a_newer_format_is_left_alone),

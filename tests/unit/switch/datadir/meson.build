@@ -1,0 +1,4 @@
+test(folder / 'datadir',
+  executable('test_datadir', 'datadir.c',
+    dependencies: [folders[folder], folders['net/io'], sim_etcd_wal, cmocka]),
+  timeout: 300, kwargs: tap)
