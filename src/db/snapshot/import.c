@@ -358,7 +358,7 @@ enum rc snapshot_import(const struct bbolt *file, const struct import_options *o
     if (rc == RC_OK && (rc = storage_sync(to)) != RC_OK)
         err_set(err, rc, "cannot sync the database: %s; check the disk and its free space",
                 rc_text(rc));
-    if (rc == RC_OK)
+    if (rc == RC_OK && !opt->skips_check)
         rc = try_restore(im, env, err);
     if (rc == RC_OK)
         *out = im->result;

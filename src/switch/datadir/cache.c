@@ -91,7 +91,8 @@ static enum rc store_position(const struct switch_dir *d, struct storage *storag
 static enum rc import(struct switch_dir *d, const char *path, struct err *err)
 {
     const struct etcd_source *s = &d->source;
-    const struct import_options import = {.arg = d, .progress = on_progress, .omits_moat = true};
+    const struct import_options import = {
+        .arg = d, .progress = on_progress, .omits_moat = true, .skips_check = true};
     const struct store_options options = {.path = path,
                                           .quota_bytes = d->opt.quota_bytes,
                                           .cluster_id = etcd_wal_owner(s->wal).cluster,
@@ -103,7 +104,6 @@ static enum rc import(struct switch_dir *d, const char *path, struct err *err)
     enum rc rc = store_open(&options, &storage, err);
     if (rc != RC_OK)
         return rc;
-    store_on_row(storage, d->opt.yield, d->opt.arg);
     rc = snapshot_import(&s->db.file, &import, s->env, storage, &result, &why);
     if (rc == RC_OK)
         rc = store_position(d, storage);
