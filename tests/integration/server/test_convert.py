@@ -1,7 +1,6 @@
-"""A data directory of the real etcd's: the command that moat prints converts it."""
+"""A data directory of the real etcd's: moat import converts it in place."""
 
 import os
-import re
 from concurrent.futures import ThreadPoolExecutor
 
 from etcd import ENVIRONMENT, Ctl, Etcd, ctl_versions
@@ -10,15 +9,12 @@ from harness import (MOAT, check, free_port, has, optional, peer, plain_environm
 from member_dir import contents, etcd, fill, has_layout, shell, snapshot, stored, succeeds
 
 
-def paste(server, status=0):
-    """Run the command that a refused start prints, as an operator would; return what it said."""
-    (line,) = re.findall(r"^ *(moat import .*)$", server.refused(), re.M)
-    check(server.log().index("stopped cleanly") < server.log().index(line), "the conditions must come first")
-    programs = server.scratch.sub("bin")
-    os.makedirs(programs, exist_ok=True)
-    succeeds("ln", "-sf", MOAT, programs + "/moat")
-    environment = {**plain_environment(), **server.environment, "PATH": programs + ":/usr/bin:/bin"}
-    found, _, said = run(["sh", "-c", line], env=environment, cwd="/")
+def convert(server, status=0):
+    """Import etcd's database in place, and return what the command said."""
+    wal_dir = server.flags[:2] if server.flags[:1] == ["--wal-dir"] else []
+    command = [MOAT, "import", "--snapshot", server.data + "/member/snap/db", "--skip-hash-check",
+               "--data-dir", server.data, *wal_dir]
+    found, _, said = run(command, env={**plain_environment(), **server.environment})
     same(found, status, said.decode())
     return said.decode()
 
@@ -30,21 +26,21 @@ def restore(scratch, version, data):
     return etcd(scratch, data=data)
 
 
-@test("the printed command converts what etcd's own snapshot restore has made")
+@test("moat import converts what etcd's own snapshot restore has made")
 def restored(scratch):
     for version in ctl_versions():
         server = restore(scratch, version, f"it's $HOME {version}")
         if optional(root_or_leave_out):
             shell(server, "chown -R 1234:1234 .")
         original = contents(server.data)
-        has(paste(server), "etcd-backup")
+        has(convert(server), "etcd-backup")
         same(contents(server.data + "/etcd-backup"), original)
         has_layout(server.data)
         same(os.stat(server.data + "/member/snap/db").st_uid, os.stat(server.data).st_uid)
         same(stored(server), b"v", version)
 
 
-@test("the printed command converts the directory of a real etcd, once that has stopped")
+@test("moat import converts the directory of a real etcd, once that has stopped")
 def used(scratch):
     for version in ctl_versions():
         real = Etcd(scratch, version, version, f"http://127.0.0.1:{free_port()}")
@@ -53,10 +49,10 @@ def used(scratch):
         real.start()
         Ctl(real.url)("put", "k", "v")
         server = etcd(scratch, *real.flags, data=version)
-        has(paste(server, status=1), "etcd is running")
+        has(convert(server, status=1), "etcd is running")
         real.process.terminate()
         real.process.wait()
-        paste(server)
+        convert(server)
         same(stored(server), b"v", version)
         real.flags = [flag + "/etcd-backup" * flag.endswith("/wal") for flag in real.flags]
         real.data += "/etcd-backup"
@@ -86,15 +82,14 @@ def running_cluster(scratch):
         tls = ["--peer-auto-tls"] if scheme == "https" else []
         first, second, _ = half_stopped(scratch, version, scheme, tls)
         before = contents(first.data)
-        has(paste(etcd(scratch, data="a"), status=1), f"etcd is running at {second.peer_url}")
+        has(convert(etcd(scratch, data="a"), status=1), f"etcd is running at {second.peer_url}")
         same(contents(first.data), before)
         second.kill()
         servers = [etcd(scratch, "--name", name, "--listen-peer-urls", real.peer_url, *tls,
                         "--initial-advertise-peer-urls", real.peer_url, data=name)
                    for name, real in zip("ab", (first, second))]
-        os.truncate(servers[0].log_path, 0)
         for server in servers:
-            paste(server)
+            convert(server)
             server.start()
         for server in servers:
             server.stop()
@@ -116,13 +111,13 @@ def one_member(scratch):
     same(stored(server), b"v")
 
 
-@test("the printed command also works in the environment that configures the server")
+@test("moat import also works in the environment that configures the server")
 def in_container(scratch):
     server = restore(scratch, "3.4", "data")
     words = [word for word in server.command() if word not in ("--data-dir", server.data)]
     server.command = lambda: words
     server.environment = {"ETCD_DATA_DIR": server.data}
-    paste(server)
+    convert(server)
     same(stored(server), b"v")
 
 
@@ -164,16 +159,16 @@ def failed(scratch):
                            ("rmdir etcd-backup; truncate -s 9000 member/snap/db", "member/snap/db")):
         shell(server, script)
         before = contents(server.data)
-        has(paste(server, status=1), reason)
+        has(convert(server, status=1), reason)
         same(contents(server.data), before)
 
 
-@test("etcd's member beside moat's data is refused, and no conversion is offered")
+@test("etcd's member beside moat's data is refused, and no switch is offered")
 def beside(scratch):
     fill(scratch.server())
     shell(restore(scratch, "3.4", "other"), "mv member ../data/")
     server = etcd(scratch)
     before = contents(server.data)
     has(server.sentence(), "both moat's data", "member/")
-    check("moat import" not in server.log(), server.log())
+    check("--switch-from-etcd" not in server.log(), server.log())
     same(contents(server.data), before)

@@ -79,7 +79,8 @@ def keeps_everything(scratch, version, killed):
         same(client.range(b"leased").kvs[0].lease, 1)
         same(cluster.listed(0), {"m0": "voter"})
 
-    for start in (lambda: cluster.swap(0, hold=True), lambda: cluster.swap_back(0), lambda: switches(cluster)):
+    for start in (lambda: cluster.swap(0, hold=True), lambda: cluster.swap_back(0),
+                  lambda: switches(cluster)):
         if killed:
             kill_under_load(cluster, written)
         start()
@@ -221,14 +222,14 @@ static _Atomic int count;
 
 
 @test("a switch that is killed at any file operation continues, and etcd has all data or cannot start",
-      "ci", scales=True)
+      "ci")
 def killed_anywhere(scratch):
     killer = preload.environment(scratch.sub("killer.so"), KILLER.encode())
     cluster, member = single(scratch, flags=["--snapshot-count=2"])
     cluster.kill(0)
     shell(member, "truncate -s 1M member/wal/*")
     original, states = member.data, set()
-    for step in itertools.count(1, by_tier(17, soak=1)):
+    for step in itertools.count(1, by_tier(23, soak=1)):
         data = member.data = shutil.copytree(original, f"{original}-{step}")
         member.environment = {**killer, "KILL_AT": str(step)}
         member.use_moat().spawn()

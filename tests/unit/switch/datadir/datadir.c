@@ -414,7 +414,8 @@ static bool take_over(bool *locked)
     if (!*locked || disk_open(t.env.disk, WAL "/1.seg", DISK_CREATE, &segment, NULL) != RC_OK)
         return false;
     file_close(segment);
-    return disk_sync_dir(t.env.disk, WAL, NULL) == RC_OK && switch_dir_clean_up(t.dir, NULL) == RC_OK;
+    return disk_sync_dir(t.env.disk, WAL, NULL) == RC_OK &&
+           switch_dir_clean_up(t.dir, NULL) == RC_OK;
 }
 
 static void check_backup(uint64_t index)
@@ -467,16 +468,16 @@ static void test_a_power_loss_at_each_operation_of_the_takeover_loses_no_file(vo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-cmocka_unit_test(test_the_members_are_those_at_the_index_of_the_database),
-cmocka_unit_test(test_a_database_may_be_ahead_of_the_commit_index_but_not_of_the_log),
-cmocka_unit_test(test_the_cluster_version_must_be_supported_and_stable),
-cmocka_unit_test(test_entries_after_the_database_can_cause_a_refusal),
-cmocka_unit_test(test_a_file_system_without_hard_links_is_refused),
-cmocka_unit_test(test_a_leaders_snapshot_or_damage_rebuilds_the_cache_but_no_checkpoint),
-cmocka_unit_test(test_a_snapshot_with_a_truncated_or_missing_file_is_refused),
-cmocka_unit_test(test_the_open_database_works_and_stays_locked_after_the_lock_out),
-cmocka_unit_test(test_a_crash_at_each_operation_of_the_import_is_harmless),
-cmocka_unit_test(test_a_power_loss_at_each_operation_of_the_takeover_loses_no_file),
+        cmocka_unit_test(test_the_members_are_those_at_the_index_of_the_database),
+        cmocka_unit_test(test_a_database_may_be_ahead_of_the_commit_index_but_not_of_the_log),
+        cmocka_unit_test(test_the_cluster_version_must_be_supported_and_stable),
+        cmocka_unit_test(test_entries_after_the_database_can_cause_a_refusal),
+        cmocka_unit_test(test_a_file_system_without_hard_links_is_refused),
+        cmocka_unit_test(test_a_leaders_snapshot_or_damage_rebuilds_the_cache_but_no_checkpoint),
+        cmocka_unit_test(test_a_snapshot_with_a_truncated_or_missing_file_is_refused),
+        cmocka_unit_test(test_the_open_database_works_and_stays_locked_after_the_lock_out),
+        cmocka_unit_test(test_a_crash_at_each_operation_of_the_import_is_harmless),
+        cmocka_unit_test(test_a_power_loss_at_each_operation_of_the_takeover_loses_no_file),
     };
     char dir[] = "/tmp/moat-switch-XXXXXX";
     struct log quiet = {.level = LOG_FATAL};
