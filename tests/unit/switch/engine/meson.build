@@ -1,3 +1,3 @@
 test(folder / 'report',
-  executable('test_report', 'decode.c', dependencies: [folders['switch/raftpb'], cmocka]),
+  executable('test_report', 'report.c', dependencies: [folders['switch/engine'], cmocka]),
   kwargs: tap)
