@@ -1,6 +1,7 @@
 #!/bin/sh
 # The job "etcd": the packages on a machine with Debian's etcd. tests/dist/packages also runs it for rpm.
 format=deb
+howto=docs/howto/migrate-from-etcd.md
 refusal="refusing to start an empty store in place of etcd: etcd has data in /var/lib/etcd/default"
 
 job()
@@ -14,6 +15,14 @@ job()
     check "$format: with etcd's data, the service starts, and the masked etcd does not" migrated
     check "$format: moat-etcd installs once etcd is removed, and etcd's data remains" replaced_etcd
     check "$format: an upgrade does not mistake the running service for etcd" own_port
+    remove_machines
+    create a
+    check "$format: the how-to swaps etcd.service for moat, and moat.service stays off" swapped
+    check "$format: upgrades of etcd's and moat's packages keep moat in etcd's place" still_swapped
+    check "$format: while the takeover is held, etcd comes back with moat's writes" swapped_back
+    check "$format: without the hold, moat takes over, and serves after a reboot" taken_over
+    check "$format: after the takeover, etcd does not start, and moat starts again" locked_out
+    [ $format != deb ] || check "deb: moat-etcd upgrades from, and downgrades to, a version without diversions" earlier
 }
 
 # add PACKAGE - install or upgrade to a package in /opt of the machine a.
@@ -53,10 +62,14 @@ beside()
 keeps_etcd()
 {
     before=$(pid a etcd)
-    says "would replace the etcd server" add moat-etcd
+    if [ $format = deb ]; then
+        says "going back needs a snapshot" add moat-etcd
+        online a apt-get -qq -y remove moat-etcd
+    else
+        says "would replace the etcd server" add moat-etcd
+    fi
     [ "$(pid a etcd)" = "$before" ]
     not on a test -L /usr/bin/etcd
-    install a etcd-client # as the message advises
     on a systemctl restart etcd
     has_greeting
 }
@@ -96,7 +109,7 @@ deliberate()
 migrated()
 {
     on a cp /lib/systemd/system/etcd.service /etc/systemd/system
-    sed -n '/ UNIT=/p; /"systemctl disable --now etcd/,/mask etcd"/p' docs/howto/migrate-from-etcd.md |
+    sed -n '/ UNIT=/p; /"systemctl disable --now etcd/,/mask etcd"/p' $howto |
         sed 's/ssh [^ ]*/sh -c/' | on a sh -e
     on a mv /var/lib/moat/moat /var/lib/moat/moat.old
     on a moat import --snapshot /root/etcd.db --data-dir /var/lib/moat
@@ -135,4 +148,93 @@ own_port()
     esac
     on a systemctl is-enabled moat
     has_greeting
+}
+
+runs_moat()
+{
+    on a test "/proc/$(pid a etcd)/exe" -ef /usr/bin/moat
+}
+
+swap()
+{
+    case $format in
+    deb) online a env -C /opt sh -ec "$(example "### Debian packages" $howto | sed 's/_\*//g')" ;;
+    rpm) example "### rpm or tarball" $howto | on a sh -e ;;
+    esac
+    runs_moat
+    has_greeting
+}
+
+swap_back()
+{
+    case $format in
+    deb) online a sh -ec "$(example "To go back before the takeover:" $howto)" ;;
+    rpm) on a sh -ec 'rm /etc/systemd/system/etcd.service.d/moat.conf; systemctl daemon-reload; systemctl restart etcd' ;;
+    esac
+}
+
+swapped()
+{
+    echo 'APT::Get::Assume-Yes "true";' | on a tee /etc/apt/apt.conf.d/yes
+    install a etcd-server etcd-client
+    on a etcdctl put greeting hello
+    add moat
+    says "can be switched" on a sh -ec "$(example "## Prepare" $howto)"
+    echo MOAT_HOLD_TAKEOVER=true | on a tee -a /etc/default/etcd
+    swap
+    on a sh -ec "$(example "## Swap each member" $howto)"
+    [ "$(on a systemctl show -P TimeoutStartUSec etcd)" = infinity ]
+    on a etcdctl put writer moat
+    is_down
+}
+
+still_swapped()
+{
+    [ $format != deb ] || on a dpkg --install /opt/moat-etcd.deb /opt/moat.deb
+    install a --reinstall etcd-server etcd-client
+    runs_moat
+    has_greeting
+    is_down
+}
+
+swapped_back()
+{
+    swap_back
+    not runs_moat
+    not says /usr/bin on a dpkg --verify etcd-server etcd-client
+    not says moat on a dpkg-divert --list
+    says moat on a etcdctl get writer
+}
+
+taken_over()
+{
+    on a sed -i /MOAT_HOLD_TAKEOVER/d /etc/default/etcd
+    swap
+    soon says switch.finished on a journalctl -u etcd
+    on a rm -r /var/lib/etcd/default/etcd-backup
+    shut_down a
+    switch_on a
+    has_greeting
+    is_down
+    not says error: on a moat doctor
+}
+
+locked_out()
+{
+    not swap_back
+    not on a systemctl start moat
+    swap
+}
+
+# Version 0.3.0 had the same links, but no scripts, and replaced etcd's packages.
+earlier()
+{
+    online a apt-get -qq remove etcd-server etcd-client
+    on a sh -ec 'cd /opt; dpkg-deb -R moat-etcd.deb old; rm old/DEBIAN/p*
+        sed -i "s/^Version: .*/Version: 0.3.0-1/" old/DEBIAN/control; dpkg-deb -b old; dpkg --install old.deb'
+    not says moat on a dpkg-divert --list
+    add moat-etcd
+    on a test /usr/bin/etcd -ef /usr/bin/moat
+    online a apt-get -qq remove moat-etcd
+    [ -z "$(on a find /usr/bin -name 'etcd*')" ]
 }

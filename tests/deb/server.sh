@@ -123,7 +123,7 @@ reload()
 names()
 {
     install a /opt/moat-etcd.deb
-    not on a test -e /usr/share/doc/etcd-client
+    on a etcdctl.distrib version
     install a /opt/moat-cfssl.deb
     for name in etcd etcdctl etcdutl etcd-ca cfssl cfssljson; do
         [ "$(on a readlink -f "/usr/bin/$name")" = /usr/bin/moat ]

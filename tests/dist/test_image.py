@@ -10,6 +10,7 @@ from pathlib import Path
 
 from containers import ADDRESS
 from harness import WAIT_S, LeftOut, check, has, optional, peer, run, same, test, wait_for
+from howto import blocks
 from previous_release import LATEST, PREVIOUS, require
 
 VERSION = re.search(r"^  version: '(.*)',", Path("meson.build").read_text("utf-8"), re.M)[1]
@@ -204,26 +205,33 @@ localStorageCapacityIsolation: false
 """
 
 
-@test("a kubelet runs kubeadm's manifest, whose three probes succeed, and restarts it with its data")
+@test("the how-to switches kubeadm's etcd, the three probes succeed, and a restart keeps the data")
 def kubeadm(host):
     if host.run("command -v kubeadm")[0]:
         raise LeftOut("needs kubeadm and the kubelet; install micromamba")
+    peer("etcd-3.7/etcd")  # etcd 3.4 lacks some of the manifest's flags
     ctr = "ctr --namespace k8s.io"
     host.sh("tar -cC /usr/bin catatonit | "
             """docker import --change 'CMD ["/catatonit", "-P"]' - localhost/pause:1""")
-    host.sh(f"docker save localhost/pause:1 | {ctr} images import -; {ctr} images import {ARCHIVES[ETCD]}")
+    for image in ("localhost/pause:1", real_etcd(host)):
+        host.sh(f"docker save {image} | {ctr} images import -")
     host.write("kubeadm.yaml", KUBEADM + host.sh("kubeadm version -o short"))
     for phase in ("certs all", "etcd local"):
         host.sh(f"kubeadm init phase {phase} --config kubeadm.yaml")
+    manifest = "/etc/kubernetes/manifests/etcd.yaml"
+    host.sh(f"grep {ETCD} {manifest}; sed -i 's|{ETCD}|{real_etcd(host)}|' {manifest}")
     host.write("kubelet.yaml", KUBELET)
     ctl = (f"{real_etcd(host)}/usr/bin/etcdctl --endpoints https://{ADDRESS}:2379 "
            "--cacert /etc/kubernetes/pki/etcd/ca.crt --cert /etc/kubernetes/pki/apiserver-etcd-client.crt "
            "--key /etc/kubernetes/pki/apiserver-etcd-client.key")
     pid = host.daemon("kubelet --config kubelet.yaml -v 3")
     try:
+        host.soon(f"{ctl} put k v")
+        host.sh(blocks("docs/howto/migrate-from-etcd.md", "kubeadm")[0].text)
+        host.soon("grep switch.finished /var/log/pods/*/etcd/0.log")
+        pod = host.sh("grep -l switch.finished /var/log/pods/*/etcd/0.log").split("_")[-1].split("/")[0]
         for probe in ("Startup", "Liveness", "Readiness"):
-            host.soon(f"grep 'Probe succeeded.*{probe}' kubelet.log")
-        host.sh(f"{ctl} put k v")
+            host.soon(f"grep 'Probe succeeded.*{probe}.*{pod}' kubelet.log")
         host.sh(f"{ctr} tasks kill --signal KILL $({ctr} containers list -q 'image==\"{ETCD}\"')")
         host.soon("grep 'ready to serve' /var/log/pods/*/etcd/1.log")
         same(host.sh(f"{ctl} get k"), "k\nv")
@@ -282,21 +290,21 @@ def same_settings(host):
 # ---- Volumes with etcd's data ----
 
 
-@test("etcd's data and WAL directories are refused unchanged, and the printed command converts them")
+@test("only the image etcd switches etcd's volumes, and etcd's image can return until the takeover")
 def etcds_volume(host):
     options = "-v data:/d -v wal:/w -e ETCD_DATA_DIR=/d -e ETCD_WAL_DIR=/w/wal"
     fill(host.start(f"{options} {real_etcd(host)}"))
     before = host.contents("data"), host.contents("wal")
-    said = host.refused(f"{options} {ETCD}")
-    has(said, "/d is an etcd data directory")
     has(host.refused(f"-v wal:/w -e ETCD_WAL_DIR=/w/wal {ETCD}"), "is an etcd WAL file")
     for words in (options, "-v data:/var/lib/moat"):
         has(host.refused(f"{words} {MOAT}"), "may have etcd's data", "--user")
         has(host.refused(f"--user 0 {words} {MOAT}"), "is an etcd data directory")
     same((host.contents("data"), host.contents("wal")), before)
+    expect_value(host.start(f"{options} -e MOAT_HOLD_TAKEOVER=true {ETCD}"))
     expect_value(host.start(f"{options} {real_etcd(host)}"))
-    (command,) = re.findall(r"^  (.*moat import .*)", said, re.M)
-    host.once(f"{options} {ETCD} {command}")
+    server = host.start(f"{options} {ETCD}")
+    server.logs("switch.finished")
+    expect_value(server)
     expect_value(host.start(f"{options} {ETCD}"))
 
 

@@ -102,7 +102,12 @@ done
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
 
 %pre etcd
-%include debian/moat-etcd.preinst
+# rpm has no diversions, so an overwritten etcd could not be put back.
+if [ -e /usr/bin/etcd ] && [ "$(basename "$(readlink -f /usr/bin/etcd)")" != moat ]; then
+    echo "moat-etcd was not installed, because it would replace the etcd server /usr/bin/etcd." >&2
+    echo "Switch without this package: see /usr/share/doc/moat/docs/howto/migrate-from-etcd.md." >&2
+    exit 1
+fi
 
 %files -f %{_topdir}/moat.files
 

@@ -176,8 +176,10 @@ def upgrade(scratch):
 
 
 ETCD_YAML = """name: {0}
-data-dir: /var/lib/etcd/data
+data-dir: /var/lib/etcd/default
 enable-v2: true
+heartbeat-interval: 50
+election-timeout: 500
 listen-client-urls: https://0.0.0.0:2379
 advertise-client-urls: https://{0}:2379
 listen-peer-urls: https://0.0.0.0:2380
@@ -192,54 +194,78 @@ initial-cluster-state: new
 """ for kind in ("client", "peer"))
 
 
+# Stand-ins for Debian's packages and etcd.service. tests/deb/etcd.sh uses the real ones.
+ETCD_HOST = f"""
+apt() {{ if [ $1 = install ]; then ln -sf moat /run/host/etcd; else ln -sf {PEERS}/etcd-3.4/etcd /run/host; fi; }}
+systemctl() {{
+    command systemctl stop etcd
+    /run/host/etcd --config-file /etc/etcd/etcd.yaml &>>/var/log/$(hostname).journal &
+    echo $! >/run/host/etcd.pid
+}}
+export ETCDCTL_ENDPOINTS=https://$(hostname):2379
+export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=root.pem ETCDCTL_KEY=root-key.pem
+"""
+
+
 def etcd_cluster(site):
-    """etcd 3.4 with mutual TLS, a v3 key and a v2 key."""
+    """etcd 3.4 with mutual TLS and a key. Return a shell on each host."""
     site.shell.sh("moat pki init; moat pki issue root --profile client; cp pki/ca.pem .\n"
                   "cp pki/issued/root/cert.pem root.pem; cp pki/issued/root/key.pem root-key.pem")
     for number, host in enumerate(MEMBERS, 1):
         site.shell.sh(f"moat pki issue {host} --profile peer --host {host},10.0.0.{number}")
         site.lab.write(f"pki/issued/{host}/etcd.yaml", ETCD_YAML.format(host))
         site.shell.sh(f"scp pki/issued/{host}/* root@{host}:/etc/etcd/")
-    site.on(MEMBERS, f"chown -R moat: /etc/etcd; {PEERS}/etcd-3.4/etcd --config-file /etc/etcd/etcd.yaml "
-                     ">/var/log/$(hostname).journal 2>&1 & echo $! >/run/host/etcd.pid")
-    site.shell.run(blocks(MIGRATE, "Replace etcd on the same hosts")[0])
-    site.shell.sh("until moat ctl endpoint health; do sleep 0.1; done; moat ctl put greeting hello\n"
-                  "curl -sSf --cacert ca.pem --cert root.pem --key root-key.pem -XPUT -d value=two "
-                  "https://etcd-1:2379/v2/keys/old")
+    for host in site.names:
+        site.shell.sh(f"scp ca.pem root.pem root-key.pem root@{host}:")
+    shells = [Shell(site.lab, command=f"ssh root@{host} bash") for host in MEMBERS]
+    for shell in shells:
+        shell.sh(ETCD_HOST + "apt remove moat-etcd; systemctl restart etcd")
+    shells[0].sh("until moat ctl put greeting hello; do sleep 0.1; done")
+    return shells
 
 
-def copy_running_etcd(site):
-    site.shell.sh("scp ca.pem root.pem root-key.pem root@new:")
-    site.on(["new"], f"systemctl start moat; ln -s {PEERS}/etcd-3.7/etcdutl /run/host/")
-    reader = Shell(site.lab, command="ssh root@new bash")
-    variables, start, finish, verify = blocks(MIGRATE, "Copy a running etcd to a new host")
-    reader.run(variables)
-    reader.run(start)
-    reader.sh("until test -e /var/lib/moat/moat/db; do kill -0 $IMPORT; sleep 0.1; done")
-    site.shell.sh("moat ctl put last write")
-    reader.run(finish)
-    reader.run(verify)
-    same(reader.sh("moat ctl get last"), "last\nwrite\n")
-    reader.follow(MIGRATE, "Copy v2 keys")
-    has(reader.sh("curl -sSf $TARGET/v2/keys/old"), '"value":"two"')
-    reader.follow(MIGRATE, "Go back to etcd")
-    reader.sh(f"systemctl stop moat; {PEERS}/etcd-3.7/etcd --data-dir /var/lib/etcd/restored &>etcd.log &")
-    reader.sh("until moat ctl endpoint health; do kill -0 $!; sleep 0.1; done")
-    same(reader.sh("moat ctl get last"), "last\nwrite\n")
-
-
-@test("migrate-from-etcd: etcd's data moves to a new host and back, and moat replaces etcd in place")
-def migrate(scratch):
+@test("migrate-from-etcd: a member is swapped and put back, the cluster switches, and etcd restores it",
+      tier="ci")
+def switch(scratch):
     peer("etcd-3.4/etcd")
     peer("etcd-3.7/etcdutl")
+    site = Site(scratch, *MEMBERS)
+    first, *others = etcd_cluster(site)
+    wait_for(lambda: all("capabilities for version 3.4" in site.log(h) for h in MEMBERS), 30, "the version")
+    swap, back = blocks(MIGRATE, "Debian packages")
+    first.follow(MIGRATE, "Prepare")
+    for shell, step in ((first, swap), (first, back), *((each, swap) for each in (*others, first))):
+        shell.run(step)
+        if step is swap:
+            shell.follow(MIGRATE, "Swap each member")
+        shell.sh("until moat ctl put last $(hostname); do sleep 0.1; done")
+    wait_for(lambda: all("switch.finished" in site.log(host) for host in MEMBERS), 30, "the takeover")
+    first.sh(f"ln -s {PEERS}/etcd-3.7/etcdutl /run/host/")
+    first.follow(MIGRATE, "Go back to etcd")
+    first.sh("command systemctl stop etcd; unset ${!ETCDCTL_*}\n"
+             f"{PEERS}/etcd-3.7/etcd --data-dir /var/lib/etcd/restored &>etcd.log &")
+    first.sh("until moat ctl endpoint health; do kill -0 $!; sleep 0.1; done")
+    same(first.sh("moat ctl get --prefix ''").split(), ["greeting", "hello", "last", "etcd-1"])
+
+
+@test("migrate-from-etcd: an import copies v3 and v2 keys, and its last step finds a forgotten writer")
+def migrate(scratch):
+    peer("etcd-3.4/etcd")
     site = Site(scratch, *MEMBERS, "new")
-    etcd_cluster(site)
-    copy_running_etcd(site)
-    stop, copy = blocks(MIGRATE, "Replace etcd on the same hosts")[2:4]
-    has(site.shell.fails(f"ETCD_YAML=/missing\n{stop.text}"), "/missing")
-    has(site.shell.sh(f"(ETCD_YAML=/missing\n{copy.text})"), "/missing")
-    site.on(MEMBERS, "test -e /run/host/etcd.pid && grep listen-client-urls /etc/moat/moat.yaml")
-    Shell(site.lab).follow(MIGRATE, "Replace etcd on the same hosts")
-    site.on(MEMBERS, "test -e /run/host/moat.pid -a -e /run/host/moat.enabled -a ! -e /run/host/etcd.pid")
-    same([value(site, host, "greeting") for host in MEMBERS], ["hello"] * 3)
-    same(voters(site), list(MEMBERS))
+    client, _, third = etcd_cluster(site)
+    client.sh("curl -sSf --cacert ca.pem --cert root.pem --key root-key.pem -XPUT -d value=two "
+              "https://etcd-1:2379/v2/keys/old")
+    site.on(["new"], "systemctl start moat")
+    reader = Shell(site.lab, command="ssh root@new bash")
+    start, finish, copy_v2, mask, compare = blocks(MIGRATE, "Import instead")
+    reader.run(start)
+    reader.sh("until test -e /var/lib/moat/moat/db; do kill -0 $IMPORT; sleep 0.1; done")
+    third.sh("moat ctl put last write")
+    reader.run(finish)
+    reader.run(copy_v2)
+    site.on(["etcd-3"], "systemctl stop etcd")
+    client.sh("until moat ctl put forgotten write; do sleep 0.1; done")
+    reader.run(mask)
+    has(reader.run(compare), "etcd-1: NOT COPIED", "etcd-3: copied")
+    same(reader.sh("moat ctl get last"), "last\nwrite\n")
+    has(reader.sh("curl -sSf http://localhost:2379/v2/keys/old"), '"value":"two"')
