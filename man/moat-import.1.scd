@@ -14,6 +14,9 @@ moat-import - create a data directory from etcd's data
 moat. Give *moat import* the *moat-server*(8) flags with which you will start the server. With *--data-dir*, they override *ETCD\_* variables. A damaged
 snapshot is rejected. Except with *--v2*, the data directory must not already contain moat's data.
 
+All founding members must import the same file, and none may start empty. The first start determines the membership.
+With *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery token, imported data starts as a single member.
+
 # OPTIONS
 
 *--snapshot* _FILE_
@@ -22,7 +25,8 @@ snapshot is rejected. Except with *--v2*, the data directory must not already co
 *--skip-hash-check*
 	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With
 	*--data-dir* _DIR_, etcd's data directory is converted in place, and etcd's files are kept in
-	_DIR_/etcd-backup.
+	_DIR_/etcd-backup. The import, like *snapshot restore*, refuses if etcd has v2 data, or its WAL is unreadable or has later
+	writes. To accept that loss, import a copy of the file.
 
 *--bump-revision* _N_ *--mark-compacted*
 	Increase the revision by _N_, and compact earlier revisions.

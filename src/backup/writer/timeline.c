@@ -13,6 +13,9 @@
 #define ANCHOR_REVISIONS 128
 #define ANCHOR_BYTES     (512u << 10)
 
+/* A restore raises the term by twice this much (IMPORT_TERM_STEP in db/snapshot/import.h). */
+#define TERM_JUMP 500000u
+
 static bool same_digest(const uint8_t *a, const uint8_t *b)
 {
     return memcmp(a, b, BACKUP_DIGEST_LEN) == 0;
@@ -82,6 +85,11 @@ bool writer_timeline_check(struct writer *w, const struct pb_response_header *h,
     else if (backup_origin_is_loss(&t->origin) && w->members.restored_revisions > 0)
         writer_timeline_end(w, BACKUP_CAUSE_DIVERGED,
                             "the cluster was restored after it had lost its data");
+    else if (t->term != 0 && h->raft_term > t->term + TERM_JUMP)
+        writer_timeline_end(w, BACKUP_CAUSE_DIVERGED,
+                            "the cluster's Raft term jumped from %" PRIu64 " to %" PRIu64
+                            ", as it does when the cluster is restored",
+                            t->term, h->raft_term);
     else if (h->raft_term != 0)
         t->term = h->raft_term;
     return t->open;

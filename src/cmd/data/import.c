@@ -47,10 +47,12 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
                           struct import_result *out, struct err *err)
 {
     struct conf conf = {0};
+    AUTO(buf_fini) struct buf warnings = {0};
     bool talk = isatty(STDERR_FILENO);
     enum rc rc = load_conf(argc, argv, &conf, err);
     if (talk)
         opt->import.progress = show_progress;
+    opt->warnings = &warnings;
     bool converts = rc == RC_OK && opt->may_convert && convert_applies(conf.data_dir, opt->path);
     if (converts)
         rc = etcd_peers_check_stopped(opt->path, err);
@@ -62,6 +64,9 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
         import_print_data_dir(&conf);
     if (rc == RC_OK && converts)
         fprintf(stderr, "etcd's files are kept in %s/" CONVERT_BACKUP "\n", conf.data_dir);
+    if (rc == RC_OK && warnings.n > 0)
+        fwrite(warnings.p, 1, warnings.n, stderr);
+    opt->warnings = NULL;
     conf_fini(&conf);
     return rc;
 }

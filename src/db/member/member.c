@@ -10,6 +10,7 @@
 #include "db/state/entry.h"
 #include "db/state/lessor.h"
 #include "db/state/members.h"
+#include "db/state/meta.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -483,7 +484,8 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         m->conflict = conflict_new(m, restored.restored, stop_for);
         m->consensus = make_consensus(m);
         if (!delegate_begin(m, &restored))
-            rc = member_open_log(m, &restored, 0, err);
+            rc = member_open_log(m, &restored, restored.restored ? meta_first_term(m->storage) : 0,
+                                 err);
     }
     buf_fini(&restored.conf);
     if (member_damage(m))

@@ -110,7 +110,7 @@ struct consensus_snapshot {
     bool restored;
     /* The database is a snapshot from the leader, so the local log may end before index. */
     bool installed;
-    uint64_t term_min; /* with `installed`: the lowest term in which the member may start */
+    uint64_t term_min; /* if restored or installed: the lowest term in which the member may start */
 };
 
 struct consensus *consensus_new(const struct consensus_options *opt);

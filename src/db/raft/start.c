@@ -66,6 +66,17 @@ static enum rc add_second(struct consensus *q, uint64_t term)
     return wal_sync(q->wal);
 }
 
+/* Only the current term rises. The first two entries keep term 2, so that they are the same on
+ * members that an earlier release has restored. */
+static enum rc raise_term(struct consensus *q, uint64_t term, struct wal_hard_state *hard)
+{
+    if (term <= hard->term)
+        return RC_OK;
+    *hard = (struct wal_hard_state){.term = term};
+    wal_set_hard_state(q->wal, *hard);
+    return wal_sync(q->wal);
+}
+
 /* Every member has the first two entries. */
 static void commit_bootstrap_entries(const struct consensus *q,
                                      struct consensus_snapshot *committed)
@@ -278,6 +289,8 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
         rc = bootstrap(q, snap->restored, &hard);
     if (rc == RC_OK)
         rc = add_second(q, hard.term);
+    if (rc == RC_OK && snap->restored)
+        rc = raise_term(q, snap->term_min, &hard);
     membership_read(q, snap, &m);
     if (rc == RC_OK && q->opt.alone && !m.alone) {
         rc = membership_force(q, &hard);

@@ -28,6 +28,7 @@ struct import {
     size_t bytes;   /* of the batch */
     uint64_t total; /* of all */
     int64_t swept;
+    uint64_t term;
     bool has_limits;
     bool compacts; /* only the key rows in `live` are imported */
     struct map live;
@@ -209,6 +210,10 @@ static bool import_meta(void *arg, struct slice key, struct slice value)
     bool swept = slice_eq(key, SLICE_LIT(META_SWEPT));
     struct revision rev = {0};
     bool tombstone;
+    if (slice_is(key, "term")) {
+        im->term = value.n == 8 ? load_u64_big(value.p) : 0;
+        return im->term <= INT64_MAX / 2 || damaged(im, "the Raft term is invalid");
+    }
     /* Of its log and its version. */
     if (!swept && !slice_eq(key, SLICE_LIT(META_COMPACTED)))
         return true;
@@ -308,14 +313,16 @@ static bool import_marks(struct import *im)
         r->revision += (int64_t)im->opt->bump_revision;
         r->compacted = r->revision;
     }
-    uint8_t *p = keep(im, 48);
+    uint8_t *p = keep(im, 56);
     memset(p, 0, 24);
     store_u64(p + 24, (uint64_t)r->revision);
     store_u64(p + 32, (uint64_t)r->compacted);
     store_u64(p + 40, (uint64_t)im->swept);
+    store_u64(p + 48, im->term + IMPORT_TERM_STEP);
     return add(im, TABLE_META, SLICE_LIT(META_REVISION), slice_of(p + 24, 8)) &&
            add(im, TABLE_META, SLICE_LIT(META_COMPACTED), slice_of(p + 32, 8)) &&
            add(im, TABLE_META, SLICE_LIT(META_SWEPT), slice_of(p + 40, 8)) &&
+           add(im, TABLE_META, SLICE_LIT(META_FIRST_TERM), slice_of(p + 48, 8)) &&
            add(im, TABLE_META, SLICE_LIT(META_CONF), (struct slice){0}) &&
            add(im, TABLE_META, SLICE_LIT(META_APPLIED), slice_of(p, 24)) && commit(im);
 }

@@ -14,6 +14,9 @@
 
 #define IMPORT_BATCH_OPS   10000u
 #define IMPORT_BATCH_BYTES (16u << 20)
+/* A server starts this far above the snapshot's Raft term, because clients such as Patroni reject a
+ * lower term. Elections may have followed the snapshot, and etcd 3.4 stores no term in it. */
+#define IMPORT_TERM_STEP 1000000u
 
 /* Rows of the bucket `key` that are not in the snapshot file. */
 struct import_keys {

@@ -78,6 +78,12 @@ static void add(struct kv_flush *f, const char *key, struct slice value)
                .table = TABLE_META, .change = STORAGE_PUT, .key = slice_str(key), .value = value});
 }
 
+uint64_t meta_first_term(struct storage *storage)
+{
+    int64_t term = 0;
+    return load_i64(storage, META_FIRST_TERM, &term) == RC_OK ? (uint64_t)term : 0;
+}
+
 void meta_store(const struct meta *m, struct kv_flush *flush, struct buf *space)
 {
     buf_clear(space);

@@ -15,6 +15,8 @@
 #define META_SWEPT         "finishedCompactRev"
 #define META_AUTH_ENABLED  "authEnabled"  /* u64, 0 or 1 */
 #define META_AUTH_REVISION "authRevision" /* u64 */
+/* u64: the Raft term in which a server starts on restored data. */
+#define META_FIRST_TERM "firstTerm"
 /* This key exists, with an empty value, while `moat import --from` is in progress. */
 #define META_FOLLOWING "following"
 /* This key exists, with an empty value, in a database that was received from the leader as a
@@ -50,6 +52,9 @@ struct meta {
 /* Read the metadata from the database. A new database yields etcd's initial values: revision 1,
  * never compacted. */
 MUST_USE enum rc meta_load(struct storage *storage, struct meta *out, struct err *err);
+
+/* Return the value of META_FIRST_TERM, or 0. */
+uint64_t meta_first_term(struct storage *storage);
 
 /* Append the operations that store m to flush. Their values are kept in `space`, which must not
  * change until the batch is committed. */

@@ -11,11 +11,33 @@
 
 #define SECTOR      512 /* a database is a multiple of this; the rest is the digest */
 #define SHA256_SIZE 32
+#define CONFIRM_NS  UINT64_C(3000000000)
 
 void client_snapshot_fini(struct client_snapshot *s)
 {
     buf_fini(&s->version);
     buf_fini(&s->why);
+}
+
+bool client_snapshot_await_current(struct client_snapshot *s)
+{
+    const struct pb_status_request ask = {0};
+    const struct pb_member_list_request members = {.linearizable = true};
+    const struct pb_range_request range = {.key = SLICE_LIT("\0"), .count_only = true};
+    struct pb_status_response status;
+    struct calls *c = s->calls;
+    uint64_t now = blocking_now_ns();
+    /* Leave most of the time for the download, which works without a quorum. */
+    uint64_t share = s->deadline_ns > now ? (s->deadline_ns - now) / 4 : 0;
+    uint64_t end = now + (share < CONFIRM_NS ? share : CONFIRM_NS);
+    struct client_request r = {METHOD_STATUS, &ask, end};
+    if (calls_run_until(c, &r, &c->arena, &status) != RC_OK || status.leader == 0)
+        return false;
+    /* The user may have no right to read keys, but etcd 3.4 has no linearizable member list. */
+    r = slice_has_prefix(status.version, SLICE_LIT("3.4."))
+            ? (struct client_request){METHOD_RANGE, &range, end}
+            : (struct client_request){METHOD_MEMBER_LIST, &members, end};
+    return calls_run_until(c, &r, &c->arena, NULL) == RC_OK;
 }
 
 /* The system's reason between head and tail. */

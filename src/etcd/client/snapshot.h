@@ -19,6 +19,10 @@ struct client_snapshot { /* Set the first five fields, and leave the rest zero. 
 };
 void client_snapshot_fini(struct client_snapshot *s);
 
+/* Wait briefly until the member has every acknowledged write. Returns false if the member cannot
+ * confirm that, because it has no leader or lags. Call this before the download. */
+bool client_snapshot_await_current(struct client_snapshot *s);
+
 /* Write the snapshot to a descriptor. Both functions block. */
 MUST_USE enum rc client_snapshot_receive(struct client_snapshot *s, int fd);
 /* Write the snapshot to PATH.part, and rename that file once it is complete and synced to disk. */

@@ -65,6 +65,7 @@ static enum rc import_and_exchange(const struct conf *conf, const struct restore
     beside.data_dir = work;
     beside.wal_dir = no_wal_dir;
     as_etcd.as_etcd = true;
+    as_etcd.etcd_wal_dir = conf->wal_dir;
     enum rc rc = restore_snapshot(&beside, &as_etcd, out, err);
     if (rc == RC_OK)
         rc = copy_owner(original, work, err);

@@ -2,6 +2,7 @@ lib = static_library(folder.underscorify(), files(
   'bootstrap.c',
   'convert.c',
   'datadir.c',
+  'etcd_source.c',
   'facts.c',
   'identity.c',
   'ids.c',

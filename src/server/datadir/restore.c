@@ -13,6 +13,7 @@
 #include "net/io/loop.h"
 #include "server/datadir/bootstrap.h"
 #include "server/datadir/datadir.h"
+#include "server/datadir/etcd_source.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/salvage.h"
 
@@ -343,6 +344,8 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
         rc = datadir_find_as(conf->data_dir, conf->wal_dir, opt->as_etcd, &f.dir, err);
         if (rc == RC_OK)
             rc = check_empty(conf, &f.dir, f.env->disk, err);
+        if (rc == RC_OK && !own)
+            rc = etcd_source_check(f.env, opt, &f.file, err);
         if (rc == RC_OK)
             rc = datadir_make(&f.dir, f.env->disk, err);
         if (rc == RC_OK && own)

@@ -74,12 +74,16 @@ static enum rc copy_snapshot(struct live *v, struct import_result *out)
                        rc_text(rc_of_errno(errno)));
     unlink(path);
     AUTO(mem_free_at) char *nameless = mem_printf("/proc/self/fd/%d", fd);
+    AUTO(buf_fini) struct buf warnings = {0};
+    const struct restore_options restore = {.path = nameless, .warnings = &warnings};
     enum rc rc = receive(v, fd);
     if (rc == RC_OK)
-        rc = restore_snapshot(v->conf, &(struct restore_options){.path = nameless}, out, v->err);
+        rc = restore_snapshot(v->conf, &restore, out, v->err);
     close(fd);
     if (rc == RC_OK && v->talk)
         fprintf(stderr, "\r%40s\r", "");
+    if (rc == RC_OK && warnings.n > 0)
+        fwrite(warnings.p, 1, warnings.n, stderr);
     return rc;
 }
 

@@ -14,7 +14,8 @@ import watching
 from backup_faults import in_mock, put_all, replace, started
 from backuplab import Backup, contents, restored
 from cluster import Cluster
-from harness import Client, check, free_port, has, run, same, test
+from harness import MOAT, Client, check, free_port, has, run, same, test
+from member_dir import snapshot, succeeds
 
 ALL_AWAY = buckets.error(503, "SlowDown", "Please reduce your request rate.")
 
@@ -44,7 +45,7 @@ def _(scratch):
     same(len(backup.timelines()), 4)
 
 
-@test("another cluster, or a Raft term that went back, gets a new timeline")
+@test("another cluster, or a Raft term that went back or jumped, gets a new timeline")
 def _(scratch):
     server, client = started(scratch)
     client.put(b"k0", b"same")
@@ -54,10 +55,16 @@ def _(scratch):
     backup.once()
     replace(server, [b"same"])
     has(backup.once(), "Raft term went back")
+    server.stop()
+    saved = snapshot(server)
+    succeeds("rm", "-r", server.data)
+    succeeds(MOAT, "import", "--snapshot", saved, "--data-dir", server.data)
+    server.start()
+    has(backup.once(), "Raft term jumped")
     other = scratch.server("--initial-cluster-token", "other", data="other")
     other.start()
     has(backup.once("--endpoints", other.url), "the cluster ID changed")
-    same(len(backup.timelines()), 3)
+    same(len(backup.timelines()), 4)
 
 
 @test("a cluster that was restored from the backup with a bumped revision gets a new timeline and no gap")

@@ -10,11 +10,14 @@ static void serve(struct peer_call *call, const struct peer_request *request)
 {
     static unsigned asked;
     static uint8_t blob[512 + 32];
+    if (!strstr(request->path, "Snapshot")) {
+        peer_end(call, GRPC_UNIMPLEMENTED, "");
+        return;
+    }
     bool whole = asked++ > 0;
     const struct pb_snapshot_response r = {.header = &lab_header,
                                            .version = SLICE_INIT("3.7.1"),
                                            .blob = slice_of(blob, whole ? sizeof(blob) : 100)};
-    (void)request;
     peer_reply(call, &wire_snapshot_response, &r);
     peer_end(call, GRPC_OK, "");
 }
@@ -26,7 +29,8 @@ static void only_whole_files_are_kept(void **state)
         {{"snapshot", "save", FILE_NAME}, 5, NULL, "sha256 checksum not found [bytes: 100]\n"},
         {{"snapshot", "save", FILE_NAME},
          0,
-         "Snapshot saved at " FILE_NAME "\nServer version 3.7.1\n"},
+         "Snapshot saved at " FILE_NAME "\nServer version 3.7.1\n",
+         "may lack recent writes"},
         {{"snapshot", "save", "/proc/nonexistent/x"},
          5,
          NULL,

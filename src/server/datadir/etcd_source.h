@@ -1,0 +1,14 @@
+/* etcd_source - keeps an import of etcd's database file from losing data silently.
+ *
+ * etcd acknowledges a write before its database has it, and never stores v2 data there. */
+#ifndef MOAT_SERVER_DATADIR_ETCD_SOURCE_H
+#define MOAT_SERVER_DATADIR_ETCD_SOURCE_H
+
+#include "server/datadir/restore.h"
+
+/* Fail if opt->path, opened as `file`, is in an etcd data directory whose other files have more
+ * data or cannot be read. Append what cannot be checked to opt->warnings. */
+MUST_USE enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
+                                   const struct restore_file *file, struct err *err);
+
+#endif
