@@ -214,6 +214,7 @@ enum rc switching_start(struct server *s, struct err *err)
                                                 .port = &w->port,
                                                 .engine = w->engine,
                                                 .member = s->member,
+                                                .storage = s->storage,
                                                 .tls = s->peer_transport.tls,
                                                 .tls_only = conf_peers_need_certificates(s->conf),
                                                 .snap_dir = s->dir.root,

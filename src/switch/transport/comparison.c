@@ -16,14 +16,16 @@
 #define POLL_MS        200u /* also the time that etcd gets to reach the goal */
 #define ANSWER_MS      120000u
 #define MISMATCHES_MAX 2u
+#define LARGE_BYTES    (64u << 20) /* a database that etcd needs a noticeable time to hash */
 
 struct comparison {
     struct rafthttp *transport;
     struct timer timer;
     struct backoff backoff;
     uint64_t verified;
-    uint64_t goal;         /* the applied index to verify, or 0 */
-    int64_t goal_revision; /* the revision at that index */
+    uint64_t goal;           /* the applied index to verify, or 0 */
+    int64_t goal_revision;   /* the revision at that index */
+    uint64_t spare_until_ns; /* see spares_leader */
     size_t attempts;
     unsigned mismatches; /* since the last match */
     uint64_t other;      /* the etcd member */
@@ -108,16 +110,29 @@ static void on_answer(struct call *call, const char *failure, struct slice respo
     member_read(c->transport->opt.member, &c->read);
 }
 
-/* etcd applies no writes while it hashes, so the first attempt spares the leader. */
+/* etcd applies no writes while it hashes. A rolling swap replaces the leader within the first
+ * interval, and the takeover then compares all members, so the leader need not stall. */
+static bool spares_leader(const struct comparison *c)
+{
+    struct storage_stats stats;
+    if (env_now_ns(c->transport->env) >= c->spare_until_ns)
+        return false;
+    storage_stats(c->transport->opt.storage, &stats);
+    return stats.used_bytes > LARGE_BYTES;
+}
+
+/* The first attempt prefers a follower. */
 static struct peer *choose_peer(struct comparison *c)
 {
     const struct rafthttp *t = c->transport;
-    uint64_t spared = c->backoff.last_ms ? 0 : consensus_leader(member_consensus(t->opt.member));
+    uint64_t leader = consensus_leader(member_consensus(t->opt.member));
     struct peer *chosen = NULL;
     c->attempts++;
     for (size_t i = 0; i < t->n; i++) {
         struct peer *p = t->peers[(c->attempts + i) % t->n];
-        if (p->connected && !p->runs_moat && (!chosen || chosen->id == spared))
+        if (!p->connected || p->runs_moat || (p->id == leader && spares_leader(c)))
+            continue;
+        if (!chosen || (chosen->id == leader && c->backoff.last_ms == 0))
             chosen = p;
     }
     return chosen;
@@ -148,6 +163,7 @@ struct comparison *comparison_new(struct rafthttp *t)
                              .call = {.done = on_answer, .silent_ms = ANSWER_MS},
                              .read.done = on_caught_up,
                              .ours.done = on_hashed};
+    c->spare_until_ns = env_now_ns(t->env) + INTERVAL_MS * (uint64_t)NS_PER_MS;
     list_init(&c->ours.link);
     start_timer_ms(t, &c->timer, POLL_MS);
     return c;
@@ -172,6 +188,8 @@ uint64_t rafthttp_verified(const struct rafthttp *t)
 void rafthttp_verify(struct rafthttp *t, uint64_t index)
 {
     struct comparison *c = t->comparison;
+    if (index > c->verified)
+        c->spare_until_ns = 0;
     if (index > c->verified && c->goal == 0 &&
         c->timer.due_ns > env_now_ns(t->env) + POLL_MS * (uint64_t)NS_PER_MS)
         start_timer_ms(t, &c->timer, 0);

@@ -27,6 +27,7 @@ struct rafthttp_options {
     struct rafthttp_port *port;
     struct switch_engine *engine;
     struct member *member;
+    struct storage *storage;
     struct tls *tls;      /* for outgoing connections */
     bool tls_only;        /* peers must present certificates */
     const char *snap_dir; /* member/snap, which receives INDEX.snap.db */

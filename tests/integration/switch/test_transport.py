@@ -306,6 +306,22 @@ def compactions(scratch):
         cluster.members[moat].logs("switch.verified")
 
 
+@test("a newly swapped member does not make the leader hash a large database", tier="soak")
+def large_database(scratch):
+    cluster = Switching(scratch, flags=["--election-timeout=3000"]).start()
+    moat, follower, leader = cluster.leader_last()
+    for _ in range(70):
+        cluster.client(leader).put(b"key", os.urandom(1 << 20))
+    cluster.caught_up(moat, follower)
+    cluster.stop(moat, follower)
+    cluster.swap(moat)
+    cluster.members[moat].logs("peer.unreachable")  # later than a comparison would begin
+    cluster.start_member(follower)
+    cluster.members[moat].logs("switch.verified")
+    same(metric(cluster.members[leader], "etcd_mvcc_hash_rev_duration_seconds_count"), 0)
+    check(metric(cluster.members[follower], "etcd_mvcc_hash_rev_duration_seconds_count") > 0)
+
+
 @test("an empty moat member cannot join before the takeover, and creates no files", tier="ci")
 def joining(scratch):
     cluster = Switching(scratch, size=1).start()
