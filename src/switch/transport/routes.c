@@ -121,7 +121,7 @@ static void check_sender(struct request *r, const struct http_request *head)
         request_refuse(r, 404, "invalid from");
     else if (members_was_removed(state_members(t->state), r->from))
         request_refuse(r, stream ? 410 : 403, "removed member");
-    else if ((stream || to.p) && !slice_is(to, t->self_text))
+    else if ((stream || to.n > 0) && !slice_is(to, t->self_text))
         request_refuse(r, 412, "to field mismatch");
     else
         peer_note_stranger(t, r->from, http_request_header(head, "x-peerurls"));
@@ -143,7 +143,7 @@ static void check_request(struct request *r, const struct http_request *head)
         request_refuse(r, 400, "the peer port does not serve web browsers");
     else if (!slice_is(head->method, r->route->method))
         request_refuse(r, 405, "Method Not Allowed");
-    else if ((cluster.p || r->route->names_sender) && !slice_is(cluster, t->cluster_text))
+    else if ((cluster.n > 0 || r->route->names_sender) && !slice_is(cluster, t->cluster_text))
         request_refuse(r, 412, "cluster ID mismatch");
     else if (r->route->names_sender)
         check_sender(r, head);

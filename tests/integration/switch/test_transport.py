@@ -183,7 +183,7 @@ def membership(scratch, version):
 for function, sentence, tiers in (
         (routes, "a swapped member answers on its peer port as etcd {} did", ("test", "soak", "soak", "ci")),
         (mixed, "moat forwards leases to etcd {}, and neither finds the other's data corrupt",
-         ("test", "soak", "soak", "ci")),
+         ("soak", "soak", "soak", "ci")),
         (membership, "moat follows while etcd {} adds, promotes and moves a member, and exits when removed",
          ("soak", "soak", "ci", "soak"))):
     for minor, tier in enumerate(tiers, 4):
