@@ -389,6 +389,7 @@ static void find_switch(struct arena *arena, struct survey_result *r)
         m->locked = metric_find_count(s->metrics, "moat_switch_locked") > 0;
         m->suspended = s->suspended;
     }
+    seen->blocker = SLICE_LIT("all members must run moat, and none may hold it or be suspended");
     if (!r->switching && seen->switching)
         r->switching = seen;
 }

@@ -26,11 +26,12 @@ void examine_switch(struct exam *e)
         .rule = "when all members run moat, they take over, and etcd cannot be put back"};
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *m = &e->r->members[i];
-        if (m->server && m->server->suspended)
-            rule_report_add(
-                e->report, &suspended, say_place(e, m), m->server->cause,
-                "run etcd on this member until it has caught up and stored a new write, "
-                "then swap it again");
+        if (!m->server || !m->server->suspended)
+            continue;
+        /* The member's message ends with the fix. */
+        const char *fix = e->context->stranger ? NULL : strrchr(m->server->cause, ';');
+        rule_report_add(e->report, &suspended, say_place(e, m), m->server->cause,
+                        fix ? fix + strspn(fix, "; ") : "see docs/howto/migrate-from-etcd.md");
     }
     const struct pb_level_member *last = switch_last_etcd(e->r->switching);
     if (last && e->about & THOROUGH)

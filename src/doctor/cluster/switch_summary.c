@@ -86,8 +86,9 @@ static void add_etcd_members(const struct survey_result *r, struct switch_summar
 static void add_etcd_dir(const struct machine_switch *d, struct switch_summary *out)
 {
     conclude(out, SWITCH_IS_POSSIBLE);
-    add_line(out, "checked: the data in %s, %s member's settings and TLS files", d->data_dir,
-             d->settings_checked ? "and the" : "but not the");
+    if (*d->data_dir)
+        add_line(out, "checked: the data in %s, %s member's settings and TLS files", d->data_dir,
+                 d->settings_checked ? "and the" : "but not the");
     add_obstacle(out, "the settings", d->settings_refusal.text);
     add_obstacle(out, "the data", d->data_refusal.text);
     for (size_t i = 0; i < d->differences.n; i++)

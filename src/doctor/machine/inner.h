@@ -99,6 +99,8 @@ void enrolment_examine(struct scan *s);
 
 /* Add an entry to s->out->switches and return it, or return NULL if etcd has no files there. */
 struct machine_switch *switch_check_dir(struct scan *s, const char *data_dir, const char *wal_dir);
+/* Add an entry for an etcd whose settings moat cannot even read. */
+void switch_check_unreadable(struct scan *s, const struct err *why);
 void switch_check_server(struct scan *s, const struct program *p, const struct conf *conf);
 
 static inline char *finish_text(struct buf *text) /* the caller frees the string */

@@ -42,9 +42,9 @@ struct machine_server {
 
 /* A data directory that etcd uses, or used before a switch to moat. */
 struct machine_switch {
-    char *data_dir;
-    bool locked;   /* the takeover has begun */
-    bool finished; /* etcd's files are in etcd-backup */
+    char *data_dir; /* "" if the settings cannot be read */
+    bool locked;    /* the takeover has begun */
+    bool finished;  /* etcd's files are in etcd-backup */
     /* The other fields are set only before the takeover. */
     uint64_t cluster_id;
     uint64_t member_id;

@@ -131,6 +131,8 @@ static void review_settings(struct scan *s, const struct program *p, const struc
 static void report_unreadable(struct scan *s, const struct program *p, const char *where,
                               enum rc rc, const struct err *why)
 {
+    if (p->origin.real_etcd && !p->origin.env_unknown)
+        switch_check_unreadable(s, why);
     if (p->origin.real_etcd || p->origin.env_unknown)
         rule_report_skipped(s->report, where, "cannot interpret the settings: %s", why->text);
     else if (rc != RC_END) /* the process only prints its help */

@@ -117,6 +117,11 @@ struct machine_switch *switch_check_dir(struct scan *s, const char *data_dir, co
     return out;
 }
 
+void switch_check_unreadable(struct scan *s, const struct err *why)
+{
+    add_switch(s->out, "")->settings_refusal = *why;
+}
+
 void switch_check_server(struct scan *s, const struct program *p, const struct conf *conf)
 {
     AUTO(arena_fini) struct arena paths = {0};

@@ -36,6 +36,28 @@
 #define RETENTION_HOURS_WARN   (10LL * 365 * 24)
 #define REQUEST_BYTES_SENSIBLE 1024
 
+/* Values that some etcd releases accept. Templates of configuration files produce the empty ones.
+ */
+static void accept_etcds_spellings(struct conf_values *values)
+{
+    static const struct {
+        const char *flag, *given, *meant;
+    } spellings[] = {
+        {"auto-compaction-mode", "", "periodic"},
+        {"auto-compaction-retention", "", "0"},
+        {"log-format", "", "json"},
+        {"log-level", "", "info"},
+        {"log-level", "warning", "warn"},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(spellings); i++) {
+        struct conf_value *v = conf_values_at(values, conf_flag_find(slice_str(spellings[i].flag)));
+        if (v->text && strcasecmp(v->text, spellings[i].given) == 0) {
+            free(v->text);
+            v->text = mem_strdup(spellings[i].meant);
+        }
+    }
+}
+
 /* Choices that etcd judges after all flags were read. */
 static enum rc check_choices(const struct conf_values *values, struct err *err)
 {
@@ -479,6 +501,8 @@ static enum rc derive_data_dir(struct conf_values *values, struct conf *conf, st
 
 enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *err)
 {
+    if (values->as_etcd || conf_values_given(values, "switch-from-etcd"))
+        accept_etcds_spellings(values);
     enum rc rc = check_choices(values, err);
     if (rc != RC_OK)
         return rc;

@@ -7,6 +7,7 @@
 #include "db/state/meta.h"
 #include "db/wal/wal.h"
 #include "server/datadir/ids.h"
+#include "switch/datadir/datadir.h"
 #include "wire/etcd.h"
 #include "wire/raft_request.h"
 
@@ -45,7 +46,9 @@ static bool store_is_unwritten(const struct inspection *s, const struct meta *me
 {
     uint8_t self[sizeof(s->member)];
     store_u64_big(self, s->member);
-    bool written = meta->marks.revision > 1 || has_meta(s->storage, META_FOLLOWING);
+    /* A member that was switched from etcd keeps its IDs despite stale flags, as etcd does. */
+    bool written = meta->marks.revision > 1 || has_meta(s->storage, META_FOLLOWING) ||
+                   has_meta(s->storage, META_ETCD_STAMP);
     for (enum table t = 0; t < TABLE_COUNT && !written; t++)
         if (t != TABLE_META)
             written = has_rows(s->storage, t, slice_of(self, t == TABLE_MEMBER ? sizeof(self) : 0));

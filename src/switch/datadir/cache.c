@@ -11,8 +11,6 @@
 #include "db/state/etcd_version.h"
 #include "db/state/meta.h"
 
-#define META_ETCD_STAMP "etcdStamp"
-
 static bool is_current(const struct switch_dir *d, struct storage *storage)
 {
     const struct etcd_wal *wal = d->source.wal;

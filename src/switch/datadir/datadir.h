@@ -8,6 +8,9 @@
 #include "db/mvcc/storage.h"
 #include "switch/wal/wal.h"
 
+/* The key in TABLE_META that identifies the imported database. It remains after the takeover. */
+#define META_ETCD_STAMP "etcdStamp"
+
 enum switch_dir_kind {
     SWITCH_DIR_NONE,  /* empty, or with moat's own data */
     SWITCH_DIR_ETCD,  /* etcd can start on it */

@@ -62,12 +62,22 @@ def settings(scratch):
     machine = etcd_host(scratch)
     machine.sh("openssl req -x509 -newkey rsa:1024 -nodes -subj /CN=a -keyout weak.key -out weak.pem", "ann")
     weak = "--listen-peer-urls https://127.0.0.1:2380 --peer-cert-file weak.pem --peer-key-file weak.key"
+    machine.lab.write("/home/ann/etcd.yml", "metrics: all\nheartbeat-interval: 10\nelection-timeout: 100\n")
     for flags, reason in (("--max-request-bytes 99999999", "max-request-bytes"), (weak, "weak."),
-                          ("--force-new-cluster", "force-new-cluster")):
+                          ("--config-file etcd.yml", "metrics"), ("--force-new-cluster", "force-new-cluster")):
         etcd = machine.serve(f"{ETCD} {flags}")
         verdict(machine, "refused", "obstacle: the settings", reason)
         etcd.kill()
         has(machine.lab.run(f"/run/ca/etcd {flags}", "ann")[2], reason)
+
+
+@test("the settings and data of an etcd in a container are found through its process")
+def container(scratch):
+    machine = etcd_host(scratch)
+    inside = f"ip link set lo up && mount -t tmpfs none /var/lib/etcd && exec {ETCD} --data-dir /var/lib/etcd"
+    machine.serve(f"unshare -mn sh -c 'echo $$ > /run/ca/pid && {inside} --max-wals 9'", "root")
+    said = machine.lab.run("nsenter -n -t $(cat /run/ca/pid) moat doctor", "root")[1]
+    has(said, "can be switched", "/root/var/lib/etcd", "--max-wals has no effect")
 
 
 @test("the hold applies with a configuration file, a stale --discovery is ignored, and etcd-backup is named")
@@ -77,7 +87,8 @@ def single(scratch):
     machine.serve(f"{ETCD} --config-file etcd.yml").logs("enabled capabilities").kill()
     machine.cures("data-dir-etcd", "switch-from-etcd", flags="--config-file etcd.yml")
     server = machine.serve("moat server --config-file etcd.yml", MOAT_HOLD_TAKEOVER="yes")
-    same(set(verdict(machine, "reversible", "holds the takeover")), {"auth-off", "compaction-off"})
+    same(set(verdict(machine, "reversible", "holds the takeover")), {"auth-off", "compaction-off"},
+         str(machine.report["not_checked"]))
     server.kill()
     stale = "/run/ca/etcd --data-dir data --discovery http://127.0.0.1:1/gone"
     machine.serve(stale).logs("switch.finished").kill()
@@ -88,7 +99,7 @@ def single(scratch):
 @test("each step of a switch is reported with or without a login, and the last swap gets a warning")
 def during(scratch):
     cluster = Switching(scratch, auth=True).start()
-    doctor = Doctor(scratch, *cluster.ctl_flags(2))
+    doctor = Doctor(scratch, *cluster.ctl_flags(2, 1, 0))
     anonymous = Doctor(scratch, "--endpoints", cluster.members[2].url)
     level = ("ctl", *cluster.ctl_flags(0), "level")
     says(doctor, "can be switched")
@@ -100,7 +111,7 @@ def during(scratch):
         has(each.finds("switch-last-etcd")["cause"], "m2")
     cluster.swap(2, hold=True)
     for each in (doctor, anonymous):
-        says(each, "m2  runs moat, holds the takeover", "going back to etcd is possible")
+        says(each, "runs moat, holds the takeover", "going back to etcd is possible")
         each.finds()
     wait_for(lambda: "m2  runs moat, holds" in moat(*level), WAIT_S, "the hold")
     check("raise" not in moat(*level))
@@ -123,11 +134,12 @@ def suspended(scratch):
         # etcd releases disagree about a range that ends before its start.
         run([MOAT, "ctl", *cluster.ctl_flags(1), "role", "grant-permission", "r", "read", "b", "a"])
         has(watcher.stdout.read(), "server stopped")
-    reason = json.loads(moat("ctl", "--endpoints", url, "level", "-w", "json"))["suspension"]
+    level = [MOAT, "ctl", "--endpoints", url, "level", "-w", "json"]
+    reason = json.loads(wait_for(lambda: run(level)[1], WAIT_S, "the level"))["suspension"]
     has(json.loads(run(["curl", "-s", url + "/health"])[1])["reason"], reason)
     has(moat("ctl", "--endpoints", url, "put", "a", "1", status=1), reason)
     for i in (0, 1):
         doctor = Doctor(scratch, *cluster.ctl_flags(i))
-        has(doctor.finds("switch-suspended")["cause"], reason)
-        says(doctor, "m0  runs moat, is suspended")
+        has(doctor.finds("switch-suspended")["fix"], "run etcd on this member")
+        says(doctor, reason, "m0  runs moat, is suspended")
     Web(scratch, *cluster.ctl_flags(1)).shows("members", "Suspended")
