@@ -208,6 +208,7 @@ enum rc switching_start(struct server *s, struct err *err)
     if (rc != RC_OK || !w->engine)
         return rc;
     s->peer_transport.member = s->member; /* for conflict_check */
+    s->peer_transport.id = &s->id;        /* for the examiner */
     w->suspended = *member_conflict(s->member);
     w->transport =
         rafthttp_new(&(struct rafthttp_options){.loop = s->loop,

@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from diagnosis import Doctor, moat
+from diagnosis import USUAL, Doctor, moat
 from examined import Machine
 from harness import MOAT, WAIT_S, Failure, check, has, peer, run, same, test, wait_for
 from status_page import Web
@@ -21,7 +21,7 @@ def etcd_host(scratch):
 
 
 def verdict(machine, state, *parts, flags=""):
-    found = machine.findings(flags, "root")
+    found = machine.findings(f"--command-timeout 20s {flags}", "root")
     summary = machine.report["switch"]
     same(summary["state"], state, str(summary))
     has("\n".join(summary["details"]), *parts)
@@ -87,8 +87,8 @@ def single(scratch):
     machine.serve(f"{ETCD} --config-file etcd.yml").logs("enabled capabilities").kill()
     machine.cures("data-dir-etcd", "switch-from-etcd", flags="--config-file etcd.yml")
     server = machine.serve("moat server --config-file etcd.yml", MOAT_HOLD_TAKEOVER="yes")
-    same(set(verdict(machine, "reversible", "holds the takeover")), {"auth-off", "compaction-off"},
-         str(machine.report["not_checked"]))
+    same(set(verdict(machine, "reversible", "holds the takeover")), USUAL)
+    same([finding.id for finding in machine.diagnose().findings], ["compaction-off"])
     server.kill()
     stale = "/run/ca/etcd --data-dir data --discovery http://127.0.0.1:1/gone"
     machine.serve(stale).logs("switch.finished").kill()
