@@ -9,7 +9,7 @@ from importlib import import_module
 from pathlib import Path
 from xml.etree import ElementTree
 
-from harness import MOAT, check, has, run, same, test
+from harness import MOAT, check, has, peer, run, same, test
 
 BENCH = Path(__file__).resolve().parents[3] / "bench"
 sys.path.append(str(BENCH))
@@ -55,6 +55,17 @@ def refused(scratch):
         status, out, err = bench(script, *ALONE, f"--moat={moat}", *words)
         same(status, 1, out + err)
         has(out, " FAILED |", "requests failed", "database space exceeded")
+
+
+@test("bench/switch measures each of its rows", tier="ci")
+def switch(scratch):
+    peer("etcd-3.4/etcd")
+    saved = Path(scratch.sub("table.json"))
+    status, out, err = bench("switch", "--no-37", "--megabytes=1", "--rounds=1", "--seconds=0.1",
+                             f"--json={saved}")
+    same(status, 0, out + err)
+    rows = json.loads(saved.read_text("utf-8"))["rows"]
+    same([len(row["3.4"]["ms"]) for row in rows.values()], [1] * 5)
 
 
 @test("a server that does not start fails only its own column")
