@@ -1,5 +1,6 @@
-"""The real kube-apiserver, on a cluster that is restored by docs/howto/backup-and-restore.md."""
+"""The real kube-apiserver, across a restore from a backup and a switch from etcd."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -7,10 +8,11 @@ import ssl
 
 import backup_howto
 import buckets
-from harness import LeftOut, check, same, test, wait_for
+from harness import LeftOut, Server, check, same, test, wait_for
 from hosts import Site
 from invited import tokens_in
 from setting import CLIENTS
+from switching import Switching
 
 PROGRAM = os.path.join(CLIENTS, "kube-apiserver")
 if not os.access(PROGRAM, os.X_OK):
@@ -19,20 +21,30 @@ START_S_MAX = 90
 PORT = 6443
 TOKEN = "secret"
 MAPS = "/api/v1/namespaces/default/configmaps"
+FLAGS = (f"--cert-dir certs --secure-port {PORT} --advertise-address 10.0.0.100 --token-auth-file tokens.csv "
+         "--service-cluster-ip-range 10.96.0.0/24 --service-account-issuer test "
+         "--service-account-key-file sa.key --service-account-signing-key-file sa.key")
+MAKE_FILES = (f"echo {TOKEN},admin,1,system:masters >tokens.csv && "
+              "openssl ecparam -name prime256v1 -genkey -noout -out sa.key")
 
 
-def request(method, path, body=None):
-    """Return the status and the first JSON object of the response, which for a watch is its first event."""
+@contextlib.contextmanager
+def response_to(method, path, body=None):
     trusting = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     trusting.check_hostname, trusting.verify_mode = False, ssl.CERT_NONE
     connection = http.client.HTTPSConnection("127.0.0.1", PORT, context=trusting, timeout=START_S_MAX)
     try:
         connection.request(method, path, body and json.dumps(body),
                            {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"})
-        response = connection.getresponse()
-        return response.status, json.loads(response.readline() or "null")
+        yield connection.getresponse()
     finally:
         connection.close()
+
+
+def request(method, path, body=None):
+    """Return the status and the first JSON object of the response, which for a watch is its first event."""
+    with response_to(method, path, body) as response:
+        return response.status, json.loads(response.readline() or "null")
 
 
 def create(name):
@@ -46,10 +58,11 @@ def start_apiserver(site):
     endpoints = ",".join(f"https://10.0.0.{n}:2379" for n, _ in enumerate(site.names, 1))
     server = site.lab.start(
         f"{PROGRAM} --etcd-servers {endpoints} --etcd-cafile kube/servers.pem --etcd-certfile kube/cert.pem "
-        f"--etcd-keyfile kube/key.pem --cert-dir certs --secure-port {PORT} --advertise-address 10.0.0.100 "
-        "--token-auth-file tokens.csv --service-cluster-ip-range 10.96.0.0/24 --service-account-issuer test "
-        "--service-account-key-file sa.key --service-account-signing-key-file sa.key")
+        f"--etcd-keyfile kube/key.pem {FLAGS}")
+    return serving(server)
 
+
+def serving(server):
     def serves():
         check(server.alive(), "kube-apiserver has ended:\n" + server.log()[-3000:])
         try:
@@ -69,8 +82,7 @@ def from_a_bucket(scratch):
     backup_howto.create_cluster(site)
     backup_howto.start_backup(site.shell, buckets.Mock(scratch))
     token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user kube --root"))
-    site.shell.sh(f"moat join --dir kube {token} && echo {TOKEN},admin,1,system:masters >tokens.csv\n"
-                  "openssl ecparam -name prime256v1 -genkey -noout -out sa.key")
+    site.shell.sh(f"moat join --dir kube {token} && {MAKE_FILES}")
     server = start_apiserver(site)
     kept = create("kept")
     backup_howto.await_backup(site.shell)
@@ -90,3 +102,43 @@ def from_a_bucket(scratch):
     new = create("new")
     check(int(listed) > seen, listed, "is not after", seen)
     same(request("GET", f"{MAPS}?watch=1&resourceVersion={listed}")[1], {"type": "ADDED", "object": new})
+
+
+class ApiServer(Server):
+    """kube-apiserver with the certificates in the scratch directory."""
+
+    def command(self):
+        tls = "--etcd-cafile ca.pem --etcd-certfile client.pem --etcd-keyfile client.key"
+        script = f'cd "$0" && {MAKE_FILES} && exec {PROGRAM} {FLAGS} {tls} "$@"'
+        return ["sh", "-c", script, self.scratch.path, *self.flags]
+
+
+@test("it keeps serving, and an open watch gets every change, while etcd is switched to moat")
+def switch_from_etcd(scratch):
+    scratch.not_on("etcd-3.4", "is what the switch starts from")
+    scratch.not_on("etcd-3.7", "is what the switch starts from")
+    # A spurious election would fail a request, which kube-apiserver does not repeat.
+    cluster = Switching(scratch, "3.6", tls=True, flags=["--election-timeout=2000"]).start()
+    server = ApiServer(scratch, "--etcd-servers", ",".join(member.url for member in cluster.members))
+    scratch.servers.append(server)
+    serving(server.spawn())
+    created = []
+    with response_to("GET", f"{MAPS}?watch=1") as watch:
+
+        def works():
+            for _ in range(10):  # requests go to the members in turn
+                created.append(create(f"map-{len(created):02}"))
+                same(json.loads(watch.readline() or "null"), {"type": "ADDED", "object": created[-1]})
+            same([item["metadata"] for item in request("GET", MAPS)[1]["items"]],
+                 [item["metadata"] for item in created])
+
+        for i in cluster.leader_last():
+            works()
+            cluster.stop(i)
+            works()
+            cluster.swap(i)
+        works()
+        cluster.wait_for_takeover()
+        works()
+    with response_to("GET", "/readyz/etcd") as ready:
+        same(ready.read(), b"ok")

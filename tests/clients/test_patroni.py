@@ -18,6 +18,7 @@ from howto import blocks
 from invited import tokens_in
 from processes import kill_group
 from setting import DEBIAN, PACKAGES, program, python_module
+from switching import Switching
 
 PATRONI, PATRONICTL = program("usr/bin/patroni"), program("usr/bin/patronictl")
 PSQL = program("usr/bin/psql")
@@ -267,6 +268,38 @@ def cluster_kills(scratch):
             one.kill()
             two.wait_for_role("master", "primary", seconds=FAILOVER_S_MAX)
             same(two.sql("insert into t values (3)"), "INSERT 0 1")
+
+
+@test("the primary keeps its leader key and is never demoted while etcd is switched to moat")
+def switch_from_etcd(scratch):
+    scratch.not_on("etcd-3.4", "is what the switch starts from")
+    scratch.not_on("etcd-3.7", "is what the switch starts from")
+    can_run()
+    cluster = Switching(scratch, "3.4").start()
+    hosts = ",".join(member.address for member in cluster.members)
+    with Node(scratch, hosts, "one") as one:
+        one.wait_for_role("master", "primary")
+        with Node(scratch, hosts, "two") as two:
+            two.wait_for_role("replica")
+
+            def lasting():
+                key, = cluster.client(0).range(b"/service/test/leader").kvs
+                return key, one.state()["timeline"], one.sql("select pg_postmaster_start_time()")
+
+            def both_accept(setting):
+                ctl(one, "edit-config", "--force", "--pg", f"work_mem={setting}")
+                wait_for(lambda: one.sql("show work_mem") == two.sql("show work_mem") == setting,
+                         START_S_MAX, "the new setting")
+
+            before = lasting()
+            for i in cluster.leader_last():
+                both_accept(f"{5 + i}MB")
+                cluster.swap(i)
+            cluster.wait_for_takeover()
+            both_accept("9MB")
+            same(one.sql("create table t as select 1 as n"), "SELECT 1")
+            wait_for(lambda: two.sql("select n from t") == "1", START_S_MAX, "the row on the replica")
+            same(lasting(), before, "the leader key, the timeline and PostgreSQL's start")
 
 
 @test("with a name and a password on etcd3: it logs in and bootstraps", tier="soak")
