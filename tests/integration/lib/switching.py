@@ -40,10 +40,10 @@ class RootClient(Client):
 
     def __init__(self, cluster, member):
         # With retries, Debian 12's gRPC can crash when a stopping etcd 3.4 ends a TLS stream.
-        super().__init__(member.address, cluster.client_files(),
-                         **{"grpc.initial_reconnect_backoff_ms": 100, "grpc.enable_retries": 0})
+        super().__init__(member.address, cluster.client_files(), **{"grpc.enable_retries": 0})
         self.cluster = cluster
         self.token = None
+        self.cannot_connect = False
 
     def metadata(self, timeout=5):
         """The metadata for a call or stream. Set self.token to None to log in again."""
@@ -61,6 +61,7 @@ class RootClient(Client):
         try:
             return super().raw(path, message, timeout, metadata=self.metadata(timeout), **options)
         except self.grpc.RpcError as error:
+            self.cannot_connect = "failed to connect" in error.details()
             if not LOG_IN_AGAIN.search(error.details()):
                 raise
         self.token = None
@@ -127,6 +128,12 @@ class Member(Server):
 
     def client(self, target=None):
         return RootClient(self.cluster, self)
+
+    def has_taken_over(self, finished):
+        if not finished:
+            return "switch.taken_over" in self.all_logs()
+        # A member that is killed during its clean-up may never log switch.finished.
+        return Path(self.data, "etcd-backup").exists() and not Path(self.data, "member/moat-switch").exists()
 
     def all_logs(self):
         """The logs of all runs, oldest first."""
@@ -247,11 +254,10 @@ class Switching:
 
     def wait_for_takeover(self, *indexes, finished=True):
         """Wait until these members (default: all that run) have taken over, cleaned up and serve."""
-        event = "switch.finished" if finished else "switch.taken_over"
         indexes = indexes or self.running()
         for member in (self.members[i] for i in indexes):
-            wait_for(lambda m=member: m.must_live() or event in m.all_logs(), WAIT_S,
-                     f"{event} on {member.name}")
+            wait_for(lambda m=member: m.must_live() or m.has_taken_over(finished), WAIT_S,
+                     f"the takeover on {member.name}")
         self.caught_up(*indexes)
 
     # ---- Membership ----
@@ -326,10 +332,15 @@ class Switching:
         """One client for each run of the member, made once the member listens."""
         member = self.members[i]
         key = (i, member.process.pid)
-        if key not in self._clients:
+
+        # gRPC reconnects only in the background, where a TLS handshake on a busy machine may never finish.
+        def needs_new():
+            return key not in self._clients or self._clients[key].cannot_connect
+
+        if needs_new():
             wait_for(lambda: member.must_live() or member.listens(), WAIT_S, f"{member.name} to listen")
         with self._clients_lock:
-            if key not in self._clients:
+            if needs_new():
                 self._clients[key] = member.client()
         return self._clients[key]
 
@@ -337,10 +348,11 @@ class Switching:
         """Return call(client), repeating it across leader elections.
 
         done matches the error that shows that an earlier attempt succeeded."""
-        client, errors = self.client(i), []
+        errors = []
 
         def attempt():
             self.members[i].must_live()
+            client = self.client(i)
             try:
                 return [call(client)]
             except client.grpc.RpcError as error:
