@@ -62,9 +62,10 @@ def settings(scratch):
     machine = etcd_host(scratch)
     machine.sh("openssl req -x509 -newkey rsa:1024 -nodes -subj /CN=a -keyout weak.key -out weak.pem", "ann")
     weak = "--listen-peer-urls https://127.0.0.1:2380 --peer-cert-file weak.pem --peer-key-file weak.key"
-    machine.lab.write("/home/ann/etcd.yml", "metrics: all\nheartbeat-interval: 10\nelection-timeout: 100\n")
+    machine.lab.write("/home/ann/etcd.yml", "metrics: x\nheartbeat-interval: 10\nelection-timeout: 100\n")
     for flags, reason in (("--max-request-bytes 99999999", "max-request-bytes"), (weak, "weak."),
-                          ("--config-file etcd.yml", "metrics"), ("--force-new-cluster", "force-new-cluster")):
+                          ("--config-file etcd.yml", "metrics"),
+                          ("--force-new-cluster", "force-new-cluster")):
         etcd = machine.serve(f"{ETCD} {flags}")
         verdict(machine, "refused", "obstacle: the settings", reason)
         etcd.kill()
