@@ -75,6 +75,29 @@ def revoked(scratch):
     picky.logs("client certificate authentication failed", "rule=--client-cert-allowed-hostname")
 
 
+@test("allowed-cn in the configuration file restricts clients, as in etcd")
+def allowed_common_name(scratch):
+    made = Certificates(scratch)
+    server = scratch.server(*made.pair())
+    config = scratch.sub("etcd.yaml")
+    with open(config, "w", encoding="utf-8") as f:
+        f.write(f"""data-dir: {server.data}
+listen-client-urls: {server.url}
+advertise-client-urls: {server.url}
+listen-peer-urls: {server.peer_url}
+client-transport-security:
+  cert-file: {made.file("server.pem")}
+  key-file: {made.file("server.key")}
+  trusted-ca-file: {made.file("ca.pem")}
+  allowed-cn: [client]
+""")
+    server.flags += ["--config-file", config]
+    server.start()
+    same(curl(*made.own(), server.url + "/health")[0], 0)
+    check(curl(*made.own(name="elsewhere"), server.url + "/health")[0] != 0)
+    server.logs("client certificate authentication failed", "rule=--client-cert-allowed-cn")
+
+
 @test("cipher suites and versions are those that the flags allow")
 def ciphers(scratch):
     made = Certificates(scratch)
