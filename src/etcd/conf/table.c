@@ -266,7 +266,7 @@ const struct conf_flag conf_flags[] = {
      "comma-separated TLS 1.2 cipher suites to allow, in order of preference", .since = "3.4"},
     {"client-cert-allowed-cn", CONF_SECURITY, CONF_STRINGS, CONF_WORKS, "", FIELD(client_tls.names),
      "accept only client certificates that have one of these common names",
-     .yaml = CLIENT_TLS "allowed-cn"},
+     .yaml = CLIENT_TLS "allowed-cn", .since = "moat"},
     {"client-cert-allowed-hostname", CONF_SECURITY, CONF_STRINGS, CONF_WORKS,
      "", FIELD(client_tls.hostnames),
      "accept only client certificates that are valid for one of these host names",
