@@ -13,8 +13,7 @@
 
 enum { RELEASE_EARLY = 1, RELEASE_LATE = 2 }; /* see is_outdated_revoke */
 
-/* Before 3.6, a member that applies an alarm stops checking permissions until it restarts. */
-static bool may_skip_auth(const struct state *s)
+bool may_skip_auth(const struct state *s)
 {
     return state_etcd_version(s) < 6 &&
            (state_has_alarm(s, PB_ALARM_TYPE_NOSPACE) || state_has_alarm(s, PB_ALARM_TYPE_CORRUPT));

@@ -7,7 +7,7 @@
  * - The envelope's unused branch has one operation, which every release authorizes. It is a put if
  *   the transaction has one, so that every release obeys a NOSPACE alarm.
  * - The proposer authorizes the client, and a second header, which overrides the client's, names
- * root and the auth revision of that decision. The entry fails if the revision has changed.
+ *   root and the auth revision of that decision. The entry fails if the revision has changed.
  *
  * etcd writes only one header, so its clients cannot produce an envelope. */
 #include "db/state/check.h"
@@ -85,6 +85,10 @@ bool envelope_unwrap(struct state *s, struct slice data, struct raft_request *r,
     const struct raft_request client = {r->id, header.username, header.auth_revision, r->field,
                                         txn};
     if (entry_check(request_encode(&client, NULL, arena), LEVEL_BASE, &(struct err){0}) != RC_OK)
+        return false;
+    /* etcd may apply an outdated envelope during an alarm, so doubt.c must decide. */
+    if (may_skip_auth(s) && r->auth_revision < auth_revision(state_auth(s)) &&
+        auth_is_enabled(state_auth(s)))
         return false;
     r->body = txn;
     /* The audit log and the error should name the client, unless that changes the outcome. */

@@ -37,6 +37,8 @@ static inline bool request_is_authorized(struct state *s, const struct raft_requ
     return auth_authorize(s, &who, r->field, r->body, &(struct auth_denial){0}) == ETCD_OK;
 }
 
+/* Before 3.6, a member that applies an alarm stops checking permissions until it restarts. */
+bool may_skip_auth(const struct state *s);
 /* Return true if the peers' etcd release rejects r, although moat might accept it. */
 bool only_etcd_rejects(struct state *s, const struct raft_request *r, struct arena *arena);
 /* Return why etcd's releases differ in how they apply r to s, or NULL if they agree with moat. */

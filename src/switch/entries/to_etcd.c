@@ -3,6 +3,7 @@
  * Every request is encoded again. etcd panics on an entry that it cannot decode, and its decoders
  * before 3.7 reject wrong wire types and merge repeated fields differently. */
 #include "core/text/utf8.h"
+#include "db/bbolt/format.h"
 #include "db/state/auth_table.h"
 #include "db/state/members.h"
 #include "switch/entries/inner.h"
@@ -61,6 +62,7 @@ static enum etcd_error check_request(struct state *s, const struct raft_request 
     const void *message = request_decode(r, arena);
     const struct pb_auth_user_add_request *add = message;
     const struct pb_auth_user_change_password_request *change = message;
+    const struct pb_auth_role_add_request *role = message;
     const struct pb_auth_role_grant_permission_request *grant = message;
     const struct pb_lease_expire_request *expire = message;
     /* Without the plain text, etcd 3.4 would let the user log in with an empty password. */
@@ -77,7 +79,6 @@ static enum etcd_error check_request(struct state *s, const struct raft_request 
     case RAFT_REQUEST_AUTH_USER_DELETE:
     case RAFT_REQUEST_AUTH_USER_GRANT_ROLE:
     case RAFT_REQUEST_AUTH_USER_REVOKE_ROLE:
-    case RAFT_REQUEST_AUTH_ROLE_ADD:
     case RAFT_REQUEST_AUTH_ROLE_DELETE:
     case RAFT_REQUEST_AUTH_ROLE_REVOKE_PERMISSION:
         return ETCD_OK;
@@ -89,9 +90,12 @@ static enum etcd_error check_request(struct state *s, const struct raft_request 
         return allow_if(only_clears(message));
     case RAFT_REQUEST_ALARM:
         return allow_if(is_harmless_alarm(message) && !doubt_about(s, r, arena));
+    case RAFT_REQUEST_AUTH_ROLE_ADD: /* etcd exits if it cannot store a name as a key */
+        return allow_if(role->name.n <= BBOLT_KEY_MAX);
     case RAFT_REQUEST_AUTH_USER_ADD:
-        return allow_if(takes_hash || add->password.n > 0 ||
-                        (add->options && add->options->no_password));
+        return allow_if(
+            add->name.n <= BBOLT_KEY_MAX &&
+            (takes_hash || add->password.n > 0 || (add->options && add->options->no_password)));
     case RAFT_REQUEST_AUTH_USER_CHANGE_PASSWORD:
         return allow_if(takes_hash || change->password.n > 0);
     case RAFT_REQUEST_AUTH_ROLE_GRANT_PERMISSION: {

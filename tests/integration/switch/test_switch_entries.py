@@ -181,6 +181,8 @@ def refusals(scratch):
                            ("Downgrade", {"action": 1, "version": "3.6"}),
                            ("UserChangePassword", {"name": "alice", "hashed_password": "AAAA"}),
                            ("UserAdd", {"name": "bob", "hashed_password": "moat:unset"}),
+                           ("UserAdd", {"name": "x" * 32769, "password": "one"}),
+                           ("RoleAdd", {"name": "x" * 32769}),
                            ("Txn", {"success": crash})):
         has(method + cluster.error(cluster.new, method, **fields), "not capable", "switching from etcd")
     has(cluster.error(cluster.new, "RoleGrantPermission", name="app"), "permission not given")

@@ -257,6 +257,10 @@ static void test_an_alarm_is_uncertain_only_where_releases_differ(void **unused)
         COMMITS(REQUEST("root", DELETE_RANGE, delete_range, S("k")), ETCD_OK);
         COMMITS(REQUEST("alice", DELETE_RANGE, delete_range, S("k")),
                 minor == 5 ? UNSURE : ETCD_PERMISSION_DENIED);
+        struct slice removal = propose(TXN("root", NESTED(OP(DELETE_RANGE, delete_range, S("k")))));
+        COMMITS(removal, ETCD_OK);
+        users_role(&l, "root", "other");
+        COMMITS(removal, minor == 5 ? UNSURE : ETCD_AUTH_OLD_REVISION);
         COMMITS(alarm_of(PB_ALARM_TYPE_CORRUPT), minor == 5 ? UNSURE : ETCD_OK);
     }
 }
