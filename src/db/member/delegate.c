@@ -30,6 +30,12 @@ struct consensus *member_delegated_consensus(struct member *m)
     return m->consensus;
 }
 
+static bool sets_password(struct waiter *w)
+{
+    uint32_t field = CONTAINER_OF(w, struct member_proposal, waiter)->field;
+    return field == RAFT_REQUEST_AUTH_USER_ADD || field == RAFT_REQUEST_AUTH_USER_CHANGE_PASSWORD;
+}
+
 enum rc member_take_over(struct member *m, uint64_t term, struct err *err)
 {
     struct state_restored position = {.index = consensus_applied(m->consensus),
@@ -48,6 +54,10 @@ enum rc member_take_over(struct member *m, uint64_t term, struct err *err)
     m->members_seen--; /* libraft does not know the members yet */
     voters_follow(m);
     forward_resend_all(m);
+    /* A proposal for etcd 3.4 has the password as plain text, which must not enter moat's log. */
+    for (struct waiter *w; (w = waiting_pick(&m->waiting, sets_password));)
+        propose_refused(m, CONTAINER_OF(w, struct member_proposal, waiter), ETCD_LEADER_CHANGED,
+                        MEMBER_WHY_ERROR);
     list_each (item, &m->leader_rpcs) {
         struct leader_rpc *a = CONTAINER_OF(item, struct leader_rpc, link);
         if (a->asked != m->id.member)

@@ -355,7 +355,9 @@ static struct view_call *new_view(struct api *a, struct rpc_call *call, enum vie
     v->index = state_applied(a->state);
     v->begun_ns = env_now_ns(a->opt.env);
     v->used_at_begin = bytes_used(a);
-    snprintf(v->version, sizeof(v->version), "%s", api_cluster_version(a));
+    /* etcd 3.6 refuses a database with a storage version before 3.5. */
+    snprintf(v->version, sizeof(v->version), "%s",
+             state_etcd_version(a->state) == 4 ? "3.5.0" : api_cluster_version(a));
     list_add_tail(&a->views, &v->link);
     a->views_n++;
     if (kind == VIEW_SNAPSHOT)
