@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #define INTERVAL_MS    300000u
+#define SPARE_MS       3600000u
 #define POLL_MS        200u /* also the time that etcd gets to reach the goal */
 #define ANSWER_MS      120000u
 #define MISMATCHES_MAX 2u
@@ -58,6 +59,7 @@ static void note_match(struct comparison *c)
              "revision", I64(c->theirs.revision));
     c->verified = c->goal;
     c->goal = c->mismatches = 0;
+    c->spare_until_ns = env_now_ns(c->transport->env) + SPARE_MS * (uint64_t)NS_PER_MS;
     backoff_reset(&c->backoff);
     start_timer_ms(c->transport, &c->timer, INTERVAL_MS);
 }
@@ -111,7 +113,8 @@ static void on_answer(struct call *call, const char *failure, struct slice respo
 }
 
 /* etcd applies no writes while it hashes. A rolling swap replaces the leader within the first
- * interval, and the takeover then compares all members, so the leader need not stall. */
+ * interval, and the takeover then compares all members, so the leader need not stall. After a
+ * match, only a checkpoint needs the leader before SPARE_MS. */
 static bool spares_leader(const struct comparison *c)
 {
     struct storage_stats stats;

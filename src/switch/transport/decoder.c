@@ -44,7 +44,7 @@ static enum rc read_message(struct decoder *d, struct rd *r, struct raftpb_messa
 static enum rc read_entries(struct decoder *d, struct rd *r, struct raftpb_message *m)
 {
     uint64_t n = rd_u64_big(r);
-    enum rc rc = n > RAFTHTTP_ENTRIES_MAX ? RC_LIMIT : await_parts(d, *r, n, DECODER_NUMBER_BYTES);
+    enum rc rc = n > RAFTPB_ENTRIES_MAX ? RC_LIMIT : await_parts(d, *r, n, DECODER_NUMBER_BYTES);
     if (rc != RC_OK)
         return rc;
     struct raftpb_entry *entries = arena_alloc(&d->arena, n * sizeof(*entries));

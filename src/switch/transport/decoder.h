@@ -10,9 +10,6 @@
 #include "switch/raftpb/raftpb.h"
 
 #define RAFTHTTP_MESSAGE_MAX (66u << 20) /* bytes; more than the largest entry */
-#define RAFTHTTP_ENTRIES_MAX                                                                       \
-    (1u << 18) /* in a frame; etcd sends at most 1 MiB of small entries                            \
-                */
 #define DECODER_NUMBER_BYTES 8u
 
 /* Set the first three fields, and append the received bytes to `in`. */

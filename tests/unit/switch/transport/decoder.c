@@ -85,7 +85,7 @@ static void test_sizes_are_refused_before_their_bytes_arrive(void **state)
 {
     (void)state;
     expect_limit(false, SLICE_LIT(""), RAFTHTTP_MESSAGE_MAX);
-    expect_limit(true, SLICE_LIT("\1"), RAFTHTTP_ENTRIES_MAX);
+    expect_limit(true, SLICE_LIT("\1"), RAFTPB_ENTRIES_MAX);
     expect_limit(true, SLICE_LIT("\1" NUMBER("\2") NUMBER("\4") ENTRY("\1")),
                  RAFTHTTP_MESSAGE_MAX - 12);
 }
