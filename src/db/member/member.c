@@ -475,8 +475,9 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     restored.restored = restored.restored && !opt->delegate; /* it continues etcd's log */
     if (rc == RC_CORRUPT)
         err_set(&m->repair.open_failure, rc, "%s", err ? err->text : rc_text(rc));
-    if (rc == RC_OK && opt->changes)
-        rc = changes_observe(m->state, opt->changes, &restored, opt->repaired, err);
+    if (rc == RC_OK && opt->changes) /* a switch rebuilds its database, as a repair does */
+        rc =
+            changes_observe(m->state, opt->changes, &restored, opt->repaired || opt->delegate, err);
     if (rc == RC_OK) {
         (void)take_noted_address(m);
         if (restored.restored)

@@ -76,6 +76,10 @@ enum member_service member_service(const struct member *m)
     if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all) ||
         member_is_suspended(m))
         return MEMBER_SERVES_NOTHING;
+    /* A database that was built again from etcd's files may be weeks old. */
+    if (m->delegate && !m->serving.all &&
+        state_applied(m->state) < consensus_committed(m->consensus))
+        return MEMBER_SERVES_NOTHING;
     if (*member_conflict(m))
         return member_has_joined(m) ? MEMBER_SERVES_LOCAL_READS : MEMBER_SERVES_NOTHING;
     if (m->serving.all)

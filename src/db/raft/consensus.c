@@ -370,6 +370,8 @@ static void core_trim(struct consensus *q, uint64_t index, uint64_t trailing)
 void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
 {
     const struct raft_trail *t = &q->raft.trail;
+    if (q->phase == CONSENSUS_LOADING) /* consensus_start has failed */
+        return;
     if (index == 0 || index < t->snapshot.index || index > q->applied)
         return;
     if (index > t->snapshot.index || index > t->offset + trailing) /* it cannot remove nothing */

@@ -69,6 +69,7 @@ void datadir_for_switch(const char *data_dir, const char *wal_dir, struct datadi
 {
     *out = (struct datadir){.layout = LAYOUT_ETCD};
     set_paths(out, data_dir, wal_dir);
+    out->fresh = is_missing_or_empty(out->db);
 }
 
 static bool is_segment(const char *name)

@@ -56,3 +56,12 @@ enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err)
 {
     return check(dir, dir, DB_BYTES + bytes, err);
 }
+
+enum rc volume_check_log(const char *dir, struct err *err)
+{
+    if (check(dir, dir, WAL_DISK_BYTES, NULL) == RC_OK)
+        return RC_OK;
+    return err_set(err, RC_NO_SPACE,
+                   "moat's WAL needs %llu MiB of free disk space in %s; free some space",
+                   WAL_DISK_BYTES >> 20, dir);
+}

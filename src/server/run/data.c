@@ -64,7 +64,8 @@ static void on_turn(void *arg)
 {
     struct server *s = arg;
     services_turn(&s->services);
-    switching_before_turn(s);
+    if (!switching_before_turn(s))
+        return;
     if (member_turn(s->member))
         io_loop_again(s->loop);
     switching_after_turn(s);
@@ -294,11 +295,11 @@ static enum rc open_data(struct server *s, struct err *err)
     if (rc == RC_OK && !s->started)
         rc = conflict_check(&s->first_start, s->member, err);
     if (rc == RC_OK)
-        rc = audit_log_opened(s->audit, s->member, err);
-    if (rc == RC_OK)
         rc = tls_config_begin(&s->clients, err);
     if (rc == RC_OK)
         rc = switching_start(s, err);
+    if (rc == RC_OK) /* switching_start may have opened the WAL */
+        rc = audit_log_opened(s->audit, s->member, err);
     if (rc != RC_OK)
         return rc;
     revocations_follow(&s->revocations, state_kv(member_state(s->member)), &s->clients, &s->peers);
@@ -426,7 +427,8 @@ enum rc server_open_data(struct server *s, struct err *err)
     repair_init(&s->repair, s->env, &s->dir, &s->peer_transport);
     if (s->dir.fresh && datadir_has_log(&s->dir, s->env->disk)) {
         repair_begin(&s->repair, s->storage, "the file is missing or empty");
-        return replace_damaged(s, err);
+        enum rc rc = s->switching.dir ? switching_reopen(s, NULL, err) : RC_OK;
+        return rc == RC_OK ? replace_damaged(s, err) : rc;
     }
     enum rc rc = open_data(s, err);
     if (!s->member || !member_damage(s->member) || s->fatal != RC_OK)

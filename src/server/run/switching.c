@@ -5,6 +5,7 @@
 #include "db/member/delegate.h"
 #include "db/member/serving.h"
 #include "etcd/conf/peers.h"
+#include "server/datadir/volume.h"
 #include "server/run/inner.h"
 #include "switch/datadir/checkpoint.h"
 #include "switch/datadir/datadir.h"
@@ -63,7 +64,6 @@ enum rc switching_begin(struct server *s, struct err *err)
     s->id.member_id = owner.member;
     datadir_for_switch(c->data_dir, c->wal_dir, &s->dir);
     update_database_path(s);
-    s->dir.fresh = false;
     s->daemon.defers_ready = true; /* a rolling update must wait until the member has caught up */
     rc = check_flags(s, err);
     if (rc == RC_OK)
@@ -156,8 +156,11 @@ static void end_checkpoints(struct switching *w)
 static enum rc lock_out(void *arg, struct err *err)
 {
     struct server *s = arg;
+    enum rc rc = volume_check_log(s->dir.wal, err); /* later, a full disk would stop the member */
+    if (rc != RC_OK)
+        return rc;
     end_checkpoints(&s->switching);
-    enum rc rc = switch_dir_lock_out(s->switching.dir, s->storage, err);
+    rc = switch_dir_lock_out(s->switching.dir, s->storage, err);
     update_database_path(s);
     return rc;
 }
@@ -228,22 +231,25 @@ enum rc switching_start(struct server *s, struct err *err)
     return RC_OK;
 }
 
-void switching_before_turn(struct server *s)
+bool switching_before_turn(struct server *s)
 {
     struct switching *w = &s->switching;
     if (!w->engine)
-        return;
+        return true;
     switch_turn(w->engine);
-    if (!member_delegate(s->member) && !s->peer_transport.peers && s->fatal == RC_OK)
+    if (s->fatal != RC_OK)
+        return false;
+    if (!member_delegate(s->member) && !s->peer_transport.peers)
         server_open_peers(s);
     if (switch_phase(w->engine) != SWITCH_FINISHED)
-        return;
+        return true;
     struct err err = {0};
     switching_disconnect(w);
     switching_release_member(w);
     if (clean_up(s, &err) != RC_OK)
         log_warn(s->env->log, "switch.clean_up_failed", "why", STR(err.text), "note",
                  STR("the next start of this member moves etcd's remaining files"));
+    return true;
 }
 
 void switching_after_turn(struct server *s)

@@ -28,8 +28,9 @@ void switching_fini(struct switching *w);
 struct member_delegate *switching_new_delegate(struct server *s);
 /* Start etcd's protocol for the member that has been opened. */
 MUST_USE enum rc switching_start(struct server *s, struct err *err);
-/* Call these two in each event loop iteration, before and after member_turn. */
-void switching_before_turn(struct server *s);
+/* Call these two in each event loop iteration, before and after member_turn. The first returns
+ * false if the member has failed, and must not run any more. */
+bool switching_before_turn(struct server *s);
 void switching_after_turn(struct server *s);
 /* Briefly run the event loop, so that a stopping member's last messages reach its peers. */
 void switching_flush(struct server *s);

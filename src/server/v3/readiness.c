@@ -59,6 +59,9 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
  * the members of a new cluster cannot connect. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
+    /* During a switch, Status must not report a lower revision than etcd did. */
+    if (call_is_method(call, METHOD_STATUS) && state_etcd_version(a->state) != 0)
+        return readiness_allows(a, true) || readiness_is_suspended(a);
     if (call_is_method(call, METHOD_STATUS))
         return member_has_joined(a->member) || readiness_is_founding(a) ||
                *member_conflict(a->member);

@@ -103,8 +103,8 @@ static void serve_etcd(void *arg, struct rpc_http_request *req)
     if (!w->etcd_peer_logged)
         log_warn(a->opt.env->log, "peer.etcd", "remote-peer-id",
                  BYTES(http_request_header(req->head, "x-server-from")), "why",
-                 STR("an etcd server tried to connect as a peer, but etcd and moat cannot form one "
-                     "cluster: stop it and remove it from the member list; use `moat import "
+                 STR("an etcd server tried to connect as a peer, but this cluster uses moat's "
+                     "protocol: stop it and remove it from the member list; use `moat import "
                      "--from` to copy a running etcd cluster"));
     w->etcd_peer_logged = true;
     rpc_http_answer(req, &out);

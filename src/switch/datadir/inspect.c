@@ -3,6 +3,7 @@
 #include "core/base/wr.h"
 #include "core/os/disk.h"
 #include "db/lmdb/store.h"
+#include "db/wal/wal.h"
 #include "switch/datadir/inner.h"
 
 #include <inttypes.h>
@@ -75,7 +76,7 @@ static enum rc check_room(const struct etcd_source *s, struct err *err)
     struct stat cache;
     if (statvfs(s->paths.member, &disk) != 0 || disk.f_blocks == 0)
         return RC_OK;
-    uint64_t needed = 2 * bbolt_size(&s->db.file) + STORE_ROOM_BYTES + ETCD_WAL_SEGMENT_BYTES;
+    uint64_t needed = 2 * bbolt_size(&s->db.file) + STORE_ROOM_BYTES + WAL_DISK_BYTES;
     uint64_t room = (uint64_t)disk.f_bavail * disk.f_frsize;
     if (stat(s->paths.cache, &cache) == 0)
         room += (uint64_t)cache.st_blocks * S_BLKSIZE;

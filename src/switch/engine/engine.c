@@ -188,12 +188,25 @@ static void on_wake(struct timer *t)
     (void)t; /* the work is done at the end of the iteration */
 }
 
+/* Only the leader renews and expires leases, which a suspended member cannot do. */
+static void hand_over_if_suspended(struct switch_engine *e)
+{
+    for (size_t i = 0; e->own.suspended && i < ARRAY_LEN(e->peers); i++) {
+        const struct takeover_report *r = switch_report_of(e, e->peers[i].id);
+        if (r && !r->suspended && r->applied >= interim_status(e->raft).term_start &&
+            interim_transfer(e->raft, e->peers[i].id) == RC_OK)
+            return;
+    }
+}
+
 static void on_tick(struct timer *t)
 {
     struct switch_engine *e = CONTAINER_OF(t, struct switch_engine, tick);
     e->report_due = true;
-    if (e->raft)
+    if (e->raft) {
         switch_log_blocker(e);
+        hand_over_if_suspended(e);
+    }
     env_after(e->env, t, TICK_NS);
 }
 
@@ -232,6 +245,7 @@ void switch_free(struct switch_engine *e)
         member_end_delegation(e->member);
     takeover_cancel_digest(e);
     interim_free(e->raft);
+    etcd_wal_end_callbacks(e->opt.wal);
     timer_stop(e->env->timers, &e->wake);
     timer_stop(e->env->timers, &e->tick);
     arena_fini(&e->arena);

@@ -1,8 +1,8 @@
 /* engine - runs a member on etcd's log, and then hands the member over to libraft.
  *
- * The engine applies etcd's committed entries to the member, and is the member's consensus until the
- * takeover (db/member/delegate.h). It does no I/O except through struct env and its callbacks, so
- * the simulator runs it unchanged. The order of calls is switch_new, member_open with
+ * The engine applies etcd's committed entries to the member, and is the member's consensus until
+ * the takeover (db/member/delegate.h). It does no I/O except through struct env and its callbacks,
+ * so the simulator runs it unchanged. The order of calls is switch_new, member_open with
  * switch_delegate, switch_start, and at the end switch_free before member_free. */
 #ifndef MOAT_SWITCH_ENGINE_ENGINE_H
 #define MOAT_SWITCH_ENGINE_ENGINE_H
@@ -17,15 +17,11 @@
 
 struct switch_engine;
 
-enum switch_program {
-    SWITCH_UNREACHABLE,
-    SWITCH_ETCD,
-    SWITCH_MOAT
-};
+enum switch_program { SWITCH_UNREACHABLE, SWITCH_ETCD, SWITCH_MOAT };
 
 struct switch_options {
     struct env *env;
-    struct etcd_wal *wal; /* not yet open for writing; close it right after switch_free */
+    struct etcd_wal *wal; /* not yet open for writing; close it after switch_free */
     size_t segment_bytes; /* see etcd_wal_writer */
     bool holds;           /* the operator holds the takeover */
     bool locked;          /* lock_out has succeeded in an earlier run */
@@ -36,7 +32,8 @@ struct switch_options {
     /* Send a lease request to the leader. The answer goes to member_leader_answer. */
     void (*ask_leader)(void *arg, uint64_t leader, enum leader_rpc_kind kind, int64_t lease,
                        uint64_t number);
-    /* Durably prevent etcd from starting on this data directory. The database is synced and idle. */
+    /* Durably prevent etcd from starting on this data directory. The database is synced and idle.
+     */
     enum rc (*lock_out)(void *arg, struct err *err);
     /* Store the leader's snapshot. Later, outside this call, open the engine and member again. */
     void (*on_snapshot)(void *arg, const struct raftpb_snapshot *snapshot);
@@ -62,7 +59,8 @@ void switch_connected(struct switch_engine *e, uint64_t id, enum switch_program 
 void switch_receive(struct switch_engine *e, const struct raftpb_message *m);
 MUST_USE enum rc switch_receive_takeover(struct switch_engine *e, uint64_t from,
                                          struct slice message);
-/* Stop serving clients until etcd has run on this member again. The engine adds the fix to `why`. */
+/* Stop serving clients until etcd has run on this member again. The engine adds the fix to `why`.
+ */
 void switch_suspend(struct switch_engine *e, const char *why);
 
 /* ---- Status ---- */

@@ -8,6 +8,8 @@
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
+#define TAKEOVER_NO_MAJORITY UINT64_MAX /* in `differing`: any member may be the wrong one */
+
 /* The first byte of a takeover message. */
 enum takeover_message {
     TAKEOVER_REPORT = 1,

@@ -17,7 +17,8 @@ enum obstacle {
 };
 
 static const char *const obstacle_texts[] = {
-    [OBSTACLE_HOLDS] = "holds the takeover; to continue, restart it without " SWITCH_HOLD_VARIABLE,
+    [OBSTACLE_HOLDS] =
+        ("holds the takeover; to continue, restart it without " SWITCH_HOLD_VARIABLE),
     [OBSTACLE_ETCD] = "still runs etcd",
     [OBSTACLE_UNREACHABLE] = "is not connected; start it, or remove it from the cluster",
     [OBSTACLE_SUSPENDED] = "is suspended; its log has the reason and the fix"};
@@ -79,6 +80,10 @@ static void find_blocker(const struct switch_engine *e, struct err *why)
         return;
     if (e->lock_failure.rc != RC_OK)
         *why = e->lock_failure;
+    else if (leader && leader->differing == TAKEOVER_NO_MAJORITY)
+        err_set(why, RC_AGAIN,
+                "no majority of the members has the same data; compare their keys, leases and "
+                "users, and remove the members whose data is wrong");
     else if (leader && leader->differing != 0)
         describe(
             e, leader->differing,

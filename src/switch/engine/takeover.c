@@ -72,23 +72,23 @@ static void abandon(struct switch_engine *e, uint64_t pause_ns)
     e->attempt.retry_ns = env_now_ns(e->env) + pause_ns;
 }
 
-/* Return the member whose digest the fewest others share, or 0 if all digests are equal. */
+/* Return the value for takeover_report.differing. */
 static uint64_t find_differing(const struct switch_engine *e)
 {
     const struct members *ms = state_members(e->state);
-    size_t fewest = ms->n;
+    bool has_majority = false;
     uint64_t found = 0;
     for (size_t i = 0; i < ms->n; i++) {
         uint64_t digest = switch_report_of(e, ms->v[i]->m.id)->digest;
         size_t equal = 0;
         for (size_t k = 0; k < ms->n; k++)
             equal += switch_report_of(e, ms->v[k]->m.id)->digest == digest;
-        if (equal < fewest) {
-            fewest = equal;
+        if (equal > ms->n / 2)
+            has_majority = true;
+        else
             found = ms->v[i]->m.id;
-        }
     }
-    return found;
+    return has_majority ? found : TAKEOVER_NO_MAJORITY;
 }
 
 /* Return true if all members have reported the same digest for this attempt's marker. */

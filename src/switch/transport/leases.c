@@ -123,7 +123,7 @@ void rafthttp_ask_leader(struct rafthttp *t, uint64_t leader, enum leader_rpc_ki
                       .leader = leader,
                       .number = number,
                       .due_ns = env_now_ns(t->env) + MEMBER_WAIT_MS_MAX * (uint64_t)NS_PER_MS};
-    if (!p || kind == MEMBER_PROGRESS) {
+    if (!p) {
         fail_later(t, a);
         return;
     }

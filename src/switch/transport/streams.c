@@ -83,6 +83,9 @@ static void log_failure(struct call *c, const char *failure, struct slice respon
     struct peer *p = c->peer;
     char why[ERR_TEXT_MAX];
     struct slice line = slice_before(response, '\n');
+    if (!failure && slice_is(line, "incompatible version")) /* from server/web/routes.c */
+        failure = "the peer has finished the switch from etcd; if this data directory is an old "
+                  "copy, put the current one back, or remove this member and add it again";
     if (failure)
         snprintf(why, sizeof(why), "%s", failure);
     else

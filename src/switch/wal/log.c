@@ -53,14 +53,6 @@ struct raftpb_hard_state etcd_wal_hard_state(const struct etcd_wal *w)
     return w->hard;
 }
 
-bool etcd_wal_has_snapshot(const struct etcd_wal *w, uint64_t index, uint64_t term)
-{
-    for (size_t i = 0; i < w->snapshot_n; i++)
-        if (w->snapshots[i].index == index && w->snapshots[i].term == term)
-            return index <= w->hard.commit;
-    return false;
-}
-
 uint64_t etcd_wal_snapshot_index(const struct etcd_wal *w)
 {
     uint64_t newest = 0;

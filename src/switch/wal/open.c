@@ -156,12 +156,17 @@ enum rc etcd_wal_open(struct env *env, const char *dir, struct etcd_wal **out, s
     return rc;
 }
 
+void etcd_wal_end_callbacks(struct etcd_wal *w)
+{
+    w->writer.on_durable = NULL;
+    w->writer.on_error = NULL;
+}
+
 void etcd_wal_close(struct etcd_wal *w)
 {
     if (!w)
         return;
-    w->writer.on_durable = NULL;
-    w->writer.on_error = NULL;
+    etcd_wal_end_callbacks(w);
     if (w->writing)
         worker_drain(w->env->workers, QUEUE_WAL);
     timer_stop(w->env->timers, &w->retry);

@@ -28,9 +28,7 @@ void etcd_wal_close(struct etcd_wal *w);
 struct etcd_wal_owner etcd_wal_owner(const struct etcd_wal *w);
 /* Return the newest hard state, which may not be durable yet. */
 struct raftpb_hard_state etcd_wal_hard_state(const struct etcd_wal *w);
-/* Return true if the WAL has a snapshot record for this position, at or below its commit index. */
-bool etcd_wal_has_snapshot(const struct etcd_wal *w, uint64_t index, uint64_t term);
-/* Return the index of the newest such record, or 0. */
+/* Return the index of the newest snapshot record at or below the commit index, or 0. */
 uint64_t etcd_wal_snapshot_index(const struct etcd_wal *w);
 
 /* In an empty log, the first index is the last index plus one. */
@@ -57,6 +55,8 @@ struct etcd_wal_writer {
  * A second call only replaces the writer. */
 MUST_USE enum rc etcd_wal_begin_writing(struct etcd_wal *w, const struct etcd_wal_writer *writer,
                                         struct err *err);
+/* Stop calling the writer, although a write may still be in progress. */
+void etcd_wal_end_callbacks(struct etcd_wal *w);
 /* Append a copy of e, which replaces all entries from e->index on. */
 void etcd_wal_append(struct etcd_wal *w, const struct raftpb_entry *e);
 /* The commit index must not exceed the last index. A change of only the commit index is written

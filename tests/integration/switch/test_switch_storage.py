@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shutil
 from http.client import HTTPConnection
 from pathlib import Path
 
@@ -287,3 +288,40 @@ def no_room_for_checkpoint(scratch):
     cluster.kill(0)
     cluster.swap_back(0)
     same(cluster.client(0).range(b"key").header.revision, revision)
+
+
+@test("without room for moat's WAL, the takeover waits and the member serves", tier="soak")
+def no_room_for_takeover(scratch):
+    cluster = Switching(scratch, size=1)
+    member = cluster.members[0]
+    disk = small_disk(scratch, member)
+    cluster.start().swap(0, hold=True)
+    ballast = fill(disk)
+    os.truncate(ballast, ballast.stat().st_size - 20 * len(MEGABYTE))
+    cluster.swap(0)
+    member.logs("switch.waiting", "moat's WAL needs")
+    put(cluster, 0, 100)
+    check("switch.locked" not in member.log(), member.log())
+    ballast.unlink()
+    cluster.wait_for_takeover()
+
+
+@test("a member whose disk fills after the lock-out exits, and completes the takeover later", tier="soak")
+def full_after_lock_out(scratch):
+    cluster = Switching(scratch, size=2)
+    member = cluster.members[0]
+    disk = small_disk(scratch, member)
+    cluster.start().swap(1)
+    obstacle = Path(cluster.members[1].data, "etcd-backup/member/snap/db")
+    obstacle.parent.mkdir(parents=True)
+    obstacle.touch()
+    cluster.swap(0)
+    member.logs("switch.locked")
+    ballast = fill(disk)
+    os.truncate(ballast, ballast.stat().st_size - 20 * len(MEGABYTE))
+    shutil.rmtree(obstacle.parents[2])
+    same(member.process.wait(WAIT_S), 1)
+    has(member.refused(), "cannot complete the takeover", "no space left")
+    ballast.unlink()
+    cluster.start_member(0)
+    cluster.wait_for_takeover()

@@ -80,8 +80,6 @@ static void test_the_log_follows_overwrites_gaps_and_snapshots(void **state)
         rig_expect(&r, cases[i].first, cases[i].last);
         assert_int_equal(etcd_wal_term(r.wal, cases[i].first - 1), cases[i].previous_term);
         assert_int_equal(etcd_wal_snapshot_index(r.wal), cases[i].snapshot);
-        assert_int_equal(etcd_wal_has_snapshot(r.wal, 9, 2),
-                         cases[i].snapshot == 9 && cases[i].previous_term == 2);
     }
 }
 
