@@ -221,12 +221,14 @@ class Load:
     def _administer(self):
         """Add the other common kinds of entries to the log. The takeover compares their results."""
         rng = random.Random(0)
+        # Before 3.6, a lease that expires while a user is added may suspend a member that has just started.
+        adds_users = self.cluster.version >= "3.6" or not self.cluster.auth_enabled
         clients = self._clients(lambda: rng.choice(list(self.observers)), 0.3, self.writes_end)
         for n, client in enumerate(clients):
             with contextlib.suppress(grpc.RpcError):
                 if n % 5 == 3:
                     client.compact(min(seen.watched for seen in self.observers.values()), timeout=TIMEOUT_S)
-                elif n % 5 == 4:
+                elif n % 5 == 4 and adds_users:
                     client.call(AUTH + "UserAdd", TIMEOUT_S, name=f"user{n}", password="p", options={})
                 else:
                     lease = client.call(LEASE + "LeaseGrant", TIMEOUT_S, ttl=1).id

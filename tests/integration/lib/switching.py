@@ -104,7 +104,9 @@ class Member(Server):
     def spawn(self):
         self.runs += 1
         self.is_stopping = False
-        self.log_path = f"{self.data}.{self.runs}-{'moat' if self.is_moat else 'etcd'}.log"
+        path = f"{self.data}.{self.runs}-{'moat' if self.is_moat else 'etcd'}.log"
+        Path(path).touch()  # other threads may read the log at any time
+        self.log_path = path
         return super().spawn()
 
     def start(self, ready=True):

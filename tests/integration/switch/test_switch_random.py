@@ -3,6 +3,7 @@
 The seed selects the cluster and the faults, but not the timing of the programs."""
 
 import random
+import re
 import time
 
 from harness import WAIT_S, Failure, check, knob, test
@@ -13,6 +14,11 @@ SEED = knob("MOAT_SWITCH_SEED", 1)
 VERSION = VERSIONS[SEED % len(VERSIONS)]
 SIZE = 5 if SEED % 5 == 0 else 3
 STEPS = 8
+# etcd then sends snapshots (before 3.6, only after its restart), and moat writes checkpoints.
+SHORT_LOG = ["--snapshot-count=2", *["--snapshot-catchup-entries=5"] * (VERSION >= "3.6")]
+# The result shows how often these rare paths were taken.
+PATHS = {"imported snapshots": r"switch\.imported.*\.snap\.db", "checkpoints": r"switch\.checkpoint ",
+         "interrupted takeovers": "continues the interrupted takeover"}
 
 
 class Operator:
@@ -72,6 +78,12 @@ class Operator:
     def cut_link(self, i):
         self.isolate(i, (i + 1) % SIZE)
 
+    def fall_behind(self, i):
+        self.cluster.kill(i)
+        for _ in range(3):
+            self.load.progresses()
+        self.cluster.start_member(i, wait=False)
+
     def fault(self):
         step = self.rng.choice([self.kill, self.kill, self.kill_quorum, self.isolate, self.isolate,
                                 self.cut_link])
@@ -81,10 +93,10 @@ class Operator:
         for _ in range(STEPS):
             swapped = [i for i in range(SIZE) if self.members[i].is_moat]
             choice = self.rng.random()
-            if not swapped or choice < 0.4:
+            if not swapped or choice < 0.35:
                 self.do(self.swap, self.rng.choice(sorted(self.blockers)))
-            elif choice < 0.6:
-                self.do(self.swap_back, self.rng.choice(swapped))
+            elif choice < 0.7:
+                self.do(self.rng.choice([self.swap_back, self.fall_behind]), self.rng.choice(swapped))
             else:
                 self.fault()
             if self.rng.random() < 0.5:
@@ -111,8 +123,7 @@ class Operator:
       tier="ci")
 def random_switch(scratch):
     rng = random.Random(SEED)
-    # After a restart, an etcd leader sends a snapshot to a member that lacks entries before its last one.
-    flags = rng.choice([[], ["--snapshot-count=50"]])
+    flags = rng.choice([[], SHORT_LOG])
     cluster = Switching(scratch, VERSION, SIZE, tls=rng.random() < 0.3, auth=rng.random() < 0.5, flags=flags,
                         cuttable=True).start()
     operator = Operator(cluster, Load(cluster, pause_s=0.04), rng)
@@ -124,3 +135,5 @@ def random_switch(scratch):
         raise Failure(f"{failure}\nThe steps: {', '.join(operator.steps)}\n"
                       f"Repeat them with: MOAT_SWITCH_SEED={SEED} tests/integration/run --switches 1"
                       ).with_traceback(failure.__traceback__) from None
+    logs = "".join(member.all_logs() for member in cluster.members)
+    return ", ".join(f"{name}: {len(re.findall(pattern, logs))}" for name, pattern in PATHS.items())
