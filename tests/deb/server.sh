@@ -154,6 +154,6 @@ remove()
 
 purge()
 {
-    online a apt-get -qq -y purge moat
+    online a apt-get -qq -y purge moat moat-etcd
     nothing_left a
 }
