@@ -19,6 +19,7 @@ static void warn(const struct restore_options *opt, const char *text)
 static char *data_dir_of(const char *path)
 {
     AUTO(mem_free_at) char *copy = mem_printf("%s", path);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): glibc changes only the copy */
     const char *dir = dirname(dirname(dirname(copy)));
     AUTO(mem_free_at) char *db = mem_printf("%s/member/snap/db", dir);
     return os_disk_is_same_file(db, path) ? mem_printf("%s", dir) : NULL;
