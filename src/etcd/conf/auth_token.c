@@ -93,6 +93,11 @@ enum rc conf_auth_token_parse(const char *text, struct conf_notes *notes, struct
                       text);
         return RC_OK;
     }
+    if (n == 0) /* a default would silently make unused passwords valid */
+        return err_set(err, RC_INVALID,
+                       "--auth-token is empty, which disables password logins in etcd, but the "
+                       "value must begin with simple or jwt: remove the setting, after replacing "
+                       "any passwords that must not work");
     if (!slice_eq(kind, SLICE_LIT("jwt")))
         return err_set(err, RC_INVALID, "--auth-token=%s: the value must begin with simple or jwt",
                        text_quote(kind, quoted));

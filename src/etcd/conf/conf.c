@@ -41,6 +41,10 @@ static enum rc read_file_alone(const char *path, char *const *envp, struct conf_
     struct conf_values fresh = {.notes = values->notes,
                                 .unclear = find_unclear(path, values, envp)};
     values->notes = (struct conf_notes){0};
+    fresh.as_etcd = values->as_etcd;
+    if (kept)
+        conf_values_set(&fresh, &conf_flags[kept - values->v], CONF_FROM_FLAG, kept->text,
+                        mem_strdup(kept->where));
     enum rc rc = conf_read_file(path, &fresh, err);
     conf_note(&fresh.notes, LOG_INFO,
               "loaded server configuration, other configuration command line flags and environment "
@@ -48,11 +52,7 @@ static enum rc read_file_alone(const char *path, char *const *envp, struct conf_
               path);
     conf_values_set(&fresh, conf_flag_find(SLICE_LIT("config-file")), CONF_FROM_FLAG, path,
                     mem_strdup("flag --config-file"));
-    if (kept)
-        conf_values_set(&fresh, &conf_flags[kept - values->v], CONF_FROM_FLAG, kept->text,
-                        mem_strdup(kept->where));
     fresh.proxy = values->proxy;
-    fresh.as_etcd = values->as_etcd;
     conf_values_fini(values);
     *values = fresh;
     return rc;

@@ -36,8 +36,7 @@
 #define RETENTION_HOURS_WARN   (10LL * 365 * 24)
 #define REQUEST_BYTES_SENSIBLE 1024
 
-/* Values that some etcd releases accept. Templates of configuration files produce the empty ones.
- */
+/* Values that some etcd releases accept. Templates produce the empty ones. */
 static void accept_etcds_spellings(struct conf_values *values)
 {
     static const struct {
@@ -55,6 +54,13 @@ static void accept_etcds_spellings(struct conf_values *values)
             free(v->text);
             v->text = mem_strdup(spellings[i].meant);
         }
+    }
+    const struct conf_flag *metrics = conf_flag_find(SLICE_LIT("metrics"));
+    struct conf_value *v = conf_values_at(values, metrics);
+    if (v->text && conf_parse_choice(metrics->choices, v->text, &(unsigned){0}) != RC_OK) {
+        conf_note(&values->notes, LOG_WARN, "%s has an unknown value: using basic", v->where);
+        free(v->text);
+        v->text = mem_strdup("basic");
     }
 }
 

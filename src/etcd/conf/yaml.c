@@ -217,6 +217,13 @@ static enum rc read_null(struct reader *r, const struct conf_flag *flag, const c
     return RC_OK;
 }
 
+/* etcd ignores an empty string for these keys. */
+static bool is_unset_choice(const struct conf_flag *flag, const struct yml_node *node)
+{
+    static const char *const names[] = {"discovery-fallback", "proxy", NULL};
+    return node->kind == YML_SCALAR && node->text.n == 0 && is_one_of(slice_str(flag->name), names);
+}
+
 static enum rc read_pair(struct reader *r, const char *prefix, const struct yml_node *key,
                          const struct yml_node *value, unsigned depth)
 {
@@ -228,7 +235,14 @@ static enum rc read_pair(struct reader *r, const char *prefix, const struct yml_
                             (const char *)key->text.p);
     const struct conf_flag *flag = conf_flag_find_yaml(path);
     r->known = r->known || flag || conf_yaml_is_section(path);
-    if (flag && is_null(value))
+    /* etcd fills these structs directly, and enforces a revocation list or names in them. */
+    if ((strcasecmp(path, "ClientTLSInfo") == 0 || strcasecmp(path, "PeerTLSInfo") == 0) &&
+        value->n > 0 && (r->values->as_etcd || conf_values_given(r->values, "switch-from-etcd")))
+        return err_set(r->err, RC_UNSUPPORTED,
+                       "%s:%u: key %s is not supported: use crl-file, allowed-cn or "
+                       "allowed-hostname in client-transport-security or peer-transport-security",
+                       r->path, key->at.line, path);
+    if (flag && (is_null(value) || is_unset_choice(flag, value)))
         return read_null(r, flag, path, value);
     if (flag)
         return set_value(r, flag, path, value);

@@ -471,7 +471,8 @@ static void test_a_switch_accepts_settings_that_etcd_ran_with(void **state)
     (void)state;
     check_load_file(&check,
                     "data-dir: d\nauto-compaction-mode: revision\nauto-compaction-retention: 5m\n"
-                    "experimental-enable-distributed-tracing: true\nlog-level: ''\n",
+                    "experimental-enable-distributed-tracing: true\nlog-level: ''\n"
+                    "metrics: all\nproxy: ''\ndiscovery-fallback: ''\n",
                     "--switch-from-etcd");
     check_ok(&check);
     assert_true(check.conf.switch_from_etcd);
