@@ -25,7 +25,7 @@ With *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery to
 *--skip-hash-check*
 	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With
 	*--data-dir* _DIR_, etcd's data directory is converted in place, and etcd's files are kept in
-	_DIR_/etcd-backup. The import, like *snapshot restore*, refuses if etcd has v2 data, or its WAL is unreadable or has later
+	_DIR_/etcd-backup. The import, like *snapshot restore*, refuses if etcd is running or has v2 data, or its WAL is unreadable or has later
 	writes. To accept that loss, import a copy of the file.
 
 *--bump-revision* _N_ *--mark-compacted*

@@ -4,8 +4,11 @@
 #include "core/os/disk.h"
 #include "switch/datadir/inspect.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <stdlib.h>
+#include <sys/file.h>
 
 #define ACCEPT_LOSS "To accept the loss, copy the file db to another directory and use the copy"
 
@@ -75,13 +78,20 @@ static bool predates_3_6(const struct bbolt *file)
 }
 
 enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
-                          const struct restore_file *file, struct err *err)
+                          const struct restore_file *file, int *lock, struct err *err)
 {
     if (!file->has_hash) {
         AUTO(mem_free_at) char *resolved = realpath(opt->path, NULL);
         AUTO(mem_free_at) char *dir = data_dir_of(opt->path);
         if (!dir && resolved)
             dir = data_dir_of(resolved);
+        if (dir && !opt->etcd_wal_dir) /* a conversion already has the lock */
+            *lock = open(opt->path, O_RDONLY | O_CLOEXEC);
+        if (*lock >= 0 && flock(*lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+            return err_set(err, RC_LOCKED,
+                           "the import may lose writes, because a server is running on %s. Stop "
+                           "it, or import the file from `etcdctl snapshot save`. " ACCEPT_LOSS,
+                           dir);
         if (dir)
             return check_dir(env, opt, dir, err);
         warn(opt, "a copy of etcd's database lacks any writes that were only in etcd's WAL");

@@ -7,8 +7,9 @@
 #include "server/datadir/restore.h"
 
 /* Fail if opt->path, opened as `file`, is in an etcd data directory whose other files have more
- * data or cannot be read. Append what cannot be checked to opt->warnings. */
+ * data or cannot be read. Append what cannot be checked to opt->warnings. Until the caller closes
+ * *lock, which may remain unset, etcd cannot start on that directory. */
 MUST_USE enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
-                                   const struct restore_file *file, struct err *err);
+                                   const struct restore_file *file, int *lock, struct err *err);
 
 #endif

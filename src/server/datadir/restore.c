@@ -329,6 +329,7 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
     struct log quiet = {.level = LOG_FATAL};
     struct filling f = {.conf = conf, .opt = opt, .import = opt->import};
     struct io_loop *loop = NULL;
+    AUTO(fd_close_at) int lock = -1;
     enum rc rc = check_members(conf, err);
     bool own = opt->salvage || (!opt->snapshot && is_store(opt->path));
     if (opt->snapshot)
@@ -345,7 +346,7 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
         if (rc == RC_OK)
             rc = check_empty(conf, &f.dir, f.env->disk, err);
         if (rc == RC_OK && !own)
-            rc = etcd_source_check(f.env, opt, &f.file, err);
+            rc = etcd_source_check(f.env, opt, &f.file, &lock, err);
         if (rc == RC_OK)
             rc = datadir_make(&f.dir, f.env->disk, err);
         if (rc == RC_OK && own)

@@ -21,7 +21,7 @@ struct restore_options {
     /* If set, path may be a damaged moat database. Lines that list the losses are appended. */
     struct buf *salvage;
     struct buf *warnings;     /* if set, lines about data that the file may lack are appended */
-    const char *etcd_wal_dir; /* the --wal-dir of the etcd that wrote path; may be NULL */
+    const char *etcd_wal_dir; /* etcd's --wal-dir in a conversion, and otherwise NULL */
     struct import_options import;
 };
 

@@ -68,6 +68,15 @@ def killed(scratch):
         same(stored(server), b"only in the WAL")
 
 
+@test("a running etcd's database is refused, even if it has every write")
+def running(scratch):
+    cluster, db = single(scratch, "3.4")
+    cluster.ctl()("defrag")
+    has(import_db(db, scratch.sub("new"), status=1), "a server is running")
+    cluster.stop(0)
+    import_db(db, scratch.sub("new"))
+
+
 @test("an import checks the WAL in etcd's --wal-dir, and refuses if it cannot find that WAL")
 def separate_wal(scratch):
     wal = scratch.sub("wal")
