@@ -203,7 +203,8 @@ static enum rc posix_open(struct disk *d, const char *path, unsigned flags, stru
 {
     (void)d;
     must(!(flags & DISK_EXCLUSIVE) || (flags & DISK_CREATE));
-    int how = O_CLOEXEC | (flags & DISK_READ ? O_RDONLY : O_RDWR);
+    /* Without O_NONBLOCK, a named pipe in place of the file would block forever. */
+    int how = O_CLOEXEC | (flags & DISK_READ ? O_RDONLY | O_NONBLOCK : O_RDWR);
     how |= flags & DISK_CREATE ? O_CREAT : 0;
     how |= flags & DISK_EXCLUSIVE ? O_EXCL : 0;
     int fd;

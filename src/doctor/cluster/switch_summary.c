@@ -125,8 +125,7 @@ void switch_summarize(const struct survey_result *r, const struct machine *machi
         checked++;
         if (d->finished) {
             conclude(out, SWITCH_IS_FINISHED);
-            add_line(out, "etcd's old files are in %s/etcd-backup; moat does not need them",
-                     d->data_dir);
+            add_line(out, "etcd's old files are in %s; moat does not need them", d->data_dir);
         } else if (d->locked) {
             conclude(out, SWITCH_IS_IRREVERSIBLE);
             add_line(out, "only moat can start on %s", d->data_dir);

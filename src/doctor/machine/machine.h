@@ -44,11 +44,12 @@ struct machine_server {
 struct machine_switch {
     char *data_dir; /* "" if the settings cannot be read */
     bool locked;    /* the takeover has begun */
-    bool finished;  /* etcd's files are in etcd-backup */
+    bool finished;  /* data_dir is then the path of etcd-backup */
     /* The other fields are set only before the takeover. */
     uint64_t cluster_id;
     uint64_t member_id;
     size_t member_count;
+    uint64_t database_bytes;
     bool swapped; /* moat is running on it */
     bool settings_checked;
     struct err settings_refusal;

@@ -86,6 +86,10 @@ static void check_settings(const struct program *p, struct machine_switch *out)
         err_set(&out->settings_refusal, RC_INVALID, "--force-new-cluster is set: remove it");
     check_keys(&p->origin, &c, &out->settings_refusal);
     note_differences(&c, &out->differences);
+    if (c.quota_backend_bytes > 0 && out->database_bytes > (uint64_t)c.quota_backend_bytes / 2)
+        conf_note(&out->differences, LOG_INFO,
+                  "moat's database may be larger than etcd's, which fills over half of the quota: "
+                  "raise --quota-backend-bytes");
 }
 
 static void check_data(const char *wal_dir, struct machine_switch *out)
@@ -101,15 +105,16 @@ static void check_data(const char *wal_dir, struct machine_switch *out)
     out->cluster_id = found.cluster_id;
     out->member_id = found.member_id;
     out->member_count = found.member_n;
+    out->database_bytes = found.database_bytes;
 }
 
 struct machine_switch *switch_check_dir(struct scan *s, const char *data_dir, const char *wal_dir)
 {
-    AUTO(mem_free_at) char *backup = mem_printf("%s/etcd-backup", data_dir);
+    AUTO(mem_free_at) char *backup = switch_dir_backup(data_dir);
     enum switch_dir_kind kind = switch_dir_kind(data_dir, wal_dir);
     if (kind == SWITCH_DIR_NONE && access(backup, F_OK) != 0)
         return NULL;
-    struct machine_switch *out = add_switch(s->out, data_dir);
+    struct machine_switch *out = add_switch(s->out, kind == SWITCH_DIR_NONE ? backup : data_dir);
     out->locked = kind == SWITCH_DIR_LOCKED;
     out->finished = kind == SWITCH_DIR_NONE;
     if (kind == SWITCH_DIR_ETCD)
@@ -132,5 +137,7 @@ void switch_check_server(struct scan *s, const struct program *p, const struct c
     if (!out || out->locked || out->finished)
         return;
     out->swapped = p->origin.pid && !p->origin.real_etcd;
+    if (p->origin.pid && p->origin.uid == 0)
+        (void)switch_dir_check_root(data_dir, &out->data_refusal);
     check_settings(p, out);
 }

@@ -90,7 +90,7 @@ static enum rc clean_up(struct server *s, struct err *err)
         rc = datadir_make(&s->dir, s->env->disk, err);
     if (rc != RC_OK)
         return rc;
-    AUTO(mem_free_at) char *backup = mem_printf("%s/etcd-backup", s->dir.data);
+    AUTO(mem_free_at) char *backup = switch_dir_backup(s->dir.data);
     log_info(s->env->log, "switch.finished", "etcd-files", STR(backup), "what",
              STR("the switch from etcd is complete"));
     return RC_OK;

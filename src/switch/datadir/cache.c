@@ -1,7 +1,9 @@
 /* cache - builds moat's database from etcd's, and decides whether an earlier one is still current.
  *
  * The database gets its name only when it is complete. It is current while etcd has not run, and
- * the WAL continues it. A checkpoint changes neither; a leader's snapshot replaces the log. */
+ * the WAL continues it. A checkpoint changes neither; a leader's snapshot replaces the log. Every
+ * start of etcd changes the transaction number. A defragmentation can repeat a number, but with an
+ * equal index the data is also equal. */
 #include "switch/datadir/inner.h"
 
 #include "core/base/mem.h"
@@ -10,6 +12,8 @@
 #include "db/snapshot/import.h"
 #include "db/state/etcd_version.h"
 #include "db/state/meta.h"
+
+#include <inttypes.h>
 
 static bool is_current(const struct switch_dir *d, struct storage *storage)
 {
@@ -86,6 +90,20 @@ static enum rc store_position(const struct switch_dir *d, struct storage *storag
     return rc == RC_OK ? storage_sync(storage) : rc;
 }
 
+/* Values of a few KiB need more pages than in bbolt, and one full member stops the cluster's
+ * writes. A swap may therefore use only half of the quota that etcd had left. */
+static enum rc check_quota(const struct switch_dir *d, uint64_t used, struct err *err)
+{
+    uint64_t quota = d->opt.quota_bytes;
+    uint64_t before = bbolt_size(&d->source.db.file);
+    if (quota == 0 || d->locked || used <= before || used <= (before + quota) / 2)
+        return RC_OK;
+    return err_set(err, RC_LIMIT,
+                   "the data needs %" PRIu64 " bytes in moat's format instead of %" PRIu64
+                   ", which leaves too little of the quota; set --quota-backend-bytes=%" PRIu64,
+                   used, before, 2 * used);
+}
+
 static enum rc import(struct switch_dir *d, const char *path, struct err *err)
 {
     const struct etcd_source *s = &d->source;
@@ -98,6 +116,7 @@ static enum rc import(struct switch_dir *d, const char *path, struct err *err)
                                           .bulk_load = true};
     struct storage *storage = NULL;
     struct import_result result;
+    struct storage_stats stats;
     struct err why = {0};
     enum rc rc = store_open(&options, &storage, err);
     if (rc != RC_OK)
@@ -105,6 +124,8 @@ static enum rc import(struct switch_dir *d, const char *path, struct err *err)
     rc = snapshot_import(&s->db.file, &import, s->env, storage, &result, &why);
     if (rc == RC_OK)
         rc = store_position(d, storage);
+    storage_refresh(storage);
+    storage_stats(storage, &stats);
     storage_close(storage);
     if (rc != RC_OK)
         return err_set(err, rc,
@@ -112,7 +133,7 @@ static enum rc import(struct switch_dir *d, const char *path, struct err *err)
                        s->db.path, why.rc ? why.text : rc_text(rc));
     log_info(s->env->log, "switch.imported", "path", STR(s->db.path), "index", U64(s->index),
              "revision", I64(result.revision));
-    return RC_OK;
+    return result.alarms > 0 ? RC_OK : check_quota(d, stats.used_bytes, err);
 }
 
 /* The link shows now, instead of at the takeover, whether the file system supports it. */

@@ -12,16 +12,17 @@
 #include <unistd.h>
 
 /* New files have mode 0600, so the database's owner could not read those of root. */
-static enum rc check_owner(const struct switch_paths *p, struct err *err)
+enum rc switch_dir_check_root(const char *data_dir, struct err *err)
 {
+    AUTO(mem_free_at) char *path = mem_printf("%s/member/snap/db", data_dir);
     struct stat st;
-    if (geteuid() != 0 || stat(p->db, &st) != 0 || st.st_uid == 0)
+    if (stat(path, &st) != 0 || st.st_uid == 0)
         return RC_OK;
-    AUTO(mem_free_at) char *db = shell_word(p->db);
+    AUTO(mem_free_at) char *db = shell_word(path);
     return err_set(err, RC_PERMISSION,
                    "moat runs as root, but %s belongs to user %u, who could not use moat's files; "
                    "run moat as that user, or if etcd also runs as root: chown root %s",
-                   p->db, st.st_uid, db);
+                   path, st.st_uid, db);
 }
 
 /* etcd always holds the lock of the newest segment. Locks on the others would keep their disk space
@@ -77,8 +78,8 @@ enum rc switch_dir_open(const struct switch_dir_options *opt, struct switch_dir 
     d->source.paths = switch_paths(opt->data_dir, opt->wal_dir, &d->source.arena);
     d->locked = switch_dir_kind(opt->data_dir, opt->wal_dir) == SWITCH_DIR_LOCKED;
     enum rc rc = take_locks(d, err);
-    if (rc == RC_OK)
-        rc = check_owner(p, err);
+    if (rc == RC_OK && geteuid() == 0)
+        rc = switch_dir_check_root(opt->data_dir, err);
     bool finished = d->locked && switch_has_file(p->wal, ".seg") &&
                     (switch_path_exists(p->finished) || !switch_has_file(p->wal, ".wal"));
     if (rc == RC_OK)

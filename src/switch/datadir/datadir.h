@@ -30,6 +30,10 @@ struct switch_dir_options {
 struct switch_dir;
 
 enum switch_dir_kind switch_dir_kind(const char *data_dir, const char *wal_dir);
+/* Return the path of etcd-backup, which the caller frees. */
+char *switch_dir_backup(const char *data_dir);
+/* Check that a server that runs as root may use the directory. */
+enum rc switch_dir_check_root(const char *data_dir, struct err *err);
 
 /* Take etcd's locks, read its files, and check that this member can be switched. Changes nothing
  * that etcd could still start on. If a clean-up was interrupted, finish it and set *out to NULL. */

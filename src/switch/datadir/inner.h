@@ -10,6 +10,7 @@
 #define ETCD_MINOR_NEWEST 7
 #define V2_PATHS_MAX      1000u /* further v2 keys count as existing, even if they are deleted */
 #define REPLACE_FIX       "remove this member and add it again, or restore a snapshot"
+#define RESTORE_FIX       "after a restore, repeat it with `moat etcdutl snapshot restore`"
 #define TOO_MANY_MEMBERS  "moat supports at most %u members; start etcd, and remove some members"
 
 /* docs/internals/formats/datadir.md describes these files. */
@@ -53,9 +54,11 @@ struct etcd_source {
     struct switch_paths paths;
     struct etcd_wal *wal;
     struct etcd_database db;
+    struct raftpb_conf_state snapshot_conf;
     uint64_t index;                /* the WAL continues the database after this entry */
     struct etcd_members members;   /* at `index` */
     struct etcd_members committed; /* at the commit index */
+    bool has_stale_members;
     /* The fields below include uncommitted entries, which a single member will commit. */
     int version;
     bool raises_corrupt;
@@ -91,7 +94,7 @@ MUST_USE enum rc etcd_database_parse(struct etcd_database *db, struct slice in,
 void etcd_database_close(struct etcd_database *db);
 
 /* snap_read.c */
-/* Add the contents of a .snap file to s->members and s->v2. */
+/* Set s->snapshot_conf from a .snap file. Before etcd 3.6, also add to s->members and s->v2. */
 MUST_USE enum rc etcd_snap_parse(struct etcd_source *s, struct slice in);
 MUST_USE enum rc etcd_snap_read(struct etcd_source *s, uint64_t index, struct err *err);
 void etcd_v2_add(struct etcd_source *s, struct slice path);

@@ -3,6 +3,7 @@
 #include "core/base/wr.h"
 #include "core/os/disk.h"
 #include "db/lmdb/store.h"
+#include "db/snapshot/rows.h"
 #include "db/wal/wal.h"
 #include "switch/datadir/inner.h"
 
@@ -22,13 +23,20 @@ static bool has_v2(const struct etcd_source *s, const char *prefix)
 
 static enum rc check_version(const struct etcd_source *s, bool holds, struct err *err)
 {
+    struct bbolt_bucket bucket;
+    /* etcd has not run since its tool restored a snapshot of moat. */
+    if (s->version == 0 && (bbolt_find(&s->db.file, SLICE_LIT(SNAPSHOT_V2), &bucket) == RC_OK ||
+                            bbolt_find(&s->db.file, SLICE_LIT(SNAPSHOT_LIMITS), &bucket) == RC_OK))
+        return err_set(err, RC_UNSUPPORTED,
+                       "%s has moat's limits or v2 keys, which a switch would lose; " RESTORE_FIX,
+                       s->db.path);
     /* The version does not matter if no etcd will read this member's entries. */
     if (s->version == 0 && s->committed.n == 1 && !holds)
         return RC_OK;
     if (s->version == 0)
         return err_set(err, RC_VERSION,
                        "etcd has not yet set a cluster version in %s; run etcd on all members "
-                       "until the cluster is healthy, and then switch",
+                       "until the cluster is healthy, and then switch; " RESTORE_FIX,
                        s->paths.member);
     if (s->version < ETCD_MINOR_OLDEST || s->version > ETCD_MINOR_NEWEST)
         return err_set(err, RC_VERSION,
@@ -58,6 +66,11 @@ static enum rc check_contents(const struct etcd_source *s, struct err *err)
                            "member %" PRIx64 " has been permanently removed from the cluster; to "
                            "rejoin, run `member add` and start with an empty data directory",
                            self);
+    if (s->has_stale_members)
+        return err_set(err, RC_CORRUPT,
+                       "the members in %s differ from etcd's Raft configuration; start etcd, "
+                       "and correct what `etcdctl member list` shows; " RESTORE_FIX,
+                       s->db.path);
     if (s->db.corrupt || s->raises_corrupt)
         return err_set(err, RC_CORRUPT,
                        "the cluster has a CORRUPT alarm; start etcd, replace the member that "
@@ -123,17 +136,12 @@ static void describe(struct etcd_source *s, struct switch_inspection *out)
 {
     *out = (struct switch_inspection){.cluster_id = etcd_wal_owner(s->wal).cluster,
                                       .member_id = etcd_wal_owner(s->wal).member,
-                                      .term = etcd_wal_hard_state(s->wal).term,
-                                      .version = s->version > 0 ? (unsigned)s->version : 0,
-                                      .members = arena_alloc(&s->arena, sizeof(s->committed.v)),
                                       .member_n = s->committed.n,
                                       .database = s->db.path,
                                       .database_bytes = bbolt_size(&s->db.file),
-                                      .database_index = s->db.index,
                                       .later_writes = s->later_writes,
                                       .has_v2_keys = has_v2(s, "/1"),
                                       .has_v2_users = has_v2(s, "/2/")};
-    memcpy(out->members, s->committed.v, sizeof(s->committed.v));
     if (switch_check_source(s, false, &out->refusal) == RC_OK)
         out->refusal.rc = switch_check_backup(&s->paths, &out->refusal);
     out->arena = s->arena;

@@ -4,23 +4,16 @@
 #ifndef MOAT_SWITCH_DATADIR_INSPECT_H
 #define MOAT_SWITCH_DATADIR_INSPECT_H
 
+#include "core/base/arena.h"
 #include "core/env/env.h"
-#include "wire/etcd.h"
 
 struct switch_inspection {
     uint64_t cluster_id;
     uint64_t member_id;
-    uint64_t term; /* the member's current Raft term */
-    /* The version and the members are those after the last committed entry. */
-    unsigned version; /* the minor cluster version, such as 5 for 3.5; 0 if etcd has set none yet */
-    struct pb_member *members;
-    size_t member_n;
+    size_t member_n;      /* after the last committed entry */
     const char *database; /* member/snap/db, or a leader's snapshot that etcd has yet to install */
     uint64_t database_bytes;
-    uint64_t database_index; /* the last entry that the database contains */
-    /* The number of later entries, committed or not, that may change keys, leases, users or roles
-     */
-    uint64_t later_writes;
+    uint64_t later_writes; /* entries, committed or not, whose changes the database may lack */
     bool has_v2_keys;
     bool has_v2_users;  /* or v2 roles, or v2 authentication is enabled */
     struct err refusal; /* why moat would not start here, and the fix; rc is RC_OK if it would */

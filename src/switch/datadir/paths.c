@@ -2,6 +2,7 @@
 #include "switch/datadir/inner.h"
 
 #include "core/base/fd.h"
+#include "core/base/mem.h"
 #include "core/os/disk.h"
 #include "db/bbolt/format.h"
 #include "db/lmdb/dbfile.h"
@@ -38,6 +39,12 @@ struct switch_paths switch_paths(const char *data_dir, const char *wal_dir, stru
                        ? arena_printf(arena, "%s/etcd-backup", p.wal)
                        : arena_printf(arena, "%s/member/wal", p.backup);
     return p;
+}
+
+char *switch_dir_backup(const char *data_dir)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    return mem_strdup(switch_paths(data_dir, "", &arena).backup);
 }
 
 bool switch_path_exists(const char *path)

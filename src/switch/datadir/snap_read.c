@@ -104,8 +104,10 @@ enum rc etcd_snap_parse(struct etcd_source *s, struct slice in)
     enum rc rc = raftpb_snapshot_decode(data.bytes, &snapshot);
     if (rc != RC_OK)
         return rc;
+    s->snapshot_conf = snapshot.conf;
     struct json_lex l = {.all = snapshot.data};
-    read_node(s, &l, 0);
+    if (s->version < 6)
+        read_node(s, &l, 0);
     return l.failed;
 }
 

@@ -164,6 +164,34 @@ static bool database_is_ahead(const struct etcd_source *s)
             s->db.term > etcd_wal_term(s->wal, s->index));
 }
 
+static bool has_members(const struct etcd_members *ms, const uint64_t *ids, size_t n, bool learners)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < ms->n; i++)
+        for (size_t k = 0; k < n; k++)
+            found += ms->v[i].id == ids[k] && ms->v[i].is_learner == learners;
+    return found == n;
+}
+
+/* Older releases and their restore tools leave outdated member rows, which would give moat another
+ * quorum than etcd. The snapshot shows that, unless the members have changed since. */
+static bool has_stale_members(struct etcd_source *s, uint64_t snapshot)
+{
+    const struct raftpb_conf_state *c = &s->snapshot_conf;
+    if (etcd_snap_read(s, snapshot, NULL) != RC_OK ||
+        (s->members.n == c->voter_n + c->learner_n &&
+         has_members(&s->members, c->voters, c->voter_n, false) &&
+         has_members(&s->members, c->learners, c->learner_n, true)))
+        return false;
+    for (uint64_t i = snapshot + 1; i <= s->db.index; i++) {
+        AUTO(arena_fini) struct arena arena = {0};
+        struct raftpb_entry e;
+        if (etcd_wal_entry(s->wal, i, &arena, &e) != RC_OK || e.type != RAFTPB_ENTRY_NORMAL)
+            return false;
+    }
+    return true;
+}
+
 enum rc etcd_source_read(struct etcd_source *s, bool running, struct err *err)
 {
     uint64_t snapshot = etcd_wal_snapshot_index(s->wal);
@@ -189,6 +217,7 @@ enum rc etcd_source_read(struct etcd_source *s, bool running, struct err *err)
     if (s->version >= 6) {
         s->members = s->db.members;
         s->db.members.removed = (struct buf){0};
+        s->has_stale_members = has_stale_members(s, snapshot);
         return replay(s, s->index, err);
     }
     rc = snapshot > 0 ? etcd_snap_read(s, snapshot, err) : RC_OK;

@@ -121,8 +121,11 @@ static enum rc load_segment(struct etcd_wal *w, struct etcd_segment *s, struct e
 
 static enum rc load(struct etcd_wal *w, struct err *err)
 {
-    enum rc rc = etcd_segments_list(w, &w->segments, &w->segment_n, err);
-    if (rc == RC_OK && w->segment_n == 0)
+    struct err why = {0};
+    enum rc rc = etcd_segments_list(w, &w->segments, &w->segment_n, &why);
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
+        return err_set(err, rc, "%s", why.text);
+    if (w->segment_n == 0)
         return err_set(err, RC_NOT_FOUND,
                        "etcd's WAL is missing: %s has no *.wal file; check --wal-dir", w->dir);
     for (size_t i = 0; rc == RC_OK && i < w->segment_n; i++)

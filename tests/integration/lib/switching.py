@@ -418,3 +418,16 @@ class Switching:
 
     def heal(self):
         self._nft("flush chain TABLE cuts")
+
+
+def single(scratch, version="3.4", flags=(), auth=False):
+    flags = ["--heartbeat-interval=10", "--election-timeout=100", *flags]
+    cluster = Switching(scratch, version, 1, auth=auth, flags=flags).start()
+    cluster.client(0).put(b"k", b"v")
+    return cluster, cluster.members[0]
+
+
+def switches(cluster):
+    cluster.swap(0)
+    cluster.wait_for_takeover()
+    same(cluster.client(0).value(b"k"), b"v")

@@ -62,14 +62,33 @@ def settings(scratch):
     machine = etcd_host(scratch)
     machine.sh("openssl req -x509 -newkey rsa:1024 -nodes -subj /CN=a -keyout weak.key -out weak.pem", "ann")
     weak = "--listen-peer-urls https://127.0.0.1:2380 --peer-cert-file weak.pem --peer-key-file weak.key"
-    machine.lab.write("/home/ann/etcd.yml", "metrics: x\nheartbeat-interval: 10\nelection-timeout: 100\n")
+    machine.lab.write("/home/ann/etcd.yml",
+                      "ClientTLSInfo: {CRLFile: crl}\nheartbeat-interval: 10\nelection-timeout: 100\n")
     for flags, reason in (("--max-request-bytes 99999999", "max-request-bytes"), (weak, "weak."),
-                          ("--config-file etcd.yml", "metrics"),
+                          ("--config-file etcd.yml", "ClientTLSInfo"), ("--auth-token=", "password logins"),
                           ("--force-new-cluster", "force-new-cluster")):
         etcd = machine.serve(f"{ETCD} {flags}")
         verdict(machine, "refused", "obstacle: the settings", reason)
         etcd.kill()
         has(machine.lab.run(f"/run/ca/etcd {flags}", "ann")[2], reason)
+
+
+@test("the doctor reads --wal-dir, warns about the quota, and uses only the rights of etcd's user")
+def wal_files(scratch):
+    machine = etcd_host(scratch)
+    data, wal = "--data-dir /home/ann/data", "--wal-dir /home/ann/wal"
+    etcd = machine.serve(f"{ETCD} {data} {wal} --quota-backend-bytes 30000").logs("enabled capabilities")
+    verdict(machine, "possible", "raise --quota-backend-bytes")
+    machine.sh("chown root /home/ann/wal/*.wal")
+    verdict(machine, "refused", "/home/ann/wal/", "denied")
+    etcd.kill()
+    etcd = machine.serve(f"{ETCD} {data} {wal}", "root")
+    verdict(machine, "refused", "chown root")
+    etcd.kill()
+    verdict(machine, "refused", "check --wal-dir", flags=data)
+    verdict(machine, "possible", flags=f"{data} {wal}")
+    machine.sh("mkfifo /home/ann/wal/0000000000000001-0000000000000009.wal")
+    verdict(machine, "refused", "9.wal", flags=f"{data} {wal}")
 
 
 @test("the settings and data of an etcd in a container are found through its process")

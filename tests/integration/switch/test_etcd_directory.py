@@ -13,22 +13,9 @@ import preload
 from etcd import ENVIRONMENT
 from harness import MOAT, WAIT_S, by_tier, check, has, peer, root_or_leave_out, run, same, test, wait_for
 from member_dir import contents, etcd, fill, has_layout, shell, snapshot, succeeds
-from switching import MAINTENANCE, VERSIONS, Switching
+from switching import MAINTENANCE, VERSIONS, Switching, single, switches
 
 LEASE = "/etcdserverpb.Lease/"
-
-
-def single(scratch, version="3.4", flags=(), auth=False):
-    flags = ["--heartbeat-interval=10", "--election-timeout=100", *flags]
-    cluster = Switching(scratch, version, 1, auth=auth, flags=flags).start()
-    cluster.client(0).put(b"k", b"v")
-    return cluster, cluster.members[0]
-
-
-def switches(cluster):
-    cluster.swap(0)
-    cluster.wait_for_takeover()
-    same(cluster.client(0).value(b"k"), b"v")
 
 
 def backup_starts(cluster):
@@ -129,6 +116,22 @@ def wal_volume(scratch):
     backup_starts(cluster)
 
 
+@test("the log and the doctor name etcd-backup in member/ if that is another file system", "ci")
+def member_volume(scratch):
+    root_or_leave_out()
+    cluster, member = single(scratch)
+    cluster.stop(0)
+    volume = scratch.tmpfs("volume", "size=500m")
+    shell(member, f"mv member {volume}; ln -s {volume}/member member")
+    cluster.swap(0)
+    member.logs("switch.finished")
+    said = run([MOAT, "doctor", "--data-dir", member.data, *cluster.ctl_flags(0)])[1].decode()
+    member.data += "/member"
+    for text in (member.log(), said):
+        has(text, member.data + "/etcd-backup")
+    backup_starts(cluster)
+
+
 # ---- Refusals ----
 
 
@@ -160,6 +163,19 @@ def bad_files(scratch):
     member.flags.append("--force-new-cluster")
     refused(cluster, "--force-new-cluster")
     cluster.swap_back(0)
+    member.flags.pop()
+    switches(cluster)
+
+
+@test("etcd replaces a damaged .snap file as the refusal says", "ci")
+def new_snap(scratch):
+    cluster, member = single(scratch, flags=["--snapshot-count=2"])
+    cluster.stop(0)
+    shell(member, "sed -i s/peerURLs/peerURLz/ $(ls member/snap/*.snap | tail -1)")
+    refused(cluster, "--snapshot-count=1")
+    member.flags.append("--snapshot-count=1")
+    cluster.swap_back(0)
+    switches(cluster)
 
 
 @test("a switch is refused on a small disk, and as root on another user's files", "ci")
@@ -196,10 +212,13 @@ def v2_data(scratch):
 def cluster_state(scratch):
     cluster, member = single(scratch, "3.7")
     cluster.client(0).call(MAINTENANCE + "Alarm", action=1, member=member.id, alarm=2)
+    doctor = [MOAT, "doctor", "--command-timeout=20s", "--data-dir", member.data, *cluster.ctl_flags(0)]
+    has(run(doctor)[1].decode(), f"obstacle: {member.url}: the CORRUPT alarm")
     refused(cluster, "CORRUPT", "alarm disarm")
     cluster.swap_back(0, wait=False)
     cluster.eventually(0, lambda c: c.call(MAINTENANCE + "Alarm", action=2, member=member.id, alarm=2))
     cluster.ctl()("downgrade", "enable", "3.6")
+    has(run(doctor)[1].decode(), f"obstacle: {member.url}: an upgrade or downgrade")
     refused(cluster, "downgrade cancel")
     cluster.swap_back(0)
     cluster.ctl()("downgrade", "cancel")
