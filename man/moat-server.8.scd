@@ -32,7 +32,7 @@ the name *etcd* or with kubeadm's flags.
 # ENVIRONMENT
 
 *MOAT\_HOLD\_TAKEOVER*
-	While *true* on any member, holds the takeover, so that etcd can be put back. Also applies with *--config-file*.
+	While *true* on any member, holds the takeover, so that etcd can be put back. The variable is read even with *--config-file*, and has no key there.
 	An invalid or empty value prevents startup.
 
 # FILES

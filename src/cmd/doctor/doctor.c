@@ -228,7 +228,8 @@ static void report_refused_switch(struct doctor *d)
     static const struct diag_rule rule = {
         "switch-refused", .rule = "moat replaces an etcd only if it accepts its data and settings"};
     if (d->machine.switch_count == 0)
-        rule_report_add(&d->report, &rule, d->data_dir, "this user finds no data of etcd here",
+        rule_report_add(&d->report, &rule, d->data_dir,
+                        "the directory is missing or unreadable, or has no etcd data",
                         "pass the directory that contains member/snap/db, and use sudo");
     else if (d->summary.obstacles > 0)
         rule_report_add(&d->report, &rule, d->data_dir, "this member cannot be switched",

@@ -35,10 +35,11 @@ void examine_switch(struct exam *e)
     }
     const struct pb_level_member *last = switch_last_etcd(e->r->switching);
     if (last && e->about & THOROUGH)
-        rule_report_add(
-            e->report, &last_etcd, say_cluster(e),
-            say(e, "%s is the last member that does not run moat, and no member holds the takeover",
-                say_name(e, &(struct pb_member){.id = last->id, .name = last->name})),
-            "save a snapshot before the last swap; to be able to put etcd back, "
-            "set " CONF_HOLD_VARIABLE "=true on that member");
+        rule_report_add(e->report, &last_etcd, say_cluster(e),
+                        say(e,
+                            "the takeover begins when %s starts as moat or is removed, because no "
+                            "running member holds it",
+                            say_name(e, &(struct pb_member){.id = last->id, .name = last->name})),
+                        "save a snapshot before the last swap; to be able to put etcd back, "
+                        "first restart the swapped members with " CONF_HOLD_VARIABLE "=true");
 }

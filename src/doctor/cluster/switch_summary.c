@@ -78,7 +78,10 @@ static void add_etcd_members(const struct survey_result *r, struct switch_summar
         add_obstacle(out, s->url, find_obstacle(s, first));
     }
     if (first && r->voters_answering < r->voters)
-        add_line(out, "warning: a member does not answer, so a swap may cost the quorum");
+        add_line(out, "warning: a member does not answer; if it is down, %s",
+                 r->voters_answering <= r->voters / 2 + 1
+                     ? "start it first, or the cluster has no quorum during each swap"
+                     : "the takeover will wait for it");
     if (first && r->auth == SURVEY_YES)
         add_line(out, "would differ: clients with simple tokens log in again after each swap");
 }
@@ -161,7 +164,9 @@ void switch_summarize_level(const struct pb_level_response *level, struct switch
     if (level->blocker.n > 0)
         add_line(out, "the takeover waits: %.*s", TEXT(level->blocker));
     if (switch_last_etcd(level))
-        add_line(out, "warning: after the next swap, etcd cannot be put back");
+        add_line(
+            out,
+            "warning: after the last swap, or the removal of that member, etcd cannot be put back");
 }
 
 void switch_summary_fini(struct switch_summary *s)

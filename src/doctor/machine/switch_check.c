@@ -67,6 +67,10 @@ static void note_differences(const struct conf *c, struct conf_notes *out)
         if (note->level >= LOG_WARN && !strstr(note->text, " environment variable "))
             conf_note(out, LOG_INFO, "%s", note->text);
     }
+    if (c->enable_v2)
+        conf_note(out, LOG_INFO,
+                  "until the takeover, one v2 write through etcd suspends all swapped members: "
+                  "stop all v2 writers first");
     if (c->v2 && !c->enable_v2)
         conf_note(out, LOG_INFO, "moat also serves the v2 API %s, unless --enable-v2=false is set",
                   c->v2 & CONF_V2_TLS ? "on loopback and over mutual TLS" : "on loopback");

@@ -9,12 +9,18 @@ static bool resembles(struct slice name, const char *known)
     return edit_distance(text_trim(name), known, EDIT_IGNORE_CASE) <= CONF_NEAR_EDITS;
 }
 
+bool conf_resembles_hold(struct slice name)
+{
+    return resembles(name, CONF_HOLD_VARIABLE) || resembles(name, "ETCD_HOLD_TAKEOVER") ||
+           resembles(name, "HOLD_TAKEOVER") || slice_is(name, "MOAT_HOLD");
+}
+
 enum rc conf_read_hold(char *const *envp, bool *out, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
     for (; *envp; envp++) {
         struct slice name = slice_of(*envp, strcspn(*envp, "="));
-        if (!resembles(name, CONF_HOLD_VARIABLE) && !resembles(name, "ETCD_HOLD_TAKEOVER"))
+        if (!conf_resembles_hold(name))
             continue;
         if (!slice_has_prefix(slice_str(*envp), SLICE_LIT(CONF_HOLD_VARIABLE "=")))
             return err_set(err, RC_INVALID, "unknown variable %s: did you mean %s?",

@@ -55,13 +55,6 @@ static void accept_etcds_spellings(struct conf_values *values)
             v->text = mem_strdup(spellings[i].meant);
         }
     }
-    const struct conf_flag *metrics = conf_flag_find(SLICE_LIT("metrics"));
-    struct conf_value *v = conf_values_at(values, metrics);
-    if (v->text && conf_parse_choice(metrics->choices, v->text, &(unsigned){0}) != RC_OK) {
-        conf_note(&values->notes, LOG_WARN, "%s has an unknown value: using basic", v->where);
-        free(v->text);
-        v->text = mem_strdup("basic");
-    }
 }
 
 /* Choices that etcd judges after all flags were read. */

@@ -382,7 +382,7 @@ const struct conf_flag conf_flags[] = {
      .since = "3.4"},
     {"metrics", CONF_MONITOR, CONF_CHOICE, CONF_WORKS, "basic", FIELD(metrics),
      "level of detail of /metrics; extensive adds a histogram for each gRPC method",
-     .choices = "basic|extensive", .bad = "unknown --metrics value", .since = "3.4"},
+     .choices = "basic|extensive", .since = "3.4"},
 
     {"debug", CONF_LOGGING, CONF_BOOL, CONF_WORKS, "false", FIELD(debug),
      "log debug messages; etcd 3.4's equivalent of --log-level=debug", .since = "3.4"},

@@ -9,6 +9,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "etcd/conf/hold.h"
 #include "etcd/conf/source.h"
 #include "etcd/conf/value.h"
 
@@ -235,6 +236,11 @@ static enum rc read_pair(struct reader *r, const char *prefix, const struct yml_
                             (const char *)key->text.p);
     const struct conf_flag *flag = conf_flag_find_yaml(path);
     r->known = r->known || flag || conf_yaml_is_section(path);
+    if (conf_resembles_hold(key->text))
+        return err_set(r->err, RC_INVALID,
+                       "%s:%u: the takeover cannot be held in this file: remove the key %s, and "
+                       "set the environment variable " CONF_HOLD_VARIABLE "=true",
+                       r->path, key->at.line, path);
     /* etcd fills these structs directly, and enforces a revocation list or names in them. */
     if ((strcasecmp(path, "ClientTLSInfo") == 0 || strcasecmp(path, "PeerTLSInfo") == 0) &&
         value->n > 0 && (r->values->as_etcd || conf_values_given(r->values, "switch-from-etcd")))

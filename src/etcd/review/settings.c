@@ -472,7 +472,7 @@ bool settings_shared_ca(const void *subject, struct rule_values *w)
         !(read_named(s, peers->ca, &peer_cas) && read_named(s, clients->ca, &client_cas) &&
           ca_overlap(buf_slice(&peer_cas), buf_slice(&client_cas))))
         return false;
-    if (!s->r->origin->real_etcd)
+    if (!s->r->origin->real_etcd && !s->conf->switch_from_etcd) /* a switch refuses that flag */
         return fix_and_warn(
             s, w, EDITS({"peer-identity", "san"}),
             "a member whose certificate lacks the host of its peer URL is then locked out");

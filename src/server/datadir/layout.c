@@ -113,11 +113,12 @@ static enum rc refuse_etcd(const char *data_dir, enum switch_dir_kind kind, stru
                        "the one that you do not want, or use another --data-dir",
                        data_dir);
     if (kind == SWITCH_DIR_ETCD)
-        return err_set(err, RC_FOREIGN,
-                       "%s is an etcd data directory (it has member/): to switch it to moat, run "
-                       "`moat server --switch-from-etcd` with etcd's flags, or use another "
-                       "--data-dir",
-                       data_dir);
+        return err_set(
+            err, RC_FOREIGN,
+            "%s is an etcd data directory (it has member/): to switch it to moat, run "
+            "`moat server --switch-from-etcd` with etcd's flags, or use another "
+            "--data-dir. To be able to put etcd back afterwards, also set MOAT_HOLD_TAKEOVER=true",
+            data_dir);
     return err_set(err, RC_FOREIGN,
                    "%s is an etcd data directory, but member/ is incomplete or also has moat's "
                    "files: move member/ away, or use another --data-dir",

@@ -49,10 +49,30 @@ static enum rc check_flags(const struct server *s, struct err *err)
                    s->conf->data_dir);
 }
 
+/* The operator expects etcd's data, so a server that would start empty may have the wrong path. */
+static enum rc check_missing_data(const struct server *s, struct err *err)
+{
+    const struct conf *c = s->conf;
+    AUTO(datadir_fini) struct datadir dir = {0};
+    if (datadir_find(c->data_dir, c->wal_dir, &dir, NULL) != RC_OK || !dir.fresh)
+        return RC_OK;
+    AUTO(mem_free_at) char *nearby = switch_dir_find_nearby(s->env->disk, c->data_dir);
+    if (nearby)
+        return err_set(err, RC_INVALID,
+                       "%s has no etcd data to switch, but %s has; correct --data-dir", c->data_dir,
+                       nearby);
+    log_warn(s->env->log, "switch.no_etcd_data", "data-dir", STR(c->data_dir), "what",
+             STR("the directory has no etcd data to switch, so this member starts empty; if that "
+                 "is not intended, stop it and correct --data-dir"));
+    return RC_OK;
+}
+
 enum rc switching_begin(struct server *s, struct err *err)
 {
     const struct conf *c = s->conf;
     enum switch_dir_kind kind = switch_dir_kind(c->data_dir, c->wal_dir);
+    if (kind == SWITCH_DIR_NONE && (c->hold_takeover || (c->switch_from_etcd && !c->as_etcd)))
+        return check_missing_data(s, err);
     if (kind == SWITCH_DIR_NONE || (kind == SWITCH_DIR_ETCD && !c->switch_from_etcd))
         return RC_OK;
     enum rc rc = open_dir(s, err);

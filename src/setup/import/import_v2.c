@@ -380,7 +380,7 @@ static void report(const struct copying *c, uint64_t index_now)
     printf("imported the v2 store of %s at index %" PRIu64
            ": %zu keys, %zu directories; %zu with a TTL\n"
            "not copied, because the v2 API does not expose them: names that begin with _ (unless "
-           "listed in --v2-hidden), users and roles, indexes, history\n",
+           "listed in --v2-hidden), users and roles, indexes, history, v3 data\n",
            c->from.urls, c->from.index, c->from.n - dirs - c->expired, dirs, timed - c->expired);
     fflush(stdout);
     warn(counts[0], examples[0],

@@ -30,6 +30,9 @@ struct switch_dir_options {
 struct switch_dir;
 
 enum switch_dir_kind switch_dir_kind(const char *data_dir, const char *wal_dir);
+/* Return the path of an etcd data directory that is directly above or below this one, or NULL. The
+ * caller frees it. */
+char *switch_dir_find_nearby(struct disk *disk, const char *data_dir);
 /* Return the path of etcd-backup, which the caller frees. */
 char *switch_dir_backup(const char *data_dir);
 /* Check that a server that runs as root may use the directory. */

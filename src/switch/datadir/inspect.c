@@ -77,7 +77,8 @@ static enum rc check_contents(const struct etcd_source *s, struct err *err)
                        "`etcdctl alarm list` names, and run `etcdctl alarm disarm`");
     if (s->v2.n > 0 || s->has_later_v2_write)
         return err_set(err, RC_UNSUPPORTED,
-                       "%s has %s, which a switch would lose; migrate with `moat import --v2`, or "
+                       "%s has %s, which a switch would lose; migrate with `moat import` and `moat "
+                       "import --v2` (docs/howto/migrate-from-etcd.md), or "
                        "delete all v2 data and then restart etcd once with --snapshot-count=1",
                        s->paths.member, has_v2(s, "/2/") ? "v2 users or roles" : "v2 keys");
     return RC_OK;

@@ -101,3 +101,20 @@ enum switch_dir_kind switch_dir_kind(const char *data_dir, const char *wal_dir)
     bool has_wal = switch_path_exists(p.member) && switch_has_file(p.wal, ".wal");
     return is_bbolt || has_wal ? SWITCH_DIR_ETCD : SWITCH_DIR_NONE;
 }
+
+char *switch_dir_find_nearby(struct disk *disk, const char *data_dir)
+{
+    AUTO(buf_fini) struct buf names = {0};
+    AUTO(mem_free_at) char *db = mem_printf("%s/snap/db", data_dir);
+    if (switch_path_exists(db))
+        return os_disk_parent(data_dir);
+    if (switch_list(disk, data_dir, "", &names, NULL) != RC_OK)
+        return NULL;
+    for (size_t at = 0; at < names.n; at += strlen((char *)names.p + at) + 1) {
+        const char *name = (char *)names.p + at;
+        AUTO(mem_free_at) char *child = mem_printf("%s/%s", data_dir, name);
+        if (strcmp(name, "etcd-backup") != 0 && switch_dir_kind(child, "") != SWITCH_DIR_NONE)
+            return mem_strdup(child);
+    }
+    return NULL;
+}

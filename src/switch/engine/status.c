@@ -20,7 +20,8 @@ static const char *const obstacle_texts[] = {
     [OBSTACLE_HOLDS] =
         ("holds the takeover; to continue, restart it without " SWITCH_HOLD_VARIABLE),
     [OBSTACLE_ETCD] = "still runs etcd",
-    [OBSTACLE_UNREACHABLE] = "is not connected; start it, or remove it from the cluster",
+    [OBSTACLE_UNREACHABLE] =
+        "is not connected; start it, or remove it from the cluster, which may start the takeover",
     [OBSTACLE_SUSPENDED] = "is suspended; its log has the reason and the fix"};
 
 static enum switch_program program_of(const struct switch_engine *e, uint64_t id)

@@ -73,7 +73,11 @@ static enum rc from_v2(struct translation *t, enum entries_v2_kind kind,
                     &(struct pb_cluster_member_attr_set_request){v2->member.id, &attributes});
     if (kind == ENTRIES_V2_VERSION)
         return from_version(t, v2->value);
-    return kind == ENTRIES_V2_READ ? RC_OK : unsure(t, "writes a v2 key, user or role");
+    return kind == ENTRIES_V2_READ
+               ? RC_OK
+               : unsure(
+                     t,
+                     "writes a v2 key, user or role, which must be deleted before the next swap");
 }
 
 /* etcd ignores line breaks, and accepts only the standard alphabet with padding. */

@@ -127,7 +127,9 @@ static enum rc load(struct etcd_wal *w, struct err *err)
         return err_set(err, rc, "%s", why.text);
     if (w->segment_n == 0)
         return err_set(err, RC_NOT_FOUND,
-                       "etcd's WAL is missing: %s has no *.wal file; check --wal-dir", w->dir);
+                       "etcd's WAL is missing: %s has no *.wal file; check --wal-dir, or if this "
+                       "member has never joined its cluster, empty its data directory",
+                       w->dir);
     for (size_t i = 0; rc == RC_OK && i < w->segment_n; i++)
         rc = load_segment(w, &w->segments[i], err);
     if (rc != RC_OK)

@@ -49,7 +49,7 @@ def before(scratch):
     verdict(machine, "refused", "not the member's settings")
     machine.lab.write("/etc/default/etcd", "ETCD_MAX_SNAPSHOTS=9\n")
     verdict(machine, "refused", "ETCD_MAX_SNAPSHOTS")
-    machine.finds("switch-refused", "no data of etcd", flags="--data-dir /home")
+    machine.finds("switch-refused", "no etcd data", flags="--data-dir /home")
     for command, reason in (("/run/ca/etcd", "v2"), ("moat server --log-format json", "--switch-from-etcd")):
         status, _, said = machine.lab.run(f"{command} {flags}", "ann")
         has(said, '"level":"error"', reason)

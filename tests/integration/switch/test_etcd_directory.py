@@ -276,3 +276,24 @@ def killed_anywhere(scratch):
         cluster.kill(0)
         shutil.rmtree(data)
     same(states, {True, False})
+
+
+@test("a hold in the configuration file, a nearly correct path and a disabled switch change nothing")
+def operator_mistakes(scratch):
+    cluster, member = single(scratch, "3.4")
+    cluster.stop(0)
+    data, before = member.data, contents(member.data)
+    config = Path(scratch.sub("etcd.yml"))
+    config.write_text(f"data-dir: {data}\nhold-takeover: true\n", "utf-8")
+    server = [MOAT, "server", "--switch-from-etcd", "--data-dir"]
+    for command, text in (([cluster.moat, "--config-file", config], "variable MOAT_HOLD_TAKEOVER=true"),
+                          ([cluster.moat, "--switch-from-etcd=false", "--data-dir", data], "is an etcd data"),
+                          ([*server, data + "/member"], f"but {data} has"),
+                          ([*server, os.path.dirname(data)], f"but {data} has")):
+        status, _, err = run(command)
+        same(status, 1, err.decode())
+        has(err.decode(), text)
+    same(contents(data), before)
+    empty = scratch.server("--switch-from-etcd", data="typo")
+    empty.start()
+    empty.logs("switch.no_etcd_data")

@@ -453,6 +453,7 @@ static void test_the_hold_is_never_misread(void **state)
         {"MOAT_HOLD_TAKEOVER=Yes", RC_OK, true},  {"MOAT_HOLD_TAKEOVER=off", RC_OK, false},
         {"MOAT_IMAGE=1", RC_OK, false},           {"MOAT_HOLD_TAKEOVER=ture", RC_INVALID},
         {"MOAT_HOLD_TAKEOVER=", RC_INVALID},      {"MOAT_HOLD_TAKE_OVER=1", RC_INVALID},
+        {"HOLD_TAKEOVER=1", RC_INVALID},          {"MOAT_HOLD=1", RC_INVALID},
         {"moat_hold_takeover=1", RC_INVALID},     {"ETCD_HOLD_TAKEOVER=1", RC_INVALID},
     };
     struct check check;
@@ -472,7 +473,7 @@ static void test_a_switch_accepts_settings_that_etcd_ran_with(void **state)
     check_load_file(&check,
                     "data-dir: d\nauto-compaction-mode: revision\nauto-compaction-retention: 5m\n"
                     "experimental-enable-distributed-tracing: true\nlog-level: ''\n"
-                    "metrics: all\nproxy: ''\ndiscovery-fallback: ''\n",
+                    "proxy: ''\ndiscovery-fallback: ''\n",
                     "--switch-from-etcd");
     check_ok(&check);
     assert_true(check.conf.switch_from_etcd);
