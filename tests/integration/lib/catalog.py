@@ -16,6 +16,7 @@ ALONE = ["attack"]
 SANITIZED = """
 hub doctor_cluster tunnel init grpc_proxy invite backup_run hub_login moatctl2 doctor_machine proxy
 backup_init pki probe_ssh access_apply audit v2_admin access_ssh cfssl probe connect repair
+switch_rolling
 """.split()
 
 

@@ -46,7 +46,7 @@ class Load:
     def __init__(self, cluster, pause_s=0.02):
         self.cluster = cluster
         self.pause_s = pause_s
-        self.lease, self.revision = self._leased_key(RENEWED)
+        self.lease, self.revision = self._leased_key(RENEWED, TTL_S)
         self.observers = {i: Observer(self.revision) for i in cluster.voters()}
         self.writes_end, self.all_end = threading.Event(), threading.Event()
         self.pool = concurrent.futures.ThreadPoolExecutor(2 * len(self.observers) + 2)
@@ -77,8 +77,8 @@ class Load:
             self._await_event(i, max(call.revision or 0 for call in seen.calls))
 
     def outlasts_a_lease(self):
-        """Wait until a lease expires that is not renewed, and is younger than the renewed one."""
-        self._leased_key(b"expires")
+        """Wait until a lease expires that would outlast the renewed one, if the renewals had no effect."""
+        self._leased_key(b"expires", TTL_S + 2)  # a new leader extends leases by the election timeout
         wait_for(lambda: not self._ask(lambda c: c.value(b"expires")), TTL_S + WAIT_S, "a lease to expire")
 
     @contextlib.contextmanager
@@ -134,8 +134,8 @@ class Load:
     def _ask(self, call):
         return self.cluster.eventually(self.cluster.voters()[0], call)
 
-    def _leased_key(self, key):
-        lease = self._ask(lambda client: client.call(LEASE + "LeaseGrant", TIMEOUT_S, ttl=TTL_S)).id
+    def _leased_key(self, key, ttl):
+        lease = self._ask(lambda client: client.call(LEASE + "LeaseGrant", TIMEOUT_S, ttl=ttl)).id
         return lease, self._ask(lambda c: c.put(key, b"1", lease=lease, timeout=TIMEOUT_S)).header.revision
 
     def _clients(self, choose, pause_s, end):
