@@ -8,7 +8,7 @@
 
 #include "db/raft/consensus.h"
 
-struct consensus_view {
+struct delegate_view {
     uint64_t term;
     uint64_t leader;
     uint64_t committed;
@@ -19,7 +19,7 @@ struct consensus_view {
 
 /* Except for view and read, each callback implements the consensus function of the same name. */
 struct consensus_delegate {
-    struct consensus_view (*view)(struct consensus_delegate *d);
+    struct delegate_view (*view)(struct consensus_delegate *d);
     bool (*is_connected)(struct consensus_delegate *d, uint64_t id);
     uint64_t (*match)(struct consensus_delegate *d, uint64_t id);
     enum rc (*transfer)(struct consensus_delegate *d, uint64_t to);

@@ -87,10 +87,8 @@ enum rc level_dispatch(struct state *s, const struct raft_request *r)
     if (rc != RC_OK || raise.level <= state_level(s))
         return rc;
     set_level(s, raise.level);
-    if (s->etcd_version != 0) {
+    if (s->etcd_version != 0)
         pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_ETCD_VERSION));
-        lease_take_over(s);
-    }
     s->etcd_version = 0;
     if (s->level.first.mark == 0)
         s->level.first = (struct level_mark){raise.mark, s->applied};

@@ -2,7 +2,6 @@
 
 #include "core/base/rd.h"
 #include "core/base/wr.h"
-#include "db/state/inner.h"
 
 /* Only people read it. Older versions did not write it. */
 static uint64_t load_applied_ns(struct storage *storage)
@@ -102,15 +101,4 @@ void meta_store(const struct meta *m, struct kv_flush *flush, struct buf *space)
     add(flush, META_SWEPT, slice_of(p + 40, 8));
     add(flush, META_CONF, slice_of(p + 48, m->conf.n));
     add(flush, META_APPLIED_AT, slice_of(p + 48 + m->conf.n, 8));
-}
-
-void state_put_meta(struct state *s, struct slice key, struct slice value)
-{
-    pending_put(&s->pending, TABLE_META, key, value);
-    flush_note(s);
-}
-
-enum rc state_get_meta(const struct state *s, struct slice key, struct slice *value)
-{
-    return storage_get(s->opt.storage, TABLE_META, key, value);
 }

@@ -60,10 +60,4 @@ uint64_t meta_first_term(struct storage *storage);
  * change until the batch is committed. */
 void meta_store(const struct meta *m, struct kv_flush *flush, struct buf *space);
 
-struct state;
-/* Store a row of TABLE_META with the next batch. The row is not replicated state. */
-void state_put_meta(struct state *s, struct slice key, struct slice value);
-/* Read a row as of the last batch. The value is borrowed until the next event loop iteration. */
-MUST_USE enum rc state_get_meta(const struct state *s, struct slice key, struct slice *value);
-
 #endif

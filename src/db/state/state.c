@@ -189,6 +189,8 @@ static void dispatch(struct state *s, const struct raft_request *r, struct state
         rc = state_v2_dispatch(s, r, reply);
         break;
     case RAFT_REQUEST_LEVEL_RAISE:
+        if (s->etcd_version != 0)
+            lease_take_over(s);
         rc = level_dispatch(s, r);
         break;
     default:
@@ -298,4 +300,15 @@ uint64_t state_hash(struct state *s)
     h = fnv_add(fnv_add(fnv_add(h, v2_index(s->v2)), v2_admin_index(s->v2)), digest);
     enum rc rc = kv_each(s->kv, SLICE_LIT("\0"), SLICE_LIT("\0"), hash_one, &h);
     return rc == RC_OK ? auth_hash(s->auth, h) : 0;
+}
+
+void state_put_meta(struct state *s, struct slice key, struct slice value)
+{
+    pending_put(&s->pending, TABLE_META, key, value);
+    flush_note(s);
+}
+
+enum rc state_get_meta(const struct state *s, struct slice key, struct slice *value)
+{
+    return storage_get(s->opt.storage, TABLE_META, key, value);
 }

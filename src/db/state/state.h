@@ -190,4 +190,9 @@ struct pb_response_header state_header(const struct state *s, uint64_t raft_term
 /* Return a digest of all replicated state. The simulator and tests use it to compare members. */
 uint64_t state_hash(struct state *s);
 
+/* Store a row of TABLE_META with the next batch. The row is not replicated state. */
+void state_put_meta(struct state *s, struct slice key, struct slice value);
+/* Read a row as of the last batch. The value is borrowed until the next event loop iteration. */
+MUST_USE enum rc state_get_meta(const struct state *s, struct slice key, struct slice *value);
+
 #endif

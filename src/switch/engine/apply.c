@@ -2,7 +2,6 @@
  * changes, which it needs in order to vote. */
 #include "db/member/repair.h"
 #include "db/state/entry.h"
-#include "db/state/meta.h"
 #include "switch/engine/inner.h"
 #include "switch/entries/entries.h"
 #include "wire/suspension.h"

@@ -5,30 +5,12 @@
 #include "core/base/mem.h"
 #include "db/member/repair.h"
 #include "db/state/etcd_version.h"
-#include "db/state/meta.h"
 #include "switch/engine/inner.h"
 #include "switch/entries/entries.h"
 
 #include <stdlib.h>
 
 #define TICK_NS (250ull * NS_PER_MS) /* the interval of reports */
-
-void switch_wake(struct switch_engine *e)
-{
-    if (!timer_active(&e->wake))
-        env_after(e->env, &e->wake, 0);
-}
-
-void switch_fail(struct switch_engine *e, enum rc rc, const char *sentence)
-{
-    e->halted = true;
-    member_report_log(e->member, rc == RC_NO_SPACE ? RC_IO : rc, sentence);
-}
-
-uint64_t switch_committed(const struct switch_engine *e)
-{
-    return e->raft ? interim_status(e->raft).commit : e->learned;
-}
 
 /* ---- The member's delegate ---- */
 
@@ -37,16 +19,16 @@ static struct switch_engine *engine_of(struct consensus_delegate *d)
     return CONTAINER_OF(d, struct switch_engine, delegate.consensus);
 }
 
-static struct consensus_view view(struct consensus_delegate *d)
+static struct delegate_view view(struct consensus_delegate *d)
 {
     const struct switch_engine *e = engine_of(d);
     struct interim_status s = e->raft ? interim_status(e->raft) : (struct interim_status){0};
-    return (struct consensus_view){.term = etcd_wal_hard_state(e->opt.wal).term,
-                                   .leader = s.leader,
-                                   .committed = max_u64(s.commit, e->learned),
-                                   .last_index = etcd_wal_last_index(e->opt.wal),
-                                   .term_start = s.term_start,
-                                   .transferee = s.transferee};
+    return (struct delegate_view){.term = etcd_wal_hard_state(e->opt.wal).term,
+                                  .leader = s.leader,
+                                  .committed = max_u64(s.commit, e->learned),
+                                  .last_index = etcd_wal_last_index(e->opt.wal),
+                                  .term_start = s.term_start,
+                                  .transferee = s.transferee};
 }
 
 static bool is_connected(struct consensus_delegate *d, uint64_t id)

@@ -56,11 +56,23 @@ struct switch_engine {
     struct err logged_blocker;
 };
 
-/* engine.c */
-void switch_wake(struct switch_engine *e);
+static inline void switch_wake(struct switch_engine *e)
+{
+    if (!timer_active(&e->wake))
+        env_after(e->env, &e->wake, 0);
+}
+
 /* Stop the member. */
-void switch_fail(struct switch_engine *e, enum rc rc, const char *sentence);
-uint64_t switch_committed(const struct switch_engine *e);
+static inline void switch_fail(struct switch_engine *e, enum rc rc, const char *sentence)
+{
+    e->halted = true;
+    member_report_log(e->member, rc == RC_NO_SPACE ? RC_IO : rc, sentence);
+}
+
+static inline uint64_t switch_committed(const struct switch_engine *e)
+{
+    return e->raft ? interim_status(e->raft).commit : e->learned;
+}
 
 /* apply.c */
 bool switch_is_takeover_entry(const struct raftpb_entry *entry);
