@@ -31,6 +31,7 @@ struct switch_checkpoints {
     struct state *state;
     char *dir;
     char *temporary;
+    uint64_t start_index; /* the WAL's last entry when the member started */
     uint64_t retry_ns;
     enum step step;
     bool busy; /* the job owns all fields below */
@@ -148,8 +149,9 @@ static bool is_due(const struct switch_checkpoints *c)
         return false;
     uint64_t entries = applied - previous;
     uint64_t bytes = etcd_wal_bytes_after(wal, previous) - etcd_wal_bytes_after(wal, applied);
+    /* etcd may have left a long WAL. A checkpoint right after the swap would slow the next swap. */
     if (bytes >= SWITCH_CHECKPOINT_BYTES || entries >= SWITCH_CHECKPOINT_ENTRIES)
-        return true;
+        return etcd_wal_bytes_after(wal, c->start_index) >= ETCD_WAL_SEGMENT_BYTES;
     /* A low --snapshot-count must not make the member copy a large database continuously. */
     return entries / SWITCH_CHECKPOINT_FACTOR >= c->opt.snapshot_count &&
            bytes >= c->size / AMPLIFICATION_MAX;
@@ -234,6 +236,7 @@ struct switch_checkpoints *switch_checkpoints_new(const struct switch_checkpoint
     struct switch_checkpoints *c = mem_zalloc(sizeof(*c));
     c->opt = *opt;
     c->state = member_state(opt->member);
+    c->start_index = etcd_wal_last_index(opt->wal);
     c->dir = mem_strdup(opt->snap_dir);
     c->temporary = mem_printf("%s/" TEMPORARY_NAME, c->dir);
     c->job = (struct job){.run = job_run, .done = job_done};
