@@ -65,7 +65,7 @@ def switch(scratch):
                              f"--json={saved}")
     same(status, 0, out + err)
     rows = json.loads(saved.read_text("utf-8"))["rows"]
-    same([len(row["3.4"]["ms"]) for row in rows.values()], [1] * 5)
+    same([len(row["3.4"]["ms"]) for row in rows.values()], [1] * 6)
 
 
 @test("a server that does not start fails only its own column")

@@ -31,7 +31,7 @@ def upgraded(scratch):
                  WAIT_S, "the upgrade")
         cluster.client(0).call(MAINTENANCE + "Defragment")
         cluster.swap(0, hold=True)
-        has(member.log(), "switch.imported")
+        member.logs("switch.imported")
         same([m.peer_urls for m in cluster.client(0).call(CLUSTER + "MemberList").members], [urls])
         cluster.client(0).put(b"version/" + version.encode())
         cluster.swap_back(0)

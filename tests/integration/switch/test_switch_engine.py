@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pb
 from damaged import flip_in
-from harness import WAIT_S, Client, check, has, same, test, wait_for
+from harness import WAIT_S, Client, check, same, test, wait_for
 from switching import AUTH, Switching
 from watching import Stream
 
@@ -181,7 +181,7 @@ def take_over_without_m0(cluster):
     obstacle.mkdir()
     swap_together(cluster, 1, 2)
     same(cluster.members[0].process.wait(WAIT_S), 1)
-    has(cluster.members[0].log(), "cannot complete the takeover")
+    cluster.members[0].logs("cannot complete the takeover")
     obstacle.rmdir()
     cluster.wait_for_takeover(1, 2, finished=False)
 

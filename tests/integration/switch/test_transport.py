@@ -177,7 +177,7 @@ def membership(scratch, version):
     same(cluster.client(1).call(LEASE + "LeaseKeepAlive", id=7).ttl, 600)
     cluster.remove(1, through=2)
     same(cluster.members[1].process.wait(WAIT_S), 0)
-    has(cluster.members[1].log(), "permanently removed")
+    cluster.members[1].logs("permanently removed")
 
 
 for function, sentence, tiers in (
