@@ -136,10 +136,19 @@ class Node:
         found = self.state()
         return bool(found) and found["state"] == "running" and found["role"] in roles
 
+    def is_published_as(self, role):
+        """Whether the keys in etcd show this node as a running "leader" or "replica"."""
+        status, out, _ = run(["curl", "-sf", f"http://127.0.0.1:{self.rest}/cluster"])
+        members = json.loads(out)["members"] if status == 0 else []
+        return (self.name, role, "running") in [(m["name"], m["role"], m["state"]) for m in members]
+
     def wait_for_role(self, *roles, seconds=START_S_MAX):
+        """Wait for the role in PostgreSQL and in etcd. Patroni writes its keys in a later cycle."""
+        published = "leader" if "primary" in roles else "replica"
+
         def reached():
             check(self.process.poll() is None, "it ended")
-            return self.is_running_as(*roles)
+            return self.is_running_as(*roles) and self.is_published_as(published)
 
         try:
             wait_for(reached, seconds, "")
@@ -339,9 +348,6 @@ def on_v2(scratch):
             two.wait_for_role("replica")
             ctl(one, "edit-config", "--force", "--pg", "work_mem=7MB")
             wait_for(lambda: two.sql("show work_mem") == "7MB", START_S_MAX, "the new setting")
-            wait_for(
-                lambda: ctl(one, "list", "-f", "json").count('"running"') == 2, START_S_MAX, "both"
-            )
             ctl(one, "switchover", "--master", "one", "--candidate", "two", "--force")
             two.wait_for_role("master", "primary")
             _, out, _ = run(["curl", "-s", etcd.url + "/v2/keys/service/test/leader"])
@@ -527,7 +533,6 @@ def from_a_bucket(scratch):
         with two:
             two.wait_for_role("replica")
             ctl(one, "edit-config", "--force", "--set", "maximum_lag_on_failover=7654321")
-            wait_for(lambda: ctl(one, "list", "-f", "json").count('"running"') == 2, START_S_MAX, "both")
             backup_howto.await_backup(site.shell)
             site.shell.sh("systemctl stop moat-backup")
             ctl(one, "switchover", "--master", "one", "--candidate", "two", "--force")
