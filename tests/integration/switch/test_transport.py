@@ -306,6 +306,28 @@ def compactions(scratch):
         cluster.members[moat].logs("switch.verified")
 
 
+@test("etcd's outdated hash after a compaction at revision 0 does not stop the switch", tier="ci")
+def compaction_at_zero(scratch):
+    cluster = Switching(scratch, "3.6").start()
+    first, second, leader = cluster.leader_last()
+
+    def hash_of(i, revision=0):
+        return cluster.client(i).call(MAINTENANCE + "HashKV", revision=revision).hash
+
+    empty = hash_of(leader)
+    cluster.swap(first)
+    revision = cluster.client(leader).put(b"key").header.revision
+    cluster.client(first).compact(0, physical=True)
+    # etcd caches the hash of each compacted revision, but in a request, 0 means the current one.
+    wait_for(lambda: hash_of(leader) == empty, WAIT_S, "etcd's cached hash")
+    cluster.swap(second)
+    cluster.caught_up(first, second)
+    same({hash_of(first), hash_of(second)}, {hash_of(leader, revision)})
+    cluster.swap(leader)
+    cluster.wait_for_takeover()
+    cluster.same_data()
+
+
 @test("a newly swapped member does not make the leader hash a large database", tier="soak")
 def large_database(scratch):
     cluster = Switching(scratch, flags=["--election-timeout=3000"]).start()
