@@ -16,4 +16,15 @@
 /* the members' server certificates (core/x509/server_cert.h), as PEM */
 #define MAILBOX_SERVER_CERTS MAILBOX_PREFIX "certs-for-servers"
 
+/* The copy of the CA (docs/internals/formats/authority.md). */
+#define MAILBOX_AUTHORITY_PREFIX MAILBOX_PREFIX "authority/"
+#define MAILBOX_TRUST            MAILBOX_AUTHORITY_PREFIX "trust"
+#define MAILBOX_SEALED           MAILBOX_AUTHORITY_PREFIX "sealed"
+#define MAILBOX_RECORD_PREFIX    MAILBOX_AUTHORITY_PREFIX "record/" /* followed by a number from 0 */
+#define MAILBOX_ALIVE            MAILBOX_AUTHORITY_PREFIX "alive"
+/* followed by a nonce and "/"; what machines without the CA ask of the attendant */
+#define MAILBOX_REQUEST_PREFIX MAILBOX_PREFIX "request/"
+/* followed by a machine's ID; a client reports there that it has followed a rotation */
+#define MAILBOX_RENEWED_PREFIX MAILBOX_PREFIX "renewed/"
+
 #endif

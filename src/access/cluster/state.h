@@ -5,7 +5,7 @@
 #define MOAT_ACCESS_CLUSTER_STATE_H
 
 #include "access/rights/model.h"
-#include "setup/invite/fields.h"
+#include "core/text/fields.h"
 #include "wire/etcd.h"
 
 #define ACCESS_ROOT SLICE_LIT("root") /* the name of a user and of a role */

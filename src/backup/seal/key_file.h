@@ -1,9 +1,4 @@
-/* key_file - reads and writes restore.key, which is an age identity file.
- *
- * The file is read on the day of a disaster, after it has been through a password manager, an email
- * or a printer. The reader therefore searches the text for keys instead of parsing lines: it
- * accepts UTF-16, either case, quotation marks, labels, and keys that were wrapped or written in
- * groups. The key's checksum rules out a wrong result. */
+/* key_file - reads and writes restore.key, an age identity file (core/age/identity_file.h). */
 #ifndef MOAT_BACKUP_SEAL_KEY_FILE_H
 #define MOAT_BACKUP_SEAL_KEY_FILE_H
 

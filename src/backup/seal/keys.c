@@ -1,6 +1,6 @@
 #include "backup/seal/keys.h"
 
-#include "backup/seal/primitives.h"
+#include "core/age/primitives.h"
 #include "core/base/secret.h"
 
 /* These labels are part of the stored format. */

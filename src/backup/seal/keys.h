@@ -10,8 +10,8 @@
 #ifndef MOAT_BACKUP_SEAL_KEYS_H
 #define MOAT_BACKUP_SEAL_KEYS_H
 
-#include "backup/seal/age.h"
-#include "backup/seal/sign.h"
+#include "core/age/age.h"
+#include "core/age/sign.h"
 
 #define BACKUP_IDENTITIES_MAX 16 /* secret keys in one key file */
 #define BACKUP_DIGEST_KEY_LEN 32

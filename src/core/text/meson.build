@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'diagram.c',
   'edit_distance.c',
   'encoding.c',
+  'fields.c',
   'gotext.c',
   'host_pattern.c',
   'host_url.c',

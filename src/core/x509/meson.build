@@ -14,5 +14,6 @@ lib = static_library(folder.underscorify(), files(
   'seal.c',
   'serial.c',
   'server_cert.c',
+  'signed_text.c',
   'template.c',
 ), kwargs: folder_options)

@@ -1,8 +1,8 @@
 /* The rules about whether a program runs, and runs with its current settings. */
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "core/text/fields.h"
 #include "doctor/machine/inner.h"
-#include "setup/invite/fields.h"
 #include "setup/profile/places.h"
 
 #include <sys/stat.h>

@@ -3,8 +3,8 @@
 #ifndef MOAT_SETUP_INVITE_ACCOUNTS_H
 #define MOAT_SETUP_INVITE_ACCOUNTS_H
 
+#include "core/text/fields.h"
 #include "etcd/client/client.h"
-#include "setup/invite/fields.h"
 
 /* The user of a token has this name, followed by the invitation's ID. */
 #define ACCOUNTS_INVITATION_PREFIX "invite-"

@@ -3,7 +3,6 @@ lib = static_library(folder.underscorify(), files(
   'admit.c',
   'attendant.c',
   'authority.c',
-  'fields.c',
   'grant.c',
   'greeting.c',
   'identity.c',

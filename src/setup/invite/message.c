@@ -39,6 +39,7 @@ static const struct field answer_fields[] = {
     {"cluster_id", FIELD_ID, ANSWER(cluster_id)},
     {"client_cert", FIELD_TEXT, ANSWER(client_cert)},
     {"servers", FIELD_TEXT, ANSWER(servers)},
+    {"trust", FIELD_TEXT, ANSWER(trust)},
     {"issuer_cert", FIELD_TEXT, ANSWER(issuer_cert)},
     {"server_cert", FIELD_TEXT, ANSWER(server_cert)},
     {"ca", FIELD_TEXT, ANSWER(ca)},

@@ -6,8 +6,8 @@
 #ifndef MOAT_SETUP_INVITE_MESSAGE_H
 #define MOAT_SETUP_INVITE_MESSAGE_H
 
+#include "core/text/fields.h"
 #include "core/x509/key.h"
-#include "setup/invite/fields.h"
 #include "setup/invite/token.h"
 
 #define MESSAGE_BYTES_MAX (1u << 20)
@@ -49,6 +49,7 @@ struct message_answer {
     const char *user;
     const char *client_cert; /* the client directory's cert.pem */
     const char *servers;     /* servers.pem */
+    const char *trust;       /* trust.pem; "" if the CA is not sealed */
     struct texts endpoints;  /* the client URLs of the voters, without the newcomer's */
     /* For a member. The first six are the files of its issuer's directory. */
     const char *issuer_cert; /* cert.pem */

@@ -2,7 +2,7 @@
 
 #include "core/base/ip.h"
 #include "core/os/atomic_file.h"
-#include "setup/invite/fields.h"
+#include "core/text/fields.h"
 #include "setup/node/host.h"
 #include "setup/profile/places.h"
 

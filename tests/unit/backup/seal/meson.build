@@ -1,9 +1,6 @@
 foreach name : [
-  'age',
-  'age_key',
   'key_file',
   'keys',
-  'sign',
   'stream',
 ]
   test(folder / name,

@@ -3,6 +3,7 @@ foreach name : [
   'diagram',
   'edit_distance',
   'encoding',
+  'fields',
   'gotext',
   'host_pattern',
   'host_url',

@@ -1,6 +1,5 @@
 foreach name : [
   'authority',
-  'fields',
   'message',
   'token',
 ]

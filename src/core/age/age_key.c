@@ -1,7 +1,7 @@
-#include "backup/seal/age_key.h"
+#include "core/age/age_key.h"
 
-#include "backup/seal/bech32.h"
-#include "backup/seal/primitives.h"
+#include "core/age/bech32.h"
+#include "core/age/primitives.h"
 #include "core/os/random.h"
 
 #define RECIPIENT_PREFIX "age1"

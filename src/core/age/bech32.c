@@ -1,4 +1,4 @@
-#include "backup/seal/bech32.h"
+#include "core/age/bech32.h"
 
 #include "core/base/secret.h"
 

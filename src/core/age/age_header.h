@@ -1,8 +1,8 @@
 /* age_header - the text header of an age stream, which gives each recipient the file key. */
-#ifndef MOAT_BACKUP_SEAL_AGE_HEADER_H
-#define MOAT_BACKUP_SEAL_AGE_HEADER_H
+#ifndef MOAT_CORE_AGE_AGE_HEADER_H
+#define MOAT_CORE_AGE_AGE_HEADER_H
 
-#include "backup/seal/age_key.h"
+#include "core/age/age_key.h"
 #include "core/base/buf.h"
 
 #define AGE_FILE_KEY_LEN 16

@@ -1,5 +1,5 @@
 /* Fields of a later release are ignored, and fields of the wrong type are refused. */
-#include "setup/invite/fields.h"
+#include "core/text/fields.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

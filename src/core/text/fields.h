@@ -1,6 +1,6 @@
 /* fields - converts between a struct and a flat JSON object, as a table describes. */
-#ifndef MOAT_SETUP_INVITE_FIELDS_H
-#define MOAT_SETUP_INVITE_FIELDS_H
+#ifndef MOAT_CORE_TEXT_FIELDS_H
+#define MOAT_CORE_TEXT_FIELDS_H
 
 #include "core/base/arena.h"
 #include "core/base/buf.h"

@@ -1,5 +1,5 @@
 /* A signature fits one key and one message. */
-#include "backup/seal/sign.h"
+#include "core/age/sign.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,11 +1,11 @@
 /* age - encrypts and decrypts streams in the binary age format, version 1 (c2sp.org/age).
  *
  * Only X25519 recipients are used; stanzas of other types are skipped. The format does not
- * authenticate the sender, so backups are also signed (backup/seal/sign.h). */
-#ifndef MOAT_BACKUP_SEAL_AGE_H
-#define MOAT_BACKUP_SEAL_AGE_H
+ * authenticate the sender, so backups are also signed (core/age/sign.h). */
+#ifndef MOAT_CORE_AGE_AGE_H
+#define MOAT_CORE_AGE_AGE_H
 
-#include "backup/seal/age_key.h"
+#include "core/age/age_key.h"
 #include "core/base/buf.h"
 
 #define AGE_CHUNK_LEN      (64u << 10) /* plaintext bytes that are authenticated together */
@@ -33,5 +33,11 @@ struct age_reader *age_reader_new(const struct age_identity *ids, size_t n, stru
 MUST_USE enum rc age_reader_add(struct age_reader *r, struct slice in, struct err *err);
 MUST_USE enum rc age_reader_finish(struct age_reader *r, struct err *err);
 void age_reader_free(struct age_reader *r);
+
+/* The same for a short message and one key. Both append to out. After age_decrypt, free out with
+ * secret_buf_fini, even on failure. */
+void age_encrypt(const struct age_recipient *to, struct slice plain, struct buf *out);
+MUST_USE enum rc age_decrypt(const struct age_identity *id, struct slice in, struct buf *out,
+                             struct err *err);
 
 #endif

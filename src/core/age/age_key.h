@@ -1,7 +1,7 @@
 /* age_key - age's X25519 keys and their text forms (c2sp.org/age): a recipient (age1...) encrypts,
  * and the matching identity (AGE-SECRET-KEY-1...) decrypts. */
-#ifndef MOAT_BACKUP_SEAL_AGE_KEY_H
-#define MOAT_BACKUP_SEAL_AGE_KEY_H
+#ifndef MOAT_CORE_AGE_AGE_KEY_H
+#define MOAT_CORE_AGE_AGE_KEY_H
 
 #include "core/base/err.h"
 #include "core/base/slice.h"

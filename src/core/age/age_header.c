@@ -1,6 +1,6 @@
-#include "backup/seal/age_header.h"
+#include "core/age/age_header.h"
 
-#include "backup/seal/primitives.h"
+#include "core/age/primitives.h"
 #include "core/base/base64.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"

@@ -1,6 +1,6 @@
-/* primitives - X25519, HKDF and ChaCha20-Poly1305, from OpenSSL, for the files of this folder. */
-#ifndef MOAT_BACKUP_SEAL_PRIMITIVES_H
-#define MOAT_BACKUP_SEAL_PRIMITIVES_H
+/* primitives - X25519, HKDF and ChaCha20-Poly1305, from OpenSSL. */
+#ifndef MOAT_CORE_AGE_PRIMITIVES_H
+#define MOAT_CORE_AGE_PRIMITIVES_H
 
 #include "core/base/cc.h"
 #include "core/base/slice.h"

@@ -1,6 +1,6 @@
-#include "backup/seal/sign.h"
+#include "core/age/sign.h"
 
-#include "backup/seal/bech32.h"
+#include "core/age/bech32.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
 

@@ -1,4 +1,4 @@
-#include "backup/seal/primitives.h"
+#include "core/age/primitives.h"
 
 #include "core/base/buf.h"
 #include "core/base/must.h"

@@ -1,5 +1,5 @@
 /* Streams are exchanged with the program age, and no damage goes unnoticed. */
-#include "backup/seal/age.h"
+#include "core/age/age.h"
 
 #include "core/base/mem.h"
 

@@ -1,4 +1,4 @@
-#include "setup/invite/fields.h"
+#include "core/text/fields.h"
 
 #include "core/text/json_lex.h"
 #include "core/text/json_write.h"

@@ -1,6 +1,6 @@
 /* bech32 - the text form of 32-byte keys (BIP 173): a prefix, "1", the key, and a checksum. */
-#ifndef MOAT_BACKUP_SEAL_BECH32_H
-#define MOAT_BACKUP_SEAL_BECH32_H
+#ifndef MOAT_CORE_AGE_BECH32_H
+#define MOAT_CORE_AGE_BECH32_H
 
 #include "core/base/err.h"
 #include "core/base/slice.h"

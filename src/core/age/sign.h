@@ -1,6 +1,6 @@
 /* sign - Ed25519 signatures (RFC 8032), and the text forms of their keys. */
-#ifndef MOAT_BACKUP_SEAL_SIGN_H
-#define MOAT_BACKUP_SEAL_SIGN_H
+#ifndef MOAT_CORE_AGE_SIGN_H
+#define MOAT_CORE_AGE_SIGN_H
 
 #include "core/base/err.h"
 #include "core/base/slice.h"

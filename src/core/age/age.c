@@ -2,10 +2,10 @@
  *
  * The last chunk is encrypted with a flag, which is what detects truncation. Both directions
  * therefore hold a full chunk back until more input shows that it is not the last. */
-#include "backup/seal/age.h"
+#include "core/age/age.h"
 
-#include "backup/seal/age_header.h"
-#include "backup/seal/primitives.h"
+#include "core/age/age_header.h"
+#include "core/age/primitives.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
@@ -191,4 +191,33 @@ void age_reader_free(struct age_reader *r)
     payload_fini(&r->payload);
     secret_buf_fini(&r->plain);
     free(r);
+}
+
+/* ---- Whole messages ---- */
+
+void age_encrypt(const struct age_recipient *to, struct slice plain, struct buf *out)
+{
+    struct age_writer *w = age_writer_new(to, 1, out);
+    age_writer_add(w, plain, out);
+    age_writer_finish(w, out);
+    age_writer_free(w);
+}
+
+static enum rc collect(void *arg, struct slice bytes, struct err *err)
+{
+    (void)err;
+    secret_buf_reserve(arg, bytes.n);
+    buf_append_slice(arg, bytes);
+    return RC_OK;
+}
+
+enum rc age_decrypt(const struct age_identity *id, struct slice in, struct buf *out,
+                    struct err *err)
+{
+    struct age_reader *r = age_reader_new(id, 1, (struct seal_sink){collect, out});
+    enum rc rc = age_reader_add(r, in, err);
+    if (rc == RC_OK)
+        rc = age_reader_finish(r, err);
+    age_reader_free(r);
+    return rc;
 }

@@ -1,5 +1,5 @@
 /* Keys have the text forms of age, and a mistyped key is never accepted. */
-#include "backup/seal/age_key.h"
+#include "core/age/age_key.h"
 
 #include <stdio.h>
 

@@ -1,0 +1,4 @@
+lib = static_library(folder.underscorify(), files(
+  'bundle.c',
+  'recovery_key.c',
+), kwargs: folder_options)

@@ -1,0 +1,45 @@
+/* sealed - the copy of a CA directory that the cluster, its members' disks and its backups hold
+ * (docs/internals/formats/authority.md).
+ *
+ * The secret files are encrypted to the recovery key. The newest CA for clients in the bundle signs
+ * them together with the record's length and hash, so a member can verify a copy that it cannot
+ * open. */
+#ifndef MOAT_PKI_TRUST_SEALED_H
+#define MOAT_PKI_TRUST_SEALED_H
+
+#include "pki/trust/bundle.h"
+
+#define SEALED_SEGMENT_BYTES (256u << 10)
+#define SEALED_MEMBER_FILE   "fixtures/authority" /* in a member's data directory */
+
+struct sealed_copy { /* {0} is no copy */
+    struct trust_bundle bundle;
+    struct slice sealed; /* the value of MAILBOX_SEALED */
+    struct slice record;
+};
+
+/* Where the keys below MAILBOX_AUTHORITY_PREFIX are read from. `get` returns an empty value for a
+ * missing key, and the value must stay valid until the next call. */
+struct sealed_source {
+    struct slice (*get)(void *arg, const char *key);
+    void *arg;
+};
+
+/* Read a complete copy into the arena, and verify it against its own bundle. The caller must still
+ * check that bundle. Returns RC_NOT_FOUND if there is no copy. err gives only the reason. */
+MUST_USE enum rc sealed_fetch(struct sealed_source from, struct arena *arena,
+                              struct sealed_copy *out, struct err *err);
+/* Like sealed_fetch, for a file that sealed_save has written atomically. */
+MUST_USE enum rc sealed_load(const char *path, struct arena *arena, struct sealed_copy *out,
+                             struct err *err);
+MUST_USE enum rc sealed_save(const char *path, const struct sealed_copy *c, struct err *err);
+
+/* Return whether `next` replaces `old`, which may be {0}. The caller has checked next's bundle. */
+bool sealed_is_newer(const struct sealed_copy *next, const struct sealed_copy *old);
+
+/* Check the key, decrypt the copy, and write its files into dir. The file `cluster` is written
+ * last, and an interrupted call can be repeated. If dir is NULL, nothing is written. */
+MUST_USE enum rc sealed_unpack(const struct sealed_copy *c, const struct recovery_key *key,
+                               const char *dir, struct err *err);
+
+#endif

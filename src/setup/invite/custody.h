@@ -1,0 +1,29 @@
+/* custody - what the recovery key does to a cluster's CA directory. These functions do not need the
+ * cluster: the attendant publishes their results. */
+#ifndef MOAT_SETUP_INVITE_CUSTODY_H
+#define MOAT_SETUP_INVITE_CUSTODY_H
+
+#include "pki/ca/ca.h"
+#include "pki/trust/sealed.h"
+
+/* During a rotation: the signed bundle without the old CAs, which the attendant publishes last. */
+#define CUSTODY_FINAL_FILE "trust-final.pem"
+
+enum custody_flags {
+    CUSTODY_CLAIM = 1,  /* raise the generation, which stops the attendants of all other copies */
+    CUSTODY_NEW_KEY = 2 /* accept a recovery key that has not signed the present bundle */
+};
+
+/* Make the directory's TRUST_FILE list the CAs that are not retired, unless it already does. If a
+ * role has several such CAs, first sign CUSTODY_FINAL_FILE with the next number and only the newest
+ * ones. The directory must be open for writing and unlocked. */
+MUST_USE enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned flags,
+                              struct err *err);
+
+/* For a directory that sealed_unpack has written, or an operator's copy: give the attendant a new
+ * key, revoke its former keys and all tokens, and call custody_sign with CUSTODY_CLAIM. The
+ * directory must be open for writing and unlocked. Call ca_finish afterwards. */
+MUST_USE enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key,
+                                   struct err *err);
+
+#endif
