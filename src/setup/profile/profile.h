@@ -76,8 +76,9 @@ struct profile_contents {
     struct slice cert; /* PEM, as are key and servers */
     struct slice key;
     struct slice servers;
-    bool replace_user; /* replace the files of another user of the same cluster */
-    bool owned;        /* give a new or empty directory to uid and gid; only root can */
+    struct slice trust; /* the pin (pki/trust/bundle.h); if empty, an earlier pin is deleted */
+    bool replace_user;  /* replace the files of another user of the same cluster */
+    bool owned;         /* give a new or empty directory to uid and gid; only root can */
     uid_t uid;
     gid_t gid;
 };
@@ -103,6 +104,13 @@ MUST_USE enum rc profile_set_endpoints(const struct profile *p, const struct sli
  * has replaced it, and RC_AGAIN is returned. */
 MUST_USE enum rc profile_set_cert(const struct profile *p, struct slice old, struct slice cert,
                                   struct err *err);
+
+/* Make the bundle the directory's pin, and copy its CAs to servers.pem. Unless an operator has
+ * `approved` it, the bundle must pass trust_check_next, whose result is returned, and servers.pem
+ * changes only if the bundle's number rises or there is no pin yet. */
+struct trust_bundle;
+MUST_USE enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
+                                   bool approved, struct err *err);
 
 /* Return the CA directory that `moat init` created for this account: the one that the default
  * client directory names, or else places_default_ca. Returns NULL if neither exists. The caller

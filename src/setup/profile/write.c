@@ -8,6 +8,7 @@
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
 #include "core/x509/chain.h"
+#include "pki/trust/bundle.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
 
@@ -141,7 +142,8 @@ static enum rc check_no_strangers(const char *dir, const struct profile_contents
 {
     const struct new_file files[] = {{PROFILE_CERT_FILE, c->cert, 0},
                                      {PROFILE_KEY_FILE, c->key, 0},
-                                     {PROFILE_SERVERS_FILE, c->servers, 0}};
+                                     {PROFILE_SERVERS_FILE, c->servers, 0},
+                                     {TRUST_FILE, c->trust, 0}};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         AUTO(secret_buf_fini) struct buf text = {0};
         enum rc rc = profile_read_file(dir, files[i].name, &text, NULL);
@@ -311,8 +313,14 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
     const struct new_file files[] = {{PROFILE_SETTINGS_FILE, buf_slice(&text), 0644},
                                      {PROFILE_SERVERS_FILE, c->servers, 0644},
                                      {PROFILE_KEY_FILE, c->key, 0600},
-                                     {PROFILE_CERT_FILE, c->cert, 0644}};
-    return rc == RC_OK ? replace_files(&d, files, ARRAY_LEN(files), err) : rc;
+                                     {PROFILE_CERT_FILE, c->cert, 0644},
+                                     {TRUST_FILE, c->trust, 0644}};
+    bool unpinned = c->trust.n == 0;
+    if (rc == RC_OK)
+        rc = replace_files(&d, files, ARRAY_LEN(files) - unpinned, err);
+    if (rc == RC_OK && unpinned)
+        unlinkat(d.fd, TRUST_FILE, 0);
+    return rc;
 }
 
 /* Updates */
@@ -365,4 +373,25 @@ enum rc profile_set_cert(const struct profile *p, struct slice old, struct slice
     if (!slice_eq(buf_slice(&text), old))
         return err_set(err, RC_AGAIN, "another process has replaced %s", p->cert);
     return replace_files(&d, &(struct new_file){PROFILE_CERT_FILE, cert, 0644}, 1, err);
+}
+
+enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b, bool approved,
+                          struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf servers = {0};
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    struct trust_bundle pin = {0};
+    enum rc rc = lock_dir(&d, p->dir, err);
+    if (rc == RC_OK && !approved)
+        rc = trust_read(p->dir, &arena, &pin, err);
+    if (rc == RC_OK && !approved)
+        rc = profile_read_file(p->dir, PROFILE_SERVERS_FILE, &servers, err);
+    if (rc == RC_OK && !approved)
+        rc = trust_check_next(&pin, buf_slice(&servers), b, err);
+    /* The pin comes last, so that an interrupted call is repeated. */
+    const struct new_file files[] = {{PROFILE_SERVERS_FILE, slice_str(b->servers), 0644},
+                                     {TRUST_FILE, slice_str(b->pem), 0644}};
+    size_t first = b->number > pin.number ? 0 : 1;
+    return rc == RC_OK ? replace_files(&d, files + first, ARRAY_LEN(files) - first, err) : rc;
 }
