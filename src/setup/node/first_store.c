@@ -143,7 +143,7 @@ enum rc first_store_open(struct first_store *f, struct node *n)
                            n->places.data);
         setup_sleep_ms(START_MS);
     }
-    if (!n->plan.adopt || n->plan.step == PLAN_ADOPTING)
+    if (!n->plan.adopt || plan_is_preparing_data(&n->plan))
         return RC_OK;
     AUTO(session_close) struct session c = {0};
     rc = session_open(&c, f, n);
@@ -187,12 +187,8 @@ static enum rc secure(struct first_store *f, struct node *n)
 
 enum rc first_store_prepare(struct first_store *f, struct node *n)
 {
-    enum rc rc = n->plan.adopt ? node_save(n, PLAN_ADOPTING) : RC_OK;
-    if (rc == RC_OK)
-        rc = secure(f, n);
-    if (rc == RC_OK)
-        rc = temp_server_close(&f->server, &n->s->err);
-    return rc == RC_OK ? node_save(n, PLAN_STAGED) : rc;
+    enum rc rc = secure(f, n);
+    return rc == RC_OK ? temp_server_close(&f->server, &n->s->err) : rc;
 }
 
 enum rc first_store_install(struct node *n)

@@ -18,7 +18,7 @@ struct first_store {
 MUST_USE enum rc first_store_open(struct first_store *f, struct node *n);
 void first_store_close(struct first_store *f);
 
-/* Enable authentication, stop the server, and store the plan as PLAN_STAGED. */
+/* Enable authentication, and stop the server. */
 MUST_USE enum rc first_store_prepare(struct first_store *f, struct node *n);
 
 /* Move the prepared data to its place, unless it is there. */

@@ -7,9 +7,9 @@
 #include "setup/invite/authority.h"
 #include "setup/node/child.h"
 #include "setup/node/config.h"
-#include "setup/node/first_store.h"
 #include "setup/node/host.h"
 #include "setup/node/image.h"
+#include "setup/node/init_steps.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -20,16 +20,6 @@
 #include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-struct init {
-    const struct init_options *opt;
-    struct setup s;
-    struct node n;
-    struct buf passphrase; /* NUL-terminated; empty if there is none */
-    struct first_store store;
-    struct attendant *attendant;
-    bool created; /* this command has completed the member's files */
-};
 
 static const char *passphrase_of(const struct init *c)
 {
@@ -43,7 +33,7 @@ static enum rc read_passphrase(struct init *c)
     bool exists = authority_exists(dir);
     bool needed = exists && authority_needs_passphrase(dir);
     /* A complete cluster starts without its CA. */
-    if (c->n.plan.step == PLAN_DONE ? !needed || !given || c->n.managed : !needed && !given)
+    if (plan_is_done(&c->n.plan) ? !needed || !given || c->n.managed : !needed && !given)
         return RC_OK;
     return c->opt->read_passphrase(&c->s, !exists, &c->passphrase);
 }
@@ -86,8 +76,7 @@ static enum rc make_plan(struct init *c)
     AUTO(mem_free_at) char *ca_path = places_absolute(*ca_dir ? ca_dir : c->n.places.ca);
     uint64_t token;
     os_random(&token, sizeof(token));
-    *p = (struct plan){.step = p->step,
-                       .invitation = "",
+    *p = (struct plan){.invitation = "",
                        .cluster = "",
                        .client_port = PLAN_CLIENT_PORT,
                        .peer_port = PLAN_PEER_PORT,
@@ -144,8 +133,8 @@ static enum rc make_ca_dir(struct init *c)
 static enum rc plan_new_cluster(struct init *c)
 {
     struct node *n = &c->n;
-    bool untouched = n->plan.step == PLAN_NONE;
-    if (n->plan.step == PLAN_FAILED && n->plan.member_id) { /* left by `moat join` */
+    bool untouched = !plan_exists(&n->plan);
+    if (plan_has_failed(&n->plan) && n->plan.member_id) { /* left by `moat join` */
         service_stop(n);
         if (store_delete(n, store_home(n)) != RC_OK)
             return c->s.err.rc;
@@ -211,11 +200,12 @@ static enum rc check_same_flags(struct init *c)
                    c->n.dir, (int)p->members);
 }
 
-static enum rc settle_plan(struct init *c)
+enum rc init_settle_plan(void *arg)
 {
+    struct init *c = arg;
     const struct plan *p = &c->n.plan;
-    bool unused = p->step == PLAN_NONE || p->step == PLAN_FAILED ||
-                  (p->step == PLAN_BEGUN && (*p->invitation || !authority_exists(p->ca_dir)));
+    bool unused = !plan_exists(p) || plan_has_failed(p) ||
+                  (plan_is_only_begun(p) && (*p->invitation || !authority_exists(p->ca_dir)));
     if (unused)
         return plan_new_cluster(c);
     enum rc rc = *p->invitation ? refuse_joined(c) : check_same_flags(c);
@@ -224,8 +214,17 @@ static enum rc settle_plan(struct init *c)
 
 /* ---- The first member ---- */
 
-static enum rc create_certificates(struct init *c)
+enum rc init_open_store(void *arg)
 {
+    struct init *c = arg;
+    if (plan_has_prepared_data(&c->n.plan) || c->store.server.dir)
+        return RC_OK;
+    return first_store_open(&c->store, &c->n);
+}
+
+enum rc init_create_certificates(void *arg)
+{
+    struct init *c = arg;
     struct setup *s = &c->s;
     struct node *n = &c->n;
     AUTO(authority_first_fini) struct authority_first first = {0};
@@ -253,42 +252,41 @@ static enum rc create_certificates(struct init *c)
     return node_install(n, &first.answer, false);
 }
 
-static enum rc create_member(struct init *c)
+enum rc init_prepare_store(void *arg)
 {
+    struct init *c = arg;
+    return first_store_prepare(&c->store, &c->n);
+}
+
+enum rc init_configure(void *arg)
+{
+    struct init *c = arg;
     struct node *n = &c->n;
-    enum rc rc = RC_OK;
-    if (n->plan.step < PLAN_STAGED) {
-        rc = c->store.server.dir ? RC_OK : first_store_open(&c->store, n);
-        if (rc == RC_OK)
-            rc = create_certificates(c);
-        if (rc == RC_OK)
-            rc = first_store_prepare(&c->store, n);
-    }
-    if (rc == RC_OK)
-        rc = first_store_install(n);
+    enum rc rc = first_store_install(n);
     /* Without the data, the server would create new data, with authentication off. */
     if (rc == RC_OK)
         rc = preflight_require_data(n);
     if (rc == RC_OK)
         rc = config_write(n, NULL);
     c->created = rc == RC_OK;
-    return rc == RC_OK ? node_save(n, PLAN_CONFIGURED) : rc;
+    return rc;
 }
 
-static enum rc start_member(struct init *c)
+enum rc init_start_member(void *arg)
 {
+    struct init *c = arg;
     struct setup *s = &c->s;
     struct node *n = &c->n;
     const struct plan *p = &n->plan;
     enum rc rc = preflight_require_data(n);
     if (rc == RC_OK)
-        rc = p->step == PLAN_DONE ? service_restart(n) : service_start(n);
+        rc = plan_is_done(p) ? service_restart(n) : service_start(n);
     if (rc != RC_OK)
         return rc;
     setup_say("%s is serving %s. Authentication is on, and you are root.", p->name,
               plan_url(s, p, p->client_port));
     node_share_client_dir(n, c->created ? "" : NULL);
-    if (p->step == PLAN_DONE)
+    if (plan_is_done(p))
         return RC_OK;
     if (p->adopt)
         setup_say("The existing v3 data is kept. Its clients now need certificates: moat invite "
@@ -403,8 +401,9 @@ static void print_result(struct init *c)
     setup_say("To enrol a client: moat invite --user NAME --write '/PREFIX/*'");
 }
 
-static enum rc form_cluster(struct init *c)
+enum rc init_form_cluster(void *arg)
 {
+    struct init *c = arg;
     struct setup *s = &c->s;
     AUTO(invitations_fini) struct invitations list = {0};
     enum rc rc = open_attendant(c, &s->err);
@@ -414,12 +413,12 @@ static enum rc form_cluster(struct init *c)
         return rc;
     print_tokens(c, &list);
     if (list.n > 0 && c->n.managed && c->opt->no_wait)
-        return RC_OK;
+        return STEP_LATER;
     rc = list.n > 0 ? await_founders(c, &list) : attendant_step(c->attendant, &s->err);
     if (rc == RC_END)
         setup_advise(s, "For new tokens, run: %s", setup_command(s, NULL, NULL));
-    if (rc == RC_OK)
-        rc = node_save(&c->n, PLAN_DONE);
+    if (rc == RC_OK) /* before the result is printed */
+        rc = steps_commit(&c->n);
     if (rc == RC_OK) {
         (void)service_renew(&c->n);
         print_result(c);
@@ -436,22 +435,15 @@ static void resume_attending(struct init *c)
         setup_say("Invitations and renewals need `moat pki attend`: %s", why.text);
 }
 
-static enum rc run(struct init *c)
+static enum rc run(struct init *c, const struct operation *op)
 {
     enum rc rc = open_node(c);
+    bool was_done = plan_is_done(&c->n.plan);
     if (rc == RC_OK)
-        rc = settle_plan(c);
-    if (rc == RC_OK && c->n.plan.step < PLAN_CONFIGURED)
-        rc = create_member(c);
+        rc = steps_run(&c->n, op, c);
     first_store_close(&c->store);
-    if (rc == RC_OK)
-        rc = start_member(c);
-    if (rc != RC_OK)
-        return rc;
-    if (c->n.plan.step == PLAN_DONE)
+    if (rc == RC_OK && was_done)
         resume_attending(c);
-    else
-        rc = form_cluster(c);
     /* A server in the foreground stays up, because it may already have clients and peers. */
     if (rc != RC_OK && !c->n.managed && child_is_running()) {
         setup_say("Warning: the cluster is not complete: %s", c->s.err.text);
@@ -461,12 +453,27 @@ static enum rc run(struct init *c)
     return rc == RC_OK ? service_stay(&c->n, c->attendant) : rc;
 }
 
+int init_run(struct init *c, const struct operation *op)
+{
+    child_catch_signals();
+    enum rc rc = run(c, op);
+    attendant_free(c->attendant);
+    secret_buf_fini(&c->passphrase);
+    return service_end(&c->n, &c->s, rc);
+}
+
+static const struct node_step steps[] = {
+    {"plan", init_settle_plan, PLAN_BEGUN, .always = true},
+    {"open-store", init_open_store, .always = true},
+    {"certificates", init_create_certificates, PLAN_ADOPTING},
+    {"prepare-store", init_prepare_store, PLAN_STAGED},
+    {"configure", init_configure, PLAN_CONFIGURED},
+    {"start", init_start_member, .always = true},
+    {"form-cluster", init_form_cluster, PLAN_DONE},
+    {NULL},
+};
+
 int init_cluster(const struct setup *s, const struct init_options *opt)
 {
-    struct init c = {.s = *s, .opt = opt};
-    child_catch_signals();
-    enum rc rc = run(&c);
-    attendant_free(c.attendant);
-    secret_buf_fini(&c.passphrase);
-    return service_end(&c.n, &c.s, rc);
+    return init_run(&(struct init){.s = *s, .opt = opt}, &(struct operation){"init", steps});
 }

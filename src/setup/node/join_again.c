@@ -69,7 +69,7 @@ static enum rc start(struct node *n)
     if (rc != RC_OK)
         return rc;
     setup_say("%s is serving %s.", p->name, plan_url(s, p, p->client_port));
-    if (p->step == PLAN_CONFIGURED)
+    if (plan_awaits_cluster(p))
         setup_say("Its join was interrupted. To finish it, repeat `moat join` with the token.");
     else
         node_share_client_dir(n, NULL);
@@ -87,7 +87,7 @@ int join_again(struct setup *s)
     }
     if (rc == RC_OK)
         rc = open_member(s, &all, &n);
-    if (rc == RC_OK && n.plan.step == PLAN_CONFIGURED && !store_exists(&n))
+    if (rc == RC_OK && plan_awaits_cluster(&n.plan) && !store_exists(&n))
         rc = err_set(&s->err, RC_INVALID,
                      "the join of %s was interrupted: repeat `moat join` with the token",
                      n.plan.name);

@@ -6,6 +6,7 @@
 #include "setup/node/placement.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
+#include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/profile/renew.h"
 
@@ -19,7 +20,9 @@ struct member_join {
     struct setup *s;
     struct node n;
     const char *replaced; /* as for node_share_client_dir */
-    bool started;         /* the server was started with the current answer */
+    struct message_answer answer;
+    bool answered; /* the cluster has granted this command's request */
+    bool started;  /* the server was started with the current answer */
 };
 
 static enum rc connect_to_cluster(struct member_join *c)
@@ -86,7 +89,7 @@ static enum rc start_server(struct member_join *c, const char *granted)
         setup_forget(c->s);
         rc = config_write(n, members);
         if (rc == RC_OK)
-            rc = node_save(n, PLAN_CONFIGURED);
+            rc = node_save(n);
         if (rc != RC_OK)
             return rc;
         rc = service_start(n);
@@ -103,7 +106,7 @@ static enum rc accept_grant(struct member_join *c, const struct message_answer *
 {
     struct node *n = &c->n;
     enum rc rc = RC_OK;
-    if (n->plan.step == PLAN_CONFIGURED && n->plan.member_id != a->member_id) {
+    if (n->plan.member_id != a->member_id) {
         service_stop(n); /* the cluster has removed the member, and added it again */
         store_await_unlocked(n);
         rc = store_delete(n, store_home(n));
@@ -127,17 +130,17 @@ static void give_up(struct member_join *c)
     struct node *n = &c->n;
     service_stop(n);
     store_await_unlocked(n);
-    if (node_save(n, PLAN_FAILED) != RC_OK || store_delete(n, store_home(n)) != RC_OK)
+    if (steps_abandon(n) != RC_OK || store_delete(n, store_home(n)) != RC_OK)
         return;
     n->plan.member_id = 0; /* any data that appears from now on is not the removed learner's */
-    (void)!node_save(n, PLAN_FAILED);
+    (void)!node_save(n);
 }
 
 /* Data is deleted only if the cluster confirms that it no longer has this member. */
 static enum rc handle_refusal(struct member_join *c, enum rc rc)
 {
     bool removed = false;
-    if (c->n.plan.step == PLAN_CONFIGURED)
+    if (rc == RC_INVALID || rc == RC_PERMISSION)
         (void)list_members(c, &removed);
     if (removed && c->started && c->n.managed)
         (void)!service_check(&c->n); /* adds the log of a server that has failed */
@@ -149,8 +152,8 @@ static enum rc handle_refusal(struct member_join *c, enum rc rc)
 /* Returns RC_OK with the final answer. */
 static enum rc follow_answers(struct member_join *c, struct message_answer *a)
 {
-    for (bool exited = false;;) {
-        enum rc rc = joining_await(c->j, a);
+    enum rc rc = RC_OK;
+    for (bool exited = false;; rc = joining_await(c->j, a)) {
         if (rc == RC_OK && (!c->started || a->member_id != c->n.plan.member_id))
             rc = accept_grant(c, a);
         if (rc == RC_OK && a->state != ANSWER_GRANTED)
@@ -164,42 +167,13 @@ static enum rc follow_answers(struct member_join *c, struct message_answer *a)
     }
 }
 
-static enum rc request_membership(struct member_join *c, struct message_answer *a)
+static enum rc await_grant(struct member_join *c)
 {
-    enum rc rc = RC_INVALID;
-    for (int i = 0; i < REQUESTS_MAX; i++) {
-        rc = send_request(c);
-        if (rc != RC_OK)
-            return rc;
-        rc = follow_answers(c, a);
-        if (rc != RC_INVALID || c->n.plan.step != PLAN_BEGUN ||
-            !placement_choose_again(c->j, &c->n, a->name_taken))
-            break;
-    }
-    return rc == RC_INVALID || rc == RC_PERMISSION ? handle_refusal(c, rc) : rc;
-}
-
-static enum rc complete(struct member_join *c)
-{
-    struct node *n = &c->n;
-    struct message_answer a;
-    enum rc rc = request_membership(c, &a);
+    enum rc rc = send_request(c);
     if (rc == RC_OK)
-        rc = node_save(n, PLAN_JOINED);
-    if (rc != RC_OK)
-        return rc;
-    node_share_client_dir(n, c->replaced);
-    /* Without the receipt, the token is withdrawn when it expires. */
-    if (newcomer_send_receipt(c->j->newcomer, &(struct err){0}) == RC_OK)
-        rc = node_save(n, PLAN_DONE);
-    if (a.state == ANSWER_VOTER)
-        setup_say("%s is a voter. Next: moat ctl endpoint health --cluster", n->plan.name);
-    else if (c->j->token.standby)
-        setup_say("%s has caught up, and stays a standby (a learner).", n->plan.name);
-    else
-        setup_say("%s has caught up. It stays a learner until the next member has joined, because "
-                  "two voters could not survive a failure.",
-                  n->plan.name);
+        while ((rc = joining_await(c->j, &c->answer)) == RC_AGAIN)
+            ;
+    c->answered = rc == RC_OK;
     return rc;
 }
 
@@ -217,7 +191,7 @@ static enum rc settle_without_token(struct member_join *c)
     if (rc != RC_OK)
         return RC_PERMISSION;
     setup_forget(c->s);
-    return node_save(n, PLAN_JOINED);
+    return RC_OK;
 }
 
 /* The server starts first, because the cluster may need this member for its quorum. */
@@ -238,59 +212,116 @@ static enum rc resume_joining(struct member_join *c)
     return rc == RC_PERMISSION ? settle_without_token(c) : rc;
 }
 
-static void repeat_receipt(struct member_join *c)
+static enum rc repeat_receipt(struct member_join *c)
 {
-    struct message_answer a;
     enum rc rc = connect_to_cluster(c);
     if (rc == RC_OK)
         rc = send_request(c);
     if (rc == RC_OK)
-        rc = joining_await(c->j, &a);
+        rc = joining_await(c->j, &c->answer);
     if (rc == RC_OK || rc == RC_AGAIN)
         rc = newcomer_send_receipt(c->j->newcomer, &c->s->err);
-    if (rc == RC_OK || rc == RC_PERMISSION)
-        (void)!node_save(&c->n, PLAN_DONE);
-    setup_forget(c->s);
+    return rc == RC_PERMISSION ? RC_OK : rc;
 }
 
-static enum rc restart(struct member_join *c)
+/* ---- The steps ---- */
+
+static enum rc settle_plan(void *arg)
 {
+    struct member_join *c = arg;
+    struct node *n = &c->n;
+    bool resumes =
+        n->s && strcmp(n->plan.invitation, c->j->token.id) == 0 &&
+        (plan_has_joined(&n->plan) || (plan_awaits_cluster(&n->plan) && store_exists(n)));
+    if (resumes)
+        return plan_check_flags(c->s, n->places.config, &n->plan);
+    enum rc rc = connect_to_cluster(c);
+    return rc == RC_OK ? placement_choose(c->j, n, &c->replaced) : rc;
+}
+
+static enum rc request_membership(void *arg)
+{
+    struct member_join *c = arg;
+    struct node *n = &c->n;
+    enum rc rc = await_grant(c);
+    for (int i = 1; i < REQUESTS_MAX && rc == RC_INVALID; i++) {
+        if (!placement_choose_again(c->j, n, c->answer.name_taken))
+            break;
+        rc = await_grant(c);
+    }
+    if (rc != RC_OK)
+        return rc;
+    n->plan.member_id = c->answer.member_id;
+    rc = node_install(n, &c->answer, c->j->token.standby);
+    return rc == RC_OK ? config_write(n, c->answer.initial_cluster) : rc;
+}
+
+static enum rc catch_up(void *arg)
+{
+    struct member_join *c = arg;
+    enum rc rc = c->answered ? RC_OK : resume_joining(c);
+    if (rc != RC_OK || !c->j->newcomer) /* it has joined, and the token is withdrawn */
+        return rc;
+    if (!c->answered)
+        rc = await_grant(c);
+    return handle_refusal(c, rc == RC_OK ? follow_answers(c, &c->answer) : rc);
+}
+
+static enum rc serve(void *arg)
+{
+    struct member_join *c = arg;
     struct node *n = &c->n;
     enum rc rc = preflight_require_data(n);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !c->started)
         rc = service_restart(n);
-    if (rc != RC_OK)
-        return rc;
-    node_share_client_dir(n, n->plan.step == PLAN_JOINED ? c->replaced : NULL);
-    if (n->plan.step == PLAN_JOINED)
-        repeat_receipt(c);
-    setup_say("%s has already joined, and is serving %s.", n->plan.name,
-              plan_url(c->s, &n->plan, n->plan.client_port));
-    return RC_OK;
+    if (rc == RC_OK)
+        node_share_client_dir(n, plan_is_done(&n->plan) ? NULL : c->replaced);
+    return rc;
 }
 
-static enum rc run(struct member_join *c)
+/* Without the receipt, the token is withdrawn when it expires. */
+static enum rc send_receipt(void *arg)
 {
-    struct node *n = &c->n;
-    enum rc rc = placement_find(c->j, n);
-    if (rc != RC_OK)
-        return rc;
-    bool resumes = n->s && strcmp(n->plan.invitation, c->j->token.id) == 0 &&
-                   (n->plan.step == PLAN_JOINED || n->plan.step == PLAN_DONE ||
-                    (n->plan.step == PLAN_CONFIGURED && store_exists(n)));
-    rc = resumes ? plan_check_flags(c->s, n->places.config, &n->plan) : connect_to_cluster(c);
-    if (rc == RC_OK && !resumes)
-        rc = placement_choose(c->j, n, &c->replaced);
-    else if (rc == RC_OK && n->plan.step == PLAN_CONFIGURED)
-        rc = resume_joining(c);
-    if (rc == RC_OK)
-        rc = n->plan.step >= PLAN_JOINED ? restart(c) : complete(c);
-    joining_disconnect(c->j);
-    return rc == RC_OK ? service_stay(n, NULL) : rc;
+    struct member_join *c = arg;
+    enum rc rc =
+        c->answered ? newcomer_send_receipt(c->j->newcomer, &c->s->err) : repeat_receipt(c);
+    setup_forget(c->s);
+    return rc == RC_OK ? RC_OK : STEP_LATER;
+}
+
+static const struct node_step steps[] = {
+    {"plan", settle_plan, PLAN_BEGUN, .always = true},
+    {"request", request_membership, PLAN_CONFIGURED},
+    {"catch-up", catch_up, PLAN_JOINED},
+    {"serve", serve, .always = true},
+    {"receipt", send_receipt, PLAN_DONE},
+    {NULL},
+};
+
+static void print_result(struct member_join *c)
+{
+    const struct plan *p = &c->n.plan;
+    if (!c->answered)
+        setup_say("%s has already joined, and is serving %s.", p->name,
+                  plan_url(c->s, p, p->client_port));
+    else if (c->answer.state == ANSWER_VOTER)
+        setup_say("%s is a voter. Next: moat ctl endpoint health --cluster", p->name);
+    else if (c->j->token.standby)
+        setup_say("%s has caught up, and stays a standby (a learner).", p->name);
+    else
+        setup_say("%s has caught up. It stays a learner until the next member has joined, because "
+                  "two voters could not survive a failure.",
+                  p->name);
 }
 
 int join_member(struct joining *j)
 {
     struct member_join c = {.j = j, .s = &j->s, .replaced = j->token.name};
-    return service_end(&c.n, c.s, run(&c));
+    enum rc rc = placement_find(j, &c.n);
+    if (rc == RC_OK)
+        rc = steps_run(&c.n, &(struct operation){"join", steps}, &c);
+    joining_disconnect(j);
+    if (rc == RC_OK)
+        print_result(&c);
+    return service_end(&c.n, c.s, rc == RC_OK ? service_stay(&c.n, NULL) : rc);
 }

@@ -22,6 +22,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'service.c',
   'setup.c',
   'siblings.c',
+  'steps.c',
   'store.c',
   'systemd.c',
 ), kwargs: folder_options)

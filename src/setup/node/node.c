@@ -47,7 +47,7 @@ static enum rc refuse_running(struct node *n)
 {
     struct setup *s = n->s;
     struct plan p;
-    bool known = plan_load(s, n->dir, &p, NULL) == RC_OK && p.step != PLAN_NONE;
+    bool known = plan_load(s, n->dir, &p, NULL) == RC_OK && plan_exists(&p);
     if (known && s->token && strcmp(p.invitation, s->token->id) != 0) {
         setup_advise(s, "It runs the member %s of %s cluster. The token is still unused.", p.name,
                      strcmp(p.cluster, s->token->cluster) == 0 ? "this" : "another");
@@ -93,7 +93,8 @@ enum rc node_open(struct node *n, struct setup *s, const char *name)
 {
     const char *given = s->options.dir;
     struct err why = {0};
-    *n = (struct node){.s = s, .lock = -1};
+    n->s = s;
+    n->lock = -1;
     enum rc rc = places_init(&n->places, given, name, &s->err);
     if (rc != RC_OK)
         return rc;
@@ -128,9 +129,9 @@ void node_close(struct node *n)
     *n = (struct node){0};
 }
 
-enum rc node_save(struct node *n, enum plan_step step)
+enum rc node_save(struct node *n)
 {
-    return plan_save(n->s, n->dir, &n->plan, step);
+    return plan_save(n->s, n->dir, &n->plan);
 }
 
 /* ---- Keys ---- */

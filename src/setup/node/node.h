@@ -22,18 +22,21 @@ struct node {
     bool stopped_package;   /* this command has stopped the server that the package had started */
     int lock;
     struct plan plan;
+    const struct operation *operation; /* these two belong to steps_run */
+    const struct node_step *running;
     struct pki_key *issuer_key;
     struct pki_key *client_key;
     struct err renew_problems[2]; /* last reported, for the own and the default client directory */
 };
 
 /* Find the member's directories, lock them against other commands, and load the plan. Without
- * --dir, an ordinary user's directory is named after `name`. Call node_close afterwards, even on
- * failure. Returns RC_LOCKED if another command has the lock. */
+ * --dir, an ordinary user's directory is named after `name`. n begins as {0}. Call node_close
+ * afterwards, even on failure. Returns RC_LOCKED if another command has the lock. */
 MUST_USE enum rc node_open(struct node *n, struct setup *s, const char *name);
 void node_close(struct node *n);
 
-MUST_USE enum rc node_save(struct node *n, enum plan_step step);
+/* Store the plan after a change to its settings. Only steps.h changes its progress. */
+MUST_USE enum rc node_save(struct node *n);
 
 /* Load the member's two private keys, or generate and store them. */
 MUST_USE enum rc node_make_keys(struct node *n);

@@ -42,14 +42,14 @@ static bool is_of_cluster(const struct placing *c, const struct plan *p)
 /* Has the cluster removed this plan's member? Its URL, ID or name may have changed, but not all. */
 static bool is_gone(struct placing *c, const struct plan *p)
 {
-    if (!is_of_cluster(c, p) || p->step < PLAN_CONFIGURED)
+    if (!is_of_cluster(c, p) || !plan_was_configured(p))
         return false;
     bool listed = member_at(c, p, p->peer_port);
     for (size_t i = 0; i < c->members.members_n; i++) {
         const struct pb_member *m = &c->members.members[i];
         listed = listed || (p->member_id ? m->id == p->member_id : slice_is(m->name, p->name));
     }
-    return p->step == PLAN_FAILED || !listed;
+    return plan_has_failed(p) || !listed;
 }
 
 static bool is_other_sibling(struct placing *c, const struct sibling *b)
@@ -198,7 +198,7 @@ static enum rc open_sibling(struct placing *c)
             return node_open(c->n, c->s, c->siblings.v[i].dir_name);
     for (size_t i = 0; !c->s->options.name && i < c->siblings.n; i++) {
         const struct plan *p = &c->siblings.v[i].plan;
-        if (is_gone(c, p) && (p->step == PLAN_FAILED || strcmp(p->name, c->j->token.name) == 0))
+        if (is_gone(c, p) && (plan_has_failed(p) || strcmp(p->name, c->j->token.name) == 0))
             return node_open(c->n, c->s, c->siblings.v[i].dir_name);
     }
     enum rc rc = choose_name(c, NULL, &name);
@@ -229,7 +229,7 @@ static bool never_started(struct placing *c)
 {
     const struct plan *p = &c->earlier;
     return *p->invitation &&
-           (p->step == PLAN_BEGUN || (p->step == PLAN_CONFIGURED && !store_exists(c->n)));
+           (plan_is_only_begun(p) || (plan_awaits_cluster(p) && !store_exists(c->n)));
 }
 
 /* A learner that an attempt with another token has left would take the name and the address. */
@@ -237,8 +237,8 @@ static enum rc await_removal(struct placing *c)
 {
     const struct plan *p = &c->earlier;
     enum rc rc = RC_OK;
-    if (!*p->invitation || strcmp(p->invitation, c->j->token.id) == 0 ||
-        p->step > PLAN_CONFIGURED || !is_of_cluster(c, p))
+    if (!*p->invitation || strcmp(p->invitation, c->j->token.id) == 0 || plan_has_joined(p) ||
+        plan_has_failed(p) || !is_of_cluster(c, p))
         return RC_OK;
     for (int i = 0; i < REMOVAL_S_MAX && rc == RC_OK; i++) {
         const struct pb_member *m = member_at(c, p, p->peer_port);
@@ -256,11 +256,11 @@ static enum rc await_removal(struct placing *c)
 static enum rc check_earlier(struct placing *c)
 {
     const struct plan *p = &c->earlier;
-    if (p->step == PLAN_NONE)
+    if (!plan_exists(p))
         return preflight_check_existing(c->n);
-    if (p->step != PLAN_FAILED && !never_started(c) && !is_gone(c, p))
+    if (!plan_has_failed(p) && !never_started(c) && !is_gone(c, p))
         return refuse_occupied(c);
-    bool had_no_data = p->step == PLAN_BEGUN || (p->step == PLAN_FAILED && !p->member_id);
+    bool had_no_data = plan_is_only_begun(p) || (plan_has_failed(p) && !p->member_id);
     if (had_no_data && preflight_check_unused(c->n) != RC_OK)
         return c->s->err.rc;
     service_stop(c->n);
@@ -274,15 +274,15 @@ static enum rc clear_earlier(struct placing *c, const char **replaced)
     const struct plan *p = &c->earlier;
     const char *home = store_home(n);
     enum rc rc = RC_OK;
-    if (p->step == PLAN_FAILED && p->member_id) {
+    if (plan_has_failed(p) && p->member_id) {
         rc = store_delete(n, home);
-    } else if (p->step >= PLAN_CONFIGURED && store_exists(n)) {
+    } else if (plan_was_configured(p) && store_exists(n)) {
         const char *kept = setup_free_path(c->s, home);
         rc = store_rename(n, home, kept);
         if (rc == RC_OK)
             setup_say("The data of the earlier member %s is kept in %s.", p->name, kept);
     }
-    if (rc == RC_OK && p->step != PLAN_NONE && strcmp(p->invitation, c->j->token.id) != 0) {
+    if (rc == RC_OK && plan_exists(p) && strcmp(p->invitation, c->j->token.id) != 0) {
         node_drop_keys(n);
         *replaced = p->name;
     }
@@ -300,8 +300,7 @@ static enum rc make_plan(struct placing *c, struct plan *p)
         *p = *was;
         return plan_apply_flags(c->s, p);
     }
-    *p = (struct plan){.step = was->step,
-                       .invitation = t->id,
+    *p = (struct plan){.invitation = t->id,
                        .cluster = t->cluster,
                        .ssh_url = "",
                        .ssh_id = "",
@@ -374,7 +373,7 @@ bool placement_choose_again(struct joining *j, struct node *n, bool name_taken)
     bool changed = rc == RC_OK && (p->name != before.name || p->peer_port != before.peer_port);
     if (changed) {
         setup_forget(c.s);
-        changed = preflight_check_ports(n) == RC_OK && node_save(n, PLAN_BEGUN) == RC_OK;
+        changed = preflight_check_ports(n) == RC_OK && node_save(n) == RC_OK;
     }
     siblings_close(&c.siblings);
     return changed;

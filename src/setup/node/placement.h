@@ -12,7 +12,7 @@
  * user's directory has yet to be chosen, n stays closed. */
 MUST_USE enum rc placement_find(struct joining *j, struct node *n);
 
-/* Open the node if it is closed, make its plan, run the checks, and store the plan as PLAN_BEGUN.
+/* Open the node if it is closed, make its plan, run the checks, and store the plan.
  * What an earlier member left there is set aside if the cluster no longer has that member;
  * *replaced is then its name. j must be connected. */
 MUST_USE enum rc placement_choose(struct joining *j, struct node *n, const char **replaced);

@@ -16,6 +16,8 @@ static const char *const steps[PLAN_STEPS + 1] = {"none",       "begun",  "adopt
 
 static const struct field plan_fields[] = {
     {"step", FIELD_WORD, offsetof(struct plan, step), steps},
+    {"operation", FIELD_TEXT, offsetof(struct plan, operation)},
+    {"finished", FIELD_TEXT, offsetof(struct plan, finished)},
     {"invitation", FIELD_TEXT, offsetof(struct plan, invitation)},
     {"cluster", FIELD_TEXT, offsetof(struct plan, cluster)},
     {"name", FIELD_TEXT, offsetof(struct plan, name)},
@@ -51,14 +53,58 @@ enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err
     return RC_OK;
 }
 
-enum rc plan_save(struct setup *s, const char *dir, struct plan *p, enum plan_step step)
+enum rc plan_save(struct setup *s, const char *dir, const struct plan *p)
 {
     AUTO(buf_fini) struct buf text = {0};
-    p->step = step;
     fields_write(plan_fields, p, &text);
     buf_append_u8(&text, '\n');
     return atomic_file_write(setup_text(s, "%s/" PLACES_PLAN_FILE, dir), buf_slice(&text),
                              ATOMIC_FILE_PUBLIC, &s->err);
+}
+
+bool plan_exists(const struct plan *p)
+{
+    return p->step != PLAN_NONE;
+}
+
+bool plan_is_only_begun(const struct plan *p)
+{
+    return p->step == PLAN_BEGUN;
+}
+
+bool plan_is_preparing_data(const struct plan *p)
+{
+    return p->step == PLAN_ADOPTING;
+}
+
+bool plan_has_prepared_data(const struct plan *p)
+{
+    return p->step >= PLAN_STAGED;
+}
+
+bool plan_was_configured(const struct plan *p)
+{
+    return p->step >= PLAN_CONFIGURED;
+}
+
+bool plan_awaits_cluster(const struct plan *p)
+{
+    return p->step == PLAN_CONFIGURED;
+}
+
+bool plan_has_joined(const struct plan *p)
+{
+    return p->step == PLAN_JOINED || p->step == PLAN_DONE;
+}
+
+bool plan_is_done(const struct plan *p)
+{
+    return p->step == PLAN_DONE;
+}
+
+bool plan_has_failed(const struct plan *p)
+{
+    return p->step == PLAN_FAILED;
 }
 
 /* ---- Flags ---- */

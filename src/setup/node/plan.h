@@ -13,7 +13,7 @@
 enum plan_step {
     PLAN_NONE,       /* nothing is stored */
     PLAN_BEGUN,      /* the files in the member's directories belong to this plan */
-    PLAN_ADOPTING,   /* init --adopt is changing the existing data */
+    PLAN_ADOPTING,   /* the CA exists, and init is changing the new or adopted data */
     PLAN_STAGED,     /* init's database is complete, and may not be in its place yet */
     PLAN_CONFIGURED, /* the server can start */
     PLAN_JOINED,     /* the member has caught up; the inviter may not know that join has finished */
@@ -24,6 +24,8 @@ enum plan_step {
 
 struct plan {               /* no string of a loaded plan is NULL */
     unsigned step;          /* enum plan_step */
+    const char *operation;  /* the unfinished operation (steps.h), or "" */
+    const char *finished;   /* its last finished step */
     const char *invitation; /* the token's ID; "" for `moat init` */
     const char *cluster;    /* as in a token; "" until init has created the CA */
     const char *name;
@@ -43,8 +45,19 @@ struct plan {               /* no string of a loaded plan is NULL */
 
 /* Read the plan in a directory. A missing file gives PLAN_NONE. */
 MUST_USE enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err *err);
-/* Set the step, and store the plan durably. */
-MUST_USE enum rc plan_save(struct setup *s, const char *dir, struct plan *p, enum plan_step step);
+/* Store the plan durably. */
+MUST_USE enum rc plan_save(struct setup *s, const char *dir, const struct plan *p);
+
+/* The member's state. */
+bool plan_exists(const struct plan *p);
+bool plan_is_only_begun(const struct plan *p); /* no certificate is installed yet */
+bool plan_is_preparing_data(const struct plan *p);
+bool plan_has_prepared_data(const struct plan *p);
+bool plan_was_configured(const struct plan *p); /* even if its join has failed since */
+bool plan_awaits_cluster(const struct plan *p); /* it can start, but has not joined */
+bool plan_has_joined(const struct plan *p);
+bool plan_is_done(const struct plan *p);
+bool plan_has_failed(const struct plan *p);
 
 /* Apply the flags that init and join share. Missing flags leave p unchanged. */
 MUST_USE enum rc plan_apply_flags(struct setup *s, struct plan *p);

@@ -9,6 +9,7 @@
 #include "setup/node/install.h"
 #include "setup/node/ports.h"
 #include "setup/node/service.h"
+#include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
@@ -328,5 +329,5 @@ enum rc preflight_commit(struct node *n)
     n->stopped_package = false;
     if (!n->plan.adopt)
         rc = preflight_clear_data(n);
-    return rc == RC_OK ? node_save(n, PLAN_BEGUN) : rc;
+    return rc == RC_OK ? steps_commit(n) : rc;
 }

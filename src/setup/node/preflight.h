@@ -26,8 +26,8 @@ MUST_USE enum rc preflight_require_data(struct node *n);
 
 /* Install the services if they are needed and missing. preflight_commit includes this. */
 MUST_USE enum rc preflight_install(struct node *n);
-/* Check the SSH settings and the free space, create the data directory, and store the plan as
- * PLAN_BEGUN. Unless the plan adopts the data, this includes preflight_clear_data. */
+/* Check the SSH settings and the free space, create the data directory, and store the plan with
+ * steps_commit. Unless the plan adopts the data, this includes preflight_clear_data. */
 MUST_USE enum rc preflight_commit(struct node *n);
 
 /* After a refusal, start the package's server again if preflight_check_existing has stopped it. */

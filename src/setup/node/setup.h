@@ -22,6 +22,7 @@ struct setup {
     struct cli *cli;           /* this folder uses it only to repeat the command line in advice */
     const struct token *token; /* NULL unless the command was given one */
     bool has_remote_members;   /* the member needs an address that other machines can reach */
+    bool changed;              /* this command has changed the machine or the cluster */
     struct arena arena;        /* holds every string that the functions of this folder return */
     struct err err;
     struct buf advice; /* lines that are printed after err */

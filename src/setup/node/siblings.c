@@ -24,7 +24,7 @@ static void list_members(struct siblings *all, struct setup *s, const char *stat
         free(names[i]);
         next->dir = setup_text(s, "%s/%s", state, next->dir_name);
         if (*next->dir_name != '.' && plan_load(s, next->dir, &next->plan, NULL) == RC_OK &&
-            next->plan.step != PLAN_NONE)
+            plan_exists(&next->plan))
             all->n++;
     }
     free(names);

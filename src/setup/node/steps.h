@@ -7,6 +7,9 @@
 
 #include "setup/node/node.h"
 
+/* A step returns this, without an error message, to leave the rest to a later command. */
+#define STEP_LATER RC_AGAIN
+
 struct node_step {
     const char *name;          /* stored in setup.json; NULL ends the table */
     enum rc (*run)(void *arg); /* a failure is described in the node's struct setup */
@@ -19,9 +22,15 @@ struct operation {
     const struct node_step *steps;
 };
 
-/* Run the steps that have not finished yet, and save the plan after each. */
+/* Run the steps that have not finished yet, and save the plan after each. Nothing is saved while
+ * the directory has no plan. An operation whose steps reach no state can run again. */
 MUST_USE enum rc steps_run(struct node *n, const struct operation *op, void *arg);
 /* Return whether the operation with this name was begun and has not finished. */
 bool steps_are_pending(const struct plan *p, const char *operation);
+
+/* Record the running step as finished now. A step that makes a new plan must call this. */
+MUST_USE enum rc steps_commit(struct node *n);
+/* End a join whose member the cluster has removed again. */
+MUST_USE enum rc steps_abandon(struct node *n);
 
 #endif

@@ -25,7 +25,7 @@ static enum rc load(struct setup *s, struct slice text, struct plan *out, struct
         assert_int_equal(atomic_file_write(path, text, ATOMIC_FILE_PUBLIC, NULL), RC_OK);
     enum rc rc = plan_load(s, dir, out, &s->err);
     if (saved) {
-        assert_int_equal(plan_save(s, dir, out, out->step), RC_OK);
+        assert_int_equal(plan_save(s, dir, out), RC_OK);
         assert_int_equal(atomic_file_read(path, saved, NULL), RC_OK);
     }
     (void)unlink(path);
