@@ -2,6 +2,7 @@
 
 #include "core/base/base64.h"
 #include "core/base/must.h"
+#include "core/crypto/x509.h"
 #include "core/x509/inner.h"
 
 #include <openssl/err.h>
@@ -38,6 +39,47 @@ struct pki_key *pki_der_read_public_key(struct slice der)
         return pki_key_of(key);
     EVP_PKEY_free(key);
     return NULL;
+}
+
+/* Remove the first element from `in`, and return its contents. Damage makes both empty. */
+static struct slice take_element(struct slice *in)
+{
+    const unsigned char *at = in->p;
+    long n = 0;
+    int tag = 0;
+    int class = 0;
+    if (in->n == 0 || ASN1_get_object(&at, &n, &tag, &class, (long)in->n) & 0x80)
+        return *in = (struct slice){0};
+    *in = slice_skip(*in, (size_t)(at + n - in->p));
+    return slice_of(at, (size_t)n);
+}
+
+bool pki_der_peek(const char *pem, struct buf *key, int64_t *from_s)
+{
+    AUTO(buf_fini) struct buf der = {0};
+    const char *body = pem + strcspn(pem, "\n");
+    for (size_t n = 0; *body == '\n' && body[1] != '-'; body += n) {
+        n = strcspn(++body, "\n");
+        if (base64_decode(slice_of(body, n), &der) != RC_OK)
+            return false;
+    }
+    struct slice all = buf_slice(&der);
+    struct slice cert = take_element(&all);
+    struct slice rest = take_element(&cert);
+    for (int i = 0; i < 4; i++) /* RFC 5280 4.1: version, serial number, signature, issuer */
+        take_element(&rest);
+    struct slice validity = take_element(&rest);
+    take_element(&rest); /* subject */
+    const struct slice from_key = rest;
+    ASN1_TIME *from =
+        take_element(&rest).n > 0 ? d2i_ASN1_TIME(NULL, &validity.p, (long)validity.n) : NULL;
+    ERR_clear_error();
+    if (!from)
+        return false;
+    buf_append(key, from_key.p, from_key.n - rest.n);
+    *from_s = x509_seconds(from);
+    ASN1_TIME_free(from);
+    return true;
 }
 
 void pki_der_write_pem(const char *label, struct slice der, struct buf *out)

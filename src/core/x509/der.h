@@ -11,6 +11,10 @@ void pki_der_write_public_key(const struct pki_key *key, struct buf *out);
 /* Parse a SubjectPublicKeyInfo. Returns NULL if it is damaged. The caller frees the key. */
 struct pki_key *pki_der_read_public_key(struct slice der);
 
+/* Append the SubjectPublicKeyInfo of a version 3 certificate, and find its notBefore. This is much
+ * faster than pki_cert_read, and validates nothing else. */
+MUST_USE bool pki_der_peek(const char *pem, struct buf *key, int64_t *from_s);
+
 /* Append DER bytes as a PEM block with a label such as "CERTIFICATE" (RFC 7468). */
 void pki_der_write_pem(const char *label, struct slice der, struct buf *out);
 

@@ -81,7 +81,8 @@ static struct issued *add_issued(struct issued_list *list, const struct event *e
     return &list->v[list->n++];
 }
 
-static enum rc take_issued(struct issued_list *list, const struct event *e, struct err *err)
+static enum rc take_issued(struct ca_dir *a, struct issued_list *list, const struct event *e,
+                           struct err *err)
 {
     struct issued *is = NULL;
     if (!e->serial || (e->kind == EVENT_ISSUE && !(e->name && e->profile && e->cert)))
@@ -96,7 +97,9 @@ static enum rc take_issued(struct issued_list *list, const struct event *e, stru
     if (is)
         is->revoked_s = e->at_s;
     else
-        (void)add_issued(list, e);
+        is = add_issued(list, e);
+    if (list == &a->issued)
+        ca_key_apply(a, e, is);
     return RC_OK;
 }
 
@@ -108,7 +111,7 @@ static enum rc apply_ssh(struct ca_dir *a, enum ssh_cert_kind kind, const struct
         return RC_OK;
     }
     return a->ssh_cas[kind] && (e->kind == EVENT_ISSUE || e->kind == EVENT_REVOKE)
-               ? take_issued(&a->ssh, e, err)
+               ? take_issued(a, &a->ssh, e, err)
                : err_set(err, RC_CORRUPT,
                          "this line of the CA's record file is not valid for the CA %s", e->ca);
 }
@@ -118,6 +121,10 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
     for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++)
         if (strcmp(e->ca, ca_ssh_ids[k]) == 0)
             return apply_ssh(a, k, e, err);
+    if (e->kind == EVENT_CA && e->key) {
+        ca_key_apply(a, e, NULL);
+        return RC_OK;
+    }
     struct ca *ca = find_ca(a, e->ca);
     if (!ca && (e->kind == EVENT_CA || e->kind == EVENT_TRUST))
         return add_ca(a, e, err);
@@ -137,7 +144,7 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
         ca->crl_until_s = e->until_s;
         return RC_OK;
     }
-    enum rc rc = take_issued(&a->issued, e, err);
+    enum rc rc = take_issued(a, &a->issued, e, err);
     struct ca *signer = ca_signer(a, ca->role);
     if (rc == RC_OK && e->kind == EVENT_REVOKE && signer && !ca->retired)
         ca->crl_outdated = signer->crl_outdated = true;
@@ -219,9 +226,11 @@ bool issued_has_key(const struct issued *i, const struct pki_key *key)
 const struct issued *ca_find_for_key(const struct ca_dir *a, const char *name,
                                      const struct pki_key *key)
 {
+    const struct ca_key *known = ca_key_of(a, key);
     for (size_t i = a->issued.n; i-- > 0;) {
         const struct issued *is = &a->issued.v[i];
-        if (is->name && strcmp(is->name, name) == 0 && issued_has_key(is, key))
+        if (is->name && strcmp(is->name, name) == 0 &&
+            (is->key ? is->key == known : issued_has_key(is, key)))
             return is;
     }
     return NULL;
@@ -297,6 +306,7 @@ void ca_close(struct ca_dir *a)
     free(a->cas);
     free(a->issued.v);
     free(a->ssh.v);
+    map_fini(&a->keys);
     chain_log_close(&a->record);
     rules_fini(&a->rules);
     arena_fini(&a->arena);

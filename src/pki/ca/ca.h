@@ -20,7 +20,7 @@
 
 #include "core/os/chain_log.h"
 #include "core/x509/chain.h"
-#include "pki/ca/event.h"
+#include "pki/ca/keys.h"
 #include "pki/ca/rules.h"
 #include "ssh/proto/cert.h"
 
@@ -54,10 +54,11 @@ struct issued {
     /* the certificate as PEM, without its issuers; for SSH, a line in OpenSSH's format */
     const char *cert;
     int64_t at_s;
-    int64_t until_s;   /* expiry time; 0 if unknown */
-    int64_t revoked_s; /* time of revocation; 0 if not revoked */
-    bool replaced;     /* a newer certificate was issued for the same name */
-    size_t order;      /* position among the certificates in the CA's record file */
+    int64_t until_s;    /* expiry time; 0 if unknown */
+    int64_t revoked_s;  /* time of revocation; 0 if not revoked */
+    bool replaced;      /* a newer certificate was issued for the same name */
+    size_t order;       /* position among the certificates in the CA's record file */
+    struct ca_key *key; /* NULL unless it is an enrolled client's or a member's issuer */
 };
 
 struct issued_list {
@@ -92,6 +93,7 @@ struct ca_dir {
     struct ca *cas; /* all X.509 CAs, oldest first; ca_signer returns the current one of a role */
     size_t cas_n;
     struct issued_list issued;
+    struct map keys; /* of struct ca_key */
     /* public keys of the SSH CAs (pki/ca/ssh.h); NULL if not created */
     const char *ssh_cas[SSH_CERT_KINDS];
     struct issued_list ssh; /* certificates issued by the SSH CAs */

@@ -26,6 +26,14 @@ static const struct field {
     {"number", FIELD_NUMBER, offsetof(struct event, number)},
     {"trust", FIELD_TEXT, offsetof(struct event, trust)},
     {"cert", FIELD_TEXT, offsetof(struct event, cert)},
+    {"key", FIELD_TEXT, offsetof(struct event, key)},
+    {"owner", FIELD_TEXT, offsetof(struct event, owner)},
+    {"member_id", FIELD_TEXT, offsetof(struct event, member_id)},
+    {"cluster_id", FIELD_TEXT, offsetof(struct event, cluster_id)},
+    {"from", FIELD_TEXT, offsetof(struct event, from)},
+    {"inviter", FIELD_TEXT, offsetof(struct event, inviter)},
+    {"root", FIELD_NUMBER, offsetof(struct event, root)},
+    {"adopted", FIELD_NUMBER, offsetof(struct event, adopted)},
 };
 
 static const char *const kinds[EVENT_KINDS] = {

@@ -30,6 +30,15 @@ struct event { /* fields that an event does not use are NULL or 0 */
     uint64_t number;
     const char *cert;  /* the certificate as PEM */
     const char *trust; /* for EVENT_CA, what ca.pem contains: "self", or by default "chain" */
+    /* An EVENT_CA with `key` is only a note about that key's machine (pki/ca/machines.h). */
+    const char *key;
+    const char *owner; /* for an issuer's key: the client key of the same machine */
+    const char *member_id;
+    const char *cluster_id;
+    const char *from;
+    const char *inviter;
+    uint64_t root;
+    uint64_t adopted;
 };
 
 void event_write(const struct event *e, struct buf *out); /* appends the event as JSON */

@@ -141,11 +141,28 @@ static enum rc verify_new_cert(const struct ca *by, const struct pki_cert *cert,
                        : err_set(err, rc, "the new certificate would not be trusted: %s", why.text);
 }
 
+static enum rc check_key(const struct ca_dir *a, const struct ca_key *k, struct err *err)
+{
+    if (k && k->revoked)
+        return err_set(err, RC_INVALID,
+                       "the key %.8s was revoked: enrol the machine again with `moat invite`",
+                       k->hash);
+    if (ca_key_is_unconfirmed(a, k))
+        return err_set(
+            err, RC_INVALID,
+            "another copy of the old CA has enrolled this key of %s. If you know the machine, find "
+            "its ID with `moat pki list`, and run: moat pki renew --all --keep ID",
+            k->name);
+    return RC_OK;
+}
+
 static enum rc sign(const struct ca_dir *a, const struct ca *by, const struct pki_template *t,
                     const struct pki_key *key, struct pki_cert **out, struct err *err)
 {
     struct pki_cert *cert = NULL;
-    enum rc rc = pki_cert_issue(t, key, &(struct pki_issuer){by->chain.v[0], by->key}, &cert, err);
+    enum rc rc = check_key(a, ca_key_of(a, key), err);
+    if (rc == RC_OK)
+        rc = pki_cert_issue(t, key, &(struct pki_issuer){by->chain.v[0], by->key}, &cert, err);
     if (rc == RC_OK)
         rc = verify_new_cert(by, cert, t, a->now_s, err);
     if (rc == RC_OK)

@@ -3,12 +3,18 @@
 #ifndef MOAT_PKI_CA_MACHINES_H
 #define MOAT_PKI_CA_MACHINES_H
 
+#include "core/text/fields.h"
 #include "pki/ca/ca.h"
 
-#define MACHINE_ID_LEN 8 /* hexadecimal digits of the SHA-256 of the SubjectPublicKeyInfo */
+#define MACHINE_ID_LEN       8 /* hexadecimal digits of the SHA-256 of the SubjectPublicKeyInfo */
+#define MACHINE_ATTENDANT    "moat-ca"
+#define MACHINE_ADMIN_SUFFIX "-admin"
 
 struct machine { /* no string is NULL; what the record does not say is "", 0 or false */
-    char id[MACHINE_ID_LEN + 1];
+    char
+        id[CA_KEY_HASH_LEN + 1]; /* MACHINE_ID_LEN digits of `key`, or all if those are ambiguous */
+    const char *key;   /* the hash of its client key, or else of its issuer's (pki/ca/keys.h) */
+    struct texts keys; /* the hashes of all its keys */
     const char *user;
     const char *member; /* the member's name */
     uint64_t member_id;
@@ -30,14 +36,18 @@ struct machines {
 
 /* List all machines, including revoked ones, but not the attendant's keys and not tokens. */
 struct machines machines_list(const struct ca_dir *a, struct arena *arena);
+bool machine_has_id(const struct machine *m, const char *id);
 /* Find a machine by the ID that an operator has typed. */
 MUST_USE enum rc machines_find(struct machines list, const char *id, const struct machine **out,
                                struct err *err);
+/* Return the machine that has this key, or NULL. A short ID can be forged, but this cannot. */
+const struct machine *machines_with_key(struct machines list, const struct ca_key *key);
 
 /* For the following functions, the directory must be open for writing and unlocked. Call ca_finish
  * afterwards. */
 
-/* Record the fields of m from `member` to `adopted`. Later certificates for its keys keep them. */
+/* Record the fields of m from `member_id` to `adopted`. Later certificates for its keys keep them.
+ */
 MUST_USE enum rc machine_update(struct ca_dir *a, const struct machine *m, struct err *err);
 /* Revoke every certificate of the machine's keys, and add their number to *count. The CA never
  * signs these keys again. */

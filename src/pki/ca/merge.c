@@ -38,6 +38,30 @@ static bool is_published_kind(const struct pki_template *t, struct slice name)
            (t->ca ? t->permitted.n > 0 && t->path_len == 0 : t->names.n == 0);
 }
 
+/* Mark a key as adopted, unless the certificate only renews a client. An issuer may have other
+ * hosts. Returns false if the certificate would give another name or role to a machine. */
+static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert *cert,
+                      const struct ca *by)
+{
+    char hash[CA_KEY_HASH_LEN + 1];
+    struct pki_key *key = pki_cert_key(cert);
+    if (!key)
+        return false;
+    ca_key_hash(key, hash);
+    pki_key_free(key);
+    const struct ca_key *known = ca_key_find(m->ca, hash);
+    bool used = ca_key_is_in_use(known);
+    if (used && (!slice_is(name, known->name) ||
+                 ca_issuer_of(m->ca, &(struct issued){.ca = known->ca})->role != by->role))
+        return false;
+    struct event note = known ? known->note : (struct event){0};
+    note.key = hash;
+    note.adopted = true;
+    if (m->write && m->rc == RC_OK && (!used || by->role == CA_ROLE_MEMBERS))
+        m->rc = ca_key_note(m->ca, note, m->err);
+    return true;
+}
+
 static void merge_certificate(struct merge *m, struct slice name, const struct pki_cert *cert)
 {
     AUTO(buf_fini) struct buf pem = {0};
@@ -49,7 +73,7 @@ static void merge_certificate(struct merge *m, struct slice name, const struct p
     const struct ca *by = is_published_kind(&t, name) && !server_certs_find_owner(m->ca, serial)
                               ? find_issuer(m->ca, cert, &t)
                               : NULL;
-    if (by) {
+    if (by && adopt_key(m, name, cert, by)) {
         pki_cert_write(cert, &pem);
         buf_append_u8(&pem, '\0');
         record(m, &(struct event){.kind = EVENT_ISSUE,

@@ -23,6 +23,49 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
     return ca_log_event(a, &e, err);
 }
 
+/* Convert a serial number to the record's form. Plain digits are decimal only if `decimal` is set.
+ */
+static bool read_serial(const char *text, bool decimal, char out[EVENT_SERIAL_LEN + 1])
+{
+    struct pki_serial serial;
+    bool marked = strncasecmp(text, "0x", 2) == 0 || strncmp(text, "serial=", 7) == 0;
+    AUTO(mem_free_at) char *number = mem_printf("%s%s", marked || decimal ? "" : "0x", text);
+    if (pki_serial_read(slice_str(number), &serial) != RC_OK)
+        return false;
+    event_serial(slice_of(serial.p, serial.n), out);
+    return true;
+}
+
+/* Any CA of the role may have signed the certificate, also in another copy of the directory. */
+static enum rc revoke_unknown(struct ca_dir *a, enum ca_role role, const char *serial,
+                              struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
+        const struct ca *ca = &a->cas[i];
+        if (ca->role == role && ca->signs && !ca->retired)
+            rc = revoke_one(a, &(struct issued){.ca = ca->id, .serial = serial}, err);
+    }
+    return rc;
+}
+
+enum rc ca_revoke_forever(struct ca_dir *a, const struct ca_key *key, size_t *count,
+                          struct err *err)
+{
+    AUTO(mem_free_at) char *hex = mem_printf(KEY_SERIAL_PREFIX_HEX "%s", key->hash);
+    char serial[EVENT_SERIAL_LEN + 1];
+    enum rc rc = RC_OK;
+    if (!key->revoked && read_serial(hex, false, serial))
+        rc = revoke_unknown(a, ca_issuer_of(a, &(struct issued){.ca = key->ca})->role, serial, err);
+    for (size_t i = 0; i < a->issued.n && rc == RC_OK; i++) {
+        if (a->issued.v[i].key != key || a->issued.v[i].revoked_s)
+            continue;
+        rc = revoke_one(a, &a->issued.v[i], err);
+        ++*count;
+    }
+    return rc;
+}
+
 const struct issued *ca_find_valid(const struct ca_dir *a, const struct issued_list *list,
                                    const char *name)
 {
@@ -56,24 +99,10 @@ enum rc ca_revoke_key(struct ca_dir *a, const char *name, const struct pki_key *
     enum rc rc = RC_OK;
     for (size_t i = 0; i < a->issued.n && rc == RC_OK; i++) {
         const struct issued *is = &a->issued.v[i];
-        if (is->name && strcmp(is->name, name) == 0 && !is->revoked_s && is->until_s > a->now_s &&
-            issued_has_key(is, key))
+        if (is->name && strcmp(is->name, name) == 0 && !is->revoked_s && issued_has_key(is, key))
             rc = revoke_one(a, is, err);
     }
     return rc;
-}
-
-/* Convert a serial number to the record's form. Plain digits are decimal only if `decimal` is set.
- */
-static bool read_serial(const char *text, bool decimal, char out[EVENT_SERIAL_LEN + 1])
-{
-    struct pki_serial serial;
-    bool marked = strncasecmp(text, "0x", 2) == 0 || strncmp(text, "serial=", 7) == 0;
-    AUTO(mem_free_at) char *number = mem_printf("%s%s", marked || decimal ? "" : "0x", text);
-    if (pki_serial_read(slice_str(number), &serial) != RC_OK)
-        return false;
-    event_serial(slice_of(serial.p, serial.n), out);
-    return true;
 }
 
 static const struct issued *find_serial(const struct issued_list *list, const char *serial)
@@ -149,12 +178,7 @@ enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_
                        serial);
     if (find_serial(&a->issued, text)) /* already listed */
         return RC_OK;
-    /* Any of the CAs may have signed the certificate. */
-    for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
-        const struct ca *ca = &a->cas[i];
-        if (ca->role == CA_ROLE_TLS && ca->signs && !ca->retired)
-            rc = revoke_one(a, &(struct issued){.ca = ca->id, .serial = text}, err);
-    }
+    rc = revoke_unknown(a, CA_ROLE_TLS, text, err);
     *count += rc == RC_OK;
     return rc;
 }

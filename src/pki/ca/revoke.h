@@ -33,7 +33,12 @@ MUST_USE enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struc
  * revoked a certificate that has not expired. */
 bool ca_crl_is_outdated(const struct ca_dir *a, const struct ca *ca);
 
-/* Revoke the valid certificates of a name that have this public key, if there are any. */
+/* Revoke a key itself (core/crypto/key_serial.h) and all its certificates, and add their number to
+ * *count. The CA never signs the key again. */
+MUST_USE enum rc ca_revoke_forever(struct ca_dir *a, const struct ca_key *key, size_t *count,
+                                   struct err *err);
+
+/* Revoke the certificates of a name that have this public key. The key can be signed again. */
 MUST_USE enum rc ca_revoke_key(struct ca_dir *a, const char *name, const struct pki_key *key,
                                struct err *err);
 

@@ -61,8 +61,15 @@ static enum rc act_on_grant(struct step *s, const struct invitation *i, enum gra
     struct ca_dir ca = {.record.fd = -1};
     struct pki_key *client_key = message_csr_key(i->request.client_csr);
     struct pki_key *issuer_key = is_member(i) ? message_csr_key(i->request.issuer_csr) : NULL;
-    const struct grant g = {user_of(s, i), client_key, is_member(i) ? i->request.name : NULL,
-                            issuer_key, i->request.peer_url};
+    const struct machine facts = {.member_id = i->member_id,
+                                  .cluster_id =
+                                      s->members.header ? s->members.header->cluster_id : 0,
+                                  .from = i->request.from,
+                                  .inviter = i->terms.inviter,
+                                  .root = !is_member(i) && i->terms.rights.root};
+    const struct grant g = {
+        user_of(s, i), client_key,          is_member(i) ? i->request.name : NULL,
+        issuer_key,    i->request.peer_url, &facts};
     enum rc rc = action == DESCRIBE ? step_read_ca(s, &ca) : step_open_ca(s, &ca);
     if (!client_key || (is_member(i) && !issuer_key))
         rc = err_set(s->err, RC_CORRUPT, "%s/invitations/%s is damaged: delete the file",

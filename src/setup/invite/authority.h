@@ -6,13 +6,13 @@
 #ifndef MOAT_SETUP_INVITE_AUTHORITY_H
 #define MOAT_SETUP_INVITE_AUTHORITY_H
 
-#include "pki/ca/ca.h"
+#include "pki/ca/machines.h"
 #include "setup/invite/message.h"
 
 /* The user as which the attendant connects. It has the role root. */
-#define AUTHORITY_USER "moat-ca"
+#define AUTHORITY_USER MACHINE_ATTENDANT
 /* A member that joins gets a user with the role root, named as the member plus this suffix. */
-#define AUTHORITY_ADMIN_SUFFIX "-admin"
+#define AUTHORITY_ADMIN_SUFFIX MACHINE_ADMIN_SUFFIX
 
 struct authority_options {
     /* The CA directory. To give it to another account, create it empty with that owner first. */

@@ -91,11 +91,29 @@ static enum rc issue_issuer(struct ca_dir *ca, const struct grant *g, struct err
     return rc;
 }
 
+/* The notes come first, so that no certificate lacks them after an interruption. */
+static enum rc note_machine(struct ca_dir *ca, const struct grant *g, struct err *err)
+{
+    char client[CA_KEY_HASH_LEN + 1];
+    char issuer[CA_KEY_HASH_LEN + 1];
+    enum rc rc = RC_OK;
+    ca_key_hash(g->client_key, client);
+    if (g->facts && !ca_key_is_in_use(ca_key_find(ca, client))) {
+        struct machine m = *g->facts;
+        m.key = client;
+        rc = machine_update(ca, &m, err);
+    }
+    if (rc != RC_OK || !g->member || ca_key_is_in_use(ca_key_of(ca, g->issuer_key)))
+        return rc;
+    ca_key_hash(g->issuer_key, issuer);
+    return ca_key_note(ca, (struct event){.key = issuer, .owner = client}, err);
+}
+
 enum rc grant_issue(struct ca_dir *ca, const struct grant *g, struct err *err)
 {
     const struct issue_request client = {.name = g->user, .profile = RULES_ENROLLED};
-    enum rc rc = RC_OK;
-    if (g->member && !ca_is_valid(ca, ca_find_for_key(ca, g->member, g->issuer_key)))
+    enum rc rc = note_machine(ca, g, err);
+    if (rc == RC_OK && g->member && !ca_is_valid(ca, ca_find_for_key(ca, g->member, g->issuer_key)))
         rc = issue_issuer(ca, g, err);
     if (rc == RC_OK && !ca_is_valid(ca, ca_find_for_key(ca, g->user, g->client_key)))
         rc = ca_issue_for_key(ca, &client, g->client_key, 0, err);

@@ -36,6 +36,7 @@ struct grant {
     const char *member;
     const struct pki_key *issuer_key;
     const char *peer_url;
+    const struct machine *facts; /* what machine_update records about a new client key, or NULL */
 };
 
 /* Parse "https://HOST:PORT". */

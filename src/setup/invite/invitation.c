@@ -29,6 +29,7 @@ static const struct field invitation_fields[] = {
     {"replace", FIELD_TEXT, AT(terms.replace)},
     {"standby", FIELD_BOOL, AT(terms.standby)},
     {"members", FIELD_NUMBER, AT(terms.members)},
+    {"inviter", FIELD_TEXT, AT(terms.inviter)},
     {"created", FIELD_NUMBER, AT(created_s)},
     {"expires", FIELD_NUMBER, AT(expires_s)},
     {"token", FIELD_TEXT, AT(token)},

@@ -20,6 +20,7 @@ struct invitation_terms { /* unused strings are NULL or "" */
     /* The number of members that `moat init` was asked for; 0 for `moat invite`. Until the cluster
      * has that many, a learner is promoted only if the number of voters then becomes odd. */
     int64_t members;
+    const char *inviter; /* the ID of the machine that has asked for the invitation */
 };
 
 enum invitation_state {

@@ -39,12 +39,7 @@ static bool is_current(const struct ca_dir *ca, const struct issued *i)
     if (!i->name || !i->cert || !ca_is_valid(ca, i) || strcmp(i->name, AUTHORITY_USER) == 0 ||
         !(has_profile(i, RULES_ENROLLED) || has_profile(i, MEMBER_PROFILE)))
         return false;
-    if (!i->replaced)
-        return true;
-    struct pki_key *key = issued_key(i);
-    bool newest = key && ca_find_for_key(ca, i->name, key) == i;
-    pki_key_free(key);
-    return newest;
+    return ca_key_is_in_use(i->key) && i->key->newest == i->order;
 }
 
 /* ---- Renewing ---- */
@@ -71,7 +66,8 @@ static const struct issued *find_due(const struct ca_dir *ca, size_t from)
 {
     for (size_t k = from; k < ca->issued.n; k++) {
         const struct issued *i = &ca->issued.v[k];
-        if (has_profile(i, RULES_ENROLLED) && is_current(ca, i) && is_due(ca, i))
+        if (has_profile(i, RULES_ENROLLED) && is_current(ca, i) &&
+            !ca_key_is_unconfirmed(ca, i->key) && is_due(ca, i))
             return i;
     }
     return NULL;

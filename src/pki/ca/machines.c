@@ -1,0 +1,201 @@
+#include "pki/ca/machines.h"
+
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "pki/ca/revoke.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* ---- Listing ---- */
+
+struct part { /* one key of a machine */
+    const char *owner;
+    const struct issued *newest;
+};
+
+static bool is_issuer(const struct ca_dir *a, const struct issued *i)
+{
+    return ca_issuer_of(a, i)->role == CA_ROLE_MEMBERS;
+}
+
+/* Return the oldest key of a user that was in use at the same time as the issuer. */
+static const struct ca_key *find_partner(const struct ca_dir *a, const struct ca_key *issuer,
+                                         const char *user)
+{
+    for (size_t i = 0; i < a->issued.n; i++) {
+        const struct ca_key *k = a->issued.v[i].key;
+        if (k && k->first < issuer->end && issuer->first < k->end && strcmp(k->name, user) == 0 &&
+            k->note.adopted == issuer->note.adopted && !is_issuer(a, &a->issued.v[i]))
+            return k;
+    }
+    return NULL;
+}
+
+/* The record names no owner for an issuer that was adopted, issued by hand, or issued by an earlier
+ * release. The first member's user is root. */
+static const char *find_owner(const struct ca_dir *a, const struct ca_key *issuer)
+{
+    if (issuer->note.owner)
+        return issuer->note.owner;
+    AUTO(mem_free_at) char *admin = mem_printf("%s" MACHINE_ADMIN_SUFFIX, issuer->name);
+    const struct ca_key *client = find_partner(a, issuer, admin);
+    if (client)
+        return client->hash;
+    client = find_partner(a, issuer, "root");
+    for (size_t i = 0; client && i < a->issued.n; i++) {
+        const struct issued *is = &a->issued.v[i];
+        if (is->order + 1 == client->first && is->name && strcmp(is->name, issuer->name) == 0)
+            return client->hash;
+    }
+    return issuer->hash;
+}
+
+static int by_owner(const void *a, const void *b)
+{
+    const struct part *x = a;
+    const struct part *y = b;
+    int c = strcmp(x->owner, y->owner);
+    return c ? c : (x->newest->order > y->newest->order) - (x->newest->order < y->newest->order);
+}
+
+static int by_user(const void *a, const void *b)
+{
+    const struct machine *x = a;
+    const struct machine *y = b;
+    int c = strcmp(x->user, y->user);
+    return c ? c : strcmp(x->key, y->key);
+}
+
+static const char *keep(struct arena *arena, const char *text)
+{
+    return text ? arena_string(arena, slice_str(text)) : "";
+}
+
+static struct machine begin_machine(const struct ca_dir *a, const struct part *p,
+                                    struct arena *arena)
+{
+    const struct ca_key *owner = ca_key_find(a, p->owner);
+    const struct event *note = &(owner ? owner : p->newest->key)->note;
+    return (struct machine){.key = keep(arena, p->owner),
+                            .user = "",
+                            .member = "",
+                            .member_id = note->member_id ? strtoull(note->member_id, NULL, 16) : 0,
+                            .cluster_id =
+                                note->cluster_id ? strtoull(note->cluster_id, NULL, 16) : 0,
+                            .from = keep(arena, note->from),
+                            .inviter = keep(arena, note->inviter),
+                            .root = note->root,
+                            .revoked = true};
+}
+
+static void add_key(const struct ca_dir *a, struct machine *m, const struct issued *i,
+                    struct arena *arena)
+{
+    texts_add(&m->keys, arena, i->key->hash);
+    m->revoked = m->revoked && !ca_key_is_in_use(i->key);
+    m->adopted = m->adopted || i->key->note.adopted;
+    if (!is_issuer(a, i)) {
+        m->client = i;
+        m->user = keep(arena, i->name);
+    } else if (!m->issuer || m->issuer->revoked_s || !i->revoked_s) {
+        m->issuer = i;
+        m->member = keep(arena, i->name);
+        m->root = false;
+    }
+}
+
+struct machines machines_list(const struct ca_dir *a, struct arena *arena)
+{
+    AUTO(mem_free_at) struct part *parts = mem_calloc(a->keys.n + 1, sizeof(*parts));
+    struct machines list = {arena_alloc(arena, (a->keys.n + 1) * sizeof(*list.v))};
+    size_t n = 0;
+    for (size_t k = 0; k < a->issued.n; k++) {
+        const struct issued *i = &a->issued.v[k];
+        if (i->key && i->key->newest == i->order && strcmp(i->name, MACHINE_ATTENDANT) != 0)
+            parts[n++] = (struct part){is_issuer(a, i) ? find_owner(a, i->key) : i->key->hash, i};
+    }
+    qsort(parts, n, sizeof(*parts), by_owner);
+    for (size_t k = 0; k < n; k++) {
+        if (k == 0 || strcmp(parts[k].owner, parts[k - 1].owner) != 0)
+            list.v[list.n++] = begin_machine(a, &parts[k], arena);
+        add_key(a, &list.v[list.n - 1], parts[k].newest, arena);
+    }
+    for (size_t k = 0; k < list.n; k++) {
+        struct machine *m = &list.v[k];
+        bool shared = (k > 0 && strncmp(m->key, m[-1].key, MACHINE_ID_LEN) == 0) ||
+                      (k + 1 < list.n && strncmp(m->key, m[1].key, MACHINE_ID_LEN) == 0);
+        snprintf(m->id, sizeof(m->id), "%.*s", shared ? (int)CA_KEY_HASH_LEN : MACHINE_ID_LEN,
+                 m->key);
+    }
+    qsort(list.v, list.n, sizeof(*list.v), by_user);
+    return list;
+}
+
+/* ---- Finding ---- */
+
+bool machine_has_id(const struct machine *m, const char *id)
+{
+    return strlen(id) >= MACHINE_ID_LEN && strncasecmp(m->key, id, strlen(id)) == 0;
+}
+
+enum rc machines_find(struct machines list, const char *id, const struct machine **out,
+                      struct err *err)
+{
+    const struct machine *found = NULL;
+    char quoted[TEXT_QUOTED_MAX];
+    for (size_t k = 0; k < list.n; k++) {
+        if (!machine_has_id(&list.v[k], id))
+            continue;
+        if (found)
+            return err_set(err, RC_INVALID,
+                           "the IDs of several machines begin with %s: use the whole ID that `moat "
+                           "pki list` shows",
+                           id);
+        found = &list.v[k];
+    }
+    if (!found)
+        return err_set(err, RC_NOT_FOUND, "there is no machine %s: `moat pki list` shows all IDs",
+                       text_quote(slice_str(id), quoted));
+    *out = found;
+    return RC_OK;
+}
+
+const struct machine *machines_with_key(struct machines list, const struct ca_key *key)
+{
+    for (size_t k = 0; key && k < list.n; k++)
+        if (texts_contain(list.v[k].keys, key->hash))
+            return &list.v[k];
+    return NULL;
+}
+
+/* ---- Changing ---- */
+
+enum rc machine_update(struct ca_dir *a, const struct machine *m, struct err *err)
+{
+    AUTO(mem_free_at) char *member_id = mem_printf("%" PRIx64, m->member_id);
+    AUTO(mem_free_at) char *cluster_id = mem_printf("%" PRIx64, m->cluster_id);
+    const struct event note = {.key = m->key,
+                               .member_id = m->member_id ? member_id : NULL,
+                               .cluster_id = m->member_id ? cluster_id : NULL,
+                               .from = m->from && *m->from ? m->from : NULL,
+                               .inviter = m->inviter && *m->inviter ? m->inviter : NULL,
+                               .root = m->root,
+                               .adopted = m->adopted};
+    enum rc rc = RC_OK;
+    for (size_t k = 0; k < m->keys.n && rc == RC_OK; k++)
+        if (strcmp(m->keys.v[k], m->key) != 0)
+            rc = ca_key_note(
+                a, (struct event){.key = m->keys.v[k], .owner = m->key, .adopted = m->adopted},
+                err);
+    return rc == RC_OK ? ca_key_note(a, note, err) : rc;
+}
+
+enum rc machine_revoke(struct ca_dir *a, const struct machine *m, size_t *count, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t k = 0; k < m->keys.n && rc == RC_OK; k++)
+        rc = ca_revoke_forever(a, ca_key_find(a, m->keys.v[k]), count, err);
+    return rc;
+}
