@@ -150,6 +150,12 @@ enum rc atomic_file_make_dir(const char *path, struct err *err)
 
 enum rc atomic_file_read(const char *path, struct buf *out, struct err *err)
 {
+    return atomic_file_read_large(path, ATOMIC_FILE_READ_MAX, out, err);
+}
+
+enum rc atomic_file_read_large(const char *path, unsigned bytes_max, struct buf *out,
+                               struct err *err)
+{
     bool standard = strcmp(path, "-") == 0;
     int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
@@ -166,9 +172,9 @@ enum rc atomic_file_read(const char *path, struct buf *out, struct err *err)
             n = 1;
         else if (n < 0)
             rc = failed("read", path, errno, err);
-        if (out->n - before > ATOMIC_FILE_READ_MAX)
+        if (out->n - before > bytes_max)
             rc = err_set(err, RC_LIMIT, "read %s: the file is larger than %u bytes", path,
-                         ATOMIC_FILE_READ_MAX);
+                         bytes_max);
     }
     if (!standard)
         close(fd);

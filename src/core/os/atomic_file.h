@@ -51,5 +51,7 @@ MUST_USE enum rc atomic_file_make_dir(const char *path, struct err *err);
 /* Append the contents of a file to out; the path "-" means standard input. If the file may contain
  * a key, free out with secret_buf_fini. */
 MUST_USE enum rc atomic_file_read(const char *path, struct buf *out, struct err *err);
+MUST_USE enum rc atomic_file_read_large(const char *path, unsigned bytes_max, struct buf *out,
+                                        struct err *err);
 
 #endif

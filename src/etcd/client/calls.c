@@ -158,15 +158,27 @@ enum rc calls_put(struct calls *c, const char *key, struct slice value)
 enum rc calls_put_if(struct calls *c, const char *key, struct slice value, int64_t mod_revision,
                      bool *written)
 {
+    const struct pb_key_value kv = {
+        .key = slice_str(key), .value = value, .mod_revision = mod_revision};
+    return calls_put_all_if(c, &kv, 1, written);
+}
+
+enum rc calls_put_all_if(struct calls *c, const struct pb_key_value *kvs, size_t n, bool *written)
+{
     enum { COMPARE_MOD_REVISION = 6, OP_PUT = 2 }; /* field numbers in etcd's rpc.proto */
-    struct pb_compare unchanged = {.target = PB_COMPARE_TARGET_MOD,
-                                   .key = slice_str(key),
-                                   .target_union_case = COMPARE_MOD_REVISION,
-                                   .mod_revision = mod_revision};
-    struct pb_put_request put = {.key = slice_str(key), .value = value};
-    struct pb_request_op op = {.request_case = OP_PUT, .request_put = &put};
+    struct pb_compare *unchanged = arena_alloc(&c->arena, n * sizeof(*unchanged));
+    struct pb_put_request *puts = arena_alloc(&c->arena, n * sizeof(*puts));
+    struct pb_request_op *ops = arena_alloc(&c->arena, n * sizeof(*ops));
+    for (size_t i = 0; i < n; i++) {
+        unchanged[i] = (struct pb_compare){.target = PB_COMPARE_TARGET_MOD,
+                                           .key = kvs[i].key,
+                                           .target_union_case = COMPARE_MOD_REVISION,
+                                           .mod_revision = kvs[i].mod_revision};
+        puts[i] = (struct pb_put_request){.key = kvs[i].key, .value = kvs[i].value};
+        ops[i] = (struct pb_request_op){.request_case = OP_PUT, .request_put = &puts[i]};
+    }
     const struct pb_txn_request txn = {
-        .compare = &unchanged, .compare_n = 1, .success = &op, .success_n = 1};
+        .compare = unchanged, .compare_n = n, .success = ops, .success_n = n};
     struct pb_txn_response out = {0};
     enum rc rc = calls_run(c, METHOD_TXN, &txn, &out);
     *written = rc == RC_OK && out.succeeded;

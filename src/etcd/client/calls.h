@@ -60,6 +60,9 @@ MUST_USE enum rc calls_put(struct calls *c, const char *key, struct slice value)
 /* Write a key unless it has changed since mod_revision, which is 0 for a key that did not exist. */
 MUST_USE enum rc calls_put_if(struct calls *c, const char *key, struct slice value,
                               int64_t mod_revision, bool *written);
+/* The same for several keys, which are all written or all left unchanged. */
+MUST_USE enum rc calls_put_all_if(struct calls *c, const struct pb_key_value *kvs, size_t n,
+                                  bool *written);
 MUST_USE enum rc calls_delete(struct calls *c, const char *key, bool prefix);
 /* Begin a snapshot and cancel it. Returns calls_failure if the server ends the call first. */
 struct err calls_try_snapshot(struct calls *c, uint64_t deadline_ns);

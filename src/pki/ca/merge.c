@@ -167,3 +167,45 @@ void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
                                   .until_s = crl.life.to_s,
                                   .number = crl.number + 1});
 }
+
+/* ---- Records ---- */
+
+/* A thief of the CA's key could have written the record, so its certificates are only adopted. */
+static void merge_event(struct merge *m, const struct issued_list *list, struct event *e)
+{
+    const struct issued *known = NULL;
+    for (size_t i = 0; i < list->n && !known; i++)
+        if (strcmp(list->v[i].serial, e->serial) == 0 && strcmp(list->v[i].ca, e->ca) == 0)
+            known = &list->v[i];
+    bool is_new = e->kind == EVENT_ISSUE && !known && e->name && e->profile && e->cert;
+    if (e->kind == EVENT_REVOKE ? !known || !known->revoked_s : is_new && list == &m->ca->ssh)
+        record(m, e);
+    else if (is_new &&
+             (strcmp(e->profile, RULES_ENROLLED) == 0 || strcmp(e->profile, "member") == 0))
+        merge_certificates(m, slice_str(e->name), slice_str(e->cert));
+}
+
+static const struct issued_list *list_of(const struct ca_dir *a, const char *ca)
+{
+    for (size_t i = 0; i < SSH_CERT_KINDS; i++)
+        if (a->ssh_cas[i] && strcmp(ca, ca_ssh_ids[i]) == 0)
+            return &a->ssh;
+    return ca_issuer_of(a, &(struct issued){.ca = ca}) ? &a->issued : NULL;
+}
+
+bool merge_record(struct merge *m, struct slice other, const char *except)
+{
+    bool complete = true;
+    while (other.n > 0) {
+        AUTO(arena_fini) struct arena arena = {0};
+        struct event e;
+        (void)slice_take_until(&other, ' ');
+        if (event_read(slice_take_until(&other, '\n'), &arena, &e, NULL) != RC_OK)
+            return false;
+        const struct issued_list *list = list_of(m->ca, e.ca);
+        complete = complete && list;
+        if (list && e.serial && !(e.kind == EVENT_ISSUE && e.name && strcmp(e.name, except) == 0))
+            merge_event(m, list, &e);
+    }
+    return complete;
+}

@@ -22,6 +22,9 @@ struct merge {
 void merge_certificates(struct merge *m, struct slice name, struct slice pem);
 /* Take over the revocations of a CRL, and continue after its number unless it suffices. */
 void merge_crl(struct merge *m, enum ca_role role, struct slice pem);
+/* Take over the revocations, machines and SSH certificates of another copy's verified record, but
+ * not the certificates of the name `except`. Returns false if it has a CA that is unknown here. */
+bool merge_record(struct merge *m, struct slice other, const char *except);
 
 /* Return whether a CRL can be used in place of the directory's own: it is at least as new, is not
  * due for renewal, and lists all revocations. Two copies in use thus do not outbid each other. */

@@ -2,4 +2,5 @@ lib = static_library(folder.underscorify(), files(
   'bundle.c',
   'install.c',
   'recovery_key.c',
+  'sealed.c',
 ), kwargs: folder_options)

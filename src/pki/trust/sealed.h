@@ -11,11 +11,26 @@
 
 #define SEALED_SEGMENT_BYTES (256u << 10)
 #define SEALED_MEMBER_FILE   "fixtures/authority" /* in a member's data directory */
+#define SEALED_CA_FILE       "sealed" /* in the CA directory: the last MAILBOX_SEALED that it signed */
+
+#define SEALED_FILES 4
+extern const char *const sealed_files[SEALED_FILES]; /* what is sealed besides ca/ID/key.pem */
+
+struct sealed_head {  /* the signed fields of MAILBOX_SEALED */
+    int64_t sequence; /* orders the copies of one bundle */
+    bool by_hand;
+    const char *bundle_hash;
+    int64_t record_bytes;
+    const char *record_hash;
+    const char *files_hash;
+    const char *files; /* encrypted */
+};
 
 struct sealed_copy { /* {0} is no copy */
     struct trust_bundle bundle;
     struct slice sealed; /* the value of MAILBOX_SEALED */
     struct slice record;
+    struct sealed_head head;
 };
 
 /* Where the keys below MAILBOX_AUTHORITY_PREFIX are read from. `get` returns an empty value for a
@@ -36,10 +51,27 @@ MUST_USE enum rc sealed_save(const char *path, const struct sealed_copy *c, stru
 
 /* Return whether `next` replaces `old`, which may be {0}. The caller has checked next's bundle. */
 bool sealed_is_newer(const struct sealed_copy *next, const struct sealed_copy *old);
+/* Return whether `record` revokes everything that the record `of` revokes. */
+bool sealed_has_revocations(struct slice record, struct slice of);
+/* Return whether no attendant is expected to run: none ever has, or the CA has a passphrase. */
+bool sealed_is_by_hand(const struct sealed_copy *c);
 
 /* Check the key, decrypt the copy, and write its files into dir. The file `cluster` is written
  * last, and an interrupted call can be repeated. If dir is NULL, nothing is written. */
 MUST_USE enum rc sealed_unpack(const struct sealed_copy *c, const struct recovery_key *key,
                                const char *dir, struct err *err);
+
+/* ---- For the attendant ---- */
+
+/* Parse c->sealed into c->head, and return whether it was signed for c->bundle. */
+MUST_USE bool sealed_read_head(struct sealed_copy *c, struct arena *arena);
+/* Append dir/name to the secret text `files`. If dir is NULL, the file counts as missing. */
+MUST_USE enum rc sealed_add_file(const char *dir, const char *name, struct buf *files,
+                                 struct err *err);
+/* Like sealed_read_head, but c->sealed must also match c->record and the files. */
+bool sealed_is_current(struct sealed_copy *c, struct slice files, struct arena *arena);
+/* Set c->sealed. The caller has set the bundle, the record, `sequence` and `by_hand`. */
+void sealed_sign(struct sealed_copy *c, struct slice files, const struct pki_key *ca_key,
+                 struct arena *arena);
 
 #endif

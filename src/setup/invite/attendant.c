@@ -95,7 +95,13 @@ enum rc attendant_publish(struct attendant *a, struct err *err)
     enum rc rc = step_begin(&s, a, err);
     if (rc == RC_OK)
         rc = step_connect(&s);
-    return step_end(&s, rc == RC_OK ? publish_all(&s) : rc);
+    if (rc == RC_OK)
+        rc = publish_all(&s);
+    if (rc == RC_OK && a->unsealed)
+        rc = err_set(err, RC_NOT_FOUND,
+                     "cannot update the sealed copy, because the key of its CA is gone. Run: moat "
+                     "pki seal --recovery-key FILE");
+    return step_end(&s, rc);
 }
 
 /* The members are listed again under the lock, because another attendant may have changed them. */
@@ -121,6 +127,7 @@ enum rc attendant_step(struct attendant *a, struct err *err)
     if (rc == RC_OK) {
         rc = serve_invitations(&s);
         enum rc published = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : publish_all(&s);
+        published = published == RC_OK ? heartbeat_send(&s) : published;
         rc = rc == RC_OK ? published : rc;
     }
     rc = step_end(&s, rc);
@@ -207,12 +214,17 @@ static void report_trouble(struct attendant *a, enum rc rc, const struct err *wh
 enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t deadline_ns, struct err *err)
 {
     uint64_t receipts_ns = BLOCKING_FOREVER;
+    if (a->superseded)
+        return RC_FOREIGN;
+    a->opt.resident = a->opt.resident || ids.n == 0;
     for (;;) {
         struct err why = {0};
         enum rc rc = attendant_step(a, &why);
         if (rc == RC_CANCELED)
             return rc;
         report_trouble(a, rc, &why);
+        if (a->superseded)
+            return err_set(err, RC_FOREIGN, "%s", why.text);
         if (receipts_ns == BLOCKING_FOREVER && all_are_used(a, ids))
             receipts_ns = blocking_deadline(RECEIPT_MS);
         rc = blocking_now_ns() >= receipts_ns ? RC_OK : outcome(a, ids, err);

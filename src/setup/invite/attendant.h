@@ -32,6 +32,7 @@ struct attendant_options { /* the strings must outlive the attendant */
     int stop_fd;   /* calls return RC_CANCELED while it is readable; -1 for none */
     void (*report)(void *arg, const struct attendant_event *event); /* may be NULL */
     void *arg;
+    bool resident; /* it keeps running, and sends heartbeats; attendant_run without IDs sets this */
 };
 
 struct attendant;
@@ -77,6 +78,7 @@ MUST_USE enum rc attendant_step(struct attendant *a, struct err *err);
  * RC_OK        the invitations with these IDs were used, and are finished; never if ids is empty
  * RC_END       they need no more waiting, but one has expired or was cancelled; err says what to do
  * RC_TIMEOUT   at the deadline, which may be BLOCKING_FOREVER
+ * RC_FOREIGN   another directory has superseded this one; the other functions fail likewise
  * RC_CANCELED  stop_fd is readable */
 MUST_USE enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t deadline_ns,
                                struct err *err);

@@ -190,6 +190,8 @@ static enum rc issue_first(struct ca_dir *ca, const struct authority_options *op
         rc = grant_issue(ca, g, err);
     if (rc == RC_OK && !authority_exists(opt->dir))
         rc = write_first_cluster_file(ca, opt, err);
+    if (rc == RC_OK && opt->recovery)
+        rc = custody_sign(ca, opt->recovery, 0, err);
     return rc == RC_OK ? ca_finish(ca, err) : rc;
 }
 

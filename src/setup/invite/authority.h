@@ -7,6 +7,7 @@
 #define MOAT_SETUP_INVITE_AUTHORITY_H
 
 #include "pki/ca/machines.h"
+#include "pki/trust/recovery_key.h"
 #include "setup/invite/message.h"
 
 /* The user as which the attendant connects. It has the role root. */
@@ -23,7 +24,8 @@ struct authority_options {
     const char *peer_url;
     const char *client_url;
     const struct pki_key *issuer_key;
-    const struct pki_key *client_key; /* the key of the user root */
+    const struct pki_key *client_key;    /* the key of the user root */
+    const struct recovery_key *recovery; /* signs the first trust bundle; NULL for none */
 };
 
 struct authority_first { /* {0} is empty */

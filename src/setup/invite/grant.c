@@ -176,5 +176,8 @@ enum rc grant_describe(const struct ca_dir *ca, const struct grant *g, struct ar
     out->client_cert = take_text(arena, &text);
     ca_append_servers(ca, &text);
     out->servers = take_text(arena, &text);
-    return issuer ? describe_member(ca, issuer, arena, out, err) : RC_OK;
+    struct trust_bundle bundle;
+    enum rc rc = trust_read(ca->dir, arena, &bundle, err);
+    out->trust = bundle.pem ? bundle.pem : "";
+    return rc == RC_OK && issuer ? describe_member(ca, issuer, arena, out, err) : rc;
 }

@@ -9,6 +9,7 @@
 #include "pki/ca/owner.h"
 #include "setup/invite/attendant.h"
 #include "setup/invite/authority.h"
+#include "setup/invite/custody.h"
 #include "setup/invite/identity.h"
 
 #define MEMBER_PROFILE "member"
@@ -65,9 +66,13 @@ struct attendant {
     size_t keys_n;
     size_t first_endpoint;
     struct err connect_error;
-    struct buf published; /* identifies the CA's record and the cluster's keys when they agreed */
-    int64_t renewed_s;    /* when the CA directory was last checked for renewals */
-    off_t renewed_bytes;  /* the size of its record then */
+    struct buf published;  /* identifies the CA's record and the cluster's keys when they agreed */
+    int64_t renewed_s;     /* when the CA directory was last checked for renewals */
+    off_t renewed_bytes;   /* the size of its record then */
+    uint64_t heartbeat_ns; /* when the next heartbeat is due */
+    bool admitted;         /* the cluster has accepted this directory */
+    bool superseded;       /* it never will again */
+    bool unsealed;         /* the last change could not be sealed */
     size_t voters;
     size_t learners;
     struct invitations known; /* as last reported */
@@ -154,6 +159,30 @@ MUST_USE enum rc admit_all(struct step *s);
 MUST_USE enum rc admit_one(struct step *s, struct invitation *i); /* promotes no member */
 /* Create the token's user, and remove the member that the invitation replaces. */
 MUST_USE enum rc admit_prepare(struct step *s, struct invitation *i);
+
+/* ---- heartbeat.c ---- */
+
+MUST_USE enum rc heartbeat_send(struct step *s);
+
+/* ---- seal.c ---- */
+
+struct merge;
+struct seal { /* one attempt to publish, which calls the next four functions in order */
+    struct pb_range_response keys;
+    struct sealed_copy published; /* {0} unless the keys hold a complete copy */
+    struct sealed_copy own;       /* what they should hold; {0} if the CA is not sealed */
+};
+MUST_USE enum rc seal_fetch(struct step *s, struct seal *out);
+/* Read the directory's bundle, and take over what the directory lacks. */
+MUST_USE enum rc seal_merge(struct step *s, struct seal *seal, struct merge *m);
+/* Seal the directory if it has changed. Returns RC_AGAIN if it must be opened for writing first. */
+MUST_USE enum rc seal_update(struct step *s, const struct ca_dir *ca, struct seal *seal);
+/* Returns RC_AGAIN if a key has changed since seal_fetch. */
+MUST_USE enum rc seal_publish(struct step *s, const struct seal *seal, bool *changed);
+
+/* Return RC_FOREIGN if the cluster's bundle supersedes the directory's. */
+MUST_USE enum rc seal_check_holder(struct step *s);
+MUST_USE enum rc seal_superseded(struct step *s, const char *cause); /* returns RC_FOREIGN */
 
 /* ---- publish.c ---- */
 

@@ -3,8 +3,10 @@ lib = static_library(folder.underscorify(), files(
   'admit.c',
   'attendant.c',
   'authority.c',
+  'custody.c',
   'grant.c',
   'greeting.c',
+  'heartbeat.c',
   'identity.c',
   'invitation.c',
   'members.c',
@@ -13,6 +15,7 @@ lib = static_library(folder.underscorify(), files(
   'offer.c',
   'publish.c',
   'review.c',
+  'seal.c',
   'step.c',
   'token.c',
 ), kwargs: folder_options)

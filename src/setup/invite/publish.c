@@ -73,11 +73,14 @@ static const struct issued *find_due(const struct ca_dir *ca, size_t from)
     return NULL;
 }
 
+/* A certificate that should still work is tried first, because the cluster may have revoked it. */
 static bool own_is_due(struct step *s, const struct ca_dir *ca)
 {
     const struct issued *own = ca_find(ca, AUTHORITY_USER);
     struct stat st;
-    return !ca_is_valid(ca, own) || is_due(ca, own) ||
+    return !ca_is_valid(ca, own) ||
+           ((s->a->admitted || own->at_s > ca->now_s || ca_issuer_of(ca, own)->retired) &&
+            is_due(ca, own)) ||
            stat(step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", ca->dir), &st) != 0;
 }
 
@@ -152,7 +155,7 @@ static void want(struct step *s, const struct pb_range_response *keys, const cha
         buf_append(changes, &c, sizeof(c));
 }
 
-static void want_certificates(struct step *s, const struct ca_dir *ca,
+static void want_certificates(struct step *s, const struct ca_dir *ca, const char *bundle,
                               const struct pb_range_response *keys, struct buf *changes)
 {
     AUTO(buf_fini) struct buf pem = {0};
@@ -162,6 +165,8 @@ static void want_certificates(struct step *s, const struct ca_dir *ca,
             grant_append_chain(ca, i, &pem);
         if (!i->name || (k > 0 && ca->issued.v[k - 1].replaced))
             continue; /* the name has an older certificate */
+        if (bundle && pem.n > 0)
+            buf_append_str(&pem, bundle);
         if (!has_profile(i, RULES_INVITATION))
             want(s, keys, step_printf(s, MAILBOX_CERT_PREFIX "%s", i->name), buf_slice(&pem),
                  changes);
@@ -180,7 +185,7 @@ static void want_server_certs(struct step *s, const struct ca_dir *ca,
         want(s, keys, MAILBOX_SERVER_CERTS, buf_slice(&pem), changes);
 }
 
-static enum rc find_changes(struct step *s, const struct ca_dir *ca,
+static enum rc find_changes(struct step *s, const struct ca_dir *ca, const char *bundle,
                             const struct pb_range_response *keys, struct buf *changes)
 {
     enum rc rc = RC_OK;
@@ -190,7 +195,7 @@ static enum rc find_changes(struct step *s, const struct ca_dir *ca,
         if (rc == RC_OK && !merge_crl_suffices(ca, r, calls_find(keys, crl_keys[r]).value))
             want(s, keys, crl_keys[r], buf_slice(&pem), changes);
     }
-    want_certificates(s, ca, keys, changes);
+    want_certificates(s, ca, bundle, keys, changes);
     want_server_certs(s, ca, keys, changes);
     return rc;
 }
@@ -198,10 +203,11 @@ static enum rc find_changes(struct step *s, const struct ca_dir *ca,
 /* The directory may be an older copy, which lacks what the cluster has from the original. With
  * `write` unset, only find out whether that is so. */
 static enum rc merge(struct step *s, struct ca_dir *ca, const struct pb_range_response *keys,
-                     bool write, bool *lacks)
+                     struct seal *seal, bool write, bool *lacks)
 {
     struct merge m = {.ca = ca, .write = write, .err = s->err};
     const struct slice prefix = SLICE_LIT(MAILBOX_CERT_PREFIX);
+    m.rc = seal_merge(s, seal, &m);
     for (size_t k = 0; k < keys->kvs_n; k++) {
         const struct pb_key_value *kv = &keys->kvs[k];
         if (slice_has_prefix(kv->key, prefix) &&
@@ -214,25 +220,31 @@ static enum rc merge(struct step *s, struct ca_dir *ca, const struct pb_range_re
     return m.rc;
 }
 
-static enum rc plan(struct step *s, const struct pb_range_response *keys, struct buf *changes)
+static enum rc plan(struct step *s, const struct pb_range_response *keys, struct seal *seal,
+                    struct buf *changes)
 {
     struct ca_dir ca;
     bool lacks = false;
     enum rc rc = step_read_ca(s, &ca);
     if (rc == RC_OK)
-        rc = merge(s, &ca, keys, false, &lacks);
-    if (rc == RC_OK && (lacks || ca_crls_are_due(&ca) || server_certs_are_due(&ca))) {
+        rc = merge(s, &ca, keys, seal, false, &lacks);
+    if (rc == RC_OK)
+        rc = lacks || ca_crls_are_due(&ca) || server_certs_are_due(&ca) ? RC_AGAIN
+                                                                        : seal_update(s, &ca, seal);
+    if (rc == RC_AGAIN) {
         ca_close(&ca);
         rc = step_open_ca(s, &ca);
         if (rc == RC_OK)
-            rc = merge(s, &ca, keys, true, &lacks);
+            rc = merge(s, &ca, keys, seal, true, &lacks);
         if (rc == RC_OK)
             rc = ca_finish(&ca, s->err);
+        if (rc == RC_OK)
+            rc = seal_update(s, &ca, seal);
         if (rc == RC_OK && lacks)
             step_report(s, "%s was an older copy, and was updated from the cluster.", ca.dir);
     }
     if (rc == RC_OK)
-        rc = find_changes(s, &ca, keys, changes);
+        rc = find_changes(s, &ca, seal->own.bundle.pem, keys, changes);
     ca_close(&ca);
     return rc;
 }
@@ -256,10 +268,15 @@ static enum rc publish_once(struct step *s, bool *changed)
 {
     AUTO(buf_fini) struct buf changes = {0};
     struct pb_range_response keys = {0};
+    struct seal seal;
     bool complete = true;
     enum rc rc = calls_get_prefix(&s->calls, PUBLISHED, false, &keys);
-    rc = rc == RC_OK ? plan(s, &keys, &changes)
+    rc = rc == RC_OK ? seal_fetch(s, &seal)
                      : calls_explain(&s->calls, rc, "read the published certificates", s->err);
+    if (rc == RC_OK)
+        rc = plan(s, &keys, &seal, &changes);
+    if (rc == RC_OK) /* first, because a new CA may have signed the other changes */
+        rc = seal_publish(s, &seal, changed);
     for (size_t at = 0; at < changes.n && rc == RC_OK; at += sizeof(struct change)) {
         struct change c;
         bool written = true;
@@ -267,14 +284,23 @@ static enum rc publish_once(struct step *s, bool *changed)
         rc = apply(s, &c, &written);
         complete = complete && written;
     }
-    *changed = changes.n > 0;
+    *changed = *changed || changes.n > 0;
     return rc == RC_OK && !complete ? RC_AGAIN : rc;
 }
 
+/* One range covers the sealed copy and the certificates, but not the heartbeat. */
 static enum rc describe_state(struct step *s, struct buf *out)
 {
     struct pb_range_response keys = {0};
-    enum rc rc = calls_get_prefix(&s->calls, PUBLISHED, true, &keys);
+    const struct pb_range_request both = {
+        .key = SLICE_LIT(MAILBOX_RECORD_PREFIX),
+        .range_end = calls_prefix_end(&s->calls.arena, SLICE_LIT(PUBLISHED)),
+        .keys_only = true};
+    enum rc rc = calls_run(&s->calls, METHOD_RANGE, &both, &keys);
+    for (size_t i = 0; i <= SEALED_FILES; i++)
+        (void)!sealed_add_file(s->a->opt.dir, i < SEALED_FILES ? sealed_files[i] : TRUST_FILE, out,
+                               NULL);
+    buf_append_u8(out, s->a->opt.resident);
     buf_append_u64(out, (uint64_t)record_bytes(s));
     buf_append_u64(out, (uint64_t)s->a->renewed_s);
     for (size_t k = 0; k < keys.kvs_n && rc == RC_OK; k++)

@@ -192,6 +192,7 @@ static enum rc open_client(struct step *s, const struct texts *urls, struct slic
         endpoints[i] = slice_str(urls->v[(a->first_endpoint + i) % urls->n]);
     client_free(a->client);
     a->client = NULL;
+    a->connect_error = (struct err){0};
     identity_close(&a->identity);
     enum rc rc = atomic_file_read(
         step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", a->opt.dir), &key, s->err);
@@ -310,6 +311,19 @@ static enum rc try_this_machine(struct step *s)
     return rc;
 }
 
+/* `moat pki revoke moat-ca` in this directory only replaces the attendant's certificate. */
+static bool is_refused(struct step *s)
+{
+    struct ca_dir ca;
+    if (!strstr(s->a->connect_error.text, "tls: revoked certificate"))
+        return false;
+    const struct issued *own = step_read_ca(s, &ca) == RC_OK ? ca_find(&ca, AUTHORITY_USER) : NULL;
+    bool refused = ca_is_valid(&ca, own) &&
+                   slice_has_prefix(buf_slice(&s->a->client_basis), slice_str(own->cert));
+    ca_close(&ca);
+    return refused;
+}
+
 enum rc step_connect(struct step *s)
 {
     struct err *err = s->err;
@@ -320,8 +334,20 @@ enum rc step_connect(struct step *s)
         rc = update_client(s, &s->cluster.endpoints);
     if (rc == RC_OK)
         rc = step_list_members(s);
-    if (rc == RC_TIMEOUT)
+    if (rc == RC_TIMEOUT && !is_refused(s))
         rc = try_this_machine(s);
+    if (rc != RC_OK && rc != RC_CANCELED && is_refused(s)) {
+        why = (struct err){0};
+        rc = seal_superseded(s, "the cluster refuses its certificate as revoked, as it does after "
+                                "a recovery elsewhere");
+    }
+    if (rc == RC_OK)
+        rc = seal_check_holder(s);
+    if (rc == RC_OK && !s->a->admitted) {
+        s->a->admitted = true;
+        s->a->renewed_bytes = 0;
+        rc = publish_renew(s);
+    }
     s->err = err;
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
