@@ -39,6 +39,8 @@ enum rc pki_server_cert_issue(const struct pki_cert *issuer, const struct pki_is
     memcpy(t.serial, serial.p, serial.n);
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(name));
     pki_member_hosts(&of, &t.names);
+    for (size_t i = 0; i < of.names.n; i++)
+        pki_list_add_host(&t.names, slice_str(of.names.v[i].text));
     t.life.from_s = of.life.from_s + year * YEAR_S;
     t.life.to_s = t.life.from_s + PKI_SERVER_CERT_LIFE_S - 1;
     if (t.life.to_s > of.life.to_s)

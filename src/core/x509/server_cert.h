@@ -4,7 +4,10 @@
  * The certificate is derived from the issuer. It has the issuer's name, hosts and key, so the CA
  * can renew it without asking the member, and it is valid only for servers. There is one for each
  * year of the issuer's life, counted from 0. Its serial number is the issuer's followed by that
- * year, so every copy of the CA directory can revoke it together with the issuer. */
+ * year, so every copy of the CA directory can revoke it together with the issuer.
+ *
+ * It also has the issuer's alternative names, which all members share. As a name constraint, such a
+ * name would also permit the other members' hosts below it, or exclude the member's own host. */
 #ifndef MOAT_CORE_X509_SERVER_CERT_H
 #define MOAT_CORE_X509_SERVER_CERT_H
 

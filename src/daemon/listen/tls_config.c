@@ -160,6 +160,11 @@ void tls_config_reload(struct tls_config *s)
     if (!s->tls && s->outgoing_count == 0)
         return;
     s->reload_wanted = true;
+    tls_config_rescan(s);
+}
+
+void tls_config_rescan(struct tls_config *s)
+{
     s->upkeep_wanted = true; /* the issuer may have been renewed */
     tls_rescan_request(&s->rescan);
 }
@@ -170,8 +175,7 @@ void tls_config_offer(struct tls_config *s, struct slice published)
         return;
     buf_clear(&s->published);
     buf_append_slice(&s->published, published);
-    s->upkeep_wanted = true;
-    tls_rescan_request(&s->rescan);
+    tls_config_rescan(s);
 }
 
 void tls_config_check_expiry(struct tls_config *s)
@@ -325,8 +329,7 @@ static void on_check(struct timer *t)
         end_untrusted(s, s->outgoing[i]);
     check_expiry(s, false);
     env_after(s->env, t, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
-    s->upkeep_wanted = true;
-    tls_rescan_request(&s->rescan);
+    tls_config_rescan(s);
 }
 
 static void on_outgoing_check(struct timer *t)

@@ -107,6 +107,8 @@ void tls_config_watch(struct tls_config *s, struct tls *outgoing);
 /* Reload the listeners' TLS files on a worker thread, even if they appear unchanged. If loading
  * fails, the old settings stay in use and a warning is logged. */
 void tls_config_reload(struct tls_config *s);
+/* Like tls_config_reload, but only if the files or the issuer have changed. */
+void tls_config_rescan(struct tls_config *s);
 /* Offer the server certificates that are published in the cluster. The PEM text is copied, and
  * verified on a worker thread. */
 void tls_config_offer(struct tls_config *s, struct slice published);

@@ -213,6 +213,19 @@ bool published_revokes(const struct published_slot *slot, X509 *x)
     return revoked;
 }
 
+bool published_is_revoked(const struct tls *t, struct slice pem)
+{
+    AUTO(pem_file_fini) struct pem_file text = {.path = "", .role = ROLE_CERT};
+    AUTO(pem_file_fini) struct pem_file configured = {0};
+    pem_file_parse(&text, pem);
+    pem_file_read(&configured, t->opt.clients.crl, ROLE_CRL);
+    X509 *x = sk_X509_value(text.certs, 0);
+    bool revoked = !x || published_revokes(&t->published, x);
+    for (int i = 0; !revoked && i < sk_X509_CRL_num(configured.crls); i++)
+        revoked = crl_revokes(sk_X509_CRL_value(configured.crls, i), x);
+    return revoked;
+}
+
 /* Return true if no other list of the same issuer has a higher number, and none before it has the
  * same number. */
 static bool is_newest(const STACK_OF(X509_CRL) *lists, int at, uint64_t number)

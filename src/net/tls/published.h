@@ -33,6 +33,10 @@ MUST_USE enum rc published_merge(struct published **set, struct slice offered,
  * Call tls_close_untrusted to apply it to open connections. */
 void published_use(struct tls *t, const struct published *p);
 
+/* Return whether the set in use or the CRL file revokes the first certificate of a PEM text. Any
+ * thread may call this function, which reads the file. */
+bool published_is_revoked(const struct tls *t, struct slice pem);
+
 /* Call fn with each issuer's name and the highest number of its lists in use, including those of
  * the CRL file. */
 void published_numbers(const struct tls *t,

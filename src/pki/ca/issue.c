@@ -13,6 +13,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+bool issue_read_template(const struct issued *i, struct pki_template *out)
+{
+    struct pki_cert *cert = NULL;
+    bool read = i && i->cert && pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK &&
+                pki_cert_template(cert, out, NULL) == RC_OK;
+    pki_cert_free(cert);
+    return read;
+}
+
 /* ---- What is asked for ---- */
 
 static enum rc check_host(const struct pki_item *host, struct err *err)
@@ -57,6 +66,12 @@ static void add_hosts(const struct rules_profile *profile, const struct pki_list
     }
     names_constrain(out, &permitted);
     pki_list_fini(&permitted);
+}
+
+static void add_shared(const struct pki_list *shared, struct pki_template *issuer)
+{
+    for (size_t i = 0; i < shared->n; i++)
+        pki_list_add_host(&issuer->names, slice_str(shared->v[i].text));
 }
 
 /* What it says, but for its life. */
@@ -127,6 +142,16 @@ static enum rc set_life(const struct ca_dir *a, const struct rules_profile *prof
     int64_t until_s = a->now_s + profile->life_s;
     *out = (struct pki_life){a->now_s - CA_BACKDATE_S, until_s < end_s ? until_s : end_s};
     return RC_OK;
+}
+
+/* A member adopts an issuer only if its notBefore is later (pki/trust/issuer.h). The backdating
+ * leaves room to order the issuers of one second. */
+static void start_after_previous(const struct ca_dir *a, const char *name, struct pki_template *t)
+{
+    AUTO(pki_template_fini) struct pki_template old = {0};
+    if (t->ca && issue_read_template(ca_find(a, name), &old) && old.life.from_s >= t->life.from_s &&
+        old.life.from_s < a->now_s)
+        t->life.from_s = old.life.from_s + 1;
 }
 
 /* ---- Signing ---- */
@@ -292,18 +317,15 @@ static enum rc check_existing(const struct ca_dir *a, const struct issue_request
 {
     const struct issued *is = ca_find(a, r->name);
     AUTO(mem_free_at) char *key = ca_path(a, "issued/%s/key.pem", r->name);
-    struct pki_cert *cert = NULL;
     struct pki_template old = {0};
     char day[EVENT_TIME_LEN + 1];
     if (r->replace || !is || is->revoked_s || is->until_s <= a->now_s)
         return RC_OK;
-    if (pki_cert_read(slice_str(is->cert), &cert, NULL) == RC_OK &&
-        pki_cert_template(cert, &old, NULL) == RC_OK)
+    if (issue_read_template(is, &old))
         *same = strcmp(is->profile, r->profile) == 0 && old.usages == t->usages &&
                 old.subject.n == t->subject.n && names_equal(&old.names, &t->names) &&
                 names_equal(&old.permitted, &t->permitted) && access(key, F_OK) == 0;
     pki_template_fini(&old);
-    pki_cert_free(cert);
     event_time(is->until_s, day);
     return *same ? RC_OK
                  : err_set(err, RC_EXISTS,
@@ -379,8 +401,10 @@ enum rc ca_issue_for_key(struct ca_dir *a, const struct issue_request *r, const 
     if (rc == RC_OK)
         rc = follow_profile(r->name, &profile, &hosts, &t, err);
     exclude_subdomains(&t);
+    add_shared(&r->shared, &t);
     if (rc == RC_OK)
         rc = set_life(a, &profile, &t.life, err);
+    start_after_previous(a, r->name, &t);
     if (rc == RC_OK && profile.issuer)
         rc = try_issuer(a, r->name, &profile, &hosts, key, err);
     if (rc == RC_OK)
@@ -438,10 +462,14 @@ enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *e
         rc = read_old(is, &old, &hosts, &exact, err);
     if (rc == RC_OK)
         rc = follow_profile(name, profile, &hosts, &t, err);
+    AUTO(pki_template_fini) struct pki_template before = {0};
+    if (t.ca && issue_read_template(is, &before))
+        add_shared(&before.names, &t);
     if (exact)
         exclude_subdomains(&t);
     if (rc == RC_OK)
         rc = set_life(a, profile, &t.life, err);
+    start_after_previous(a, name, &t);
     if (rc == RC_OK && new_key)
         rc = pki_key_new(a->rules.key.type, a->rules.key.bits, &key, err);
     else if (rc == RC_OK)

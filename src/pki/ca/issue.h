@@ -11,6 +11,9 @@
  * The space up to the file's size limit is reserved for revocations. */
 #define ISSUE_BYTES_MAX (256u << 20)
 
+/* Parse a recorded certificate into out, which must be {0}. i may be NULL. */
+bool issue_read_template(const struct issued *i, struct pki_template *out);
+
 /* Return RC_LIMIT if the CA's record file is too large to issue another certificate. */
 MUST_USE enum rc issue_check_room(const struct ca_dir *a, struct err *err);
 
@@ -20,6 +23,8 @@ struct issue_request {
     char *const *hosts; /* subject alternative names: DNS names, IP addresses and URIs */
     size_t host_count;
     bool replace; /* issue even if the name already has a valid certificate */
+    /* For ca_issue_for_key: the names that all members share (core/x509/server_cert.h). */
+    struct pki_list shared;
 };
 
 /* Generate a key and issue a certificate for it. If the name already has a valid certificate that

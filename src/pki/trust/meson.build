@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'bundle.c',
   'install.c',
+  'issuer.c',
   'recovery_key.c',
   'sealed.c',
 ), kwargs: folder_options)

@@ -303,6 +303,7 @@ static enum rc open_data(struct server *s, struct err *err)
     if (rc != RC_OK)
         return rc;
     revocations_follow(&s->revocations, state_kv(member_state(s->member)), &s->clients, &s->peers);
+    ca_feed_open(&s->ca_feed, s->conf, &s->revocations);
     if (!member_delegate(s->member))
         server_open_peers(s);
     cluster_log_follow(&s->cluster_log, s->member, s->env->log);

@@ -6,6 +6,7 @@
 #include "daemon/life/daemon.h"
 #include "daemon/listen/listeners.h"
 #include "server/datadir/resident.h"
+#include "server/run/ca_feed.h"
 #include "server/run/cluster_log.h"
 #include "server/run/examiner.h"
 #include "server/run/first_start.h"
@@ -42,6 +43,7 @@ struct server {
     struct tls_config clients; /* TLS */
     struct tls_config peers;
     struct revocations revocations;
+    struct ca_feed ca_feed;
     struct listeners listeners;
     struct timer removed;     /* runs when this member was removed from the cluster */
     const char **client_urls; /* texts, for the member list */

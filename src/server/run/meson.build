@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'announce.c',
   'api_options.c',
+  'ca_feed.c',
   'cluster_log.c',
   'conflict.c',
   'data.c',

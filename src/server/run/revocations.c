@@ -211,13 +211,12 @@ static void check_feed(struct revocation_feed *f)
 
 static void check_server_certs(struct revocations *r, struct tls_config *clients)
 {
-    struct revision put;
-    struct pb_key_value pair;
-    if (!clients || find_put(r->kv, SLICE_LIT(MAILBOX_SERVER_CERTS), 0, &put) != RC_OK ||
-        put.main == r->offered || !read_put(r->kv, put, &pair))
+    struct slice value;
+    if (!clients || revocations_read(r, MAILBOX_SERVER_CERTS, NULL) == r->offered)
         return;
-    r->offered = put.main;
-    tls_config_offer(clients, pair.value);
+    r->offered = revocations_read(r, MAILBOX_SERVER_CERTS, &value);
+    if (r->offered)
+        tls_config_offer(clients, value);
 }
 
 /* A busy feed is checked when its job is done. */
@@ -227,7 +226,7 @@ static void on_check(struct timer *t)
     for (size_t i = 0; i < ARRAY_LEN(r->feeds); i++)
         if (r->feeds[i].config && !r->feeds[i].busy)
             check_feed(&r->feeds[i]);
-    check_server_certs(r, r->feeds[0].config);
+    check_server_certs(r, r->feeds[REVOCATIONS_CLIENTS].config);
 }
 
 static void on_retry(struct timer *t)
@@ -237,7 +236,9 @@ static void on_retry(struct timer *t)
     struct revision put;
     if (!f->busy && f->unsaved)
         submit(f, save, on_saved);
-    if (f->busy || !kv)
+    if (f->busy && !f->unsaved)
+        env_after(f->owner->env, t, REVOCATIONS_DELAY_MS * (uint64_t)NS_PER_MS);
+    else if (f->busy || !kv)
         schedule_retry(f);
     else if (f->untrusted && find_put(kv, f->key, 0, &put) == RC_OK && copy_value(f, put) > 0)
         submit(f, merge, on_merged);
@@ -283,7 +284,7 @@ static void open_feed(struct revocations *r, struct revocation_feed *f, struct t
 
 static void drain(const struct revocations *r)
 {
-    while (r->feeds[0].busy || r->feeds[1].busy)
+    while (r->feeds[REVOCATIONS_CLIENTS].busy || r->feeds[REVOCATIONS_PEERS].busy)
         worker_drain(r->env->workers, QUEUE_FILES);
 }
 
@@ -292,10 +293,10 @@ void revocations_follow(struct revocations *r, struct kv *kv, struct tls_config 
 {
     if (!r->env) {
         *r = (struct revocations){.env = clients->env, .check.fire = on_check};
-        open_feed(r, &r->feeds[0], clients, MAILBOX_CRL_CLIENTS);
-        open_feed(r, &r->feeds[1], peers, MAILBOX_CRL_MEMBERS);
+        open_feed(r, &r->feeds[REVOCATIONS_CLIENTS], clients, MAILBOX_CRL_CLIENTS);
+        open_feed(r, &r->feeds[REVOCATIONS_PEERS], peers, MAILBOX_CRL_MEMBERS);
     }
-    if (!r->feeds[0].config && !r->feeds[1].config)
+    if (!r->feeds[REVOCATIONS_CLIENTS].config && !r->feeds[REVOCATIONS_PEERS].config)
         return;
     drain(r);
     r->kv = kv;
@@ -344,6 +345,36 @@ void revocations_close(struct revocations *r)
         free(f->copy);
     }
     *r = (struct revocations){0};
+}
+
+void revocations_rescan(struct revocations *r)
+{
+    for (size_t i = 0; i < ARRAY_LEN(r->feeds); i++) {
+        if (!r->feeds[i].config)
+            continue;
+        tls_config_rescan(r->feeds[i].config);
+        on_retry(&r->feeds[i].retry);
+    }
+}
+
+bool revocations_are_current(struct revocations *r)
+{
+    struct revocation_feed *f = &r->feeds[REVOCATIONS_PEERS];
+    if (!f->busy)
+        check_feed(f);
+    return !f->busy;
+}
+
+int64_t revocations_read(const struct revocations *r, const char *key, struct slice *value)
+{
+    struct revision put;
+    struct pb_key_value pair;
+    if (!r->kv || find_put(r->kv, slice_str(key), 0, &put) != RC_OK ||
+        (value && !read_put(r->kv, put, &pair)))
+        return 0;
+    if (value)
+        *value = pair.value;
+    return put.main;
 }
 
 struct samples {

@@ -49,6 +49,8 @@ struct revocation_feed {
     struct err err;           /* why the newest value was rejected, or the set was not stored */
 };
 
+enum { REVOCATIONS_CLIENTS, REVOCATIONS_PEERS }; /* indexes of the feeds */
+
 struct revocations { /* {0} is closed */
     struct env *env;
     struct kv *kv; /* NULL while there is no key space */
@@ -69,6 +71,14 @@ void revocations_turn(struct revocations *r);
 void revocations_pause(struct revocations *r);
 /* Wait until the accepted lists are stored. Call it before the TLS settings are closed. */
 void revocations_close(struct revocations *r);
+
+/* Reload the TLS files that have changed, and verify the lists of unknown CAs again. */
+void revocations_rescan(struct revocations *r);
+/* Return false while a published list for peers awaits verification. Needs the key space. */
+bool revocations_are_current(struct revocations *r);
+/* Return the revision of a key's value, or 0 if there is none. `value` may be NULL, and is valid
+ * until the next call. */
+int64_t revocations_read(const struct revocations *r, const char *key, struct slice *value);
 
 /* Append the metric with the numbers of the lists in use, whether they were published or are in the
  * configured files. */

@@ -140,6 +140,7 @@ static enum rc stop(void *arg, enum rc rc)
     repair_fini(&s->repair);
     examiner_fini(&s->examiner);
     jwt_free(s->jwt);
+    ca_feed_close(&s->ca_feed);
     revocations_close(&s->revocations);
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);

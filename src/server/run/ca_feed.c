@@ -1,0 +1,192 @@
+#include "server/run/ca_feed.h"
+
+#include "core/base/fnv.h"
+#include "core/base/mem.h"
+#include "net/tls/published.h"
+#include "pki/trust/install.h"
+#include "pki/trust/issuer.h"
+#include "pki/trust/sealed.h"
+#include "wire/mailbox.h"
+
+#define WARNINGS_BURST   10u
+#define WARNING_EVERY_MS 10000u
+
+/* ---- On the worker. RC_END means that the files are up to date. ---- */
+
+static struct slice value_of(void *arg, const char *key)
+{
+    const struct ca_feed *f = arg;
+    for (size_t i = 0; i < f->values_n; i++)
+        if (strcmp(f->values[i].key, key) == 0)
+            return f->values[i].value;
+    return (struct slice){0};
+}
+
+static enum rc apply_trust(struct ca_feed *f)
+{
+    struct trust_bundle next;
+    enum rc rc = trust_parse(value_of(f, MAILBOX_TRUST), &f->arena, &next, &f->err);
+    return rc == RC_OK ? trust_follow(f->conf->pki, &next, &f->err) : rc;
+}
+
+static bool is_revoked(void *arg, struct slice pem)
+{
+    return published_is_revoked(arg, pem);
+}
+
+static enum rc apply_issuer(struct ca_feed *f)
+{
+    const struct env *env = f->revocations->env;
+    const struct issuer_offer offer = {.dir = f->conf->pki,
+                                       .peer_urls = &f->conf->initial_advertise_peer_urls,
+                                       .now_s = (int64_t)(env->clock->wall_ns(env->clock) / NS_PER_S),
+                                       .issuers = value_of(f, f->keys[CA_FEED_ISSUER].name),
+                                       .server_certs = value_of(f, MAILBOX_SERVER_CERTS),
+                                       .is_revoked = is_revoked,
+                                       .arg = f->revocations->feeds[REVOCATIONS_PEERS].config->tls};
+    return issuer_adopt(&offer, &f->err);
+}
+
+/* A stored copy that is damaged, or is sealed to a replaced recovery key, counts as missing. */
+static enum rc apply_sealed(struct ca_feed *f)
+{
+    const char *path = arena_printf(&f->arena, "%s/" SEALED_MEMBER_FILE, f->conf->data_dir);
+    struct sealed_copy next;
+    struct sealed_copy old;
+    enum rc rc = sealed_fetch((struct sealed_source){value_of, f}, &f->arena, &next, &f->err);
+    if (rc != RC_OK)
+        return rc;
+    rc = trust_check_member(f->conf->pki, &next.bundle, &f->err);
+    if (rc != RC_OK && rc != RC_END)
+        return rc;
+    if (sealed_load(path, &f->arena, &old, NULL) != RC_OK ||
+        (rc == RC_END && !verify_key_eq(&old.bundle.key, &next.bundle.key)) ||
+        sealed_is_newer(&next, &old))
+        return sealed_save(path, &next, &f->err);
+    if (slice_eq(next.sealed, old.sealed))
+        return RC_END;
+    return err_set(&f->err, RC_EXISTS, "the sealed CA is outdated: %s has a newer copy", path);
+}
+
+static void apply(struct job *job)
+{
+    static enum rc (*const by_subject[])(struct ca_feed *) = {apply_trust, apply_issuer,
+                                                              apply_sealed};
+    struct ca_feed *f = CONTAINER_OF(job, struct ca_feed, job);
+    f->err = (struct err){0};
+    f->err.rc = by_subject[f->subject](f);
+}
+
+/* ---- On the event loop ---- */
+
+static void warn(struct env *env, struct ca_feed_key *k, const char *why)
+{
+    uint64_t hash = fnv_add(fnv_hash(FNV_SEED, slice_str(why)), (uint64_t)k->seen);
+    if (hash == k->logged || !log_bucket_take(&k->warnings, env_now_ns(env) / NS_PER_MS,
+                                              WARNING_EVERY_MS, WARNINGS_BURST))
+        return;
+    k->logged = hash;
+    log_warn(env->log, "pki.not_updated", "key", STR(k->name), "why", STR(why), "effect",
+             STR("the member keeps its files, and checks the key again"));
+}
+
+static void on_applied(struct job *job)
+{
+    struct ca_feed *f = CONTAINER_OF(job, struct ca_feed, job);
+    struct ca_feed_key *k = &f->keys[f->subject];
+    struct env *env = f->revocations->env;
+    if (f->err.rc == RC_OK)
+        log_info(env->log, "pki.updated", "key", STR(k->name), "revision", U64((uint64_t)k->seen));
+    if (f->err.rc != RC_OK && f->err.rc != RC_END) {
+        /* A long record is copied less often. */
+        k->retry_ns = env_now_ns(env) + f->values_n * CA_FEED_RETRY_MS * (uint64_t)NS_PER_MS;
+        warn(env, k, f->err.text);
+    } else if (f->subject != CA_FEED_SEALED) {
+        /* After RC_END too, because `moat join --trust` may have installed the bundle. */
+        revocations_rescan(f->revocations);
+    }
+    arena_fini(&f->arena);
+    f->values_n = 0;
+    f->busy = false;
+    env_after(env, &f->check, REVOCATIONS_DELAY_MS * (uint64_t)NS_PER_MS);
+}
+
+/* Returns the size of the value. */
+static size_t copy_value(struct ca_feed *f, const char *key)
+{
+    struct slice value = {0};
+    if (f->values_n < CA_FEED_KEYS_MAX && revocations_read(f->revocations, key, &value))
+        f->values[f->values_n++] = (struct ca_feed_value){key, arena_copy(&f->arena, value)};
+    return value.n;
+}
+
+static void copy_record(struct ca_feed *f)
+{
+    size_t bytes = SEALED_SEGMENT_BYTES;
+    for (unsigned i = 0; bytes == SEALED_SEGMENT_BYTES; i++)
+        bytes = copy_value(f, arena_printf(&f->arena, MAILBOX_RECORD_PREFIX "%u", i));
+}
+
+static void check_subject(struct ca_feed *f)
+{
+    struct ca_feed_key *k = &f->keys[f->subject];
+    struct env *env = f->revocations->env;
+    int64_t revision = revocations_read(f->revocations, k->name, NULL);
+    if (revision == k->seen && (k->retry_ns == 0 || env_now_ns(env) < k->retry_ns))
+        return;
+    if (revision == 0)
+        warn(env, k, "the key was deleted");
+    k->seen = revision;
+    k->retry_ns = 0;
+    if (revision == 0)
+        return;
+    copy_value(f, k->name);
+    if (f->subject == CA_FEED_ISSUER)
+        copy_value(f, MAILBOX_SERVER_CERTS);
+    if (f->subject == CA_FEED_SEALED && copy_value(f, MAILBOX_TRUST) > 0)
+        copy_record(f);
+    f->busy = true;
+    f->job = (struct job){.run = apply, .done = on_applied};
+    worker_submit(env->workers, QUEUE_FILES, &f->job);
+}
+
+/* The subjects take turns, so that a key that keeps changing does not delay the others. An issuer
+ * waits for the revocation lists that arrived with it. */
+static void on_check(struct timer *t)
+{
+    struct ca_feed *f = CONTAINER_OF(t, struct ca_feed, check);
+    for (size_t i = 0; i < CA_FEED_SUBJECTS && f->revocations->kv && !f->busy; i++) {
+        f->subject = (f->subject + 1) % CA_FEED_SUBJECTS;
+        if (f->subject != CA_FEED_ISSUER || revocations_are_current(f->revocations))
+            check_subject(f);
+    }
+    if (f->busy)
+        return;
+    f->subject = CA_FEED_SUBJECTS - 1;
+    env_after(f->revocations->env, t, CA_FEED_CHECK_MS * (uint64_t)NS_PER_MS);
+}
+
+void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations)
+{
+    if (f->conf || !revocations->feeds[REVOCATIONS_PEERS].config)
+        return;
+    *f = (struct ca_feed){.conf = conf,
+                          .revocations = revocations,
+                          .check.fire = on_check,
+                          .subject = CA_FEED_SUBJECTS - 1};
+    f->keys[CA_FEED_TRUST].name = mem_strdup(MAILBOX_TRUST);
+    f->keys[CA_FEED_ISSUER].name = mem_printf(MAILBOX_CERT_PREFIX "%s", conf->name);
+    f->keys[CA_FEED_SEALED].name = mem_strdup(MAILBOX_SEALED);
+    on_check(&f->check);
+}
+
+void ca_feed_close(struct ca_feed *f)
+{
+    while (f->busy)
+        worker_drain(f->revocations->env->workers, QUEUE_FILES);
+    if (f->conf)
+        timer_stop(f->revocations->env->timers, &f->check);
+    for (size_t i = 0; i < CA_FEED_SUBJECTS; i++)
+        mem_free_at(&f->keys[i].name);
+    f->conf = NULL;
+}
