@@ -39,7 +39,8 @@ static enum rc apply_issuer(struct ca_feed *f)
     const struct env *env = f->revocations->env;
     const struct issuer_offer offer = {.dir = f->conf->pki,
                                        .peer_urls = &f->conf->initial_advertise_peer_urls,
-                                       .now_s = (int64_t)(env->clock->wall_ns(env->clock) / NS_PER_S),
+                                       .now_s =
+                                           (int64_t)(env->clock->wall_ns(env->clock) / NS_PER_S),
                                        .issuers = value_of(f, f->keys[CA_FEED_ISSUER].name),
                                        .server_certs = value_of(f, MAILBOX_SERVER_CERTS),
                                        .is_revoked = is_revoked,

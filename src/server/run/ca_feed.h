@@ -40,7 +40,8 @@ struct ca_feed { /* {0} is closed */
     struct err err;
 };
 
-/* Call this after revocations_follow; later calls do nothing. f must not move until it is closed. */
+/* Call this after revocations_follow; later calls do nothing. f must not move until it is closed.
+ */
 void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations);
 /* Call this before revocations_close. */
 void ca_feed_close(struct ca_feed *f);

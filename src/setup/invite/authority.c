@@ -10,6 +10,7 @@
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
+#include "setup/invite/issuers.h"
 #include "setup/profile/profile.h"
 
 #include <stdio.h>
@@ -21,6 +22,7 @@ static const struct field cluster_fields[] = {
     {"cluster", FIELD_TEXT, offsetof(struct cluster_file, id)},
     {"first", FIELD_TEXT, offsetof(struct cluster_file, first)},
     {"endpoints", FIELD_TEXTS, offsetof(struct cluster_file, endpoints)},
+    {"names", FIELD_TEXTS, offsetof(struct cluster_file, names)},
     {"founded", FIELD_BOOL, offsetof(struct cluster_file, founded)},
     {0},
 };
@@ -170,7 +172,7 @@ static enum rc write_first_cluster_file(const struct ca_dir *ca,
     message_id(slice_str(ca->cas[0].pem), id);
     id[TOKEN_CLUSTER_LEN] = '\0';
     const struct cluster_file f = {
-        .id = id, .first = opt->name, .endpoints = {&opt->client_url, 1}};
+        .id = id, .first = opt->name, .endpoints = {&opt->client_url, 1}, .names = opt->names};
     return cluster_file_write(ca, &f, err);
 }
 
@@ -190,6 +192,8 @@ static enum rc issue_first(struct ca_dir *ca, const struct authority_options *op
         rc = grant_issue(ca, g, err);
     if (rc == RC_OK && !authority_exists(opt->dir))
         rc = write_first_cluster_file(ca, opt, err);
+    if (rc == RC_OK)
+        rc = issuers_update(ca, &made, err);
     if (rc == RC_OK && opt->recovery)
         rc = custody_sign(ca, opt->recovery, 0, err);
     return rc == RC_OK ? ca_finish(ca, err) : rc;

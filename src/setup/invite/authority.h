@@ -25,6 +25,7 @@ struct authority_options {
     const char *client_url;
     const struct pki_key *issuer_key;
     const struct pki_key *client_key;    /* the key of the user root */
+    struct texts names;                  /* that all members share (setup/invite/issuers.h) */
     const struct recovery_key *recovery; /* signs the first trust bundle; NULL for none */
 };
 

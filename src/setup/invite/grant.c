@@ -7,6 +7,7 @@
 #include "pki/ca/revoke.h"
 #include "pki/ca/server_certs.h"
 #include "setup/invite/inner.h"
+#include "setup/invite/issuers.h"
 
 static const char *const loopback_hosts[] = {"localhost", "127.0.0.1", "::1"};
 
@@ -20,7 +21,7 @@ static bool is_loopback(const char *host)
     return false;
 }
 
-static bool is_one_host(const char *host)
+bool grant_is_one_host(const char *host)
 {
     if (ip_is_address(host))
         return !ip_is_same_host(host, "0.0.0.0") && !ip_is_same_host(host, "::");
@@ -36,7 +37,7 @@ enum rc grant_parse_url(const char *url, struct address *out, struct err *err)
     if (host_url_parse(url, &arena, &parsed, NULL) != RC_OK || parsed.addr.is_path ||
         parsed.addr.port == 0 || !slice_has_prefix(slice_str(url), SLICE_LIT("https://")) ||
         strcmp(url + strlen("https://"), address_format(&parsed.addr, address)) != 0 ||
-        !is_one_host(parsed.addr.name))
+        !grant_is_one_host(parsed.addr.name))
         return err_set(err, RC_INVALID,
                        "%s is not a valid URL for a member: use https://HOST:PORT, with the IP "
                        "address or DNS name of one machine",
@@ -74,19 +75,16 @@ static enum rc issue_issuer(struct ca_dir *ca, const struct grant *g, struct err
 {
     struct address peer = {0};
     struct pki_list hosts = {0};
-    char *names[1 + ARRAY_LEN(loopback_hosts)];
     enum rc rc = grant_parse_url(g->peer_url, &peer, err);
+    if (rc == RC_OK)
+        rc = issuers_check_peer_url(ca, g->peer_url, err);
     if (rc != RC_OK)
         return rc;
     pki_list_add(&hosts, 0, slice_str(peer.name));
     for (size_t i = 0; i < ARRAY_LEN(loopback_hosts); i++)
         if (!ip_is_same_host(peer.name, loopback_hosts[i]))
             pki_list_add(&hosts, 0, slice_str(loopback_hosts[i]));
-    for (size_t i = 0; i < hosts.n; i++)
-        names[i] = hosts.v[i].text;
-    const struct issue_request r = {
-        .name = g->member, .profile = MEMBER_PROFILE, .hosts = names, .host_count = hosts.n};
-    rc = ca_issue_for_key(ca, &r, g->issuer_key, 0, err);
+    rc = issuers_issue(ca, g->member, g->issuer_key, &hosts, err);
     pki_list_fini(&hosts);
     return rc;
 }

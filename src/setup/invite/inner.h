@@ -20,6 +20,7 @@ struct cluster_file {
     const char *id;
     const char *first;      /* the name of the member that `moat init` created */
     struct texts endpoints; /* the client URLs of the voters */
+    struct texts names;     /* that all members share (setup/invite/issuers.h) */
     bool founded;           /* the cluster has had as many members as `moat init` was asked for */
 };
 MUST_USE enum rc cluster_file_read(const char *dir, struct arena *arena, struct cluster_file *out,
@@ -40,6 +41,7 @@ struct grant {
     const struct machine *facts; /* what machine_update records about a new client key, or NULL */
 };
 
+bool grant_is_one_host(const char *host); /* a DNS name or IP address, but no wildcard */
 /* Parse "https://HOST:PORT". */
 MUST_USE enum rc grant_parse_url(const char *url, struct address *out, struct err *err);
 /* Check a member's URLs. bound_host is the only host that it may use, or "". */

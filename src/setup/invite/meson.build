@@ -9,6 +9,7 @@ lib = static_library(folder.underscorify(), files(
   'heartbeat.c',
   'identity.c',
   'invitation.c',
+  'issuers.c',
   'members.c',
   'message.c',
   'newcomer.c',

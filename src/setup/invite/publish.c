@@ -195,8 +195,8 @@ static enum rc find_changes(struct step *s, const struct ca_dir *ca, const char 
         if (rc == RC_OK && !merge_crl_suffices(ca, r, calls_find(keys, crl_keys[r]).value))
             want(s, keys, crl_keys[r], buf_slice(&pem), changes);
     }
+    want_server_certs(s, ca, keys, changes); /* a member needs them to adopt its issuer */
     want_certificates(s, ca, bundle, keys, changes);
-    want_server_certs(s, ca, keys, changes);
     return rc;
 }
 

@@ -4,6 +4,7 @@
 #include "core/text/utf8.h"
 #include "pki/ca/names.h"
 #include "setup/invite/inner.h"
+#include "setup/invite/issuers.h"
 
 #include <inttypes.h>
 
@@ -106,6 +107,16 @@ static enum rc check_url_is_free(struct step *s, const struct invitation *own, c
         holder, url, holder);
 }
 
+static enum rc check_not_shared(struct step *s, const char *url, struct err *refusal)
+{
+    struct ca_dir ca;
+    enum rc rc = step_read_ca(s, &ca);
+    if (rc == RC_OK)
+        rc = issuers_check_peer_url(&ca, url, refusal);
+    ca_close(&ca);
+    return rc;
+}
+
 enum rc review_request(struct step *s, const struct invitation *i, const struct message_request *r,
                        struct err *refusal)
 {
@@ -121,6 +132,8 @@ enum rc review_request(struct step *s, const struct invitation *i, const struct 
         rc = authority_check_name(TOKEN_MEMBER, r->name, refusal);
     if (rc == RC_OK)
         rc = grant_check_urls(r->peer_url, r->client_url, i->terms.host, refusal);
+    if (rc == RC_OK)
+        rc = check_not_shared(s, r->peer_url, refusal);
     if (rc == RC_OK)
         rc = check_url_is_free(s, i, r->peer_url, refusal);
     return rc == RC_OK ? check_name_is_free(s, i, r->name, refusal) : rc;

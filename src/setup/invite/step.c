@@ -132,6 +132,7 @@ enum rc step_save_cluster(struct step *s)
     if (rc == RC_OK)
         rc = cluster_file_read(s->a->opt.dir, &s->calls.arena, &stored, s->err);
     s->cluster.founded = s->cluster.founded || stored.founded;
+    s->cluster.names = stored.names;
     if (rc == RC_OK)
         rc = cluster_file_write(&ca, &s->cluster, s->err);
     ca_close(&ca);

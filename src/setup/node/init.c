@@ -5,6 +5,7 @@
 #include "core/os/process.h"
 #include "core/os/random.h"
 #include "setup/invite/authority.h"
+#include "setup/invite/issuers.h"
 #include "setup/node/child.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
@@ -146,6 +147,8 @@ static enum rc plan_new_cluster(struct init *c)
         node_drop_keys(n);
     enum rc rc = make_plan(c);
     if (rc == RC_OK)
+        rc = issuers_check_names(c->opt->names, n->plan.address, &c->s.err);
+    if (rc == RC_OK)
         rc = check_ca_is_new(c);
     if (rc == RC_OK)
         rc = node_check_client_dir(n, "no cluster yet");
@@ -191,6 +194,8 @@ static enum rc check_same_flags(struct init *c)
         AUTO(mem_free_at) char *path = places_absolute(ca_dir);
         p->ca_dir = authority_exists(path) ? setup_text(s, "%s", path) : p->ca_dir;
     }
+    if (rc == RC_OK && c->opt->names.n > 0 && authority_exists(p->ca_dir))
+        rc = issuers_require_names(p->ca_dir, c->opt->names, &s->err);
     if (rc != RC_OK || !c->opt->has_members || c->opt->members == p->members)
         return rc;
     setup_advise(s, "To continue with that cluster, run:");
@@ -234,6 +239,7 @@ enum rc init_create_certificates(void *arg)
             &(struct authority_options){.dir = n->plan.ca_dir,
                                         .passphrase = passphrase_of(c),
                                         .name = n->plan.name,
+                                        .names = c->opt->names,
                                         .peer_url = plan_url(s, &n->plan, n->plan.peer_port),
                                         .client_url = plan_url(s, &n->plan, n->plan.client_port),
                                         .issuer_key = n->issuer_key,

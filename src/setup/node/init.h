@@ -2,12 +2,14 @@
 #ifndef MOAT_SETUP_NODE_INIT_H
 #define MOAT_SETUP_NODE_INIT_H
 
+#include "core/text/fields.h"
 #include "setup/node/setup.h"
 
 #define INIT_MEMBERS_MAX 9
 
 struct init_options {
     const char *ca_dir; /* "" unless given */
+    struct texts names; /* --san */
     int64_t members;
     int64_t valid_s; /* lifetime of the tokens */
     bool has_members, has_passphrase, adopt, no_wait;

@@ -1,0 +1,47 @@
+/* issuers - issues the members' issuers, with the names that all members share, such as a load
+ * balancer's. The file `cluster` lists these names.
+ *
+ * Members recognize each other by their peer hosts, so no host is both a peer host and a shared
+ * name. */
+#ifndef MOAT_SETUP_INVITE_ISSUERS_H
+#define MOAT_SETUP_INVITE_ISSUERS_H
+
+#include "pki/ca/issue.h"
+#include "setup/invite/attendant.h"
+
+#define ISSUERS_NAMES_MAX 16u
+
+struct step;
+
+struct names_change {
+    struct texts add;
+    struct texts remove;
+    struct texts names; /* the result, valid until the attendant is freed */
+    bool changed;
+};
+
+/* Change the shared names, reissue the issuers that have other names, and publish them. An
+ * interrupted call can be repeated. An empty change only reads the names. */
+MUST_USE enum rc attendant_change_names(struct attendant *a, struct names_change *c,
+                                        struct err *err);
+/* The same within a step that has connected (setup/invite/inner.h). */
+MUST_USE enum rc issuers_change_names(struct step *s, struct names_change *c);
+
+/* Return RC_INVALID if a name is malformed, or is this peer host. */
+MUST_USE enum rc issuers_check_names(struct texts names, const char *peer_host, struct err *err);
+/* Return RC_INVALID if a cluster's CA directory lacks one of the names. */
+MUST_USE enum rc issuers_require_names(const char *dir, struct texts names, struct err *err);
+/* Return RC_INVALID if a valid issuer has the URL's host as a shared name. */
+MUST_USE enum rc issuers_check_peer_url(const struct ca_dir *ca, const char *url, struct err *err);
+
+/* The following functions are used like ca_issue_for_key. */
+
+/* Issue a member's issuer for these hosts and the shared names. */
+MUST_USE enum rc issuers_issue(struct ca_dir *ca, const char *member, const struct pki_key *key,
+                               const struct pki_list *hosts, struct err *err);
+/* Like issuers_issue, for the name, key and hosts of an existing issuer. */
+MUST_USE enum rc issuers_reissue(struct ca_dir *ca, const struct issued *i, struct err *err);
+/* Reissue each member's newest issuer unless it has exactly the shared names. */
+MUST_USE enum rc issuers_update(struct ca_dir *ca, bool *changed, struct err *err);
+
+#endif
