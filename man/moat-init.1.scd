@@ -81,6 +81,9 @@ the next command to run.
 *--valid* _TIME_
 	How long the tokens are valid. The default is 1h. After that, repeat the command for new tokens.
 
+*--san* _NAME_
+	Add a name for all members, like *moat pki names*.
+
 *--no-wait*
 	Under systemd, exit after printing the tokens. _moat-ca.service_ then admits the other members.
 

@@ -69,6 +69,10 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 *pki attend*
 	Run the attendant of a cluster that *moat init* created, until SIGINT or SIGTERM. See CLUSTERS.
 
+*pki names* [*--san* _NAME_] [*--remove* _NAME_]
+	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.
+	Peer hosts are refused. A removed member can present these names until a rotation.
+
 *pki crl*
 	Create a certificate revocation list (CRL). Every command that uses the CA's key replaces a CRL that is
 	incomplete or past half its lifetime.

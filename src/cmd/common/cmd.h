@@ -53,6 +53,7 @@ int moat_help(struct cli *cli);
 int moat_import(struct cli *cli);
 int moat_invite(struct cli *cli);
 int moat_pki_attend(struct cli *cli);
+int moat_pki_names(struct cli *cli);
 int moat_pki_crl(struct cli *cli);
 int moat_pki_rotate(struct cli *cli);
 int moat_pki_export(struct cli *cli);

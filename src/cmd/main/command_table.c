@@ -423,6 +423,8 @@ static const struct cmd commands[] = {
      .run = moat_pki_lint},
     {"pki list", NULL, "list issued certificates", COMMAND_FLAGS(pki_list_flags),
      .run = moat_pki_list},
+    {"pki names", NULL, "list or change the names that all members share",
+     .is.text = about_pki_names, COMMAND_FLAGS(pki_names_flags), .run = moat_pki_names},
     {"pki renew", "<name>... | --all", "renew certificates before they expire",
      .is.text = about_pki_renew, COMMAND_FLAGS(pki_renew_flags), .run = moat_pki_renew},
     {"pki revoke", "<name> | --serial SERIAL", "revoke certificates", .is.text = about_pki_revoke,

@@ -60,6 +60,17 @@ const struct flag pki_init_flags[] = {
      "also admit clients of the CAs above an imported CA; can be changed in an existing directory"},
 };
 
+const char about_pki_names[] =
+    "Lists or changes the additional names under which clients reach all members, such as a load\n"
+    "balancer's. Present and future members get them without a restart. Clients read no "
+    "revocation\n"
+    "lists, so a removed member can present these names until `moat pki rotate-ca` has finished.";
+
+const struct flag pki_names_flags[] = {
+    {"remove", FLAG_STRINGS, NULL, "name to remove"},
+    {"san", FLAG_STRINGS, NULL, "DNS name or IP address to add"},
+};
+
 const char about_pki_issue[] =
     "Generates a key and issues a certificate, both in issued/NAME of the PKI directory. "
     "Repeating\n"

@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'invitations.c',
   'invite.c',
   'issue.c',
+  'names.c',
   'pki.c',
   'revoke.c',
   'rotate.c',

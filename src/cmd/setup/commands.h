@@ -7,7 +7,7 @@
 
 extern const char setup_init_about[];
 extern const char setup_join_about[];
-extern const struct flag setup_init_flags[16];
+extern const struct flag setup_init_flags[17];
 extern const struct flag setup_join_flags[12];
 
 /* Return the options that both commands have. The strings belong to `flags`. */

@@ -35,7 +35,9 @@ int moat_init(struct cli *cli)
     if (valid_s < 1 || valid_s > INVITATION_VALID_S_MAX)
         return cli_usage_error(cli, "--valid must be between 1s and 30d");
     const struct flag_values *f = &cli->flags;
+    const struct flag_value *san = flag_strings(f, "san");
     const struct init_options opt = {.ca_dir = flag_string(f, "ca-dir"),
+                                     .names = {(const char *const *)san->list, san->list_n},
                                      .members = (int64_t)members,
                                      .valid_s = valid_s,
                                      .has_members = flag_changed(f, "members"),

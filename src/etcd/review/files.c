@@ -322,7 +322,9 @@ static void examine_urls(const struct files *all, const struct conf_urls *urls)
         bool covered = s.url->scheme != CONF_HTTPS || url_is_wildcard(s.url) ||
                        (urls != advertised && lists(advertised, s.url));
         for (size_t k = 0; k < all->pair_count && !covered; k++)
-            covered = covers(&all->pairs[k], s.url->host);
+            covered =
+                covers(&all->pairs[k], s.url->host) ||
+                (!s.side->peers && pki_list_contains(&all->pairs[k].issuer.names, s.url->host));
         if (!covered)
             (void)rules_apply(&s, ABOUT_UNCOVERED);
     }

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "net/http/drain.h"
 
 #include <stdlib.h>
 
@@ -245,6 +246,14 @@ void http_conn_dismiss(struct http_conn *c)
 void http_conn_shutdown(struct layer *l)
 {
     http_conn_dismiss(conn_of(l));
+}
+
+void http_conn_drain(struct layer *l)
+{
+    if (l->ops->feed != conn_feed)
+        return;
+    conn_of(l)->draining = true;
+    http_conn_shutdown(l);
 }
 
 void http_conns_shutdown(struct http_conns *all)

@@ -143,6 +143,7 @@ struct http_conn {
     size_t stream_count;
     uint64_t weight; /* bytes that are charged, accounted or buffered; some count twice */
     enum http_conn_state state;
+    bool draining;         /* by http_conn_drain */
     bool shutdown_pending; /* shutdown was requested before the HTTP version was known */
     bool deters_grpc;      /* see http_options; cleared by the first request */
     bool is_client;        /* this side is the client */

@@ -334,7 +334,7 @@ static void h1_shutdown(struct http_conn *c)
     h->close_after = true;
     if (h->state == H1_SOCKET)
         h1_socket_shutdown(h);
-    else if (!h->stream)
+    else if (!h->stream && !c->draining)
         h1_die(h);
 }
 

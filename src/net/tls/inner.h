@@ -9,6 +9,8 @@
 
 #include <openssl/ssl.h>
 
+struct layer;
+
 #define TLS_FILES   4u  /* number of TLS file settings: CA, certificate, key and CRL */
 #define HELLO_LISTS 32u /* maximum versions or cipher suites listed in an error */
 
@@ -93,8 +95,9 @@ struct tls {
     bool reading;       /* a worker is reading the files; stamp and credentials must not change */
     BIO_METHOD *method; /* the OpenSSL BIO method that all connections use */
     struct buf plain;   /* plaintext about to be encrypted; may contain passwords */
-    struct list layers; /* connections whose handshake is complete */
-    unsigned refs;      /* reference count: one for the creator, and one for each connection */
+    void (*drain)(struct layer *above); /* from tls_set_drain, or NULL */
+    struct list layers;                 /* connections whose handshake is complete */
+    unsigned refs; /* reference count: one for the creator, and one for each connection */
 };
 
 void tls_unref(struct tls *t);
@@ -117,6 +120,8 @@ bool verify_resumed(struct handshake *s, STACK_OF(X509) *path);
 /* Verify a certificate again, for the current time and credentials, and update the verdict. Returns
  * true if the certificate is still accepted. */
 bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v);
+/* Return whether an accepted certificate is neither expired nor revoked, but its CA was removed. */
+bool verify_lacks_only_ca(const struct tls *t, const struct verdict *v);
 void verdict_fini(struct verdict *v);
 
 /* published.c */

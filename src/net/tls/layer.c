@@ -23,7 +23,7 @@ struct tls_layer {
     struct slice in;             /* while it is fed */
     struct buf out;              /* encrypted, to be emitted */
     struct list in_tls;          /* tls->layers */
-    struct timer deadline;       /* of a server's handshake */
+    struct timer deadline;       /* of a server's handshake, and later of draining */
     struct job step;             /* a handshake step that runs on a worker */
     bool on_worker;              /* the worker owns the fields from ssl to out */
     atomic_bool gone;            /* the connection ended meanwhile: the step need not be taken */
@@ -515,8 +515,24 @@ static void layer_close(struct layer *l, enum rc why)
                     .fault = TLS_FAULT_GONE,
                     .server_name = ""});
     t->gone = true;
+    if (t->opt.env)
+        timer_stop(t->opt.env->timers, &t->deadline);
     if (!t->on_worker)
         layer_free(t);
+}
+
+static bool close_if_untrusted(struct tls_layer *t)
+{
+    if (t->verdict.cause || verify_again(t->opt.tls, t->ssl, &t->verdict))
+        return false;
+    t->below.why = failure_of_open(t->verdict.cause, t->opt.tls->opt.server);
+    below_finish(&t->below);
+    return true;
+}
+
+static void on_drained(struct timer *timer)
+{
+    (void)close_if_untrusted(CONTAINER_OF(timer, struct tls_layer, deadline));
 }
 
 size_t tls_close_untrusted(struct tls *tls)
@@ -524,13 +540,22 @@ size_t tls_close_untrusted(struct tls *tls)
     size_t n = 0;
     list_each (item, &tls->layers) {
         struct tls_layer *t = CONTAINER_OF(item, struct tls_layer, in_tls);
-        if (t->verdict.cause || verify_again(tls, t->ssl, &t->verdict))
-            continue;
-        t->below.why = failure_of_open(t->verdict.cause, tls->opt.server);
-        below_finish(&t->below);
-        n++;
+        if (!tls->drain || !t->opt.env || t->verdict.cause ||
+            !verify_lacks_only_ca(tls, &t->verdict)) {
+            n += close_if_untrusted(t);
+        } else if (!timer_active(&t->deadline)) {
+            t->deadline.fire = on_drained;
+            env_after(t->opt.env, &t->deadline, (uint64_t)TLS_DRAIN_MS * NS_PER_MS);
+            tls->drain(t->above);
+            n++;
+        }
     }
     return n;
+}
+
+void tls_set_drain(struct tls *tls, void (*drain)(struct layer *above))
+{
+    tls->drain = drain;
 }
 
 /* ---- beginning ---- */

@@ -62,4 +62,11 @@ struct tls_layer_options {
  * below->why may give the reason, such as a TLS alert. */
 struct layer *tls_layer_new(const struct tls_layer_options *opt);
 
+#define TLS_DRAIN_MS 3000u
+
+/* From now on, tls_close_untrusted calls `drain` for a server's connection whose only fault is a
+ * removed CA, and closes it TLS_DRAIN_MS later. The client can finish its requests, and connect
+ * again with a renewed certificate. */
+void tls_set_drain(struct tls *tls, void (*drain)(struct layer *above));
+
 #endif

@@ -294,6 +294,13 @@ static bool is_still_valid(const struct candidate *c, const struct verdict *v)
             !check_ca_not_rejected(c).cause);
 }
 
+bool verify_lacks_only_ca(const struct tls *t, const struct verdict *v)
+{
+    const struct candidate c = {&t->opt, t->credentials, NULL, v->path};
+    return v->path && v->generation != t->credentials->generation && !is_still_valid(&c, v) &&
+           !check_dates(&c).cause && !check_not_revoked(&c).cause;
+}
+
 bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v)
 {
     const struct candidate c = {&t->opt, t->credentials, NULL, v->path};

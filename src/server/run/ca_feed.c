@@ -2,6 +2,9 @@
 
 #include "core/base/fnv.h"
 #include "core/base/mem.h"
+#include "core/base/metric.h"
+#include "net/http/drain.h"
+#include "net/tls/layer.h"
 #include "net/tls/published.h"
 #include "pki/trust/install.h"
 #include "pki/trust/issuer.h"
@@ -10,6 +13,16 @@
 
 #define WARNINGS_BURST   10u
 #define WARNING_EVERY_MS 10000u
+
+static enum ca_attendance attendance_of(const struct sealed_copy *c)
+{
+    return sealed_is_by_hand(c) ? CA_ATTENDANCE_BY_HAND : CA_ATTENDANCE_EXPECTED;
+}
+
+static const char *sealed_path(struct ca_feed *f)
+{
+    return arena_printf(&f->arena, "%s/" SEALED_MEMBER_FILE, f->conf->data_dir);
+}
 
 /* ---- On the worker. RC_END means that the files are up to date. ---- */
 
@@ -51,7 +64,7 @@ static enum rc apply_issuer(struct ca_feed *f)
 /* A stored copy that is damaged, or is sealed to a replaced recovery key, counts as missing. */
 static enum rc apply_sealed(struct ca_feed *f)
 {
-    const char *path = arena_printf(&f->arena, "%s/" SEALED_MEMBER_FILE, f->conf->data_dir);
+    const char *path = sealed_path(f);
     struct sealed_copy next;
     struct sealed_copy old;
     enum rc rc = sealed_fetch((struct sealed_source){value_of, f}, &f->arena, &next, &f->err);
@@ -60,6 +73,7 @@ static enum rc apply_sealed(struct ca_feed *f)
     rc = trust_check_member(f->conf->pki, &next.bundle, &f->err);
     if (rc != RC_OK && rc != RC_END)
         return rc;
+    f->saved = attendance_of(&next);
     if (sealed_load(path, &f->arena, &old, NULL) != RC_OK ||
         (rc == RC_END && !verify_key_eq(&old.bundle.key, &next.bundle.key)) ||
         sealed_is_newer(&next, &old))
@@ -79,6 +93,19 @@ static void apply(struct job *job)
 }
 
 /* ---- On the event loop ---- */
+
+static void schedule_check(struct ca_feed *f)
+{
+    if (!f->busy && !timer_active(&f->check))
+        env_after(f->revocations->env, &f->check, REVOCATIONS_DELAY_MS * (uint64_t)NS_PER_MS);
+}
+
+/* A value without a lease would never expire. */
+static bool is_attended(const struct ca_feed *f)
+{
+    struct pb_key_value pair = {0};
+    return revocations_read(f->revocations, MAILBOX_ALIVE, &pair) && pair.lease != 0;
+}
 
 static void warn(struct env *env, struct ca_feed_key *k, const char *why)
 {
@@ -102,23 +129,28 @@ static void on_applied(struct job *job)
         /* A long record is copied less often. */
         k->retry_ns = env_now_ns(env) + f->values_n * CA_FEED_RETRY_MS * (uint64_t)NS_PER_MS;
         warn(env, k, f->err.text);
-    } else if (f->subject != CA_FEED_SEALED) {
+    } else if (f->subject == CA_FEED_SEALED) {
+        f->attendance = f->saved;
+    } else {
+        const struct tls_config *clients = f->revocations->feeds[REVOCATIONS_CLIENTS].config;
+        if (clients && f->subject == CA_FEED_TRUST)
+            tls_set_drain(clients->tls, http_conn_drain);
         /* After RC_END too, because `moat join --trust` may have installed the bundle. */
         revocations_rescan(f->revocations);
     }
     arena_fini(&f->arena);
     f->values_n = 0;
     f->busy = false;
-    env_after(env, &f->check, REVOCATIONS_DELAY_MS * (uint64_t)NS_PER_MS);
+    schedule_check(f);
 }
 
 /* Returns the size of the value. */
 static size_t copy_value(struct ca_feed *f, const char *key)
 {
-    struct slice value = {0};
-    if (f->values_n < CA_FEED_KEYS_MAX && revocations_read(f->revocations, key, &value))
-        f->values[f->values_n++] = (struct ca_feed_value){key, arena_copy(&f->arena, value)};
-    return value.n;
+    struct pb_key_value pair = {0};
+    if (f->values_n < CA_FEED_KEYS_MAX && revocations_read(f->revocations, key, &pair))
+        f->values[f->values_n++] = (struct ca_feed_value){key, arena_copy(&f->arena, pair.value)};
+    return pair.value.n;
 }
 
 static void copy_record(struct ca_feed *f)
@@ -156,15 +188,20 @@ static void check_subject(struct ca_feed *f)
 static void on_check(struct timer *t)
 {
     struct ca_feed *f = CONTAINER_OF(t, struct ca_feed, check);
+    bool again = !f->revocations->kv;
+    if (f->attendance == CA_ATTENDANCE_UNKNOWN && is_attended(f))
+        f->attendance = CA_ATTENDANCE_EXPECTED;
     for (size_t i = 0; i < CA_FEED_SUBJECTS && f->revocations->kv && !f->busy; i++) {
         f->subject = (f->subject + 1) % CA_FEED_SUBJECTS;
-        if (f->subject != CA_FEED_ISSUER || revocations_are_current(f->revocations))
+        bool waits = f->subject == CA_FEED_ISSUER && !revocations_are_current(f->revocations);
+        if (!waits)
             check_subject(f);
+        again = again || waits || f->keys[f->subject].retry_ns != 0;
     }
-    if (f->busy)
-        return;
-    f->subject = CA_FEED_SUBJECTS - 1;
-    env_after(f->revocations->env, t, CA_FEED_CHECK_MS * (uint64_t)NS_PER_MS);
+    if (!f->busy)
+        f->subject = CA_FEED_SUBJECTS - 1;
+    if (again)
+        schedule_check(f);
 }
 
 void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations)
@@ -178,7 +215,28 @@ void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations
     f->keys[CA_FEED_TRUST].name = mem_strdup(MAILBOX_TRUST);
     f->keys[CA_FEED_ISSUER].name = mem_printf(MAILBOX_CERT_PREFIX "%s", conf->name);
     f->keys[CA_FEED_SEALED].name = mem_strdup(MAILBOX_SEALED);
+    struct sealed_copy stored;
+    if (sealed_load(sealed_path(f), &f->arena, &stored, NULL) == RC_OK)
+        f->attendance = attendance_of(&stored);
+    arena_fini(&f->arena);
     on_check(&f->check);
+}
+
+void ca_feed_turn(struct ca_feed *f)
+{
+    if (!f->conf || f->revision == f->revocations->revision)
+        return;
+    f->revision = f->revocations->revision;
+    schedule_check(f);
+}
+
+void ca_feed_metrics(const struct ca_feed *f, struct buf *out)
+{
+    if (!f->conf || (f->attendance != CA_ATTENDANCE_EXPECTED && !is_attended(f)))
+        return;
+    metric_family(out, "moat_ca_attended", METRIC_GAUGE,
+                  "Whether the CA's attendant has renewed its lease in the last minute.");
+    metric_sample(out, "moat_ca_attended", "", is_attended(f));
 }
 
 void ca_feed_close(struct ca_feed *f)

@@ -11,16 +11,20 @@
 #include "etcd/conf/conf.h"
 #include "server/run/revocations.h"
 
-#define CA_FEED_CHECK_MS 200u /* between checks of the keys' revisions */
 #define CA_FEED_RETRY_MS 1000u
 #define CA_FEED_KEYS_MAX 256u /* copied for one job; limits the sealed record to 63 MiB */
 
 enum ca_feed_subject { CA_FEED_TRUST, CA_FEED_ISSUER, CA_FEED_SEALED, CA_FEED_SUBJECTS };
 
+/* From the stored sealed copy, or without one from a heartbeat. */
+enum ca_attendance { CA_ATTENDANCE_UNKNOWN, CA_ATTENDANCE_BY_HAND, CA_ATTENDANCE_EXPECTED };
+
 struct ca_feed { /* {0} is closed */
     const struct conf *conf;
     struct revocations *revocations; /* has the key space and the TLS settings */
+    int64_t revision;                /* of the key space, when a check was last scheduled */
     struct timer check;
+    enum ca_attendance attendance;
     struct ca_feed_key {
         char *name;
         int64_t seen;      /* the revision of the value that was last read; 0 for none */
@@ -37,12 +41,16 @@ struct ca_feed { /* {0} is closed */
         struct slice value;
     } values[CA_FEED_KEYS_MAX];
     size_t values_n;
+    enum ca_attendance saved; /* of the sealed copy that the job has stored */
     struct err err;
 };
 
 /* Call this after revocations_follow; later calls do nothing. f must not move until it is closed.
  */
 void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations);
+/* Call this after revocations_turn. It costs one comparison. */
+void ca_feed_turn(struct ca_feed *f);
+void ca_feed_metrics(const struct ca_feed *f, struct buf *out);
 /* Call this before revocations_close. */
 void ca_feed_close(struct ca_feed *f);
 

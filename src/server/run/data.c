@@ -73,6 +73,7 @@ static void on_turn(void *arg)
         peers_turn(s->peer_transport.peers);
     cluster_log_turn(&s->cluster_log);
     revocations_turn(&s->revocations);
+    ca_feed_turn(&s->ca_feed);
     repair_turn(&s->repair, s->member);
     resident_turn(&s->resident, state_flushed(member_state(s->member)));
     server_announce(s);
@@ -203,6 +204,7 @@ static void write_metrics(void *arg, struct buf *out)
     const struct server *s = arg;
     tls_config_metrics(&s->clients, &s->peers, out);
     revocations_metrics(&s->revocations, out);
+    ca_feed_metrics(&s->ca_feed, out);
     if (s->peer_transport.peers)
         peers_metrics(s->peer_transport.peers, out);
     if (s->switching.transport)

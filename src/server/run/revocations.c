@@ -211,12 +211,12 @@ static void check_feed(struct revocation_feed *f)
 
 static void check_server_certs(struct revocations *r, struct tls_config *clients)
 {
-    struct slice value;
+    struct pb_key_value pair;
     if (!clients || revocations_read(r, MAILBOX_SERVER_CERTS, NULL) == r->offered)
         return;
-    r->offered = revocations_read(r, MAILBOX_SERVER_CERTS, &value);
+    r->offered = revocations_read(r, MAILBOX_SERVER_CERTS, &pair);
     if (r->offered)
-        tls_config_offer(clients, value);
+        tls_config_offer(clients, pair.value);
 }
 
 /* A busy feed is checked when its job is done. */
@@ -365,15 +365,12 @@ bool revocations_are_current(struct revocations *r)
     return !f->busy;
 }
 
-int64_t revocations_read(const struct revocations *r, const char *key, struct slice *value)
+int64_t revocations_read(const struct revocations *r, const char *key, struct pb_key_value *pair)
 {
     struct revision put;
-    struct pb_key_value pair;
     if (!r->kv || find_put(r->kv, slice_str(key), 0, &put) != RC_OK ||
-        (value && !read_put(r->kv, put, &pair)))
+        (pair && !read_put(r->kv, put, pair)))
         return 0;
-    if (value)
-        *value = pair.value;
     return put.main;
 }
 

@@ -76,9 +76,9 @@ void revocations_close(struct revocations *r);
 void revocations_rescan(struct revocations *r);
 /* Return false while a published list for peers awaits verification. Needs the key space. */
 bool revocations_are_current(struct revocations *r);
-/* Return the revision of a key's value, or 0 if there is none. `value` may be NULL, and is valid
+/* Return the revision of a key's value, or 0 if there is none. `pair` may be NULL, and is valid
  * until the next call. */
-int64_t revocations_read(const struct revocations *r, const char *key, struct slice *value);
+int64_t revocations_read(const struct revocations *r, const char *key, struct pb_key_value *pair);
 
 /* Append the metric with the numbers of the lists in use, whether they were published or are in the
  * configured files. */
