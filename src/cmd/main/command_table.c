@@ -407,6 +407,8 @@ static const struct cmd commands[] = {
      COMMAND_FLAGS(invite_flags), .run = moat_invite},
     {"join", "[<token> | - | --renew]", "join a cluster as a member or as a client",
      .is.text = setup_join_about, COMMAND_FLAGS(setup_join_flags), .run = moat_join},
+    {"leave", NULL, "take this machine out of its cluster", .is.text = setup_leave_about,
+     COMMAND_FLAGS(setup_leave_flags), .run = moat_leave},
     {"pki", NULL, "manage a CA: issue, renew and revoke certificates", .is.text = about_pki,
      COMMAND_FLAGS(pki_flags)},
     {"pki attend", NULL, "serve invitations and renewals for the cluster of `moat init`",

@@ -1,5 +1,8 @@
 #include "cmd/setup/commands.h"
 
+#include "cmd/common/cmd.h"
+#include "core/base/mem.h"
+
 const char setup_init_about[] =
     "Creates a cluster with mutual TLS and authentication, and starts its first member. Prints a\n"
     "`moat join` command for each other member, and waits until they have joined.\n\n"
@@ -14,7 +17,15 @@ const char setup_join_about[] =
     "Repeat the command to continue after an interruption. Without a token, the command starts\n"
     "the member that has joined on this machine. See moat-join(1).";
 
+const char setup_leave_about[] =
+    "Removes this machine's member from its cluster, stops its services, deletes its keys, and\n"
+    "renames its data and configuration to NAME.old. A removed or half-joined member is only\n"
+    "cleared. Without a member, the command deletes the client's key and settings.\n\n"
+    "It refuses to break the quorum, and never deletes a CA. Repeat the command to continue\n"
+    "after an interruption. See moat-leave(1).";
+
 /* clang-format off */
+#define FORMAT_FLAG {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'}
 #define MEMBER_FLAGS                                                                               \
     {"address", FLAG_STRING, NULL, "IP address or host name by which others reach this member"},   \
     {"behind-nat", FLAG_BOOL, NULL, "accept an --address that is forwarded to this machine"},      \
@@ -38,6 +49,7 @@ const struct flag setup_init_flags[] = {
      "read that passphrase from this file (- for standard input)"},
     {"san", FLAG_STRINGS, NULL, "additional name or IP address of all members, for clients"},
     {"valid", FLAG_DURATION, "1h", "how long the tokens are valid"},
+    FORMAT_FLAG,
 };
 
 const struct flag setup_join_flags[] = {
@@ -47,7 +59,35 @@ const struct flag setup_join_flags[] = {
     {"follow", FLAG_BOOL, NULL, "with --renew, keep running and renew whenever that is due"},
     {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
     {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},
+    FORMAT_FLAG,
 };
+
+const struct flag setup_leave_flags[] = {
+    {"dir", FLAG_STRING, NULL, "the directory of the member or client"},
+    {"force", FLAG_BOOL, NULL, "leave even as the last voter, with the CA, or without the cluster"},
+    {"name", FLAG_STRING, NULL, "the member, if this account has several"},
+    FORMAT_FLAG,
+    {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
+};
+
+bool setup_choose_format(const struct cli *cli)
+{
+    bool json;
+    bool valid = cmd_wants_json(cli, &json);
+    if (json)
+        output_use_json();
+    return valid;
+}
+
+int setup_usage_error(const struct cli *cli, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    AUTO(mem_free_at) char *why = mem_vprintf(fmt, args);
+    va_end(args);
+    output_failure(why, SLICE_LIT("Correct the command line; --help lists the options."));
+    return cli_usage_error(cli, "%s", why);
+}
 
 struct setup_options setup_options_of(const struct flag_values *flags)
 {

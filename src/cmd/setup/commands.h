@@ -1,4 +1,4 @@
-/* commands - the help texts, options and entry points of `moat init` and `moat join`. */
+/* commands - the help texts, options and entry points of `moat init`, `join` and `leave`. */
 #ifndef MOAT_CMD_SETUP_COMMANDS_H
 #define MOAT_CMD_SETUP_COMMANDS_H
 
@@ -7,8 +7,15 @@
 
 extern const char setup_init_about[];
 extern const char setup_join_about[];
-extern const struct flag setup_init_flags[17];
-extern const struct flag setup_join_flags[12];
+extern const struct flag setup_init_flags[18];
+extern const struct flag setup_join_flags[13];
+extern const char setup_leave_about[];
+extern const struct flag setup_leave_flags[5];
+
+/* Apply --write-out. Returns false after printing a usage error. */
+bool setup_choose_format(const struct cli *cli);
+/* Like cli_usage_error, but also with -w json. */
+int setup_usage_error(const struct cli *cli, const char *fmt, ...) PRINTF(2, 3);
 
 /* Return the options that both commands have. The strings belong to `flags`. */
 struct setup_options setup_options_of(const struct flag_values *flags);
@@ -16,5 +23,6 @@ struct setup_options setup_options_of(const struct flag_values *flags);
 /* Each returns the exit status. */
 int moat_init(struct cli *cli);
 int moat_join(struct cli *cli);
+int moat_leave(struct cli *cli);
 
 #endif

@@ -15,10 +15,11 @@ static enum rc read_passphrase(struct setup *s, bool fresh, struct buf *out)
 
 static int install_only(struct cli *cli)
 {
-    struct setup s = {.cli = cli};
+    struct setup s = {.cli = cli, .result.state = "installed"};
     for (size_t i = 0; i < cli->flags.n; i++)
-        if (cli->flags.v[i].changed && strcmp(cli->flags.v[i].flag->name, "install-only") != 0)
-            return cli_usage_error(cli, "--install-only accepts no other option");
+        if (cli->flags.v[i].changed && strcmp(cli->flags.v[i].flag->name, "install-only") != 0 &&
+            strcmp(cli->flags.v[i].flag->name, "write-out") != 0)
+            return setup_usage_error(cli, "--install-only accepts no other option");
     return setup_end(&s, install_services(&s));
 }
 
@@ -26,14 +27,16 @@ int moat_init(struct cli *cli)
 {
     uint64_t members = flag_uint(&cli->flags, "members");
     int64_t valid_s = pki_seconds(cli, "valid");
+    if (!setup_choose_format(cli))
+        return 2;
     if (cli->args.n > 0)
-        return cli_usage_error(cli, "init accepts no arguments; to use a token, run `moat join`");
+        return setup_usage_error(cli, "init accepts no arguments; to use a token, run `moat join`");
     if (flag_bool(&cli->flags, "install-only"))
         return install_only(cli);
     if (members < 1 || members > INIT_MEMBERS_MAX)
-        return cli_usage_error(cli, "--members must be between 1 and %d", INIT_MEMBERS_MAX);
+        return setup_usage_error(cli, "--members must be between 1 and %d", INIT_MEMBERS_MAX);
     if (valid_s < 1 || valid_s > INVITATION_VALID_S_MAX)
-        return cli_usage_error(cli, "--valid must be between 1s and 30d");
+        return setup_usage_error(cli, "--valid must be between 1s and 30d");
     const struct flag_values *f = &cli->flags;
     const struct flag_value *san = flag_strings(f, "san");
     const struct init_options opt = {.ca_dir = flag_string(f, "ca-dir"),

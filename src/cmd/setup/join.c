@@ -1,5 +1,6 @@
 /* join - `moat join`: reads the token, and checks that the flags fit its kind. */
 #include "cmd/setup/commands.h"
+#include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/input.h"
@@ -26,42 +27,56 @@ static void exit_quietly(int signum)
     _exit(0);
 }
 
+static int report_renewal(const char *dir, struct renew_summary summary)
+{
+    AUTO(mem_free_at) char *usual = places_client_dir();
+    if (summary.failed > 0)
+        output_failure(summary.problem.text, SLICE_LIT(""));
+    else
+        output_result(&(struct output){.state = "client", .client_dir = dir ? dir : usual},
+                      summary.changed);
+    return summary.failed > 0;
+}
+
 static int renew_moved(struct cli *cli, const char *dir)
 {
     const struct flag_value *given = flag_strings(&cli->flags, "endpoints");
     AUTO(arena_fini) struct arena arena = {0};
     struct slice urls[PROFILE_ENDPOINTS_MAX];
     if (flag_bool(&cli->flags, "follow"))
-        return cli_usage_error(cli, "--endpoints cannot be used with --follow");
+        return setup_usage_error(cli, "--endpoints cannot be used with --follow");
     if (given->list_n == 0 || given->list_n > ARRAY_LEN(urls))
-        return cli_usage_error(cli, "--endpoints needs 1 to %zu URLs", ARRAY_LEN(urls));
+        return setup_usage_error(cli, "--endpoints needs 1 to %zu URLs", ARRAY_LEN(urls));
     for (size_t i = 0; i < given->list_n; i++) {
         urls[i] = slice_str(arena_string(&arena, text_trim(slice_str(given->list[i]))));
         if (!profile_endpoint_valid(urls[i]))
-            return cli_usage_error(
+            return setup_usage_error(
                 cli, "--endpoints: \"%s\" is not a URL such as https://HOST:2379", given->list[i]);
     }
-    return renew_all_moved(dir, urls, given->list_n).failed > 0;
+    return report_renewal(dir, renew_all_moved(dir, urls, given->list_n));
 }
 
 static int renew(struct cli *cli)
 {
     const char *dir = flag_string(&cli->flags, "dir");
+    dir = *dir ? dir : NULL;
     const char *unfit = first_given(cli, member_flags);
     unfit =
         unfit ? unfit : first_given(cli, (const char *const[]){"owner", "ssh-id", "ssh-url", NULL});
     if (cli->args.n > 0)
-        return cli_usage_error(cli, "--renew needs no token: it uses the existing certificate");
+        return setup_usage_error(cli, "--renew needs no token: it uses the existing certificate");
     if (unfit)
-        return cli_usage_error(cli, "--%s cannot be used with --renew", unfit);
+        return setup_usage_error(cli, "--%s cannot be used with --renew", unfit);
     if (flag_changed(&cli->flags, "endpoints"))
-        return renew_moved(cli, *dir ? dir : NULL);
+        return renew_moved(cli, dir);
     if (!flag_bool(&cli->flags, "follow"))
-        return renew_all(*dir ? dir : NULL, false).failed > 0;
+        return report_renewal(dir, renew_all(dir, false));
     /* Files are replaced atomically. Process 1 of a container has no default action for these. */
     (void)signal(SIGTERM, exit_quietly);
     (void)signal(SIGINT, exit_quietly);
-    renew_follow(*dir ? dir : NULL, -1);
+    if (output_is_due())
+        (void)report_renewal(dir, renew_all(dir, true));
+    renew_follow(dir, -1);
     return 0;
 }
 
@@ -123,19 +138,21 @@ static int start_again(struct cli *cli)
         .options = setup_options_of(&cli->flags), .cli = cli, .has_remote_members = true};
     int status = flag_changed(&cli->flags, "owner") ? JOIN_NO_MEMBER : join_again(&s);
     if (status == JOIN_NO_MEMBER)
-        return cli_usage_error(cli, "the token is missing, and no member has joined here; `moat "
-                                    "init` and `moat invite` print a token");
+        return setup_usage_error(cli, "the token is missing, and no member has joined here; `moat "
+                                      "init` and `moat invite` print a token");
     return status;
 }
 
 int moat_join(struct cli *cli)
 {
+    if (!setup_choose_format(cli))
+        return 2;
     if (flag_bool(&cli->flags, "renew"))
         return renew(cli);
     if (flag_bool(&cli->flags, "follow"))
-        return cli_usage_error(cli, "--follow needs --renew");
+        return setup_usage_error(cli, "--follow needs --renew");
     if (flag_changed(&cli->flags, "endpoints"))
-        return cli_usage_error(cli, "--endpoints needs --renew: a token has the cluster's URLs");
+        return setup_usage_error(cli, "--endpoints needs --renew: a token has the cluster's URLs");
     child_catch_signals();
     if (cli->args.n == 0)
         return start_again(cli);

@@ -2,4 +2,5 @@ lib = static_library(folder.underscorify(), files(
   'commands.c',
   'init.c',
   'join.c',
+  'leave.c',
 ), kwargs: folder_options)

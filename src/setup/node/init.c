@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/os/disk.h"
 #include "core/os/process.h"
 #include "core/os/random.h"
 #include "setup/invite/authority.h"
@@ -11,6 +12,7 @@
 #include "setup/node/host.h"
 #include "setup/node/image.h"
 #include "setup/node/init_steps.h"
+#include "setup/node/membership.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -18,6 +20,7 @@
 #include "setup/node/systemd.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -61,6 +64,8 @@ static enum rc refuse_joined(struct init *c)
     const char *other = setup_new_dir(s, "second-cluster");
     setup_advise(s, "To start that member, run:");
     setup_advise(s, "  %s", plan_start_command(s, &c->n.plan, c->n.places.dir));
+    setup_advise(s, "To take that member out of its cluster and clear this machine, run: %s",
+                 node_leave_command(&c->n));
     setup_advise(s, "To create a separate cluster on this machine, run:");
     setup_advise(s, "  %s",
                  setup_command_with(s, (const char *const[]){"dir", other, "client-port", "12379",
@@ -308,17 +313,12 @@ enum rc init_start_member(void *arg)
 
 /* ---- The other members ---- */
 
-static void report(void *arg, const struct attendant_event *event)
-{
-    (void)arg;
-    if (event->kind != ATTENDANT_PUBLISHED)
-        setup_say("%s%s", event->kind == ATTENDANT_TROUBLE ? "Warning: " : "", event->text);
-}
-
 static enum rc open_attendant(struct init *c, struct err *err)
 {
-    const struct attendant_options opt = {
-        .dir = c->n.plan.ca_dir, .passphrase = passphrase_of(c), .stop_fd = -1, .report = report};
+    const struct attendant_options opt = {.dir = c->n.plan.ca_dir,
+                                          .passphrase = passphrase_of(c),
+                                          .stop_fd = -1,
+                                          .report = service_report};
     return attendant_new(&opt, &c->attendant, err);
 }
 
@@ -350,6 +350,7 @@ static void print_tokens(struct init *c, const struct invitations *list)
         if (list->v[i].state != INVITATION_OPEN)
             continue;
         open++;
+        texts_add(&c->s.result.tokens, &c->s.arena, list->v[i].token);
         expires_s = list->v[i].expires_s < expires_s ? list->v[i].expires_s : expires_s;
     }
     if (open == 0)
@@ -412,12 +413,16 @@ enum rc init_form_cluster(void *arg)
     struct init *c = arg;
     struct setup *s = &c->s;
     AUTO(invitations_fini) struct invitations list = {0};
+    const char *stored = setup_text(s, "%s/invitations", c->n.plan.ca_dir);
+    size_t before = os_disk_count_entries(AT_FDCWD, stored);
     enum rc rc = open_attendant(c, &s->err);
     if (rc == RC_OK)
         rc = invite_founders(c, &list);
     if (rc != RC_OK)
         return rc;
+    s->changed |= os_disk_count_entries(AT_FDCWD, stored) > before;
     print_tokens(c, &list);
+    membership_report(&c->n);
     if (list.n > 0 && c->n.managed && c->opt->no_wait)
         return STEP_LATER;
     rc = list.n > 0 ? await_founders(c, &list) : attendant_step(c->attendant, &s->err);
@@ -452,6 +457,7 @@ static enum rc run(struct init *c, const struct operation *op)
         resume_attending(c);
     /* A server in the foreground stays up, because it may already have clients and peers. */
     if (rc != RC_OK && !c->n.managed && child_is_running()) {
+        output_failure(c->s.err.text, buf_slice(&c->s.advice));
         setup_say("Warning: the cluster is not complete: %s", c->s.err.text);
         setup_forget(&c->s);
         rc = RC_OK;
@@ -461,6 +467,7 @@ static enum rc run(struct init *c, const struct operation *op)
 
 int init_run(struct init *c, const struct operation *op)
 {
+    c->s.result.is_init = true;
     child_catch_signals();
     enum rc rc = run(c, op);
     attendant_free(c->attendant);

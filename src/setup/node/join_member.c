@@ -301,6 +301,8 @@ static const struct node_step steps[] = {
 static void print_result(struct member_join *c)
 {
     const struct plan *p = &c->n.plan;
+    if (c->answered) /* the member itself may not have applied its promotion yet */
+        c->s->result.state = c->answer.state == ANSWER_VOTER ? "voter" : "learner";
     if (!c->answered)
         setup_say("%s has already joined, and is serving %s.", p->name,
                   plan_url(c->s, p, p->client_port));

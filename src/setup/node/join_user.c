@@ -194,6 +194,8 @@ static enum rc store_answer(struct user_join *c, const struct message_answer *a)
     contents.cert = slice_str(a->client_cert);
     contents.key = buf_slice(&key);
     contents.servers = slice_str(a->servers);
+    contents.trust = slice_str(a->trust);
+    c->s->changed = true;
     return profile_write(c->dir, &contents, &c->s->err);
 }
 
@@ -291,6 +293,7 @@ int join_user(struct joining *j, const char *owner)
     if (!is_enrolled(&c, true))
         rc = enrol(&c);
     joining_disconnect(j);
+    c.s->result = (struct output){.state = "client", .client_dir = c.dir};
     if (rc == RC_OK)
         rc = print_usage(&c);
     if (rc == RC_OK)

@@ -6,7 +6,10 @@
 #include "core/os/disk.h"
 #include "core/x509/pkcs8.h"
 #include "etcd/conf/value.h"
+#include "pki/trust/bundle.h"
+#include "setup/invite/authority.h"
 #include "setup/invite/token.h"
+#include "setup/node/steps.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
@@ -64,7 +67,7 @@ static enum rc refuse_running(struct node *n)
                    "another `moat init` or `moat join` is already running in %s", n->dir);
 }
 
-static enum rc lock_dir(struct node *n)
+enum rc node_lock(struct node *n)
 {
     struct err *err = &n->s->err;
     n->created = access(n->dir, F_OK) != 0;
@@ -89,7 +92,7 @@ static enum rc lock_dir(struct node *n)
     return RC_OK;
 }
 
-enum rc node_open(struct node *n, struct setup *s, const char *name)
+enum rc node_find(struct node *n, struct setup *s, const char *name)
 {
     const char *given = s->options.dir;
     struct err why = {0};
@@ -111,8 +114,21 @@ enum rc node_open(struct node *n, struct setup *s, const char *name)
     } else if (!strchr(dir, ',')) { /* log-outputs is a comma-separated list */
         n->log = setup_text(s, "%s/moat.log", dir);
     }
-    rc = lock_dir(n);
-    return rc == RC_OK ? plan_load(s, n->dir, &n->plan, &s->err) : rc;
+    return RC_OK;
+}
+
+enum rc node_open(struct node *n, struct setup *s, const char *name)
+{
+    enum rc rc = node_find(n, s, name);
+    if (rc == RC_OK)
+        rc = node_lock(n);
+    if (rc == RC_OK)
+        rc = plan_load(s, n->dir, &n->plan, &s->err);
+    if (rc != RC_OK || !steps_are_pending(&n->plan, "leave"))
+        return rc;
+    setup_advise(s, "To finish that, run: %s", node_leave_command(n));
+    return err_set(&s->err, RC_EXISTS, "the member %s has begun to leave its cluster",
+                   n->plan.name);
 }
 
 void node_close(struct node *n)
@@ -127,6 +143,19 @@ void node_close(struct node *n)
     pki_key_free(n->issuer_key);
     pki_key_free(n->client_key);
     *n = (struct node){0};
+}
+
+const char *node_leave_command(struct node *n)
+{
+    const char *dir = n->places.dir;
+    return dir ? setup_text(n->s, "moat leave --dir %s", setup_word(n->s, dir)) : "moat leave";
+}
+
+const char *node_find_ca(const struct node *n)
+{
+    if (*n->plan.ca_dir && authority_is_of(n->plan.ca_dir, n->plan.cluster))
+        return n->plan.ca_dir;
+    return authority_is_of(n->places.ca, n->plan.cluster) ? n->places.ca : NULL;
 }
 
 enum rc node_save(struct node *n)
@@ -178,6 +207,8 @@ enum rc node_make_keys(struct node *n)
 void node_drop_keys(struct node *n)
 {
     static const char *const files[] = {"pki/key.pem",
+                                        "pki/" TRUST_FILE,
+                                        "client/" TRUST_FILE,
                                         CLIENT_KEY_FILE,
                                         "client/" PROFILE_KEY_FILE,
                                         "client/" PROFILE_CERT_FILE,
@@ -198,11 +229,12 @@ static enum rc install_issuer(struct node *n, const struct message_answer *a)
         {"cert.pem", a->issuer_cert},        {"ca.pem", a->ca},
         {"members.pem", a->members},         {"crl.pem", a->crl},
         {"members-crl.pem", a->members_crl}, {"servers.pem", a->servers},
-        {"server-cert.pem", a->server_cert}};
+        {"server-cert.pem", a->server_cert}, {TRUST_FILE, a->trust}};
+    size_t count = ARRAY_LEN(files) - !(a->trust && *a->trust); /* the CA may not be sealed */
     struct atomic_file_set set = {0};
     enum rc rc = RC_OK;
     account_enter(&n->account);
-    for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++)
+    for (size_t i = 0; i < count && rc == RC_OK; i++)
         rc = atomic_file_set_add(&set, setup_text(n->s, "%s/%s", n->places.pki, files[i][0]),
                                  slice_str(files[i][1]), ATOMIC_FILE_PUBLIC, &n->s->err);
     if (rc == RC_OK)
@@ -235,6 +267,7 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
                                               .cert = slice_str(a->client_cert),
                                               .key = buf_slice(&key),
                                               .servers = slice_str(a->servers),
+                                              .trust = slice_str(a->trust ? a->trust : ""),
                                               .replace_user = true};
     enum rc rc = install_issuer(n, a);
     if (rc == RC_OK)
@@ -257,6 +290,7 @@ enum rc node_check_client_dir(struct node *n, const char *cluster)
     setup_advise(s, "If you no longer need that key, move it away and repeat the command:");
     setup_advise(s, "  mv -T %s %s", setup_word(s, p.dir),
                  setup_word(s, setup_free_path(s, p.dir)));
+    setup_advise(s, "To take this machine out of that cluster instead, run: moat leave");
     setup_advise(s, "To keep using both clusters, choose another client directory first:");
     setup_advise(s, "  export MOAT_CLIENT_DIR=%s", setup_word(s, setup_text(s, "%s-2", p.dir)));
     return err_set(&s->err, RC_FOREIGN, "%s holds the key of the user %s of another cluster, at %s",
@@ -268,13 +302,21 @@ static enum rc copy_profile(const struct profile *own, const char *to, struct er
     AUTO(buf_fini) struct buf cert = {0};
     AUTO(secret_buf_fini) struct buf key = {0};
     AUTO(buf_fini) struct buf servers = {0};
+    AUTO(arena_fini) struct arena arena = {0};
+    struct trust_bundle pin = {0};
     enum rc rc = atomic_file_read(own->cert, &cert, err);
     if (rc == RC_OK)
         rc = atomic_file_read(own->key, &key, err);
     if (rc == RC_OK)
         rc = atomic_file_read(own->servers, &servers, err);
-    const struct profile_contents contents = {own->settings, buf_slice(&cert), buf_slice(&key),
-                                              buf_slice(&servers), .replace_user = true};
+    if (rc == RC_OK)
+        rc = trust_read(own->dir, &arena, &pin, err);
+    const struct profile_contents contents = {own->settings,
+                                              buf_slice(&cert),
+                                              buf_slice(&key),
+                                              buf_slice(&servers),
+                                              slice_str(pin.pem ? pin.pem : ""),
+                                              .replace_user = true};
     return rc == RC_OK ? profile_write(to, &contents, err) : rc;
 }
 

@@ -33,7 +33,14 @@ struct node {
  * --dir, an ordinary user's directory is named after `name`. n begins as {0}. Call node_close
  * afterwards, even on failure. Returns RC_LOCKED if another command has the lock. */
 MUST_USE enum rc node_open(struct node *n, struct setup *s, const char *name);
+/* The two halves of node_open: neither loads the plan, and node_find changes nothing. */
+MUST_USE enum rc node_find(struct node *n, struct setup *s, const char *name);
+MUST_USE enum rc node_lock(struct node *n);
 void node_close(struct node *n);
+
+const char *node_leave_command(struct node *n);
+/* Return the directory in which this machine has the CA of the member's cluster, or NULL. */
+const char *node_find_ca(const struct node *n);
 
 /* Store the plan after a change to its settings. Only steps.h changes its progress. */
 MUST_USE enum rc node_save(struct node *n);

@@ -218,6 +218,8 @@ static enum rc refuse_occupied(struct placing *c)
                         "this where the CA is:");
         setup_advise(s, "  moat invite --member --replace %s", setup_word(s, p->name));
     }
+    setup_advise(s, "To take that member out of its cluster and clear this machine, run: %s",
+                 node_leave_command(n));
     setup_advise(s, "To run a second member on this machine, run:");
     setup_advise(s, "  %s", setup_command(s, "dir", setup_new_dir(s, "second-member")));
     return err_set(&s->err, RC_EXISTS, "%s already belongs to the member %s of %s cluster", n->dir,
@@ -280,7 +282,8 @@ static enum rc clear_earlier(struct placing *c, const char **replaced)
         const char *kept = setup_free_path(c->s, home);
         rc = store_rename(n, home, kept);
         if (rc == RC_OK)
-            setup_say("The data of the earlier member %s is kept in %s.", p->name, kept);
+            setup_say("The data of the earlier member %s is kept in %s, as after `moat leave`.",
+                      p->name, kept);
     }
     if (rc == RC_OK && plan_exists(p) && strcmp(p->invitation, c->j->token.id) != 0) {
         node_drop_keys(n);

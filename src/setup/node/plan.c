@@ -32,6 +32,8 @@ static const struct field plan_fields[] = {
     {"ca_dir", FIELD_TEXT, offsetof(struct plan, ca_dir)},
     {"members", FIELD_NUMBER, offsetof(struct plan, members)},
     {"adopt", FIELD_BOOL, offsetof(struct plan, adopt)},
+    {"recovery_key", FIELD_TEXT, offsetof(struct plan, recovery_key)},
+    {"ends_cluster", FIELD_BOOL, offsetof(struct plan, ends_cluster)},
     {NULL}};
 
 enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err *err)

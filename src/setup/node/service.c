@@ -5,6 +5,7 @@
 #include "setup/node/child.h"
 #include "setup/node/ports.h"
 #include "setup/node/removal.h"
+#include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
@@ -69,6 +70,7 @@ enum rc service_start(struct node *n)
 {
     enum rc rc = RC_OK;
     if (n->managed) {
+        n->s->changed |= !store_is_in_use(n);
         rc = systemd_run(n->s, "enable moat.service");
         if (rc == RC_OK)
             rc = systemd_run(n->s, "start moat.service");
@@ -103,8 +105,22 @@ void service_stop(struct node *n)
     child_stop();
 }
 
+/* `moat leave` waits for this command's lock. */
+static bool is_leaving(const struct node *n)
+{
+    struct setup scratch = {0};
+    struct plan p;
+    bool leaving = plan_load(&scratch, n->dir, &p, NULL) == RC_OK && steps_are_pending(&p, "leave");
+    arena_fini(&scratch.arena);
+    return leaving;
+}
+
 enum rc service_check(struct node *n)
 {
+    if (is_leaving(n)) {
+        child_stop();
+        return err_set(&n->s->err, RC_CANCELED, "`moat leave` is clearing this member");
+    }
     if (n->managed ? systemd_try(n->s, "is-active moat.service") : child_is_running())
         return RC_OK;
     if (n->managed)
@@ -147,8 +163,36 @@ unsigned service_renew(struct node *n)
     return shared_s < next_s ? shared_s : next_s;
 }
 
+void service_report(void *arg, const struct attendant_event *event)
+{
+    (void)arg;
+    if (event->kind != ATTENDANT_PUBLISHED)
+        setup_say("%s%s", event->kind == ATTENDANT_TROUBLE ? "Warning: " : "", event->text);
+}
+
+static void attendant_free_at(struct attendant **a)
+{
+    attendant_free(*a);
+}
+
+/* Attend or sleep for a moment. `moat pki recover` can create the CA's directory at any time. */
+static void attend(struct node *n, struct attendant *given, struct attendant **own)
+{
+    struct err ignored = {0}; /* the attendant reports its own failures */
+    const struct attendant_options opt = {
+        .dir = given || *own ? NULL : node_find_ca(n), .stop_fd = -1, .report = service_report};
+    if (opt.dir && attendant_new(&opt, own, &ignored) == RC_OK)
+        setup_say("This command also attends the CA in %s.", opt.dir);
+    struct attendant *a = given ? given : *own;
+    if (!a || attendant_run(a, (struct texts){0}, blocking_deadline(4UL * SERVICE_POLL_MS),
+                            &ignored) != RC_TIMEOUT)
+        setup_sleep_ms(SERVICE_POLL_MS);
+}
+
 enum rc service_stay(struct node *n, struct attendant *attendant)
 {
+    AUTO(attendant_free_at) struct attendant *own = NULL;
+    membership_report(n);
     if (n->managed)
         return RC_OK;
     if (process_is_static() && !*n->s->options.dir && getpid() != 1)
@@ -158,21 +202,22 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
               plan_start_command(n->s, &n->plan, n->places.dir));
     (void)!notify_send(NOTIFY_READY);
     for (uint64_t due_ns = blocking_deadline(RENEW_FIRST_S * 1000UL); child_is_running();) {
-        struct err ignored = {0}; /* the attendant reports its own failures */
         if (blocking_now_ns() >= due_ns) {
             due_ns = blocking_deadline(service_renew(n) * 1000UL);
             /* The other members may have been down when the server started. */
             if (n->renew_problems[0].rc == RC_PERMISSION && stop_if_removed(n) != RC_OK)
                 return n->s->err.rc;
         }
-        if (!attendant ||
-            attendant_run(attendant, (struct texts){0}, blocking_deadline(4UL * SERVICE_POLL_MS),
-                          &ignored) != RC_TIMEOUT)
-            setup_sleep_ms(SERVICE_POLL_MS);
+        attend(n, attendant, &own);
+        if (is_leaving(n))
+            child_stop();
     }
     if (child_exit_status() != 0)
         return service_check(n);
     setup_say("The server has stopped.");
+    if (!is_leaving(n))
+        setup_say("If the cluster has removed %s, clear this machine with: %s", n->plan.name,
+                  node_leave_command(n));
     return RC_OK;
 }
 

@@ -21,8 +21,12 @@ MUST_USE enum rc service_check(struct node *n);
  * number of seconds until that is due again. */
 unsigned service_renew(struct node *n);
 
-/* Under systemd, return at once. Otherwise keep the client directories renewed, and attend unless
- * `attendant` is NULL, until the server exits. */
+/* Print an attendant's event. */
+void service_report(void *arg, const struct attendant_event *event);
+
+/* Print the JSON result. Under systemd, return at once. Otherwise keep the client directories
+ * renewed until the server exits, and attend whenever this machine has the CA. `attendant` may be
+ * NULL. */
 MUST_USE enum rc service_stay(struct node *n, struct attendant *attendant);
 
 /* Stop a server that is a child, close the node, and return the command's exit status. */

@@ -15,8 +15,12 @@ int setup_end(struct setup *s, enum rc rc)
 {
     fflush(stdout);
     if (rc != RC_OK) {
-        (void)cli_fail(1, "%s", s->err.text[0] ? s->err.text : rc_text(rc));
+        const char *error = s->err.text[0] ? s->err.text : rc_text(rc);
+        output_failure(error, buf_slice(&s->advice));
+        (void)cli_fail(1, "%s", error);
         cli_print(&s->advice, stderr);
+    } else {
+        output_result(&s->result, s->changed);
     }
     buf_fini(&s->advice);
     arena_wipe(&s->arena);

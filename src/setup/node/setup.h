@@ -5,6 +5,7 @@
 
 #include "core/base/arena.h"
 #include "core/cli/cli.h"
+#include "setup/node/output.h"
 
 struct token;
 
@@ -24,11 +25,12 @@ struct setup {
     bool has_remote_members;   /* the member needs an address that other machines can reach */
     bool changed;              /* this command has changed the machine or the cluster */
     struct arena arena;        /* holds every string that the functions of this folder return */
+    struct output result;
     struct err err;
     struct buf advice; /* lines that are printed after err */
 };
 
-/* Print the failure unless rc is RC_OK, free s, and return the exit status. */
+/* Print the failure or the JSON result, free s, and return the exit status. */
 int setup_end(struct setup *s, enum rc rc);
 
 char *setup_text(struct setup *s, const char *fmt, ...) PRINTF(2, 3);

@@ -154,19 +154,25 @@ const char *store_find_other_file(struct node *n)
     return first;
 }
 
-bool store_await_unlocked(struct node *n)
+bool store_is_in_use(struct node *n)
 {
     struct datadir dir = {0};
     bool locked =
         datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && is_in_use(&dir);
+    datadir_fini(&dir);
+    return locked;
+}
+
+bool store_await_unlocked(struct node *n)
+{
+    bool locked = store_is_in_use(n);
     for (int i = 0; i < UNLOCK_TRIES && locked; i++) {
         if (i == UNLOCK_QUIET)
             setup_say("A server is running on %s. Waiting up to %d s for it to exit.",
                       n->places.data, UNLOCK_TRIES * UNLOCK_PAUSE_MS / 1000);
         setup_sleep_ms(UNLOCK_PAUSE_MS);
-        locked = is_in_use(&dir);
+        locked = store_is_in_use(n);
     }
-    datadir_fini(&dir);
     return !locked;
 }
 

@@ -24,6 +24,7 @@ MUST_USE enum rc store_examine_dir(const char *data, const char *wal, enum store
  */
 const char *store_find_other_file(struct node *n);
 
+bool store_is_in_use(struct node *n); /* by a server */
 /* Give the server of a killed command some time to exit. Returns false if it still runs. */
 bool store_await_unlocked(struct node *n);
 

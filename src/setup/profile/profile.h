@@ -94,6 +94,9 @@ MUST_USE enum rc profile_check(const char *dir, const struct profile_contents *c
  * repeated. */
 MUST_USE enum rc profile_write(const char *dir, const struct profile_contents *c, struct err *err);
 
+/* Delete the client's files, and the directory if it is then empty. This can be repeated. */
+MUST_USE enum rc profile_delete(const char *dir, struct err *err);
+
 /* Replace the endpoints in client.yaml, and keep the other settings. Nothing is written if they are
  * the same. Returns RC_FOREIGN if the directory now belongs to another cluster than p does. p is
  * not updated. */

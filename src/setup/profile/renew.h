@@ -54,10 +54,15 @@ MUST_USE enum rc renew_explain(const struct profile *p, const char *failure, str
 /* Add dir to this account's list of client directories, after `moat join --dir`. */
 MUST_USE enum rc renew_remember(const char *dir, struct err *err);
 
+/* Return whether this account has a client directory to renew. */
+bool renew_has_dirs(void);
+
 /* The outcome of renew_all. */
 struct renew_summary {
     unsigned failed; /* directories that could not be renewed, or are overdue */
     unsigned next_s; /* how long a loop should wait before its next call */
+    bool changed;
+    struct err problem; /* the first failure */
 };
 
 /* Renew dir or, if dir is NULL, the default client directory and all remembered ones that still

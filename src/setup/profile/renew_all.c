@@ -95,10 +95,23 @@ enum rc renew_remember(const char *dir, struct err *err)
     return rc;
 }
 
+bool renew_has_dirs(void)
+{
+    AUTO(mem_free_at) char *usual = places_client_dir();
+    AUTO(mem_free_at) char *state = places_state_dir();
+    AUTO(pki_list_fini) struct pki_list dirs = {0};
+    bool found =
+        (usual && is_client_dir(usual)) || (state && read_list(state, &dirs, NULL) != RC_OK);
+    for (size_t i = 0; i < dirs.n && !found; i++)
+        found = is_client_dir(dirs.v[i].text);
+    return found;
+}
+
 /* ---- Renewing ---- */
 
 struct round {
     bool quiet;
+    bool changed;
     struct pki_list problems;  /* the failures and overdue renewals of this round */
     bool hurry;                /* a renewal is due, or a directory has failed */
     const struct slice *moved; /* the endpoints that replace the stored ones; may be NULL */
@@ -122,6 +135,7 @@ static void renew_one(struct round *r, const char *dir)
         return;
     }
     r->hurry |= result.due;
+    r->changed |= result.state == RENEW_RENEWED || result.endpoints_changed;
     if (result.state == RENEW_OVERDUE)
         note_problem(r, RC_AGAIN, result.text);
     else if (result.state == RENEW_RENEWED || !r->quiet)
@@ -161,7 +175,9 @@ static struct renew_summary run_and_report(struct round r, const char *dir)
     for (size_t i = 0; i < r.problems.n; i++)
         fprintf(stderr, "moat: %s\n", r.problems.v[i].text);
     struct renew_summary summary = {(unsigned)r.problems.n,
-                                    r.hurry ? RENEW_RETRY_S : RENEW_INTERVAL_S};
+                                    r.hurry ? RENEW_RETRY_S : RENEW_INTERVAL_S, r.changed};
+    if (r.problems.n > 0)
+        err_set(&summary.problem, RC_IO, "%s", r.problems.v[0].text);
     pki_list_fini(&r.problems);
     return summary;
 }

@@ -325,6 +325,20 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
 
 /* Updates */
 
+enum rc profile_delete(const char *dir, struct err *err)
+{
+    static const char *const files[] = {PROFILE_CERT_FILE, PROFILE_SERVERS_FILE, TRUST_FILE,
+                                        PROFILE_KEY_FILE, PROFILE_SETTINGS_FILE};
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, files[i]);
+        enum rc rc = unlink(path) == 0 ? RC_OK : rc_of_errno(errno);
+        if (rc != RC_OK && rc != RC_NOT_FOUND)
+            return err_set(err, rc, "cannot delete %s: %s", path, rc_text(rc));
+    }
+    (void)rmdir(dir);
+    return RC_OK;
+}
+
 enum rc profile_set_endpoints(const struct profile *p, const struct slice *v, size_t n,
                               struct err *err)
 {

@@ -1,0 +1,376 @@
+#include "setup/node/leave.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "pki/trust/recovery_key.h"
+#include "setup/invite/authority.h"
+#include "setup/node/removal.h"
+#include "setup/node/service.h"
+#include "setup/node/siblings.h"
+#include "setup/node/steps.h"
+#include "setup/node/store.h"
+#include "setup/node/systemd.h"
+#include "setup/profile/renew.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ASK_MS       5000u
+#define REMOVE_POLLS 32 /* a member refuses removals for a while after a peer has connected */
+#define UNLOCK_POLLS 60 /* a foreground command may first have to finish a request */
+
+struct leaving {
+    struct setup *s;
+    struct node n;
+    bool yes, force;
+    struct membership m;
+    const struct pb_member *successor; /* another voter that has a leader */
+    bool leads;
+};
+
+static enum rc require_force(struct leaving *c, const char *problem, const char *remedy)
+{
+    if (c->force)
+        return RC_OK;
+    setup_advise(c->s, "%s", remedy);
+    setup_advise(c->s, "To leave anyway, run:");
+    setup_advise(c->s, "  %s", setup_command(c->s, "force", NULL));
+    return err_set(&c->s->err, RC_INVALID, "%s cannot leave: %s", c->n.plan.name, problem);
+}
+
+/* ---- The cluster ---- */
+
+static bool ask_status(struct leaving *c, const struct pb_member *m, struct pb_status_response *out)
+{
+    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, out};
+    return m->client_urls_n > 0 && membership_call(&c->n, m->client_urls, ask, NULL) == RC_OK;
+}
+
+/* The server has the same rule, but an operator can turn that off. */
+static enum rc check_quorum(struct leaving *c)
+{
+    size_t voters = 0;
+    size_t up = 0;
+    const char *down = "";
+    for (size_t i = 0; i < c->m.list.members_n; i++) {
+        const struct pb_member *m = &c->m.list.members[i];
+        struct pb_status_response status;
+        if (m == c->m.self || m->is_learner)
+            continue;
+        voters++;
+        if (!ask_status(c, m, &status) || status.leader == 0) {
+            down = setup_text(c->s, "%s %s", down, arena_string(&c->s->arena, m->name));
+            continue;
+        }
+        up++;
+        c->successor = m;
+        c->leads = status.leader == c->m.self->id;
+    }
+    c->n.plan.ends_cluster = voters == 0;
+    if (voters == 0)
+        return require_force(c, "it is the last voter, so the cluster would end",
+                             "To keep the cluster, first add a member: moat invite --member");
+    if (up > voters / 2)
+        return RC_OK;
+    setup_advise(c->s, "First start these members, or remove them with `moat ctl member remove`:%s",
+                 down);
+    return err_set(&c->s->err, RC_INVALID,
+                   "%s cannot leave: the cluster would lose its quorum, with only %zu of the other "
+                   "%zu voters available",
+                   c->n.plan.name, up, voters);
+}
+
+static enum rc check_cluster(struct leaving *c)
+{
+    struct node *n = &c->n;
+    AUTO(profile_fini) struct profile p = {0};
+    n->plan.ends_cluster = !*n->plan.invitation && !plan_was_configured(&n->plan);
+    if (!plan_is_startable(&n->plan))
+        return RC_OK;
+    c->m = membership_ask(n, ASK_MS);
+    if (c->m.self)
+        return check_quorum(c);
+    bool never_ran = *n->plan.invitation && plan_awaits_cluster(&n->plan) && !store_exists(n);
+    if (never_ran || removal_is_shown(n, &c->m))
+        return RC_OK;
+    if (c->m.why.rc == RC_OK)
+        return require_force(
+            c, "the cluster's member of that name has another ID and peer URL",
+            "If that is this member, first remove it with `moat ctl member remove`.");
+    n->plan.ends_cluster = n->plan.members == 1 && profile_read(&p, n->client_dir, NULL) == RC_OK &&
+                           p.settings.endpoints_n == 1;
+    return require_force(
+        c, setup_text(c->s, "the cluster is unreachable or has no quorum: %s", c->m.why.text),
+        "Start the members, and repeat this command. The cluster may need this member for its "
+        "quorum.");
+}
+
+/* The members of an ordinary user share one CA directory, which belongs to the first or last one.
+ */
+static const char *own_ca(struct leaving *c)
+{
+    const struct plan *p = &c->n.plan;
+    struct siblings all;
+    if (!*p->cluster) /* init was interrupted before it stored the cluster's identity */
+        return authority_exists(p->ca_dir) ? p->ca_dir : NULL;
+    siblings_open(&all, c->s);
+    siblings_close(&all);
+    for (size_t i = 0; i < all.n && !*p->ca_dir; i++)
+        if (strcmp(all.v[i].plan.cluster, p->cluster) == 0 && strcmp(all.v[i].dir, c->n.dir) != 0)
+            return NULL;
+    return node_find_ca(&c->n);
+}
+
+static enum rc request_removal(struct leaving *c)
+{
+    struct node *n = &c->n;
+    const struct pb_move_leader_request move = {.target_id = c->successor->id};
+    const struct pb_member_remove_request removal = {.id = c->m.self->id};
+    struct err why = {.rc = RC_AGAIN};
+    if (c->leads) /* after a failure, the others elect a leader */
+        (void)!membership_call(n, c->m.self->client_urls,
+                               (struct membership_call){METHOD_MOVE_LEADER, &move}, NULL);
+    for (int i = 0; i < REMOVE_POLLS && why.rc == RC_AGAIN; i++) {
+        why = (struct err){0};
+        if (membership_call(n, c->successor->client_urls,
+                            (struct membership_call){METHOD_MEMBER_REMOVE, &removal},
+                            &why) == RC_OK)
+            return RC_OK;
+        setup_sleep_ms(SERVICE_POLL_MS);
+    }
+    c->m = membership_ask(n, ASK_MS); /* perhaps only the answer was lost */
+    if (removal_is_shown(n, &c->m))
+        return RC_OK;
+    return err_set(&c->s->err, RC_IO, "cannot remove the member %s: %s", n->plan.name, why.text);
+}
+
+/* This step runs without the directory's lock, which a foreground command holds. */
+static enum rc remove_member(void *arg)
+{
+    struct leaving *c = arg;
+    struct plan *p = &c->n.plan;
+    const char *ca = own_ca(c);
+    enum rc rc = check_cluster(c);
+    if (rc == RC_OK && ca && !p->ends_cluster)
+        rc = require_force(c, setup_text(c->s, "this machine has the cluster's CA in %s", ca),
+                           "First move the CA. On another member, run: moat pki recover "
+                           "--recovery-key FILE --force");
+    if (rc == RC_OK && !c->yes)
+        rc = setup_confirm(
+            c->s,
+            setup_text(c->s, "Take %s out of its cluster, delete its keys and set its data aside?",
+                       p->name));
+    if (rc != RC_OK)
+        return rc;
+    if (c->m.self)
+        p->member_id = c->m.self->id;
+    else if (!c->m.removed && !p->ends_cluster)
+        setup_say(
+            "If the cluster still lists %s, run this on another member: moat ctl member remove %s",
+            p->name, setup_word(c->s, p->name));
+    return c->successor ? request_removal(c) : RC_OK;
+}
+
+/* ---- The machine ---- */
+
+static enum rc set_aside(struct leaving *c, const char *path)
+{
+    struct stat st;
+    if (lstat(path, &st) != 0 && errno == ENOENT)
+        return RC_OK;
+    const char *kept = setup_free_path(c->s, path);
+    enum rc rc = store_rename(&c->n, path, kept);
+    if (rc == RC_OK)
+        setup_say("%s is kept as %s.", path, kept);
+    return rc;
+}
+
+/* A foreground command ends when it finds this operation in the plan. */
+static enum rc stop_server(void *arg)
+{
+    struct node *n = &((struct leaving *)arg)->n;
+    service_stop(n);
+    for (int i = 0; i < UNLOCK_POLLS && store_path_is_locked(n->dir); i++)
+        setup_sleep_ms(SERVICE_POLL_MS);
+    if (!store_path_is_locked(n->dir) && store_await_unlocked(n))
+        return node_lock(n);
+    setup_advise(n->s, "Stop that process, and repeat this command.");
+    return err_set(&n->s->err, RC_LOCKED, "a server, `moat init` or `moat join` still uses %s",
+                   n->dir);
+}
+
+static enum rc release_ca(void *arg)
+{
+    struct leaving *c = arg;
+    const struct attendant_options opt = {.dir = own_ca(c), .stop_fd = -1};
+    struct attendant *attendant = NULL;
+    if (!opt.dir)
+        return RC_OK;
+    if (c->n.managed)
+        (void)systemd_try(c->s, "disable --now moat-ca.service");
+    if (c->n.plan.ends_cluster) {
+        if (set_aside(c, opt.dir) != RC_OK) /* it may be a mount point */
+            setup_say("Warning: %s", c->s->err.text);
+        setup_forget(c->s);
+        return RC_OK;
+    }
+    /* No other attendant is left to revoke this machine. */
+    if (c->m.why.rc == RC_OK && attendant_new(&opt, &attendant, &(struct err){0}) == RC_OK)
+        (void)!attendant_step(attendant, &(struct err){0});
+    attendant_free(attendant);
+    setup_say("The CA stays in %s, unattended. Unless it has moved, run this on a member: moat pki "
+              "recover --recovery-key FILE",
+              opt.dir);
+    return RC_OK;
+}
+
+/* An interrupted deletion can leave a directory without a key and a certificate. */
+static bool is_copy(struct leaving *c, const char *dir)
+{
+    AUTO(secret_buf_fini) struct buf own = {0};
+    AUTO(secret_buf_fini) struct buf other = {0};
+    if (atomic_file_read(setup_text(c->s, "%s/" PROFILE_KEY_FILE, dir), &other, NULL) ==
+        RC_NOT_FOUND)
+        return access(setup_text(c->s, "%s/" PROFILE_CERT_FILE, dir), F_OK) != 0;
+    return atomic_file_read(setup_text(c->s, "%s/" PROFILE_KEY_FILE, c->n.client_dir), &own,
+                            NULL) == RC_OK &&
+           slice_eq(buf_slice(&own), buf_slice(&other));
+}
+
+static enum rc delete_client_dir(struct leaving *c, const char *dir)
+{
+    enum rc rc = profile_delete(dir, &c->s->err);
+    if (rc == RC_OK && !renew_has_dirs() && systemd_is_booted())
+        (void)systemd_try(c->s, geteuid() == 0 ? "disable --now moat-renew@root.timer"
+                                               : "--user disable --now moat-renew.timer");
+    return rc;
+}
+
+static enum rc delete_keys(void *arg)
+{
+    struct leaving *c = arg;
+    AUTO(mem_free_at) char *shared = places_client_dir();
+    if (shared && is_copy(c, shared) && profile_delete(shared, &c->s->err) != RC_OK)
+        return c->s->err.rc;
+    node_drop_keys(&c->n);
+    return delete_client_dir(c, c->n.client_dir);
+}
+
+/* The plan is the last file, because a repeated command needs it. */
+static enum rc rename_files(void *arg)
+{
+    static const char *const data[] = {"moat", "member", "fixtures", "prepared-by-setup"};
+    static const char *const files[] = {"moat.yaml", "pki", "client", RECOVERY_KEY_FILE,
+                                        PLACES_PLAN_FILE};
+    struct leaving *c = arg;
+    struct node *n = &c->n;
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < ARRAY_LEN(data) && rc == RC_OK; i++)
+        rc = set_aside(c, setup_text(c->s, "%s/%s", n->places.data, data[i]));
+    for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++)
+        rc = set_aside(c, setup_text(c->s, "%s/%s", n->dir, files[i]));
+    if (rc != RC_OK)
+        return rc;
+    setup_say("%s has left the cluster, and its keys are deleted.", n->plan.name);
+    c->s->result.name = n->plan.name;
+    c->s->result.member_id = n->plan.member_id;
+    c->s->changed = true;
+    n->plan = (struct plan){0};
+    return RC_OK;
+}
+
+static const struct node_step steps[] = {
+    {"remove", remove_member},    {"stop", stop_server, .always = true}, {"release-ca", release_ca},
+    {"delete-keys", delete_keys}, {"rename-files", rename_files},        {NULL},
+};
+
+/* ---- Finding the member or client ---- */
+
+static enum rc leave_as_client(struct leaving *c)
+{
+    struct setup *s = c->s;
+    const char *given = s->options.dir;
+    AUTO(mem_free_at) char *dir = *given ? places_absolute(given) : places_client_dir();
+    AUTO(profile_fini) struct profile p = {0};
+    if (s->options.name || !dir || profile_read(&p, dir, NULL) == RC_NOT_FOUND) {
+        if (!*given && geteuid() != 0 && places_has_plan(PLACES_SYSTEM_DATA))
+            return err_set(&s->err, RC_PERMISSION,
+                           "the member here belongs to root; run: sudo moat leave");
+        setup_say("Nothing to do: found no member or client of `moat init` or `moat join`. If it "
+                  "was set up with --dir, give the same --dir.");
+        return RC_OK;
+    }
+    const char *user = setup_text(s, "%s", p.settings.user ? p.settings.user : "");
+    if (!*given && *user &&
+        (*p.settings.ca_dir ||
+         slice_has_suffix(slice_str(user), SLICE_LIT(AUTHORITY_ADMIN_SUFFIX)))) {
+        setup_advise(s, "Give that member's directory with --dir. To delete only this key, run:");
+        setup_advise(s, "  %s", setup_command(s, "dir", dir));
+        return err_set(&s->err, RC_INVALID,
+                       "%s seems to belong to a member that was set up with --dir", dir);
+    }
+    enum rc rc =
+        c->yes ? RC_OK : setup_confirm(s, setup_text(s, "Delete the client's key in %s?", dir));
+    if (rc == RC_OK)
+        rc = delete_client_dir(c, dir);
+    if (rc != RC_OK)
+        return rc;
+    s->result.name = user;
+    s->changed = true;
+    setup_say("The client's key in %s is deleted. If it has been copied, an administrator must "
+              "also run: moat pki revoke --machine ID",
+              dir);
+    return RC_OK;
+}
+
+static enum rc find_member(struct leaving *c)
+{
+    struct setup *s = c->s;
+    const char *name = s->options.name;
+    const char *dir_name = "";
+    struct siblings all;
+    size_t matches = 0;
+    siblings_open(&all, s);
+    siblings_close(&all);
+    for (size_t i = 0; i < all.n; i++) {
+        if (name && strcmp(all.v[i].plan.name, name) != 0)
+            continue;
+        matches++;
+        dir_name = all.v[i].dir_name;
+        setup_advise(s, "  %s", setup_command(s, "dir", all.v[i].dir));
+    }
+    if (matches > 1)
+        return err_set(&s->err, RC_INVALID, "this account has several members; choose one:");
+    setup_forget(s);
+    enum rc rc = node_find(&c->n, s, dir_name);
+    if (rc == RC_OK)
+        rc = plan_load(s, c->n.dir, &c->n.plan, &s->err);
+    if (rc != RC_OK || !plan_exists(&c->n.plan))
+        return rc;
+    if (name && strcmp(name, c->n.plan.name) != 0)
+        return err_set(&s->err, RC_INVALID,
+                       "the member in %s is %s, not %s; run the command on that member's machine",
+                       c->n.dir, c->n.plan.name, name);
+    if (*s->options.dir && strcmp(c->n.places.config, PLACES_SYSTEM_CONFIG) == 0 &&
+        access(c->n.places.data, F_OK) != 0)
+        return err_set(&s->err, RC_INVALID, "%s belongs to the system's member; omit --dir",
+                       c->n.dir);
+    if (!setup_can_write(s, c->n.dir))
+        return err_set(&s->err, RC_PERMISSION, "cannot write to %s; run the command as its owner",
+                       c->n.dir);
+    return RC_OK;
+}
+
+int leave_cluster(struct setup *s, bool yes, bool force)
+{
+    struct leaving c = {.s = s, .yes = yes, .force = force};
+    s->result.state = "left";
+    enum rc rc = find_member(&c);
+    if (rc == RC_OK && plan_exists(&c.n.plan))
+        rc = steps_run(&c.n, &(struct operation){"leave", steps}, &c);
+    else if (rc == RC_OK)
+        rc = leave_as_client(&c);
+    return service_end(&c.n, s, rc);
+}

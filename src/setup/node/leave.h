@@ -1,0 +1,13 @@
+/* leave - takes a member or a client out of its cluster, and clears its machine.
+ *
+ * Only the machine's own keys are deleted. Data, configuration, a CA and a recovery key are kept.
+ */
+#ifndef MOAT_SETUP_NODE_LEAVE_H
+#define MOAT_SETUP_NODE_LEAVE_H
+
+#include "setup/node/setup.h"
+
+/* Run or resume `moat leave`. Frees s, and returns the exit status. */
+int leave_cluster(struct setup *s, bool yes, bool force);
+
+#endif

@@ -1,0 +1,91 @@
+#include "setup/node/membership.h"
+
+#include "setup/connect/connection.h"
+#include "setup/profile/renew.h"
+
+enum rc membership_call(struct node *n, const struct slice *url, struct membership_call call,
+                        struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    AUTO(connect_close) struct connection c = {0};
+    const struct slice own = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
+    struct slice urls[PROFILE_ENDPOINTS_MAX] = {url ? *url : own};
+    size_t others = 0;
+    enum rc rc = profile_read(&p, n->client_dir, err);
+    if (rc != RC_OK)
+        return rc;
+    for (size_t i = 0; !url && i < p.settings.endpoints_n && others < ARRAY_LEN(urls); i++)
+        if (!slice_eq(p.settings.endpoints[i], own))
+            urls[others++] = p.settings.endpoints[i];
+    struct connect_settings to = {.endpoints = urls,
+                                  .endpoints_n = others > 0 ? others : 1,
+                                  .tls = {.cacert = p.servers, .cert = p.cert, .key = p.key},
+                                  .secure = true,
+                                  .timeout_ms = call.timeout_ms};
+    if (*p.settings.ssh_url && !slice_eq(urls[0], own))
+        to.ssh = (struct bastion_options){
+            .url = {.url = p.settings.ssh_url, .id = p.settings.ssh_id}, .unattended = true};
+    c.calls.retry = CALLS_RETRY_UNAVAILABLE;
+    rc = connect_open(&c, &to, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = calls_run_in(&c.calls, call.method, call.request, &n->s->arena, call.response);
+    if (rc == RC_OK)
+        return RC_OK;
+    const struct err why =
+        rc == RC_TIMEOUT && c.calls.lost.rc ? c.calls.lost : calls_failure(&c.calls);
+    return err_set(err, calls_failed_with(&c.calls, ETCD_UNHEALTHY) ? RC_AGAIN : rc, "%s",
+                   why.text);
+}
+
+/* A restore by hand changes the ID, and `member update` changes the URL. A name may have passed to
+ * a replacement on another machine, so it never selects a member. */
+static void find_self(struct node *n, struct membership *m)
+{
+    const struct plan *p = &n->plan;
+    const struct slice url = slice_str(plan_url(n->s, p, p->peer_port));
+    bool named = false;
+    for (size_t i = 0; i < m->list.members_n; i++) {
+        const struct pb_member *one = &m->list.members[i];
+        if (one->id == p->member_id ||
+            (!m->self && endpoints_contain(one->peer_urls, one->peer_urls_n, url)))
+            m->self = one;
+        named = named || slice_is(one->name, p->name);
+    }
+    m->removed = !m->self && !named;
+}
+
+struct membership membership_ask(struct node *n, uint64_t timeout_ms)
+{
+    struct membership m = {0};
+    struct renew_result renewed;
+    struct err why = {0};
+    const struct pb_member_list_request request = {.linearizable = true};
+    const struct membership_call list = {METHOD_MEMBER_LIST, &request, &m.list, timeout_ms};
+    enum rc rc = renew_dir(n->client_dir, timeout_ms, &renewed, &why);
+    m.revoked = rc == RC_PERMISSION && strstr(why.text, "has been revoked");
+    if (m.revoked || rc == RC_TIMEOUT)
+        m.why = why;
+    else if (membership_call(n, NULL, list, &m.why) == RC_OK)
+        find_self(n, &m);
+    else
+        m.revoked = strstr(m.why.text, MEMBERSHIP_REVOKED);
+    return m;
+}
+
+void membership_report(struct node *n)
+{
+    struct output *o = &n->s->result;
+    const struct slice own = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
+    struct pb_status_response status;
+    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, &status};
+    if (!output_is_due())
+        return;
+    bool known = membership_call(n, &own, ask, NULL) == RC_OK && status.header;
+    o->name = n->plan.name;
+    o->member_id = known ? status.header->member_id : n->plan.member_id;
+    o->client_dir = n->client_dir;
+    if (!o->state)
+        o->state = !known ? "unknown" : status.is_learner ? "learner" : "voter";
+    output_result(o, n->s->changed);
+}

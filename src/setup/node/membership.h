@@ -1,0 +1,36 @@
+/* membership - asks the cluster about the member on this machine, as that member's own user. */
+#ifndef MOAT_SETUP_NODE_MEMBERSHIP_H
+#define MOAT_SETUP_NODE_MEMBERSHIP_H
+
+#include "setup/node/node.h"
+#include "wire/etcd.h"
+#include "wire/method.h"
+
+#define MEMBERSHIP_REVOKED "remote error: tls: revoked certificate"
+
+struct membership_call {
+    enum wire_method_id method;
+    const void *request;
+    void *response;      /* in the setup's arena; may be NULL */
+    uint64_t timeout_ms; /* 0 selects the default */
+};
+
+/* Make one request at a client URL or, if url is NULL, at another voter if there is one. */
+MUST_USE enum rc membership_call(struct node *n, const struct slice *url,
+                                 struct membership_call call, struct err *err);
+
+struct membership {
+    struct pb_member_list_response list;
+    const struct pb_member *self; /* the member with the plan's ID or peer URL, or NULL */
+    bool removed;                 /* the list lacks the member */
+    bool revoked;                 /* the cluster rejects the user's certificate */
+    struct err why;               /* set if there is no list */
+};
+
+/* Renew the member's client directory, and read the member list with a quorum. */
+struct membership membership_ask(struct node *n, uint64_t timeout_ms);
+
+/* With -w json, print the running member's result now. */
+void membership_report(struct node *n);
+
+#endif

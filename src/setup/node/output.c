@@ -1,0 +1,66 @@
+#include "setup/node/output.h"
+
+#include "core/base/fd.h"
+#include "core/base/text.h"
+#include "core/text/json_write.h"
+#include "setup/profile/profile.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+static int json_fd = -1; /* the original standard output, which belongs to the whole process */
+
+void output_use_json(void)
+{
+    json_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+}
+
+bool output_is_due(void)
+{
+    return json_fd >= 0;
+}
+
+/* Closing ends the input of a reader such as jq, while a server stays in the foreground. */
+static void finish(struct json_writer *w)
+{
+    json_finish_line(w);
+    if (!output_is_due())
+        return;
+    (void)!fd_write_all(json_fd, buf_slice(w->out));
+    close(json_fd);
+    json_fd = -1;
+}
+
+void output_result(const struct output *o, bool changed)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(profile_fini) struct profile p = {0};
+    struct json_writer w = json_begin(&text, JSON_PROTO);
+    if (!o->client_dir || profile_read(&p, o->client_dir, NULL) != RC_OK)
+        p.settings = (struct profile_settings){.user = ""};
+    JSON_PUT(&w, "changed", BOOL(changed), "name", STR(o->name ? o->name : p.settings.user));
+    if (o->member_id)
+        JSON_PUT(&w, "member_id", HEX64(o->member_id));
+    else
+        JSON_PUT(&w, "member_id", STR(""));
+    JSON_PUT(&w, "state", STR(o->state ? o->state : ""));
+    json_put_strings(&w, "endpoints", p.settings.endpoints, p.settings.endpoints_n);
+    if (o->is_init) {
+        JSON_PUT(&w, "recovery_key_file", STR(o->recovery_key_file ? o->recovery_key_file : ""));
+        json_begin_array(&w, "tokens");
+        for (size_t i = 0; i < o->tokens.n; i++)
+            json_quote(json_next(&w, NULL), JSON_PROTO, slice_str(o->tokens.v[i]));
+    }
+    finish(&w);
+}
+
+void output_failure(const char *error, struct slice fix)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct json_writer w = json_begin(&text, JSON_PROTO);
+    if (fix.n == 0)
+        fix = SLICE_LIT("Correct the cause that the error names, and repeat the command.");
+    JSON_PUT(&w, "error", STR(error), "fix", BYTES(text_trim(fix)));
+    finish(&w);
+}

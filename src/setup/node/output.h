@@ -1,0 +1,25 @@
+/* output - the result of `moat init`, `moat join` and `moat leave` with -w json.
+ *
+ * Standard output gets exactly one object: the first result or failure. Everything else that the
+ * process prints goes to standard error. Without output_use_json, these functions print nothing. */
+#ifndef MOAT_SETUP_NODE_OUTPUT_H
+#define MOAT_SETUP_NODE_OUTPUT_H
+
+#include "core/text/fields.h"
+
+struct output { /* a NULL string is printed as "" */
+    const char *name;
+    uint64_t member_id;
+    const char *state;
+    const char *client_dir; /* supplies the endpoints, and the name if that is NULL */
+    bool is_init;           /* print the following fields */
+    struct texts tokens;
+    const char *recovery_key_file;
+};
+
+void output_use_json(void);
+bool output_is_due(void); /* the object has yet to be printed */
+void output_result(const struct output *o, bool changed);
+void output_failure(const char *error, struct slice fix);
+
+#endif
