@@ -47,6 +47,7 @@ const struct flag setup_init_flags[] = {
     {"passphrase", FLAG_BOOL, NULL, "prompt for a passphrase and encrypt the CA's keys with it"},
     {"passphrase-file", FLAG_STRING, NULL,
      "read that passphrase from this file (- for standard input)"},
+    {"recovery-key", FLAG_STRING, NULL, "use or create this key file (default: beside moat.yaml)"},
     {"san", FLAG_STRINGS, NULL, "additional name or IP address of all members, for clients"},
     {"valid", FLAG_DURATION, "1h", "how long the tokens are valid"},
     FORMAT_FLAG,

@@ -42,6 +42,7 @@ int moat_init(struct cli *cli)
     const struct init_options opt = {.ca_dir = flag_string(f, "ca-dir"),
                                      .names = {(const char *const *)san->list, san->list_n},
                                      .members = (int64_t)members,
+                                     .recovery_key = flag_given(f, "recovery-key"),
                                      .valid_s = valid_s,
                                      .has_members = flag_changed(f, "members"),
                                      .has_passphrase = flag_bool(f, "passphrase") ||

@@ -97,6 +97,14 @@ char *authority_find(void)
     return NULL;
 }
 
+bool authority_is_of(const char *dir, const char *cluster)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct cluster_file f;
+    return cluster_file_read(dir, &arena, &f, &(struct err){0}) == RC_OK &&
+           strcmp(f.id, cluster) == 0;
+}
+
 enum rc authority_check(const char *dir, struct err *err)
 {
     CA_OWNER_SCOPE(dir);

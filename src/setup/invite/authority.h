@@ -49,6 +49,7 @@ void authority_first_fini(struct authority_first *first);
 char *authority_find(void);
 /* Return whether dir is the CA directory of a cluster. */
 bool authority_exists(const char *dir);
+bool authority_is_of(const char *dir, const char *cluster); /* of the cluster with this identity */
 /* Like authority_exists, but err says why the directory cannot be used. */
 MUST_USE enum rc authority_check(const char *dir, struct err *err);
 /* Return whether the keys in the CA directory are encrypted with a passphrase. */

@@ -11,6 +11,7 @@
 #include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/image.h"
+#include "setup/node/init_key.h"
 #include "setup/node/init_steps.h"
 #include "setup/node/membership.h"
 #include "setup/node/preflight.h"
@@ -156,6 +157,8 @@ static enum rc plan_new_cluster(struct init *c)
     if (rc == RC_OK)
         rc = check_ca_is_new(c);
     if (rc == RC_OK)
+        rc = init_key_check(n, c->opt->recovery_key);
+    if (rc == RC_OK)
         rc = node_check_client_dir(n, "no cluster yet");
     if (rc == RC_OK)
         rc = read_passphrase(c);
@@ -219,6 +222,8 @@ enum rc init_settle_plan(void *arg)
     if (unused)
         return plan_new_cluster(c);
     enum rc rc = *p->invitation ? refuse_joined(c) : check_same_flags(c);
+    if (rc == RC_OK)
+        rc = init_key_check(&c->n, c->opt->recovery_key);
     return rc == RC_OK ? read_passphrase(c) : rc;
 }
 
@@ -238,7 +243,10 @@ enum rc init_create_certificates(void *arg)
     struct setup *s = &c->s;
     struct node *n = &c->n;
     AUTO(authority_first_fini) struct authority_first first = {0};
-    enum rc rc = node_make_keys(n);
+    AUTO(recovery_key_fini) struct recovery_key key = {0};
+    enum rc rc = init_key_open(n, c->opt->recovery_key, &key);
+    if (rc == RC_OK)
+        rc = node_make_keys(n);
     if (rc == RC_OK)
         rc = authority_create(
             &(struct authority_options){.dir = n->plan.ca_dir,
@@ -247,6 +255,7 @@ enum rc init_create_certificates(void *arg)
                                         .names = c->opt->names,
                                         .peer_url = plan_url(s, &n->plan, n->plan.peer_port),
                                         .client_url = plan_url(s, &n->plan, n->plan.client_port),
+                                        .recovery = key.path ? &key : NULL,
                                         .issuer_key = n->issuer_key,
                                         .client_key = n->client_key},
             &first, &s->err);
@@ -296,13 +305,17 @@ enum rc init_start_member(void *arg)
         return rc;
     setup_say("%s is serving %s. Authentication is on, and you are root.", p->name,
               plan_url(s, p, p->client_port));
+    s->result.recovery_key_file = p->recovery_key;
     node_share_client_dir(n, c->created ? "" : NULL);
     if (plan_is_done(p))
         return RC_OK;
     if (p->adopt)
         setup_say("The existing v3 data is kept. Its clients now need certificates: moat invite "
                   "--user NAME");
-    setup_say("The CA is in %s. Keep a copy elsewhere.", p->ca_dir);
+    setup_say("The CA is in %s.", p->ca_dir);
+    if (p->recovery_key && access(p->recovery_key, F_OK) == 0)
+        setup_say("Its recovery key is in %s. Move that file to a safe place outside the cluster.",
+                  p->recovery_key);
     bool unattended = n->managed && has_system_ca(c) && !passphrase_of(c) &&
                       systemd_try(s, "enable --now moat-ca.service");
     if (n->managed && !unattended)
@@ -414,7 +427,7 @@ enum rc init_form_cluster(void *arg)
     struct setup *s = &c->s;
     AUTO(invitations_fini) struct invitations list = {0};
     const char *stored = setup_text(s, "%s/invitations", c->n.plan.ca_dir);
-    size_t before = os_disk_count_entries(AT_FDCWD, stored);
+    int before = os_disk_count_entries(AT_FDCWD, stored);
     enum rc rc = open_attendant(c, &s->err);
     if (rc == RC_OK)
         rc = invite_founders(c, &list);

@@ -8,8 +8,9 @@
 #define INIT_MEMBERS_MAX 9
 
 struct init_options {
-    const char *ca_dir; /* "" unless given */
-    struct texts names; /* --san */
+    const char *ca_dir;       /* "" unless given */
+    struct texts names;       /* --san */
+    const char *recovery_key; /* NULL unless given */
     int64_t members;
     int64_t valid_s; /* lifetime of the tokens */
     bool has_members, has_passphrase, adopt, no_wait;

@@ -35,6 +35,8 @@ static enum rc write_file(struct setup *s, const char *path, struct slice bytes,
     }
     if (!bytes.p)
         return atomic_file_make_dir(path, &s->err);
+    AUTO(buf_fini) struct buf old = {0};
+    s->changed |= atomic_file_read(path, &old, NULL) != RC_OK || !slice_eq(buf_slice(&old), bytes);
     (void)unlink(part);
     AUTO(fd_close_at) int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0 && fd_write_all(fd, bytes) == RC_OK && fchmod(fd, mode) == 0 && fsync(fd) == 0 &&

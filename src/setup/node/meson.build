@@ -8,6 +8,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'host.c',
   'image.c',
   'init.c',
+  'init_key.c',
   'install.c',
   'join_again.c',
   'join_member.c',

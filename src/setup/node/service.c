@@ -1,7 +1,9 @@
 #include "setup/node/service.h"
 
+#include "core/base/mem.h"
 #include "core/os/notify.h"
 #include "core/os/process.h"
+#include "pki/trust/bundle.h"
 #include "setup/node/child.h"
 #include "setup/node/ports.h"
 #include "setup/node/removal.h"
@@ -170,28 +172,50 @@ void service_report(void *arg, const struct attendant_event *event)
         setup_say("%s%s", event->kind == ATTENDANT_TROUBLE ? "Warning: " : "", event->text);
 }
 
-static void attendant_free_at(struct attendant **a)
+struct attending {
+    struct attendant *given, *own;
+    int64_t superseded; /* the pin_time of a directory that another copy has superseded */
+};
+
+static void attending_fini(struct attending *a)
 {
-    attendant_free(*a);
+    attendant_free(a->own);
 }
 
-/* Attend or sleep for a moment. `moat pki recover` can create the CA's directory at any time. */
-static void attend(struct node *n, struct attendant *given, struct attendant **own)
+static int64_t pin_time(const char *dir)
+{
+    AUTO(mem_free_at) char *path = dir ? mem_printf("%s/" TRUST_FILE, dir) : NULL;
+    struct stat st;
+    return path && stat(path, &st) == 0 ? st.st_mtime : -1;
+}
+
+/* Attend or sleep for a moment. `moat pki recover` can create or replace the CA at any time. */
+static void attend(struct node *n, struct attending *a)
 {
     struct err ignored = {0}; /* the attendant reports its own failures */
     const struct attendant_options opt = {
-        .dir = given || *own ? NULL : node_find_ca(n), .stop_fd = -1, .report = service_report};
-    if (opt.dir && attendant_new(&opt, own, &ignored) == RC_OK)
+        .dir = node_find_ca(n), .stop_fd = -1, .report = service_report};
+    int64_t pinned = pin_time(opt.dir);
+    if (opt.dir && opt.dir != n->plan.ca_dir) /* init's own directory is gone */
+        a->given = NULL;
+    if (!a->given && !a->own && opt.dir && pinned != a->superseded &&
+        attendant_new(&opt, &a->own, &ignored) == RC_OK)
         setup_say("This command also attends the CA in %s.", opt.dir);
-    struct attendant *a = given ? given : *own;
-    if (!a || attendant_run(a, (struct texts){0}, blocking_deadline(4UL * SERVICE_POLL_MS),
-                            &ignored) != RC_TIMEOUT)
+    enum rc rc = RC_NOT_FOUND;
+    if (a->given || a->own)
+        rc = attendant_run(a->given ? a->given : a->own, (struct texts){0},
+                           blocking_deadline(4UL * SERVICE_POLL_MS), &ignored);
+    if (rc == RC_FOREIGN) {
+        attending_fini(a);
+        *a = (struct attending){.superseded = pinned};
+    }
+    if (rc != RC_TIMEOUT)
         setup_sleep_ms(SERVICE_POLL_MS);
 }
 
 enum rc service_stay(struct node *n, struct attendant *attendant)
 {
-    AUTO(attendant_free_at) struct attendant *own = NULL;
+    AUTO(attending_fini) struct attending attending = {attendant};
     membership_report(n);
     if (n->managed)
         return RC_OK;
@@ -208,7 +232,7 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
             if (n->renew_problems[0].rc == RC_PERMISSION && stop_if_removed(n) != RC_OK)
                 return n->s->err.rc;
         }
-        attend(n, attendant, &own);
+        attend(n, &attending);
         if (is_leaving(n))
             child_stop();
     }

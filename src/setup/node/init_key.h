@@ -1,0 +1,14 @@
+/* init_key - the recovery key of a cluster that `moat init` creates. */
+#ifndef MOAT_SETUP_NODE_INIT_KEY_H
+#define MOAT_SETUP_NODE_INIT_KEY_H
+
+#include "pki/trust/recovery_key.h"
+#include "setup/node/node.h"
+
+/* Check the value of --recovery-key, which may be NULL, without keeping the secret in memory. */
+MUST_USE enum rc init_key_check(struct node *n, const char *given);
+/* Read or create the key, and note its file in the plan. out->path stays NULL if the key has
+ * already signed for the CA. Call recovery_key_fini afterwards, even on failure. */
+MUST_USE enum rc init_key_open(struct node *n, const char *given, struct recovery_key *out);
+
+#endif
