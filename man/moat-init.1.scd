@@ -73,6 +73,13 @@ the next command to run.
 	Encrypt the CA's keys with a passphrase from the terminal, or from the first line of _FILE_.
 	_moat-ca.service_ is then not enabled.
 
+*--recovery-key* _FILE_
+	Use or create this recovery key instead of _recovery.key_ beside _moat.yaml_. Move it elsewhere afterwards.
+
+*-w*, *--write-out* json
+	Print one object before waiting: *changed*, *name*, *member_id* (hexadecimal), *state*, *endpoints*, *tokens* and
+	*recovery_key_file*, or *error* and *fix*.
+
 *--adopt*
 	Keep the keys, leases, users and roles of the single server that ran in the data directory. That server
 	must have authentication disabled. Its clients need certificates afterwards, and v2 keys are no longer
@@ -122,7 +129,7 @@ the next command to run.
 Without *--dir*, _DIR_ is _~/.local/state/moat/NAME_, or is below *XDG_STATE_HOME*.
 
 The CA is in _/var/lib/moat-ca_ for root, in _~/.local/state/moat/ca_ for other accounts, and in _DIR/ca_ with
-*--dir*. Keep a copy on another machine: without the CA, no member or client can be added or renewed.
+*--dir*.
 
 The member's client directory is copied to _~/.config/moat_, or to *MOAT_CLIENT_DIR*, where *moat ctl* finds it.
 A directory of another cluster is never overwritten.

@@ -21,15 +21,14 @@ process list and the shell's history. Line breaks and quotation marks in a token
 The command generates its own keys, and sends only the public keys. A token works once. The clock, the ports,
 the directories and the free disk space are checked before the token is used.
 
-The request is answered by an attendant on the CA's machine: a waiting *moat init* or *moat invite*,
+The request is answered by an attendant on the CA's machine: a running *moat init*, *join* or *invite*,
 _moat-ca.service_, or *moat pki attend*. If none is running, *moat join* says so and waits.
 
 If the command is interrupted, run it again to continue. On a finished member, the same command only starts
 the server, although its token is used.
 
 Without a token, *moat join* starts the member that has joined here. If an ordinary user has several stopped
-members, it lists a command for each. If the other members reject the member because it was replaced, the
-command stops the server and fails.
+members, it lists a command for each. A removed member needs *moat-leave*(1).
 
 ## A member
 
@@ -70,6 +69,9 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 *--ssh-url* _URL_, *--ssh-id* _FILE_
 	Connect to the members through SSH, for example *--ssh-url 'moat-peer@%h'*. A member's server and
 	*moat ctl* then do the same.
+
+*-w*, *--write-out* json
+	As in *moat-init*(1).
 
 ## For a member
 

@@ -24,6 +24,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *join*
 	Join a cluster as a member or as a client: *moat-join*(1).
 
+*leave*
+	Leave a cluster: *moat-leave*(1).
+
 *server*
 	Run a cluster member: *moat-server*(8).
 

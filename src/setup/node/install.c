@@ -1,6 +1,7 @@
 #include "setup/node/install.h"
 
 #include "core/base/fd.h"
+#include "core/base/mem.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
 #include "core/os/process.h"
@@ -24,6 +25,14 @@ static bool is_marked(const char *path)
            slice_has_prefix(buf_slice(&text), SLICE_LIT(INSTALL_MARK));
 }
 
+static bool has_bytes(const char *path, struct slice bytes)
+{
+    AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    AUTO(mem_free_at) char *old = mem_alloc(bytes.n + 1);
+    return fd >= 0 && read(fd, old, bytes.n + 1) == (ssize_t)bytes.n &&
+           memcmp(old, bytes.p, bytes.n) == 0;
+}
+
 /* Unlike atomic_file_write, this keeps neither the old owner nor a symbolic link. */
 static enum rc write_file(struct setup *s, const char *path, struct slice bytes, mode_t mode)
 {
@@ -35,8 +44,7 @@ static enum rc write_file(struct setup *s, const char *path, struct slice bytes,
     }
     if (!bytes.p)
         return atomic_file_make_dir(path, &s->err);
-    AUTO(buf_fini) struct buf old = {0};
-    s->changed |= atomic_file_read(path, &old, NULL) != RC_OK || !slice_eq(buf_slice(&old), bytes);
+    s->changed |= !has_bytes(path, bytes);
     (void)unlink(part);
     AUTO(fd_close_at) int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0 && fd_write_all(fd, bytes) == RC_OK && fchmod(fd, mode) == 0 && fsync(fd) == 0 &&

@@ -68,6 +68,21 @@ void setup_advise(struct setup *s, const char *fmt, ...)
     buf_printf(&s->advice, "%s\n", line);
 }
 
+enum rc setup_confirm(struct setup *s, const char *question)
+{
+    char line[16];
+    if (output_is_due() || !isatty(STDIN_FILENO)) {
+        setup_advise(s, "%s To confirm, run:", question);
+        setup_advise(s, "  %s", setup_command(s, "yes", NULL));
+        return err_set(&s->err, RC_CANCELED, "nothing was changed, because --yes is missing");
+    }
+    setup_say("%s [y/N]", question);
+    struct slice answer = text_trim(slice_str(fgets(line, sizeof(line), stdin) ? line : ""));
+    if (slice_eq_fold(answer, SLICE_LIT("y")) || slice_eq_fold(answer, SLICE_LIT("yes")))
+        return RC_OK;
+    return err_set(&s->err, RC_CANCELED, "canceled; nothing was changed");
+}
+
 void setup_forget(struct setup *s)
 {
     s->err = (struct err){0};

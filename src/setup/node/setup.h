@@ -42,6 +42,8 @@ void setup_say(const char *fmt, ...) PRINTF(1, 2);
 
 /* Add a line to the advice that follows the error message. Control characters are escaped. */
 void setup_advise(struct setup *s, const char *fmt, ...) PRINTF(2, 3);
+/* Ask a yes-or-no question. Without a terminal, fail and advise --yes. */
+MUST_USE enum rc setup_confirm(struct setup *s, const char *question);
 /* Forget a failure that the caller has handled. */
 void setup_forget(struct setup *s);
 

@@ -1,0 +1,153 @@
+"""moat leave, the recovery key of moat init, and -w json for init, join and leave."""
+
+import json
+from pathlib import Path
+
+from harness import check, has, same, test, wait_for
+from hosts import Site
+from invited import Local, roles, tokens_in
+
+RUNNING = "The server runs until"
+
+
+def three(scratch):
+    """The members a, b and c, each in the directory of its name."""
+    cluster = Local(scratch)
+    cluster.init(3, "--name a --dir a")
+    for port, name, token in zip((4379, 5379), "bc", cluster.tokens):
+        cluster.start(f"moat join --name {name} --dir {name} --client-port {port} "
+                      f"--peer-port {port + 1} {token}")
+    for program in cluster.programs:
+        program.logs(RUNNING)
+    return cluster
+
+
+def foreground(cluster, line):
+    """Start a command with -w json. Return it and its result."""
+    program = cluster.start(f"{line} -w json >result").logs(RUNNING)
+    return program, json.loads(cluster.sh("cat result"))
+
+
+def failure(cluster, line, status=1):
+    got, out, err = cluster.lab.run(f"{line} -w json", "ann")
+    same((got, sorted(json.loads(out))), (status, ["error", "fix"]), err)
+    return " ".join(json.loads(out).values())
+
+
+@test("leave removes a leader and a standby, deletes their keys and keeps their data")
+def members_leave(scratch):
+    cluster = three(scratch)
+    has(failure(cluster, "moat leave --dir c"), "moat leave --dir c --write-out json --yes")
+    has(failure(cluster, "moat leave --dir a --yes"), "has the cluster's CA", "--force")
+    has(failure(cluster, "moat leave --yes"), "set up with --dir")
+    has(failure(cluster, "moat leave --dir b --name c --yes"), "is b, not c")
+    has(cluster.fails("echo n | script -qec 'moat leave --dir c' /dev/null >&2"), "canceled")
+    member = json.loads(cluster.sh("cat c/setup.json"))["member_id"]
+    cluster.sh(f"moat ctl move-leader {member}")
+    same(json.loads(cluster.sh("moat leave --dir c --yes -w json")),
+         {"changed": True, "name": "c", "member_id": member, "state": "left", "endpoints": []})
+    same(cluster.programs[2].ends(), 0)
+    same(cluster.roles(), {"a": "voter", "b": "voter"})
+    cluster.sh("test -s c/data/moat.old/db -a -s c/moat.yaml.old && ! grep -r 'PRIVATE KEY' c")
+    same(json.loads(cluster.sh("moat leave --dir c -w json"))["changed"], False)
+    wait_for(lambda: "c-admin" not in cluster.sh("moat ctl user list"), 30, "the revocation")
+
+    token = cluster.invite("--member --standby")
+    standby, result = foreground(cluster, f"moat join --dir c --name c {token}")
+    same((result["name"], result["state"]), ("c", "learner"))
+    cluster.sh("echo y | script -qec 'moat leave --dir c' /dev/null")
+    same((standby.ends(), sorted(cluster.roles())), (0, ["a", "b"]))
+
+    cluster.sh("cp -r a/client first && moat leave --dir a --yes --force && moat pki verify --dir a/ca")
+    cluster.sh("test -s a/recovery.key.old && MOAT_CLIENT_DIR=b/client moat ctl put k 1")
+    wait_for(lambda: "revoked" in cluster.lab.run("moat join --renew --dir first", "ann")[2], 30,
+             "the revocation of the CA's machine")
+
+
+@test("leave never costs the quorum, and needs --force without the cluster", tier="ci")
+def quorum(scratch):
+    cluster = three(scratch)
+    cluster.stop(cluster.programs[1])
+    has(cluster.fails("moat leave --dir c --yes --force"), "lose its quorum", ": b")
+    same(len(cluster.roles()), 3)
+    cluster.sh("moat leave --dir b --yes")
+    cluster.stop(cluster.programs[0])
+    has(cluster.fails("moat leave --dir c --yes"), "unreachable", "--force")
+    has(cluster.sh("moat leave --dir c --yes --force"), "member remove c")
+    same(cluster.programs[2].ends(), 0)
+
+
+@test("every command on a removed member suggests leave, whether or not it is revoked", tier="ci")
+def removed(scratch):
+    cluster = three(scratch)
+    leave = "moat leave --dir /home/ann/c"
+    cluster.sh("mv a/ca away && moat ctl member remove c")
+    cluster.programs[2].logs(leave).ends()
+    has(cluster.fails("moat join --dir c"), "no longer list it", leave)
+    has(cluster.fails("moat init --dir c"), leave)
+    doctor = "MOAT_CLIENT_DIR=c/client moat doctor --config-file c/moat.yaml"
+    has(cluster.lab.run(doctor, "ann")[1], "member-removed", leave)
+    cluster.sh("mv away b/ca")
+    cluster.programs[1].logs("also attends the CA")
+    wait_for(lambda: "revoked" in cluster.lab.run("moat join --renew --dir c/client", "ann")[2], 30,
+             "the revocation")
+    has(cluster.fails("moat join --dir c"), "as revoked", leave)
+    has(cluster.lab.run(doctor, "ann")[1], "member-removed", leave)
+    cluster.sh(f"{leave} --yes")
+    cluster.start("moat init --dir c --members 1 --client-port 5379 --peer-port 5380").logs(RUNNING)
+
+
+@test("init creates a private recovery key once, and shows it only on a terminal")
+def recovery_key(scratch):
+    cluster = Local(scratch)
+    line = "moat init --members 1 --dir a"
+    cluster.sh("echo nonsense >bad")
+    has(failure(cluster, f"{line} --recovery-key bad"), "as the recovery key")
+    has(failure(cluster, f"{line} --recovery-key a/data/key"), "a service can read")
+    has(failure(cluster, "moat init --members 0", 2), "--members")
+    cluster.sh("test ! -e a")
+    init, result = foreground(cluster, line)
+    same((result["changed"], result["recovery_key_file"]), (True, "/home/ann/a/recovery.key"))
+    same(cluster.sh("stat -c %a a/recovery.key && grep -rl AGE-SECRET ."), "600\n./a/recovery.key\n")
+    check("AGE-SECRET" not in init.log(), init.log())
+    cluster.sh("for d in a/pki a/client .config/moat; do cmp a/ca/trust.pem $d/trust.pem || exit; done")
+    cluster.stop(init)
+    cluster.sh("mv a/recovery.key safe")
+    init, again = foreground(cluster, line)
+    same(again, {**result, "changed": False})
+    check(not Path("/home/ann/a/recovery.key").exists(), "a second key")
+
+    has(cluster.fails("moat leave --dir a --yes"), "last voter")
+    cluster.sh("moat leave --dir a --yes --force && moat pki verify --dir a/ca.old")
+    same(init.ends(), 0)
+    init = cluster.start(f"script -qec '{line} --recovery-key new' /dev/null").logs(RUNNING)
+    has(init.log(), cluster.sh("tail -1 new").strip())
+
+
+@test("under systemd, init, join and leave print JSON, and change nothing when they are repeated", tier="ci")
+def services(scratch):
+    site = Site(scratch, "one", "two")
+
+    def twice(host, line):
+        first, second = (json.loads(site.sh(host, f"{line} -w json")) for _ in range(2))
+        same((first["changed"], second["changed"], second["state"]), (True, False, first["state"]), line)
+        return first
+
+    init = "moat init --members 2 --no-wait"
+    token, = twice("one", init)["tokens"]
+    site.sh("one", "test -s /etc/moat/recovery.key && ! runuser -u moat cat /etc/moat/recovery.key")
+    joined = twice("two", f"moat join {token}")
+    same((joined["name"], joined["state"]), ("two", "voter"))
+    has(site.sh("one", "moat ctl member list"), joined["member_id"], *joined["endpoints"])
+    for host, line in (("one", init), ("two", "moat join")):
+        same(json.loads(site.sh(host, f"{line} -w json"))["changed"], False, line)
+    twice("two", "moat leave --yes")
+    same(roles(site.sh("one", "moat ctl member list -w json")), {"one": "voter"})
+    site.sh("two", "! systemctl is-active moat && ! systemctl is-enabled moat-renew@root.timer")
+
+    token, = tokens_in(site.sh("one", "moat invite --no-wait --user app --read /a"))
+    same(twice("two", f"moat join {token}")["name"], "app")
+    same(json.loads(site.sh("two", "moat join --renew -w json"))["changed"], False)
+    twice("two", "moat leave --yes")
+    has(site.run("two", "moat join --renew -w json")[1], '"error"')
+    site.sh("two", "! grep -r 'PRIVATE KEY' ~ /etc/moat /var/lib/moat && moat init --members 1")
