@@ -55,6 +55,10 @@ groups:
       - alert: MoatCAExpires
         expr: moat_tls_certificate_expiry_seconds < 90 * 86400 and on (instance, endpoint, file) moat_tls_file_info{kind="ca"}
         annotations: {summary: "The CA {{ $labels.file }} on {{ $labels.instance }} expires within 90 days. Rotate the CA; see docs/howto/certificates.md."}
+      - alert: MoatCAUnattended
+        expr: moat_ca_attended == 0
+        for: 15m
+        annotations: {summary: "{{ $labels.instance }} sees no attendant of the CA. Start moat-ca.service on the CA's machine. If that machine is lost, run moat pki recover."}
       - alert: MoatRevocationListExpires
         expr: moat_tls_certificate_expiry_seconds < 7 * 86400 and on (instance, endpoint, file) moat_tls_file_info{kind="crl"}
         for: 15m

@@ -365,7 +365,16 @@ _ca-damaged_ (error)
 	*moat pki verify* finds a fault.
 
 _ca-unattended_ (warning)
-	No *moat pki attend* runs for the CA directory.
+	No attendant runs.
+
+_ca-not-sealed_ (warning)
+	The cluster has no sealed CA.
+
+_ca-copy-invalid_ (warning)
+	The sealed CA is deleted, outdated or forged.
+
+_ca-bundle-outdated_ (warning)
+	The trust bundle predates a rotation.
 
 # EXIT STATUS
 

@@ -68,6 +68,10 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 
 *pki attend*
 	Run the attendant of a cluster that *moat init* created, until SIGINT or SIGTERM. See CLUSTERS.
+	It exits with 3 if another directory has taken over.
+
+*pki seal* *--recovery-key* _FILE_ [*--yes*]
+	Keep an encrypted CA in the cluster. Repeat after step-by-step rotations.
 
 *pki names* [*--san* _NAME_] [*--remove* _NAME_]
 	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.

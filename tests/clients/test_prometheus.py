@@ -108,7 +108,8 @@ def alerts(scratch):
         wait_for(lambda: fetch(f"http://localhost:{port}/metrics"), 30, "the hub's metrics")
         pages = backup_metrics(scratch) + fetch(server.url + "/metrics")
         pages += fetch(f"http://localhost:{port}/metrics")
-    same(asked - set(re.findall(r"(?m)^(\w+)", pages)), set())
+    # Only a cluster from `moat init` has an attendant; tests/integration/setup checks that series.
+    same(asked - set(re.findall(r"(?m)^(\w+)", pages)), {"moat_ca_attended"})
 
 
 def expiring(kind, days):
@@ -145,6 +146,8 @@ SITUATIONS = [
     (expiring("issuer", 29), ["MoatIssuerExpires"]),
     (expiring("ca", 91), []),
     (expiring("ca", 89), ["MoatCAExpires"]),
+    ({"moat_ca_attended": "1+0x20 0+0x10"}, []),
+    ({"moat_ca_attended": "1+0x10 0+0x20"}, ["MoatCAUnattended"]),
     (expiring("crl", 8), []),
     (expiring("crl", -1), ["MoatRevocationListExpires"]),
     ({"moat_database_damaged": "0+0x30", "moat_database_set_aside_bytes": "0+0x30"}, []),

@@ -6,13 +6,12 @@
 #include "cmd/backup/undo_report.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/cli/prompt.h"
 #include "core/diag/rule.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#define ANSWER_MAX 64 /* bytes */
 
 struct undoing {
     struct backup_session *session;
@@ -99,7 +98,7 @@ static void suggest_log(const struct undoing *u)
 /* Returns 0 if the user agrees, and otherwise the exit status. */
 static int confirm(struct undoing *u, size_t pending)
 {
-    char line[ANSWER_MAX];
+    char question[64];
     if (flag_bool(&u->session->cli->flags, "yes"))
         return 0;
     if (u->session->json || !isatty(STDIN_FILENO)) {
@@ -108,12 +107,10 @@ static int confirm(struct undoing *u, size_t pending)
                 "again with --yes");
         return BACKUP_EXIT_UNKNOWN;
     }
-    fprintf(stderr, "Put back %zu %s? [y/N] ", pending, pending == 1 ? "key" : "keys");
-    if (fgets(line, sizeof(line), stdin)) {
-        struct slice answer = text_trim(slice_str(line));
-        if (slice_eq_fold(answer, SLICE_LIT("y")) || slice_eq_fold(answer, SLICE_LIT("yes")))
-            return 0;
-    }
+    snprintf(question, sizeof(question), "Put back %zu %s?", pending,
+             pending == 1 ? "key" : "keys");
+    if (prompt_confirm(question) == RC_OK)
+        return 0;
     err_set(&u->err, RC_CANCELED, "canceled; nothing was written");
     return BACKUP_EXIT_FAILED;
 }

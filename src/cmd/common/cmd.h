@@ -54,6 +54,7 @@ int moat_import(struct cli *cli);
 int moat_invite(struct cli *cli);
 int moat_pki_attend(struct cli *cli);
 int moat_pki_names(struct cli *cli);
+int moat_pki_seal(struct cli *cli);
 int moat_pki_crl(struct cli *cli);
 int moat_pki_rotate(struct cli *cli);
 int moat_pki_export(struct cli *cli);

@@ -263,11 +263,15 @@ static void print_report(const struct cli *cli, const struct doctor *d)
     if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0) {
         struct json_writer w = json_begin(&out, JSON_PROTO);
         doctor_write_summary_json(&d->report, &used, &w);
+        if (d->machine.note)
+            JSON_PUT(&w, "note", STR(d->machine.note));
         backups_write_json(&d->backups, &w);
         switch_summary_write_json(&d->summary, &w);
         json_finish_line(&w);
     } else {
         AUTO(buf_fini) struct buf facts = {0};
+        if (d->machine.note)
+            buf_printf(&facts, "Note: %s\n", d->machine.note);
         backups_print(&d->backups, &facts);
         switch_summary_print(&d->summary, &facts);
         doctor_print_summary(&d->report, &used, buf_slice(&facts), &out);

@@ -433,6 +433,8 @@ static const struct cmd commands[] = {
      COMMAND_FLAGS(pki_revoke_flags), .run = moat_pki_revoke},
     {"pki rotate-ca", "[--endpoints URL,...]", "replace the CA with a new one, without downtime",
      .is.text = about_pki_rotate, COMMAND_FLAGS(pki_rotate_flags), .run = moat_pki_rotate},
+    {"pki seal", "--recovery-key FILE", "keep an encrypted copy of the CA in the cluster",
+     .is.text = about_pki_seal, COMMAND_FLAGS(pki_seal_flags), .run = moat_pki_seal},
     {"pki ssh", NULL, "issue and revoke certificates for OpenSSH", .is.text = about_pki_ssh},
     {"pki ssh host", "<name> --host HOST --key FILE", "issue an SSH host certificate",
      .is.text = about_pki_ssh_host, COMMAND_FLAGS(pki_ssh_host_flags), .run = moat_pki_ssh_host},

@@ -8,6 +8,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#define EXIT_SUPERSEDED 3 /* moat-ca.service is not restarted after it */
+
 struct service {
     struct pki pki;
     struct daemon daemon;
@@ -90,5 +92,6 @@ int moat_pki_attend(struct cli *cli)
         rc = daemon_run(&s.daemon, &opt, &s.pki.err);
     if (s.stop_fd >= 0)
         close(s.stop_fd);
-    return pki_end(&s.pki, rc);
+    status = pki_end(&s.pki, rc);
+    return rc == RC_FOREIGN ? EXIT_SUPERSEDED : status;
 }

@@ -58,7 +58,9 @@ enum rc pki_publish_and_report(struct pki *p)
         printf(
             "The revocation lists and certificates are published in the cluster, and all members "
             "that are running apply them now.\n");
-    if (rc != RC_OK)
+    if (rc == RC_FOREIGN)
+        fprintf(stderr, "moat: the change has no effect in the cluster, because %s\n", why.text);
+    else if (rc != RC_OK)
         fprintf(stderr,
                 "moat: the change is stored in %s, but is not in effect in the cluster yet: %s\n"
                 "A running attendant publishes it when the cluster is back. Otherwise run then:\n"

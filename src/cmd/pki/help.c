@@ -31,6 +31,16 @@ const char about_pki_attend[] =
     "Runs until it is stopped. It answers `moat join`, renews client certificates and revocation\n"
     "lists, and publishes them in the cluster. It needs the CA directory that `moat init` created.";
 
+const char about_pki_seal[] =
+    "Makes the cluster keep a copy of its CA that only the recovery key opens. Run it on the CA's\n"
+    "machine: once for a cluster that moat 0.3 created, and after each step-by-step rotation.\n"
+    "The first run lists the members and root clients for confirmation.";
+
+const struct flag pki_seal_flags[] = {
+    {"recovery-key", FLAG_STRING, NULL, "the recovery key's file; the first run can create it"},
+    {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
+};
+
 const char about_pki[] =
     "Manages a CA and the certificates it issues in one directory, with an editable\n"
     "issuance policy and a tamper-evident record of all operations. See moat-pki(1).";

@@ -7,6 +7,8 @@
 extern const char about_invite[];
 extern const struct flag invite_flags[16];
 extern const char about_pki_attend[];
+extern const char about_pki_seal[];
+extern const struct flag pki_seal_flags[2];
 extern const char about_pki[];
 extern const struct flag pki_flags[3];
 extern const char about_pki_init[];

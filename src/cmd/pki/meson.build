@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'pki.c',
   'revoke.c',
   'rotate.c',
+  'seal.c',
   'show.c',
   'ssh.c',
 ), kwargs: folder_options)

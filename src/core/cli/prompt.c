@@ -1,5 +1,7 @@
 #include "core/cli/prompt.h"
 
+#include "core/base/text.h"
+
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -62,4 +64,16 @@ enum rc prompt_secret(const char *prompt, char *text, size_t max, size_t *n)
 enum rc prompt_visible(const char *prompt, char *text, size_t max, size_t *n)
 {
     return read_from_tty(prompt, false, text, max, n);
+}
+
+enum rc prompt_confirm(const char *question)
+{
+    char line[16];
+    if (!isatty(STDIN_FILENO))
+        return RC_NOT_FOUND;
+    fflush(stdout);
+    fprintf(stderr, "%s [y/N] ", question);
+    struct slice answer = text_trim(slice_str(fgets(line, sizeof(line), stdin) ? line : ""));
+    bool yes = slice_eq_fold(answer, SLICE_LIT("y")) || slice_eq_fold(answer, SLICE_LIT("yes"));
+    return yes ? RC_OK : RC_CANCELED;
 }

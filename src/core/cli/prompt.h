@@ -13,5 +13,8 @@
 MUST_USE enum rc prompt_secret(const char *prompt, char *text, size_t max, size_t *n);
 /* Like prompt_secret, but echoes the answer. */
 MUST_USE enum rc prompt_visible(const char *prompt, char *text, size_t max, size_t *n);
+/* Ask a yes-or-no question on standard error. Returns RC_NOT_FOUND if standard input is not a
+ * terminal, and RC_CANCELED unless the answer is yes. */
+MUST_USE enum rc prompt_confirm(const char *question);
 
 #endif

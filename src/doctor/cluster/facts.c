@@ -150,3 +150,11 @@ bool exam_listens_for_peers(const struct survey_member *m)
     return m->peer_link && (m->peer_link->tries[PROBE_TLS].reply != PROBE_REPLY_NONE ||
                             m->peer_link->tries[PROBE_PLAIN].reply != PROBE_REPLY_NONE);
 }
+
+bool exam_has_user(const struct survey_result *r, const char *name)
+{
+    for (size_t i = 0; r->users && i < r->users->users_n; i++)
+        if (slice_is(r->users->users[i], name))
+            return true;
+    return false;
+}

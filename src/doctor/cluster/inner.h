@@ -52,6 +52,7 @@ void examine_endpoints(struct exam *e);    /* access_rules.c */
 void examine_learners(struct exam *e);     /* learner_rules.c */
 void examine_data(struct exam *e);         /* data_rules.c */
 void examine_security(struct exam *e);     /* security_rules.c */
+void examine_custody(struct exam *e);      /* custody_rules.c */
 
 /* Return the member whose swap would start the takeover, or NULL. level may be NULL. */
 const struct pb_level_member *switch_last_etcd(const struct pb_level_response *level);
@@ -114,6 +115,7 @@ bool exam_knows_settings(const struct exam *e, const struct survey_member *m);
 const struct survey_member *exam_member_at(const struct exam *e, const struct survey_server *s);
 /* Return true if the member is a learner that is not waiting to be promoted. */
 bool exam_stays_learner(const struct exam *e, const struct survey_member *m);
+bool exam_has_user(const struct survey_result *r, const char *name);
 bool exam_has_finding(const struct exam *e, const char *id);
 /* Return true if the report says already that the server at this client URL is not running. */
 bool exam_is_stopped(const struct exam *e, const char *url);

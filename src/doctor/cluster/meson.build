@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'answers.c',
   'backup_rules.c',
   'backups.c',
+  'custody_rules.c',
   'damage_rules.c',
   'data_rules.c',
   'facts.c',

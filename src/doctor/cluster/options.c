@@ -4,7 +4,9 @@ struct cluster_context cluster_context_of(struct connect_choice *c)
 {
     struct cluster_context context = {.ctl_flags = connect_repeat_flags(c),
                                       .endpoints = ENDPOINTS_BY_DEFAULT,
-                                      .invites = c->directory.applies};
+                                      .invites = c->directory.applies,
+                                      .client_dir =
+                                          c->directory.applies ? c->directory.profile.dir : NULL};
     if (connect_needs_endpoints_flag(c))
         context.endpoints = ENDPOINTS_BY_FLAG;
     else if (connect_origin(c, "endpoints") == CONNECT_VARIABLE)

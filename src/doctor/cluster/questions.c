@@ -1,6 +1,7 @@
 #include "doctor/cluster/questions.h"
 
 #include "doctor/cluster/metric.h"
+#include "wire/mailbox.h"
 
 static bool is_over(const struct target *t, enum question_id id)
 {
@@ -155,6 +156,10 @@ void questions_ask_cluster(struct target *t, const char *cert_user)
                    &(struct pb_range_request){.key = SLICE_LIT(SURVEY_LEARNER_PREFIX),
                                               .range_end = SLICE_LIT("/_moat/learner0"),
                                               .limit = SURVEY_SERVERS_MAX});
+    if (t->questions[ASK_USERS].response && t->questions[ASK_DIAGNOSIS].response)
+        target_ask(t, ASK_CA_KEYS, METHOD_RANGE,
+                   &(struct pb_range_request){.key = SLICE_LIT(MAILBOX_AUTHORITY_PREFIX),
+                                              .range_end = SLICE_LIT(MAILBOX_CRL_MEMBERS)});
     if (has_page(t) && !is_etcd(t))
         target_ask(t, ASK_LEVEL, METHOD_LEVEL_GET, &(struct pb_level_request){0});
 }
@@ -168,5 +173,6 @@ void questions_take_cluster(const struct target *t, struct survey_result *out)
         out->cert_user_exists = SURVEY_NO;
     out->users = t->questions[ASK_USERS].response;
     out->learner_marks = t->questions[ASK_LEARNER_MARKS].response;
+    out->ca_keys = t->questions[ASK_CA_KEYS].response;
     out->level = t->questions[ASK_LEVEL].response;
 }

@@ -1,4 +1,4 @@
-/* rules - finds the problems of a cluster in the result of a survey. No I/O is done.
+/* rules - finds the problems of a cluster in the result of a survey. No request is made.
  *
  * One cause gives one finding: two members that are down are reported as a lost quorum, and a
  * member that its peers refuse is not also reported as having no leader. Whatever the survey could
@@ -41,6 +41,7 @@ struct cluster_context {
      * other member is invited; otherwise 0. */
     size_t abandoned_size;
     const struct ca_dir *ca; /* the cluster's CA directory (pki/ca/ca.h); may be NULL */
+    const char *client_dir;  /* has the pinned trust bundle; may be NULL */
     /* The servers of this machine, whose findings are in the report already; may be NULL. */
     const struct machine *machine;
 };

@@ -106,18 +106,10 @@ static const struct diag_rule outside_rules[] = {
 
 /* ---- Users ---- */
 
-static bool has_user(const struct survey_result *r, const char *name)
-{
-    for (size_t i = 0; r->users && i < r->users->users_n; i++)
-        if (slice_is(r->users->users[i], name))
-            return true;
-    return false;
-}
-
 static void append_administrator(const struct exam *e, const char *name, struct buf *fix)
 {
     const char *user = say_quoted(e, slice_str(name));
-    if (!has_user(e->r, name))
+    if (!exam_has_user(e->r, name))
         buf_printf(fix, "%s user add --no-password -- %s && ", say_ctl(e), user);
     buf_printf(fix, "%s user grant-role -- %s root && ", say_ctl(e), user);
 }
@@ -131,7 +123,7 @@ static bool is_auth_off(const void *subject, struct rule_values *w)
     struct buf fix = {0};
     if (e->r->auth != SURVEY_NO)
         return false;
-    if (!has_user(e->r, "root"))
+    if (!exam_has_user(e->r, "root"))
         buf_printf(&fix,
                    "pw=$(head -c 18 /dev/urandom | base64) && echo \"$pw\" | %s user add root "
                    "--interactive=false && echo \"The password of root is $pw\" && ",
@@ -224,7 +216,7 @@ static void examine_issued_certificates(const struct exam *e)
     for (size_t i = 0; i < ca->issued.n; i++) {
         const struct issued *c = &ca->issued.v[i];
         if (!is_for_user(c) || c->replaced || c->revoked_s != 0 || c->until_s < e->r->now_s ||
-            has_user(e->r, c->name))
+            exam_has_user(e->r, c->name))
             continue;
         const char *name = say_quoted(e, slice_str(c->name));
         rule_report_add(

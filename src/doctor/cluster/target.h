@@ -23,6 +23,7 @@ enum question_id {
     ASK_OWN_USER,
     ASK_USERS,
     ASK_LEARNER_MARKS,
+    ASK_CA_KEYS,
     ASK_LEVEL,
     ASK_EXTRA, /* survey_call */
     ASK_COUNT,

@@ -5,6 +5,7 @@
 #include "core/diag/pem_file.h"
 #include "doctor/machine/inner.h"
 #include "pki/ca/verify.h"
+#include "pki/trust/recovery_key.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
@@ -232,8 +233,24 @@ static void examine_ca(struct scan *s)
     rule_report_checked(s->report, "the CA directory %s", dir);
 }
 
+static void find_recovery_key(struct machine *m)
+{
+    for (size_t i = 0; i < m->server_count && !m->note; i++) {
+        const char *config = m->servers[i].where;
+        if (*config != '/' || m->servers[i].stranger)
+            continue;
+        int n = (int)(strrchr(config, '/') - config);
+        AUTO(mem_free_at) char *path = mem_printf("%.*s/" RECOVERY_KEY_FILE, n, config);
+        if (access(path, F_OK) == 0)
+            m->note = mem_printf("the recovery key is still in %s, and would be lost with this "
+                                 "machine. Move it to a safe place outside the cluster.",
+                                 path);
+    }
+}
+
 void enrolment_examine(struct scan *s)
 {
+    find_recovery_key(s->out);
     examine_client(s);
     examine_ca(s);
 }

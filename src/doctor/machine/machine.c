@@ -92,6 +92,7 @@ void machine_examine(const struct machine_options *opt, struct machine *out,
 
 void machine_fini(struct machine *m)
 {
+    free(m->note);
     for (size_t i = 0; i < m->server_count; i++) {
         struct machine_server *s = &m->servers[i];
         free(s->name);

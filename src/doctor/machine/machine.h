@@ -58,6 +58,7 @@ struct machine_switch {
 };
 
 struct machine {
+    char *note; /* advice that is not a finding, or NULL */
     struct machine_switch *switches;
     size_t switch_count;
     struct machine_server *servers;

@@ -185,6 +185,15 @@ static void merge_event(struct merge *m, const struct issued_list *list, struct 
         merge_certificates(m, slice_str(e->name), slice_str(e->cert));
 }
 
+static void merge_note(struct merge *m, struct event note)
+{
+    note.adopted = true;
+    note.root = false;
+    note.owner = NULL;
+    if (m->write && m->rc == RC_OK)
+        m->rc = ca_key_note(m->ca, note, m->err);
+}
+
 static const struct issued_list *list_of(const struct ca_dir *a, const char *ca)
 {
     for (size_t i = 0; i < SSH_CERT_KINDS; i++)
@@ -204,7 +213,11 @@ bool merge_record(struct merge *m, struct slice other, const char *except)
             return false;
         const struct issued_list *list = list_of(m->ca, e.ca);
         complete = complete && list;
-        if (list && e.serial && !(e.kind == EVENT_ISSUE && e.name && strcmp(e.name, except) == 0))
+        if (e.kind == EVENT_CA && e.key && strlen(e.key) == CA_KEY_HASH_LEN &&
+            !ca_key_find(m->ca, e.key))
+            merge_note(m, e);
+        else if (list && e.serial &&
+                 !(e.kind == EVENT_ISSUE && e.name && strcmp(e.name, except) == 0))
             merge_event(m, list, &e);
     }
     return complete;

@@ -19,4 +19,5 @@ lib = static_library(folder.underscorify(), files(
   'seal.c',
   'step.c',
   'token.c',
+  'upgrade.c',
 ), kwargs: folder_options)

@@ -331,7 +331,8 @@ static enum rc open_attendant(struct init *c, struct err *err)
     const struct attendant_options opt = {.dir = c->n.plan.ca_dir,
                                           .passphrase = passphrase_of(c),
                                           .stop_fd = -1,
-                                          .report = service_report};
+                                          .report = service_report,
+                                          .resident = !c->n.managed};
     return attendant_new(&opt, &c->attendant, err);
 }
 

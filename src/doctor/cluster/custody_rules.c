@@ -1,0 +1,121 @@
+/* Rules about the CA of a cluster that `moat init` created: its attendant and its sealed copy. */
+#include "core/x509/crl.h"
+#include "doctor/cluster/inner.h"
+#include "etcd/client/calls.h"
+#include "pki/ca/ca.h"
+#include "pki/trust/sealed.h"
+#include "setup/profile/renew.h"
+#include "wire/mailbox.h"
+
+#define IF_LOST "if that machine is lost, run `moat pki recover --recovery-key FILE` on a member"
+
+struct custody {
+    const struct exam *e;
+    bool alive;
+    struct trust_bundle pin;
+    struct sealed_copy copy;
+    struct err fault; /* why the copy cannot be used */
+    struct pki_crl
+        crl; /* the published list of clients; {0} unless the bundle's CA has signed it */
+};
+
+static struct slice value_of(void *arg, const char *key)
+{
+    return calls_find(((const struct custody *)arg)->e->r->ca_keys, key).value;
+}
+
+static bool is_unsealed(const void *subject, struct rule_values *w)
+{
+    const struct custody *c = subject;
+    WORD(w->want, "%s", c->alive ? "" : "; no attendant reports that it is running");
+    return c->fault.rc == RC_NOT_FOUND && !c->pin.pem;
+}
+
+static bool is_unusable(const void *subject, struct rule_values *w)
+{
+    const struct custody *c = subject;
+    WORD(w->got, "%s", c->fault.text);
+    return !is_unsealed(c, w) && c->fault.rc != RC_OK;
+}
+
+static bool has_other_cas(const void *subject, struct rule_values *w)
+{
+    const struct custody *c = subject;
+    const struct ca_dir *dir = c->e->context->ca;
+    for (size_t i = 0; dir && i < dir->cas_n; i++) {
+        const struct ca *ca = &dir->cas[i];
+        WORD(w->got, "%s CA %s", ca->retired ? "still lists the retired" : "lacks the", ca->id);
+        if (ca->retired == (strstr(c->copy.bundle.servers, ca->pem) != NULL))
+            return true;
+    }
+    return false;
+}
+
+static bool is_unattended(const void *subject, struct rule_values *w)
+{
+    const struct custody *c = subject;
+    int64_t due_s = (c->crl.life.from_s + c->crl.life.to_s) / 2;
+    bool overdue = due_s > 0 && c->e->r->now_s > due_s + RENEW_GRACE_S;
+    WORD(w->got, "%s", overdue ? ", and a renewal is more than a week overdue" : "");
+    return !c->alive && (overdue || !sealed_is_by_hand(&c->copy)) &&
+           !exam_has_finding(c->e, "ca-unattended");
+}
+
+static const struct diag_rule rules[] = {
+    {"ca-not-sealed", is_unsealed,
+     "the cluster has no sealed copy of its CA, so the CA is lost if its machine is lost{want}",
+     "the cluster should hold a copy of its CA that a recovery key opens",
+     "moat pki seal --recovery-key recovery.key  # on the CA's machine; if that is lost, run `moat "
+     "pki recover --new-ca` on a member",
+     THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true, .last = true},
+    {"ca-copy-invalid", is_unusable, "the sealed copy of the CA cannot be used: {got}{want}",
+     "only the CA's attendant should write the keys below " MAILBOX_AUTHORITY_PREFIX,
+     "moat pki crl  # on the CA's machine, to publish the copy again; " IF_LOST,
+     THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true, .last = true},
+    {"ca-bundle-outdated", has_other_cas, "the cluster's trust bundle {got}",
+     "a step-by-step rotation does not sign a new trust bundle",
+     "moat pki seal --recovery-key recovery.key", THOROUGH | CLUSTER_RULE_TRANSIENT,
+     .warning = true},
+    {"ca-unattended", is_unattended,
+     "the CA's attendant is not running{got}: tokens cannot be used, and certificates and "
+     "revocation lists are not renewed",
+     "`moat pki attend` should run on the machine that has the CA directory",
+     "moat pki attend  # on the CA's machine, or start moat-ca.service there; " IF_LOST,
+     THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true},
+};
+
+/* The attendant seals a revocation before it publishes the list. */
+static void compare_with_list(struct custody *c)
+{
+    AUTO(pki_chain_fini) struct pki_chain cas = {0};
+    const struct slice record = c->copy.record;
+    char serial[EVENT_SERIAL_LEN + 1];
+    if (pki_chain_read(slice_str(c->copy.bundle.ca), &cas, NULL) != RC_OK ||
+        !pki_crl_read_signed(value_of(c, MAILBOX_CRL_CLIENTS), cas.v[0], c->e->texts, &c->crl))
+        c->crl = (struct pki_crl){0};
+    for (size_t i = 0; i < c->crl.n; i++) {
+        event_serial(slice_of(c->crl.v[i].serial.p, c->crl.v[i].serial.n), serial);
+        if (!memmem(record.p, record.n, serial, strlen(serial)))
+            err_set(&c->fault, RC_EXISTS, "it is outdated, and lacks a published revocation");
+    }
+}
+
+void examine_custody(struct exam *e)
+{
+    struct custody c = {.e = e};
+    if (!e->r->ca_keys)
+        return;
+    c.alive = calls_find(e->r->ca_keys, MAILBOX_ALIVE).lease != 0;
+    if (e->context->client_dir)
+        (void)!trust_read(e->context->client_dir, e->texts, &c.pin, NULL);
+    enum rc rc = sealed_fetch((struct sealed_source){value_of, &c}, e->texts, &c.copy, &c.fault);
+    if (rc == RC_NOT_FOUND && !c.pin.pem && !exam_has_user(e->r, "moat-ca"))
+        return;
+    c.fault.rc = rc;
+    if (rc == RC_OK && c.pin.pem)
+        (void)!trust_check_next(&c.pin, (struct slice){0}, &c.copy.bundle, &c.fault);
+    if (rc == RC_OK)
+        compare_with_list(&c);
+    (void)rule_apply(rules, ARRAY_LEN(rules), e->about, &c, say_cluster(e), e->report);
+    rule_report_checked(e->report, "the CA's attendant and sealed copy");
+}
