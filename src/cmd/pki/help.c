@@ -3,12 +3,14 @@
 const char about_invite[] =
     "Prints a token with which one machine joins the cluster, as a member or as a client, and "
     "waits\n"
-    "until `moat join` has used it. Run it where `moat init` created the CA. See moat-invite(1).";
+    "until `moat join` has used it. Run it where the CA is, or on a client that was invited with\n"
+    "--root. See moat-invite(1).";
 
 const struct flag invite_flags[] = {
     {"ca-dir", FLAG_STRING, NULL, "CA directory (default: the one that `moat init` created)"},
     {"cancel", FLAG_STRING, NULL, "cancel the invitation with this ID"},
     {"host", FLAG_STRING, NULL, "the only address or DNS name that the new member may use"},
+    {"inviter", FLAG_STRING}, /* the attendant runs the command for this machine, which waits */
     {"list", FLAG_BOOL, NULL, "list the invitations, and who has used them"},
     {"may", FLAG_STRINGS, NULL,
      "task that the user may do without root: snapshot, compact, inspect"},

@@ -17,6 +17,7 @@ struct invite {
     struct arena arena;
     struct attendant *attendant;
     const char *id; /* the invitation whose progress is shown; NULL until its token is printed */
+    const char *printed; /* the output of the command on the CA's machine */
     int stop_fd;
 };
 
@@ -100,6 +101,7 @@ static struct invitation_terms read_terms(struct invite *v)
                                      .rights = {flag_bool(f, "root"), read_patterns(v, "read"),
                                                 read_patterns(v, "write"), read_patterns(v, "may")},
                                      .host = host,
+                                     .inviter = read_word(v, "inviter"),
                                      .replace = read_word(v, "replace"),
                                      .standby = flag_bool(f, "standby"),
                                      .voter =
@@ -170,8 +172,9 @@ static void print_how_to_continue(const struct invite *v, const char *situation)
     AUTO(mem_free_at) char *dir = shell_word(v->pki.dir);
     fprintf(progress_stream(v),
             "%s moat-ca.service or a running `moat init` answers the join. If neither is "
-            "running, run:\n  moat pki attend --dir %s\n",
-            situation, dir);
+            "running, run%s:\n  moat pki attend%s%s\n",
+            situation, v->attendant ? "" : " where the CA is", v->attendant ? " --dir " : "",
+            v->attendant ? dir : "");
 }
 
 /* People write a prefix with a final slash, but only an asterisk makes a pattern a prefix. */
@@ -189,11 +192,8 @@ static void warn_about_slashes(const char *flag, struct texts patterns)
     }
 }
 
-static void print_members(const struct invite *v)
+static void print_members(const struct invite *v, size_t voters, size_t learners)
 {
-    size_t voters = 0;
-    size_t learners = 0;
-    attendant_count_members(v->attendant, &voters, &learners);
     fprintf(progress_stream(v), "The cluster has %zu %s and %zu %s.\n", voters,
             voters == 1 ? "voter" : "voters", learners, learners == 1 ? "learner" : "learners");
     if (voters > 0 && voters % 2 == 0)
@@ -217,15 +217,44 @@ static enum rc open_attendant(struct invite *v)
     return rc == RC_OK ? attendant_new(&opt, &v->attendant, &v->pki.err) : rc;
 }
 
-static enum rc await_use(struct invite *v, const struct invitation *i)
+/* The wait outlasts a restart of the attendant or of the cluster. */
+static enum rc await_remotely(struct invite *v, size_t *voters, size_t *learners)
 {
+    struct request r = {REQUEST_PROGRESS, .subject = v->id};
+    for (;;) {
+        struct request_answer a = {0};
+        enum rc rc = pki_request(&v->pki, &r, v->stop_fd, &a);
+        if (rc == RC_TIMEOUT) {
+            v->pki.err = (struct err){0};
+            continue;
+        }
+        if (rc != RC_OK)
+            return rc;
+        for (size_t k = 0; k < a.history.n; k++)
+            if (!strstr(v->printed, a.history.v[k]))
+                on_event(v, &(struct attendant_event){ATTENDANT_PROGRESS, v->id, a.history.v[k]});
+        r.seen = a.seen;
+        *voters = (size_t)a.voters;
+        *learners = (size_t)a.learners;
+        if (a.finished)
+            return *a.err ? err_set(&v->pki.err, RC_END, "%s", a.err) : RC_OK;
+    }
+}
+
+static enum rc await_use(struct invite *v, enum token_kind kind)
+{
+    size_t voters = 0;
+    size_t learners = 0;
     fprintf(progress_stream(v), "Waiting for the token to be used. Ctrl-C ends the wait, and the "
                                 "token stays valid.\n");
     fflush(stdout);
-    enum rc rc =
-        attendant_run(v->attendant, (struct texts){&i->id, 1}, BLOCKING_FOREVER, &v->pki.err);
-    if (rc == RC_OK && i->terms.kind == TOKEN_MEMBER)
-        print_members(v);
+    enum rc rc = v->attendant ? attendant_run(v->attendant, (struct texts){&v->id, 1},
+                                              BLOCKING_FOREVER, &v->pki.err)
+                              : await_remotely(v, &voters, &learners);
+    if (v->attendant)
+        attendant_count_members(v->attendant, &voters, &learners);
+    if (rc == RC_OK && kind == TOKEN_MEMBER)
+        print_members(v, voters, learners);
     if (rc != RC_CANCELED)
         return rc;
     print_how_to_continue(v, "The wait was interrupted, and the invitation continues.");
@@ -247,7 +276,7 @@ static enum rc create(struct invite *v)
     rc = attendant_report_progress(v->attendant, &v->pki.err);
     print_token(v, &i);
     if (rc == RC_OK && !flag_bool(&v->pki.cli->flags, "no-wait"))
-        return await_use(v, &i);
+        return *terms.inviter ? RC_OK : await_use(v, terms.kind);
     if (!v->pki.json)
         print_how_to_continue(v, "This command does not wait.");
     return rc;
@@ -291,6 +320,27 @@ static enum rc cancel(struct invite *v)
     return RC_OK;
 }
 
+static enum rc forward(struct invite *v)
+{
+    struct flag_values *f = &v->pki.cli->flags;
+    AUTO(token_fini) struct token token = {0};
+    const char *output = "";
+    if (flag_changed(f, "cancel")) /* a request is not encrypted, so it must not have a token */
+        (void)!flag_value_set(flag_find(f, SLICE_LIT("cancel")), read_id(v), NULL);
+    enum rc rc = pki_forward(&v->pki, REQUEST_INVITE, &output);
+    if (rc != RC_OK || v->pki.remote_status || flag_bool(f, "no-wait") || flag_bool(f, "list"))
+        return rc;
+    for (const char *at = output; (at = strstr(at, TOKEN_PREFIX)); at++) {
+        if (token_parse(slice_of(at, strcspn(at, " \"\n")), &token, NULL) != RC_OK)
+            continue;
+        v->printed = arena_string(&v->arena, slice_str(output));
+        v->id = arena_string(&v->arena, slice_str(token.id));
+        v->stop_fd = process_catch_stop();
+        return await_use(v, token.kind);
+    }
+    return RC_OK;
+}
+
 int moat_invite(struct cli *cli)
 {
     struct invite v = {.stop_fd = -1};
@@ -312,8 +362,9 @@ int moat_invite(struct cli *cli)
             cli, "unknown task \"%s\": --may accepts snapshot, compact and inspect", unknown);
     if (!pki_begin(&v.pki, cli, 0, 0, &status))
         return status;
-    enum rc rc = pki_require_cluster_ca(&v.pki, "ca-dir");
-    if (rc == RC_OK)
+    bool remote = pki_ca_is_elsewhere(&v.pki);
+    enum rc rc = remote ? forward(&v) : pki_require_cluster_ca(&v.pki, "ca-dir");
+    if (rc == RC_OK && !remote)
         rc = flag_bool(&cli->flags, "list")        ? invitations_print(&v.pki)
              : flag_changed(&cli->flags, "cancel") ? cancel(&v)
                                                    : create(&v);

@@ -9,6 +9,7 @@ lib = static_library(folder.underscorify(), files(
   'issue.c',
   'names.c',
   'pki.c',
+  'remote.c',
   'revoke.c',
   'rotate.c',
   'seal.c',

@@ -44,6 +44,18 @@ static void choose_directory(struct pki *p)
     p->dir = p->found ? p->found : p->dir;
 }
 
+static bool runs_elsewhere(struct pki *p, int *status)
+{
+    for (enum request_action a = 0; a < REQUEST_ACTIONS; a++) {
+        AUTO(mem_free_at) char *path = mem_printf("pki %s", request_actions[a]);
+        if (strcmp(p->cli->command->path, path) == 0 && pki_ca_is_elsewhere(p)) {
+            *status = pki_end(p, pki_forward(p, a, NULL));
+            return true;
+        }
+    }
+    return false;
+}
+
 bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max, int *status)
 {
     const char *dir = flag_given(&cli->flags, "dir");
@@ -60,7 +72,7 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
         *status = 2;
     else {
         choose_directory(p);
-        return true;
+        return !runs_elsewhere(p, status);
     }
     return false;
 }
@@ -80,25 +92,17 @@ int pki_end(struct pki *p, enum rc rc)
     ca_owner_leave(&p->owner);
     secret_buf_fini(&p->passphrase);
     mem_free_at(&p->found);
+    connect_close(&p->remote);
     if (rc == RC_OK)
-        return unpublished && p->publish;
+        return p->remote_status ? p->remote_status : unpublished && p->publish;
     fflush(stdout);
     fprintf(stderr, "moat: %s\n", p->err.text[0] ? p->err.text : rc_text(rc));
     return 1;
 }
 
-/* On a cluster's member or client, a new CA from `moat pki init` would be of no use. */
-static bool is_ca_elsewhere(const struct pki *p)
-{
-    AUTO(profile_fini) struct profile client = {0};
-    const struct flag_values *flags = &p->cli->flags;
-    return !flag_given(flags, "dir") && !flag_given(flags, "ca-dir") && !p->found &&
-           access(p->dir, F_OK) != 0 && profile_read(&client, NULL, NULL) == RC_OK;
-}
-
 enum rc pki_open(struct pki *p, enum chain_log_mode mode)
 {
-    if (is_ca_elsewhere(p))
+    if (pki_ca_is_elsewhere(p))
         return pki_require_cluster_ca(p, "dir");
     pki_enter(p);
     return ca_open(&p->a, p->dir, mode, p->now_s, &p->err);

@@ -7,6 +7,7 @@
 #include "core/text/json_write.h"
 #include "pki/ca/ca.h"
 #include "pki/ca/owner.h"
+#include "setup/invite/request.h"
 
 /* what a passphrase protects, for the prompt of pki_passphrase */
 #define PKI_CA_KEY "the CA's key"
@@ -25,11 +26,13 @@ struct pki {
     uint64_t lists[CA_ROLE_COUNT];
     /* NUL-terminated passphrase of the CAs' keys; empty if they are not encrypted */
     struct buf passphrase;
+    struct connection remote; /* to the cluster, if the CA is on another machine */
+    int remote_status;
     struct err err;
 };
 
 /* Read the common options and check the number of arguments. Returns false after printing a usage
- * error; the caller must then exit with *status. */
+ * error, or after pki_forward; the caller must then exit with *status. */
 bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max, int *status);
 
 /* Return the value of a duration flag in seconds. */
@@ -71,6 +74,15 @@ MUST_USE enum rc pki_publish_and_report(struct pki *p);
 
 /* Set p->passphrase if the keys are encrypted, without opening the directory for writing. */
 MUST_USE enum rc pki_ask_passphrase_if_needed(struct pki *p);
+
+/* ---- A CA on another machine (remote.c) ---- */
+
+bool pki_ca_is_elsewhere(const struct pki *p);
+/* Send a request with the default client directory. The answer is valid until the next one. */
+MUST_USE enum rc pki_request(struct pki *p, const struct request *r, int stop_fd,
+                             struct request_answer *out);
+/* Run this command line there, and print its output. pki_end then returns its exit status. */
+MUST_USE enum rc pki_forward(struct pki *p, enum request_action action, const char **output);
 
 /* ---- Output ---- */
 

@@ -237,7 +237,8 @@ static void redirect(posix_spawn_file_actions_t *files, int fd, int to, int mode
         must(posix_spawn_file_actions_addopen(files, to, "/dev/null", mode, 0) == 0);
 }
 
-int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *pid)
+static int spawn(const char *program, const char *const *argv, bool search, const int fds[3],
+                 pid_t *pid)
 {
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): the cast only drops a const */
     char *const *words = (char *const *)(uintptr_t)argv;
@@ -245,15 +246,27 @@ int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *
     posix_spawnattr_t attr;
     sigset_t signals;
     must(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attr) == 0);
-    redirect(&files, out, STDOUT_FILENO, O_WRONLY);
-    redirect(&files, in, STDIN_FILENO, O_RDONLY);
+    if (fds[2] != STDERR_FILENO)
+        redirect(&files, fds[2], STDERR_FILENO, O_WRONLY);
+    redirect(&files, fds[1], STDOUT_FILENO, O_WRONLY);
+    redirect(&files, fds[0], STDIN_FILENO, O_RDONLY);
     sigemptyset(&signals);
     posix_spawnattr_setsigmask(&attr, &signals);
     sigaddset(&signals, SIGPIPE);
     posix_spawnattr_setsigdefault(&attr, &signals);
     posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int errnum = (search ? posix_spawnp : posix_spawn)(pid, argv[0], &files, &attr, words, environ);
+    int errnum = (search ? posix_spawnp : posix_spawn)(pid, program, &files, &attr, words, environ);
     posix_spawnattr_destroy(&attr);
     posix_spawn_file_actions_destroy(&files);
     return errnum;
+}
+
+int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *pid)
+{
+    return spawn(argv[0], argv, search, (int[]){in, out, STDERR_FILENO}, pid);
+}
+
+int process_spawn_self(const char *const *argv, const int fds[3], pid_t *pid)
+{
+    return spawn("/proc/self/exe", argv, false, fds, pid);
 }

@@ -41,5 +41,7 @@ void process_mask_signal(int how, int signum); /* pthread_sigmask for one signal
 /* Start a program, from PATH if `search` is set, with no signal blocked and SIGPIPE not ignored.
  * `in` and `out` are its standard input and output; -1 means /dev/null. Returns 0 or an errno. */
 int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *pid);
+/* The same for the running program, with its standard input, output and error. */
+int process_spawn_self(const char *const *argv, const int fds[3], pid_t *pid);
 
 #endif

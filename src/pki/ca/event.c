@@ -31,6 +31,7 @@ static const struct field {
     {"member_id", FIELD_TEXT, offsetof(struct event, member_id)},
     {"cluster_id", FIELD_TEXT, offsetof(struct event, cluster_id)},
     {"from", FIELD_TEXT, offsetof(struct event, from)},
+    {"peer_url", FIELD_TEXT, offsetof(struct event, peer_url)},
     {"inviter", FIELD_TEXT, offsetof(struct event, inviter)},
     {"root", FIELD_NUMBER, offsetof(struct event, root)},
     {"adopted", FIELD_NUMBER, offsetof(struct event, adopted)},

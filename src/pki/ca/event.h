@@ -36,6 +36,7 @@ struct event { /* fields that an event does not use are NULL or 0 */
     const char *member_id;
     const char *cluster_id;
     const char *from;
+    const char *peer_url; /* for an issuer: where its member has asked to move */
     const char *inviter;
     uint64_t root;
     uint64_t adopted;

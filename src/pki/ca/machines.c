@@ -184,11 +184,13 @@ enum rc machine_update(struct ca_dir *a, const struct machine *m, struct err *er
                                .root = m->root,
                                .adopted = m->adopted};
     enum rc rc = RC_OK;
-    for (size_t k = 0; k < m->keys.n && rc == RC_OK; k++)
-        if (strcmp(m->keys.v[k], m->key) != 0)
-            rc = ca_key_note(
-                a, (struct event){.key = m->keys.v[k], .owner = m->key, .adopted = m->adopted},
-                err);
+    for (size_t k = 0; k < m->keys.n && rc == RC_OK; k++) {
+        const struct event part = {.key = m->keys.v[k],
+                                   .owner = m->key,
+                                   .peer_url = ca_key_find(a, m->keys.v[k])->note.peer_url,
+                                   .adopted = m->adopted};
+        rc = strcmp(part.key, m->key) != 0 ? ca_key_note(a, part, err) : RC_OK;
+    }
     return rc == RC_OK ? ca_key_note(a, note, err) : rc;
 }
 

@@ -197,8 +197,15 @@ static enum rc take_top(struct reader *r, const char *key, const struct yml_node
         return each(r, "profiles", value, take_profile);
     if (strcmp(key, "crl") == 0)
         return read_life(r, key, value, &r->out->crl_life_s);
+    if (strcmp(key, "remote-requests") == 0) {
+        bool yes = true;
+        enum rc rc = value_bool(value->text, &yes, NULL);
+        r->out->no_remote_requests = !yes;
+        return rc == RC_OK ? rc : fail(r, value, "%s must be true or false", key);
+    }
     if (strcmp(key, "key") != 0)
-        return fail(r, value, "unknown setting \"%s\": expected key, crl or profiles", key);
+        return fail(r, value,
+                    "unknown setting \"%s\": expected key, crl, profiles or remote-requests", key);
     enum rc rc = read_text(r, key, value, &text);
     if (rc == RC_OK && rules_key_parse(text, &r->out->key, &why) != RC_OK)
         return fail(r, value, "key: %s", why.text);

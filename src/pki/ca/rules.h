@@ -24,6 +24,7 @@ struct rules_profile {
 struct rules {
     struct rules_key key;
     int64_t crl_life_s;
+    bool no_remote_requests;
     struct rules_profile *v;
     size_t n;
 };

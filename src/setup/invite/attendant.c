@@ -128,6 +128,8 @@ enum rc attendant_step(struct attendant *a, struct err *err)
         rc = serve_invitations(&s);
         enum rc published = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : publish_all(&s);
         published = published == RC_OK ? heartbeat_send(&s) : published;
+        published = published == RC_OK ? reissue_settle(&s) : published;
+        published = published == RC_OK && a->opt.resident ? respond_all(&s) : published;
         rc = rc == RC_OK ? published : rc;
     }
     rc = step_end(&s, rc);
@@ -141,6 +143,8 @@ static uint64_t pause_ms(const struct attendant *a)
 {
     uint64_t ms = IDLE_MS;
     int64_t now_s = calls_now_s();
+    if (llabs(now_s - a->requested_s) < BUSY_S)
+        return BUSY_MS;
     for (size_t k = 0; k < a->known.n && a->trouble == RC_OK; k++) {
         const struct invitation *i = &a->known.v[k];
         if (i->state > INVITATION_OPEN && !invitation_is_finished(i) && now_s - i->used_s < BUSY_S)
@@ -170,8 +174,7 @@ static bool all_are_used(const struct attendant *a, struct texts ids)
     return ids.n > 0;
 }
 
-/* Returns RC_AGAIN while there is something to wait for. */
-static enum rc outcome(const struct attendant *a, struct texts ids, struct err *err)
+enum rc attendant_outcome(const struct attendant *a, struct texts ids, struct err *err)
 {
     const struct invitation *held = NULL;
     const struct invitation *unused = NULL;
@@ -227,7 +230,7 @@ enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t deadline_n
             return err_set(err, RC_FOREIGN, "%s", why.text);
         if (receipts_ns == BLOCKING_FOREVER && all_are_used(a, ids))
             receipts_ns = blocking_deadline(RECEIPT_MS);
-        rc = blocking_now_ns() >= receipts_ns ? RC_OK : outcome(a, ids, err);
+        rc = blocking_now_ns() >= receipts_ns ? RC_OK : attendant_outcome(a, ids, err);
         if (rc == RC_OK) /* another attendant may have promoted a member since it was counted */
             (void)!attendant_publish(a, NULL);
         if (rc != RC_AGAIN)

@@ -71,7 +71,7 @@ enum rc grant_check_urls(const char *peer_url, const char *client_url, const cha
 
 /* ---- Issuing and revoking ---- */
 
-static enum rc issue_issuer(struct ca_dir *ca, const struct grant *g, struct err *err)
+enum rc grant_issue_issuer(struct ca_dir *ca, const struct grant *g, struct err *err)
 {
     struct address peer = {0};
     struct pki_list hosts = {0};
@@ -112,7 +112,7 @@ enum rc grant_issue(struct ca_dir *ca, const struct grant *g, struct err *err)
     const struct issue_request client = {.name = g->user, .profile = RULES_ENROLLED};
     enum rc rc = note_machine(ca, g, err);
     if (rc == RC_OK && g->member && !ca_is_valid(ca, ca_find_for_key(ca, g->member, g->issuer_key)))
-        rc = issue_issuer(ca, g, err);
+        rc = grant_issue_issuer(ca, g, err);
     if (rc == RC_OK && !ca_is_valid(ca, ca_find_for_key(ca, g->user, g->client_key)))
         rc = ca_issue_for_key(ca, &client, g->client_key, 0, err);
     return rc;

@@ -11,6 +11,7 @@
 #include "setup/invite/authority.h"
 #include "setup/invite/custody.h"
 #include "setup/invite/identity.h"
+#include "setup/invite/request.h"
 
 #define MEMBER_PROFILE "member"
 
@@ -49,6 +50,7 @@ MUST_USE enum rc grant_check_urls(const char *peer_url, const char *client_url,
                                   const char *bound_host, struct err *err);
 /* Issue the certificates, except those that are already issued and valid. */
 MUST_USE enum rc grant_issue(struct ca_dir *ca, const struct grant *g, struct err *err);
+MUST_USE enum rc grant_issue_issuer(struct ca_dir *ca, const struct grant *g, struct err *err);
 MUST_USE enum rc grant_revoke(struct ca_dir *ca, const struct grant *g, struct err *err);
 /* Set the user and the files of an answer, in the arena. */
 MUST_USE enum rc grant_describe(const struct ca_dir *ca, const struct grant *g, struct arena *arena,
@@ -77,9 +79,13 @@ struct attendant {
     bool unsealed;         /* the last change could not be sealed */
     size_t voters;
     size_t learners;
-    struct invitations known; /* as last reported */
-    struct arena kept;        /* what attendant_invite returned */
-    enum rc trouble;          /* the failure that was last reported */
+    struct invitations known;            /* as last reported */
+    struct arena kept;                   /* what attendant_invite returned */
+    enum rc trouble;                     /* the failure that was last reported */
+    char nonces[64][MESSAGE_ID_LEN + 1]; /* for requests; "" once used */
+    size_t nonces_issued;
+    int64_t requested_s;   /* when the last request came */
+    int64_t moves_checked; /* identifies the record when it had no unfinished move */
 };
 
 /* One turn of an attendant. */
@@ -185,6 +191,16 @@ MUST_USE enum rc seal_publish(struct step *s, const struct seal *seal, bool *cha
 /* Return RC_FOREIGN if the cluster's bundle supersedes the directory's. */
 MUST_USE enum rc seal_check_holder(struct step *s);
 MUST_USE enum rc seal_superseded(struct step *s, const char *cause); /* returns RC_FOREIGN */
+
+/* ---- Requests ---- */
+
+/* Like attendant_run's result, but RC_AGAIN while there is something to wait for. */
+MUST_USE enum rc attendant_outcome(const struct attendant *a, struct texts ids, struct err *err);
+MUST_USE enum rc respond_all(struct step *s); /* releases the attendants' lock */
+/* Execute a member's REQUEST_MOVE. */
+MUST_USE enum rc reissue_grant(struct step *s, const char *member, const struct request *r,
+                               struct request_answer *out);
+MUST_USE enum rc reissue_settle(struct step *s); /* revokes the issuers that moves have left */
 
 /* ---- publish.c ---- */
 

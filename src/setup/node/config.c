@@ -2,6 +2,7 @@
 
 #include "core/base/ip.h"
 #include "core/os/atomic_file.h"
+#include "core/text/host_url.h"
 #include "core/text/json_write.h"
 #include "core/text/yaml.h"
 #include "setup/node/host.h"
@@ -70,31 +71,37 @@ static void put(struct buf *out, const char *key, const char *value)
     buf_append_u8(out, '\n');
 }
 
-static const char *listen_urls(const struct node *n, int64_t port)
+static const char *listen_urls(const struct node *n, const struct plan *p, int64_t port)
 {
     const char *hosts[2];
     const char *urls = "";
-    for (size_t i = 0, count = plan_listen_hosts(&n->plan, hosts); i < count; i++)
+    for (size_t i = 0, count = plan_listen_hosts(p, hosts); i < count; i++)
         urls = setup_text(n->s, "%s%shttps://%s", urls, i > 0 ? "," : "",
                           host_and_port(n->s, hosts[i], (unsigned)port));
     return urls;
+}
+
+static bool binds_source(const struct plan *p)
+{
+    return !*p->ssh_url && ip_is_address(p->address) && !host_is_loopback(p->address) &&
+           !p->behind_nat;
 }
 
 static void put_network(const struct node *n, struct buf *out)
 {
     const struct plan *p = &n->plan;
     buf_append_str(out, "\n# Clients connect here.\n");
-    put(out, "listen-client-urls", listen_urls(n, p->client_port));
+    put(out, "listen-client-urls", listen_urls(n, p, p->client_port));
     put(out, "advertise-client-urls", plan_url(n->s, p, p->client_port));
     buf_append_str(out, "\n# The other members connect here.\n");
-    put(out, "listen-peer-urls", listen_urls(n, p->peer_port));
+    put(out, "listen-peer-urls", listen_urls(n, p, p->peer_port));
     put(out, "initial-advertise-peer-urls", plan_url(n->s, p, p->peer_port));
     if (*p->ssh_url) {
         buf_append_str(out, "# Connect to the other members through SSH.\n");
         put(out, "ssh-url", p->ssh_url);
         if (*p->ssh_id)
             put(out, "ssh-id", p->ssh_id);
-    } else if (ip_is_address(p->address) && !host_is_loopback(p->address) && !p->behind_nat) {
+    } else if (binds_source(p)) {
         buf_append_str(out, "# Connect to them from this address, which they compare with the "
                             "certificate.\nfeature-gates: SetMemberLocalAddr=true\n");
     }
@@ -181,4 +188,71 @@ enum rc config_write(struct node *n, const char *initial_cluster)
     if (rc == RC_OK && n->account.uid != 0) /* whatever the umask, the service must read it */
         (void)chmod(n->places.config, 0644);
     return rc;
+}
+
+/* ---- Another address ---- */
+
+static const char *replace(struct setup *s, const char *text, const char *old, const char *now)
+{
+    const char *done = "";
+    for (const char *at; (at = strstr(text, old)); text = at + strlen(old))
+        done = setup_text(s, "%s%.*s%s", done, (int)(at - text), text, now);
+    return setup_text(s, "%s%s", done, text);
+}
+
+static const char *url_host(struct setup *s, const char *host)
+{
+    return setup_text(s, strchr(host, ':') ? "//[%s]:" : "//%s:", host);
+}
+
+static const char *move_line(struct node *n, const char *key, const char *line,
+                             const struct plan *old, const struct plan *next)
+{
+    static const char *const gates[] = {"SetMemberLocalAddr=false", "SetMemberLocalAddr=true"};
+    const char *hosts[2];
+    int64_t port = strstr(key, "client") ? old->client_port : old->peer_port;
+    if (strcmp(key, "feature-gates") == 0 && (!binds_source(next) || !binds_source(&n->plan)))
+        return replace(n->s, line, gates[!binds_source(next)], gates[binds_source(next)]);
+    if (strstr(key, "advertise-") || strcmp(key, "initial-cluster") == 0)
+        return replace(n->s, line, plan_url(n->s, old, port), plan_url(n->s, next, port));
+    if (!slice_has_prefix(slice_str(key), SLICE_LIT("listen-")))
+        return line;
+    if (strstr(line, listen_urls(n, old, port)) || host_is_loopback(old->address))
+        return replace(n->s, line, listen_urls(n, old, port), listen_urls(n, next, port));
+    (void)plan_listen_hosts(next, hosts);
+    return replace(n->s, line, url_host(n->s, old->address), url_host(n->s, hosts[0]));
+}
+
+/* The old address comes from the file, because an interrupted move has already changed the plan. */
+enum rc config_move(struct node *n, const struct plan *next, struct buf *out)
+{
+    struct setup *s = n->s;
+    AUTO(buf_fini) struct buf file = {0};
+    struct host_url url;
+    enum rc rc = atomic_file_read(n->places.config, &file, &s->err);
+    const char *text = arena_string(&s->arena, buf_slice(&file));
+    const char *at = strstr(text, "\ninitial-advertise-peer-urls:");
+    at = at ? strstr(at, "https://") : NULL;
+    if (rc != RC_OK || !at ||
+        host_url_parse(setup_text(s, "%.*s", (int)strcspn(at, " \t\r\n,'\""), at), &s->arena, &url,
+                       NULL) != RC_OK ||
+        url.addr.port != next->peer_port)
+        return err_set(
+            &s->err, RC_INVALID,
+            "cannot move the member, because %s lacks this line: initial-advertise-peer-urls: %s",
+            n->places.config, plan_url(s, &n->plan, next->peer_port));
+    const struct plan old = {.address = url.addr.name,
+                             .client_port = next->client_port,
+                             .peer_port = next->peer_port,
+                             .ssh_url = ""};
+    const char *key = "";
+    for (struct slice rest = slice_str(text); rest.n > 0;) {
+        const char *line = arena_string(&s->arena, slice_take_until(&rest, '\n'));
+        if (!strchr(" -#", *line))
+            key = arena_string(&s->arena, slice_before(slice_str(line), ':'));
+        buf_printf(out, "%s\n", *line == '#' ? line : move_line(n, key, line, &old, next));
+    }
+    if (binds_source(next) && !binds_source(&old) && !strstr(text, "feature-gates:"))
+        buf_append_str(out, "feature-gates: SetMemberLocalAddr=true\n");
+    return RC_OK;
 }

@@ -11,4 +11,7 @@ bool config_is_packaged(const char *path);
  * more than its list of members is kept under another name. */
 MUST_USE enum rc config_write(struct node *n, const char *initial_cluster);
 
+/* Append the text of moat.yaml with its URLs changed to the address of `next`. */
+MUST_USE enum rc config_move(struct node *n, const struct plan *next, struct buf *out);
+
 #endif

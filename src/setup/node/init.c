@@ -14,6 +14,7 @@
 #include "setup/node/init_key.h"
 #include "setup/node/init_steps.h"
 #include "setup/node/membership.h"
+#include "setup/node/move.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -40,7 +41,7 @@ static enum rc read_passphrase(struct init *c)
     /* A complete cluster starts without its CA. */
     if (plan_is_done(&c->n.plan) ? !needed || !given || c->n.managed : !needed && !given)
         return RC_OK;
-    return c->opt->read_passphrase(&c->s, !exists, &c->passphrase);
+    return passphrase_of(c) ? RC_OK : c->opt->read_passphrase(&c->s, !exists, &c->passphrase);
 }
 
 /* ---- The plan ---- */
@@ -464,8 +465,11 @@ static enum rc run(struct init *c, const struct operation *op)
 {
     enum rc rc = open_node(c);
     bool was_done = plan_is_done(&c->n.plan);
-    if (rc == RC_OK)
-        rc = steps_run(&c->n, op, c);
+    if (rc == RC_OK && !*c->n.plan.invitation)
+        rc = move_if_wanted(&c->n, c->opt->read_passphrase, &c->passphrase);
+    if (rc != RC_OK)
+        return rc;
+    rc = steps_run(&c->n, op, c);
     first_store_close(&c->store);
     if (rc == RC_OK && was_done)
         resume_attending(c);

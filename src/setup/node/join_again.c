@@ -2,6 +2,7 @@
 #include "core/base/mem.h"
 #include "core/os/disk.h"
 #include "setup/node/joining.h"
+#include "setup/node/move.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -61,7 +62,9 @@ static enum rc start(struct node *n)
 {
     struct setup *s = n->s;
     const struct plan *p = &n->plan;
-    enum rc rc = plan_check_flags(s, n->places.config, p);
+    enum rc rc = move_if_wanted(n, NULL, NULL);
+    if (rc == RC_OK)
+        rc = plan_check_flags(s, n->places.config, p);
     if (rc == RC_OK)
         rc = preflight_require_data(n);
     if (rc == RC_OK)

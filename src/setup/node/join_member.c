@@ -3,6 +3,7 @@
 #include "setup/node/child.h"
 #include "setup/node/config.h"
 #include "setup/node/joining.h"
+#include "setup/node/move.h"
 #include "setup/node/placement.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
@@ -233,9 +234,9 @@ static enum rc settle_plan(void *arg)
     bool resumes =
         n->s && strcmp(n->plan.invitation, c->j->token.id) == 0 &&
         (plan_has_joined(&n->plan) || (plan_awaits_cluster(&n->plan) && store_exists(n)));
-    if (resumes)
+    enum rc rc = resumes ? move_if_wanted(n, NULL, NULL) : connect_to_cluster(c);
+    if (rc == RC_OK && resumes)
         return plan_check_flags(c->s, n->places.config, &n->plan);
-    enum rc rc = connect_to_cluster(c);
     return rc == RC_OK ? placement_choose(c->j, n, &c->replaced) : rc;
 }
 

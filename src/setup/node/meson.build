@@ -16,6 +16,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'joining.c',
   'leave.c',
   'membership.c',
+  'move.c',
   'node.c',
   'output.c',
   'placement.c',

@@ -190,10 +190,17 @@ bool plan_has_lost_address(const struct plan *p)
 
 void plan_advise_move(struct setup *s, const struct plan *p)
 {
-    setup_advise(s, "To give the member another address, replace it; the other members must have a "
-                    "quorum.");
-    setup_advise(s, "Run this where the CA is, and then run the command that it prints here:");
-    setup_advise(s, "  moat invite --member --replace %s", setup_word(s, p->name));
+    const char *address = NULL;
+    struct setup quiet = {.cli = s->cli};
+    if (*p->invitation && !plan_has_joined(p)) {
+        setup_advise(s, "To join with another address, run `moat leave`, and use a new token.");
+        return;
+    }
+    bool found = host_choose_address(&quiet, &address) == RC_OK && !host_is_loopback(address);
+    setup_advise(s, "To move the member to another address, with its data, run:");
+    setup_advise(s, "  %s", setup_command(s, "address", found ? address : "ADDRESS"));
+    arena_fini(&quiet.arena);
+    buf_fini(&quiet.advice);
 }
 
 /* ---- Addresses ---- */

@@ -1,0 +1,372 @@
+#include "setup/node/move.h"
+
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "core/x509/request.h"
+#include "server/datadir/recover.h"
+#include "setup/invite/authority.h"
+#include "setup/invite/reissue.h"
+#include "setup/node/config.h"
+#include "setup/node/host.h"
+#include "setup/node/preflight.h"
+#include "setup/node/service.h"
+#include "setup/node/steps.h"
+#include "setup/node/store.h"
+#include "setup/node/systemd.h"
+#include "setup/profile/renew.h"
+
+#define ARRIVAL_MS 20000u /* for the other members to connect to the new address */
+
+struct move {
+    struct node *n;
+    struct setup *s;
+    struct plan next;
+    struct profile client;
+    struct attendant *ca; /* NULL unless this machine has a usable CA */
+    struct connection c;  /* to the other voters, or to the running server of the only voter */
+    struct pb_member_list_response list;
+    struct pb_member self;
+    bool alone; /* no other member votes */
+    struct url_list others;
+    struct buf key, config;
+    const char *issuer_cert, *server_cert;
+};
+
+/* ---- The cluster ---- */
+
+static void read_list(struct move *m)
+{
+    size_t voters = 0;
+    m->self = (struct pb_member){0};
+    for (size_t i = 0; i < m->list.members_n; i++) {
+        const struct pb_member *one = &m->list.members[i];
+        voters += !one->is_learner;
+        if (slice_is(one->name, m->next.name) || one->id == m->next.member_id)
+            m->self = *one;
+    }
+    m->alone = m->self.id && !m->self.is_learner && voters == 1;
+}
+
+static enum rc list_members(struct move *m, bool linearizable)
+{
+    struct pb_member_list_response list = {0};
+    enum rc rc = calls_run_in(&m->c.calls, METHOD_MEMBER_LIST,
+                              &(struct pb_member_list_request){linearizable}, &m->s->arena, &list);
+    m->list = rc == RC_OK ? list : m->list;
+    read_list(m);
+    return rc;
+}
+
+static enum rc connect_to(struct move *m, struct url_list urls, bool local)
+{
+    const struct connect_sources from = {.directory = m->client.dir};
+    connect_close(&m->c);
+    struct connect_settings to = {0};
+    enum rc rc = connect_resolve(&from, &connect_policy_no_variables, &m->c.choice, &m->s->err);
+    if (rc == RC_OK)
+        rc = connect_complete(&m->c.choice, NULL, &to, &m->s->err);
+    to.endpoints = urls.v;
+    to.endpoints_n = urls.n;
+    to.ssh = local ? (struct bastion_options){0} : to.ssh;
+    m->c.calls.retry = local ? CALLS_RETRY_NONE : CALLS_RETRY_UNAVAILABLE;
+    if (rc == RC_OK)
+        rc = connect_open(&m->c, &to, &m->s->err);
+    return rc == RC_OK ? list_members(m, !local) : rc;
+}
+
+static void add_others(struct move *m, const struct slice *urls, size_t n)
+{
+    const char *own = plan_url(m->s, &m->n->plan, m->next.client_port);
+    for (size_t i = 0; i < n && m->others.n + 1 < PROFILE_ENDPOINTS_MAX; i++)
+        if (!slice_is(urls[i], own) && !endpoints_contain(m->others.v, m->others.n, urls[i]) &&
+            !endpoints_contain(m->self.client_urls, m->self.client_urls_n, urls[i]))
+            m->others.v[m->others.n++] = slice_str(arena_string(&m->s->arena, urls[i]));
+}
+
+/* The member's own data shows whether it is the only voter, even if its address is gone. */
+static enum rc find_cluster(struct move *m)
+{
+    struct node *n = m->n;
+    struct pb_recover_report stored;
+    struct plan local = n->plan;
+    local.address = host_is_loopback(local.address) ? local.address : "127.0.0.1";
+    struct slice *url = arena_alloc(&m->s->arena, sizeof(*url));
+    *url = slice_str(plan_url(m->s, &local, local.client_port));
+    account_enter(&n->account);
+    enum rc rc = recover_report(&(struct recover_place){n->places.data, ""}, &m->s->arena, &stored,
+                                &(struct err){0});
+    account_leave(&n->account);
+    if (rc == RC_OK) {
+        m->next.member_id = stored.member_id;
+        m->list.members = stored.members;
+        m->list.members_n = stored.members_n;
+        read_list(m);
+        m->alone = stored.voters_n == 1 && stored.voters[0] == stored.member_id;
+    } else {
+        (void)connect_to(m, (struct url_list){url, 1}, true);
+    }
+    m->others = (struct url_list){arena_alloc(&m->s->arena, PROFILE_ENDPOINTS_MAX * sizeof(*url))};
+    if (m->alone)
+        return RC_OK;
+    add_others(m, m->client.settings.endpoints, m->client.settings.endpoints_n);
+    for (size_t i = 0; i < m->list.members_n; i++)
+        if (!m->list.members[i].is_learner)
+            add_others(m, m->list.members[i].client_urls, m->list.members[i].client_urls_n);
+    rc = m->others.n > 0 ? connect_to(m, m->others, false) : RC_TIMEOUT;
+    if (renew_explain(&m->client, m->c.calls.lost.text, NULL) != RC_OK ||
+        (rc == RC_OK && !m->self.id))
+        return err_set(&m->s->err, RC_PERMISSION,
+                       "the member %s was removed, or its certificate in %s is not valid. To clear "
+                       "this machine, run: moat leave",
+                       local.name, m->client.dir);
+    if (rc == RC_OK)
+        return RC_OK;
+    return err_set(&m->s->err, RC_TIMEOUT, "%s cannot move, because the other members %s%s",
+                   local.name, *m->c.calls.lost.text ? "do not answer: " : "have no quorum",
+                   m->c.calls.lost.text);
+}
+
+static bool is_connected(struct move *m, uint64_t id)
+{
+    struct pb_level_response level = {0};
+    enum rc rc = calls_run(&m->c.calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
+    for (size_t i = 0; rc == RC_OK && i < level.members_n; i++)
+        if (level.members[i].id == id)
+            return level.members[i].supported_level > 0;
+    return false;
+}
+
+static enum rc check_quorum(struct move *m)
+{
+    size_t voters = 0;
+    size_t running = 0;
+    for (size_t i = 0; i < m->list.members_n; i++) {
+        const struct pb_member *one = &m->list.members[i];
+        voters += !one->is_learner;
+        running += !one->is_learner && one->id != m->self.id && is_connected(m, one->id);
+    }
+    if (running > voters / 2)
+        return RC_OK;
+    return err_set(&m->s->err, RC_INVALID,
+                   "moving %s would cost the quorum, which needs %zu of the %zu voters: %s",
+                   m->next.name, voters / 2 + 1, voters,
+                   voters == 2 ? "first add a third with `moat invite --member`"
+                               : "first start the members that are down");
+}
+
+static void advise_rebuild(struct move *m)
+{
+    struct setup *s = m->s;
+    setup_advise(s, "Start the members that are down, and repeat the command.");
+    if (!m->ca) {
+        setup_advise(s, "If the addresses of most members have changed, first use --address on the "
+                        "member that has the CA.");
+        return;
+    }
+    setup_advise(s, "If the addresses of most members have changed, stop all members, and rebuild "
+                    "the cluster from this one.");
+    setup_advise(s, "Writes that this member lacks are lost; `moat recover compare` shows them.");
+    if (m->n->managed)
+        setup_advise(s, "  systemctl stop moat");
+    setup_advise(s, "  %smoat recover take --yes --anyway --data-dir %s",
+                 m->n->account.uid ? "runuser -u moat -- " : "", setup_word(s, m->n->places.data));
+    setup_advise(s, "  %s", setup_command(s, NULL, NULL));
+    setup_advise(s, "Then run each of these, and run the command that it prints on that member:");
+    for (size_t i = 0; i < m->list.members_n; i++)
+        if (m->list.members[i].id != m->self.id && m->list.members[i].name.n > 0)
+            setup_advise(s, "  moat invite --member --replace %s",
+                         setup_word(s, arena_string(&s->arena, m->list.members[i].name)));
+}
+
+/* An election may follow the stop of a leader, and the request can safely be repeated. */
+static enum rc update_peer_url(struct move *m)
+{
+    struct slice url = slice_str(plan_url(m->s, &m->next, m->next.peer_port));
+    const struct pb_member_update_request r = {
+        .id = m->self.id, .peer_urls = &url, .peer_urls_n = 1};
+    uint64_t deadline_ns = blocking_deadline(ARRIVAL_MS);
+    enum rc rc;
+    while ((rc = calls_run(&m->c.calls, METHOD_MEMBER_UPDATE, &r, NULL)) != RC_OK &&
+           blocking_now_ns() < deadline_ns)
+        setup_sleep_ms(SERVICE_POLL_MS);
+    return calls_explain(&m->c.calls, rc, "update the member's peer URL", &m->s->err);
+}
+
+/* The directory on this machine may be the copy that a recovery has left behind. */
+static enum rc ask_ca(struct move *m, const char *csr)
+{
+    struct setup *s = m->s;
+    const struct request r = {REQUEST_MOVE, .subject = plan_url(s, &m->next, m->next.peer_port),
+                              .csr = csr};
+    const char *alone = m->alone ? plan_url(s, &m->next, m->next.client_port) : NULL;
+    struct request_answer a = {0};
+    enum rc rc =
+        m->ca ? reissue_locally(m->ca, m->next.name, alone, &r, &a, &s->err) : RC_NOT_FOUND;
+    if (!m->ca && alone)
+        return err_set(&s->err, rc,
+                       "the only voter needs the CA on its own machine to move. To bring it here, "
+                       "run: moat pki recover --recovery-key FILE");
+    if (rc != RC_OK && rc != RC_INVALID && !alone) {
+        setup_forget(s);
+        rc = request_send(&m->c, &m->client, r, &a, &s->err);
+    }
+    m->issuer_cert = a.issuer_cert;
+    m->server_cert = a.server_cert;
+    return rc;
+}
+
+/* ---- The steps ---- */
+
+static enum rc request_issuer(void *arg)
+{
+    struct move *m = arg;
+    AUTO(buf_fini) struct buf csr = {0};
+    struct pki_template t = {0};
+    struct pki_key *key = NULL;
+    enum rc rc = config_move(m->n, &m->next, &m->config);
+    if (rc == RC_OK)
+        rc = find_cluster(m);
+    if (rc == RC_TIMEOUT)
+        advise_rebuild(m);
+    if (rc == RC_OK && !m->alone)
+        rc = check_quorum(m);
+    if (rc == RC_OK)
+        rc = pki_key_new(PKI_ECDSA, 256, &key, &m->s->err);
+    if (rc != RC_OK)
+        return rc;
+    pki_key_write(key, &m->key);
+    pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(m->next.name));
+    rc = pki_request_write(&t, key, &csr, &m->s->err);
+    pki_template_fini(&t);
+    pki_key_free(key);
+    if (rc == RC_OK)
+        rc = ask_ca(m, arena_string(&m->s->arena, buf_slice(&csr)));
+    if (rc == RC_OK)
+        m->n->plan = m->next;
+    return rc;
+}
+
+static enum rc switch_address(void *arg)
+{
+    struct move *m = arg;
+    struct node *n = m->n;
+    const char *const names[] = {"key.pem", "cert.pem", "server-cert.pem"};
+    const struct slice files[] = {buf_slice(&m->key), slice_str(m->issuer_cert),
+                                  slice_str(m->server_cert)};
+    enum rc rc = n->managed ? systemd_run(m->s, "stop moat.service") : RC_OK;
+    if (rc == RC_OK && !m->alone)
+        rc = update_peer_url(m);
+    account_enter(&n->account);
+    for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++)
+        rc = atomic_file_write(setup_text(m->s, "%s/%s", n->places.pki, names[i]), files[i],
+                               i == 0 ? ATOMIC_FILE_SECRET : ATOMIC_FILE_PUBLIC, &m->s->err);
+    account_leave(&n->account);
+    if (rc != RC_OK)
+        return rc;
+    return atomic_file_write(n->places.config, buf_slice(&m->config), ATOMIC_FILE_PUBLIC,
+                             &m->s->err);
+}
+
+static enum rc start(void *arg)
+{
+    struct move *m = arg;
+    struct slice url = slice_str(plan_url(m->s, &m->next, m->next.client_port));
+    enum rc rc = service_start(m->n);
+    if (rc == RC_OK)
+        rc = find_cluster(m);
+    if (rc == RC_OK && m->alone)
+        rc = update_peer_url(m);
+    for (uint64_t end_ns = blocking_deadline(ARRIVAL_MS);
+         rc == RC_OK && blocking_now_ns() < end_ns;) {
+        if (list_members(m, true) == RC_OK && is_connected(m, m->self.id) &&
+            endpoints_contain(m->self.client_urls, m->self.client_urls_n, url))
+            return RC_OK;
+        setup_sleep_ms(SERVICE_POLL_MS);
+    }
+    return err_set(&m->s->err, rc == RC_OK ? RC_TIMEOUT : rc,
+                   "the other members cannot connect to %s: make that port reachable and repeat "
+                   "the command, or repeat it with another --address",
+                   plan_url(m->s, &m->next, m->next.peer_port));
+}
+
+static enum rc update_clients(void *arg)
+{
+    struct move *m = arg;
+    AUTO(profile_fini) struct profile shared = {0};
+    if (!m->self.is_learner)
+        m->others.v[m->others.n++] = slice_str(plan_url(m->s, &m->next, m->next.client_port));
+    enum rc rc = profile_set_endpoints(&m->client, m->others.v, m->others.n, &m->s->err);
+    if (rc == RC_OK && profile_read(&shared, NULL, NULL) == RC_OK &&
+        strcmp(shared.settings.cluster, m->next.cluster) == 0)
+        rc = profile_set_endpoints(&shared, m->others.v, m->others.n, &m->s->err);
+    (void)service_renew(m->n);
+    return rc;
+}
+
+static enum rc revoke_old_issuer(void *arg)
+{
+    struct move *m = arg;
+    const char *url = plan_url(m->s, &m->next, m->next.client_port);
+    if (ask_ca(m, "") == RC_OK)
+        setup_say("%s has moved to %s, and its old issuer is revoked.", m->next.name, url);
+    else
+        setup_say("Warning: %s has moved to %s, but its old issuer may stay valid until the CA's "
+                  "attendant reaches the cluster: %s",
+                  m->next.name, url, m->s->err.text);
+    setup_forget(m->s);
+    if (m->alone)
+        setup_say("On each client, run: moat join --renew --endpoints %s", setup_word(m->s, url));
+    if (m->alone && m->list.members_n > 1)
+        setup_say("Standbys know only the old address. Replace each one: moat invite --member "
+                  "--replace NAME");
+    return RC_OK;
+}
+
+static const struct node_step steps[] = {
+    {"issuer", request_issuer},  {"switch", switch_address},    {"start", start, .always = true},
+    {"clients", update_clients}, {"revoke", revoke_old_issuer}, {NULL},
+};
+static const struct operation operation = {"move", steps};
+
+enum rc move_if_wanted(struct node *n,
+                       enum rc (*read_passphrase)(struct setup *, bool, struct buf *),
+                       struct buf *passphrase)
+{
+    struct setup *s = n->s;
+    struct plan *p = &n->plan;
+    struct move m = {n, s, *p};
+    if (!plan_is_startable(p) || (*p->invitation && !plan_has_joined(p)))
+        return RC_OK;
+    enum rc rc = plan_apply_flags(s, &m.next);
+    bool differs = strcmp(m.next.address, p->address) != 0;
+    if (rc != RC_OK || (!differs && !steps_are_pending(p, operation.name)))
+        return rc;
+    struct plan moved = *p;
+    moved.address = m.next.address;
+    rc = plan_check_flags(s, n->places.config, &moved);
+    if (rc == RC_OK)
+        rc = preflight_require_data(n);
+    if (rc == RC_OK && !n->managed && !store_await_unlocked(n))
+        rc = service_start(n); /* refuses, and names the server to stop */
+    if (rc == RC_OK)
+        rc = profile_read(&m.client, n->client_dir, &s->err);
+    struct attendant_options ca = {.dir = p->ca_dir, .stop_fd = -1};
+    if (rc == RC_OK && read_passphrase && authority_needs_passphrase(ca.dir)) {
+        rc = read_passphrase(s, false, passphrase);
+        ca.passphrase = (const char *)passphrase->p;
+    }
+    if (rc == RC_OK && *ca.dir && authority_exists(ca.dir) &&
+        (ca.passphrase || !authority_needs_passphrase(ca.dir)))
+        rc = attendant_new(&ca, &m.ca, &s->err);
+    /* Until "switch" has finished, the new key is only in memory, so the move begins again. */
+    if (differs || strcmp(p->finished, steps[0].name) == 0)
+        p->finished = m.next.finished = "";
+    if (rc == RC_OK)
+        rc = steps_run(n, &operation, &m);
+    connect_close(&m.c);
+    attendant_free(m.ca);
+    profile_fini(&m.client);
+    secret_buf_fini(&m.key);
+    buf_fini(&m.config);
+    return rc;
+}
