@@ -1,6 +1,7 @@
 foreach name : [
   'authority',
   'message',
+  'request',
   'token',
 ]
   test(folder / name,

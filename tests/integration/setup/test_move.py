@@ -1,0 +1,155 @@
+"""--address moves a member, which keeps its ID and its data."""
+
+import json
+import random
+import re
+
+from harness import check, has, knob, same, test, wait_for
+from hosts import Site
+from invited import CA, STATE, Local, form, suggested, tokens_in
+from sshlab import WAIT_S
+
+RUNNING = "The server runs until"
+MOVED = "and its old issuer is revoked"
+KILLS = knob("MOAT_SETUP_KILLS", 2)
+
+
+def members(listed):
+    return {m["name"]: (m["ID"], *m["peerURLs"], *m["clientURLs"]) for m in json.loads(listed)["members"]}
+
+
+def issuers(listed, name):
+    """The number of the member's issuers that are not revoked."""
+    return sum(i.get("name") == name and i["state"] != "revoked" for i in json.loads(listed)["issued"])
+
+
+def renumber(site, number):
+    """Give a host the address 10.0.0.1N instead of 10.0.0.N."""
+    site.lab.sh(f"ssh -O exit root@etcd-{number}; ip -n etcd-{number} address flush eth &&"
+                f"ip -n etcd-{number} address add 10.0.0.1{number}/24 dev eth &&"
+                f"sed -i 's/^10.0.0.{number} /10.0.0.1{number} /' /etc/hosts")
+
+
+def local(scratch, count, options=""):
+    """Members in the foreground, named m1, m2 and so on, at 10.7.0.1, 10.7.0.2 and so on."""
+    cluster = Local(scratch)
+    cluster.lab.sh("for i in $(seq 9); do ip address add 10.7.0.$i/32 dev lo; done")
+    cluster.sh("echo secret >passphrase")
+    cluster.init(count, f"--name m1 --address 10.7.0.1 {options}")
+    for i, token in enumerate(cluster.tokens, 2):
+        cluster.start(f"moat join --name m{i} --address 10.7.0.{i} {token}")
+    for program in cluster.programs:
+        program.logs(RUNNING)
+    cluster.sh("moat ctl put a kept")
+    return cluster
+
+
+@test("under systemd, members with and without the CA move, whether their old address exists or not")
+def under_systemd(scratch):
+    site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
+    form(site, *site.names)
+    before = members(site.sh("etcd-3", "moat ctl member list -w json"))
+    site.sh("etcd-2", "printf '# mine\\nlisten-metrics-urls: http://10.0.0.2:2381\\n' "
+                      ">>/etc/moat/moat.yaml && ip address add 10.0.0.12/24 dev eth")
+    config, key = (site.sh("etcd-2", f"cat /etc/moat/{name}") for name in ("moat.yaml", "pki/key.pem"))
+    has(site.sh("etcd-2", "moat join --address 10.0.0.12"), MOVED)
+    same(site.sh("etcd-2", "cat /etc/moat/moat.yaml"), config.replace("10.0.0.2:", "10.0.0.12:"))
+    check(site.sh("etcd-2", "cat /etc/moat/pki/key.pem") != key, "the key is not new")
+    same(json.loads(site.sh("etcd-2", "moat join --address 10.0.0.12 -w json"))["changed"], False)
+    renumber(site, 1)
+    same(json.loads(site.sh("etcd-1", "moat init --address 10.0.0.11 -w json"))["changed"], True)
+    after = members(site.sh("etcd-3", "moat ctl member list -w json"))
+    for name, host in (("etcd-1", "10.0.0.11"), ("etcd-2", "10.0.0.12")):
+        same(after[name], (before[name][0], f"https://{host}:2380", f"https://{host}:2379"))
+        same(issuers(site.sh("etcd-1", "moat pki list --all -w json"), name), 1)
+        has(site.sh(name, "moat ctl endpoint health 2>&1"), host)
+        has(site.sh("etcd-1", "cat /var/lib/moat-ca/cluster"), host)
+
+
+@test("when all addresses have changed, the printed steps rebuild the cluster", tier="ci")
+def all_changed(scratch):
+    site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
+    form(site, *site.names)
+    site.sh("etcd-1", "moat ctl put a kept")
+    for number in (1, 2, 3):
+        renumber(site, number)
+    status, _, err = site.run("etcd-1", "moat init --address 10.0.0.11")
+    same(status, 1, err)
+    site.on(site.names[1:], "systemctl stop moat")
+    for line in suggested(err, ""):
+        if "--replace" in line:
+            site.sh(line.split()[-1], "moat join " + tokens_in(site.sh("etcd-1", line + " --no-wait"))[0])
+        else:
+            site.sh("etcd-1", line)
+    for name in site.names:
+        same(site.sh(name, "moat ctl endpoint health --cluster 2>&1").count("is healthy"), 3)
+        has(site.sh(name, "moat ctl get a"), "kept")
+
+
+@test("a single member whose address is gone moves as advised, and then to a host name and back")
+def single(scratch):
+    option = "--passphrase-file passphrase"
+    cluster = local(scratch, 1, option)
+    cluster.enrol(f"--user app --read a {option}", "--dir app")
+    member_id = members(cluster.sh("moat ctl member list -w json"))["m1"][0]
+    cluster.stop(cluster.programs[0])
+    cluster.lab.sh("ip address del 10.7.0.1/32 dev lo && echo 10.7.0.3 etcd.test >>/etc/hosts")
+    has(cluster.fails("moat init"), "no longer an address", "moat init --address")
+    for host in ("10.7.0.2", "etcd.test", "10.7.0.4"):
+        init = cluster.start(f"moat init --address {host} {option}").logs(MOVED, RUNNING)
+        same(members(cluster.sh("moat ctl member list -w json")),
+             {"m1": (member_id, f"https://{host}:2380", f"https://{host}:2379")})
+        cluster.sh(re.findall("On each client, run: (.*)", init.log())[0])
+        has(cluster.sh("MOAT_CLIENT_DIR=app moat ctl get a"), "kept")
+        same(issuers(cluster.sh("moat pki list --all -w json"), "m1"), 1)
+        cluster.stop(init)
+
+
+@test("a standby moves, but not to another member's address or a shared name; one of two voters does not")
+def refusals(scratch):
+    cluster = local(scratch, 1, "--san 10.7.0.9")
+    token = cluster.invite("--member --standby")
+    cluster.stop(cluster.start(f"moat join --name m2 --address 10.7.0.2 {token}").logs(RUNNING))
+    has(cluster.fails("moat join --address 10.7.0.1"), "belongs to the member m1")
+    has(cluster.fails("moat join --address 10.7.0.9"), "shared name")
+    cluster.fails("moat join --address 10.7.1.1")
+    standby = cluster.start(f"moat join --address 10.7.0.3 {token}").logs(MOVED, RUNNING)
+    same(cluster.roles(), {"m1": "voter", "m2": "learner"})
+    wait_for(lambda: cluster.lab.run("moat ctl member promote m2", "ann")[0] == 0, WAIT_S, "the promotion")
+    has(cluster.fails("moat join --address 10.7.0.4"), "would cost the quorum")
+    check(standby.alive(), standby.log())
+
+
+@test("the attendant revokes the old issuer of an unfinished move, and another move corrects the address")
+def corrected(scratch):
+    cluster = local(scratch, 3)
+    old = cluster.sh(f"openssl x509 -noout -serial -in {STATE}/m3/pki/cert.pem").strip().partition("=")[2]
+    wrong = cluster.start("moat join --name m3 --behind-nat --address 10.7.1.1")
+    wait_for(lambda: old in cluster.sh(f"openssl crl -noout -text -in {CA}/members-crl.pem"), WAIT_S,
+             "the revocation")
+    wrong.kill()
+    cluster.start("moat join --name m3 --behind-nat=false --address 10.7.0.3").logs(MOVED, RUNNING)
+    cluster.sh("moat ctl endpoint health --cluster")
+    same(issuers(cluster.sh("moat pki list --all -w json"), "m3"), 1)
+
+
+def killed(scratch, count, command):
+    cluster = local(scratch, count)
+    cluster.lab.needs("strace")
+    name = f"m{count}"
+    running = cluster.programs[-1]
+    for turn, call in enumerate(random.Random(1).sample(range(1, 21 if count == 1 else 12), min(KILLS, 11))):
+        cluster.stop(running)
+        line = f"{command} --name {name} --address 10.7.0.{5 + turn % 2}"
+        calls = "rename,renameat,renameat2"
+        traced = cluster.start(f"strace -qq -o /dev/null -e {calls} -e inject={calls}:signal=KILL:when={call} "
+                               + line)
+        wait_for(lambda p=traced: not p.alive() or RUNNING in p.log(), WAIT_S, "the kill")
+        traced.kill()
+        running = cluster.start(line).logs(RUNNING)
+        has(cluster.sh("moat ctl endpoint health --cluster 2>&1 && moat ctl get a"), line.split()[-1], "kept")
+        same(issuers(cluster.sh("moat pki list --all -w json"), name), 1)
+
+
+test("the killed move of a single member can be repeated", tier="ci")(lambda s: killed(s, 1, "moat init"))
+test("the killed move of a joined member can be repeated", tier="ci")(lambda s: killed(s, 3, "moat join"))
