@@ -119,7 +119,9 @@ static const struct machine_server *find_removed_member(const struct exam *e)
     for (size_t i = 0; e->context->invites && machine && i < machine->server_count; i++) {
         const struct machine_server *local = &machine->servers[i];
         bool accepted = !local->running;
-        if (strcmp(e->r->cert_user, say(e, "%s-admin", local->name)) != 0)
+        bool is_first = machine->server_count == 1 && strcmp(e->r->cert_user, "root") == 0 &&
+                        strstr(local->peer_urls, "https://");
+        if (!is_first && strcmp(e->r->cert_user, say(e, "%s-admin", local->name)) != 0)
             continue;
         for (size_t k = 0; k < e->r->servers_n; k++) {
             const struct survey_server *s = &e->r->servers[k];
@@ -141,6 +143,15 @@ static void withdraw_finding(struct exam *e, size_t i)
     rule_report_fini(&withdrawn);
 }
 
+static bool is_unlisted(const struct exam *e, const struct machine_server *local)
+{
+    for (size_t i = 0; i < e->r->members_n; i++)
+        if (e->r->members[i].listed->name.n == 0 ||
+            slice_is(e->r->members[i].listed->name, local->name))
+            return false;
+    return e->r->reference && e->r->reference->is_leader;
+}
+
 /* Replace the findings about the consequences of a removal with one about the removal. */
 static void examine_removal(struct exam *e)
 {
@@ -151,7 +162,7 @@ static void examine_removal(struct exam *e)
     for (size_t i = 0; local && i < e->report->n; i++)
         revoked |= strcmp(e->report->v[i].rule->id, "link-refused") == 0 &&
                    strstr(e->report->v[i].cause, "revoked");
-    if (!revoked)
+    if (!local || (!revoked && !is_unlisted(e, local)))
         return;
     for (size_t i = e->report->n; i-- > 0;) {
         const struct rule_finding *f = &e->report->v[i];
@@ -160,17 +171,19 @@ static void examine_removal(struct exam *e)
             withdraw_finding(e, i);
     }
     const char *name = say_quoted(e, slice_str(local->name));
+    const char *dir = strstr(local->start, " --dir ");
+    const char *proof = revoked
+                            ? say(e, "has revoked the certificate of its user %s", e->r->cert_user)
+                            : "no longer lists it";
     rule_report_add(
         e->report, &rule, local->where,
+        say(e, "the member %s has %sbeen removed from the cluster, which %s", local->name,
+            local->running || !revoked ? "" : "probably ", proof),
         say(e,
-            "the member %s has %sbeen removed from the cluster, which has revoked the "
-            "certificate of its user %s",
-            local->name, local->running ? "" : "probably ", e->r->cert_user),
-        say(e,
-            "moat invite --member  # on the CA's machine; then %srun the printed `moat join` "
-            "here. If `moat ctl member list` there still shows %s with this machine's address, "
+            "moat leave%s  # to join again afterwards, run `moat invite --member` on the CA's "
+            "machine. If `moat ctl member list` there still shows %s with this machine's address, "
             "start the member instead: %s",
-            local->running ? "stop this member, and " : "", name, local->start));
+            dir ? dir : "", name, local->start));
     e->split = e->member_trouble = true;
 }
 

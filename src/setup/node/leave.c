@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define ASK_MS       5000u
+#define ASK_MS       3000u
 #define REMOVE_POLLS 32 /* a member refuses removals for a while after a peer has connected */
 #define UNLOCK_POLLS 60 /* a foreground command may first have to finish a request */
 
@@ -44,7 +44,7 @@ static enum rc require_force(struct leaving *c, const char *problem, const char 
 
 static bool ask_status(struct leaving *c, const struct pb_member *m, struct pb_status_response *out)
 {
-    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, out};
+    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, out, ASK_MS};
     return m->client_urls_n > 0 && membership_call(&c->n, m->client_urls, ask, NULL) == RC_OK;
 }
 
@@ -254,6 +254,10 @@ static enum rc delete_keys(void *arg)
     AUTO(mem_free_at) char *shared = places_client_dir();
     if (shared && is_copy(c, shared) && profile_delete(shared, &c->s->err) != RC_OK)
         return c->s->err.rc;
+    account_enter(&c->n.account); /* the server has issued these keys to itself */
+    (void)unlink(setup_text(c->s, "%s/fixtures/client/key.pem", c->n.places.data));
+    (void)unlink(setup_text(c->s, "%s/fixtures/peer/key.pem", c->n.places.data));
+    account_leave(&c->n.account);
     node_drop_keys(&c->n);
     return delete_client_dir(c, c->n.client_dir);
 }

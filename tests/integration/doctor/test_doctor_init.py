@@ -82,7 +82,8 @@ def removed(scratch):
     cluster.stop(member)
     cluster.invite("--member --replace gone")
     fix = finds(cluster.lab, f"{own} doctor", "member-removed")["fix"]
-    token = tokens_in(cluster.sh(fix.split("#")[0] + "--no-wait"))[0]
+    cluster.sh("MOAT_CLIENT_DIR=own " + fix.split("#")[0] + "--yes")
+    token = cluster.invite("--member")
     cluster.start(f"{own} join {options} {token}").logs(RUNNING)
     finds(cluster.lab, f"{own} doctor")
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from harness import check, has, same, test, wait_for
 from hosts import Site
-from invited import Local, roles, tokens_in
+from invited import STATE, Local, roles, tokens_in
 
 RUNNING = "The server runs until"
 
@@ -85,14 +85,15 @@ def removed(scratch):
     cluster.programs[2].logs(leave).ends()
     has(cluster.fails("moat join --dir c"), "no longer list it", leave)
     has(cluster.fails("moat init --dir c"), leave)
-    doctor = "MOAT_CLIENT_DIR=c/client moat doctor --config-file c/moat.yaml"
-    has(cluster.lab.run(doctor, "ann")[1], "member-removed", leave)
+    doctor = "MOAT_CLIENT_DIR=c/client moat doctor"
+    cluster.sh(f"mkdir -p {STATE} && ln -s ~/c {STATE}/c")  # where doctor looks for stopped members
+    has(cluster.lab.run(doctor, "ann")[1], "member-removed", "moat leave --dir")
     cluster.sh("mv away b/ca")
     cluster.programs[1].logs("also attends the CA")
     wait_for(lambda: "revoked" in cluster.lab.run("moat join --renew --dir c/client", "ann")[2], 30,
              "the revocation")
     has(cluster.fails("moat join --dir c"), "as revoked", leave)
-    has(cluster.lab.run(doctor, "ann")[1], "member-removed", leave)
+    has(cluster.lab.run(doctor, "ann")[1], "member-removed", "moat leave --dir")
     cluster.sh(f"{leave} --yes")
     cluster.start("moat init --dir c --members 1 --client-port 5379 --peer-port 5380").logs(RUNNING)
 
